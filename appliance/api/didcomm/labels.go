@@ -3,6 +3,7 @@ package didcomm
 import (
 	"net/http"
 	"net/url"
+	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -24,7 +25,7 @@ func labelsOf(r *http.Request, m labelMembers) (l mailbox.Labels, err error) {
 		return l, refusal(http.StatusBadRequest, policy.CodeTag, err.Error())
 	}
 	ttl := r.Header.Get(outbound.TTLHeader)
-	if isGiven(m.ttl) {
+	if isGiven(m.ttl) && !isZero(m.ttl) {
 		var isText bool
 		if ttl, isText = api.String(m.ttl); !isText {
 			ttl = string(m.ttl) // a number of seconds, or invalid
@@ -56,3 +57,12 @@ func tagOf(member jsontext.Value, header string) (string, error) {
 
 // isGiven reports whether a member is there and not null.
 func isGiven(member jsontext.Value) bool { return member != nil && member.Kind() != jsontext.KindNull }
+
+// isZero reports whether a member is the number 0, which many encoders write for a field that is not set.
+func isZero(member jsontext.Value) bool {
+	if member.Kind() != jsontext.KindNumber {
+		return false
+	}
+	n, err := strconv.ParseFloat(string(member), 64)
+	return err == nil && n == 0
+}
