@@ -12,11 +12,11 @@ import (
 
 // stateAfter returns what becomes of a delivery after a try. It waits for another one if the
 // target failed, or if the answer means "not now".
-func stateAfter(r result) journal.State {
+func (p *Pull) stateAfter(r result) journal.State {
 	switch {
 	case errors.Is(r.err, errUnusable):
 		return journal.SetAside
-	case r.err != nil || isNotNow(r.answer.Status):
+	case r.err != nil || p.Retries(r.answer.Status):
 		return journal.Waiting
 	case r.answer.Status >= 400:
 		return journal.Refused

@@ -175,7 +175,7 @@ func (p *Pull) begin(j *job, live bool) {
 	first := j.entry.Targets[0]
 	l := p.lane(j, first.To)
 	j.live = live && first.State == journal.Waiting && !l.down
-	free := j.live && !l.busy && len(l.ready) == 0 && len(p.turns) == 0 && p.handling.fits(j.entry.Size)
+	free := j.live && !l.busy && len(l.ready) == 0 && len(p.turns) == 0 && p.canStart(j.entry.Size)
 	for _, t := range j.entry.Targets {
 		p.enqueue(j, t.To)
 	}

@@ -13,7 +13,7 @@ import (
 var ErrUnreachable = errors.New("the program cannot be reached")
 
 // Handler hands deliveries to a target. Those of one hook come one at a time, and those of
-// different hooks at the same time.
+// different hooks at the same time, unless Pull.Serial is set.
 type Handler interface {
 	// Deliver hands over a delivery and returns the answer for its sender.
 	//

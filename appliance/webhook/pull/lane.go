@@ -31,10 +31,19 @@ type lane struct {
 type handling struct {
 	jobs  int
 	bytes int64
+	last  *lane // that got a turn
 }
 
 func (h handling) fits(size int64) bool {
 	return h.jobs == 0 || h.jobs < maxHandling && h.bytes+size <= maxHandlingBytes
+}
+
+// canStart reports whether one more delivery of this size may be handed over now.
+func (p *Pull) canStart(size int64) bool {
+	if p.Serial && p.handling.last != nil && p.handling.last.busy {
+		return false
+	}
+	return p.handling.fits(size)
 }
 
 // enqueue puts a job into the lane of a target, unless it is there or does not wait for it.
@@ -69,11 +78,12 @@ func (p *Pull) queue(l *lane) {
 // startHandlers hands over deliveries as long as the limits allow it.
 func (p *Pull) startHandlers(ctx context.Context) {
 	for len(p.turns) > 0 {
-		l := p.turns[0]
-		if len(l.ready) > 0 && !p.handling.fits(l.ready[0].entry.Size) {
+		i := p.nextTurn()
+		l := p.turns[i]
+		if len(l.ready) > 0 && !p.canStart(l.ready[0].entry.Size) {
 			return
 		}
-		p.turns = slices.Delete(p.turns, 0, 1)
+		p.turns = slices.Delete(p.turns, i, i+1)
 		l.queued = false
 		if len(l.ready) > 0 {
 			j := l.ready[0]
@@ -81,6 +91,22 @@ func (p *Pull) startHandlers(ctx context.Context) {
 			p.startHandler(ctx, l, j)
 		}
 	}
+}
+
+// nextTurn returns the index in p.turns of the lane that goes next.
+func (p *Pull) nextTurn() (next int) {
+	if !p.Serial {
+		return 0
+	}
+	for i, l := range p.turns {
+		if len(l.ready) == 0 {
+			return i
+		}
+		if l.ready[0].order < p.turns[next].ready[0].order {
+			next = i
+		}
+	}
+	return next
 }
 
 // startHandler hands a job to the target of a lane.
@@ -91,7 +117,7 @@ func (p *Pull) startHandler(ctx context.Context, l *lane, j *job) {
 		p.queue(l)
 		return
 	}
-	l.busy = true
+	l.busy, p.handling.last = true, l
 	size := j.entry.Size
 	p.handling.jobs, p.handling.bytes = p.handling.jobs+1, p.handling.bytes+size
 	e, d := j.entry, Delivery{ID: j.entry.ID, Hook: p.hookOf(&j.entry), Received: j.entry.Received, Repeat: t.Marked}

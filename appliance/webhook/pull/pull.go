@@ -35,6 +35,11 @@ type Pull struct {
 	Targets func(to string) (Handler, error)
 	// Once ends Run when the queue at the relay is empty and each delivery here was tried.
 	Once bool
+	// Serial hands over one delivery at a time, whatever its hook, and the oldest first.
+	Serial bool
+	// Retries reports whether an answer with this status leads to another try. New sets the rule
+	// that Handler describes.
+	Retries func(status int) bool
 	// TryFor is how long a delivery is tried again if its target fails. New sets one hour.
 	TryFor time.Duration
 	// StopTimeout is how long running handlers may take to finish after Run is told to
@@ -84,7 +89,7 @@ func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.L
 	return &Pull{
 		Relay: relay, Key: key, Journal: j, Log: log,
 		Targets: func(string) (Handler, error) { return to, nil },
-		TryFor:  time.Hour, StopTimeout: 10 * time.Second, Now: time.Now,
+		TryFor:  time.Hour, StopTimeout: 10 * time.Second, Now: time.Now, Retries: isNotNow,
 		pauses: pauses{
 			relay: backoff{min: time.Second, max: time.Minute}, poll: backoff{min: 100 * time.Millisecond, max: 5 * time.Second},
 			journal: backoff{min: time.Second, max: 10 * time.Second},

@@ -35,7 +35,7 @@ func (p *Pull) settle(ctx context.Context, l *lane, j *job, r result) {
 	if r.err != nil {
 		t.Error = r.err.Error()
 	}
-	if t.State = stateAfter(r); t.State == journal.Waiting {
+	if t.State = p.stateAfter(r); t.State == journal.Waiting {
 		p.postpone(l, j, t, r.answer)
 	}
 	p.saveResult(ctx, l, j, r, *t)
