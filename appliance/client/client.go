@@ -50,6 +50,11 @@ type Client struct {
 	// IdleTimeout is how long a call may go on while no byte is sent or received, or fewer
 	// than idle.MinSpeed. 0 means no timeout. New sets a minute.
 	IdleTimeout time.Duration
+	// Patience takes the place of IdleTimeout while that has the value that New set. New sets
+	// a minute.
+	//
+	// Deprecated: Use IdleTimeout.
+	Patience time.Duration
 	// Audience, if it is not "", is the relay's public endpoint. The client then makes
 	// proofs for that relay only. If Audience is "", a proof names the relay if the relay
 	// calls itself by the URL that is called. Any other relay gets a plain proof, which
@@ -79,6 +84,7 @@ func New(base string) (*Client, error) {
 		MaxAnswer:   defaultMaxAnswer,
 		MaxMessages: defaultMaxMessages,
 		IdleTimeout: defaultIdleTimeout,
+		Patience:    defaultIdleTimeout,
 		base:        strings.TrimRight(base, "/"),
 	}, nil
 }
