@@ -46,6 +46,9 @@ func layers() [][]string {
 		{"appliance/api/payloads"},
 		{"appliance"},
 		{"cmd/holdmail", "cmd/holdmail/e2e"},
+		// The deprecated packages are last, so that the program cannot import them.
+		{"appliance/delivery", "appliance/identity", "appliance/pairing", "appliance/pickup", "appliance/pull/ledger", "appliance/seal", "storage/memory"},
+		{"appliance/pull"},
 	}
 }
 
