@@ -14,7 +14,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -67,7 +66,7 @@ func start(t testing.TB, c config.Config, changes ...func(*Appliance)) (url stri
 }
 
 func TestARelayOnEachEngineHoldsMail(t *testing.T) {
-	for _, engine := range []string{"bolt", "memory", "redis"} {
+	for _, engine := range testedEngines() {
 		t.Run(engine, func(t *testing.T) {
 			c := testConfig(t)
 			if c.Engine = engine; engine == "redis" {
@@ -87,35 +86,6 @@ func TestARelayOnEachEngineHoldsMail(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestARelayWaitsForItsRedisServer(t *testing.T) {
-	c, server := testConfig(t), redistest.New(t)
-	setup := newKey(t).Setup()
-	c.Engine, c.RedisURL, c.Webhook.Setups = "redis", server.URL, []seal.Setup{setup}
-	url, stop := start(t, c)
-	defer stop()
-	wantStatus := func(path string, want int) {
-		t.Helper()
-		res, err := http.Get(url + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer res.Body.Close()
-		if body, err := io.ReadAll(res.Body); res.StatusCode != want || err != nil {
-			t.Errorf("%s = %s %s, %v; want %d", path, res.Status, body, err, want)
-		}
-	}
-	wantStatus("/hooks/unknown", http.StatusServiceUnavailable) // a sender could give up after a 404
-	for range 2 {
-		wantStatus("/health", http.StatusServiceUnavailable)
-		wantStatus("/api/v1/challenge", http.StatusServiceUnavailable)
-		server.Start(t)
-		wantStatus("/health", http.StatusOK)
-		wantStatus("/api/v1/challenge", http.StatusOK)
-		wantStatus("/hooks/unknown", http.StatusNotFound)
-		server.Kill(t)
 	}
 }
 

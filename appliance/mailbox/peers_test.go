@@ -1,3 +1,5 @@
+//go:build slow
+
 package mailbox_test
 
 import (

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -17,12 +16,6 @@ const manualFile = "../../packaging/share/man/man1/holdmail.1"
 
 func TestDocsManual(t *testing.T) {
 	compareGenerated(t, manualFile, manual(newParser().Model.Node))
-}
-
-func TestManualHasNoErrorsOfFormat(t *testing.T) {
-	if out, err := exec.Command("mandoc", "-T", "lint", "-W", "error,stop", manualFile).CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
-	}
 }
 
 // compareGenerated fails if the file differs from what the program's tables say. With -update it

@@ -1,3 +1,5 @@
+//go:build slow
+
 package redis_test
 
 import (
@@ -339,5 +341,35 @@ func TestIDsAreNotUsedAgainAfterTheServerHasLostMail(t *testing.T) {
 	}
 	if next == lost {
 		t.Errorf("a new message has the id %s of one that is lost", next)
+	}
+}
+
+func TestUsersAndDatabases(t *testing.T) {
+	t.Parallel()
+	s := redistest.New(t)
+	s.Start(t)
+	port := redistest.FreePort(t)
+	s.Do(t, "CONFIG", "SET", "port", port)
+	s.Do(t, "ACL", "SETUSER", "ann", "on", ">secret", "~*", "&*", "+@all")
+	add := func(url string) error {
+		e, err := redis.Open(redis.Options{Options: storagetest.Options(clock.System{}), URL: url, CopyBytes: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer e.Close()
+		_, err = e.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("mail")})
+		return err
+	}
+	for _, url := range []string{fmt.Sprintf("redis://ann:secret@127.0.0.1:%s/2", port), strings.Replace(s.URL, "//", "//ann:secret@", 1)} {
+		if err := add(url); err != nil {
+			t.Errorf("%s: %v", url, err)
+		}
+		if err := add(strings.Replace(url, "secret", "wrong", 1)); !errors.Is(err, storage.ErrUnavailable) {
+			t.Errorf("%s with a wrong password: %v; want %v", url, err, storage.ErrUnavailable)
+		}
+	}
+	s.Do(t, "SWAPDB", 0, 2)
+	if n := s.Do(t, "SCARD", "didcomm:inbox:ann"); n != int64(1) {
+		t.Errorf("database 2 has %v messages; want 1", n)
 	}
 }

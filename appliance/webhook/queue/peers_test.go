@@ -1,3 +1,5 @@
+//go:build slow
+
 package queue_test
 
 import (

@@ -12,7 +12,7 @@ import (
 // forEachEngine runs a test with a relay on each storage engine, with the settings
 // env.
 func forEachEngine(t *testing.T, env []string, story func(t *testing.T, r *relay)) {
-	for _, engine := range []string{"bolt", "memory", "redis"} {
+	for _, engine := range testedEngines() {
 		t.Run(engine, func(t *testing.T) {
 			env := append(slices.Clone(env), "ARCHON_DIDCOMM_DB="+engine)
 			if engine == "redis" {

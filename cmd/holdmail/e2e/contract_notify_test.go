@@ -1,3 +1,5 @@
+//go:build slow
+
 package e2e
 
 import (
@@ -161,17 +163,6 @@ func TestASlowURLDoesNotDelayDeposits(t *testing.T) {
 		t.Errorf("20 deposits took %v", took)
 	}
 	r.stop(t)
-}
-
-// notify makes a call to notify with a proof for this relay.
-func (r *relay) notify(t testing.TB, w wallet, members extra) answer {
-	t.Helper()
-	challenge, audience := r.boundChallenge(t, w)
-	all := extra{"audience": audience, "signature": w.sign("holdmail pickup\n" + audience + "\n" + challenge)}
-	for name, value := range members {
-		all[name] = value
-	}
-	return r.post(t, "/api/v1/notify", "application/json", string(w.proofWith(challenge, all)))
 }
 
 // The relay and the push service have public addresses here.

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"crypto/tls"
 	"encoding/base64"
 	"fmt"
@@ -9,30 +8,10 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"os/exec"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 )
-
-// TestKeyJWKAndPeerDIDsNeedNoNetwork runs the wallets of resolvers.mjs against a
-// relay without a Gatekeeper.
-func TestKeyJWKAndPeerDIDsNeedNoNetwork(t *testing.T) {
-	t.Parallel()
-	installClients(t)
-	r := startRelay(t, "HOLDMAIL_RESOLVERS=key,jwk,peer")
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	node := exec.CommandContext(ctx, program(t, "node"), "resolvers.mjs")
-	node.Env = append(os.Environ(), "RELAY="+r.URL)
-	out, err := node.CombinedOutput()
-	if err != nil {
-		t.Fatalf("resolvers.mjs: %v\n%s\n%s", err, out, r.log)
-	}
-	t.Logf("%s", out)
-}
 
 // webServer is an HTTPS server for localhost that hosts a did:web document.
 type webServer struct {

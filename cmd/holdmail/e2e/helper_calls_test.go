@@ -4,14 +4,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"strings"
-	"syscall"
-	"testing"
 	"time"
 )
 
@@ -126,29 +121,4 @@ func (r *relay) removeWith(w wallet, challenge string, ids ...string) (int, erro
 	var got struct{ Removed int }
 	err := r.ask(http.MethodPost, "/api/v1/messages/remove", "application/json", w.proof(challenge, ids...), &got)
 	return got.Removed, err
-}
-
-// fetchSlowly sends a fetch for w and returns the connection before it reads the
-// answer. The kernel buffers only a few KiB of it.
-func (r *relay) fetchSlowly(t testing.TB, w wallet) net.Conn {
-	t.Helper()
-	dialer := net.Dialer{Control: func(_, _ string, c syscall.RawConn) (err error) {
-		return errors.Join(c.Control(func(fd uintptr) {
-			err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 8<<10)
-		}), err)
-	}}
-	conn, err := dialer.Dial("tcp", strings.TrimPrefix(r.URL, "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
-	req, err := http.NewRequest(http.MethodPost, r.URL+"/api/v1/messages/fetch", bytes.NewReader(w.proof(challenge(t, r))))
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("Content-Type", "application/json")
-	if err := req.Write(conn); err != nil {
-		t.Fatal(err)
-	}
-	return conn
 }

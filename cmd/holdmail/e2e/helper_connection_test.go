@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/http/httputil"
 	"strconv"
 	"strings"
@@ -114,4 +115,32 @@ func (c *connection) body(length int, chunked bool) ([]byte, error) {
 	c.answer = b.AvailableBuffer()[:length]
 	_, err := io.ReadFull(c.in, c.answer)
 	return c.answer, err
+}
+
+// converse sends head, and body after a 100 Continue, and returns the statuses of
+// all answers.
+func converse(t testing.TB, r *relay, head, body string) (statuses []int) {
+	t.Helper()
+	conn, err := net.Dial("tcp", strings.TrimPrefix(r.URL, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
+		t.Fatal(err)
+	}
+	in := bufio.NewReader(conn)
+	for text := head; ; text = body {
+		if _, err := io.WriteString(conn, text); err != nil {
+			t.Fatal(err)
+		}
+		resp, err := http.ReadResponse(in, nil)
+		if err != nil {
+			t.Fatalf("after %v: %v", statuses, err)
+		}
+		statuses = append(statuses, resp.StatusCode)
+		if resp.StatusCode != http.StatusContinue {
+			return statuses
+		}
+	}
 }

@@ -10,8 +10,6 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/clock"
-	"github.com/holdmail/holdmail/storage/redis"
-	"github.com/holdmail/holdmail/storage/redis/redistest"
 	"github.com/holdmail/holdmail/storage/storagetest"
 )
 
@@ -32,24 +30,6 @@ func checkRecount(t testing.TB, r *relay) (said storage.Totals) {
 	defer store.Close()
 	checkDeliveries(t, store)
 	return compareTotals(t, store)
-}
-
-// checkRedisRecount is checkRecount for relays on a Redis server.
-func checkRedisRecount(t testing.TB, server *redistest.Server) storage.Totals {
-	t.Helper()
-	store := openRedis(t, server)
-	defer store.Close()
-	return compareTotals(t, store)
-}
-
-// openRedis opens the store on a Redis server.
-func openRedis(t testing.TB, server *redistest.Server) *redis.Store {
-	t.Helper()
-	store, err := redis.Open(redis.Options{Options: storeOptions(), URL: server.URL, CopyBytes: 1 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return store
 }
 
 // compareTotals returns the totals of a store, which must equal a recount.

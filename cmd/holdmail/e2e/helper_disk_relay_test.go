@@ -1,3 +1,5 @@
+//go:build slow
+
 package e2e
 
 import (
@@ -155,4 +157,13 @@ func (c *diskRelay) audit(t testing.TB) map[string][]message {
 		t.FailNow()
 	}
 	return held
+}
+
+// refused records that the relay refused body.
+func (l *ledger) refused(body []byte, to ...wallet) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, w := range to {
+		l.entries[keyOf(w, body)].fate = lost
+	}
 }

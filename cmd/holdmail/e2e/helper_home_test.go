@@ -25,15 +25,6 @@ type homeComputer struct {
 	receiver *receiver
 }
 
-// newHomeComputer pairs a home computer with a relay that has the settings env. It
-// has no hook yet and does not pull.
-func newHomeComputer(t testing.TB, env ...string) *homeComputer {
-	t.Helper()
-	h := pairedHome(t, nil, env...)
-	h.receiver = startReceiver(t)
-	return h
-}
-
 // pairedHome is newHomeComputer without a receiver. The flags are those of
 // "holdmail pair".
 func pairedHome(t testing.TB, flags []string, env ...string) *homeComputer {

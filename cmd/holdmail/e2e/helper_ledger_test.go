@@ -88,15 +88,6 @@ func (l *ledger) posted(body []byte, ids []string, to ...wallet) error {
 	return nil
 }
 
-// refused records that the relay refused body.
-func (l *ledger) refused(body []byte, to ...wallet) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, w := range to {
-		l.entries[keyOf(w, body)].fate = lost
-	}
-}
-
 // removing records that w is about to remove ms or, if answered is set, that the
 // relay has removed them.
 func (l *ledger) removing(w wallet, ms []message, answered bool) {

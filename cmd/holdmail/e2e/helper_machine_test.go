@@ -1,8 +1,13 @@
+//go:build slow
+
 package e2e
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -47,4 +52,35 @@ func TestAMachineDoesNotKeepADiskBusy(t *testing.T) {
 	if len(failures) > 0 {
 		t.Error(failures)
 	}
+}
+
+// hideMounts starts this program again in a mount namespace of its own, if it runs as root. What the
+// tests mount then ends with them, even if they are killed.
+func hideMounts() error {
+	const hidden = "HOLDMAIL_E2E_MOUNTS_HIDDEN"
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	if os.Getenv(hidden) != "" {
+		os.Unsetenv(hidden) // a relay warns of a setting that it does not know
+		return errors.Join(shareMounts(), outliveTests())
+	}
+	unshare, err := exec.LookPath("unshare")
+	if err != nil {
+		return fmt.Errorf("as root the tests need unshare, of the package util-linux: %w", err)
+	}
+	err = syscall.Exec(unshare, append([]string{unshare, "--mount", "--"}, os.Args...), append(os.Environ(), hidden+"=1"))
+	return fmt.Errorf("starting the tests with unshare: %w", err)
+}
+
+// outliveTests starts a process that ends just after this one, and then unmounts what is left. This one
+// could not: it would wait for the FUSE disks that it served itself.
+func outliveTests() error {
+	last := exec.Command("cat")
+	input, err := last.StdinPipe()
+	if err != nil {
+		return err
+	}
+	atExit = append(atExit, func() { input.Close() }) // a killed process closes it, too
+	return last.Start()
 }

@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 )
 
@@ -13,32 +14,6 @@ type caller interface {
 
 // mailCalls are the calls of senders and owners, for benchmarks.
 type mailCalls struct{ caller }
-
-// rotation is a client that sends each request to the next relay, as a load balancer does.
-type rotation struct {
-	mailCalls
-	connections []*connection // one to each relay
-	next        int
-}
-
-// rotations returns n clients of the relays.
-func rotations(t testing.TB, n int, relays ...*relay) []*rotation {
-	t.Helper()
-	all := make([]*rotation, n)
-	for i := range all {
-		all[i] = &rotation{next: i}
-		all[i].mailCalls = mailCalls{all[i]}
-		for _, r := range relays {
-			all[i].connections = append(all[i].connections, r.connections(t, 1)...)
-		}
-	}
-	return all
-}
-
-func (r *rotation) call(method, path, contentType string, body []byte) ([]byte, error) {
-	r.next++
-	return r.connections[r.next%len(r.connections)].call(method, path, contentType, body)
-}
 
 // deposit posts an envelope.
 func (c mailCalls) deposit(packed []byte) error {
@@ -114,4 +89,33 @@ func textOf(answer []byte, name string) (string, error) {
 		return "", fmt.Errorf("no %s in %s", name, answer)
 	}
 	return string(text), nil
+}
+
+// notify makes a call to notify with a proof for this relay.
+func (r *relay) notify(t testing.TB, w wallet, members extra) answer {
+	t.Helper()
+	challenge, audience := r.boundChallenge(t, w)
+	all := extra{"audience": audience, "signature": w.sign("holdmail pickup\n" + audience + "\n" + challenge)}
+	for name, value := range members {
+		all[name] = value
+	}
+	return r.post(t, "/api/v1/notify", "application/json", string(w.proofWith(challenge, all)))
+}
+
+// wantEnvelopes fails the test unless the wallet fetches exactly these envelopes, in any order.
+func wantEnvelopes(t testing.TB, r *relay, w wallet, want []string) {
+	t.Helper()
+	mail, err := r.fetch(w)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, m := range mail {
+		got = append(got, m.Message)
+	}
+	slices.Sort(got)
+	want = slices.Sorted(slices.Values(want))
+	if !slices.Equal(got, want) {
+		t.Errorf("the wallet fetches %d envelopes, %d of them distinct; want %d", len(got), len(slices.Compact(got)), len(want))
+	}
 }

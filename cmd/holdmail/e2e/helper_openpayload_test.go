@@ -248,16 +248,6 @@ func (s payloadShelf) want(t testing.TB, envelopes ...string) {
 	}
 }
 
-// await is like want, after waiting for the right number of envelopes.
-func (s payloadShelf) await(t testing.TB, envelopes ...string) {
-	t.Helper()
-	eventually(t, 2*time.Minute, func() (bool, string) {
-		n := len(s.ids(t))
-		return n == len(envelopes), fmt.Sprintf("the %s has %d envelopes, want %d\n%s", s.name, n, len(envelopes), s.relay.log)
-	})
-	s.want(t, envelopes...)
-}
-
 func (s payloadShelf) acknowledgeAll(t testing.TB) {
 	t.Helper()
 	ids := slices.Sorted(slices.Values(s.ids(t)))

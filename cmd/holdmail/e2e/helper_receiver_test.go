@@ -1,3 +1,5 @@
+//go:build slow
+
 package e2e
 
 import (
@@ -138,4 +140,13 @@ func (r *receiver) await(t testing.TB, n int) (all []handled) {
 		t.Fatalf("the receiver handled %d requests, want %d; the last: %+v", len(all), n, all[len(all)-1])
 	}
 	return all
+}
+
+// newHomeComputer pairs a home computer with a relay that has the settings env. It
+// has no hook yet and does not pull.
+func newHomeComputer(t testing.TB, env ...string) *homeComputer {
+	t.Helper()
+	h := pairedHome(t, nil, env...)
+	h.receiver = startReceiver(t)
+	return h
 }

@@ -4,10 +4,14 @@ package e2e
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -104,4 +108,29 @@ func depositUntil(t testing.TB, r *relay, done <-chan struct{}) (deposits int) {
 		}
 		deposits++
 	}
+}
+
+// fetchSlowly sends a fetch for w and returns the connection before it reads the
+// answer. The kernel buffers only a few KiB of it.
+func (r *relay) fetchSlowly(t testing.TB, w wallet) net.Conn {
+	t.Helper()
+	dialer := net.Dialer{Control: func(_, _ string, c syscall.RawConn) (err error) {
+		return errors.Join(c.Control(func(fd uintptr) {
+			err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 8<<10)
+		}), err)
+	}}
+	conn, err := dialer.Dial("tcp", strings.TrimPrefix(r.URL, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	req, err := http.NewRequest(http.MethodPost, r.URL+"/api/v1/messages/fetch", bytes.NewReader(w.proof(challenge(t, r))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Content-Type", "application/json")
+	if err := req.Write(conn); err != nil {
+		t.Fatal(err)
+	}
+	return conn
 }

@@ -1,4 +1,4 @@
-//go:build load
+//go:build slow && load
 
 package e2e
 

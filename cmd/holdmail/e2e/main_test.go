@@ -26,12 +26,11 @@
 //	load_      relays that share a Redis server, under load
 //	helper_    what the tests share: a relay, a wallet, a home computer, a disk
 //
-// Tests that take minutes have the build tag slow. The script .ci/run adds them. The report of "make load" has
-// the build tag load.
+// Tests that take long, or need root or other programs than Go, have the build tag slow. "make check" runs them.
+// The report of "make load" also needs the build tag load.
 package e2e
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"io/fs"
@@ -39,7 +38,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"sync"
-	"syscall"
 	"testing"
 )
 
@@ -92,40 +90,9 @@ func buildAndRun(m *testing.M) int {
 	return code
 }
 
-// hideMounts starts this program again in a mount namespace of its own, if it runs as root. What the
-// tests mount then ends with them, even if they are killed.
-func hideMounts() error {
-	const hidden = "HOLDMAIL_E2E_MOUNTS_HIDDEN"
-	if os.Geteuid() != 0 {
-		return nil
-	}
-	if os.Getenv(hidden) != "" {
-		os.Unsetenv(hidden) // a relay warns of a setting that it does not know
-		return errors.Join(shareMounts(), outliveTests())
-	}
-	unshare, err := exec.LookPath("unshare")
-	if err != nil {
-		return fmt.Errorf("as root the tests need unshare, of the package util-linux: %w", err)
-	}
-	err = syscall.Exec(unshare, append([]string{unshare, "--mount", "--"}, os.Args...), append(os.Environ(), hidden+"=1"))
-	return fmt.Errorf("starting the tests with unshare: %w", err)
-}
-
-// outliveTests starts a process that ends just after this one, and then unmounts what is left. This one
-// could not: it would wait for the FUSE disks that it served itself.
-func outliveTests() error {
-	last := exec.Command("cat")
-	input, err := last.StdinPipe()
-	if err != nil {
-		return err
-	}
-	atExit = append(atExit, func() { input.Close() }) // a killed process closes it, too
-	return last.Start()
-}
-
 // build builds holdmail at path, with additional environment variables.
 func build(path string, settings ...string) error {
-	cmd := exec.Command("go", "build", "-o", path, "github.com/holdmail/holdmail/cmd/holdmail")
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", path, "github.com/holdmail/holdmail/cmd/holdmail")
 	cmd.Env = append(os.Environ(), settings...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("building holdmail: %w\n%s", err, out)

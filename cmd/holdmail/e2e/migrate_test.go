@@ -1,3 +1,5 @@
+//go:build slow
+
 package e2e
 
 import (
@@ -7,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -39,24 +40,6 @@ func fileAsReference(t testing.TB, s *redistest.Server, w wallet, packed []byte)
 		id, w.DID, quoted, time.Now().UTC().Format("2006-01-02T15:04:05.000Z")), "EX", ttl)
 	s.Do(t, "SADD", "didcomm:inbox:"+w.DID, id)
 	s.Do(t, "EXPIRE", "didcomm:inbox:"+w.DID, ttl)
-}
-
-// wantEnvelopes fails the test unless the wallet fetches exactly these envelopes, in any order.
-func wantEnvelopes(t testing.TB, r *relay, w wallet, want []string) {
-	t.Helper()
-	mail, err := r.fetch(w)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var got []string
-	for _, m := range mail {
-		got = append(got, m.Message)
-	}
-	slices.Sort(got)
-	want = slices.Sorted(slices.Values(want))
-	if !slices.Equal(got, want) {
-		t.Errorf("the wallet fetches %d envelopes, %d of them distinct; want %d", len(got), len(slices.Compact(got)), len(want))
-	}
 }
 
 // The reference service goes on while its mail is copied. What arrives meanwhile comes with the next run.

@@ -1,6 +1,9 @@
+//go:build slow
+
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -123,4 +126,14 @@ func TestOpenPayloadLiveClientsWithoutACopy(t *testing.T) {
 	wantPushed(t, pushed, first)
 	wantPushed(t, pushed, second)
 	r.awaitPayloadBytes(t, 3<<10, 3<<10) // for the ids
+}
+
+// await is like want, after waiting for the right number of envelopes.
+func (s payloadShelf) await(t testing.TB, envelopes ...string) {
+	t.Helper()
+	eventually(t, 2*time.Minute, func() (bool, string) {
+		n := len(s.ids(t))
+		return n == len(envelopes), fmt.Sprintf("the %s has %d envelopes, want %d\n%s", s.name, n, len(envelopes), s.relay.log)
+	})
+	s.want(t, envelopes...)
 }

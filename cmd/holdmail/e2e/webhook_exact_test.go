@@ -1,13 +1,12 @@
+//go:build slow
+
 package e2e
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -15,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // The receiver gets every request byte for byte.
@@ -116,34 +114,6 @@ func TestWebhookExpectContinue(t *testing.T) {
 	}
 	if got := h.receiver.await(t, 1)[0]; got.Size != 5 {
 		t.Errorf("%d bytes came, want 5", got.Size)
-	}
-}
-
-// converse sends head, and body after a 100 Continue, and returns the statuses of
-// all answers.
-func converse(t testing.TB, r *relay, head, body string) (statuses []int) {
-	t.Helper()
-	conn, err := net.Dial("tcp", strings.TrimPrefix(r.URL, "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
-	in := bufio.NewReader(conn)
-	for text := head; ; text = body {
-		if _, err := io.WriteString(conn, text); err != nil {
-			t.Fatal(err)
-		}
-		resp, err := http.ReadResponse(in, nil)
-		if err != nil {
-			t.Fatalf("after %v: %v", statuses, err)
-		}
-		statuses = append(statuses, resp.StatusCode)
-		if resp.StatusCode != http.StatusContinue {
-			return statuses
-		}
 	}
 }
 

@@ -1,0 +1,39 @@
+//go:build slow
+
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// While the disk at home is full, no result can be saved, so that nothing may be handed over.
+func TestWebhooksWaitForSpaceAtHome(t *testing.T) {
+	t.Parallel()
+	state := mountTmpfs(t)
+	h, p, hooks := homeWithProgram(t, []string{"--state", state}, "full")
+	h.deliver(t, hooks["full"], "before")
+	p.await(t, "/full", http.StatusOK, 1)
+	ballast := filepath.Join(state, "ballast")
+	fill(t, ballast)
+	for i := range 5 { // more than fits into the free pages of the file
+		h.deliver(t, hooks["full"], fmt.Sprint(i, strings.Repeat("x", 500_000)))
+	}
+	eventually(t, time.Minute, func() (bool, string) {
+		return strings.Contains(h.log.String(), "the journal cannot be written"), h.log.String()
+	})
+	if got := len(p.calls("/full", 0)); got > 2 {
+		t.Errorf("%d deliveries were handed over, want no second one whose result is not saved", got-1)
+	}
+	if err := os.Remove(ballast); err != nil {
+		t.Fatal(err)
+	}
+	p.await(t, "/full", http.StatusOK, 6)
+	h.drained(t)
+	p.await(t, "/full", http.StatusOK, 6)
+}
