@@ -99,7 +99,7 @@ func (c *Courier) Send(ctx context.Context, to Endpoint, m Message) error {
 		err = c.exchange(ctx, c.options.Clearnet, c.dialPublic, to, m)
 	}
 	if errors.Is(err, errNotPublic) {
-		err = c.sendPrivately(ctx, start, to, m)
+		err = c.sendPrivately(ctx, start, c.dialPrivate, to, m)
 	}
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx) // the reason for err

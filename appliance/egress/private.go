@@ -19,11 +19,11 @@ const unreachable = "no relay was reached: the endpoint's host is unknown, or in
 // Therefore every failure has the same message and is returned at the same time after start.
 // The caller must count the delivery as in progress until then, because a free slot would
 // reveal the failure. For the same reason the delivery reports no progress.
-func (c *Courier) sendPrivately(ctx context.Context, start time.Time, to Endpoint, m Message) error {
+func (c *Courier) sendPrivately(ctx context.Context, start time.Time, by dial, to Endpoint, m Message) error {
 	limit := c.options.Clearnet.Connect
 	m.Progress = func(int) {}
 	sending, cancel := context.WithDeadline(ctx, start.Add(limit))
-	err := c.exchange(sending, Timeouts{limit, limit}, c.dialPrivate, to, m)
+	err := c.exchange(sending, Timeouts{limit, limit}, by, to, m)
 	cancel()
 	if err == nil {
 		return nil

@@ -23,10 +23,10 @@ const unreachable = "no relay was reached: the endpoint's host is unknown, or in
 var brief = egress.Timeouts{Connect: time.Second, Total: time.Minute}
 
 // wantHidden sends to each of the hosts at the same time. It checks that each failure has the
-// same message and takes the same time.
+// same message and does not come early. TestPrivateFailuresTakeExactlyTheSameTime shows that none is late.
 func wantHidden(t *testing.T, c *egress.Courier, endpoints map[string]string) {
 	t.Helper()
-	const want, tolerance = 1100 * time.Millisecond, 500 * time.Millisecond // for busy machines
+	const want = 1100 * time.Millisecond
 	var g sync.WaitGroup
 	for name, endpoint := range endpoints {
 		g.Go(func() {
@@ -37,7 +37,7 @@ func wantHidden(t *testing.T, c *egress.Courier, endpoints map[string]string) {
 			if !ok || f.Party != egress.Host || f.Message != unreachable || f.Status != 0 || f.RetryAfter != 0 {
 				t.Errorf("%s: %v (%+v), want only: %s", name, err, f, unreachable)
 			}
-			if took < want || took > want+tolerance {
+			if took < want {
 				t.Errorf("%s: the failure came after %v, want %v", name, took, want)
 			}
 		})
@@ -74,6 +74,7 @@ func TestFailuresAtPrivateAddressesLookTheSame(t *testing.T) {
 		"a known name":        "https://nas.example:1",
 		"an unknown name":     "https://nobody.example",
 	})
+	c = egress.NewCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, TLS: ca.trust(), Clearnet: patient})
 	if _, err := send(t, c, answer(200, "thanks")); err != nil {
 		t.Errorf("a relay at an allowed address: %v", err)
 	}

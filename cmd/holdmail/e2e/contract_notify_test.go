@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -106,13 +107,15 @@ func TestNotificationsThroughPushServices(t *testing.T) {
 	r.start(t)
 	for name, s := range services {
 		t.Run(name, func(t *testing.T) {
+			began := time.Now()
 			ids := []string{mustDeposit(t, r, envelope(700, "first", s.owner))}
 			first := awaitPush(t, r, s.pushes)
 			for i := range 5 {
 				ids = append(ids, mustDeposit(t, r, envelope(700, fmt.Sprint(i), s.owner)))
 			}
+			intervals := int(time.Since(began) / (2 * time.Second)) // that ended between the deposits
 			second := awaitPush(t, r, s.pushes)
-			if pause := second.at.Sub(first.at); pause < 2*time.Second {
+			if pause := second.at.Sub(began); pause < 2*time.Second {
 				t.Errorf("two calls within %v, want at least 2s", pause)
 			}
 			for _, secret := range append(ids, s.owner.DID, s.owner.KeyID()) {
@@ -124,7 +127,7 @@ func TestNotificationsThroughPushServices(t *testing.T) {
 				t.Errorf("the phone shows %q", first.text)
 			}
 			time.Sleep(2500 * time.Millisecond)
-			if len(s.pushes) > 0 {
+			if len(s.pushes) > intervals {
 				t.Errorf("another call for no new mail: %+v", <-s.pushes)
 			}
 		})
@@ -136,8 +139,8 @@ func awaitPush(t testing.TB, r *relay, pushes <-chan push) push {
 	select {
 	case p := <-pushes:
 		return p
-	case <-time.After(30 * time.Second):
-		t.Fatalf("no call came within half a minute\n%s", r.log)
+	case <-time.After(2 * time.Minute):
+		t.Fatalf("no call came within two minutes\n%s", r.log)
 		return push{}
 	}
 }
@@ -146,7 +149,12 @@ func awaitPush(t testing.TB, r *relay, pushes <-chan push) push {
 func TestASlowURLDoesNotDelayDeposits(t *testing.T) {
 	t.Parallel()
 	ann := newWallet(t)
-	server := httptest.NewServer(http.HandlerFunc(neverAnswer))
+	var begun, ended atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		begun.Add(1)
+		defer ended.Add(1)
+		neverAnswer(w, r)
+	}))
 	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
 	r := newRelay(t, "HOLDMAIL_NOTIFY_INTERVAL=1")
 	file := filepath.Join(r.Dir, "owners")
@@ -155,13 +163,16 @@ func TestASlowURLDoesNotDelayDeposits(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	r.start(t)
-	start := time.Now()
-	for i := range 20 {
-		mustDeposit(t, r, envelope(700, fmt.Sprint(i), ann))
-	}
-	if took := time.Since(start); took > 5*time.Second {
-		t.Errorf("20 deposits took %v", took)
-	}
+	deposits, during := 0, 0
+	countDown(t, time.Minute, func() (int, string) {
+		calls := begun.Load()
+		deposits++
+		mustDeposit(t, r, envelope(700, fmt.Sprint(deposits), ann))
+		if ended.Load() < calls {
+			during++
+		}
+		return 20 - during, fmt.Sprintf("%d of %d deposits began and ended during one call to the URL", during, deposits)
+	})
 	r.stop(t)
 }
 

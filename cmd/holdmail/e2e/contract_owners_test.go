@@ -51,7 +51,7 @@ func TestTheMailboxCommandsChangeARunningRelay(t *testing.T) {
 	}
 	accepts := func(w wallet, want bool) {
 		t.Helper()
-		eventually(t, 10*time.Second, func() (bool, string) {
+		eventually(t, time.Minute, func() (bool, string) {
 			_, err := r.deposit(envelope(700, time.Now().String(), w))
 			return (err == nil) == want, r.log.String()
 		})

@@ -122,7 +122,7 @@ func TestMailExpiresWhenItsSenderOrItsRecipientSays(t *testing.T) {
 	if all, err := r.fetch(ann); err != nil || len(all) != 3 {
 		t.Errorf("%d messages, %v; want 3, because repeats are not stored", len(all), err)
 	}
-	eventually(t, 10*time.Second, func() (bool, string) {
+	eventually(t, time.Minute, func() (bool, string) {
 		hers, err := r.fetch(ann)
 		his, err2 := r.fetch(bob)
 		return err == nil && err2 == nil && len(hers) == 2 && len(his) == 0, fmt.Sprintf("ann has %d messages, bob %d; want 2 and 0", len(hers), len(his))

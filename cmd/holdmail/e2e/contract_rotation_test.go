@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -80,14 +79,8 @@ func TestAStolenKeyWorksForFiveSecondsAtMost(t *testing.T) {
 	p["wait"] = 60
 	go func() { waiting <- r.present(t, "fetch", p) }()
 	g.publish(new.DID, new.document())
-	replaced := time.Now()
-	eventually(t, time.Minute, func() (bool, string) {
-		a := r.present(t, "fetch", prove(t, r, stolen))
-		return a.Status == http.StatusUnauthorized, fmt.Sprintf("%d %s", a.Status, a.Body)
-	})
-	if took := time.Since(replaced); took > 6*time.Second {
-		t.Errorf("the old key was refused after %v, want five seconds", took)
-	}
+	time.Sleep(5 * time.Second) // on a busy machine the next call is later, and must fail all the more
+	wantRefusal(t, r.present(t, "fetch", prove(t, r, stolen)), http.StatusUnauthorized)
 	if _, err := r.deposit(envelope(600, "secret", new)); err != nil {
 		t.Fatal(err)
 	}

@@ -115,8 +115,9 @@ func TestDeliverDoesNotRevealThePrivateNetwork(t *testing.T) {
 			if len(says) != 1 {
 				t.Errorf("the answers differ: %q", says)
 			}
-			if spread > time.Second { // on a busy machine; the cases differ by up to ten
-				t.Errorf("the times differ by %v", spread)
+			// The tests of package egress show with a simulated clock that none comes later.
+			if first := slices.Min(times); first < 11*time.Second {
+				t.Errorf("an answer came after %v, want 11s for all", first)
 			}
 		})
 	}

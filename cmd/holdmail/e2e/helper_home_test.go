@@ -144,9 +144,9 @@ func (h *homeComputer) depth(t testing.TB) int {
 // drained returns once no delivery waits at the relay.
 func (h *homeComputer) drained(t testing.TB) {
 	t.Helper()
-	eventually(t, 3*time.Minute, func() (bool, string) { // longer than a lease
+	countDown(t, 3*time.Minute, func() (int, string) { // longer than a lease
 		depth := h.depth(t)
-		return depth == 0, fmt.Sprintf("%d deliveries wait\n%s", depth, h.log)
+		return depth, fmt.Sprintf("%d deliveries wait\n%s", depth, h.log)
 	})
 }
 

@@ -82,9 +82,9 @@ func (p *homeProgram) calls(path string, status int) []programCall {
 // await returns the requests for a path that were answered with a status, once there are n.
 func (p *homeProgram) await(t testing.TB, path string, status, n int) (calls []programCall) {
 	t.Helper()
-	eventually(t, 2*time.Minute, func() (bool, string) {
+	countDown(t, 2*time.Minute, func() (int, string) {
 		calls = p.calls(path, status)
-		return len(calls) >= n, path + " was not called"
+		return n - len(calls), path + " was not called"
 	})
 	if len(calls) > n {
 		t.Fatalf("%s was called %d times, want %d", path, len(calls), n)

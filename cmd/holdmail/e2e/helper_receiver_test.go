@@ -131,10 +131,10 @@ func (r *receiver) handled(t testing.TB) []handled {
 // await returns the handled requests once there are n. More than n fail the test.
 func (r *receiver) await(t testing.TB, n int) (all []handled) {
 	t.Helper()
-	eventually(t, 3*time.Minute, func() (bool, string) { // longer than a lease
+	countDown(t, 3*time.Minute, func() (int, string) { // longer than a lease
 		r.alive(t)
 		all = r.handled(t)
-		return len(all) >= n, "too few requests have come:\n" + r.log.String()
+		return n - len(all), "too few requests have come:\n" + r.log.String()
 	})
 	if len(all) > n {
 		t.Fatalf("the receiver handled %d requests, want %d; the last: %+v", len(all), n, all[len(all)-1])

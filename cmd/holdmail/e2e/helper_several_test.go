@@ -87,9 +87,9 @@ func (c *countedRelay) requests() []string {
 // awaitRequests waits until so many requests have come.
 func (c *countedRelay) awaitRequests(t *testing.T, count int) {
 	t.Helper()
-	eventually(t, 2*time.Minute, func() (bool, string) {
+	countDown(t, 2*time.Minute, func() (int, string) {
 		n := len(c.requests())
-		return n >= count, fmt.Sprintf("%d of %d copies have arrived", n, count)
+		return count - n, fmt.Sprintf("%d of %d copies have arrived", n, count)
 	})
 }
 

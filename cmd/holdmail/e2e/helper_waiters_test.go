@@ -59,7 +59,7 @@ func (r *relay) fillWithWaiters(b testing.TB, n int) (wallets []wallet, connecti
 		wallets[i] = newWallet(b)
 		c.mustWait(b, wallets[i])
 	}
-	eventually(b, 30*time.Second, func() (bool, string) {
+	eventually(b, time.Minute, func() (bool, string) {
 		if !r.canWait(b, "") {
 			return true, ""
 		}

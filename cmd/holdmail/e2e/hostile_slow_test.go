@@ -22,7 +22,8 @@ func sendSlowly(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// The relay has a minute, or half a minute for webhooks, for 1 KiB per second.
+// The relay has a minute, or half a minute for webhooks, for 1 KiB per second. Its answer never ends,
+// so each command must give up by itself. The tests of package client check when, with a simulated clock.
 func TestTricklingAnswersAreAborted(t *testing.T) {
 	t.Parallel()
 	url := hostileRelay(t, sendSlowly, sendSlowly)
@@ -32,10 +33,9 @@ func TestTricklingAnswersAreAborted(t *testing.T) {
 	} {
 		t.Run(strings.Join(args[:1], " "), func(t *testing.T) {
 			t.Parallel()
-			start := time.Now()
 			out, code := u.run(t, args...)
-			if took := time.Since(start); code == 0 || took > 70*time.Second {
-				t.Errorf("exit code %d after %v: %s", code, took, out)
+			if code == 0 {
+				t.Errorf("exit code 0, want a failure: %s", out)
 			}
 		})
 	}

@@ -131,9 +131,9 @@ func TestOpenPayloadLiveClientsWithoutACopy(t *testing.T) {
 // await is like want, after waiting for the right number of envelopes.
 func (s payloadShelf) await(t testing.TB, envelopes ...string) {
 	t.Helper()
-	eventually(t, 2*time.Minute, func() (bool, string) {
+	countDown(t, 2*time.Minute, func() (int, string) {
 		n := len(s.ids(t))
-		return n == len(envelopes), fmt.Sprintf("the %s has %d envelopes, want %d\n%s", s.name, n, len(envelopes), s.relay.log)
+		return max(len(envelopes)-n, n-len(envelopes)), fmt.Sprintf("the %s has %d envelopes, want %d\n%s", s.name, n, len(envelopes), s.relay.log)
 	})
 	s.want(t, envelopes...)
 }

@@ -276,9 +276,9 @@ func testSpread(t *testing.T, from *relay, relays []*relay) {
 		wantType(t, from.depositWith(t, "/didcomm", packed, nil), http.StatusOK)
 	}
 	for i, r := range relays {
-		eventually(t, 2*time.Minute, func() (bool, string) {
+		countDown(t, 2*time.Minute, func() (int, string) {
 			mail, err := r.fetch(owner)
-			return err == nil && len(mail) >= len(want[r]), fmt.Sprintf("%d of %d messages (%v)", len(mail), len(want[r]), err)
+			return len(want[r]) - len(mail), fmt.Sprintf("%d of %d messages (%v)", len(mail), len(want[r]), err)
 		})
 		mail, err := r.fetch(owner)
 		if err != nil {

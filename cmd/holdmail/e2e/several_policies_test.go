@@ -114,9 +114,9 @@ func TestCopiesArriveAfterACrashOfRedis(t *testing.T) {
 // awaitAt waits until a relay has all envelopes, and fails the test unless they have come in order.
 func (l *letters) awaitAt(t *testing.T, friend *countedRelay) {
 	t.Helper()
-	eventually(t, 2*time.Minute, func() (bool, string) {
+	countDown(t, 2*time.Minute, func() (int, string) {
 		mail, err := friend.fetch(l.owner)
-		return err == nil && len(mail) == len(l.sent), fmt.Sprintf("the friend has %d of %d messages (%v)", len(mail), len(l.sent), err)
+		return max(len(l.sent)-len(mail), len(mail)-len(l.sent)), fmt.Sprintf("the friend has %d of %d messages (%v)", len(mail), len(l.sent), err)
 	})
 	wantInOrder(t, friend.requests(), l.sent)
 }

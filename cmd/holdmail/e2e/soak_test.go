@@ -151,7 +151,7 @@ func (s *soak) finish(t *testing.T) {
 // awaitTravels waits until each envelope for traveller has arrived.
 func (s *soak) awaitTravels(t *testing.T) {
 	t.Helper()
-	eventually(t, 3*time.Minute, func() (bool, string) {
+	countDown(t, 3*time.Minute, func() (int, string) {
 		s.collectTravels(t)
 		missing := 0
 		for _, arrived := range s.travels {
@@ -159,7 +159,7 @@ func (s *soak) awaitTravels(t *testing.T) {
 				missing++
 			}
 		}
-		return missing == 0, fmt.Sprintf("%d of %d envelopes for another relay were acknowledged and are at neither\n%s", missing, len(s.travels), s.relay.log)
+		return missing, fmt.Sprintf("%d of %d envelopes for another relay were acknowledged and are at neither\n%s", missing, len(s.travels), s.relay.log)
 	})
 }
 

@@ -8,13 +8,14 @@ import (
 	"net/http"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
 
 // Two hundred senders deliver 1 MiB each at the same time. All succeed if they retry
-// when told to, and the relay stays below its default memory limit. This took 11 s on
-// two cores in December 2026. The time limit only ends a test that makes no progress.
+// when told to, and the relay stays below its default memory limit.
+// The time limit only ends a test that makes no progress.
 func TestTwoHundredLargeWebhooksAreKept(t *testing.T) {
 	const senders, limit = 200, 3 * time.Minute
 	h := newHomeComputer(t, "HOLDMAIL_HOOK_MAX_BYTES=536870912", "HOLDMAIL_HOOK_ADDRESS_BYTES=536870912")
@@ -50,17 +51,19 @@ func sendAtOnce(t *testing.T, r *relay, path string, senders int, limit time.Dur
 	var (
 		g        sync.WaitGroup
 		mu       sync.Mutex // guards refused
-		deadline = time.Now().Add(limit)
+		began    = time.Now()
+		progress atomic.Int64 // when the last sender got through, since began
 	)
 	for i := range senders {
 		g.Go(func() {
 			for body := random(i, 1<<20); ; {
 				a, err := r.call(http.MethodPost, path, "application/octet-stream", body)
 				if err == nil && a.Status == http.StatusOK {
+					progress.Store(int64(time.Since(began)))
 					return
 				}
-				if time.Now().After(deadline) {
-					t.Errorf("sender %d is not through after %v: %d %s, %v", i, limit, a.Status, a.Body, err)
+				if time.Since(began)-time.Duration(progress.Load()) > limit {
+					t.Errorf("sender %d: nobody got through within %v: %d %s, %v", i, limit, a.Status, a.Body, err)
 					return
 				}
 				// A sender that is refused while it still sends may get an error

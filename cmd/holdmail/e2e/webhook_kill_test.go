@@ -178,13 +178,16 @@ func (k *killer) killReceiver(t *testing.T) {
 // first messages.
 func (k *killer) drain(t *testing.T, messages int) {
 	t.Helper()
-	eventually(t, 3*time.Minute, func() (bool, string) {
+	countDown(t, 3*time.Minute, func() (int, string) {
 		depth, numbers := k.home.depth(t), map[string]bool{}
 		for _, got := range k.home.receiver.handled(t) {
 			numbers[got.Number] = true
 		}
-		released := k.release(t) // after the count, since the last message may be held
-		return depth == 0 && len(numbers) >= messages && !released, fmt.Sprintf("%d deliveries wait at the relay, and %d of %d messages were handled\n%s", depth, len(numbers), messages, k.home.log)
+		left := depth + max(0, messages-len(numbers))
+		if k.release(t) { // after the count, since the last message may be held
+			left++
+		}
+		return left, fmt.Sprintf("%d deliveries wait at the relay, and %d of %d messages were handled\n%s", depth, len(numbers), messages, k.home.log)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,8 +38,10 @@ func TestWebhookWaitsForAProgramThatIsNotReady(t *testing.T) {
 			t.Errorf("answered %d, want 200, because the delivery is kept", a.Status)
 		}
 	}
-	p.await(t, "/n8n", 0, 3) // one that waits does not hold back the next
-	h.drained(t)             // nor does it take space at the relay
+	eventually(t, time.Minute, func() (bool, string) { // one that waits does not hold back the next
+		return slices.ContainsFunc(p.calls("/n8n", 0), func(c programCall) bool { return c.Body == "3" }), h.log.String()
+	})
+	h.drained(t) // nor does it take space at the relay
 	h.deliver(t, hooks["other"], "x")
 	p.await(t, "/other", http.StatusOK, 1)
 	h.kill(t)
