@@ -34,6 +34,7 @@ contents:
   - { src: changelog.gz, dst: /usr/share/doc/holdmail/changelog.gz, file_info: { mode: 0644 } }
   - { src: lintian-overrides, dst: /usr/share/lintian/overrides/holdmail, file_info: { mode: 0644 } }
 scripts:
+  preinstall: preinst
   postinstall: postinst
   preremove: prerm
   postremove: postrm
