@@ -2,6 +2,9 @@
 # Installs holdmail, upgrades it or removes it. "sh install.sh --help" explains how.
 set -eu
 
+# The URL of the folder with the release. packaging/dist writes it into the copy that is published.
+published=''
+
 usage() {
 	cat <<'END'
 usage: sh install.sh [--run | --pull] [--prefix DIR] [--dry-run]
@@ -12,8 +15,8 @@ Installs holdmail, or upgrades it, and starts it:
   as root, without systemd   /usr/local/bin/holdmail
   as any other user          ~/.local/bin/holdmail, as a user service
 
-The binary is the one in the folder of this script. Without one, the script builds the
-source code in that folder if there is Go 1.26, and otherwise downloads the latest release.
+In a checkout, the script builds the source code, and downloads Go 1.26 if there is none.
+In an unpacked release, it takes the binary there. Elsewhere it downloads a release.
 
   --run         if the relay does not run as a service, run it in the foreground
   --pull        on a home computer, not as root: install ~/.local/bin/holdmail,
@@ -25,7 +28,8 @@ source code in that folder if there is Go 1.26, and otherwise downloads the late
   --dry-run     print the commands that would change something, and run none of them
   --help        print this text
 
-HOLDMAIL_RELEASES is the URL of the folder with the release, if it is not the project's.
+HOLDMAIL_RELEASES is the URL of the folder with a release, if this script is not from there.
+HOLDMAIL_GO_DOWNLOADS is the URL of a mirror of Go's downloads.
 END
 }
 
@@ -61,45 +65,68 @@ manager() {
 
 # find_files sets $files to a folder with the binary and the folder systemd.
 find_files() {
-	if [ -n "$here" ] && [ -f "$here/holdmail" ]; then
-		files=$here
-	elif [ -n "$here" ] && [ -f "$here/go.mod" ] && has_go; then
+	# If the script comes through a pipe, the current folder has nothing to do with it.
+	case ${0##*/} in
+	install.sh) here=$(cd "$(dirname "$0")" && pwd -P) ;;
+	*) here= ;;
+	esac
+	# In a folder such as /tmp, any user may have put files beside the script.
+	open=$([ -z "$here" ] || find "$here" -prune -perm -0002)
+	find_board
+	if [ -n "$here" ] && [ -f "$here/go.mod" ]; then
+		[ -z "$open" ] || die "every user may change the source code in $here; if you trust it, run chmod -R o-w on that folder"
 		build
+	elif [ -n "$here" ] && [ -z "$open" ] && [ -f "$here/holdmail" ]; then
+		files=$here
+		check_width
 	else
 		download
 	fi
+	unset HOLDMAIL_RELEASES HOLDMAIL_GO_DOWNLOADS # the relay warns about settings that it does not know
 }
 
-# has_go also finds Go where its own instructions install it, because sudo may remove that
-# from PATH. Go 1.21 and later download the version that go.mod names.
-has_go() {
-	PATH=$PATH:/usr/local/go/bin
-	found=$(cd "$here" && go env GOVERSION 2>/dev/null) || found=
-	minor=${found#go1.}
-	minor=${minor%%[!0-9]*}
-	[ "${minor:-0}" -ge 26 ] && return
-	say "there is no Go 1.26 to build the source code, so this installs the latest release"
-	return 1
+# find_board goes by the system and not by its kernel, which has 64 bits on many a 32-bit
+# Raspberry Pi OS. systemd filters the calls only of programs that are of its own kind.
+find_board() {
+	bits=$(getconf LONG_BIT 2>/dev/null) || bits=
+	board='' goarch='' goarm=''
+	case $(uname -m)/$bits in
+	x86_64/32) goarch=386 ;;
+	x86_64/*) board=amd64 goarch=amd64 ;;
+	aarch64/32 | armv[78]*) board=armv7 goarch=arm goarm=7 ;;
+	aarch64/*) board=arm64 goarch=arm64 ;;
+	armv6*) board=armv6 goarch=arm goarm=6 ;;
+	esac
+}
+
+# check_width refuses a 64-bit binary on a 32-bit board. The fifth byte of an ELF file tells.
+check_width() {
+	[ "$goarch" != arm ] || [ "$(head -c 5 "$files/holdmail")" != "$(printf '\177ELF\002')" ] ||
+		die "$files/holdmail has 64 bits, and this system has 32: use holdmail-linux-$board.tar.gz"
 }
 
 # build also works if the source code belongs to another user, where git fails by default.
 build() {
+	[ -f "$here/packaging/with-go" ] || die "$here is not a whole checkout of holdmail: clone it again, or move this script out of it"
 	version=$(git -c safe.directory="$here" -C "$here" describe --tags --always --dirty 2>/dev/null) || version=
-	say "building holdmail $version from the source code in $here; this can take minutes"
+	say "building holdmail ${version:+$version }from the source code in $here; this can take minutes"
 	files=$work
-	[ $dry = no ] || return 0
-	(cd "$here" && CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$version" -o "$work/holdmail" ./cmd/holdmail)
+	if [ $dry = yes ]; then
+		sh "$here/packaging/with-go" --dry-run
+		return
+	fi
+	sh "$here/packaging/with-go" true # has error messages of its own
+	CGO_ENABLED=0 GOOS=linux GOARCH=$goarch GOARM=$goarm sh "$here/packaging/with-go" \
+		go build -C "$here" -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$version" -o "$work/holdmail" ./cmd/holdmail ||
+		die "the build failed, and nothing was installed. It needs the network for Go's modules, free memory, and space in ${TMPDIR:-/tmp} and in $HOME: correct the cause above, and run this command again"
 	cp -r "$here/systemd" "$here/packaging/share" "$work/"
 }
 
 download() {
-	case $(uname -m) in
-	x86_64) board=amd64 ;;
-	aarch64) board=arm64 ;;
-	armv7* | armv8*) board=armv7 ;;
-	armv6*) board=armv6 ;;
-	*) die "there is no release for $(uname -m): build holdmail from its source code with Go 1.26" ;;
-	esac
+	releases=${HOLDMAIL_RELEASES:-$published}
+	[ -n "$releases" ] ||
+		die "nothing to install: run \"sh install.sh\" in a checkout or an unpacked release that other users cannot change, or name the URL of a release in HOLDMAIL_RELEASES"
+	[ -n "$board" ] || die "there is no release for $(uname -m)${bits:+ with $bits bits}: run this script in a checkout of the source code"
 	archive=holdmail-linux-$board.tar.gz
 	files=$work/holdmail
 	say "downloading $releases/$archive"
@@ -207,7 +234,25 @@ install_unit() { # install_unit FILE UNIT SETTINGS
 	[ -e "$settings/$3" ] || change mv "$settings/$3.new" "$settings/$3"
 }
 
+# admit_operator lets the user behind sudo see the status of a new relay. It needs a group
+# that is this user's alone, as Debian makes them.
+admit_operator() {
+	[ "$(id -u)" -eq 0 ] && [ "${SUDO_USER:-root}" != root ] && [ ! -e "$units/holdmail.service" ] || return 0
+	[ "$(id -gn "$SUDO_USER")" = "$SUDO_USER" ] || return 0
+	[ $dry = yes ] || sed "s/@GROUP@/$(id -g "$SUDO_USER")/" "$files/systemd/operator.conf" >"$work/operator.conf"
+	change install -D -m 0644 "$work/operator.conf" "$units/holdmail.service.d/operator.conf"
+}
+
+# start_failure prints why the relay does not start. systemd forgets the reason while it tries again.
+start_failure() {
+	while state=$(manager show --property SubState,StatusText holdmail) && say "$state" | grep -q '^SubState=start'; do
+		sleep 1
+	done
+	say "$state" | sed -n 's/^StatusText=//p'
+}
+
 install_service() {
+	admit_operator
 	unit=holdmail.service
 	[ "$(id -u)" -eq 0 ] || unit=holdmail-user.service
 	install_unit $unit holdmail.service holdmail.env
@@ -222,7 +267,7 @@ install_service() {
 	change manager enable --quiet holdmail
 	stopped=no
 	change manager restart holdmail ||
-		die "the relay does not start: $(manager show --value --property StatusText holdmail); see $log"
+		die "the relay does not start: $(start_failure); see $log"
 	change with_settings "$bin/holdmail" selftest || die "the relay runs, but its selftest fails; see $log"
 	address=$(hostname -I 2>/dev/null | cut -d ' ' -f 1) || address=
 	address=http://${address:-127.0.0.1}:$(setting ARCHON_DIDCOMM_PORT 4236)
@@ -263,6 +308,41 @@ install_pull() {
 	say "or instead, for the machine:   sudo $bin/holdmail setup --pull $(id -un)"
 }
 
+# restart_pull restarts the services of holdmail pull that run the binary that was replaced.
+restart_pull() {
+	[ -z "$prefix" ] || return 0
+	! pulls --user || restart_with systemctl --user restart holdmail-pull
+	pulls --system || return 0
+	if [ "$(id -u)" -eq 0 ]; then
+		restart_with systemctl restart holdmail-pull
+	else
+		restart_with sudo systemctl restart holdmail-pull
+	fi
+}
+
+pulls() { # pulls --user|--system
+	systemctl "$1" is-active --quiet holdmail-pull 2>/dev/null &&
+		systemctl "$1" show --property ExecStart holdmail-pull | grep -qF "path=$bin/holdmail "
+}
+
+restart_with() { # restart_with COMMAND...
+	say "restarting holdmail pull"
+	change "$@" || die "the new version is installed, but holdmail pull does not run it yet: run $*"
+}
+
+# run_in_foreground becomes the relay. Another process runs the selftest once the relay answers.
+run_in_foreground() {
+	cleanup
+	trap - EXIT
+	[ $dry = no ] || return 0
+	(
+		while sleep 1 && kill -0 $$ 2>/dev/null; do
+			! "$bin/holdmail" health >/dev/null 2>&1 || exec "$bin/holdmail" selftest
+		done &
+	)
+	exec "$bin/holdmail" serve
+}
+
 # --- uninstall
 
 uninstall() {
@@ -274,7 +354,7 @@ uninstall() {
 	[ "$(id -u)" -ne 0 ] || remove_onion_service
 	change rm -rf "$bin/holdmail" "$units/holdmail.service" "$units/holdmail-pull.service" \
 		"$units/holdmail-backup.service" "$units/holdmail-backup.timer" \
-		"$units/holdmail.service.d/retries.conf" "$units/holdmail.service.d/tor.conf"
+		"$units/holdmail.service.d/retries.conf" "$units/holdmail.service.d/tor.conf" "$units/holdmail.service.d/operator.conf"
 	[ ! -d "$units/holdmail.service.d" ] || change rmdir "$units/holdmail.service.d" 2>/dev/null || true # has files of others
 	change manager daemon-reload 2>/dev/null || true
 	remove_help
@@ -282,6 +362,10 @@ uninstall() {
 		purge
 	else
 		say "kept: mail in $data, settings in $settings; --purge removes them"
+	fi
+	# The unit of the script has hidden that of the Debian package, which now takes over.
+	if [ "$(id -u)" -eq 0 ] && [ -e /usr/bin/holdmail ] && [ $service = yes ]; then
+		change manager enable --quiet --now holdmail
 	fi
 }
 
@@ -369,13 +453,19 @@ check_arguments() {
 	else
 		[ $purge = no ] || die "--purge can only be used with --uninstall"
 	fi
-	[ -n "$prefix" ] || [ ! -e /usr/bin/holdmail ] || die "holdmail was installed as a Debian package: use apt to upgrade or remove it"
+}
+
+# check_package lets the script remove its own installation beside the Debian package, and nothing else.
+check_package() {
+	[ -z "$prefix" ] && [ -e /usr/bin/holdmail ] || return 0
+	[ "$remove$purge" = yesno ] && { [ -e "$bin/holdmail" ] || grep -qsF "$bin/holdmail" "$units/holdmail.service"; } && return
+	die "holdmail was installed as a Debian package: use apt to upgrade or remove it"
 }
 
 # main is called in the last line, which is valid only as a whole. So the script does nothing if
 # a download of it is cut off.
 main() {
-	run=no pull=no remove=no purge=no dry=no prefix='' work='' stopped=no
+	run=no pull=no remove=no purge=no dry=no prefix='' work='' stopped=no foreground=no
 	while [ $# -gt 0 ]; do
 		case $1 in
 		--run) run=yes ;;
@@ -398,20 +488,13 @@ main() {
 	done
 	check_arguments
 	find_folders
+	check_package
 	share=${bin%/bin}/share
 	if [ $remove = yes ]; then
 		uninstall
 		exit 0
 	fi
 
-	# If the script comes through a pipe, the current folder has nothing to do with it.
-	case ${0##*/} in
-	install.sh) here=$(cd "$(dirname "$0")" && pwd -P) ;;
-	*) here= ;;
-	esac
-	# In a folder such as /tmp, any user may have put a binary beside the script.
-	[ -z "$here" ] || [ -z "$(find "$here" -prune -perm -0002)" ] || here=
-	releases=${HOLDMAIL_RELEASES:-https://github.com/holdmail/holdmail/releases/latest/download}
 	trap cleanup EXIT
 	trap 'exit 1' HUP INT TERM PIPE
 	work=$(mktemp -d)
@@ -423,15 +506,18 @@ main() {
 		install_pull
 	elif [ $service = yes ]; then
 		install_service
-		[ $run = no ] || say "--run was ignored, because the relay runs as a service"
 	elif [ $run = yes ]; then
-		cleanup
-		trap - EXIT
-		[ $dry = yes ] || exec "$bin/holdmail" serve
+		foreground=yes
 	else
 		say "start it with: $bin/holdmail serve"
 	fi
+	case :$PATH: in
+	*:"$bin":*) ;;
+	*) say "let this shell find holdmail:  export PATH=\"\$PATH:$bin\"" ;;
+	esac
 	change sync # until then a power cut could undo the installation
+	restart_pull
+	[ $foreground = no ] || run_in_foreground
 }
 
 { main "$@"; }

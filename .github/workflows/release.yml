@@ -25,6 +25,8 @@ jobs:
           check-latest: true
           cache: false
       - run: make dist
+        env:
+          HOLDMAIL_RELEASES: ${{ github.server_url }}/${{ github.repository }}/releases/latest/download
       - name: publish the image
         run: |
           packaging/docker/context image
