@@ -37,6 +37,12 @@ type box struct {
 // boot boots a Debian with some packages. The test's end shuts it down.
 func boot(t *testing.T, release string, packages ...string) box {
 	t.Helper()
+	return bootWith(t, release, nil, packages)
+}
+
+// bootWith is like boot, and lets the box read folders of this machine, each given as PATH:INSIDE.
+func bootWith(t *testing.T, release string, folders, packages []string) box {
+	t.Helper()
 	dist, err := filepath.Abs("../../dist")
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +53,11 @@ func boot(t *testing.T, release string, packages ...string) box {
 			t.Errorf("shutting the box down: %v\n%s", err, out)
 		}
 	})
-	up := exec.CommandContext(t.Context(), "./debian-box", append([]string{"up", "--bind", dist, "--bind", "/bin/busybox", b.folder}, packages...)...)
+	args := []string{"up"}
+	for _, path := range append(folders, dist, "/bin/busybox") {
+		args = append(args, "--bind", path)
+	}
+	up := exec.CommandContext(t.Context(), "./debian-box", append(append(args, b.folder), packages...)...)
 	up.Env = append(os.Environ(), "DEBIAN_BOX_RELEASE="+release)
 	if out, err := up.CombinedOutput(); err != nil {
 		t.Fatalf("booting %s: %v\n%s", release, err, out)
@@ -115,14 +125,15 @@ func (b box) fails(t *testing.T, script, want string) {
 // await repeats a script until it succeeds.
 func (b box) await(t *testing.T, limit time.Duration, script string) {
 	t.Helper()
-	tick := time.NewTicker(200 * time.Millisecond)
+	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for deadline := time.Now().Add(limit); ; <-tick.C {
+		late := time.Now().After(deadline) // before the try, which may itself take long
 		out, err := b.try(t, script)
 		if err == nil {
 			return
 		}
-		if time.Now().After(deadline) {
+		if late {
 			t.Fatalf("%s: not within %v: %s: %v\n%s\n%s", b.release, limit, script, err, out, b.log(t))
 		}
 	}

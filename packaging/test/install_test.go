@@ -40,10 +40,7 @@ func TestOneCommandInstallsTheRelease(t *testing.T) {
 				t.Errorf("the installer does not print %q:\n%s", want, out)
 			}
 		}
-		out = b.run(t, "mkdir /root/source; touch /root/source/go.mod; cp $DIST/install.sh /root/source; sh /root/source/install.sh")
-		if want := "there is no Go 1.26 to build the source code, so this installs the latest release\n"; !strings.Contains(out, want) {
-			t.Errorf("in a source tree the installer does not print %q:\n%s", want, out)
-		}
+		b.fails(t, "env -u HOLDMAIL_RELEASES sh <$DIST/install.sh", "nothing to install") // it was built without an address
 		if warnings := b.run(t, "systemd-analyze verify holdmail.service 2>&1; journalctl --quiet --grep 'Unknown [k]ey' || true"); warnings != "" {
 			t.Errorf("%s warns about the unit:\n%s", b.release, warnings)
 		}
@@ -244,7 +241,8 @@ func TestThePackagesFollowDebiansPolicy(t *testing.T) {
 	}
 }
 
-// The second build is in another folder, with other permissions and in another time zone.
+// The second build is in another folder, with other permissions and in another time zone. It is for an
+// address, which changes only the installer.
 func TestTwoBuildsGiveTheSameBytes(t *testing.T) {
 	t.Parallel()
 	copied := filepath.Join(t.TempDir(), "copy")
@@ -253,8 +251,13 @@ export VERSION=$(git describe --tags --always --dirty) SOURCE_DATE_EPOCH=$(git l
 umask 077
 mkdir "$0"
 git ls-files -z | tar -c --null -T - | tar -x --no-same-permissions -C "$0"
-"$0/packaging/dist"
-diff dist/SHA256SUMS "$0/dist/SHA256SUMS"`, copied)
+HOLDMAIL_RELEASES=file://$0/dist "$0/packaging/dist"
+diff -I ' install.sh$' dist/SHA256SUMS "$0/dist/SHA256SUMS"
+diff -I '^published=' dist/install.sh "$0/dist/install.sh"
+cd "$0/dist"
+sha256sum --check SHA256SUMS
+sh -s -- --prefix installed <install.sh
+installed/bin/holdmail version`, copied)
 	build.Dir = "../.."
 	build.Env = append(os.Environ(), "TZ=Asia/Tokyo", "LC_ALL=C.UTF-8")
 	if out, err := build.CombinedOutput(); err != nil {

@@ -3,6 +3,7 @@
 package test
 
 import (
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -30,7 +31,7 @@ for i in 1 2 3 4 5; do systemctl restart holdmail; done`)
 		// A changed address or port is no reason to fail, and the old port is closed.
 		b.run(t, `echo ARCHON_BIND_ADDRESS=127.0.0.1 >>/etc/holdmail/holdmail.env; systemctl restart holdmail; `+selftest)
 		b.run(t, `echo ARCHON_DIDCOMM_PORT=4300 >>/etc/holdmail/holdmail.env; systemctl restart holdmail
-`+selftest+` http://127.0.0.1:4300; ! ss -lnt | grep :4236; systemctl stop holdmail; ! ss -lnt | grep :4300`)
+`+selftest+` http://127.0.0.1:4300; test -z "$(ss -lnt | grep :4236)"; systemctl stop holdmail; ! ss -lnt | grep :4300`)
 	})
 }
 
@@ -42,8 +43,9 @@ func TestSystemctlStatusSaysHowTheRelayIs(t *testing.T) {
 	b.await(t, recovery, "systemctl status holdmail | grep 'Status: \"1 of 500000 messages, [0-9]* bytes of 256 MiB\"'")
 	b.run(t, "echo ARCHON_BIND_ADDRESS=192.0.2.7 >>/etc/holdmail/holdmail.env")
 	b.fails(t, "systemctl restart holdmail", "")
-	b.run(t, "systemctl status holdmail | grep 'Status: \"listening on 192.0.2.7:4236: .*cannot assign requested address\"'")
-	b.await(t, recovery, "holdmail doctor | grep 'WRONG the service cannot start: listening on 192.0.2.7:4236: '") // between two tries
+	// systemd forgets the status during each try.
+	b.await(t, recovery, "systemctl status holdmail | grep 'Status: \"listening on 192.0.2.7:4236: .*cannot assign requested address\"'")
+	b.await(t, recovery, "holdmail doctor | grep 'WRONG the service cannot start: listening on 192.0.2.7:4236: '")
 	b.run(t, "echo ARCHON_DIDCOMM_PORT=no >>/etc/holdmail/holdmail.env")
 	b.fails(t, "systemctl restart holdmail", "")
 	b.run(t, "systemctl status holdmail | grep 'Status: \".*ARCHON_DIDCOMM_PORT'")
@@ -59,9 +61,7 @@ func TestTheWatchdogRestartsARelayThatHangs(t *testing.T) {
 	install(t, b)
 	b.run(t, "systemctl kill -s STOP holdmail")
 	b.await(t, recovery, `systemctl show -p NRestarts holdmail | grep -v =0; `+selftest)
-	if log := b.run(t, "journalctl --unit holdmail"); !strings.Contains(log, "Watchdog timeout") {
-		t.Errorf("the watchdog did not restart the relay:\n%s", log)
-	}
+	b.await(t, recovery, "journalctl --unit holdmail | grep 'Watchdog timeout'")
 }
 
 // The relay goes on with reading after a failed sync. Only a restart shows what is on the disk.
@@ -114,4 +114,51 @@ PrivateUsers=no
 `)
 	b.run(t, "systemctl daemon-reload; systemctl restart holdmail; "+selftest+" http://127.0.0.1:443")
 	b.runAs(t, "ann", "/usr/local/bin/holdmail status")
+}
+
+func TestTheUserBehindSudoSeesTheStatusAndNoMail(t *testing.T) {
+	onEachRelease(t, func(t *testing.T, b box) {
+		b.run(t, "useradd --create-home ann; useradd --create-home eve; "+unpack+"SUDO_USER=ann sh install.sh; systemctl restart holdmail")
+		b.runAs(t, "ann", "holdmail status")
+		b.fails(t, "runuser -u ann holdmail backup /home/ann/mail.db", "only root and the user of the relay")
+		b.fails(t, "SUDO_USER=eve sh /root/holdmail/install.sh; runuser -u eve holdmail status", "belongs to another user")
+	})
+}
+
+// The relay makes some system calls only for these rare jobs.
+func TestTheUnitAllowsRecoveryCompactionAndBackup(t *testing.T) {
+	t.Parallel()
+	for _, release := range releases() {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			// The mail is on a real disk. The box's own file system is an overlay, and through the mount
+			// that Debian 13 gives a dynamic user, mincore calls all pages of an overlay cached.
+			disk, err := os.MkdirTemp("/var/tmp", "holdmail-")
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { os.RemoveAll(disk) })
+			b := bootWith(t, release, []string{disk + ":/var/lib/private"}, []string{"strace"})
+			b.run(t, "mount -o remount,bind,rw /var/lib/private")
+			install(t, b)
+			deposit(t, b)
+			const logged = "journalctl --unit holdmail | grep "
+
+			b.run(t, `systemd-run --quiet --unit disk strace --quiet=all --output /root/calls --follow-forks --trace fdatasync \
+	--inject fdatasync:error=EIO --attach "$(systemctl show --value -p MainPID holdmail)"`)
+			b.await(t, recovery, `curl -s http://127.0.0.1:4236/api/v1/messages \
+	-d '{"protected":"e30","ciphertext":"'$(date +%N)000'","recipients":[{"header":{"kid":"did:cid:bob#1"}}]}' | grep 'failed write'
+pkill strace`)
+			b.await(t, recovery, logged+"'writing goes on'; "+selftest)
+			b.run(t, "systemctl show -p NRestarts holdmail | grep -x NRestarts=0")
+
+			// The file is mostly free, as after a flood.
+			b.run(t, "systemctl stop holdmail; truncate --size +100M /var/lib/holdmail/holdmail.db; systemctl start holdmail")
+			b.await(t, recovery, logged+"'gave the free space in the file of the store back'")
+
+			b.run(t, "systemctl start holdmail-backup; holdmail check /var/lib/holdmail-backups/holdmail-0001.db")
+			b.run(t, "! "+logged+"'not permitted'")
+			fetch(t, b, "")
+		})
+	}
 }

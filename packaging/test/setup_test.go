@@ -5,7 +5,6 @@ package test
 import (
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestMailMovesToAnotherDisk(t *testing.T) {
@@ -25,7 +24,7 @@ func TestMailMovesToAnotherDisk(t *testing.T) {
 		// The disk is missing for a while, and another machine has given it to another user.
 		b.run(t, "systemctl stop holdmail; umount /mnt/usb; chown -R 4242 /root/disk/holdmail")
 		b.fails(t, "systemctl start holdmail", "exited with error code")
-		b.await(t, 2*time.Minute, tries)
+		b.await(t, recovery, tries)
 		b.fails(t, "holdmail doctor", "the folder with the mail, /mnt/usb/holdmail, is missing")
 		b.run(t, "test -z \"$(ls /mnt/usb)\"; mount --bind /root/disk /mnt/usb")
 		b.await(t, recovery, selftest)
@@ -53,7 +52,7 @@ func TestTheHomeComputerPullsWithoutALogin(t *testing.T) {
 	// The error names the file with the missing settings, and the service starts once they are there.
 	const missing = "HOLDMAIL_PULL_RELAY and HOLDMAIL_PULL_TO must be set in /home/ann/.config/holdmail/pull.env"
 	b.fails(t, program+" setup --pull ann", "journalctl -u holdmail-pull")
-	b.run(t, "journalctl --unit holdmail-pull | grep '"+missing+"'")
+	b.await(t, recovery, "journalctl --unit holdmail-pull | grep '"+missing+"'")
 	b.write(t, "home/ann/.config/holdmail/pull.env", "HOLDMAIL_PULL_RELAY=http://127.0.0.1:4236\nHOLDMAIL_PULL_TO=http://127.0.0.1:3000/{hook}\n")
 	b.runAs(t, "ann", program+" hook new github")
 	b.await(t, recovery, "systemctl status holdmail-pull | grep 'Status: \"waiting for deliveries\"'")

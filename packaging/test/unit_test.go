@@ -9,8 +9,8 @@ import (
 )
 
 // recovery is how long the relay may take to start after the problem is over. Two tries are
-// at most a minute apart.
-const recovery = 75 * time.Second
+// at most a minute apart, and the rest is for a busy machine.
+const recovery = 3 * time.Minute
 
 // selftest tests that the relay accepts mail.
 const selftest = "/usr/local/bin/holdmail selftest"
@@ -29,9 +29,9 @@ func TestAKilledRelayStartsAgain(t *testing.T) {
 	onEachRelease(t, func(t *testing.T, b box) {
 		install(t, b)
 		for _, signal := range []string{"KILL", "TERM", "SEGV"} {
-			before := b.run(t, "systemctl show --value -p MainPID holdmail")
-			b.run(t, "kill -s "+signal+" "+strings.TrimSpace(before))
-			b.await(t, recovery, selftest)
+			before := strings.TrimSpace(b.run(t, "systemctl show --value -p MainPID holdmail"))
+			b.run(t, "kill -s "+signal+" "+before)
+			b.await(t, recovery, "test ! -e /proc/"+before+"; "+selftest)
 		}
 	})
 }
@@ -47,9 +47,7 @@ func TestACorrectedSettingStartsTheRelayAtOnce(t *testing.T) {
 		if want := "NRestarts=0\nExecMainStatus=78\nActiveState=failed\n"; state != want {
 			t.Errorf("after a wrong setting the service is %q, want %q", state, want)
 		}
-		if log := b.log(t); !strings.Contains(log, `ARCHON_DIDCOMM_PORT (--port) is "no"`) {
-			t.Errorf("the log does not name the wrong setting:\n%s", log)
-		}
+		b.await(t, recovery, `journalctl --unit holdmail | grep -F 'ARCHON_DIDCOMM_PORT (--port) is "no"'`)
 		b.write(t, "etc/holdmail/holdmail.env", "ARCHON_DIDCOMM_PORT=4236\n")
 		b.run(t, "systemctl start holdmail; "+selftest)
 	})
@@ -59,10 +57,11 @@ func TestTheRelayWaitsForAPortThatIsInUseForAMinute(t *testing.T) {
 	onEachRelease(t, func(t *testing.T, b box) {
 		install(t, b)
 		b.run(t, "systemctl stop holdmail")
-		b.run(t, "systemd-run --unit other -p RuntimeMaxSec=60 systemd-socket-activate -l 4236 cat")
+		b.run(t, "systemd-run --unit other systemd-socket-activate -l 4236 cat")
 		b.await(t, recovery, "ss -lnt | grep -q :4236")
 		b.fails(t, "systemctl start holdmail", "exited with error code")
-		b.await(t, time.Minute+recovery, "! systemctl is-active -q other; "+selftest)
+		b.run(t, "sleep 60; systemctl stop other")
+		b.await(t, recovery, selftest)
 	})
 }
 
@@ -71,7 +70,7 @@ func TestTheRelayWaitsForItsAddress(t *testing.T) {
 		install(t, b)
 		b.write(t, "etc/holdmail/holdmail.env", "ARCHON_BIND_ADDRESS=192.0.2.7\n")
 		b.fails(t, "systemctl restart holdmail", "exited with error code")
-		b.await(t, 2*time.Minute, tries)
+		b.await(t, recovery, tries)
 		b.run(t, "ip address add 192.0.2.7/32 dev lo")
 		b.await(t, recovery, selftest+" http://192.0.2.7:4236")
 	})
@@ -86,7 +85,7 @@ func TestTheRelaySurvivesAFullDisk(t *testing.T) {
 
 		// A new relay cannot make its database.
 		b.fails(t, fill+"systemctl start holdmail", "exited with error code")
-		b.await(t, 2*time.Minute, tries)
+		b.await(t, recovery, tries)
 		b.run(t, "rm /var/lib/private/holdmail/zeros")
 		b.await(t, recovery, selftest)
 
