@@ -273,3 +273,10 @@ func BenchmarkSetPolicyWhenFull(b *testing.B) {
 		}
 	}
 }
+
+func (s *Store) mustRemove(t *testing.T, recipient string, ids []string) {
+	t.Helper()
+	if n, err := s.Mailbox().Remove(t.Context(), recipient, ids); n != len(ids) || err != nil {
+		t.Fatalf("removing %d messages: %d, %v", len(ids), n, err)
+	}
+}

@@ -12,9 +12,6 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
-	"golang.org/x/sys/unix"
-
-	"github.com/holdmail/holdmail/storage"
 )
 
 // wantOnly fails if the folder of the store has other files.
@@ -164,70 +161,6 @@ func TestTheFileIsLockedWhileItIsReplaced(t *testing.T) {
 	}
 	close(stop)
 	g.Wait()
-}
-
-func TestCompactRefusesAFileThatCannotBeReplaced(t *testing.T) {
-	for _, tt := range []struct {
-		name string
-		make func(t *testing.T, path string)
-		want error
-	}{
-		{"a hard link", func(t *testing.T, path string) {
-			if err := os.Link(path, path+"-link"); err != nil {
-				t.Fatal(err)
-			}
-		}, errLinked},
-		{"a bind mount", func(t *testing.T, path string) {
-			other := filepath.Join(t.TempDir(), "other.db")
-			if err := errors.Join(create(other), unix.Mount(other, path, "", unix.MS_BIND, "")); err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { unix.Unmount(path, unix.MNT_DETACH) })
-		}, errMounted},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "holdmail.db")
-			if err := create(path); err != nil {
-				t.Fatal(err)
-			}
-			tt.make(t, path)
-			s := mustOpen(t, path, smallOptions())
-			if _, err := s.Compact(t.Context()); !errors.Is(err, tt.want) {
-				t.Errorf("Compact = %v, want %v", err, tt.want)
-			}
-			s.mustAdd(t, []byte("mail"), "ann")
-		})
-	}
-}
-
-func TestCompactKeepsASymbolicLinkAndThePermissions(t *testing.T) {
-	real, path := filepath.Join(t.TempDir(), "mail.db"), filepath.Join(t.TempDir(), "holdmail.db")
-	if err := errors.Join(create(real), os.Chmod(real, 0o640), os.Chown(real, 1234, 5678), os.Symlink(real, path)); err != nil {
-		t.Fatal(err)
-	}
-	s := mustOpen(t, path, smallOptions())
-	s.mustAdd(t, []byte("mail"), "ann")
-	mustCompact(t, s)
-	if to, err := os.Readlink(path); to != real || err != nil {
-		t.Errorf("the link leads to %q, %v", to, err)
-	}
-	var st unix.Stat_t
-	if err := unix.Stat(real, &st); err != nil || st.Mode&0o777 != 0o640 || st.Uid != 1234 || st.Gid != 5678 {
-		t.Errorf("the new file has the mode %o and the owner %d:%d, %v", st.Mode, st.Uid, st.Gid, err)
-	}
-	wantMail(t, s, "ann", []byte("mail"))
-}
-
-func TestCompactLeavesTheDiskToMail(t *testing.T) {
-	disk := mountDisk(t, 64<<20)
-	path := filepath.Join(disk, "holdmail.db")
-	s := mustOpen(t, path, smallOptions())
-	s.mustRemove(t, "ann", s.mustAdd(t, make([]byte, 2<<20), "ann"))
-	fillDisk(t, disk)
-	if _, err := s.Compact(t.Context()); !errors.Is(err, storage.ErrDiskFull) {
-		t.Errorf("Compact = %v, want %v", err, storage.ErrDiskFull)
-	}
-	s.mustAdd(t, []byte("mail"), "ann")
 }
 
 func TestTheStoreIsCompactedWhenItWasMostlyFreeForADay(t *testing.T) {

@@ -76,8 +76,13 @@ func TestACopyIsTheStoreAtOneMoment(t *testing.T) {
 		g.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				ids := s.mustAdd(t, make([]byte, n%50*1000), fmt.Sprint("cid", i), "dan")
-				if n%3 > 0 {
+				// On a fast disk the store would fill up, so later envelopes do not stay.
+				stays := n < 200
+				if n%3 > 0 || !stays {
 					s.mustRemove(t, fmt.Sprint("cid", i), ids[:1])
+				}
+				if !stays {
+					s.mustRemove(t, "dan", ids[1:])
 				}
 			}
 		})
@@ -133,7 +138,7 @@ func TestACopyLeavesTheDiskToMail(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.writer.space.floor = free
+	s.writer.space.floor = free + 1<<40 // other programs may free space meanwhile
 	if _, err := s.Copy(t.Context(), noProgress); !errors.Is(err, storage.ErrDiskFull) {
 		t.Errorf("Copy = %v, want %v", err, storage.ErrDiskFull)
 	}

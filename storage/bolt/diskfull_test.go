@@ -1,3 +1,5 @@
+//go:build slow
+
 package bolt
 
 import (
@@ -6,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -69,13 +72,6 @@ func fillWithMail(t *testing.T, s *Store, size int) (ids []string) {
 	}
 	t.Fatal("100,000 deposits did not fill the disk")
 	return nil
-}
-
-func (s *Store) mustRemove(t *testing.T, recipient string, ids []string) {
-	t.Helper()
-	if n, err := s.Mailbox().Remove(t.Context(), recipient, ids); n != len(ids) || err != nil {
-		t.Fatalf("removing %d messages: %d, %v", len(ids), n, err)
-	}
 }
 
 func TestRemoveWorksWhenTheDiskIsFull(t *testing.T) {
@@ -236,4 +232,51 @@ func TestDepositNeedsFewCommitsWhenTheDiskIsFull(t *testing.T) {
 		}
 	}
 	t.Errorf("no deposit succeeded although 8000 messages had expired: %v", err)
+}
+
+func TestNotesAndPoliciesCanBeRemovedWhenTheDiskIsFull(t *testing.T) {
+	disk := mountDisk(t, 24<<20)
+	s := mustOpen(t, filepath.Join(disk, "holdmail.db"), smallOptions())
+	noted := storage.Envelope{Recipients: []string{"outbox ann"}, Body: make([]byte, 300), Note: []byte("note")}
+	for range 1000 {
+		if _, err := s.Mailbox().AddAll(t.Context(), []storage.Envelope{noted, noted}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := s.setPolicy(t, "ann", 1, strings.Repeat("policy", 5000)); err != nil {
+		t.Fatal(err)
+	}
+	fillDisk(t, disk)
+	fillWithMail(t, s, 600)
+	if err := s.setPolicy(t, "bob", 1, strings.Repeat("policy", 5000)); !errors.Is(err, storage.ErrDiskFull) {
+		t.Errorf("SetPolicy on a full disk: %v; want %v", err, storage.ErrDiskFull)
+	}
+	if err := s.setPolicy(t, "ann", 2, ""); err != nil {
+		t.Errorf("clearing a policy on a full disk: %v", err)
+	}
+	ids := s.noteIDs(t)
+	for _, id := range ids { // each note grows by 1 KiB
+		s.mustSettle(t, id, storage.Settlement{Note: bytes.Repeat([]byte("x"), storage.NoteGrowth)})
+	}
+	for _, id := range ids {
+		s.mustSettle(t, id, storage.Settlement{Remove: []string{"outbox ann"}})
+	}
+	if left := s.noteIDs(t); len(ids) != 2000 || len(left) != 0 {
+		t.Errorf("%d notes, and %d after their removal", len(ids), len(left))
+	}
+	if _, err := s.Recount(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestUpgradeWorksWhenTheDiskIsFull(t *testing.T) {
+	disk := mountDisk(t, 16<<20)
+	path, o := unpack(t, "version1-crashed.db.gz", disk), smallOptions()
+	fillDisk(t, disk)
+	o.Clock = clock.NewFake(createdAt())
+	s := mustOpen(t, path, o)
+	wantMail(t, s, "bob", bytes.Repeat([]byte("large "), 5000))
+	if _, err := s.Recount(t.Context()); err != nil {
+		t.Error(err)
+	}
 }

@@ -2,8 +2,6 @@ package bolt
 
 import (
 	"bufio"
-	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -33,41 +31,6 @@ func (s *Store) noteIDs(t testing.TB) (ids []string) {
 		ids = append(ids, e.ID)
 	}
 	return ids
-}
-
-func TestNotesAndPoliciesCanBeRemovedWhenTheDiskIsFull(t *testing.T) {
-	disk := mountDisk(t, 24<<20)
-	s := mustOpen(t, filepath.Join(disk, "holdmail.db"), smallOptions())
-	noted := storage.Envelope{Recipients: []string{"outbox ann"}, Body: make([]byte, 300), Note: []byte("note")}
-	for range 1000 {
-		if _, err := s.Mailbox().AddAll(t.Context(), []storage.Envelope{noted, noted}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := s.setPolicy(t, "ann", 1, strings.Repeat("policy", 5000)); err != nil {
-		t.Fatal(err)
-	}
-	fillDisk(t, disk)
-	fillWithMail(t, s, 600)
-	if err := s.setPolicy(t, "bob", 1, strings.Repeat("policy", 5000)); !errors.Is(err, storage.ErrDiskFull) {
-		t.Errorf("SetPolicy on a full disk: %v; want %v", err, storage.ErrDiskFull)
-	}
-	if err := s.setPolicy(t, "ann", 2, ""); err != nil {
-		t.Errorf("clearing a policy on a full disk: %v", err)
-	}
-	ids := s.noteIDs(t)
-	for _, id := range ids { // each note grows by 1 KiB
-		s.mustSettle(t, id, storage.Settlement{Note: bytes.Repeat([]byte("x"), storage.NoteGrowth)})
-	}
-	for _, id := range ids {
-		s.mustSettle(t, id, storage.Settlement{Remove: []string{"outbox ann"}})
-	}
-	if left := s.noteIDs(t); len(ids) != 2000 || len(left) != 0 {
-		t.Errorf("%d notes, and %d after their removal", len(ids), len(left))
-	}
-	if _, err := s.Recount(t.Context()); err != nil {
-		t.Error(err)
-	}
 }
 
 func (s *Store) mustSettle(t testing.TB, id string, c storage.Settlement) {

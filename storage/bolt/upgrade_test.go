@@ -181,18 +181,6 @@ func TestUpgradeFromVersion3KeepsTheStateOfTheLogs(t *testing.T) {
 	}
 }
 
-func TestUpgradeWorksWhenTheDiskIsFull(t *testing.T) {
-	disk := mountDisk(t, 16<<20)
-	path, o := unpack(t, "version1-crashed.db.gz", disk), smallOptions()
-	fillDisk(t, disk)
-	o.Clock = clock.NewFake(createdAt())
-	s := mustOpen(t, path, o)
-	wantMail(t, s, "bob", bytes.Repeat([]byte("large "), 5000))
-	if _, err := s.Recount(t.Context()); err != nil {
-		t.Error(err)
-	}
-}
-
 // transaction returns the number of the last commit.
 func transaction(t testing.TB, db *bbolt.DB) (n int) {
 	t.Helper()
