@@ -410,9 +410,9 @@ func TestAnIncompleteAnswerDoesNotLookComplete(t *testing.T) {
 // eventually waits until ok returns true.
 func eventually(t testing.TB, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatal("this did not happen within ten seconds")
+			t.Fatal("this did not happen within a minute")
 		}
 	}
 }

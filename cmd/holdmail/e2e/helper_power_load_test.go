@@ -72,10 +72,10 @@ func newPoweredRelay(t testing.TB, program string) *poweredRelay {
 // restarts in order, with a challenge that is spent afterwards, and then compacts its file.
 func (p *poweredRelay) live(t testing.TB, written int) {
 	t.Helper()
-	hasWritten := func(bytes int) func() (bool, string) {
-		return func() (bool, string) {
+	hasWritten := func(bytes int) func() (int, string) {
+		return func() (int, string) {
 			size := p.disk.size()
-			return size >= bytes, fmt.Sprintf("%d bytes were written", size)
+			return bytes - size, fmt.Sprintf("%d bytes were written", size)
 		}
 	}
 	p.start(t)
@@ -87,8 +87,8 @@ func (p *poweredRelay) live(t testing.TB, written int) {
 	p.compaction.sent = p.disk.now()
 	p.start(t)
 	p.spend(t, saved)
-	p.load(t, func() (bool, string) {
-		return strings.Contains(p.log.String(), "gave the free space in the file of the store back"), "the file is not compacted"
+	p.load(t, func() (int, string) {
+		return 1 - strings.Count(p.log.String(), "gave the free space in the file of the store back"), "the file is not compacted"
 	})
 	p.compaction.answered = p.disk.now()
 	p.load(t, hasWritten(written))
@@ -104,8 +104,8 @@ func (p *poweredRelay) spend(t testing.TB, challenge string) {
 	p.spent = append(p.spent, spentChallenge{challenge, p.disk.now()})
 }
 
-// load uses the relay until enough returns true.
-func (p *poweredRelay) load(t testing.TB, enough func() (done bool, reason string)) {
+// load uses the relay until no work is left.
+func (p *poweredRelay) load(t testing.TB, work func() (left int, reason string)) {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
 	seed := uint64(p.disk.now())
@@ -123,9 +123,12 @@ func (p *poweredRelay) load(t testing.TB, enough func() (done bool, reason strin
 			}
 		})
 	}
-	eventually(t, 5*time.Minute, func() (bool, string) {
-		done, reason := enough()
-		return done || t.Failed(), fmt.Sprintf("%s\n%s", reason, p.log)
+	countDown(t, 5*time.Minute, func() (int, string) {
+		left, reason := work()
+		if t.Failed() {
+			return 0, ""
+		}
+		return left, fmt.Sprintf("%s\n%s", reason, p.log)
 	})
 	stop()
 	clients.Wait()

@@ -96,10 +96,10 @@ func (c correspondence) depositAll(t testing.TB, r *relay, members extra) {
 func (c correspondence) awaitAt(t testing.TB, r *relay) {
 	t.Helper()
 	var envelopes []string
-	eventually(t, 2*time.Minute, func() (bool, string) {
+	countDown(t, 2*time.Minute, func() (int, string) {
 		mail, err := r.fetch(c.owner)
 		if err != nil {
-			return false, err.Error()
+			return math.MaxInt, err.Error()
 		}
 		envelopes = envelopes[:0]
 		for _, m := range mail {
@@ -107,7 +107,7 @@ func (c correspondence) awaitAt(t testing.TB, r *relay) {
 				envelopes = append(envelopes, m.Message)
 			}
 		}
-		return len(envelopes) == len(c.texts), fmt.Sprintf("%d of %d messages have arrived\n%s", len(envelopes), len(c.texts), r.log)
+		return max(len(c.texts)-len(envelopes), len(envelopes)-len(c.texts)), fmt.Sprintf("%d of %d messages have arrived\n%s", len(envelopes), len(c.texts), r.log)
 	})
 	var opened struct{ Texts []string }
 	runEnvelopes(t, extra{"did": c.owner.DID, "keys": c.Keys, "open": envelopes}, &opened)
