@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/coder/websocket"
@@ -56,13 +57,26 @@ func (h *Hub) Serve(w http.ResponseWriter, r *http.Request, c Client) error {
 		return nil // Accept has answered
 	}
 	defer conn.CloseNow()
-	ctx, end := context.WithCancel(conn.CloseRead(h.closed))
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	ctx, end := context.WithCancel(h.closed)
 	defer end()
 	s := &session{c, conn, make(chan *push, maxQueued), end}
+	reading.Go(func() { s.read(ctx) })
 	h.join(s)
 	defer h.leave(s)
 	s.run(ctx)
 	return nil
+}
+
+// read handles pings and pongs, and ends the session when the client leaves or sends a message. Conn.CloseRead does
+// the same, but after a message it waits 15 seconds for its own goroutine.
+func (s *session) read(ctx context.Context) {
+	_, _, err := s.conn.Reader(ctx)
+	s.end()
+	if err == nil {
+		_ = s.conn.Close(websocket.StatusPolicyViolation, "unexpected data message") // fails if the client has gone
+	}
 }
 
 // run sends envelopes until something fails.
