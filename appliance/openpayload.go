@@ -41,7 +41,9 @@ func (a *Appliance) newOpenPayload() *openPayload {
 	}
 	records := table.Table{Rows: a.stores.rows}
 	p := &openPayload{
-		directory: &directory.Directory{Table: records, MaxDIDs: c.MaxDIDs, Now: a.stores.now, Deleted: a.forgetDID},
+		directory: &directory.Directory{
+			Table: records, MaxDIDs: c.MaxDIDs, Now: a.stores.now, Deleted: a.forgetDID, DNS: directory.NewDNS(c.DNS, a.log),
+		},
 		parcels: parcel.New(parcel.Options{
 			Table: records, Window: c.Window, Now: a.stores.now, Log: a.log,
 			Caps: parcel.Caps{All: c.MaxBytes, Box: c.MaxBytes / 2, Staged: c.MaxBytes / 2, Source: c.MaxBytes / 4, Unaddressed: c.MaxBytes / 8},

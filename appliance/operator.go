@@ -20,8 +20,9 @@ func (a *Appliance) openControl() *control.Server {
 		return nil
 	}
 	var dids control.Directory
+	var personas control.Personas
 	if a.openPayload != nil {
-		dids = a.openPayload.directory
+		dids, personas = a.openPayload.directory, a.openPayload.directory
 	}
 	server, err := control.Open(control.Options{
 		Socket:    c.ControlSocket,
@@ -30,6 +31,7 @@ func (a *Appliance) openControl() *control.Server {
 		Link:      a.pageLink,
 		Backups:   backups{a.stores.backup, noBackup(c), backupRecord(c)},
 		Directory: dids,
+		Personas:  personas,
 		Log:       a.log,
 	})
 	if err != nil {

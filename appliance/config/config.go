@@ -173,4 +173,5 @@ type OpenPayload struct {
 	Window    time.Duration // in which all chunks of a set must arrive
 	Calls     int64         // of one source per rate limit window
 	SendBytes int64         // of one source per rate limit window
+	DNS       string        // address and port of the server for the TXT records of personas; "" for the system's resolver
 }

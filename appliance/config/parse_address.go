@@ -114,6 +114,17 @@ func addressPort(field *string) parser {
 	}}
 }
 
+// dnsServer accepts an IP address, and adds the port of DNS if it has none.
+func dnsServer(field *string) parser {
+	withPort := addressPort(field)
+	return parser{"an IP address, perhaps with a port, such as 127.0.0.1 or [::1]:5353", func(text string) bool {
+		if address, err := netip.ParseAddr(text); err == nil {
+			text = netip.AddrPortFrom(address, 53).String()
+		}
+		return withPort.set(text)
+	}}
+}
+
 // localListen accepts the path of a Unix socket, or a port that only this machine can reach.
 func localListen(field *string) parser {
 	path := socketPath(field)

@@ -51,6 +51,7 @@ func TestInvalidValues(t *testing.T) {
 		"onion-listen":       {"on", "onion.sock", "0.0.0.0:80", "[::]:80", "192.0.2.1:80", "localhost:80", "127.0.0.1", "127.0.0.1:0", strings.Repeat("/x", 54), ""},
 		"onion-group":        {"a b", "-tor", "tor:x", ""},
 		"onion-circuits":     {"haproxy", ""}, "onion-circuits-per-window": {"0"},
+		"openpayload-dns":   {"dns.example", "dns.example:53", "127.0.0.1:0", ":53", "[::1]"},
 		"onion-read-global": {"0"}, "onion-deposit-global-bytes": {"0", "16mb"},
 	}
 	for flag, texts := range wrong {
@@ -58,6 +59,14 @@ func TestInvalidValues(t *testing.T) {
 			if _, _, err := load(t, []string{"--" + flag + "=" + text}, nil); err == nil || !strings.Contains(err.Error(), "(--"+flag+")") {
 				t.Errorf("--%s=%s: error is %v, want one that names the flag", flag, text, err)
 			}
+		}
+	}
+}
+
+func TestDNSServerGetsTheUsualPort(t *testing.T) {
+	for text, want := range map[string]string{"": "", "192.0.2.1": "192.0.2.1:53", "::1": "[::1]:53", "[::1]:5353": "[::1]:5353"} {
+		if c, _, err := load(t, nil, []string{"HOLDMAIL_OPENPAYLOAD_DNS=" + text}); err != nil || c.OpenPayload.DNS != want {
+			t.Errorf("%q: %q, %v; want %q", text, c.OpenPayload.DNS, err, want)
 		}
 	}
 }

@@ -231,6 +231,8 @@ func groups(c *Config) []group {
 				"maximum number of calls to the cache and the directory from one source per rate limit window; all sources together may make four times as many"},
 			{"HOLDMAIL_OPENPAYLOAD_SEND_BYTES", "openpayload-send-bytes", "128mb", size(&c.OpenPayload.SendBytes, 1<<20, maxBytes),
 				"maximum size of the OpenPayload messages from one source per rate limit window, with their copies for other relays; all sources together may send four times as much"},
+			{"HOLDMAIL_OPENPAYLOAD_DNS", "openpayload-dns", "", dnsServer(&c.OpenPayload.DNS),
+				"DNS server that is asked for the TXT records that prove DNS personas; by default it is the resolver of the system"},
 		}},
 		{"Status", "Change these to let other users of this machine see how the relay is doing, or if another program uses the port of the status page.", "status.md", []setting{
 			{"HOLDMAIL_CONTROL", "control", autoListen, controlSocket(&c.ControlSocket),

@@ -7,12 +7,13 @@
 package control
 
 const (
-	statusPath = "/status" // returns a status.Snapshot
-	linkPath   = "/link"   // makes a Link
-	checkPath  = "/check"  // reads all mail, and returns a status.Check
-	backupPath = "/backup" // returns a copy of the mail; with POST, records that a backup is complete
-	didsPath   = "/dids"   // lists the DIDs of OpenPayload; with DELETE, removes one
-	tokenPath  = "/token"  // makes a token for live receive
+	statusPath   = "/status"   // returns a status.Snapshot
+	linkPath     = "/link"     // makes a Link
+	checkPath    = "/check"    // reads all mail, and returns a status.Check
+	backupPath   = "/backup"   // returns a copy of the mail; with POST, records that a backup is complete
+	didsPath     = "/dids"     // lists the DIDs of OpenPayload; with DELETE, removes one
+	tokenPath    = "/token"    // makes a token for live receive
+	personasPath = "/personas" // lists the personas of OpenPayload; with PUT, enters one; with DELETE, removes one
 )
 
 // Link leads to the status page.

@@ -23,12 +23,12 @@ type Directory interface {
 	NewToken(ctx context.Context, did string) (string, error)
 }
 
-// withDirectory returns a handler for a call that needs the directory. An error of answer is for the operator.
-func (s *Server) withDirectory(answer func(Directory, http.ResponseWriter, *http.Request) error) http.HandlerFunc {
+// with returns a handler for a call that needs a part of OpenPayload. An error of answer is for the operator.
+func with[Part comparable](part Part, answer func(Part, http.ResponseWriter, *http.Request) error) http.HandlerFunc {
 	return forOwner(func(w http.ResponseWriter, r *http.Request) {
 		err := errors.New("OpenPayload is off: set HOLDMAIL_OPENPAYLOAD to on")
-		if d := s.options.Directory; d != nil {
-			err = answer(d, w, r)
+		if off := *new(Part); part != off {
+			err = answer(part, w, r)
 		}
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -37,8 +37,13 @@ func (s *Server) withDirectory(answer func(Directory, http.ResponseWriter, *http
 }
 
 func answerDIDs(d Directory, w http.ResponseWriter, r *http.Request) error {
+	return writeLines(w, d.Lines(r.Context()))
+}
+
+// writeLines writes all lines, or nothing after an error.
+func writeLines(w io.Writer, lines iter.Seq2[string, error]) error {
 	var all bytes.Buffer
-	for line, err := range d.Lines(r.Context()) {
+	for line, err := range lines {
 		if err != nil {
 			return err
 		}

@@ -22,6 +22,7 @@ type Options struct {
 	Link      func() (Link, error) // the error is for the operator
 	Backups   Backups
 	Directory Directory // nil if OpenPayload is off
+	Personas  Personas  // nil if OpenPayload is off
 	Log       *slog.Logger
 }
 
@@ -57,9 +58,12 @@ func (s *Server) Serve(ctx context.Context) {
 	calls.HandleFunc("GET "+checkPath, forOwner(s.answerCheck))
 	calls.HandleFunc("GET "+backupPath, forOwner(s.answerBackup))
 	calls.HandleFunc("POST "+backupPath, forOwner(s.answerSaved))
-	calls.HandleFunc("GET "+didsPath, s.withDirectory(answerDIDs))
-	calls.HandleFunc("DELETE "+didsPath, s.withDirectory(answerRemoval))
-	calls.HandleFunc("POST "+tokenPath, s.withDirectory(answerToken))
+	calls.HandleFunc("GET "+didsPath, with(s.options.Directory, answerDIDs))
+	calls.HandleFunc("DELETE "+didsPath, with(s.options.Directory, answerRemoval))
+	calls.HandleFunc("POST "+tokenPath, with(s.options.Directory, answerToken))
+	calls.HandleFunc("GET "+personasPath, with(s.options.Personas, answerPersonas))
+	calls.HandleFunc("PUT "+personasPath, with(s.options.Personas, answerPersonaEntry))
+	calls.HandleFunc("DELETE "+personasPath, with(s.options.Personas, answerPersonaRemoval))
 	operator.Serve(ctx, s.socket, calls, s.options.Log)
 }
 

@@ -55,6 +55,13 @@ const (
 	DirectoryFull       Code = "directory_full"
 )
 
+// The codes of DNS personas.
+const (
+	ChallengeNotFound     Code = "challenge_not_found"
+	ChallengeExpired      Code = "challenge_expired"
+	DNSVerificationFailed Code = "dns_verification_failed"
+)
+
 // The codes of proofs, and those that any call can have.
 const (
 	InvalidProof   Code = "invalid_proof"

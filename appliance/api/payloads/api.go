@@ -67,11 +67,13 @@ func (a *API) reads() map[string]api.Handler {
 		"DELETE /dids/:did/*part": a.change,
 		"DELETE /dids/:did":       a.change,
 
-		"GET /persona-operators/:did/nonce":   a.nonces,
-		"GET /personas/:name":                 a.persona,
-		"POST /personas/:name/named/prepare":  a.setPersona,
-		"PUT /personas/:name/named":           a.setPersona,
-		"POST /personas/:name/dns-challenges": refuseDNSPersona,
+		"GET /persona-operators/:did/nonce":              a.nonces,
+		"GET /personas/:name":                            a.persona,
+		"POST /personas/:name/named/prepare":             a.preparePersona,
+		"PUT /personas/:name/named":                      a.setPersona,
+		"POST /personas/:name/dns-challenges":            a.challenge,
+		"POST /personas/:name/dns-challenges/:id/verify": a.verifyPersona,
+		"PUT /personas/:name":                            a.setPersona,
 	}
 	for _, name := range []openpayload.Shelf{openpayload.Cache, openpayload.Archive} {
 		s, path := shelf{a, name}, "/"+string(name)

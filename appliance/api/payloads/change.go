@@ -50,26 +50,6 @@ func (a *API) change(w http.ResponseWriter, r *http.Request) error {
 	return submitted(w, signed, err)
 }
 
-// setPersona prepares a request for a persona after a POST, and carries it out after a PUT.
-func (a *API) setPersona(w http.ResponseWriter, r *http.Request) error {
-	q, err := decode[directory.PersonaRequest](r, maxRequest)
-	switch {
-	case err != nil:
-		return err
-	case q.Name != r.PathValue("name"):
-		return openpayload.InvalidRequest.Errorf("the path and the body must name the same persona")
-	case r.Method == http.MethodPost:
-		p, err := a.Directory.PreparePersona(r.Context(), q)
-		return prepared(w, p, err)
-	}
-	signed, err := a.Directory.SetPersona(r.Context(), q, mailbox.SourceOf(r.Context()))
-	return submitted(w, signed, err)
-}
-
-func refuseDNSPersona(http.ResponseWriter, *http.Request) error {
-	return openpayload.NotFound.Errorf("this directory has only named personas: choose a name without a dot")
-}
-
 // prepared answers with what a client is to sign, unless there is an error.
 func prepared(w http.ResponseWriter, answer any, err error) error {
 	if err != nil {

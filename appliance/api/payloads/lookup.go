@@ -46,18 +46,6 @@ func (a *API) nonces(w http.ResponseWriter, r *http.Request) error {
 	return api.JSON(w, http.StatusOK, answer)
 }
 
-func (a *API) persona(w http.ResponseWriter, r *http.Request) error {
-	name, _ := policy.ParsePersona(r.PathValue("name")) // no persona has the name ""
-	p, err := a.Directory.Persona(r.Context(), name)
-	if err != nil {
-		return err
-	}
-	return api.JSON(w, http.StatusOK, object{"persona": object{
-		"persona": p.Name, "operator_did": p.Operator, "controller_keys": p.Controllers, "controller_threshold": 1,
-		"delivery_constraints": p.Constraints, "active": true, "dns_required": false, "verification_expires_at": 0,
-	}})
-}
-
 // deliveryResolution tells a sender for which key to encrypt, and which limits apply.
 func (a *API) deliveryResolution(w http.ResponseWriter, r *http.Request) error {
 	tag := r.URL.Query().Get("tag")

@@ -87,8 +87,11 @@ func statusOf(c openpayload.Code) int {
 		return http.StatusUnauthorized
 	case openpayload.PolicyRejected, openpayload.InvalidSignature, openpayload.NotAuthorized:
 		return http.StatusForbidden
-	case openpayload.RecipientNotFound, openpayload.DIDNotFound, openpayload.PersonaNotFound, openpayload.NotFound:
+	case openpayload.RecipientNotFound, openpayload.DIDNotFound, openpayload.PersonaNotFound, openpayload.ChallengeNotFound,
+		openpayload.NotFound:
 		return http.StatusNotFound
+	case openpayload.ChallengeExpired:
+		return http.StatusGone
 	case openpayload.MessageConflict, openpayload.ChunkConflict, openpayload.NonceMismatch, openpayload.DIDExists,
 		openpayload.DIDDeactivated, openpayload.AliasTaken, openpayload.EntryExists, openpayload.PersonaTaken:
 		return http.StatusConflict
@@ -96,7 +99,7 @@ func statusOf(c openpayload.Code) int {
 		return http.StatusRequestEntityTooLarge
 	case openpayload.UnsupportedMedia:
 		return http.StatusUnsupportedMediaType
-	case openpayload.PersonaNotActive, openpayload.NoDeliveryRoute, openpayload.RecipientKeyMissing:
+	case openpayload.PersonaNotActive, openpayload.NoDeliveryRoute, openpayload.RecipientKeyMissing, openpayload.DNSVerificationFailed:
 		return http.StatusUnprocessableEntity
 	case openpayload.RateLimited:
 		return http.StatusTooManyRequests

@@ -1,4 +1,4 @@
-// Package directory keeps the DIDs of OpenPayload with their documents, aliases and devices, and named personas.
+// Package directory keeps the DIDs of OpenPayload with their documents, aliases and devices, and personas.
 //
 // Each change takes two calls. The first checks it and returns the bytes to sign, and stores nothing. The second
 // brings the signature, and is final when it returns. The package knows neither messages nor HTTP.
@@ -36,12 +36,14 @@ type Directory struct {
 	Serves func(did.ID) bool
 	// Deleted is called after a DID was deleted, to remove what others keep for it.
 	Deleted func(context.Context, *Record)
+	// DNS proves DNS personas. If it is nil, only the operator of the relay can enter them.
+	DNS *DNS
 }
 
 // Record is all that is known about a DID.
 type Record struct {
 	DID         string            `json:"did"`
-	Box         string            `json:"box"` // names its messages in the store; new for each registration
+	Box         string            `json:"box"` // names its messages in the store; secret, and new for each registration
 	RootKey     string            `json:"root"`
 	Document    Document          `json:"document,omitzero"`
 	Aliases     []string          `json:"aliases"`

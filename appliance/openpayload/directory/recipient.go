@@ -22,7 +22,7 @@ var (
 	errNoRecipient = openpayload.RecipientNotFound.Errorf("the recipient is not registered here, or is deactivated")
 )
 
-// Recipient resolves a delivery target: a DID or an alias, perhaps followed by "@" and a persona.
+// Recipient resolves a delivery target: a DID or an alias, perhaps followed by "@" and a persona that is active.
 func (d *Directory) Recipient(ctx context.Context, target string) (to Recipient, err error) {
 	name, persona, hasPersona := strings.Cut(target, "@")
 	if persona, err = policy.ParsePersona(persona); hasPersona && err != nil {
@@ -39,10 +39,7 @@ func (d *Directory) Recipient(ctx context.Context, target string) (to Recipient,
 	if err != nil || !hasPersona {
 		return to, err
 	}
-	to.Persona, err = d.Persona(ctx, persona)
-	if openpayload.CodeOf(err) == openpayload.PersonaNotFound {
-		err = openpayload.PersonaNotActive.Errorf("%v", err)
-	}
+	to.Persona, err = d.activePersona(ctx, persona)
 	return to, err
 }
 

@@ -57,13 +57,20 @@ func (r *Record) authorize(s Signed, signer, signature, domain, nonce string) er
 	if signer != "root" {
 		key = r.Document.SigningKey(signer)
 	}
-	switch {
-	case !s.By(key, signature):
+	if !s.By(key, signature) {
 		return errSignature
-	case nonce != r.Nonce(domain):
-		return openpayload.NonceMismatch.Errorf("the nonce is not the current %s: prepare the request again", domain)
+	}
+	if err := r.checkNonce(domain, nonce); err != nil {
+		return err
 	}
 	r.Nonces[domain]++
+	return nil
+}
+
+func (r *Record) checkNonce(domain, nonce string) error {
+	if nonce != r.Nonce(domain) {
+		return openpayload.NonceMismatch.Errorf("the nonce is not the current %s: prepare the request again", domain)
+	}
 	return nil
 }
 

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+
+	"github.com/holdmail/holdmail/appliance/control"
+)
+
+// personaCommands are the sub-commands of holdmail openpayload persona.
+type personaCommands struct {
+	List   listPersonas  `cmd:"" help:"Print each persona with its state, its operator and its expiry."`
+	Add    addPersona    `cmd:"" help:"Give a DNS persona to a DID without a TXT record, or renew it. Any other DID loses it."`
+	Remove removePersona `cmd:"" help:"Remove a persona. Its name can then be registered again."`
+}
+
+// listPersonas prints the personas of the directory.
+type listPersonas struct{ relaySocket }
+
+// Run prints one line for each persona.
+func (l listPersonas) Run(ctx context.Context) error { return l.print(ctx, control.PersonaLines) }
+
+// addPersona enters a DNS persona.
+type addPersona struct {
+	Name string `arg:"" name:"name" help:"The domain name, such as example.com."`
+	DID  string `arg:"" name:"did" help:"The DID that operates the persona."`
+	Days int    `default:"365" placeholder:"N" help:"Days until the persona expires. The default is ${default}."`
+	relaySocket
+}
+
+// Run prints nothing.
+func (a addPersona) Run(ctx context.Context) error {
+	return a.print(ctx, func(ctx context.Context, socket string) (string, error) {
+		return "", control.EnterPersona(ctx, socket, a.Name, a.DID, a.Days)
+	})
+}
+
+// removePersona removes a persona from the directory.
+type removePersona struct {
+	Name string `arg:"" name:"name" help:"The name of the persona."`
+	relaySocket
+}
+
+// Run prints nothing.
+func (r removePersona) Run(ctx context.Context) error {
+	return r.print(ctx, func(ctx context.Context, socket string) (string, error) {
+		return "", control.RemovePersona(ctx, socket, r.Name)
+	})
+}
