@@ -10,6 +10,8 @@ type Figures struct {
 	Mailboxes int       // that are not empty
 	Oldest    time.Time // arrival of the oldest message; zero if there is none
 
+	Policies PolicyFigures
+
 	Damaged int // messages, and parts of the store, that were found damaged since the start
 
 	FileBytes int64 // size of the file
@@ -18,4 +20,13 @@ type Figures struct {
 
 	WriteFailures int       // since the start
 	LastFailure   time.Time // zero if there was none
+}
+
+// PolicyFigures describe the room for delivery policies.
+type PolicyFigures struct {
+	Records  int   // including those without a document
+	Bytes    int64 // that the records count towards PolicyCaps
+	MaxBytes int64 // PolicyCaps.Bytes
+	Reserve  int64 // the last part of MaxBytes, which is for known and listed owners
+	Evicted  int   // records that this process has removed to make room, since its start
 }

@@ -29,8 +29,36 @@ func (e *RevisionError) Error() string {
 const PolicyRecordBytes = 256
 
 // PolicyCaps limit the policy records that an engine keeps. They are exact and inclusive, and count
-// the documents and PolicyRecordBytes for each record. All must be above zero.
+// the documents and PolicyRecordBytes for each record. Bytes and SourceBytes must be above zero.
 type PolicyCaps struct {
 	Bytes       int64 // of all records
 	SourceBytes int64 // of the records that one Source has set
+
+	// Reserve and SourceReserve are the last parts of Bytes and SourceBytes. Owners on the relay's list may
+	// fill them, known owners (see Shares) their first halves, and others nothing of them.
+	Reserve, SourceReserve int64
+
+	// MinBytes is how many bytes a record counts at least. It limits the number of records.
+	MinBytes int64
 }
+
+// Counted returns how many bytes a record counts if its document has this length.
+func (c PolicyCaps) Counted(document int64) int64 { return max(PolicyRecordBytes+document, c.MinBytes) }
+
+// PolicyRead says why policy records are read, and how large they may be.
+type PolicyRead struct {
+	// ForMail means that the records decide about a message, which keeps them from being evicted. The engine
+	// writes that down at most once a day for each record. The read succeeds even if this write fails.
+	ForMail bool
+	// MaxBytes limits the documents together. Above it the read returns a *PolicySizeError and changes
+	// nothing. Zero means no limit.
+	MaxBytes int64
+}
+
+// PolicySizeError means that policy records are larger than a PolicyRead allows.
+type PolicySizeError struct {
+	Bytes int64 // of their documents together
+}
+
+// Error implements error.
+func (e *PolicySizeError) Error() string { return fmt.Sprintf("the policies have %d bytes", e.Bytes) }

@@ -26,7 +26,7 @@ func engine(t testing.TB, s *bolt.Store) storagetest.Engine {
 	return storagetest.Engine{
 		Mail: s.Mailbox(), Notes: s.Mailbox(), Policies: s.Mailbox(), Challenges: s.Challenges(), Ledger: s,
 		Hooks: s.Hooks(), HookLedger: s.Hooks(), HooksOf: func(c storage.Computer) storagetest.HookStore { return s.Hooks().Of(c) },
-		Transfer: s.Transfer(), Rows: s.Rows(), Close: s.Close,
+		Transfer: s.Transfer(), Rows: s.Rows(), Close: s.Close, PolicyRoom: s.Mailbox(), Figures: s.Figures,
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 // grow may have to wait for the end of all read transactions.
 const keysPerView = 10_000
 
-// Figures counts the mailboxes, and finds the oldest message and the free space. It reads the index of
+// Figures counts the mailboxes and the policies, and finds the oldest message and the free space. It reads the index of
 // the mail, which takes 0.2 seconds for 500,000 mailboxes, but no mail.
 func (s *Store) Figures(ctx context.Context) (f storage.Figures, err error) {
 	f.WriteFailures, f.LastFailure = s.writer.failures.summary()
@@ -27,6 +27,9 @@ func (s *Store) Figures(ctx context.Context) (f storage.Figures, err error) {
 		return f, err
 	}
 	if f.Oldest, err = s.oldestMail(); err != nil {
+		return f, err
+	}
+	if f.Policies, err = s.policyFigures(); err != nil {
 		return f, err
 	}
 	f.Damaged = s.damages.count()

@@ -98,12 +98,11 @@ func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, e
 // ignores the caps.
 func (t *Transfer) SetPolicy(ctx context.Context, p storage.KeptPolicy) error {
 	key := join(p.Persona[:], p.Recipient[:])
-	err := t.store.writer.do(ctx, &task{bytes: len(p.Document), pages: depositPages(4*len(p.Document), 1), work: func(t *txn) error {
+	err := t.store.writer.do(ctx, &task{bytes: len(p.Document), pages: policyPages(len(p.Document)), work: func(t *txn) error {
 		if before, ok := decodePolicy(policiesOf(t.tx).Get(key)); ok && before.revision >= p.Revision {
 			return nil
 		}
-		t.mail.changed = true
-		return t.policies().Put(key, policyEntry{revision: p.Revision, set: t.mail.age, document: p.Document}.encode())
+		return t.putPolicy(key, policyEntry{revision: p.Revision, used: t.mail.age, document: p.Document})
 	}})
 	if err != nil {
 		return fmt.Errorf("copying a policy: %w", err)

@@ -16,18 +16,16 @@ import (
 // policyEntry is what an owner has set for a scope.
 type policyEntry struct {
 	revision uint64
-	set      time.Duration // the store's age at the last change
+	used     time.Duration // the store's age at the last change or message: see policyuse.go
 	from     share         // source that the entry counts towards
 	document []byte        // valid until the transaction ends
 }
-
-func (p policyEntry) counted() int64 { return storage.PolicyRecordBytes + int64(len(p.document)) }
 
 const policyHead = 8 + 8 + 2
 
 func (p policyEntry) encode() []byte {
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, policyHead+len(p.document)), p.revision)
-	b = binary.BigEndian.AppendUint64(b, uint64(p.set.Milliseconds()))
+	b = binary.BigEndian.AppendUint64(b, uint64(p.used.Milliseconds()))
 	return append(binary.BigEndian.AppendUint16(b, uint16(p.from)), p.document...)
 }
 
@@ -60,19 +58,42 @@ func policyKey(s storage.PolicyScope) []byte {
 
 // Policies returns what was set last for each scope, all at the same moment. The zero record stands
 // for a scope for which nothing was ever set.
-func (m *Mailbox) Policies(_ context.Context, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
+func (m *Mailbox) Policies(ctx context.Context, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
+	return m.ReadPolicies(ctx, storage.PolicyRead{}, scopes...)
+}
+
+// ReadPolicies is like Policies, and does what read says.
+func (m *Mailbox) ReadPolicies(ctx context.Context, read storage.PolicyRead, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
 	records := make([]storage.PolicyRecord, len(scopes))
+	var use policyUse
 	err := m.store.view(func(tx *bbolt.Tx) error {
-		for i, s := range scopes {
-			p, _ := decodePolicy(policiesOf(tx).Get(policyKey(s)))
+		entries, err := policyEntries(tx, scopes, read.MaxBytes)
+		for i, p := range entries {
 			records[i] = p.record()
+			if read.ForMail && p.revision > 0 && p.isStale(m.store.age.Age()) {
+				use.add(policyKey(scopes[i]), p)
+			}
 		}
-		return nil
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("reading policies: %w", err)
 	}
+	m.store.recordUse(ctx, use)
 	return records, nil
+}
+
+// policyEntries returns the entry of each scope, unless their documents have more than maxBytes.
+func policyEntries(tx *bbolt.Tx, scopes []storage.PolicyScope, maxBytes int64) ([]policyEntry, error) {
+	entries, size := make([]policyEntry, len(scopes)), int64(0)
+	for i, s := range scopes {
+		entries[i], _ = decodePolicy(policiesOf(tx).Get(policyKey(s)))
+		size += int64(len(entries[i].document))
+	}
+	if maxBytes > 0 && size > maxBytes {
+		return nil, &storage.PolicySizeError{Bytes: size}
+	}
+	return entries, nil
 }
 
 // Personas yields what each recipient has set for its persona of this name, including records
@@ -100,28 +121,36 @@ func (m *Mailbox) Personas(ctx context.Context, name string) iter.Seq2[storage.P
 // storage.ErrDiskFull if the disk has too little free space. A document that is not longer than the
 // one that it replaces can always be set.
 //
-// At a cap, records of recipients that remove no mail make room. A source takes space only from sources
-// that have set at least as much: those with the most come first, and of each the oldest record. If they
-// have set equally much, a record stays for a day, unless the change is for a recipient in use. The
-// revisions of a scope begin again if its record was removed.
+// At a cap, other records make room as package policyroom says. The revisions of a scope begin again if
+// its record was removed.
 func (m *Mailbox) SetPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error {
+	return m.setPolicy(ctx, scope, r, from, false)
+}
+
+// SetListedPolicy is like SetPolicy, for an owner on the relay's list: see storage.PolicyCaps.
+func (m *Mailbox) SetListedPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error {
+	return m.setPolicy(ctx, scope, r, from, true)
+}
+
+func (m *Mailbox) setPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source, listed bool) error {
 	next := policyEntry{revision: r.Revision, from: m.store.shareOf(from), document: r.Document}
 	plan := func(tx *bbolt.Tx, age time.Duration) (policyChange, error) {
-		return planPolicy(tx, policyKey(scope), next, m.store.opts.Policies, age)
+		return planPolicy(tx, policyKey(scope), next, policyRoom{m.store.opts.Policies, listed}, age)
 	}
+	evicted := 0
 	set := &task{bytes: len(r.Document), work: func(t *txn) error {
 		c, err := plan(t.tx, t.mail.age)
 		if err != nil {
 			return err
 		}
-		t.mail.changed = true
-		return c.apply(t.policies())
+		evicted = len(c.remove)
+		return c.apply(t)
 	}}
 	// Most refusals come from here, where no other caller waits for them.
 	err := m.store.view(func(tx *bbolt.Tx) error {
 		c, err := plan(tx, m.store.age.Age())
 		if c.grows {
-			set.pages = depositPages(4*len(r.Document), 1) // a page with a document also has its neighbours
+			set.pages = policyPages(len(r.Document))
 		}
 		return err
 	})
@@ -131,8 +160,12 @@ func (m *Mailbox) SetPolicy(ctx context.Context, scope storage.PolicyScope, r st
 	if err != nil {
 		return fmt.Errorf("setting a policy: %w", err)
 	}
+	m.store.evictions.Add(evicted, m.store.opts.Log)
 	return nil
 }
+
+// policyPages estimates how many pages it takes to write a document. Its page also has its neighbours.
+func policyPages(document int) int64 { return depositPages(4*document, 1) }
 
 // policyChange is a change of one scope that is below the caps.
 type policyChange struct {
@@ -142,29 +175,29 @@ type policyChange struct {
 	remove [][]byte // keys of the records that make room
 }
 
-func (c policyChange) apply(policies tree) error {
+func (c policyChange) apply(t *txn) error {
 	for _, key := range c.remove {
-		if err := policies.Delete(key); err != nil {
+		if err := t.policies().Delete(key); err != nil {
 			return err
 		}
 	}
-	return policies.Put(c.key, c.entry.encode())
+	return t.putPolicy(c.key, c.entry)
 }
 
 // planPolicy returns the change that sets next, or the reason why it is refused. It changes nothing.
-func planPolicy(tx *bbolt.Tx, key []byte, next policyEntry, caps storage.PolicyCaps, age time.Duration) (c policyChange, err error) {
+func planPolicy(tx *bbolt.Tx, key []byte, next policyEntry, room policyRoom, age time.Duration) (c policyChange, err error) {
 	before, exists := decodePolicy(policiesOf(tx).Get(key))
 	if next.revision != before.revision+1 {
 		return c, &storage.RevisionError{Current: before.revision}
 	}
-	next.set = age
+	next.used = age
 	if exists && len(next.document) <= len(before.document) {
 		// It keeps its source: two sources could otherwise hand over their records to each other
 		// and exceed their share.
 		next.from = before.from
 		return policyChange{key: key, entry: next}, nil
 	}
-	remove, err := makePolicyRoom(tx, key, next, caps)
+	remove, err := room.make(tx, key, next)
 	return policyChange{key, next, true, remove}, err
 }
 

@@ -12,7 +12,7 @@ import (
 // commit writes some pages of every bucket that it changes (docs/storage.md).
 //
 //	holdmail                        small values about the whole store
-//	  schema, secret, totals, hook totals, computers, clock, closed
+//	  schema, secret, totals, hook totals, computers, clock, closed, policies since
 //	owners
 //	  <owner>                -> when the owner removed mail: see registry
 //	log                             mail: see layout
@@ -49,12 +49,13 @@ import (
 // Version 2 added hooks and addresses. Version 3 added owners, the index of expiries, the
 // shares, and the fields of logState after the totals. Its records say when they expire, and
 // have a checksum. Version 4 added delivery, and records with notes. Version 5 added computers, and
-// names the home computer of each delivery and hook. Version 6 added rows. Records and entries of older
-// versions are not rewritten; they are read as they are.
+// names the home computer of each delivery and hook. Version 6 added rows. Version 7 added policies
+// since, and the time in a policy is that of its last use. Records and entries of older versions are not
+// rewritten; they are read as they are.
 //
 // The sequence of the bucket log or hooks is the highest sequence number that a key in it
 // ever had.
-const schemaVersion = 6
+const schemaVersion = 7
 
 var (
 	headBucket      = []byte("holdmail")
@@ -78,6 +79,8 @@ var (
 	computersKey  = []byte("computers")   // see computers
 	clockKey      = []byte("clock")       // see age.Clock
 	closedKey     = []byte("closed")      // number of the transaction that closed the file in order
+
+	policiesSinceKey = []byte("policies since") // see policiesSince; absent before the first policy
 )
 
 // buckets returns the buckets that every file of a version has.

@@ -25,6 +25,7 @@ import (
 	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/challenge"
 	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/policyroom"
 )
 
 // Options configure a store.
@@ -60,6 +61,7 @@ type Store struct {
 	shares      atomic.Pointer[shareTotals] // as of the last commit
 	counted     mailboxShares               // used by the writer only
 	damages     damages
+	evictions   policyroom.Evictions
 	keepExpired bool // a damaged page is next to the expired records; used by the writer only
 	// These never change while the store is open: see logState.oldTTL.
 	oldMessageTTL, oldHookTTL int64
@@ -153,6 +155,9 @@ func (s *Store) start() error {
 	s.closeOnce = sync.OnceValue(s.close)
 	if err := s.forgetCopied(); err != nil {
 		s.opts.Log.Warn("the list of copied mail could not be removed", "cause", err)
+	}
+	if err := s.adoptPolicies(); err != nil {
+		s.opts.Log.Warn("older delivery policies count as used until a later start", "cause", err)
 	}
 	return nil
 }

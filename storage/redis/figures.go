@@ -26,14 +26,20 @@ func (s *Store) totals(ctx context.Context) (t totals, expired bool, err error) 
 	return t, r.number(4) == 1, nil
 }
 
-// Figures returns the totals, the number of mailboxes, and when the message arrived that expires first.
+// Figures returns the totals, the number of mailboxes, when the message arrived that expires first, and how
+// full the room for policies is.
 func (s *Store) Figures(ctx context.Context) (storage.Figures, error) {
 	r, err := s.call(ctx, "figures")
 	if err != nil {
 		return storage.Figures{}, fmt.Errorf("counting mail: %w", err)
 	}
+	policies, err := s.policyFigures(ctx)
+	if err != nil {
+		return storage.Figures{}, fmt.Errorf("counting policies: %w", err)
+	}
 	return storage.Figures{
 		Totals: storage.Totals{Bytes: r.number(0), Messages: r.number(1)}, Mailboxes: int(r.number(2)), Oldest: r.time(3),
+		Policies: policies,
 	}, nil
 }
 

@@ -201,7 +201,7 @@ func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, e
 
 // policy returns the record with a key that scopeKey has made.
 func (t *Transfer) policy(ctx context.Context, key string) (p storage.KeptPolicy, err error) {
-	records, err := t.store.Mailbox().policies(ctx, key)
+	records, err := t.store.Mailbox().policies(ctx, storage.PolicyRead{}, key)
 	if err != nil {
 		return p, err
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
@@ -22,23 +20,44 @@ func scopeKey(s storage.PolicyScope) string {
 // Policies returns what was set last for each scope, all at the same moment. The zero record stands for a
 // scope for which nothing was ever set.
 func (m *Mailbox) Policies(ctx context.Context, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
-	var keys []any
+	return m.ReadPolicies(ctx, storage.PolicyRead{}, scopes...)
+}
+
+// ReadPolicies is like Policies, and does what read says.
+func (m *Mailbox) ReadPolicies(ctx context.Context, read storage.PolicyRead, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
+	var keys []string
 	for _, s := range scopes {
 		keys = append(keys, scopeKey(s))
 	}
-	return m.policies(ctx, keys...)
+	return m.policies(ctx, read, keys...)
 }
 
-func (m *Mailbox) policies(ctx context.Context, keys ...any) ([]storage.PolicyRecord, error) {
-	r, err := m.store.call(ctx, "policies", keys...)
+func (m *Mailbox) policies(ctx context.Context, read storage.PolicyRead, keys ...string) ([]storage.PolicyRecord, error) {
+	r, err := m.store.call(ctx, "policies", append([]any{read.MaxBytes, useInterval}, anys(keys)...)...)
+	if err == nil && read.MaxBytes > 0 && r.number(0) > read.MaxBytes {
+		err = &storage.PolicySizeError{Bytes: r.number(0)}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("reading policies: %w", err)
 	}
+	if stale := r.number(1) == 1; stale && read.ForMail {
+		m.recordUse(ctx, keys)
+	}
 	records := make([]storage.PolicyRecord, len(keys))
 	for i := range records {
-		records[i] = r[2*i:].policy()
+		records[i] = r[2+2*i:].policy()
 	}
 	return records, nil
+}
+
+// useInterval is policyroom.UseInterval in milliseconds.
+const useInterval = int64(policyroom.UseInterval / time.Millisecond)
+
+// recordUse writes down that policies are in use now. After a failure, their next message tries again.
+func (m *Mailbox) recordUse(ctx context.Context, keys []string) {
+	if _, err := m.store.call(ctx, "use_policies", append([]any{useInterval}, anys(keys)...)...); err != nil {
+		m.store.log.Debug("the use of a delivery policy could not be recorded", "cause", err)
+	}
 }
 
 // Personas yields what each recipient has set for its persona of this name, including records without a
@@ -56,6 +75,15 @@ func (m *Mailbox) Personas(ctx context.Context, name string) iter.Seq2[storage.P
 // other records make room as package policyroom says. The revisions of a scope begin again if its record was
 // removed.
 func (m *Mailbox) SetPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error {
+	return m.setPolicy(ctx, scope, r, from, false)
+}
+
+// SetListedPolicy is like SetPolicy, for an owner on the relay's list: see storage.PolicyCaps.
+func (m *Mailbox) SetListedPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error {
+	return m.setPolicy(ctx, scope, r, from, true)
+}
+
+func (m *Mailbox) setPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source, listed bool) error {
 	// Changes of this relay wait for each other. Otherwise a flood of them would make each begin again.
 	select {
 	case m.store.policies <- struct{}{}:
@@ -66,7 +94,7 @@ func (m *Mailbox) SetPolicy(ctx context.Context, scope storage.PolicyScope, r st
 		return fmt.Errorf("setting a policy: too many changes: %w", storage.ErrUnavailable)
 	}
 	for {
-		err := m.setPolicy(ctx, scope, r, from)
+		err := m.tryPolicy(ctx, scope, r, from, listed)
 		if errors.Is(err, errChanged) {
 			continue
 		}
@@ -77,8 +105,8 @@ func (m *Mailbox) SetPolicy(ctx context.Context, scope storage.PolicyScope, r st
 	}
 }
 
-// setPolicy returns errChanged if another policy has changed at the same time.
-func (m *Mailbox) setPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error {
+// tryPolicy sets a policy. It returns errChanged if another policy has changed at the same time.
+func (m *Mailbox) tryPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source, listed bool) error {
 	key := scopeKey(scope)
 	state, err := m.store.call(ctx, "policy_state", key, scope.Recipient, len(r.Document), from.Onion, from.Name)
 	if err != nil {
@@ -92,37 +120,17 @@ func (m *Mailbox) setPolicy(ctx context.Context, scope storage.PolicyScope, r st
 	source, grows := state.text(2), state.number(3) == 1
 	var remove []string
 	if grows {
-		next := policyroom.Record[string, string]{Key: key, From: source, Size: storage.PolicyRecordBytes + int64(len(r.Document)), Set: state.age(4)}
-		if remove, err = m.makeRoom(ctx, next, state.number(5) == 1); err != nil {
+		next := policyroom.Record[string, string]{Key: key, From: source, Size: m.store.opts.Policies.Counted(int64(len(r.Document))), Set: state.age(4)}
+		if remove, err = m.store.makePolicyRoom(ctx, next, policyroom.Owners[string]{InUse: state.number(5) == 1, Listed: listed}); err != nil {
 			return err
 		}
 	}
-	args := append([]any{state.number(0), key, scope.Recipient, r.Revision, source, r.Document}, anys(remove)...)
-	_, err = m.store.call(ctx, "set_policy", args...)
-	return err
-}
-
-// makeRoom returns the keys of the records that must be removed for next. It reads all records in pages, so
-// that other calls do not wait.
-func (m *Mailbox) makeRoom(ctx context.Context, next policyroom.Record[string, string], inUse bool) ([]string, error) {
-	others, known := map[string]policyroom.Record[string, string]{}, map[string]bool{}
-	for cursor := "0"; ; {
-		page, err := m.store.call(ctx, "policy_page", cursor)
-		if err != nil {
-			return nil, err
-		}
-		for r := page[1:]; len(r) > 0; r = r[5:] {
-			key := r.text(0)
-			others[key] = policyroom.Record[string, string]{Key: key, From: r.text(1), Size: storage.PolicyRecordBytes + r.number(2), Set: r.age(3)}
-			known[key] = r.number(4) == 1
-		}
-		if cursor = page.text(0); cursor == "0" {
-			break
-		}
+	args := append([]any{state.number(0), key, scope.Recipient, r.Revision, source, r.Document, useInterval}, anys(remove)...)
+	if _, err := m.store.call(ctx, "set_policy", args...); err != nil {
+		return err
 	}
-	delete(others, next.Key)
-	owners := policyroom.Owners[string]{InUse: inUse, Has: func(key string) bool { return known[key] }}
-	return policyroom.Make(slices.Collect(maps.Values(others)), next, owners, m.store.opts.Policies)
+	m.store.evictions.Add(len(remove), m.store.log)
+	return nil
 }
 
 func (r reply) age(i int) time.Duration { return time.Duration(r.number(i)) * time.Millisecond }

@@ -38,7 +38,7 @@ func open(t testing.TB, s *redistest.Server, o storage.Options) storagetest.Engi
 	return storagetest.Engine{
 		Mail: e.Mailbox(), Notes: e.Mailbox(), Policies: e.Mailbox(), Challenges: e.Challenges(), Ledger: e,
 		Hooks: e.Hooks(), HookLedger: e.Hooks(), HooksOf: func(c storage.Computer) storagetest.HookStore { return e.Hooks().Of(c) },
-		Transfer: e.Transfer(), Rows: e.Rows(), Close: e.Close,
+		Transfer: e.Transfer(), Rows: e.Rows(), Close: e.Close, PolicyRoom: e.Mailbox(), Figures: e.Figures,
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/challenge"
 	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/policyroom"
 )
 
 // Options configure a Store.
@@ -52,6 +53,7 @@ type Store struct {
 	deliveries ids.Deliveries
 	copies     *semaphore.Weighted
 	policies   chan struct{} // has an element while a policy is changed
+	evictions  policyroom.Evictions
 	peers      *Peers
 	closed     atomic.Bool
 	down       atomic.Bool // the last call could not reach the server
@@ -132,6 +134,10 @@ func (s *Store) restore(c redis.Conn, clock []byte, delivery string) error {
 	a, known, err := age.Restore(s.opts.Clock, clock)
 	if err == nil && !known {
 		_, err = run(c, "end_challenges", 0, nil)
+	}
+	if err == nil {
+		now, _ := a.Now()
+		_, err = run(c, "adopt_policies", now, a.Save())
 	}
 	if err != nil {
 		return err

@@ -193,13 +193,16 @@ func testPoliciesMakeRoom(t *testing.T, open Open) {
 		b.wantFull(b.setPolicy(s, document, storage.Source{}))
 	}
 	full(scope("bob", ""), "")
-	b.clock.Advance(24*time.Hour - 2*time.Minute) // the first is a day old now
+	b.clock.Advance(policyKept / 2)
+	b.remove(1, "ann", b.deposit("second", "ann")...)
+	b.clock.Advance(policyKept/2 - 2*time.Minute) // the first may make room now
 	full(scope("bob", ""), body("needs two", storage.PolicyRecordBytes+1))
 	b.wantPolicy(scope("first", ""), 1, "")
 	b.mustSetPolicy(scope("bob", ""), "")
 	b.wantPolicy(scope("first", ""), 0, "")
 	full(scope("cid", ""), "")
-	b.clock.Advance(24 * time.Hour)
+	b.clock.Advance(policyKept)
+	b.remove(1, "ann", b.deposit("third", "ann")...)
 	b.mustSetPolicy(scope("cid", ""), body("needs three", 2*storage.PolicyRecordBytes))
 	for _, name := range []string{"second", "third", "bob"} {
 		b.wantPolicy(scope(name, ""), 0, "")
@@ -230,22 +233,21 @@ func (b *fixture) attackPolicies() error {
 	if err := b.setPolicy(ann, "moved", storage.Source{Name: "ann's"}); err != nil {
 		return err
 	}
-	for day := range 4 {
+	for round := range 4 {
 		for i := range 30 {
-			name := fmt.Sprint("attacker ", day, i)
+			name := fmt.Sprint("attacker ", round, i)
 			err := b.setPolicy(scope(name, ""), "", storage.Source{Name: fmt.Sprint("attacker's ", i%3)})
 			if err != nil && !errors.Is(err, storage.ErrFull) {
 				return err
 			}
 		}
 		if got := b.policy(ann); got.Revision != 1 || string(got.Document) != "moved" {
-			return fmt.Errorf("on day %d, ann's policy has revision %d and is %q", day, got.Revision, got.Document)
+			return fmt.Errorf("in round %d, ann's policy has revision %d and is %q", round, got.Revision, got.Document)
 		}
-		// Others need not wait until the attacker's policies are old.
-		if err := b.setPolicy(scope(fmt.Sprint("new ", day), ""), "policy", storage.Source{Name: fmt.Sprint("new ", day)}); err != nil {
-			return fmt.Errorf("on day %d, a new source: %w", day, err)
+		b.clock.Advance(policyKept)
+		if err := b.setPolicy(scope(fmt.Sprint("new ", round), ""), "policy", storage.Source{Name: fmt.Sprint("new ", round)}); err != nil {
+			return fmt.Errorf("in round %d, a new source: %w", round, err)
 		}
-		b.clock.Advance(24 * time.Hour)
 	}
 	return nil
 }
@@ -254,22 +256,19 @@ func (b *fixture) attackPolicies() error {
 func testPoliciesOfOneSource(t *testing.T, open Open) {
 	b := open.open(t, func(o *storage.Options) { o.Policies.SourceBytes = 3 * storage.PolicyRecordBytes })
 	tor := storage.Source{Onion: true}
-	b.remove(1, "ann", b.deposit("mail", "ann")...)
 	for _, name := range []string{"1", "2", "3"} {
 		b.wantKept(b.setPolicy(scope(name, ""), "", tor))
 		b.clock.Advance(time.Minute)
 	}
 	b.wantFull(b.setPolicy(scope("4", ""), "", tor))
-	b.wantFull(b.setPolicy(scope("ann", ""), "", tor))
-	b.clock.Advance(24 * time.Hour)
+	b.clock.Advance(policyKept)
 	b.wantKept(b.setPolicy(scope("4", ""), "", tor))
 	b.wantPolicy(scope("1", ""), 0, "")
 	b.wantPolicy(scope("2", ""), 1, "")
-	for _, name := range []string{"2", "3", "4"} { // an attacker keeps its policies new
-		b.setPolicy(scope(name, ""), "", tor)
+	for _, name := range []string{"2", "3", "4"} { // a change is a use
+		b.wantKept(b.setPolicy(scope(name, ""), "", tor))
 	}
 	b.wantFull(b.setPolicy(scope("5", ""), "", tor))
-	b.wantKept(b.setPolicy(scope("ann", ""), "", tor)) // a mailbox in use
 }
 
 func testPolicyFaults(t *testing.T, open Open) {

@@ -46,8 +46,7 @@ func (m *policyModel) set(s storage.PolicyScope, document string, from storage.S
 	victim := func(source *storage.Source) (found storage.PolicyScope, ok bool) {
 		for other, p := range after {
 			held, own := sources[p.source], sources[from]
-			inUse := s.Recipient == "ann" && m.now >= 24*time.Hour
-			free := held > own || held == own && (inUse || m.now-p.set >= 24*time.Hour)
+			free := held >= own && m.now-p.set >= policyKept
 			if !free || other == s || other.Recipient == "ann" || source != nil && p.source != *source {
 				continue
 			}
@@ -109,9 +108,10 @@ func testPolicyModel(t *testing.T, open Open) {
 				}
 			},
 			"wait": func(r *rapid.T) {
-				d := time.Duration(rapid.IntRange(1, 30).Draw(r, "hours")) * time.Hour
+				d := time.Duration(rapid.IntRange(1, 100).Draw(r, "days")) * day
 				p.now += d
 				b.clock.Advance(d)
+				b.remove(1, "ann", b.deposit("more", "ann")...)
 			},
 			"": func(r *rapid.T) {
 				for _, recipient := range []string{"ann", "bob", "cid"} {

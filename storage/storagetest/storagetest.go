@@ -1,7 +1,8 @@
 // Package storagetest tests what the storage engines promise. Every engine runs the suites Run
-// for its mail, RunNotes and RunPolicies for what delivery policies need, RunHooks for its
-// deliveries, and RunTransfers for the copying of mail from another store. An engine that keeps its data after the end of the process also runs RunDurable and
-// RunDurableHooks.
+// for its mail, RunNotes, RunPolicies and RunPolicyRoom for what delivery policies need, RunHooks
+// for its deliveries, and RunTransfers for the copying of mail from another store. An engine that
+// keeps its data after the end of the process also runs RunDurable, RunDurableHooks and
+// RunDurablePolicyRoom.
 //
 // The interfaces in this package contain exactly the methods that the suites test. Packages
 // that use an engine compare their own interfaces with these in a test, so that they cannot
@@ -44,6 +45,12 @@ type PolicyStore interface {
 	Policies(ctx context.Context, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error)
 	Personas(ctx context.Context, name string) iter.Seq2[storage.PolicyRecord, error]
 	SetPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error
+}
+
+// PolicyRoom is what an engine has for the use and the size of policies.
+type PolicyRoom interface {
+	ReadPolicies(ctx context.Context, read storage.PolicyRead, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error)
+	SetListedPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error
 }
 
 // ChallengeStore is the challenges of an engine.
@@ -89,6 +96,10 @@ type Engine struct {
 	Transfer   TransferStore
 	Rows       storage.Rows
 	Close      func() error
+
+	// These are for RunPolicyRoom only.
+	PolicyRoom PolicyRoom
+	Figures    func(context.Context) (storage.Figures, error)
 }
 
 // Open opens an empty engine and closes it when the test ends.

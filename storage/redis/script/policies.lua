@@ -1,6 +1,6 @@
 -- The fields of these hashes are scopes: the hash of a persona and that of a recipient. A record has its
--- revision, when it was set, its source, the length of its document, and the recipient, which is '' if the
--- record was copied from an engine that does not know it.
+-- revision, when it was last set or used for mail, its source, the length of its document, and the recipient,
+-- which is '' if the record was copied from an engine that does not know it.
 
 local function persona_key(scope) return 'holdmail:persona:' .. scope:sub(1, 64) end
 
@@ -9,11 +9,22 @@ local function policy_of(scope)
   return raw and cjson.decode(raw) or {revision = 0, set = 0, from = '', size = -1}
 end
 
+-- policies returns the size of the documents, whether any of the records was last used at least interval ago, and
+-- the records. It leaves out the records if the size is above max, unless that is 0.
 function calls.policies()
-  local reply = {'ok'}
+  local max, interval = number(), number()
+  local reply, size, stale = {'ok', 0, 0}, 0, 0
   for i = position + 1, #ARGV do
-    reply[#reply + 1] = policy_of(ARGV[i]).revision
-    reply[#reply + 1] = call('HGET', 'holdmail:policies:documents', ARGV[i]) or ''
+    local p = policy_of(ARGV[i])
+    size = size + math.max(p.size, 0)
+    if p.revision > 0 and now - p.set >= interval then stale = 1 end
+    reply[#reply + 1] = p.revision
+    reply[#reply + 1] = ''
+  end
+  if max > 0 and size > max then return {'ok', size, stale} end
+  reply[2], reply[3] = size, stale
+  for i = 1, #ARGV - position do
+    reply[3 + 2 * i] = call('HGET', 'holdmail:policies:documents', ARGV[position + i]) or ''
   end
   return reply
 end
