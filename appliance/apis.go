@@ -75,16 +75,19 @@ func (a *Appliance) newRecent() *mailbox.Recent {
 }
 
 // node returns the calls that a node answers. They use at most a sixteenth of the connections, and
-// twice as many wait, so that a slow node leaves most connections for mail.
+// a quarter wait, so that a slow node leaves most connections for mail. A browser makes up to 32 calls at
+// the same time, and the clients of Tor wait as one.
 func (a *Appliance) node(budgets *admission.Admission) api.Table {
 	maxCalls := max(a.connections/16, 1)
 	calls := node.New(node.Options{
 		URL:         a.config.NodeURL,
 		UploadLimit: a.config.UploadLimit,
 		MaxCalls:    maxCalls,
+		MaxWaiting:  4 * maxCalls,
+		Patience:    time.Minute,
 		IdleTimeout: time.Minute,
 		Limits:      admission.Quota(maxCalls).Limits,
-		Charge:      budgets.Charge,
+		Charge:      budgets.Apart(nodeClass, a.config.UploadLimit).Charge,
 	})
 	return api.Table{Routes: calls.Routes(), Rules: calls.Rules(), NoBase: true}
 }

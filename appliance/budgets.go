@@ -32,6 +32,9 @@ func admissionOptions(c config.Config) admission.Options {
 		admission.ByOnion(ratelimit.Read):    {PerSource: c.ReadPerSource, Global: c.Onion.ReadGlobal, Reserve: c.Onion.ReadGlobal / 4, Window: c.RateWindow, OwnSources: true},
 		admission.ByOnion(ratelimit.Deposit): {PerSource: c.DepositPerSource, Global: c.Onion.DepositGlobal, Reserve: c.Onion.DepositGlobal / 4, Window: c.RateWindow, OwnSources: true},
 	}
+	if c.NodeURL != "" {
+		maps.Copy(budgets, nodeBudgets(budgets))
+	}
 	home := admission.HomeCallsPerDelivery * c.Webhook.Rate
 	for _, setup := range c.Webhook.Setups {
 		budgets[admission.DeliveryClass(setup.KeyID())] = ratelimit.Budget{PerSource: c.Webhook.RatePerHook, Global: c.Webhook.Rate, Reserve: c.Webhook.Rate / 4, Window: time.Minute}
@@ -47,4 +50,25 @@ func admissionOptions(c config.Config) admission.Options {
 		CircuitsPerWindow: c.Onion.CircuitsPerWindow,
 		Window:            c.RateWindow,
 	}
+}
+
+// nodeClass begins the names of the classes that calls to an Archon node are charged to.
+const nodeClass ratelimit.Class = "node "
+
+// nodeCallsPerRead is how many calls to the node a client may make for each read. A wallet looks up two DIDs
+// for each message, so the default of 300 reads lets it read 1,000 messages at once and make other calls too.
+const nodeCallsPerRead = 10
+
+// nodeBudgets returns the budgets for calls to an Archon node, which follow those for mail.
+func nodeBudgets(mail map[ratelimit.Class]ratelimit.Budget) map[ratelimit.Class]ratelimit.Budget {
+	times := func(n int64, b ratelimit.Budget) ratelimit.Budget {
+		b.PerSource, b.Global, b.Reserve = n*b.PerSource, n*b.Global, n*b.Reserve
+		return b
+	}
+	all := map[ratelimit.Class]ratelimit.Budget{}
+	for class, n := range map[ratelimit.Class]int64{ratelimit.Read: nodeCallsPerRead, ratelimit.Deposit: 1} {
+		all[nodeClass+class] = times(n, mail[class])
+		all[admission.ByOnion(nodeClass+class)] = times(n, mail[admission.ByOnion(class)])
+	}
+	return all
 }

@@ -5,6 +5,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto/rand"
 	"net/http"
 	"time"
@@ -20,6 +21,11 @@ type Options struct {
 	URL         string // of the node, http or https, without a trailing slash
 	UploadLimit int64  // maximum size of a request's body, in bytes
 	MaxCalls    int    // that the node answers at the same time
+	MaxWaiting  int    // calls that wait, of which one client may have half; 0 means twice MaxCalls
+
+	// Patience is how long a call waits in all if a budget or the node refuses it with 429. If it is above
+	// zero, all calls are charged by Charge. Otherwise the router charges those without a body.
+	Patience time.Duration
 
 	// IdleTimeout ends a call on which no byte moves, also while the node prepares its answer.
 	IdleTimeout time.Duration
@@ -40,10 +46,12 @@ type API struct {
 
 // New returns an API. It makes no request, so the node may start later.
 func New(o Options) *API {
+	s := newSlots(o.MaxCalls)
+	s.maxWaiting = cmp.Or(int64(o.MaxWaiting), s.maxWaiting)
 	return &API{
 		Options:   o,
 		transport: newTransport(),
-		slots:     newSlots(o.MaxCalls),
+		slots:     s,
 		name:      "holdmail-" + rand.Text()[:8],
 	}
 }
@@ -64,9 +72,10 @@ func (a *API) Routes() []api.Route {
 		"/api/v1/ipfs/text/:cid",
 		"/api/v1/ipfs/data/:cid",
 		"/api/v1/ipfs/stream/:cid",
+		"/1.0/identifiers/:did", // as a Universal Resolver has it
 	} {
 		for _, method := range []string{http.MethodGet, http.MethodHead} {
-			routes = append(routes, api.Route{Method: method, Path: path, Class: ratelimit.Read, Handler: a.passOn(path)})
+			routes = append(routes, a.lookup(method, path))
 		}
 	}
 	for _, path := range []string{
@@ -80,15 +89,23 @@ func (a *API) Routes() []api.Route {
 		"/api/v1/ipfs/data",
 		"/api/v1/ipfs/stream",
 	} {
-		routes = append(routes, api.Route{Method: http.MethodPost, Path: path, Class: api.ChargedByHandler, Handler: a.chargeTwice(a.passOn(path))})
+		routes = append(routes, a.post(path))
 	}
 	return routes
 }
 
-// chargeTwice charges a call with a body as a deposit for the body, and as a read. Some of
-// these calls are searches: their bodies are small, and their answers are not.
-func (a *API) chargeTwice(h api.Handler) api.Handler {
-	return a.Charge(ratelimit.Read, a.Charge(ratelimit.Deposit, h))
+// lookup returns the route of a call without a body.
+func (a *API) lookup(method, path string) api.Route {
+	if a.Patience == 0 {
+		return api.Route{Method: method, Path: path, Class: ratelimit.Read, Handler: a.patiently(path)}
+	}
+	return api.Route{Method: method, Path: path, Class: api.ChargedByHandler, Handler: a.patiently(path, ratelimit.Read)}
+}
+
+// post returns the route of a call with a body. It is charged as a read, and as a deposit for the body. Some
+// of these calls are searches: their bodies are small, and their answers are not.
+func (a *API) post(path string) api.Route {
+	return api.Route{Method: http.MethodPost, Path: path, Class: api.ChargedByHandler, Handler: a.patiently(path, ratelimit.Read, ratelimit.Deposit)}
 }
 
 // Rules returns the responses to errors that have no status of their own.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -36,7 +37,7 @@ func newTransport() *http.Transport {
 }
 
 // exchange sends r to the node, and the answer to w, both as they arrive.
-func (a *API) exchange(w http.ResponseWriter, r *http.Request, to *url.URL) (err error) {
+func (a *API) exchange(w http.ResponseWriter, r *http.Request, to *url.URL, wait *patience) (err error) {
 	ctx, cancel := context.WithTimeout(r.Context(), maxDuration)
 	defer cancel()
 	ctx, timer := idle.WithTimeout(ctx, a.IdleTimeout, 0)
@@ -70,7 +71,7 @@ func (a *API) exchange(w http.ResponseWriter, r *http.Request, to *url.URL) (err
 		Rewrite:   func(p *httputil.ProxyRequest) { a.rewrite(p.Out, to) },
 		ModifyResponse: func(answer *http.Response) error {
 			answer.Body = body{&limitedReader{timer.Reader(answer.Body), maxAnswer, &failure}, answer.Body}
-			return checkAnswer(answer)
+			return cmp.Or(wait.checkLimit(answer), checkAnswer(answer))
 		},
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { failure = err },
 		ErrorLog:     log.New(io.Discard, "", 0), // failure has the error

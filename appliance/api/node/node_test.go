@@ -124,6 +124,7 @@ func TestTheCallsThatArePassedOn(t *testing.T) {
 		{"GET", "/api/v1/did/did:web:host%253A8443:ann", ""},
 		{"GET", "/api/v1/block/BTC:mainnet/latest", ""},
 		{"GET", "/api/v1/block/hyperswarm/840000", ""},
+		{"GET", "/1.0/identifiers/did:cid:bagaaiera?versionId=2", ""},
 		{"GET", "/api/v1/search?q=a%20b", ""},
 		{"GET", "/api/v1/ipfs/json/bafy", ""},
 		{"GET", "/api/v1/ipfs/text/bafy", ""},

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -15,7 +16,7 @@ import (
 const callMemory = 64 << 10
 
 // passOn returns a handler that passes a call on to the same path of the node.
-func (a *API) passOn(path string) api.Handler {
+func (a *API) passOn(path string, p *patience) api.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if strings.Contains(strings.Join(r.Header.Values("Via"), ","), a.name) {
 			return refuse(r, http.StatusLoopDetected, "the URL of the node leads back to this relay")
@@ -33,11 +34,22 @@ func (a *API) passOn(path string) api.Handler {
 			return err
 		}
 		defer release()
-		if err := request.Of(r).Memory.Reserve(callMemory); err != nil {
+		if err := waitForMemory(r); err != nil {
 			return err
 		}
-		return a.exchange(w, r.WithContext(ctx), to)
+		defer request.Of(r).Memory.Free(callMemory)
+		if r.Method == http.MethodPost {
+			p.left = 0 // its body can be read only once
+		}
+		return a.exchange(w, r.WithContext(ctx), to, p)
 	}
+}
+
+// waitForMemory reserves callMemory.
+func waitForMemory(r *http.Request) error {
+	ctx, cancel := context.WithTimeout(r.Context(), turn)
+	defer cancel()
+	return request.Of(r).Memory.Wait(ctx, callMemory, 0)
 }
 
 // refuse returns the response to a request without reading its body.

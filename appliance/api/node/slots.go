@@ -25,7 +25,8 @@ const (
 // slots are in use, the oldest call ends after its turn, so that slow clients cannot keep the
 // node from the others.
 type slots struct {
-	max int64
+	max        int64
+	maxWaiting int64 // calls that wait for a slot or pause
 
 	mu      sync.Mutex // guards the rest
 	running []*call    // the oldest first
@@ -43,7 +44,7 @@ type call struct {
 }
 
 func newSlots(max int) *slots {
-	return &slots{max: int64(max), inUse: quota.Usage{}, queued: quota.Usage{}}
+	return &slots{max: int64(max), maxWaiting: 2 * int64(max), inUse: quota.Usage{}, queued: quota.Usage{}}
 }
 
 // acquire waits for a slot. The context that it returns ends with the cause errBusy if the call
@@ -51,7 +52,7 @@ func newSlots(max int) *slots {
 func (s *slots) acquire(ctx context.Context, limits []quota.Limit) (_ context.Context, release func(), err error) {
 	ctx, end := context.WithCancelCause(ctx)
 	c := &call{
-		limits:  append(slices.Clone(limits), quota.Limit{Name: "all", Max: s.max}),
+		limits:  s.withAll(limits),
 		started: make(chan struct{}),
 		end:     end,
 	}
@@ -85,17 +86,52 @@ func (s *slots) wait(ctx context.Context, c *call) error {
 	}
 }
 
-// add starts c or lets it wait. It reports false if too many calls wait: two for each slot, of
-// which one client may have half. A browser makes up to 32 calls at the same time.
+// pause waits for d as one of the calls that wait. It returns errBusy at once if too many do.
+func (s *slots) pause(ctx context.Context, limits []quota.Limit, d time.Duration) error {
+	limits = s.queueLimits(s.withAll(limits))
+	if !s.count(1, limits) {
+		return errBusy
+	}
+	defer s.count(-1, limits)
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// count adds n to the calls that wait. It reports false, and adds nothing, if that would exceed a limit.
+func (s *slots) count(n int64, limits []quota.Limit) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n > 0 && !s.queued.Allows(n, limits...) {
+		return false
+	}
+	s.queued.Add(n, limits...)
+	return true
+}
+
+// withAll returns the limits of a client, and last that of all calls.
+func (s *slots) withAll(limits []quota.Limit) []quota.Limit {
+	return append(slices.Clone(limits), quota.Limit{Name: "all", Max: s.max})
+}
+
+// queueLimits returns how many calls may wait, for a result of withAll. One client may have half of all.
+func (s *slots) queueLimits(limits []quota.Limit) []quota.Limit {
+	limits = slices.Clone(limits)
+	for i := range limits {
+		limits[i].Max = s.maxWaiting / 2
+	}
+	limits[len(limits)-1].Max = s.maxWaiting
+	return limits
+}
+
+// add starts c or lets it wait. It reports false if too many calls wait.
 func (s *slots) add(c *call) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	limits := slices.Clone(c.limits)
-	for i := range limits {
-		limits[i].Max = s.max
-	}
-	limits[len(limits)-1].Max = 2 * s.max
-	if !s.inUse.Allows(1, c.limits...) && !s.queued.Allows(1, limits...) {
+	if !s.inUse.Allows(1, c.limits...) && !s.queued.Allows(1, s.queueLimits(c.limits)...) {
 		return false
 	}
 	s.waiting = append(s.waiting, c)

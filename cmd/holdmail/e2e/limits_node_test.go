@@ -12,10 +12,11 @@ import (
 	"time"
 )
 
+// The budgets refill so slowly here that no call waits for them.
 func TestCallsToTheNodeHaveBudgets(t *testing.T) {
 	n := startNode(t)
-	r := startRelay(t, "HOLDMAIL_NODE_URL="+n.URL, "HOLDMAIL_RATE_LIMIT=on",
-		"ARCHON_DRAWBRIDGE_DIDCOMM_READ_PER_SOURCE=8", "ARCHON_DRAWBRIDGE_DIDCOMM_READ_GLOBAL=8",
+	r := startRelay(t, "HOLDMAIL_NODE_URL="+n.URL, "HOLDMAIL_RATE_LIMIT=on", "ARCHON_DRAWBRIDGE_DIDCOMM_RATE_LIMIT_WINDOW=86400",
+		"ARCHON_DRAWBRIDGE_DIDCOMM_READ_PER_SOURCE=2", "ARCHON_DRAWBRIDGE_DIDCOMM_READ_GLOBAL=2",
 		"ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=100000", "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=100000")
 	picture := strings.Repeat("x", 60_000)
 	if a := r.post(t, "/api/v1/ipfs/data", "application/octet-stream", picture); a.Status != http.StatusOK {
@@ -27,10 +28,11 @@ func TestCallsToTheNodeHaveBudgets(t *testing.T) {
 		searches++
 	}
 	// Each call with a body is also a read.
-	if searches > 6 {
-		t.Errorf("%d searches, want at most six after two uploads with a budget of eight reads", searches)
+	if searches != 18 {
+		t.Errorf("%d searches, want 18 after two uploads with a budget of 20 calls", searches)
 	}
 	wantType(t, r.send(t, request{Method: http.MethodGet, Path: "/api/v1/ready"}), http.StatusTooManyRequests)
+	wantType(t, r.send(t, request{Method: http.MethodGet, Path: "/api/v1/challenge"}), http.StatusOK)
 }
 
 // TestClientsThatStopReadingDoNotKeepTheNodeFromOthers lets clients hold all calls to the node,
