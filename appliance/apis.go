@@ -45,7 +45,7 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 		Mailbox:         mail,
 		Verifier:        &auth.Verifier{Challenges: a.stores.challenges, Resolver: a.resolvers, Audience: endpoint},
 		Outbound:        newOutbound(a.config, mail, a.forwarding),
-		Policies:        a.stores.mailbox,
+		Policies:        a.policiesForClients(),
 		Services:        newDirectory(a.config, a.resolvers),
 		UploadLimit:     a.config.UploadLimit,
 		Endpoint:        endpoint,

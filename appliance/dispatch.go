@@ -21,7 +21,7 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 	})
 	sender := &outbound.Service{Courier: newCourier(c), Slots: slots}
 	o := dispatch.Options{
-		Store:        a.stores.mailbox,
+		Store:        a.policiesForMail(),
 		Directory:    newDirectory(c, a.resolvers),
 		Sender:       sender,
 		Slots:        dispatchSlots,

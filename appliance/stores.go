@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/admission"
 	"github.com/holdmail/holdmail/appliance/api/didcomm"
 	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/config"
@@ -25,9 +26,6 @@ import (
 
 // challengeTTL is how long a challenge is valid.
 const challengeTTL = 5 * time.Minute
-
-// policyBytes limits the delivery policies of all recipients.
-const policyBytes = 4 << 20
 
 // stores are the parts of an open engine.
 type stores struct {
@@ -48,6 +46,9 @@ type mailStore interface {
 	mailbox.Store
 	dispatch.Store
 	didcomm.Policies
+	admission.PolicyStore
+	// SetListedPolicy is like SetPolicy, and may use all of the reserve for policies.
+	SetListedPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error
 }
 
 // copier is an engine with a file, which can be copied for a backup.
@@ -100,7 +101,7 @@ func storeOptions(c config.Config, log *slog.Logger) bolt.Options {
 		Options: storage.Options{
 			Caps: c.Caps, Shares: shares(c), MessageTTL: c.MessageTTL, ChallengeTTL: challengeTTL,
 			Hooks: c.Webhook.Caps, HookTTL: c.Webhook.TTL, Computers: computersOf(c),
-			Policies: storage.PolicyCaps{Bytes: policyBytes, SourceBytes: policyBytes / 8},
+			Policies: policyCaps(),
 			Clock:    clock.System{},
 		},
 		DiskFloor: c.DiskFloor,

@@ -64,15 +64,15 @@ func (o Options) sharedBySource(class Class, budget string) string {
 // *Refusal. A cost above a whole budget needs a full budget and spends all of it. Take
 // needs constant time, whatever the number of sources.
 func (l *Limiter) Take(c Class, from Source, cost int64) (*Receipt, error) {
-	r := l.receipt(c, from)
+	r := l.Receipt(c, from)
 	if err := r.More(cost); err != nil {
 		return nil, err
 	}
 	return r, nil
 }
 
-// receipt returns an empty receipt for a source.
-func (l *Limiter) receipt(c Class, from Source) *Receipt {
+// Receipt returns a receipt for a source that has charged nothing yet.
+func (l *Limiter) Receipt(c Class, from Source) *Receipt {
 	r := &Receipt{limiter: l, from: from}
 	b, limited := l.classes[c]
 	if !limited {

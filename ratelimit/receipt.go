@@ -8,6 +8,7 @@ type Receipt struct {
 	from     Source
 	debits   [3]debit  // one for each budget, the global one first; the zero debit if fewer budgets limit the source
 	fairness *fairness // nil without a reserve
+	kept     bool      // Keep was called; guarded by the mutex of the Limiter
 }
 
 // More raises the charge to total, which includes what is charged already. It charges
@@ -61,11 +62,21 @@ func (r *Receipt) uncharged() *Receipt {
 func (r *Receipt) GiveBack() {
 	r.limiter.mu.Lock()
 	defer r.limiter.mu.Unlock()
+	if r.kept {
+		return
+	}
 	now := r.limiter.now()
 	r.fairness.record(r.from, -r.debits[0].units, now)
 	for i := range r.debits {
 		r.debits[i].giveBack(now)
 	}
+}
+
+// Keep makes later calls of GiveBack do nothing. It is for a charge that has paid for work.
+func (r *Receipt) Keep() {
+	r.limiter.mu.Lock()
+	defer r.limiter.mu.Unlock()
+	r.kept = true
 }
 
 // wait returns how long it takes until every budget has enough for total, unless

@@ -86,6 +86,9 @@ func (a *Admission) Charge(class ratelimit.Class, h api.Handler) api.Handler {
 		if _, err := a.take(r, a.classFor(ratelimit.Read, info.Source), payer(info.Source)); err != nil {
 			return err
 		}
+		if info.Receipt == nil { // for ChargePolicies
+			info.Receipt = a.budgets.Receipt(a.classFor(ratelimit.Deposit, info.Source), payer(info.Source))
+		}
 		return h(w, r)
 	}
 }

@@ -20,6 +20,7 @@ type Reservation struct {
 	arrived   int64     // bytes from the client
 	received  bool      // the whole request has arrived
 	body      int64     // bytes held at that time; what is added then is small again
+	scratch   int64     // bytes of held that WaitForScratch has reserved
 	preempted bool
 	waiting   *waiter // nil unless Wait is running
 }

@@ -49,6 +49,19 @@ func (r *Reservation) Wait(ctx context.Context, n, rest int64) error {
 	}
 }
 
+// WaitForScratch is like Wait, for memory that the request uses for one thing after another. It reserves
+// only what n exceeds the largest n before. It must not be called concurrently.
+func (r *Reservation) WaitForScratch(ctx context.Context, n int64) error {
+	if r == nil || n <= r.scratch {
+		return nil
+	}
+	err := r.Wait(ctx, n-r.scratch, 0)
+	if err == nil {
+		r.scratch = n
+	}
+	return err
+}
+
 // retry serves the queue if w is the first in it, so that this happens once per interval.
 func (b *Budget) retry(w *waiter) {
 	b.mu.Lock()
