@@ -13,6 +13,10 @@ const (
 	maxID          = 64 // bytes
 	maxNumber      = 1<<16 - 1
 
+	// maxNameBytes limits all DIDs and service ids together. It allows each unit to be a target with a DID of 128
+	// bytes and a fragment of 63, and keeps the JSON of a policy below 2 MiB.
+	maxNameBytes = 320 * maxUnits
+
 	minLookupTTL     = 1 // seconds
 	defaultLookupTTL = 60
 	maxLookupTTL     = 300
@@ -46,7 +50,7 @@ func (p *Policy) checkRules(limits Constraints) *Error {
 	case len(p.Rules) > maxRules:
 		return tooMany("rules", maxRules).in("ruleset")
 	}
-	ids := map[string]bool{}
+	ids, names := map[string]bool{}, 0
 	for i := range p.Rules {
 		r := &p.Rules[i]
 		if err := r.check(limits); err != nil {
@@ -56,8 +60,27 @@ func (p *Policy) checkRules(limits Constraints) *Error {
 			return wrong(CodeRuleID, "another rule has the id %q", r.ID).in("ruleset", i, "id")
 		}
 		ids[r.ID] = true
+		if names += r.nameBytes(); names > maxNameBytes {
+			return tooMany("bytes in the DIDs and service ids of a policy", maxNameBytes).in("ruleset", i)
+		}
 	}
 	return nil
+}
+
+// nameBytes returns the length of all DIDs and service ids in r.
+func (r *Rule) nameBytes() (n int) {
+	for _, c := range r.Conditions {
+		n += len(c.DID)
+		for _, id := range c.DIDs {
+			n += len(id)
+		}
+	}
+	for _, s := range r.Action.Steps {
+		for _, t := range s.Targets {
+			n += len(t.ServiceDID) + len(t.ServiceID)
+		}
+	}
+	return n
 }
 
 func tooMany(things string, most int) *Error {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 
-const hostileBytes = 64 << 10 // as much as a client may send
+const hostileBytes = 64 << 10 // enough for all units of a policy
 
 // hostile returns texts that would cost a careless parser much time or memory.
 func hostile(t testing.TB) map[string]string {

@@ -13,8 +13,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 
-// maxPolicy is how long a policy may be, in bytes. It is the limit of the relay.
-const maxPolicy = 64 << 10
+// maxPolicy is how long a file with a policy may be, in bytes. The largest policy fits with its indentation.
+const maxPolicy = 4 << 20
 
 // policyCheck checks a policy in a file.
 type policyCheck struct {

@@ -163,12 +163,6 @@ func TestAClientLooksUpFewServicesAtTheSameTime(t *testing.T) {
 }
 
 func TestInvalidChangesOfAPolicy(t *testing.T) {
-	others := make([]string, 17)
-	for i := range others {
-		others[i] = fmt.Sprintf("did:web:relay%d.example", i)
-	}
-	split := strings.ReplaceAll(storePolicy(annScope, 1, others[:9]...), `"steps":[`, `"transitions":[{"from":"s","to":"t","trigger":"Always","mode":"Next"}],"steps":[`+
-		strings.Replace(between(storePolicy(annScope, 1, others[9:]...), `"steps":[`, `]}}]}`), `"id":"s"`, `"id":"t"`, 1)+",")
 	for _, tt := range []struct {
 		name, path, body string
 		status           int
@@ -192,8 +186,8 @@ func TestInvalidChangesOfAPolicy(t *testing.T) {
 		{"an unknown service", didPolicy, proved(`,"policy":` + storePolicy(annScope, 1, policy.Here, "did:web:other.example")), 422,
 			`/policy/ruleset/0/action/steps/0/targets/1: this service cannot be used: Store has none","code":"invalid_route_target"`},
 		{"a service that is down", didPolicy, proved(`,"policy":` + storePolicy(annScope, 1, "did:web:down.example")), 503, "cannot be looked up now"},
-		{"many services", didPolicy, proved(`,"policy":` + split), 422, "policy_too_complex"},
-		{"a long body", didPolicy, proved(`,"x":"` + strings.Repeat("x", 64<<10) + `"`), 413, "limit"},
+		{"many services", didPolicy, proved(`,"policy":` + policyForRelays(65, 1)), 422, "policy_too_complex"},
+		{"a long body", didPolicy, proved(`,"x":"` + strings.Repeat("x", 2<<20) + `"`), 413, "limit"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r, book, services := newPolicyRelay()
@@ -206,13 +200,6 @@ func TestInvalidChangesOfAPolicy(t *testing.T) {
 			}
 		})
 	}
-}
-
-// between returns the part of text between two others.
-func between(text, from, to string) string {
-	_, text, _ = strings.Cut(text, from)
-	text, _, _ = strings.Cut(text, to)
-	return text
 }
 
 func TestAPersonaOfSeveralOwnersIsReadByDID(t *testing.T) {

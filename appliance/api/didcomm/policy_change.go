@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/holdmail/holdmail/appliance/admission"
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/mailbox"
@@ -12,8 +13,9 @@ import (
 	"github.com/holdmail/holdmail/storage"
 )
 
-// policyLimit is the maximum body of a call that changes a delivery policy, in bytes.
-const policyLimit = 64 << 10
+// policyLimit is the maximum body of a call that changes a delivery policy, in bytes. The largest valid
+// policy fits if it has no white space.
+const policyLimit = 2 << 20
 
 // setPolicy replaces the delivery policy of a DID or a persona, and its constraints.
 func (a *API) setPolicy(w http.ResponseWriter, r *http.Request) error {
@@ -94,6 +96,9 @@ func policyError(err error) error {
 // newPolicy returns the record in a request, after it has checked the record and looked up the services
 // that it names.
 func (a *API) newPolicy(r *http.Request, s signedRequest, scope storage.PolicyScope) (storage.PolicyRecord, error) {
+	if err := admission.ChargePolicies(r.Context(), int64(len(s.policy)+len(s.constraints))); err != nil {
+		return storage.PolicyRecord{}, err
+	}
 	text, err := s.policyRecord()
 	if err != nil {
 		return storage.PolicyRecord{}, err

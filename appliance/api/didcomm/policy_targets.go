@@ -16,8 +16,9 @@ import (
 
 const (
 	// maxLookups is how many other DIDs the targets of a policy may name. Each is looked up when the
-	// policy is set, and one small request must not cause thousands of others.
-	maxLookups = 16
+	// policy is set, and one small request must not cause thousands of others. It allows four steps with
+	// 16 relays each.
+	maxLookups = 64
 	// lookupTimeout is how long all these lookups may take together.
 	lookupTimeout = 20 * time.Second
 )
@@ -107,11 +108,18 @@ type stepTarget struct {
 	step, path string
 }
 
-// targetsOf returns the targets of all steps of a policy.
+// targetsOf returns the targets of all steps of a policy. Steps of one type that name the same service
+// yield it once.
 func targetsOf(p *policy.Policy) (all []stepTarget) {
+	type use struct{ service, step string }
+	seen := map[use]bool{}
 	for i, rule := range p.Rules {
 		for j, step := range rule.Action.Steps {
 			for k, t := range step.Targets {
+				if seen[use{t.ServiceID, step.Type}] {
+					continue
+				}
+				seen[use{t.ServiceID, step.Type}] = true
 				path := fmt.Sprintf("/policy/ruleset/%d/action/steps/%d/targets/%d", i, j, k)
 				all = append(all, stepTarget{t, step.Type, path})
 			}

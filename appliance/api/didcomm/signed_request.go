@@ -20,6 +20,10 @@ const signedRequestLimit = 2 << 20
 // which may be "{}" in JSON.
 const ruleMemory = 1 << 10
 
+// allRulesMemory is the memory that all items of the lists in a policy may need, in bytes. Package policy
+// counts the items before it decodes them, and few of them can be rules.
+const allRulesMemory = 1 << 20
+
 // idLength is the length of a message id, a UUID, in bytes.
 const idLength = 36
 
@@ -103,7 +107,8 @@ func parseSigned(body []byte) (s signedRequest, err error) {
 // not included, because it is decoded in place.
 func (s signedRequest) decodedSize() int64 {
 	ids := 2 * len(s.ids) // the texts and the slice of strings
-	rules := ruleMemory * (bytes.Count(s.policy, []byte(",")) + bytes.Count(s.constraints, []byte(",")))
+	items := bytes.Count(s.policy, []byte(",")) + bytes.Count(s.constraints, []byte(","))
+	rules := ruleMemory*min(items, allRulesMemory/ruleMemory) + 2*(len(s.policy)+len(s.constraints)) // parsed, and as it is stored
 	return int64(len(s.did) + len(s.challenge) + len(s.signature) + len(s.audience) + len(s.after) + len(s.endpoint) + len(s.url) + len(s.code) + ids + rules)
 }
 
