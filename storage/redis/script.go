@@ -33,6 +33,7 @@ var scripts = joinFiles([][]string{
 	{"totals", "mail", "kept"},
 	{"totals", "ids", "owners", "mail", "deposit", "kept", "copied"},
 	{"ids", "rows"},
+	{"scopes"},
 	{"peers"},
 	{"shared"},
 	{"budgets"},
