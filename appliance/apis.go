@@ -9,6 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/api/node"
 	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/mailbox"
+	"github.com/holdmail/holdmail/appliance/openpayload/relay"
 	"github.com/holdmail/holdmail/appliance/resolve"
 )
 
@@ -36,6 +37,7 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 		Charge:        budgets.ChargeRest,
 		Arrived:       a.notifications.MailArrived,
 		Policies:      a.dispatch,
+		Followup:      a.dispatch,
 		Owners:        a.owners,
 		StoreTTL:      a.config.MessageTTL,
 		OwnerTTL:      a.config.OwnerTTL,
@@ -47,6 +49,7 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 		Outbound:        newOutbound(a.config, mail, a.forwarding),
 		Policies:        a.policiesForClients(),
 		Services:        newDirectory(a.config, a.resolvers),
+		Report:          a.reportFor,
 		UploadLimit:     a.config.UploadLimit,
 		Endpoint:        endpoint,
 		ChallengeLimits: admission.Quota(a.config.Caps.Challenges).Limits,
@@ -56,6 +59,9 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 	}
 	if a.owners != nil {
 		calls.Serves = a.owners.Keeps
+	}
+	if a.openPayload != nil {
+		calls.OperatorOf = relay.Owners{Directory: a.openPayload.directory}.OperatorOf
 	}
 	if a.notifications.clients != nil {
 		calls.Notifications = a.notifications.clients

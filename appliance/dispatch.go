@@ -1,10 +1,14 @@
 package appliance
 
 import (
+	"context"
+
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/dispatch"
 	"github.com/holdmail/holdmail/appliance/openpayload/relay"
 	"github.com/holdmail/holdmail/appliance/outbound"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 )
 
@@ -25,6 +29,8 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 		Directory:    newDirectory(c, a.resolvers),
 		Sender:       sender,
 		Slots:        dispatchSlots,
+		Personas:     a.stores.mailbox,
+		Rows:         a.stores.rows,
 		RouteTimeout: c.RouteTimeout,
 		Arrived: func(mailboxes []string) {
 			a.waiters.Wake(mailboxes)
@@ -42,6 +48,17 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 	s := dispatch.New(o)
 	a.stores.peers.Hear(dispatch.JobsTopic, s.JobsStoredElsewhere)
 	return s
+}
+
+// reportFor returns how the policies of an owner fare, for both protocols.
+func (a *Appliance) reportFor(ctx context.Context, owner did.ID) (r status.Routes, err error) {
+	var boxes []string
+	if a.openPayload != nil {
+		if boxes, err = (relay.Owners{Directory: a.openPayload.directory}).Boxes(ctx, owner); err != nil {
+			return r, err
+		}
+	}
+	return a.dispatch.ReportFor(ctx, string(owner), boxes...)
 }
 
 // envelopeMemory returns how much memory the envelopes that are being sent may take. The largest one fits,

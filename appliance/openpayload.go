@@ -92,13 +92,14 @@ func (a *Appliance) payloads(budgets *admission.Admission) api.Table {
 	budgets = budgets.Apart(openPayloadClass, openpayload.MaxEnvelopeBytes)
 	calls := &payloads.API{
 		Relay: &relay.Service{
-			Directory: p.directory, Parcels: p.parcels, Policies: a.dispatch, Services: p.services,
+			Directory: p.directory, Parcels: p.parcels, Policies: a.dispatch, Followup: a.dispatch, Services: p.services,
 			Ceilings: openpayload.Ceilings(c.TTL), URL: p.url(), Charge: budgets.ChargeRest,
 			Live: p.live, LiveCopy: c.LiveCopy, Cached: func(text []byte) { peers.Tell(topic, text) },
 		},
-		Proofs:    &proof.Verifier{Directory: p.directory, IsHere: p.isHere, Now: a.stores.now, Started: a.counters.started},
+		Proofs:    &proof.Verifier{Directory: p.directory, IsHere: p.isHere, Now: a.stores.now, Started: a.counters.started, HasUnlisted: p.parcels.HasUnlisted},
 		Directory: p.directory, Parcels: p.parcels, Charge: budgets.Charge, PrivateRules: a.owners != nil,
 	}
+	p.parcels.Skipped = a.dispatch.Skipped
 	if p.live != nil {
 		calls.Live, calls.LiveOpen, calls.LiveLimits = p.live, c.Live == "open", admission.Quota(p.live.Max()).Limits
 	}

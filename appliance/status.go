@@ -67,14 +67,9 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Certificates:  a.certificates.status(c.HTTPS.Domains),
 		History:       a.counters.traffic.History(),
 		Refusals:      a.counters.refusals.LastHour(),
-		DeadLetters:   []status.DeadLetters{},
 	}
-	for letter, err := range a.dispatch.DeadLetters(ctx) {
-		if err != nil {
-			break // the status of the store says what is wrong
-		}
-		s.AddDeadLetter(letter.Reason, letter.Received)
-	}
+	routes, _ := a.dispatch.Report(ctx) // the status of the store says what is wrong
+	s.Targets, s.DeadLetters = routes.Targets, append([]status.DeadLetters{}, routes.DeadLetters...)
 	return s
 }
 
@@ -98,6 +93,7 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 		Oldest:      moment(found.Oldest),
 		FileBytes:   found.FileBytes,
 		FreeBytes:   found.FreeBytes,
+		Policies:    status.PolicyRoom{Records: found.Policies.Records, Bytes: found.Policies.Bytes, MaxBytes: found.Policies.MaxBytes, Evicted: found.Policies.Evicted},
 		Damaged:     found.Damaged,
 		Problem:     text(err),
 

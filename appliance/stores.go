@@ -45,6 +45,7 @@ type stores struct {
 type mailStore interface {
 	mailbox.Store
 	dispatch.Store
+	dispatch.Personas
 	didcomm.Policies
 	admission.PolicyStore
 	// SetListedPolicy is like SetPolicy, and may use all of the reserve for policies.

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
@@ -90,6 +91,16 @@ func (c *Client) SetPolicy(ctx context.Context, owner *identity.Identity, person
 	}
 	request.method = http.MethodPut
 	return c.call(ctx, request, &struct{}{})
+}
+
+// PolicyReport returns what waits for other relays because of the owner's policies, and what has failed. Its texts are the
+// relay's, and may contain anything.
+func (c *Client) PolicyReport(ctx context.Context, owner *identity.Identity) (r status.Routes, err error) {
+	p, err := c.proveNamed(ctx, owner)
+	if err == nil {
+		err = c.post(ctx, "/delivery-policies/report", p, &r)
+	}
+	return r, err
 }
 
 // proveNamed is like Prove but never makes a plain proof. Calls for policies do not accept those.

@@ -20,19 +20,9 @@ type DeadLetter struct {
 // An error is the last thing it yields.
 func (s *Service) DeadLetters(ctx context.Context) iter.Seq2[DeadLetter, error] {
 	return func(yield func(DeadLetter, error) bool) {
-		for _, o := range s.outboxes() {
-			for n, err := range o.Notes.Notes(ctx, "") {
-				if err != nil {
-					yield(DeadLetter{}, err)
-					return
-				}
-				j, err := parseJob(n.Note)
-				if err != nil || j.Plan != nil {
-					continue // Run reports notes that cannot be read
-				}
-				if !yield(DeadLetter{j.Mailbox, j.Tag, j.Failure, n.Received, n.Left}, nil) {
-					return
-				}
+		for j, err := range s.jobs(ctx, "") {
+			if j.Plan == nil && !yield(DeadLetter{j.Mailbox, j.Tag, j.Failure, j.Received, j.Left}, err) {
+				return
 			}
 		}
 	}

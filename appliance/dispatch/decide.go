@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -43,7 +44,11 @@ func (s *Service) Decide(ctx context.Context, packed []byte, labels mailbox.Labe
 			return nil, err
 		}
 		for i, name := range some {
-			decisions = append(decisions, s.decide(e, name, records[i]))
+			d, err := s.unlessSentBack(ctx, s.decide(e, name, records[i]), job{Mailbox: name, Tag: e.Tag}, e.hash)
+			if err != nil {
+				return nil, err
+			}
+			decisions = append(decisions, d)
 		}
 	}
 	return decisions, nil
@@ -89,7 +94,10 @@ func (s *Service) decide(e incoming, name string, records []storage.PolicyRecord
 		d.Refused = &mailbox.Refusal{Code: mailbox.PolicyRejected, Reason: uint16(*a.ReasonCode)}
 	case policy.DeliveryPlan:
 		if !e.Archive { // an archive is the end of another relay's plan
-			d = Begin(a, Start{name, e.Tag, e.Forwarded, c.Constraints.MaxReplicas, e.hash, s.Directory.Here})
+			d = Begin(a, Start{
+				Mailbox: name, Tag: e.Tag, Forwarded: e.Forwarded, Copy: e.Copy,
+				MaxReplicas: c.Constraints.MaxReplicas, Key: e.hash, Here: s.Directory.Here,
+			})
 			d.TTL = ttl
 		}
 	}
@@ -113,38 +121,68 @@ func (s *Service) parse(r storage.PolicyRecord) *policy.Record {
 func exceeds(size, limit int64) bool { return limit > 0 && size > limit }
 
 // Choose returns what the policies of a recipient say about a message, within the constraints of the relay. The
-// persona may be "", and need not have a policy.
+// persona may be "", and need not have a policy. Its policy is that of m.Operator or, if that has set none, that of the
+// recipient.
 func (s *Service) Choose(ctx context.Context, persona string, relay policy.Constraints, m policy.Message) (policy.Choice, error) {
-	records, err := s.records(ctx, []string{m.Recipient}, persona)
+	scopes := []storage.PolicyScope{{Recipient: m.Recipient}}
+	if persona != "" {
+		scopes = append(scopes, storage.PolicyScope{Recipient: cmp.Or(m.Operator, m.Recipient), Persona: persona})
+	}
+	records, err := s.Store.Policies(ctx, scopes...)
 	if err != nil {
-		return policy.Choice{}, err
+		return policy.Choice{}, fmt.Errorf("reading the delivery policies: %w", err)
 	}
 	var ofPersona *policy.Record
 	if persona != "" {
-		ofPersona = s.parse(records[0][1])
+		ofPersona = s.parse(records[1])
 	}
-	return policy.Choose(ofPersona, s.parse(records[0][0]), relay, m), nil
+	if persona != "" && scopes[1].Recipient != m.Recipient && (ofPersona == nil || ofPersona.Policy == nil) {
+		relay, m.Operator = policy.Choose(ofPersona, nil, relay, m).Constraints, ""
+		return s.Choose(ctx, persona, relay, m)
+	}
+	return policy.Choose(ofPersona, s.parse(records[0]), relay, m), nil
 }
 
 // Start is what a plan needs to know about its message.
 type Start struct {
 	Mailbox, Tag string
-	Forwarded    bool                     // the message must not leave this relay
+	Forwarded    bool                     // the message must not be forwarded again
 	MaxReplicas  int                      // 0 for no limit
 	Key          func() string            // names the message for policy.Step.Order
 	Here         func(policy.Target) bool // reports whether a target is this relay
+	Copy         bool                     // the message must not leave this relay
+}
+
+func (m Start) reach() reach {
+	switch {
+	case m.Copy:
+		return onlyHere
+	case m.Forwarded:
+		return copiesOnly
+	}
+	return anywhere
 }
 
 // Begin begins a plan: it decides what is stored here, and leaves the rest to a job. The decision has no TTL.
 func Begin(a policy.Action, m Start) mailbox.Decision {
 	order := func(step policy.Step) []policy.Target { return step.Order(m.Key()) }
-	p := newPlan(a, m.MaxReplicas, order, m.Here, m.Forwarded)
+	p := newPlan(a, m.MaxReplicas, order, m.Here, m.reach())
 	p.advance()
 	p.storeHere()
-	d := mailbox.Decision{Away: !p.has(mailboxHere), Archive: p.has(archiveHere)}
-	if len(p.due(0)) > 0 {
-		d.Job = job{Mailbox: m.Mailbox, Tag: m.Tag, Plan: p}.encode()
-		d.Relays = p.relays()
+	j := job{Mailbox: m.Mailbox, Tag: m.Tag, Plan: p}
+	var dead []byte
+	if p.leftOut() {
+		p.accept(p.find(mailboxHere))
+		p.storeHere()
+		dead = j.deadLetter(reasonLeftOut)
 	}
+	d := mailbox.Decision{Away: !p.has(mailboxHere), Archive: p.has(archiveHere), DeadLetter: dead}
+	if len(p.due(0)) == 0 {
+		return d
+	}
+	if d.Away {
+		j.Key, j.Forwarded = handoverKey(m.Mailbox, m.Key()), m.Forwarded
+	}
+	d.Job, d.Relays, d.Routed = j.encode(), p.relays(), p.routes()
 	return d
 }

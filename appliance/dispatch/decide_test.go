@@ -40,11 +40,12 @@ func TestDecide(t *testing.T) {
 	}{
 		{"no policy", "did:web:nobody", "x", mailbox.Labels{}, mailbox.Decision{}, false, ""},
 		{"the sender's wish", "did:web:nobody", "x", mailbox.Labels{TTL: time.Minute}, mailbox.Decision{TTL: time.Minute}, false, ""},
-		{"copies", "did:web:copy", "x", mailbox.Labels{}, mailbox.Decision{Archive: true, Relays: 2}, true, ""},
-		{"copies of forwarded mail", "did:web:copy", "x", mailbox.Labels{Forwarded: true}, mailbox.Decision{Archive: true}, false, ""},
+		{"copies", "did:web:copy", "x", mailbox.Labels{}, mailbox.Decision{Archive: true, Relays: 2, Routed: true}, true, ""},
+		{"copies of forwarded mail", "did:web:copy", "x", mailbox.Labels{Forwarded: true}, mailbox.Decision{Archive: true, Relays: 2, Routed: true}, true, ""},
+		{"copies of a copy", "did:web:copy", "x", mailbox.Labels{Forwarded: true, Copy: true}, mailbox.Decision{Archive: true}, false, ""},
 		{"copies of mail for an archive", "did:web:copy", "x", mailbox.Labels{Archive: true}, mailbox.Decision{}, false, ""},
-		{"forward", "did:web:forward", "x", mailbox.Labels{}, mailbox.Decision{Away: true, Relays: 4}, true, ""},
-		{"two relays that forward to each other", "did:web:forward", "x", mailbox.Labels{Forwarded: true}, mailbox.Decision{}, false, ""},
+		{"forward", "did:web:forward", "x", mailbox.Labels{}, mailbox.Decision{Away: true, Routed: true, Relays: 4}, true, ""},
+		{"two relays that forward to each other", "did:web:forward", "x", mailbox.Labels{Forwarded: true}, mailbox.Decision{DeadLetter: job{Mailbox: "did:web:forward"}.deadLetter(reasonLeftOut)}, false, ""},
 		{"archive only", "did:web:archive", "x", mailbox.Labels{}, mailbox.Decision{Away: true, Archive: true}, false, ""},
 		{"ordinary delivery", "did:web:base", "x", mailbox.Labels{}, mailbox.Decision{}, false, ""},
 		{"reject", "did:web:reject", "x", mailbox.Labels{}, mailbox.Decision{}, false, refused("policy_rejected", 451)},
@@ -52,7 +53,7 @@ func TestDecide(t *testing.T) {
 		{"the owner's time is shorter", "did:web:limited", "0123456789", mailbox.Labels{TTL: 2 * time.Hour}, mailbox.Decision{TTL: time.Hour}, false, ""},
 		{"the sender's time is shorter", "did:web:limited", "0123456789", mailbox.Labels{TTL: time.Minute}, mailbox.Decision{TTL: time.Minute}, false, ""},
 		{"too large", "did:web:limited", "0123456789a", mailbox.Labels{}, mailbox.Decision{}, false, refused("envelope_too_large", 0)},
-		{"a persona", "did:web:forward", "x", mailbox.Labels{Persona: "work"}, mailbox.Decision{Away: true, Relays: 4, TTL: time.Minute}, true, ""},
+		{"a persona", "did:web:forward", "x", mailbox.Labels{Persona: "work"}, mailbox.Decision{Away: true, Routed: true, Relays: 4, TTL: time.Minute}, true, ""},
 		{"a persona of another DID", "did:web:copy", "x", mailbox.Labels{Persona: "work"}, mailbox.Decision{}, false, refused("persona_not_active", 0)},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

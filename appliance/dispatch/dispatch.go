@@ -32,6 +32,12 @@ type Store interface {
 	Notes
 }
 
+// Personas is the part of a storage engine that lists personas.
+type Personas interface {
+	// PersonasOf yields the record of each persona of a recipient, at least once. An error is the last thing it yields.
+	PersonasOf(ctx context.Context, recipient string) iter.Seq2[storage.PolicyRecord, error]
+}
+
 // Notes keeps envelopes together with the state of their delivery.
 type Notes interface {
 	// Notes yields the envelopes with a note that have not expired, in the order of arrival. If after
@@ -66,6 +72,9 @@ type Sender interface {
 // ErrPaused is for a Sender that has sent a part of an envelope, and goes on with the rest when it is called again.
 var ErrPaused = errors.New("other envelopes go first")
 
+// ErrNoRoute is for a Sender that must not give an envelope to a target. It is wrapped with the reason.
+var ErrNoRoute = errors.New("not sent")
+
 // Outbox is where the envelopes of one protocol wait, and how they travel. The names of its mailboxes differ from
 // those of other outboxes. All outboxes share the queues and the workers.
 type Outbox struct {
@@ -80,34 +89,44 @@ func (s *Service) outboxes() []Outbox {
 	return append([]Outbox{{s.Store, s.Directory, s.Sender, s.Arrived}}, s.Others...)
 }
 
-// Options configure a Service. All fields must be set, except Others and Peers.
+// Options configure a Service. All fields must be set, except Others, Personas, Rows and Peers.
 type Options struct {
 	Store     Store
 	Directory Directory
 	Sender    Sender
 	Slots     int      // of Sender
 	Others    []Outbox // of other protocols than DIDComm
+	Personas  Personas // nil leaves them out of reports
 	// RouteTimeout is how long a target may be out of reach until a plan goes on without it.
 	RouteTimeout time.Duration
 	// Arrived is called with mailboxes that have new mail. It must not block.
 	Arrived func(mailboxes []string)
+	// Rows keeps the failures of targets, and which envelopes may come back. With nil, a restart forgets the failures, and
+	// an envelope that comes back counts as a repeat.
+	Rows storage.Rows
 	// Peers are the other relays with the same store. Nil means that there can be none.
 	Peers Peers
 	Log   *slog.Logger
 }
 
-// Service carries out the delivery policies of all recipients. It is safe for concurrent use.
+// Service carries out the delivery policies of all recipients, and implements mailbox.Followup. It is safe for concurrent use.
 type Service struct {
 	Options
 	delays *delays
 	seed   maphash.Seed  // of the keys of queues
 	stored chan struct{} // buffers one signal of JobsStored
 	lease  *lease        // nil without Peers
+
+	handovers memo[handover]
+	troubles  *troubles
+	reporting chan struct{} // has an element while Report reads the notes for an owner
 }
 
 // New returns a Service that sends nothing before Run.
 func New(o Options) *Service {
 	s := &Service{Options: o, delays: newDelays(firstRetry), seed: maphash.MakeSeed(), stored: make(chan struct{}, 1)}
+	s.handovers = memo[handover]{rows: o.Rows, prefix: "handover/", max: maxHandovers, keep: handoverTime}
+	s.troubles, s.reporting = newTroubles(o.Rows, o.Log), make(chan struct{}, 1)
 	if o.Peers != nil {
 		s.lease = &lease{time: leaseTime}
 	}

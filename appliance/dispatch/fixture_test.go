@@ -62,7 +62,7 @@ func (o *other) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func accept(w io.Writer) { fmt.Fprintf(w, `{"ids":[%q]}`, uuid.NewString()) }
 
-func status(code int) func(http.ResponseWriter, *http.Request, string) {
+func answering(code int) func(http.ResponseWriter, *http.Request, string) {
 	return func(w http.ResponseWriter, _ *http.Request, _ string) { w.WriteHeader(code) }
 }
 
@@ -169,7 +169,7 @@ func (w *world) open() {
 		sender = w.wrapSend(sender)
 	}
 	w.service = New(Options{
-		Store: store, Directory: w, Sender: sender, Slots: slots, RouteTimeout: time.Hour, Log: slog.New(slog.DiscardHandler),
+		Store: store, Personas: w.store.Mailbox(), Directory: w, Sender: sender, Slots: slots, RouteTimeout: time.Hour, Log: slog.New(slog.DiscardHandler),
 		Arrived: func(mailboxes []string) {
 			w.mu.Lock()
 			defer w.mu.Unlock()

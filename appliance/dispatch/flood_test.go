@@ -32,7 +32,7 @@ func (n *network) Send(ctx context.Context, to egress.Endpoint, m egress.Message
 	}
 	time.Sleep(300 * time.Millisecond)
 	n.answered.Add(1)
-	return m.Targets[0].Accept(200, []byte(`{"ids":[]}`))
+	return m.Targets[0].Accept(200, []byte(`{"ids":["1"]}`))
 }
 
 // hosts is a Directory in which each relay has its name as host.
@@ -59,11 +59,9 @@ func TestRelaysThatHangDoNotStopMail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := new(network)
 		slots := outbound.NewSlots(slots, outbound.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
-		w.service.Sender = &outbound.Service{Courier: n, Slots: slots}
-		w.service.Directory = hosts{w}
-		w.service.stored = make(chan struct{}, 1)
-		w.service.delays = newDelays(firstRetry)
-		w.service.RouteTimeout = 30 * time.Minute
+		o := w.service.Options
+		o.Sender, o.Directory, o.RouteTimeout = &outbound.Service{Courier: n, Slots: slots}, hosts{w}, 30*time.Minute
+		w.service = New(o)
 		ctx, cancel := context.WithCancel(t.Context())
 		go w.service.Run(ctx)
 		for i := range 6 {

@@ -19,14 +19,30 @@ type job struct {
 	Tag     string `json:"tag,omitzero"`
 	Plan    *plan  `json:"plan,omitzero"`
 	Failure string `json:"failure,omitzero"`
+
+	// These are set if the mailbox here did not get the envelope at once.
+	Key       string `json:"key,omitzero"`       // see handoverKey
+	Forwarded bool   `json:"forwarded,omitzero"` // another relay has given up its copy for this one
+}
+
+// Reasons of dead letters and failures that no target has given.
+const (
+	reasonLeftOut  = "it was marked as sent on by another relay, and mail is forwarded only once"
+	reasonSentBack = "it came again after it was sent on, so the next relay may have sent it back"
+	reasonNoRoom   = "there was no room for this copy"
+)
+
+// deadLetter returns the note for the copy in the mailbox here.
+func (j job) deadLetter(reason string) []byte {
+	return job{Mailbox: j.Mailbox, Tag: j.Tag, Failure: reason}.encode()
 }
 
 func parseJob(note []byte) (j job, err error) {
 	if err := json.Unmarshal(note, &j); err != nil {
-		return j, fmt.Errorf("reading the state of a delivery: %w", err)
+		return job{}, fmt.Errorf("reading the state of a delivery: %w", err)
 	}
 	if j.Plan != nil && !j.Plan.isWhole() {
-		return j, errors.New("the state of a delivery names a step or a target that it lacks")
+		return job{}, errors.New("the state of a delivery names a step or a target that it lacks")
 	}
 	return j, nil
 }
@@ -63,13 +79,13 @@ func (j job) copyHere(place service, body []byte, left time.Duration) storage.En
 	if place == archiveHere {
 		e.Recipients[0] = mailbox.ArchiveOf(j.Mailbox)
 	}
-	if reason := j.Plan.failure(); reason != "" && place == mailboxHere && !j.Plan.storedElsewhere() {
-		e.Note = job{Mailbox: j.Mailbox, Tag: j.Tag, Failure: reason}.encode()
+	if reason := j.Plan.failure(); reason != "" && place == mailboxHere && (j.Plan.leftOut() || !j.Plan.storedElsewhere()) {
+		e.Note = j.deadLetter(reason)
 	}
 	return e
 }
 
-// maxReason is the longest reason, in bytes. Those of all targets must fit into storage.NoteGrowth.
+// maxReason is the longest reason, in bytes. See maxReasons.
 const maxReason = 120
 
 // explain returns the reason why a target failed, in ASCII that has the same length in JSON.

@@ -105,7 +105,7 @@ func TestPowerFailuresLoseNothing(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			for moment := 1; ; moment++ {
 				w := newWorld(t, "refuses", "a", "b")
-				w.others["refuses"].answer = status(http.StatusForbidden)
+				w.others["refuses"].answer = answering(http.StatusForbidden)
 				if !w.runWithFuse(moment, tt.plan) {
 					t.Log(moment, "moments")
 					return

@@ -73,7 +73,7 @@ func (r *sharing) Tell(topic string, text []byte) { r.redis.Peers().Tell(topic, 
 // deposit stores an envelope that is to be copied to a relay.
 func (r *sharing) deposit(body, to string) {
 	r.Helper()
-	p := newPlan(copyTo(to), 0, asListed, isHere, false)
+	p := newPlan(copyTo(to), 0, asListed, isHere, anywhere)
 	p.advance()
 	p.storeHere()
 	note := job{Mailbox: ann, Plan: p}.encode()

@@ -6,9 +6,21 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 
-// maxRelays is how many other relays one message may be sent to, whatever its plan says. It limits
-// what a sender can make this relay send.
-const maxRelays = 4
+// These limit what a sender can make this relay send and keep, whatever a plan says.
+const (
+	maxRelays  = 4  // other relays that may get one message
+	maxTried   = 32 // other relays that it may be offered to
+	maxTargets = 64 // in a plan; beyond that, each step has only its first maxRelays
+)
+
+// reach is how far a message may still travel. Each relay that sends it on narrows that, so it goes in no circle.
+type reach int
+
+const (
+	anywhere reach = iota
+	copiesOnly
+	onlyHere
+)
 
 // plan is a delivery plan and how far it has come for one message. It is only data, and its methods
 // only change that: they make no requests and read no clock.
@@ -29,6 +41,7 @@ type step struct {
 	Desired  int          `json:"desired"`  // copies
 	Required int          `json:"required"` // copies, for success
 	Next     []transition `json:"next,omitzero"`
+	LeftOut  bool         `json:"leftOut,omitzero"` // it is a Forward of a message that may not be forwarded
 }
 
 // transition leads to another step.
@@ -64,6 +77,9 @@ type service struct {
 // here reports whether s belongs to this relay.
 func (s service) here() bool { return s.DID == "" }
 
+// archives reports whether s is an archive, from which no recipient fetches its mail as a rule.
+func (s service) archives() bool { return s.Type == policy.Archive }
+
 type targetState string
 
 const (
@@ -71,22 +87,24 @@ const (
 	trying   targetState = "t"
 	accepted targetState = "a"
 	refused  targetState = "r" // for good
+	doubted  targetState = "d" // as refused, but it may have the message
 	late     targetState = "l" // a failure for the plan. It may still get a copy that is missing
-	skipped  targetState = "s" // because of maxRelays
+	skipped  targetState = "s" // because of maxRelays or maxTried
 )
 
 // newPlan returns a plan that has not begun. order returns the targets of a step in the order in which
-// they are tried, and here reports whether a target is this relay. If the message must stay here, the plan
-// omits all other targets.
-func newPlan(a policy.Action, maxReplicas int, order func(policy.Step) []policy.Target, here func(policy.Target) bool, mustStay bool) *plan {
+// they are tried, and here reports whether a target is this relay. The plan omits the targets that are
+// beyond the reach of the message.
+func newPlan(a policy.Action, maxReplicas int, order func(policy.Step) []policy.Target, here func(policy.Target) bool, r reach) *plan {
 	p := &plan{Steps: make([]step, len(a.Steps))}
 	index := map[string]int{}
 	for i, s := range a.Steps {
 		index[s.ID] = i
 	}
 	for i, s := range a.Steps {
-		targets := p.add(s.Type, order(s), here, mustStay)
-		p.Steps[i] = step{State: notReached, Targets: targets, Desired: 1, Required: 1}
+		forwards := s.Type == policy.Forward
+		targets := p.add(s.Type, order(s), here, r == onlyHere || r == copiesOnly && forwards)
+		p.Steps[i] = step{State: notReached, Targets: targets, Desired: 1, Required: 1, LeftOut: forwards && targets == nil}
 		if s.Placement != nil {
 			p.Steps[i].setCopies(*s.Placement, maxReplicas)
 		}
@@ -99,15 +117,14 @@ func newPlan(a policy.Action, maxReplicas int, order func(policy.Step) []policy.
 	return p
 }
 
-// add returns the indexes of the targets of a step. It leaves out those that maxRelays keeps the step
-// from reaching in any case.
+// add returns the indexes of the targets of a step. With mustStay, it leaves out other relays.
 func (p *plan) add(stepType string, targets []policy.Target, here func(policy.Target) bool, mustStay bool) (indexes []int) {
 	elsewhere := 0
 	for _, t := range targets {
 		s := service{DID: t.ServiceDID, ID: t.ServiceID, Type: stepType}
 		if here(t) {
 			s = placeFor(stepType)
-		} else if elsewhere++; mustStay || elsewhere > maxRelays {
+		} else if elsewhere++; mustStay || elsewhere > maxRelays && len(p.Targets) >= maxTargets {
 			continue
 		}
 		if i := p.find(s); !slices.Contains(indexes, i) {
@@ -132,7 +149,7 @@ func placeFor(stepType string) service {
 
 // find returns the index of the target for s, which it adds if necessary.
 func (p *plan) find(s service) int {
-	same := func(t target) bool { return t.DID == s.DID && t.ID == s.ID && (!s.here() || t.Type == s.Type) }
+	same := func(t target) bool { return t.DID == s.DID && t.ID == s.ID && t.archives() == s.archives() }
 	if i := slices.IndexFunc(p.Targets, same); i >= 0 {
 		return i
 	}
@@ -171,9 +188,27 @@ func (p *plan) stored() bool {
 	return slices.ContainsFunc(p.Targets, func(t target) bool { return t.State == accepted })
 }
 
-// storedElsewhere reports whether another relay has accepted the message.
+// storedElsewhere reports whether another relay has accepted the message for its mailbox.
 func (p *plan) storedElsewhere() bool {
-	return slices.ContainsFunc(p.Targets, func(t target) bool { return t.State == accepted && !t.here() })
+	return slices.ContainsFunc(p.Targets, func(t target) bool { return t.State == accepted && !t.here() && !t.archives() })
+}
+
+// routes reports whether the plan has reached a step that is to bring the message into a mailbox.
+func (p *plan) routes() bool {
+	return slices.ContainsFunc(p.Steps, func(s step) bool {
+		return s.State != notReached && (len(s.Targets) == 0 || !p.Targets[s.Targets[0]].archives())
+	})
+}
+
+// leftOut reports whether the plan has reached a Forward that it must not take.
+func (p *plan) leftOut() bool {
+	return slices.ContainsFunc(p.Steps, func(s step) bool { return s.LeftOut && s.State != notReached })
+}
+
+// arrived reports whether the message is where its recipient looks for it. An archive is enough only if the plan has
+// asked for nothing else.
+func (p *plan) arrived() bool {
+	return p.has(mailboxHere) || !p.leftOut() && (p.storedElsewhere() || p.stored() && !p.routes())
 }
 
 // isWhole reports whether all indexes in p are valid. A damaged note must not stop the relay.
@@ -192,6 +227,9 @@ func (p *plan) isWhole() bool {
 // make the note of the returned envelope longer than the plan: at the cap of the store, a longer note
 // would have no space.
 func (p *plan) failure() (reasons string) {
+	if p.leftOut() {
+		return reasonLeftOut
+	}
 	for _, t := range slices.Backward(p.Targets) {
 		switch {
 		case t.Reason == "":

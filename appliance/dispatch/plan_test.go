@@ -36,7 +36,7 @@ func storeIn(id string, desired, required int, names ...string) policy.Step {
 
 // drawAction draws a valid plan: its transitions lead to later steps only, and reach each of them.
 func drawAction(t *rapid.T) policy.Action {
-	names := []string{"here", "a", "b", "c", "d", "e", "f"}
+	names := []string{"here", "a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k"}
 	a := policy.Action{Type: "DeliveryPlan/v1", Entry: "0"}
 	for i := range rapid.IntRange(1, 7).Draw(t, "steps") {
 		named := rapid.SliceOfNDistinct(rapid.SampledFrom(names), 1, len(names), rapid.ID).Draw(t, "targets")
@@ -75,8 +75,8 @@ func reopened(t rapid.TB, p *plan) *plan {
 
 func TestEveryPlanEndsWithACopySomewhere(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		mustStay := rapid.Bool().Draw(t, "must stay")
-		p := newPlan(drawAction(t), rapid.IntRange(0, 4).Draw(t, "max replicas"), asListed, isHere, mustStay)
+		r := rapid.SampledFrom([]reach{anywhere, copiesOnly, onlyHere}).Draw(t, "reach")
+		p := newPlan(drawAction(t), rapid.IntRange(0, 4).Draw(t, "max replicas"), asListed, isHere, r)
 		left, contacted := 200*time.Hour, map[service]bool{}
 		p.advance()
 		start := reopened(t, p)
@@ -94,11 +94,13 @@ func TestEveryPlanEndsWithACopySomewhere(t *testing.T) {
 			}
 			before := reopened(t, p)
 			left -= time.Hour
-			switch rapid.SampledFrom([]string{"accept", "refuse", "give up"}).Draw(t, "result") {
+			switch rapid.SampledFrom([]string{"accept", "refuse", "doubt", "give up"}).Draw(t, "result") {
 			case "accept":
 				p.accept(i)
 			case "refuse":
 				p.refuse(i, longReason)
+			case "doubt":
+				p.doubt(i, longReason)
 			default:
 				p.Targets[i].Waited = 1e6
 				p.giveUp(i, longReason)
@@ -116,11 +118,16 @@ func TestEveryPlanEndsWithACopySomewhere(t *testing.T) {
 			}
 		}
 		onlyLate := !slices.ContainsFunc(p.due(left), func(i int) bool { return p.Targets[i].State != late })
-		if !onlyLate || !p.stored() {
+		if !onlyLate || !p.arrived() {
 			t.Errorf("after 100 results: %+v", p)
 		}
-		if len(contacted) > p.relays() || len(contacted) > 4 || mustStay && len(contacted) > 0 {
-			t.Errorf("sent to %d relays, charged for %d", len(contacted), p.relays())
+		if got := p.others(accepted, doubted); got > p.relays() || got > 4 {
+			t.Errorf("%d relays have the message, charged for %d", got, p.relays())
+		}
+		for to := range contacted {
+			if r == onlyHere || r == copiesOnly && to.Type == policy.Forward {
+				t.Errorf("%+v is beyond the reach %d", to, r)
+			}
 		}
 	})
 }
@@ -175,6 +182,14 @@ func TestPlanTriesItsTargets(t *testing.T) {
 	forward := func(id string, names ...string) policy.Step {
 		return policy.Step{ID: id, Type: "Forward", Targets: targets(names...)}
 	}
+	archive := policy.Step{ID: "k", Type: "Archive", Targets: targets("b")}
+	sixteen := strings.Split("abcdefghijklmnop", "")
+	refusals := func(names []string) (events []string) {
+		for _, name := range names {
+			events = append(events, "["+name+"] refuse")
+		}
+		return events
+	}
 	for _, tt := range []struct {
 		name   string
 		action policy.Action
@@ -197,12 +212,24 @@ func TestPlanTriesItsTargets(t *testing.T) {
 		{"two steps with one target send once", policy.Action{Entry: "f", Steps: []policy.Step{forward("f", "a"), storeIn("s", 1, 1, "a")},
 			Transitions: []policy.Transition{link("f", "s", "Always")}},
 			[]string{"[a] accept"}, "[]"},
-		{"the fifth relay is not tried", policy.Action{Entry: "f", Steps: []policy.Step{forward("f", "a", "b", "c"), forward("g", "d", "e")},
-			Transitions: []policy.Transition{link("f", "g", "Failure")}},
-			[]string{"[a] refuse", "[b] refuse", "[c] refuse", "[d] refuse", "[here] accept"}, "[]"},
+		{"failover goes through all targets", policy.Action{Entry: "f", Steps: []policy.Step{forward("f", sixteen...)}},
+			append(refusals(sixteen[:15]), "[p] accept"), "[]"},
+		{"the fifth relay does not get the message", policy.Action{Entry: "s", Steps: []policy.Step{storeIn("s", 4, 4, "a", "b", "c", "d"), forward("f", "e")},
+			Transitions: []policy.Transition{link("s", "f", "Always")}},
+			[]string{"[a b c d] accept", "[b c d] accept", "[c d] accept", "[d] accept"}, "[]"},
+		{"a relay that may have the message counts", policy.Action{Entry: "f", Steps: []policy.Step{forward("f", sixteen...)}},
+			[]string{"[a] doubt", "[b] doubt", "[c] doubt", "[d] doubt", "[here] accept"}, "[]"},
+		{"a step waits for a vacancy", policy.Action{Entry: "h", Steps: []policy.Step{storeIn("h", 1, 1, "here"), storeIn("s", 4, 1, "a", "b", "c", "d"), forward("f", "e")},
+			Transitions: []policy.Transition{link("h", "s", "Always"), link("h", "f", "Always")}},
+			[]string{"[here] accept", "[a b c d] refuse"}, "[b c d e]"},
+		{"an archive does not replace a forward", policy.Action{Entry: "f", Steps: []policy.Step{forward("f", "a"), archive},
+			Transitions: []policy.Transition{link("f", "k", "Failure")}},
+			[]string{"[a] refuse", "[b] accept"}, "[here]"},
+		{"an archive is enough if the plan wants no more", policy.Action{Entry: "k", Steps: []policy.Step{archive}},
+			[]string{"[b] accept"}, "[]"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			p := newPlan(tt.action, 0, asListed, isHere, false)
+			p := newPlan(tt.action, 0, asListed, isHere, anywhere)
 			left := 200 * turn
 			p.advance()
 			for _, event := range tt.events {
@@ -214,6 +241,8 @@ func TestPlanTriesItsTargets(t *testing.T) {
 					p.accept(first)
 				case due + " refuse":
 					p.refuse(first, "no")
+				case due + " doubt":
+					p.doubt(first, "perhaps")
 				case due + " give up":
 					p.giveUp(first, "silent")
 				default:

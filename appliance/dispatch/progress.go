@@ -21,13 +21,18 @@ func (p *plan) storeHere() {
 
 // accept records that a target has the message.
 func (p *plan) accept(i int) {
-	p.Targets[i].State = accepted
+	p.Targets[i].State, p.Targets[i].Waited = accepted, 0
 	p.advance()
 }
 
 // refuse records that a target will never take the message.
 func (p *plan) refuse(i int, reason string) {
 	p.fail(i, refused, reason)
+}
+
+// doubt records that a target may have the message, but not so that the plan can rely on it.
+func (p *plan) doubt(i int, reason string) {
+	p.fail(i, doubted, reason)
 }
 
 // giveUp records that a target could not be reached for too long. The plan goes on without it, but a
@@ -40,11 +45,34 @@ func (p *plan) fail(i int, state targetState, reason string) {
 	if p.Targets[i].State == accepted || p.Returned {
 		return
 	}
-	p.Targets[i].State, p.Targets[i].Reason = state, reason
+	p.Targets[i].State, p.Targets[i].Reason, p.Targets[i].Waited = state, reason, 0
+	p.forgetReasons(i)
 	p.advance()
 }
 
-// advance reaches all steps that the results allow, and chooses the targets to try. If all targets have
+// maxReasons is how many reasons a plan keeps. They must fit into storage.NoteGrowth.
+const maxReasons = 4
+
+// forgetReasons removes the reasons that are too many, but not that of the target with the index keep.
+func (p *plan) forgetReasons(keep int) {
+	kept := 1
+	for i := range slices.Backward(p.Targets) {
+		if t := &p.Targets[i]; i != keep && t.Reason != "" {
+			if kept++; kept > maxReasons {
+				t.Reason = ""
+			}
+		}
+	}
+}
+
+// triesAgain reports whether a late target may still get the message.
+func (p *plan) triesAgain(i int) bool {
+	return slices.ContainsFunc(p.Steps, func(s step) bool {
+		return (s.State == running || s.State == succeeded) && s.Desired > 1 && slices.Contains(s.Targets, i)
+	})
+}
+
+// advance reaches all steps that the results allow, and chooses the targets to try. If all routes have
 // failed, the message returns to the mailbox here.
 func (p *plan) advance() {
 	for changed := true; changed; {
@@ -53,7 +81,7 @@ func (p *plan) advance() {
 			changed = p.run(&p.Steps[i]) || changed
 		}
 	}
-	if !p.stored() && len(p.due(0)) == 0 {
+	if !p.arrived() && len(p.due(0)) == 0 {
 		p.Returned = true
 		p.Targets[p.find(mailboxHere)].State = trying
 	}
@@ -66,10 +94,9 @@ func (p *plan) run(s *step) (ended bool) {
 		return false
 	}
 	for _, i := range s.Targets {
-		if p.count(s, accepted)+p.count(s, trying) >= s.Desired {
+		if p.count(s, accepted)+p.count(s, trying) >= s.Desired || !p.try(&p.Targets[i]) {
 			break
 		}
-		p.try(&p.Targets[i])
 	}
 	if s.State == succeeded { // it only lacks copies
 		return false
@@ -86,7 +113,7 @@ func (p *plan) result(s *step) stepState {
 	switch {
 	case p.count(s, accepted) >= s.Required:
 		return succeeded
-	case p.count(s, trying) > 0:
+	case p.count(s, trying)+p.count(s, notTried) > 0:
 		return running
 	}
 	return failed
@@ -115,21 +142,30 @@ func (t transition) follows(end stepState) bool {
 	return false
 }
 
-// try marks a target as one to try, unless it was tried already.
-func (p *plan) try(t *target) {
-	if t.State != notTried {
-		return
-	}
-	t.State = trying
-	if !t.here() && p.tried() > maxRelays {
+// try marks a target as one to try, unless it was tried already. It reports false if that must wait for the results of
+// other relays.
+func (p *plan) try(t *target) bool {
+	switch {
+	case t.State != notTried:
+	case t.here():
+		t.State = trying
+	case p.others(accepted, doubted) >= maxRelays, p.others(accepted, doubted, trying, refused, late) >= maxTried:
 		t.State = skipped
+	case p.vacancies() == 0:
+		return false
+	default:
+		t.State = trying
 	}
+	return true
 }
 
-// tried returns how many other relays were tried or are being tried.
-func (p *plan) tried() (n int) {
+// vacancies returns how many more relays the message may be sent to now.
+func (p *plan) vacancies() int { return max(maxRelays-p.others(accepted, doubted, trying), 0) }
+
+// others returns how many other relays are in one of the states.
+func (p *plan) others(states ...targetState) (n int) {
 	for _, t := range p.Targets {
-		if !t.here() && t.State != notTried && t.State != skipped {
+		if !t.here() && slices.Contains(states, t.State) {
 			n++
 		}
 	}
@@ -156,11 +192,18 @@ func (p *plan) due(left time.Duration) (due []int) {
 		}
 		return nil
 	}
+	vacancies := p.vacancies()
 	for i := range p.Steps {
 		for _, t := range p.missing(&p.Steps[i], left) {
-			if !slices.Contains(due, t) {
-				due = append(due, t)
+			if slices.Contains(due, t) {
+				continue
 			}
+			if to := p.Targets[t]; to.State == late && !to.here() {
+				if vacancies--; vacancies < 0 {
+					continue
+				}
+			}
+			due = append(due, t)
 		}
 	}
 	return due

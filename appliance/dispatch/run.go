@@ -60,6 +60,11 @@ func newRunner(s *Service) *runner {
 // results to be saved. It must not be called twice at the same time. If other relays have the same store, only
 // one of them sends at a time.
 func (s *Service) Run(ctx context.Context) {
+	var g sync.WaitGroup
+	defer g.Wait()
+	recording, stop := context.WithCancel(context.WithoutCancel(ctx)) // until the last result is saved
+	defer stop()
+	g.Go(func() { s.keepRecords(recording) })
 	if s.Peers == nil {
 		s.sendAll(ctx)
 		return
@@ -191,7 +196,7 @@ func (r *runner) scan(ctx context.Context, l *lane, after string) {
 			if other := r.delays.of(key.everyone(), n.Size); other.until.After(now) {
 				r.delays.begin(key, other)
 			}
-			at := r.actionAt(key, n.Size, now.Add(n.Left), j.canBeLate(to))
+			at := r.actionAt(key, n.Size, now.Add(n.Left), j, to)
 			switch {
 			case at.After(now), !at.IsZero() && !all: // older envelopes wait for this target
 				r.scanAt(at)

@@ -89,7 +89,7 @@ func TestARefusedEnvelopeReturnsToTheMailboxWithTheReason(t *testing.T) {
 
 func testRefusedEnvelope(t *testing.T, plan policy.Action) {
 	w := newWorld(t, "new")
-	w.others["new"].answer = status(http.StatusForbidden)
+	w.others["new"].answer = answering(http.StatusForbidden)
 	w.open()
 	w.setPlan(ann, plan, nil)
 	w.run()
@@ -124,7 +124,7 @@ func (w *world) deadLetters() (all []DeadLetter) {
 
 func TestAnEnvelopeThatAnyOtherRelayHasIsNoDeadLetter(t *testing.T) {
 	w := newWorld(t, "first", "second")
-	w.others["first"].answer = status(http.StatusForbidden)
+	w.others["first"].answer = answering(http.StatusForbidden)
 	w.open()
 	plan := forwardTo("first", "second")
 	plan.Steps = append(plan.Steps, storeIn("mailbox", 1, 1, "here"))

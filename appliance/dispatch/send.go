@@ -38,23 +38,30 @@ func (s *Service) send(ctx context.Context, d delivery) error {
 	if found.Here { // under a name that only its document shows
 		return s.place(ctx, d, placeFor(to.Type))
 	}
-	if err := s.post(ctx, d, found.Endpoints); err != nil {
+	confirmed, err := s.post(ctx, d, found.Endpoints)
+	if err == nil && !confirmed {
+		err = s.handOver(ctx, d)
+	}
+	if err != nil {
 		return err
 	}
 	return s.change(ctx, d, func(p *plan) { p.accept(d.to) }, nil)
 }
 
 // post sends an envelope to the relay at one of the endpoints. It tries the next one only if the last one
-// has not answered.
-func (s *Service) post(ctx context.Context, d delivery, endpoints []egress.Endpoint) (err error) {
-	e := outbound.Stored{ID: d.ID, Size: d.Size, Body: d.Body, Header: d.header, Archive: d.target().Type == policy.Archive}
+// has not answered. It reports whether that relay has confirmed the recipient, as holdmail does.
+func (s *Service) post(ctx context.Context, d delivery, endpoints []egress.Endpoint) (confirmed bool, err error) {
+	e := outbound.Stored{
+		ID: d.ID, Size: d.Size, Body: d.Body, Header: d.header, Recipient: d.Mailbox,
+		Archive: d.target().archives(), Copy: d.target().Type != policy.Forward, Confirmed: func() { confirmed = true },
+	}
 	for _, to := range endpoints[:min(len(endpoints), maxEndpoints)] {
 		err = d.queue.outbox.Sender.Send(ctx, to, e, s.limits(d)...)
 		if f, ok := errors.AsType[*egress.Failure](err); !ok || f.Status != 0 {
-			return err
+			break
 		}
 	}
-	return err
+	return confirmed, err
 }
 
 // header returns the headers of a request that is about to be written. The copy at the other relay must not

@@ -38,18 +38,24 @@ func (s *Service) tryAt(key queueKey, size int64) time.Time {
 
 // actionAt returns when something can be done for an envelope in a queue: when the target can be tried again
 // or, if the plan can go on without the target, when that happens.
-func (s *Service) actionAt(key queueKey, size int64, expires time.Time, canBeLate bool) time.Time {
+func (s *Service) actionAt(key queueKey, size int64, expires time.Time, j job, t target) time.Time {
 	at, since := s.tryAt(key, size), s.delays.of(key, size).since
-	if late := s.lateAt(since, expires); canBeLate && !since.IsZero() && late.Before(at) {
+	if since.IsZero() {
+		return at
+	}
+	if t.State == late && at.After(expires) { // skip gives the copy up
+		return since
+	}
+	if late := s.lateAt(since, expires, j.Plan); j.canBeLate(t) && late.Before(at) {
 		return late
 	}
 	return at
 }
 
-// lateAt returns when a plan goes on without a target that it has waited for since then. An envelope that
-// expires soon keeps half of its time for the other targets, and for its recipient to fetch it here.
-func (s *Service) lateAt(since, expires time.Time) time.Time {
-	return since.Add(min(s.RouteTimeout, expires.Sub(since)/2))
+// lateAt returns when a plan goes on without a target that it has waited for since then. An envelope that expires soon
+// keeps half of its time for its recipient to fetch it here, and shares the rest among the targets that are left.
+func (s *Service) lateAt(since, expires time.Time, p *plan) time.Time {
+	return since.Add(min(s.RouteTimeout, expires.Sub(since)/2/time.Duration(1+p.others(notTried))))
 }
 
 // work sends the envelopes of a queue, until one of them must wait.
@@ -81,20 +87,32 @@ func (s *Service) deliver(ctx context.Context, id string, q *queue) (next bool) 
 	case err == nil:
 		s.delays.end(q.key, d.Size)
 		s.delays.end(q.key.everyone(), d.Size)
+		s.troubles.worked(d.Mailbox, d.target().service)
 		return true
 	case ctx.Err() != nil, errors.Is(err, errLeaseOver), errors.Is(err, ErrPaused):
 		return false
 	case errors.Is(err, storage.ErrDamaged):
 		s.Log.Error("an envelope is damaged, and is not sent on", "cause", err)
+		s.troubles.failed(d.Mailbox, d.target().service, storage.ErrDamaged.Error())
 		return s.save(ctx, d, nil)
 	}
 	s.Log.Debug("an envelope could not be sent on", "to", d.target().ID, "cause", err)
 	f := failureOf(err)
 	if f.final {
-		return s.save(ctx, d, func(p *plan) { p.refuse(d.to, explain(d.target().service, f.reason)) })
+		return s.fail(ctx, d, f)
 	}
 	s.postpone(d, f)
 	return s.skip(ctx, d)
+}
+
+// fail saves that a target does not get an envelope, as save does.
+func (s *Service) fail(ctx context.Context, d delivery, f failure) bool {
+	record := (*plan).refuse
+	if f.doubted {
+		record = (*plan).doubt
+	}
+	s.troubles.failed(d.Mailbox, d.target().service, f.reason)
+	return s.save(ctx, d, func(p *plan) { record(p, d.to, explain(d.target().service, f.reason)) })
 }
 
 // load returns an envelope if it is due at the target of a queue, and otherwise storage.ErrGone. In the
@@ -122,8 +140,9 @@ func (s *Service) postpone(d delivery, f failure) {
 	size := int64(0)
 	if f.backoff == unwilling {
 		size = d.Size
-		d.queue.moved = true // smaller envelopes can follow
 	}
+	d.queue.moved = true // smaller envelopes may follow, and others may expire before the next try
+	s.troubles.delayed(d.Mailbox, d.target().service, f.reason)
 	s.delays.extend(d.queue.key, f.backoff, f, size, time.Duration(d.target().Waited)*time.Second)
 	if f.everyone {
 		s.delays.extend(d.queue.key.everyone(), suspect, f, 0, 0)
@@ -135,24 +154,38 @@ func (s *Service) postpone(d delivery, f failure) {
 // Otherwise it saves for how long the plan has waited, so that restarts do not put the end off. It saves
 // only an eighth of the timeout at a time, to spare the disk.
 func (s *Service) skip(ctx context.Context, d delivery) bool {
-	canBeLate := d.canBeLate(d.target())
-	d.queue.retryAt = s.actionAt(d.queue.key, d.Size, d.expires, canBeLate)
-	if !canBeLate {
+	to, delay := d.target(), s.delays.of(d.queue.key, d.Size)
+	d.queue.retryAt = s.actionAt(d.queue.key, d.Size, d.expires, d.job, to)
+	switch {
+	case delay.since.IsZero():
 		return false
-	}
-	delay := s.delays.of(d.queue.key, d.Size)
-	if delay.since.IsZero() {
+	case to.State == late && s.tryAt(d.queue.key, d.Size).After(d.expires): // it would expire unseen
+		return s.fail(ctx, d, failure{reason: delay.reason})
+	case !d.canBeLate(to):
 		return false
-	}
-	if !time.Now().Before(s.lateAt(delay.since, d.expires)) {
+	case !time.Now().Before(s.lateAt(delay.since, d.expires, d.Plan)):
 		d.queue.moved = true // the target is tried again later if a copy is missing
-		return s.save(ctx, d, func(p *plan) { p.giveUp(d.to, explain(d.target().service, delay.reason)) })
+		return s.giveUp(ctx, d, delay.reason)
 	}
 	waited, saved := time.Since(delay.since), time.Duration(d.target().Waited)*time.Second
 	if waited-saved >= max(s.RouteTimeout/8, time.Second) {
 		s.save(ctx, d, func(p *plan) { p.Targets[d.to].Waited = int(waited / time.Second) })
 	}
 	return false
+}
+
+// giveUp lets the plan go on without a target, as save does.
+func (s *Service) giveUp(ctx context.Context, d delivery, reason string) bool {
+	report := s.troubles.delayed
+	saved := s.save(ctx, d, func(p *plan) {
+		if p.giveUp(d.to, explain(d.target().service, reason)); !p.triesAgain(d.to) {
+			report = s.troubles.failed
+		}
+	})
+	if saved {
+		report(d.Mailbox, d.target().service, reason)
+	}
+	return saved
 }
 
 // save saves a result, and reports whether that worked. If not, the target must wait, or it would get the

@@ -29,6 +29,7 @@ func Relay(s status.Snapshot) []Finding {
 	f.tor(s.Tor)
 	f.gatekeeper(s.Gatekeeper)
 	f.webhooks(s)
+	f.copies(s.Targets)
 	f.deadLetters(s.DeadLetters)
 	f.internalErrors(s.Refusals)
 	f.backup(s)
@@ -151,6 +152,15 @@ func (f *findings) webhooksOf(w status.Webhooks, now time.Time) {
 		f.wrong(fetch, "webhook deliveries%s have been waiting for more than a day", of)
 	default:
 		f.ok("webhook deliveries%s that wait for the home computer: %d", of, w.Deliveries)
+	}
+}
+
+func (f *findings) copies(all []status.Target) {
+	for _, t := range all {
+		if t.Failing {
+			f.wrong("check that it runs and has room for this mail, or have its owner change the delivery policy: holdmail policy show says more",
+				"copies for %s keep failing, %d are waiting and %d have failed: %s", t.Name, t.Waiting, t.Failed, t.Reason)
+		}
 	}
 }
 

@@ -46,8 +46,11 @@ type Message struct {
 	Targets []Target
 	// Progress is called when bytes were sent or received. It may be called concurrently.
 	Progress func(bytes int)
-
-	get bool // request a document of the MediaType, without a body
+	// Get requests a document of the MediaType, without a body.
+	Get bool
+	// Refuses, if not nil, reports whether a status refuses this message for good. Send returns such a status even
+	// from a host without a public address.
+	Refuses func(status int) bool
 }
 
 // Target is a URL below an endpoint, or the endpoint itself.
@@ -112,7 +115,7 @@ func (c *Courier) Send(ctx context.Context, to Endpoint, m Message) error {
 // Get can hide what is in the network of this machine.
 func (c *Courier) Get(ctx context.Context, from Endpoint, mediaTypes string, accept func(document []byte) error) error {
 	target := Target{Accept: func(_ int, answer []byte) error { return accept(answer) }}
-	return c.Send(ctx, from, Message{MediaType: mediaTypes, Targets: []Target{target}, Progress: func(int) {}, get: true})
+	return c.Send(ctx, from, Message{MediaType: mediaTypes, Targets: []Target{target}, Progress: func(int) {}, Get: true})
 }
 
 // dial opens a connection without TLS.

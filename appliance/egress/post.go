@@ -50,24 +50,23 @@ func post(ctx context.Context, conn net.Conn, to Endpoint, m Message) (status in
 }
 
 func newRequest(ctx context.Context, to Endpoint, m Message) (*http.Request, error) {
-	if m.get {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, to.String(), nil)
-		if err == nil {
-			req.Header = http.Header{"Accept": {m.MediaType}, "User-Agent": {"holdmail"}}
-		}
-		return req, err
+	method, header := http.MethodPost, http.Header{"Content-Type": {m.MediaType}, "Accept": {"application/json"}}
+	if m.Get {
+		method, header = http.MethodGet, http.Header{"Accept": {m.MediaType}}
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(m.Body))
-	if err == nil {
-		req.Header = http.Header{"Content-Type": {m.MediaType}, "Accept": {"application/json"}, "User-Agent": {"holdmail"}}
-		if m.Stream != nil {
-			req.Body, req.GetBody, req.ContentLength = io.NopCloser(m.Stream()), nil, m.StreamBytes
-		}
-		if m.Header != nil {
-			maps.Copy(req.Header, m.Header())
-		}
+	req, err := http.NewRequestWithContext(ctx, method, to.String(), bytes.NewReader(m.Body))
+	if err != nil {
+		return nil, err
 	}
-	return req, err
+	req.Header = header
+	req.Header.Set("User-Agent", "holdmail")
+	if m.Stream != nil {
+		req.Body, req.GetBody, req.ContentLength = io.NopCloser(m.Stream()), nil, m.StreamBytes
+	}
+	if m.Header != nil {
+		maps.Copy(req.Header, m.Header())
+	}
+	return req, nil
 }
 
 // transportOver returns a transport that uses conn for one request. The request does

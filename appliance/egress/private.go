@@ -2,6 +2,7 @@ package egress
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"slices"
@@ -19,14 +20,16 @@ const unreachable = "no relay was reached: the endpoint's host is unknown, or in
 // Therefore every failure has the same message and is returned at the same time after start.
 // The caller must count the delivery as in progress until then, because a free slot would
 // reveal the failure. For the same reason the delivery reports no progress.
+//
+// The one exception is a status for which m.Refuses reports true.
 func (c *Courier) sendPrivately(ctx context.Context, start time.Time, by dial, to Endpoint, m Message) error {
 	limit := c.options.Clearnet.Connect
 	m.Progress = func(int) {}
 	sending, cancel := context.WithDeadline(ctx, start.Add(limit))
 	err := c.exchange(sending, Timeouts{limit, limit}, by, to, m)
 	cancel()
-	if err == nil {
-		return nil
+	if f, ok := errors.AsType[*Failure](err); err == nil || ok && m.Refuses != nil && m.Refuses(f.Status) {
+		return err
 	}
 	// All connections are closed by now. The tenth hides how long that took.
 	sleep(ctx, time.Until(start.Add(limit+limit/10)))

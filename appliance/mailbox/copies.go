@@ -20,6 +20,27 @@ type copies struct {
 	ttl     time.Duration // from deposit to expiry, unless the relay keeps this mail for a shorter time
 	job     []byte        // see Decision
 	relays  int           // see Decision
+	routed  bool          // see Decision
+	dead    []byte        // see Decision.DeadLetter
+}
+
+// inMailbox reports whether the mailbox itself gets a copy.
+func (c copies) inMailbox() bool { return c.names[0] == c.mailbox }
+
+// isSentAway reports whether the envelope depends on its job.
+func (c copies) isSentAway() bool { return c.job != nil && !c.inMailbox() }
+
+// note returns the note of the envelope, or nil.
+func (c copies) note() []byte {
+	if c.job != nil {
+		return c.job
+	}
+	return c.dead
+}
+
+// asDeadLetter returns a copy for the mailbox alone.
+func (c copies) asDeadLetter(note []byte) copies {
+	return copies{mailbox: c.mailbox, names: []string{c.mailbox}, ttl: c.ttl, dead: note}
 }
 
 // decide returns the copies for the mailboxes that accept an envelope. If none does, it returns the
@@ -52,7 +73,10 @@ func (s *Service) decide(ctx context.Context, packed []byte, labels Labels, mail
 		if labels.Archive {
 			d = Decision{Away: true, Archive: true, TTL: d.TTL}
 		}
-		accepted = append(accepted, copies{mailboxes[i], d.names(mailboxes[i : i+1 : i+1]), min(cmp.Or(d.TTL, forever), longest), d.Job, d.Relays})
+		accepted = append(accepted, copies{
+			mailbox: mailboxes[i], names: d.names(mailboxes[i : i+1 : i+1]), ttl: min(cmp.Or(d.TTL, forever), longest),
+			job: d.Job, relays: d.Relays, routed: d.Routed, dead: d.DeadLetter,
+		})
 	}
 	if len(accepted) == 0 {
 		return nil, refusal
@@ -101,7 +125,7 @@ type batch struct {
 type position struct{ envelope, recipient int }
 
 // batchOf returns a batch of as few envelopes as possible. Mailboxes share one if their copies expire at
-// the same time. A job has an envelope of its own.
+// the same time. A copy with a note has an envelope of its own.
 func (s *Service) batchOf(ctx context.Context, packed []byte, all []copies) (b batch) {
 	usual, shared := s.ttl(all), map[time.Duration]int{}
 	for _, c := range all {
@@ -110,11 +134,11 @@ func (s *Service) batchOf(ctx context.Context, packed []byte, all []copies) (b b
 			ttl = c.ttl
 		}
 		at, found := shared[ttl]
-		if !found || c.job != nil {
+		if !found || c.note() != nil {
 			at = len(b.envelopes)
-			b.envelopes = append(b.envelopes, storage.Envelope{Body: packed, Source: SourceOf(ctx), TTL: ttl, Note: c.job})
+			b.envelopes = append(b.envelopes, storage.Envelope{Body: packed, Source: SourceOf(ctx), TTL: ttl, Note: c.note()})
 		}
-		if c.job == nil {
+		if c.note() == nil {
 			shared[ttl] = at
 		}
 		e := &b.envelopes[at]

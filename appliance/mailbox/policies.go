@@ -2,7 +2,9 @@ package mailbox
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -11,8 +13,18 @@ type Labels struct {
 	Persona   string        // of the recipient; "" for none
 	Tag       string        // "" for none
 	TTL       time.Duration // after which the envelope may expire; 0 for no wish
-	Forwarded bool          // another relay has sent the envelope on, so it must not leave this one
+	Forwarded bool          // another relay has sent the envelope on, so it is not forwarded again
+	Copy      bool          // another relay has sent it as a copy, so it does not leave this one
 	Archive   bool          // for the recipients' archives, not their mailboxes
+	Recipient string        // the only one to store it for, as ShortName names it; "" for all
+}
+
+// ShortName returns a name of a mailbox that fits into a header: its DID, or the hash of a long one.
+func ShortName(mailbox string) string {
+	if len(mailbox) <= 512 {
+		return mailbox
+	}
+	return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(mailbox)))
 }
 
 // Policies decides what happens to envelopes, by the delivery policies of their recipients.
@@ -24,6 +36,18 @@ type Policies interface {
 	JobsStored()
 }
 
+// Followup learns what becomes of the decisions of Policies. A dead letter is a note as in Decision.
+type Followup interface {
+	// Repeated is called if the envelope of a job arrives again, and the mailbox here did not get it. If that may be the
+	// copy of the next relay, which has sent it back, Repeated returns a dead letter. The mailbox then gets the envelope.
+	Repeated(ctx context.Context, job []byte) (deadLetter []byte, err error)
+	// Stranded returns the dead letter for an envelope whose job finds no room.
+	Stranded(job []byte) (deadLetter []byte)
+	// Skipped is called if a mailbox has an envelope, but there was no room for its job or, if job is nil, for the copy
+	// in the archive. It must not block.
+	Skipped(mailbox string, job []byte)
+}
+
 // Decision is what happens to an envelope for one mailbox. The zero value is ordinary mail.
 type Decision struct {
 	Refused error         // a *Refusal if the recipient does not want the envelope
@@ -32,6 +56,9 @@ type Decision struct {
 	TTL     time.Duration // from deposit to expiry; 0 means as usual
 	Job     []byte        // state of the work that remains; nil if there is none. See OutboxOf
 	Relays  int           // other relays that may get a copy; the sender is charged for each
+
+	Routed     bool   // the job ends only when a mailbox has the envelope, so a copy in the archive is an extra one
+	DeadLetter []byte // note that says why the envelope is put into the mailbox here, if its policy wants otherwise
 }
 
 // ErrRefused means that the delivery policies of all recipients refuse an envelope. It is wrapped by a

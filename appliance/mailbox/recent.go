@@ -53,6 +53,7 @@ func recentKeyOf(digest [sha256.Size]byte, c copies) recentKey {
 		h.Write([]byte(name + "\n"))
 	}
 	h.Write(c.job)
+	h.Write(c.dead)
 	return recentKey(h.Sum(nil))
 }
 

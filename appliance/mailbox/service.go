@@ -36,6 +36,7 @@ type Service struct {
 	// It must not block.
 	Arrived  func(mailboxes []string)
 	Policies Policies      // nil delivers all mail to the mailboxes here
+	Followup Followup      // of Policies; nil refuses a deposit if any of its copies finds no room
 	Owners   Owners        // nil keeps mail for everyone
 	StoreTTL time.Duration // from deposit to expiry, if the envelope for Store does not say it
 	OwnerTTL time.Duration // the same for an owner on the list; zero is StoreTTL
@@ -47,14 +48,14 @@ type Service struct {
 // same envelope within the last ten minutes keeps the first one, and returns its id again.
 //
 // The delivery policies of the recipients may put the envelope elsewhere or refuse it. A recipient that
-// refuses it gets no id. Deposit returns a *Refusal if all refuse it.
+// refuses it gets no id. Deposit returns a *Refusal if all refuse it. It skips extra copies that find no room.
 //
 // If this relay keeps mail for some of the DIDs only, Deposit ignores the others, but charges for
 // all of them: probing the list must not be cheaper than a deposit.
 //
 // Deposit stores the envelope in all these mailboxes or returns an error. After an error it is in none
-// of them, unless it is large and delivery policies treat it differently for some recipients. A repeated
-// deposit then stores it for the others.
+// of them, unless delivery policies treat it differently for some recipients, and it is large or space is
+// short. A repeated deposit then stores it for the others.
 //
 // The error is
 // ErrNotEnvelope if packed is not a valid envelope, ErrNoOwner if it could never be fetched,
@@ -67,6 +68,9 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 	}
 	// Charge first: a check takes about 50 µs for each recipient.
 	if err := s.charge(ctx, recordBytes*int64(len(owners))); err != nil {
+		return nil, err
+	}
+	if owners, err = addressed(owners, labels.Recipient); err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(owners, func(owner did.ID) bool { return owner.CheckControllable() == nil }) {
@@ -83,9 +87,53 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 	if err != nil {
 		return nil, err
 	}
-	return s.Recent.deposit(ctx, packed, accepted, func(missing []copies) ([]string, error) {
+	var fresh []copies
+	ids, err = s.Recent.deposit(ctx, packed, accepted, func(missing []copies) ([]string, error) {
+		fresh = missing
 		return s.store(ctx, packed, missing)
 	})
+	if err == nil && len(fresh) < len(accepted) {
+		err = s.takeBack(ctx, packed, accepted, fresh)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return ids, nil
+}
+
+// addressed returns the owner with a short name, or all if that is "".
+func addressed(owners []did.ID, name string) ([]did.ID, error) {
+	if name == "" {
+		return owners, nil
+	}
+	i := slices.IndexFunc(owners, func(owner did.ID) bool { return ShortName(string(owner)) == name })
+	if i < 0 {
+		return nil, notEnvelope("it does not name the recipient that it is sent for")
+	}
+	return owners[i : i+1], nil
+}
+
+// takeBack puts a repeated envelope into the mailboxes for which the next relay may have sent it back. It is new for
+// those with a fresh copy.
+func (s *Service) takeBack(ctx context.Context, packed []byte, all, fresh []copies) error {
+	var back []copies
+	for _, c := range all {
+		if s.Followup == nil || !c.isSentAway() || slices.ContainsFunc(fresh, func(f copies) bool { return f.mailbox == c.mailbox }) {
+			continue
+		}
+		note, err := s.Followup.Repeated(ctx, c.job)
+		if err != nil {
+			return err
+		}
+		if note != nil {
+			back = append(back, c.asDeadLetter(note))
+		}
+	}
+	if back == nil {
+		return nil
+	}
+	_, err := s.Recent.deposit(ctx, packed, back, func(missing []copies) ([]string, error) { return s.store(ctx, packed, missing) })
+	return err
 }
 
 // store charges and stores the copies of an envelope, and wakes the calls of Await. It returns an id for
@@ -95,6 +143,19 @@ func (s *Service) store(ctx context.Context, packed []byte, all []copies) (ids [
 	if err := s.charge(ctx, b.cost()); err != nil {
 		return nil, err
 	}
+	// The note of a dead letter must go with the copy in the mailbox, so it cannot share an envelope.
+	if s.Followup != nil && slices.ContainsFunc(all, func(c copies) bool { return c.dead != nil && len(c.names) > 1 }) {
+		return s.storeApart(ctx, packed, all, make([]string, len(all)), b.cost())
+	}
+	ids, err = s.keep(ctx, b, all)
+	if s.Followup != nil && IsFull(err) && slices.ContainsFunc(all, func(c copies) bool { return c.job != nil || len(c.names) > 1 }) {
+		return s.storeApart(ctx, packed, all, ids, b.cost())
+	}
+	return ids, err
+}
+
+// keep does what store does, for a batch that is charged.
+func (s *Service) keep(ctx context.Context, b batch, all []copies) (ids []string, err error) {
 	stored, err := s.add(ctx, b.envelopes)
 	ids = b.ids(stored)
 	s.announce(all, ids)
@@ -127,7 +188,7 @@ func (s *Service) announce(all []copies, ids []string) {
 			continue
 		}
 		jobs = jobs || c.job != nil
-		if c.names[0] == c.mailbox { // otherwise the archive or the outbox has it
+		if c.inMailbox() {
 			mailboxes = append(mailboxes, c.mailbox)
 		}
 	}

@@ -75,6 +75,7 @@ func format(s status.Snapshot) []byte {
 		t.gauge("holdmail_last_backup_time_seconds", "When the last backup was made, in Unix time.", s.Backup.Time.Unix())
 	}
 	t.traffic(s)
+	t.targets(s.Targets)
 	t.services(s)
 	return t.Bytes()
 }
@@ -134,6 +135,9 @@ func (t *text) store(s status.Store) {
 	if s.Oldest != nil {
 		t.gauge("holdmail_oldest_message_time_seconds", "When the oldest message arrived, in Unix time.", s.Oldest.Unix())
 	}
+	t.gauge("holdmail_policy_bytes", "Size of all delivery policies.", s.Policies.Bytes)
+	t.gauge("holdmail_policy_limit_bytes", "Maximum of holdmail_policy_bytes.", s.Policies.MaxBytes)
+	t.counter("holdmail_policies_evicted_total", "Unused delivery policies that have made room for others.", int64(s.Policies.Evicted))
 	t.gauge("holdmail_database_bytes", "Size of the database.", s.FileBytes)
 	t.gauge("holdmail_database_free_bytes", "Part of the database that is free for new mail.", s.FreeBytes)
 	if s.Disk != nil {

@@ -29,6 +29,7 @@ func full() status.Snapshot {
 		History:      status.History{TotalDeposits: 7, TotalRefusals: 9},
 		Refusals:     []status.Refusal{{Status: 429, Reason: "a \"quoted\"\nline \\ \xff", Count: 120}, {Reason: "other reasons", Count: 1}},
 		DeadLetters:  []status.DeadLetters{{Reason: "the endpoint answered 403", Count: 2}},
+		Targets:      []status.Target{{Name: "https://b.example", Waiting: 3, Since: &now, Failed: 2, Reason: "down", LastFailure: &now, Failing: true}},
 	}
 }
 
@@ -50,7 +51,13 @@ func TestFormat(t *testing.T) {
 	for _, want := range []string{
 		`holdmail_info{version="v1.4.0"} 1`,
 		`holdmail_start_time_seconds 1799999940`,
-		`holdmail_problems 5`, // the clock, Tor, a certificate that is missing and one that expires now, a dead letter
+		`holdmail_problems 6`, // the clock, Tor, a certificate that is missing and one that expires now, a target, a dead letter
+		`holdmail_target_waiting{target="https://b.example"} 3`,
+		`holdmail_target_waiting_since_seconds{target="https://b.example"} 1800000000`,
+		`holdmail_target_failed{target="https://b.example"} 2`,
+		`holdmail_target_last_failure_seconds{target="https://b.example",reason="down"} 1800000000`,
+		`holdmail_target_failing{target="https://b.example"} 1`,
+		`holdmail_policies_evicted_total 0`,
 		`holdmail_messages 12`,
 		`holdmail_mail_bytes 3400`,
 		"# TYPE holdmail_deposits_total counter\nholdmail_deposits_total 7",

@@ -1,6 +1,7 @@
 package outbound
 
 import (
+	"net/http"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/egress"
@@ -9,7 +10,9 @@ import (
 
 // Headers with which the sender of an envelope, or a relay that sends it on, says something about it.
 const (
-	ForwardedHeader = "Holdmail-Forwarded" // "1": the envelope must not leave the next relay
+	ForwardedHeader = "Holdmail-Forwarded" // "1": the next relay must not forward the envelope
+	CopyHeader      = "Holdmail-Copy"      // "1": it must not send copies to other relays either
+	RecipientHeader = "Holdmail-Recipient" // the one recipient that the envelope is sent for, as mailbox.ShortName names it
 	TTLHeader       = "Holdmail-TTL"       // time until the envelope expires, as policy.ParseTTL parses it
 	TagHeader       = "Holdmail-Tag"       // percent-encoded
 )
@@ -19,6 +22,12 @@ const (
 	ArchivePath = "/archive" // for the archives of the recipients
 	PersonaPath = "/as/"     // for the persona whose name follows
 )
+
+// RouteLabels returns what the headers of a request say about the way that an envelope has come. They need no proof,
+// because they can only shorten its further way.
+func RouteLabels(h http.Header) mailbox.Labels {
+	return mailbox.Labels{Forwarded: h.Get(ForwardedHeader) != "", Copy: h.Get(CopyHeader) != "", Recipient: h.Get(RecipientHeader)}
+}
 
 // LabelsAt reports whether the relay with these endpoints takes envelopes at to: at one of them, or below it
 // for archives or for a persona. It returns what the path says about an envelope.

@@ -7,10 +7,6 @@ package outbound
 
 import (
 	"context"
-	"encoding/json"
-	"slices"
-
-	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/mailbox"
@@ -74,27 +70,9 @@ func (s *Service) Deliver(ctx context.Context, endpoint string, packed []byte, l
 		return nil, err
 	}
 	defer s.Slots.release(d)
-	return s.send(ctx, to, packed, nil, d.progress)
-}
-
-// parseIDs returns the message ids in a relay's answer. Anything else than a relay's JSON is a
-// failure: a web server that answers every request with 200 has not accepted the envelope.
-//
-// It omits what does not look like an id. The endpoint may be a service in the network of this
-// relay, and its answer is not for the client.
-func parseIDs(answer []byte) ([]string, error) {
-	var body struct {
-		IDs []string `json:"ids"`
+	r, err := s.send(ctx, to, egress.Message{Body: packed, Progress: d.progress})
+	if err != nil {
+		return nil, err
 	}
-	if json.Unmarshal(answer, &body) != nil || body.IDs == nil {
-		return nil, &egress.Failure{Party: egress.Relay, Message: "the endpoint's answer is not a relay's"}
-	}
-	ids := slices.DeleteFunc(body.IDs, func(id string) bool { return !isID(id) })
-	return ids[:min(len(ids), maxIDs)], nil
-}
-
-// isID reports whether text is a UUID in its usual form, as relays use it.
-func isID(text string) bool {
-	const length = 36
-	return len(text) == length && uuid.Validate(text) == nil
+	return r.messageIDs(), nil
 }

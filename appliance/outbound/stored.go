@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 
@@ -18,21 +19,58 @@ type Stored struct {
 	Size    int64              // of the body, in bytes
 	Body    io.WriterTo        // read once there is memory for it
 	Header  func() http.Header // as in egress.Message
+
+	Copy      bool   // it goes to a mailbox or an archive, from where it is not sent on
+	Recipient string // whose copy this is, by the name of the mailbox
+	// Confirmed, if not nil, is called if the relay has accepted the envelope for Recipient by name. Only holdmail does.
+	Confirmed func()
 }
 
 // Send sends a stored envelope to the relay at an endpoint. While it runs, it counts towards each of the
 // limits, of which the last must be the widest.
 //
 // It returns the errors of Deliver, but not those of Mailbox, which it does not use. It also returns
-// those of e.Body.
+// those of e.Body, and ErrUnconfirmed.
 func (s *Service) Send(ctx context.Context, to egress.Endpoint, e Stored, limits ...quota.Limit) error {
 	if err := to.Deliverable(); err != nil {
 		return err
 	}
 	return s.load(ctx, e, limits, func(ctx context.Context, packed []byte, d *delivery) error {
-		_, err := s.send(ctx, to, packed, e.Header, d.progress)
-		return err
+		r, err := s.send(ctx, to, egress.Message{Body: packed, Header: e.HeaderFor(e.Recipient), Progress: d.progress, Refuses: IsFinal})
+		switch {
+		case err != nil:
+			return err
+		case r.confirms(e.Recipient):
+			e.Confirm()
+		case r.Recipient != "" || !r.coversAll(packed):
+			return ErrUnconfirmed
+		}
+		return nil
 	})
+}
+
+// HeaderFor returns a function like e.Header that also says how the envelope is sent, and for which DID.
+func (e Stored) HeaderFor(recipient string) func() http.Header {
+	return func() http.Header {
+		h := http.Header{}
+		if e.Header != nil {
+			h = e.Header()
+		}
+		if e.Copy {
+			h.Set(CopyHeader, "1")
+		}
+		if recipient != "" {
+			h.Set(RecipientHeader, mailbox.ShortName(recipient))
+		}
+		return h
+	}
+}
+
+// Confirm calls e.Confirmed, if it is set.
+func (e Stored) Confirm() {
+	if e.Confirmed != nil {
+		e.Confirmed()
+	}
 }
 
 // Post sends a message with a Stream, under the same limits as Send.

@@ -53,40 +53,39 @@ func (d *directEndpoints) remove(to egress.Endpoint) {
 	delete(d.since, to)
 }
 
-// send posts an envelope to the relay at an endpoint, and returns the message ids. It posts below
+// send posts an envelope to the relay at an endpoint, and returns its answer. It posts below
 // the endpoint first, unless that relay is known to take envelopes at the endpoint itself, as
 // standard DIDComm agents do.
 //
 // The order matters: some web servers answer every path with a 200, and must not seem to have
 // accepted the envelope.
-func (s *Service) send(ctx context.Context, to egress.Endpoint, packed []byte, header func() http.Header, progress func(int)) (ids []string, err error) {
+func (s *Service) send(ctx context.Context, to egress.Endpoint, m egress.Message) (r receipt, err error) {
 	direct := false
-	targets := []egress.Target{
+	m.MediaType, m.Targets = mediaType, []egress.Target{
 		{Path: depositPath, Accept: func(_ int, answer []byte) (err error) {
 			direct = false
-			ids, err = parseIDs(answer)
+			r, err = parseReceipt(answer)
 			return err
 		}},
 		{Path: "", Accept: func(status int, answer []byte) (err error) {
 			direct = true
-			if ids, err = parseIDs(answer); err != nil && status == http.StatusAccepted {
-				ids, err = []string{}, nil // the answer of a standard agent has no ids
+			if r, err = parseReceipt(answer); status == http.StatusAccepted {
+				return nil // the answer of a standard agent has no ids
 			}
 			return err
 		}},
 	}
 	if s.direct.has(to) {
-		slices.Reverse(targets)
+		slices.Reverse(m.Targets)
 	}
-	err = s.Courier.Send(ctx, to, egress.Message{MediaType: mediaType, Header: header, Body: packed, Targets: targets, Progress: progress})
-	if err != nil {
+	if err := s.Courier.Send(ctx, to, m); err != nil {
 		s.direct.remove(to)
-		return nil, err
+		return receipt{}, err
 	}
 	if direct {
 		s.direct.add(to)
 	} else {
 		s.direct.remove(to)
 	}
-	return ids, nil
+	return r, nil
 }

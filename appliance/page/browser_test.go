@@ -87,7 +87,11 @@ func TestTheBrowserShowsTheFigures(t *testing.T) {
 	wrong := sample()
 	wrong.ClockSynced, wrong.Certificates[0].Expires = false, nil
 	wrong.Refusals[0].Reason = "<img src=x onerror=alert(1)>"
-	problems := []string{">2 things to do<", "<strong>the clock is not synchronised", "run sudo timedatectl", ">none yet<", "&lt;img src=x onerror"}
+	wrong.Targets = []status.Target{{Name: "https://friend.example/<b>", Waiting: 3, Since: wrong.Webhooks.Oldest, Failed: 2, Reason: "the endpoint answered 429", LastFailure: wrong.Gatekeeper.Answered}}
+	problems := []string{
+		"https://friend.example/&lt;b&gt;", "3 waiting, the oldest for 2 hours; 2 failed", "last failure 3 minutes ago: the endpoint answered 429",
+		">2 things to do<", "<strong>the clock is not synchronised", "run sudo timedatectl", ">none yet<", "&lt;img src=x onerror",
+	}
 	for _, tt := range []struct {
 		image, size, scheme string
 		status              status.Snapshot

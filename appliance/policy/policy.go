@@ -128,4 +128,5 @@ type Transition struct {
 type Message struct {
 	Recipient string // canonical DID
 	Tag       string // "" for none
+	Operator  string // DID that sets the policy of the persona, if that is not the recipient
 }

@@ -18,20 +18,32 @@ type DeadLetters struct {
 // didPattern matches a DID in a reason, with the colon in front of it.
 var didPattern = regexp.MustCompile(`(:? )?\bdid:[^\s;]+`)
 
+// WithoutDIDs returns a reason without the DIDs in it.
+func WithoutDIDs(reason string) string {
+	return strings.TrimSpace(didPattern.ReplaceAllString(reason, ""))
+}
+
 // AddDeadLetter adds a dead letter to those with the same reason. It removes DIDs from the reason.
 func (s *Snapshot) AddDeadLetter(reason string, received time.Time) {
-	reason = strings.TrimSpace(didPattern.ReplaceAllString(reason, ""))
+	r := Routes{DeadLetters: s.DeadLetters}
+	r.AddDeadLetter(reason, received)
+	s.DeadLetters = r.DeadLetters
+}
+
+// AddDeadLetter is like Snapshot.AddDeadLetter.
+func (r *Routes) AddDeadLetter(reason string, received time.Time) {
+	reason = WithoutDIDs(reason)
 	same := func(d DeadLetters) bool { return d.Reason == reason }
-	i := slices.IndexFunc(s.DeadLetters, same)
-	if i < 0 && len(s.DeadLetters) >= maxReasons {
+	i := slices.IndexFunc(r.DeadLetters, same)
+	if i < 0 && len(r.DeadLetters) >= maxReasons {
 		reason = others.text
-		i = slices.IndexFunc(s.DeadLetters, same)
+		i = slices.IndexFunc(r.DeadLetters, same)
 	}
 	if i < 0 {
-		i = len(s.DeadLetters)
-		s.DeadLetters = append(s.DeadLetters, DeadLetters{Reason: reason})
+		i = len(r.DeadLetters)
+		r.DeadLetters = append(r.DeadLetters, DeadLetters{Reason: reason})
 	}
-	d := &s.DeadLetters[i]
+	d := &r.DeadLetters[i]
 	d.Count++
 	if received.After(d.Newest) {
 		d.Newest = received

@@ -36,9 +36,10 @@ type Snapshot struct {
 	Tor          *Tor          `json:"tor,omitempty"`
 	Certificates []Certificate `json:"certificates,omitempty"`
 
-	History     History       `json:"history"`     // of the last week
-	Refusals    []Refusal     `json:"refusals"`    // of the last hour, the most frequent first
-	DeadLetters []DeadLetters `json:"deadLetters"` // see AddDeadLetter
+	History     History       `json:"history"`           // of the last week
+	Refusals    []Refusal     `json:"refusals"`          // of the last hour, the most frequent first
+	DeadLetters []DeadLetters `json:"deadLetters"`       // see AddDeadLetter
+	Targets     []Target      `json:"targets,omitempty"` // of delivery policies, the worst first
 }
 
 // Store is the mail that the relay keeps, and the file that it is in. The figures of the mail include
@@ -58,6 +59,8 @@ type Store struct {
 	FreeBytes  int64  `json:"freeBytes"`            // of fileBytes, for new mail
 	Disk       *Disk  `json:"disk,omitempty"`       // nil if there is no file
 
+	Policies PolicyRoom `json:"policies,omitzero"`
+
 	// Damaged is how many messages, and parts of the file, the relay has found damaged since its start.
 	Damaged int `json:"damaged,omitempty"`
 	// WriteFailures is how often writing to the file has failed since the start. The disk may be broken.
@@ -66,6 +69,14 @@ type Store struct {
 
 	// Problem says why the relay accepts no mail now, or only some. It is empty if all is well.
 	Problem string `json:"problem,omitempty"`
+}
+
+// PolicyRoom is the space that delivery policies take.
+type PolicyRoom struct {
+	Records  int   `json:"records"`
+	Bytes    int64 `json:"bytes"`
+	MaxBytes int64 `json:"maxBytes"`
+	Evicted  int   `json:"evicted"` // unused ones that have made room for others since the start
 }
 
 // Check is what a check of all mail has found.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -149,7 +148,7 @@ func policyError(err error) error {
 	case !ok:
 	case refused.Code == "policy_revision_conflict":
 		return temporary{errors.New("the policy was changed at the same time: run the command again")}
-	case refused.Code == "" && (refused.Status == http.StatusNotFound || refused.Status == http.StatusMethodNotAllowed):
+	case isUnknownCall(err):
 		return errors.New("this relay does not support delivery policies: it needs a newer version of holdmail")
 	}
 	return callError(err)

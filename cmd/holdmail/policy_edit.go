@@ -43,11 +43,16 @@ type policyForwardTo struct {
 
 // Run returns once the relay has the new policy.
 func (f policyForwardTo) Run(ctx context.Context) error {
-	return f.edit(ctx, func(a account, d *simple.Delivery) error {
+	var moved account
+	err := f.edit(ctx, func(a account, d *simple.Delivery) error {
 		next, err := f.find(ctx, a, f.To, policy.Forward)
-		d.Forward = &next
+		d.Forward, moved = &next, a
 		return err
 	})
+	if err != nil || moved.persona != "" {
+		return err
+	}
+	return moved.printStaying(ctx, f.To)
 }
 
 // policyArchive keeps copies in the archive.

@@ -29,7 +29,10 @@ func (s policyShow) Run(ctx context.Context) error {
 		return err
 	}
 	if !s.JSON {
-		return a.print(r)
+		if err := a.print(r); err != nil {
+			return err
+		}
+		return a.printReport(ctx)
 	}
 	encoder := json.NewEncoder(terminal.JSON(os.Stdout))
 	encoder.SetEscapeHTML(false)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/services"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
@@ -134,17 +134,5 @@ func choiceText(s policy.Step) string {
 
 // placeText names the relay of a target, by its URL if the DID tells it.
 func placeText(t policy.Target) string {
-	id := did.ID(t.ServiceDID)
-	if id == policy.Here {
-		return "this relay"
-	}
-	if u, err := did.WebURL(id); err == nil {
-		return strings.TrimSuffix(strings.TrimSuffix(u.String(), "/did.json"), "/.well-known")
-	}
-	for _, s := range did.PeerServices(id) {
-		if string(id)+s.ID == t.ServiceID && len(s.Endpoints) > 0 {
-			return terminal.Line(s.Endpoints[0]) // a line feed would begin a false line
-		}
-	}
-	return t.ServiceID
+	return terminal.Line(services.Describe(t)) // a line feed would begin a false line
 }

@@ -57,6 +57,7 @@ func statusText(s status.Snapshot, installed string) string {
 	for _, c := range s.Certificates {
 		t.row("certificate", "%s, %s", cmp.Or(c.Domain, "without a domain"), timeLeft(c.Expires, s.Time))
 	}
+	t.targets(s.Targets, s.Time)
 	t.deadLetters(s.DeadLetters, s.Time)
 	t.refusals(s.Refusals)
 	return t.String()
@@ -76,6 +77,9 @@ func (t *table) store(s status.Store, now time.Time) {
 	}
 	if s.Oldest != nil {
 		t.row("oldest", "%v", age(now.Sub(*s.Oldest)))
+	}
+	if p := s.Policies; p.Records > 0 {
+		t.row("policies", "%d, %s of %s; %d evicted since the start", p.Records, status.Size(p.Bytes), status.Size(p.MaxBytes), p.Evicted)
 	}
 	if s.Server != "" {
 		t.row("redis", "%s", s.Server)
@@ -141,6 +145,16 @@ func (t *table) refusals(all []status.Refusal) {
 	t.row("refused", "in the last hour:")
 	for _, r := range all {
 		t.row("", "%6d  %s", r.Count, strings.TrimPrefix(fmt.Sprintf("%d %s", r.Status, r.Reason), "0 "))
+	}
+}
+
+func (t *table) targets(all []status.Target, now time.Time) {
+	if len(all) == 0 {
+		return
+	}
+	t.row("copies", "that delivery policies ask for, and that wait or have failed:")
+	for _, target := range all {
+		t.row("", "%s", targetText(target, now))
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/ingress/source"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/ratelimit"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 	"github.com/holdmail/holdmail/storage"
@@ -72,6 +73,11 @@ type API struct {
 	Policies Policies
 	// Services finds the services that a policy names.
 	Services Services
+	// Report, if not nil, returns how the policies of an owner fare.
+	Report func(ctx context.Context, owner did.ID) (status.Routes, error)
+	// OperatorOf, if not nil, returns the one DID that sets the policy of a persona for an owner, or "" if that is up to
+	// the owner. With the owner "" it returns that for any.
+	OperatorOf func(ctx context.Context, persona string, owner did.ID) (did.ID, error)
 
 	// Serves, if not nil, reports whether this relay delivers envelopes for an owner, and notifies
 	// the owner of mail.

@@ -41,7 +41,7 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 	if next {
 		w.Header().Set("Cache-Control", "no-store")
 	}
-	return api.JSON(w, http.StatusOK, deposited{ids, a.nextChallenge(r, next, redeemed, owner)()})
+	return api.JSON(w, http.StatusOK, deposited{IDs: ids, Challenge: a.nextChallenge(r, next, redeemed, owner)()})
 }
 
 // failedDelivery returns the response to a delivery that failed. Its message says which

@@ -37,12 +37,13 @@ func (a *API) deposit(status int, archive bool) api.Handler {
 			return refusedBy(err)
 		}
 		request.Of(r).Traffic.Deposited()
-		return api.JSON(w, status, deposited{IDs: ids})
+		return api.JSON(w, status, deposited{IDs: ids, Recipient: labels.Recipient})
 	}
 }
 
 // deposited is the response to a deposit or a delivery.
 type deposited struct {
 	IDs       []string `json:"ids"`
+	Recipient string   `json:"recipient,omitempty"` // the only one that the envelope was stored for
 	Challenge string   `json:"challenge,omitempty"`
 }

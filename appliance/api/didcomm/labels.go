@@ -19,8 +19,8 @@ type labelMembers struct{ tag, ttl jsontext.Value }
 
 // labelsOf returns what the sender says about an envelope: in the path, in headers and in the body.
 func labelsOf(r *http.Request, m labelMembers) (l mailbox.Labels, err error) {
+	l = outbound.RouteLabels(r.Header)
 	l.Persona = r.PathValue("persona")
-	l.Forwarded = r.Header.Get(outbound.ForwardedHeader) != ""
 	if l.Tag, err = tagOf(m.tag, r.Header.Get(outbound.TagHeader)); err != nil {
 		return l, refusal(http.StatusBadRequest, policy.CodeTag, err.Error())
 	}

@@ -39,6 +39,9 @@ func (a *API) policyRoutes() []api.Route {
 			api.Route{Method: http.MethodDelete, Path: path, Class: ratelimit.Read, Handler: a.clearPolicy},
 		)
 	}
+	if a.Report != nil {
+		routes = append(routes, api.Route{Method: http.MethodPost, Path: "/delivery-policies/report", Class: ratelimit.Read, Handler: a.reportPolicies})
+	}
 	return routes
 }
 
@@ -80,13 +83,47 @@ func (a *API) requestedPolicy(r *http.Request) (storage.PolicyRecord, error) {
 		return storage.PolicyRecord{}, err
 	}
 	if owner == "" {
-		return a.onlyPersona(r.Context(), persona)
+		return a.personaWithoutOwner(r.Context(), persona)
 	}
 	records, err := a.Policies.Policies(r.Context(), storage.PolicyScope{Recipient: string(owner), Persona: persona})
 	if err != nil {
 		return storage.PolicyRecord{}, err
 	}
 	return records[0], nil
+}
+
+// personaWithoutOwner returns the record of the persona's operator, if that has one, and otherwise as onlyPersona does.
+func (a *API) personaWithoutOwner(ctx context.Context, name string) (storage.PolicyRecord, error) {
+	operator, err := a.operatorOf(ctx, name, "")
+	if err != nil {
+		return storage.PolicyRecord{}, err
+	}
+	if operator != "" {
+		records, err := a.Policies.Policies(ctx, storage.PolicyScope{Recipient: string(operator), Persona: name})
+		if err != nil {
+			return storage.PolicyRecord{}, err
+		}
+		if records[0].Revision > 0 {
+			return records[0], nil
+		}
+	}
+	return a.onlyPersona(ctx, name)
+}
+
+func (a *API) operatorOf(ctx context.Context, persona string, owner did.ID) (did.ID, error) {
+	if a.OperatorOf == nil || persona == "" {
+		return "", nil
+	}
+	return a.OperatorOf(ctx, persona, owner)
+}
+
+// checkOperator returns an error if another DID than the owner of a scope sets its policy.
+func (a *API) checkOperator(ctx context.Context, scope storage.PolicyScope) error {
+	operator, err := a.operatorOf(ctx, scope.Persona, did.ID(scope.Recipient))
+	if err == nil && operator != "" && string(operator) != scope.Recipient {
+		return refusal(http.StatusForbidden, "not_persona_operator", "this persona is registered in the directory, so only its operator sets its policy")
+	}
+	return err
 }
 
 // onlyPersona returns the record of a persona if only one owner has a persona of that name.

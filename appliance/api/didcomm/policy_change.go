@@ -121,6 +121,9 @@ func (a *API) newPolicy(r *http.Request, s signedRequest, scope storage.PolicySc
 	if err := checkScope(parsed.Policy, scope); err != nil {
 		return storage.PolicyRecord{}, err
 	}
+	if err := a.checkOperator(r.Context(), scope); err != nil {
+		return storage.PolicyRecord{}, err
+	}
 	return storage.PolicyRecord{Revision: parsed.Policy.Revision, Document: document}, a.checkTargets(r, parsed.Policy)
 }
 

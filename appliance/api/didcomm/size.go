@@ -15,6 +15,9 @@ import (
 // maxSizes is the number of owners of a persona up to which their limits are compared for each deposit.
 const maxSizes = 16
 
+// maxSizeDocument ends that comparison at a larger record, which the deposit has not paid for yet.
+const maxSizeDocument = 64 << 10
+
 // checkDeclaredSize refuses an envelope for a persona before its body is read, if the declared length shows
 // that it is larger than each owner of such a persona allows. The recipients themselves are in the body.
 //
@@ -47,7 +50,7 @@ func (a *API) largestEnvelope(ctx context.Context, persona string) (largest int6
 			return 0, err
 		}
 		limit := constraintsOf(record).MaxEnvelopeBytes
-		if n++; limit == 0 || n > maxSizes {
+		if n++; limit == 0 || n > maxSizes || len(record.Document) > maxSizeDocument {
 			return 0, nil
 		}
 		largest = max(largest, limit)

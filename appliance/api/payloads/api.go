@@ -56,7 +56,7 @@ func (a *API) reads() map[string]api.Handler {
 
 		"GET /registration-status/:did":    a.registrationStatus,
 		"GET /resolve/:did":                a.resolve,
-		"GET /delivery-resolution/:target": a.deliveryResolution,
+		"GET /delivery-resolution/:target": a.resolveBound(a.deliveryResolution),
 		"POST /register-did/prepare":       a.prepareRegistration,
 		"POST /register-did":               a.register,
 

@@ -33,13 +33,43 @@ func (a *API) send(archive bool) api.Handler {
 			return cmp.Or(body.Err(), err)
 		}
 		request.Of(r).Traffic.Deposited()
-		return api.JSON(w, statusOf(receipt.Code), object{
-			"success": true, "code": receipt.Code, "message_id": id, "expires_at": receipt.Expires.Format(time.RFC3339),
-			"details": object{
-				"accepted_caches":   a.acceptedBy(receipt, openpayload.Cache),
-				"accepted_archives": a.acceptedBy(receipt, openpayload.Archive),
-			},
+		return api.JSON(w, statusOf(receipt.Code), sent{
+			Success: true, Code: receipt.Code, ID: id, Expires: receipt.Expires.Format(time.RFC3339), Recipient: labels.Recipient,
+			Details: places{a.acceptedBy(receipt, openpayload.Cache), a.acceptedBy(receipt, openpayload.Archive)},
 		})
+	}
+}
+
+// sent is the response to an envelope that is accepted.
+type sent struct {
+	Success   bool             `json:"success"`
+	Code      openpayload.Code `json:"code"`
+	ID        string           `json:"message_id"`
+	Expires   string           `json:"expires_at"`
+	Recipient string           `json:"recipient,omitempty"` // the DID that another relay has sent it for
+	Details   places           `json:"details"`
+}
+
+type places struct {
+	Caches   []string `json:"accepted_caches"`
+	Archives []string `json:"accepted_archives"`
+}
+
+// resolveBound tells another relay that send will deliver an alias to the DID in outbound.RecipientHeader. It leaves
+// requests without that header to next.
+func (a *API) resolveBound(next api.Handler) api.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		bound := outbound.RouteLabels(r.Header).Recipient
+		if bound == "" {
+			return next(w, r)
+		}
+		to, err := a.Relay.Recipient(r.Context(), r.PathValue("target"), bound)
+		if err != nil {
+			return err
+		}
+		return api.JSON(w, http.StatusOK, struct {
+			DID string `json:"recipient_did"`
+		}{to.DID})
 	}
 }
 
@@ -52,9 +82,9 @@ func checkPlainJSON(h http.Header) error {
 }
 
 // labelsOf returns what another relay says about an envelope. It needs no proof, because it can only shorten the way
-// and the life of the envelope.
+// and the life of the envelope, or name a DID that the sender could have put into it.
 func labelsOf(h http.Header) (l mailbox.Labels, err error) {
-	l.Forwarded = h.Get(outbound.ForwardedHeader) != ""
+	l = outbound.RouteLabels(h)
 	if ttl := h.Get(outbound.TTLHeader); ttl != "" {
 		if l.TTL, err = policy.ParseTTL(ttl); err != nil {
 			return l, openpayload.InvalidTTL.Errorf("%s: %v", outbound.TTLHeader, err)
@@ -63,10 +93,11 @@ func labelsOf(h http.Header) (l mailbox.Labels, err error) {
 	return l, nil
 }
 
-// acceptedBy returns the URLs at which a shelf has the envelope. Other relays get it after the answer.
+// acceptedBy returns the URLs at which a shelf has the envelope so far.
 func (a *API) acceptedBy(r parcel.Receipt, s openpayload.Shelf) []string {
+	urls := []string{}
 	if slices.Contains(r.Shelves, s) {
-		return []string{a.Relay.URL}
+		urls = append(urls, a.Relay.URL)
 	}
-	return []string{}
+	return append(urls, r.Copies[s]...)
 }

@@ -17,6 +17,7 @@ import (
 type Arrival struct {
 	openpayload.Envelope
 	Box    string
+	DID    string // of the recipient, if To has an alias
 	Upload *Upload
 	// CopyFor is the shelf for which another relay has sent the envelope, or "". Such an envelope is a repeat only if the
 	// parcel was on that shelf. The other relay may be this one under another name, and then gives up its own copy.
@@ -30,6 +31,10 @@ type Route struct {
 	TTL     time.Duration // from the arrival of the first envelope
 	Shelves []openpayload.Shelf
 	Note    []byte // for the outbox; nil if no other relay gets the parcel
+
+	Routed     bool                // the note ends only when a cache has the parcel
+	DeadLetter []byte              // note that says why the parcel goes into the cache, if its policy wants otherwise
+	Unlisted   []openpayload.Shelf // see Store.HasUnlisted
 }
 
 // isLive reports whether the route leads nowhere, because the recipient has the envelope already.
@@ -41,6 +46,9 @@ type Receipt struct {
 	Expires   time.Time
 	Shelves   []openpayload.Shelf // on which the parcel is or was
 	Delivered bool                // by this call
+
+	Outbox string                         // id of its note, while it is in the outbox
+	Copies map[openpayload.Shelf][]string // URLs of other relays that have taken it for such a shelf
 }
 
 // overdueError names a parcel that must be swept before an envelope can be added.
@@ -62,6 +70,9 @@ func (s *Store) Add(ctx context.Context, a Arrival) (r Receipt, err error) {
 		})
 		if r.Delivered && a.Route.isLive() {
 			s.wakeSweeper()
+		}
+		if err == nil && r.Delivered && slices.Contains(a.Route.Shelves, openpayload.Archive) && !slices.Contains(r.Shelves, openpayload.Archive) {
+			s.skipped(a.Box, nil)
 		}
 		overdue, ok := errors.AsType[overdueError](err)
 		if !ok {
@@ -104,7 +115,7 @@ func (s *Store) find(tx *table.Tx, a Arrival, now time.Duration) (p *parcel, kno
 	at := placeOf(a.Box, a.Envelope)
 	if p = new(parcel); !tx.Get(parcelRows+at.Parcel, p) {
 		p = &parcel{
-			Heading: a.Heading, Name: at.Parcel, Received: s.Now().UTC(), Began: now, Expires: now + a.Route.TTL,
+			Heading: a.Heading, DID: a.DID, Name: at.Parcel, Received: s.Now().UTC(), Began: now, Expires: now + a.Route.TTL,
 			Shelves: map[openpayload.Shelf]shelved{},
 		}
 	} else if now >= p.Due {
@@ -141,13 +152,13 @@ func (p *parcel) isDelivered(a Arrival, now time.Duration) bool {
 	case a.CopyFor == "":
 		return p.Routed
 	case a.Route.Shelves == nil:
-		return p.Pushed && a.CopyFor == openpayload.Cache
+		return (p.Pushed || p.Routed && a.Route.Note != nil) && a.CopyFor == openpayload.Cache
 	}
 	return !slices.ContainsFunc(a.Route.Shelves, func(s openpayload.Shelf) bool { return !p.wasOn(s) })
 }
 
 func (p *parcel) receipt(a Arrival, now time.Duration) Receipt {
-	r := Receipt{Code: openpayload.Staged, Expires: p.Received.Add(p.Expires - p.Began), Shelves: slices.Sorted(maps.Keys(p.Shelves))}
+	r := Receipt{Code: openpayload.Staged, Expires: p.Received.Add(p.Expires - p.Began), Shelves: slices.Sorted(maps.Keys(p.Shelves)), Outbox: p.Outbox, Copies: p.Copies}
 	switch {
 	case !p.Chunked():
 		r.Code = openpayload.Accepted
@@ -205,6 +216,11 @@ func (s *Store) unstage(tx *table.Tx, p *parcel) {
 }
 
 func (s *Store) deliver(tx *table.Tx, p *parcel, a Arrival, now time.Duration) {
+	route := a.Route
+	if p.Routed && route.Note != nil && a.CopyFor != openpayload.Archive { // it has come back, and has had its job
+		route.Shelves, route.Note = append(slices.Clip(route.Shelves), openpayload.Cache), nil
+		route.Unlisted = route.Shelves
+	}
 	s.unstage(tx, p)
 	s.setBoxed(tx, p, p.Bytes+int64(p.Held)*heldBytes)
 	if a.CopyFor != openpayload.Archive {
@@ -216,10 +232,23 @@ func (s *Store) deliver(tx *table.Tx, p *parcel, a Arrival, now time.Duration) {
 	if p.Forget = p.Expires; p.Routed {
 		p.Forget = max(p.Expires, now+minRemembered)
 	}
-	for _, shelf := range a.Route.Shelves {
-		p.shelve(tx, shelf, now)
+	isExtra := route.Routed || slices.Contains(route.Shelves, openpayload.Cache)
+	for _, shelf := range route.Shelves {
+		if shelf != openpayload.Archive || !isExtra || archived.hasRoom(tx, p, s.Caps) {
+			p.shelve(tx, shelf, now)
+		}
 	}
-	if a.Route.Note != nil {
-		s.addOutgoing(tx, p, a.Route.Note, a.Upload.stored.Source)
+	p.addUnlisted(tx, route.Unlisted)
+	source := a.Upload.stored.Source
+	if route.Note != nil {
+		s.addOutgoing(tx, p, route.Note, source)
+	}
+	switch {
+	case route.DeadLetter == nil:
+	case p.Outbox == "":
+		s.addOutgoing(tx, p, route.DeadLetter, source)
+		p.Dead = true
+	default:
+		p.setDeadLetter(tx, route.DeadLetter)
 	}
 }

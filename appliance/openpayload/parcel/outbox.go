@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/openpayload"
@@ -23,6 +25,16 @@ type outgoing struct {
 	Sent     map[string]int `json:"sent"` // by target: the number of chunks that it has
 	Source   string         `json:"source"`
 	Counted  int64          `json:"counted"` // bytes
+
+	DeadLetter string `json:"deadLetter,omitzero"` // a second note, while the parcel is in the cache too
+}
+
+// setDeadLetter gives a parcel in the outbox a second note, or removes that.
+func (p *parcel) setDeadLetter(tx *table.Tx, note []byte) {
+	if o := new(outgoing); p.Outbox != "" && !p.Dead && tx.Get(outboxRows+p.Outbox, o) && o.DeadLetter != string(note) {
+		o.DeadLetter = string(note)
+		tx.Put(outboxRows+o.ID, o)
+	}
 }
 
 func (o outgoing) noted(now time.Duration) storage.NotedEnvelope {
@@ -49,6 +61,7 @@ func (s *Store) removeOutgoing(tx *table.Tx, p *parcel) {
 		s.charge(tx, o.Source, -o.Counted)
 	}
 	p.Outbox, p.Dead = "", false
+	spare.count(tx, p, &p.Spare, 0)
 }
 
 // outgoing returns a note, or storage.ErrGone.
@@ -59,7 +72,8 @@ func (s *Store) outgoing(ctx context.Context, id string) (o outgoing, err error)
 	return o, nil
 }
 
-// Notes yields the parcels in the outbox behind the one with the id after, oldest first and without a Body.
+// Notes yields the parcels in the outbox behind the one with the id after, oldest first and without a Body. It
+// yields a parcel again if it has a second note.
 func (s *Store) Notes(ctx context.Context, after string) iter.Seq2[storage.NotedEnvelope, error] {
 	return func(yield func(storage.NotedEnvelope, error) bool) {
 		now, err := s.Table.Now(ctx)
@@ -69,6 +83,9 @@ func (s *Store) Notes(ctx context.Context, after string) iter.Seq2[storage.Noted
 		}
 		for o, err := range table.Records[outgoing](ctx, s.Table, outboxRows, table.After(after)) {
 			if (err != nil || now < o.Expires) && !yield(o.noted(now), err) {
+				return
+			}
+			if o.Note = o.DeadLetter; o.Note != "" && now < o.Expires && !yield(o.noted(now), nil) {
 				return
 			}
 		}
@@ -91,6 +108,8 @@ type Progress struct {
 	Note    []byte              // the new note; nil takes the parcel from the outbox
 	Dead    bool                // the new note only says why the parcel is in the cache, and goes when it does
 	Shelves []openpayload.Shelf // that get the parcel
+	// DeadLetter is a second note, as with Dead. It takes the place of the other note when that is removed.
+	DeadLetter []byte
 }
 
 // Advance makes all of a change or nothing, also when the store is full. It returns storage.ErrGone if the parcel is not
@@ -108,13 +127,64 @@ func (s *Store) Advance(ctx context.Context, id string, c Progress) error {
 		for _, shelf := range c.Shelves {
 			p.shelve(tx, shelf, now)
 		}
-		o.Note, p.Dead = string(c.Note), c.Dead
-		if tx.Put(outboxRows+id, o); c.Note == nil {
+		p.addUnlisted(tx, c.Shelves)
+		o.Note, p.Dead, o.DeadLetter = string(c.Note), c.Dead, cmp.Or(string(c.DeadLetter), o.DeadLetter)
+		if c.Note == nil {
+			o.Note, p.Dead, o.DeadLetter = o.DeadLetter, true, ""
+		}
+		if tx.Put(outboxRows+id, o); o.Note == "" {
 			s.removeOutgoing(tx, p)
 		}
 		return nil
 	})
 	return err
+}
+
+// Address returns to whom the envelopes of a parcel in the outbox are addressed, and the DID of Arrival.
+func (s *Store) Address(ctx context.Context, id string) (to, did string, err error) {
+	o, err := s.outgoing(ctx, id)
+	if err != nil {
+		return "", "", err
+	}
+	var p parcel
+	if found, err := s.Table.Read(ctx, parcelRows+o.Parcel, &p); !found {
+		return "", "", cmp.Or(err, storage.ErrGone)
+	}
+	return p.To, p.DID, nil
+}
+
+// These limit Receipt.Copies, which counts towards no cap.
+const (
+	maxCopies  = 4
+	maxCopyURL = 256 // bytes
+)
+
+// AddCopy records that the relay at a URL has taken a parcel in the outbox for a shelf.
+func (s *Store) AddCopy(ctx context.Context, id string, shelf openpayload.Shelf, url string) error {
+	o, err := s.outgoing(ctx, id)
+	if err != nil {
+		return ignoreGone(err)
+	}
+	_, err = s.shrink(ctx, o.Parcel, func(_ *table.Tx, p *parcel, _ time.Duration) error {
+		if urls := p.Copies[shelf]; len(urls) == maxCopies || len(url) > maxCopyURL || slices.Contains(urls, url) {
+			return storage.ErrGone // nothing is written
+		}
+		if p.Copies == nil {
+			p.Copies = map[openpayload.Shelf][]string{}
+		}
+		p.Copies[shelf] = append(p.Copies[shelf], url)
+		return nil
+	})
+	return ignoreGone(err)
+}
+
+// Refresh returns a receipt of Add with the places that have got its parcel since, or unchanged if they cannot be read.
+func (s *Store) Refresh(ctx context.Context, a Arrival, r Receipt) Receipt {
+	var p parcel
+	if found, _ := s.Table.Read(ctx, parcelRows+placeOf(a.Box, a.Envelope).Parcel, &p); found {
+		r.Shelves, r.Outbox, r.Copies = slices.Sorted(maps.Keys(p.Shelves)), p.Outbox, p.Copies
+	}
+	return r
 }
 
 // ErrIncomplete means that a target got the last chunk of a set, and still lacks others.

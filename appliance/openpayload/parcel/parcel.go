@@ -15,6 +15,7 @@ import (
 type parcel struct {
 	openpayload.Heading
 	Name     string    `json:"name"`
+	DID      string    `json:"did,omitzero"` // of the recipient, if To has an alias
 	Revision int64     `json:"revision"`
 	Received time.Time `json:"received"` // of the first envelope
 
@@ -35,6 +36,11 @@ type parcel struct {
 	Shelves map[openpayload.Shelf]shelved `json:"shelves"`         // on which it is or was
 	Outbox  string                        `json:"outbox,omitzero"` // id of its note
 	Dead    bool                          `json:"dead,omitzero"`   // the note only says why it was not sent on
+
+	Copies   map[openpayload.Shelf][]string `json:"copies,omitzero"`   // URLs of other relays that have it
+	Spare    int64                          `json:"spare,omitzero"`    // bytes that count as a copy in the outbox alone
+	Archived int64                          `json:"archived,omitzero"` // bytes that count as a copy in the archive
+	Unlisted []openpayload.Shelf            `json:"unlisted,omitzero"` // see Store.HasUnlisted
 }
 
 // shelved is a parcel on a shelf.
@@ -97,6 +103,9 @@ func (p *parcel) shelve(tx *table.Tx, shelf openpayload.Shelf, now time.Duration
 	if !p.wasOn(shelf) {
 		p.Shelves[shelf] = shelved{now, p.Total}
 		tx.Put(p.shelfKey(shelf), p.Name)
+		if shelf == openpayload.Archive {
+			archived.count(tx, p, &p.Archived, p.Boxed)
+		}
 	}
 }
 
@@ -105,6 +114,9 @@ func (p *parcel) take(tx *table.Tx, shelf openpayload.Shelf, n int) {
 	on := p.Shelves[shelf]
 	if on.Left -= n; n > 0 && on.Left == 0 {
 		tx.Delete(p.shelfKey(shelf))
+		if shelf == openpayload.Archive {
+			archived.count(tx, p, &p.Archived, 0)
+		}
 	}
 	p.Shelves[shelf] = on
 }

@@ -164,8 +164,9 @@ func (s Shelf) placesOf(ctx context.Context, ids []string) ([][]place, error) {
 
 // acknowledge acknowledges parts of one parcel.
 func (s Shelf) acknowledge(ctx context.Context, places []place) (ids []string, err error) {
+	var skipped []byte
 	_, err = s.store.shrink(ctx, places[0].Parcel, func(tx *table.Tx, p *parcel, now time.Duration) error {
-		ids = nil
+		ids, skipped = nil, nil
 		for _, at := range places {
 			if found := new(part); tx.Get(at.key(), found) && p.stateOf(*found, s.name, now) == Active {
 				found.Acked = append(found.Acked, s.name)
@@ -177,10 +178,17 @@ func (s Shelf) acknowledge(ctx context.Context, places []place) (ids []string, e
 		if ids == nil {
 			return storage.ErrGone // nothing is written
 		}
+		if s.name == openpayload.Cache && !p.isOn(s.name, now) {
+			p.setDeadLetter(tx, nil)
+			skipped = s.store.keepSpare(tx, p)
+		}
 		return nil
 	})
 	if err != nil {
 		return nil, ignoreGone(err)
+	}
+	if skipped != nil {
+		s.store.skipped(s.box, skipped)
 	}
 	return ids, nil
 }

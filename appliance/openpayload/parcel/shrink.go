@@ -54,6 +54,7 @@ func (s *Store) tidy(ctx context.Context, tx *table.Tx, p *parcel, now time.Dura
 	if forget && !more {
 		tx.Delete(due{p.Due, p.Name}.key())
 		tx.Delete(parcelRows + p.Name)
+		p.forgetUnlisted(tx)
 	} else {
 		p.save(tx)
 	}

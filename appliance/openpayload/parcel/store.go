@@ -73,11 +73,15 @@ type Options struct {
 // Store keeps parcels. It is safe for concurrent use, also by several relays.
 type Store struct {
 	Options
+	// Skipped, if not nil, is called when a parcel had to leave the outbox for lack of room, with its note, or found no room
+	// in the archive, with nil. Its recipient has it all the same. Skipped must not block.
+	Skipped func(box string, note []byte)
+
 	unswept chan struct{} // buffers one signal that something is due
 }
 
 // New returns a Store. Run removes what has expired.
-func New(o Options) *Store { return &Store{o, make(chan struct{}, 1)} }
+func New(o Options) *Store { return &Store{Options: o, unswept: make(chan struct{}, 1)} }
 
 // Usage returns how many bytes count towards Caps.All and Caps.Staged.
 func (s *Store) Usage(ctx context.Context) (all, staged int64, err error) {

@@ -66,6 +66,9 @@ type Verifier struct {
 	Now       func() time.Time
 	Started   time.Time // of this process, with a monotonic reading
 	Peers     Peers     // nil if there can be none
+	// HasUnlisted, if not nil, reports whether a shelf has messages although the document may not name it at this relay,
+	// as after a failed route. The keys for such a shelf elsewhere then read this one too.
+	HasUnlisted func(ctx context.Context, box string, shelf openpayload.Shelf) (bool, error)
 
 	seen memory
 }
@@ -87,7 +90,7 @@ func (v *Verifier) Verify(ctx context.Context, p Proof, c Call) (*directory.Reco
 	if err != nil {
 		return nil, err
 	}
-	key, err := v.authorizedKey(owner.Document, p, c.Shelf)
+	key, err := v.authorizedKey(ctx, owner, p, c.Shelf)
 	if err != nil {
 		return nil, err
 	}
@@ -114,20 +117,28 @@ func (v *Verifier) checkTime(made time.Time) error {
 }
 
 // authorizedKey returns the key of a proof, if the document lets it read the shelf at this relay.
-func (v *Verifier) authorizedKey(d directory.Document, p Proof, shelf openpayload.Shelf) (string, error) {
+func (v *Verifier) authorizedKey(ctx context.Context, owner *directory.Record, p Proof, shelf openpayload.Shelf) (key string, err error) {
 	if !v.IsHere(p.Endpoint) {
 		return "", openpayload.NotAuthorized.Errorf("the endpoint in the proof is not the public URL of this relay")
 	}
-	allows := func(s directory.Service) bool {
+	d := owner.Document
+	ofShelf := func(s directory.Service) bool { return s.Type == shelf.ServiceType() }
+	hasKey := func(s directory.Service) bool {
 		if shelf == openpayload.Archive && len(s.Authorization) == 0 { // the tools name keys for caches only
 			s.Authorization = d.Authentication
 		}
-		return d.Expand(s.ID) == d.Expand(p.Service) && s.Type == shelf.ServiceType() &&
-			slices.Contains(s.URLs(), p.Endpoint) && d.Lists(s.Authorization, p.Key)
+		return ofShelf(s) && d.Lists(s.Authorization, p.Key)
+	}
+	allowed := slices.ContainsFunc(d.Services, func(s directory.Service) bool {
+		return hasKey(s) && d.Expand(s.ID) == d.Expand(p.Service) && slices.Contains(s.URLs(), p.Endpoint)
+	})
+	if !allowed && v.HasUnlisted != nil && (slices.ContainsFunc(d.Services, hasKey) || !slices.ContainsFunc(d.Services, ofShelf)) {
+		if allowed, err = v.HasUnlisted(ctx, owner.Box, shelf); err != nil {
+			return "", err
+		}
 	}
 	authenticates := len(d.Authentication) == 0 || d.Lists(d.Authentication, p.Key)
-	key := d.SigningKey(p.Key)
-	if key == "" || !authenticates || !slices.ContainsFunc(d.Services, allows) {
+	if key = d.SigningKey(p.Key); key == "" || !authenticates || !allowed {
 		return "", openpayload.NotAuthorized.Errorf("the document of the DID does not let this key read this %s", shelf)
 	}
 	return key, nil

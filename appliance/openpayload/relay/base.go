@@ -19,10 +19,10 @@ const atURL = "url"
 //  2. Otherwise, or if that fails, its caches get copies.
 //  3. Then one of its archives gets a copy.
 //
-// An envelope from another relay uses only the services here.
+// An envelope that another relay has forwarded skips the first step. A copy uses only the services here.
 func (s *Service) basePlan(d directory.Document, labels mailbox.Labels) (policy.Action, error) {
-	onlyHere := labels.Forwarded || labels.Archive
-	forward := s.baseStep(d, policy.Forward, onlyHere)
+	onlyHere := labels.Copy || labels.Archive
+	forward := s.baseStep(d, policy.Forward, onlyHere || labels.Forwarded)
 	store := s.baseStep(d, policy.Store, onlyHere)
 	archive := s.baseStep(d, policy.Archive, onlyHere)
 	store.Placement = &policy.Placement{Desired: len(store.Targets), Required: 1, Selection: policy.Priority}
@@ -31,7 +31,7 @@ func (s *Service) basePlan(d directory.Document, labels mailbox.Labels) (policy.
 	switch {
 	case labels.Archive:
 		steps = steps[2:]
-	case labels.Forwarded && store.Targets == nil: // the other relay must not take an archive for a cache
+	case (labels.Forwarded || labels.Copy) && store.Targets == nil: // the other relay must not take an archive for a cache
 		steps = nil
 	case slices.ContainsFunc(slices.Concat(forward.Targets, store.Targets), s.Services.Here):
 		steps = steps[1:]

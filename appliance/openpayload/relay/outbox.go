@@ -2,11 +2,7 @@ package relay
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"io"
 	"strings"
-	"time"
 
 	"github.com/holdmail/holdmail/appliance/dispatch"
 	"github.com/holdmail/holdmail/appliance/egress"
@@ -46,8 +42,8 @@ func (o outbox) Settle(ctx context.Context, id string, s storage.Settlement) ([]
 			shelf = openpayload.Archive
 		}
 		p.Shelves = append(p.Shelves, shelf)
-		if s.Note == nil && e.Note != nil {
-			p.Note, p.Dead = e.Note, true
+		if e.Note != nil {
+			p.DeadLetter = e.Note
 		}
 	}
 	return nil, o.Advance(ctx, id, p)
@@ -64,47 +60,4 @@ func (o outbox) Locate(ctx context.Context, t policy.Target, step string) (servi
 // Load implements dispatch.Sender. A parcel moves to a shelf without being read.
 func (outbox) Load(_ context.Context, _ outbound.Stored, use func([]byte) error, _ ...quota.Limit) error {
 	return use(nil)
-}
-
-// maxTurn is after how long a set of chunks lets other parcels go first.
-const maxTurn = 10 * time.Second
-
-// Send implements dispatch.Sender.
-func (o outbox) Send(ctx context.Context, to egress.Endpoint, e outbound.Stored, limits ...quota.Limit) error {
-	if e.Archive {
-		to.Path = strings.TrimSuffix(to.Path, outbound.ArchivePath) + openpayload.ArchivePath
-	} else {
-		to.Path = strings.TrimSuffix(to.Path, openpayload.RelayPath) + openpayload.RelayPath
-	}
-	start := time.Now()
-	err := o.SendTo(ctx, e.ID, to.String(), func(b parcel.Body) (whole bool, err error) {
-		if time.Since(start) > maxTurn {
-			return false, dispatch.ErrPaused
-		}
-		accept := func(_ int, answer []byte) (err error) {
-			whole, err = parseAnswer(answer)
-			return err
-		}
-		err = o.poster.Post(ctx, to, egress.Message{
-			MediaType: "application/json", Header: e.Header, Targets: []egress.Target{{Accept: accept}},
-			Stream: func() io.Reader { return o.Open(ctx, b) }, StreamBytes: b.Size,
-		}, limits...)
-		return whole, err
-	})
-	if errors.Is(err, parcel.ErrIncomplete) {
-		return &egress.Failure{Party: egress.Relay, Message: err.Error()}
-	}
-	return err
-}
-
-// parseAnswer reports whether a relay has the whole parcel. A web server that answers everything with 200 has nothing.
-func parseAnswer(text []byte) (whole bool, err error) {
-	var answer struct {
-		Success bool             `json:"success"`
-		Code    openpayload.Code `json:"code"`
-	}
-	if json.Unmarshal(text, &answer) != nil || !answer.Success {
-		return false, &egress.Failure{Party: egress.Relay, Message: "the endpoint's answer is not a relay's"}
-	}
-	return answer.Code != openpayload.Staged, nil
 }

@@ -8,6 +8,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -20,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/appliance/services"
+	"github.com/holdmail/holdmail/storage"
 )
 
 // Policies is the part of dispatch.Service that this package calls.
@@ -28,11 +30,18 @@ type Policies interface {
 	JobsStored()
 }
 
+// Followup is the part of dispatch.Service that knows what becomes of a parcel in the outbox.
+type Followup interface {
+	CameAgain(ctx context.Context, mailbox, tag, name string) (deadLetter []byte, err error)
+	AwaitCopies(ctx context.Context, noted func(context.Context) (storage.NotedEnvelope, error))
+}
+
 // Service accepts envelopes. It is safe for concurrent use, and must not be copied.
 type Service struct {
 	Directory *directory.Directory
 	Parcels   *parcel.Store
 	Policies  Policies
+	Followup  Followup // nil takes a parcel that comes back for a repeat, and waits for no copy
 	Services  *services.Directory
 	Ceilings  policy.Constraints
 	URL       string // of this relay
@@ -48,7 +57,7 @@ type Service struct {
 }
 
 // Accept reads an envelope, and returns its id and what became of it. Once it returns nil, the envelope survives a crash
-// or the recipient has it. Of the labels, TTL, Forwarded and Archive count. The error is that of body, of Charge or of
+// or the recipient has it. Of the labels, Persona and Tag do not count. The error is that of body, of Charge or of
 // the store, or an *openpayload.Refusal.
 func (s *Service) Accept(ctx context.Context, body io.Reader, labels mailbox.Labels) (id string, r parcel.Receipt, err error) {
 	start, memory := time.Now(), request.FromContext(ctx).Memory
@@ -61,7 +70,7 @@ func (s *Service) Accept(ctx context.Context, body io.Reader, labels mailbox.Lab
 	}
 	defer upload.Close()
 	e, err := openpayload.ReadEnvelope(io.TeeReader(body, upload), func(target string) {
-		_, err := s.Directory.Recipient(ctx, target)
+		_, err := s.Recipient(ctx, target, labels.Recipient)
 		upload.Addressed(err) // megabytes for an unknown recipient need not reach the disk
 	})
 	if err != nil {
@@ -78,44 +87,57 @@ func copyFor(l mailbox.Labels) openpayload.Shelf {
 	switch {
 	case l.Archive:
 		return openpayload.Archive
-	case l.Forwarded:
+	case l.Forwarded, l.Copy:
 		return openpayload.Cache
 	}
 	return ""
 }
 
 func (s *Service) deliver(ctx context.Context, a parcel.Arrival, labels mailbox.Labels) (parcel.Receipt, error) {
-	to, choice, err := s.Resolve(ctx, a.To, a.Tag)
+	to, choice, err := s.resolve(ctx, a.To, labels.Recipient, a.Tag)
 	if err != nil {
 		return parcel.Receipt{}, err
 	}
-	a.Box = to.Box
+	if a.Box = to.Box; !strings.HasPrefix(a.To, "did:") {
+		a.DID = to.DID
+	}
 	a.Route, a.Refusal = s.route(ctx, a, labels, to.Record, choice)
 	// The tool for live receive ends at a chunk, and at an envelope for an alias or a persona.
 	pushable := s.Live != nil && !a.Chunked() && a.To == to.DID && !labels.Archive
 	if pushable && openpayload.CodeOf(a.Refusal) == openpayload.NoDeliveryRoute && s.Live.Has(a.Box) {
 		return s.deliverLive(ctx, a)
 	}
-	r, err := s.Parcels.Add(ctx, a)
+	r, err := s.add(ctx, &a)
 	if err != nil || !r.Delivered {
 		return r, err
-	}
-	if a.Route.Note != nil {
-		s.Policies.JobsStored()
 	}
 	if pushable && slices.Contains(a.Route.Shelves, openpayload.Cache) {
 		s.announce(a.Box, a.ID)
 	}
-	return r, nil
+	if a.Route.Note == nil {
+		return r, nil
+	}
+	s.Policies.JobsStored()
+	if s.Followup == nil || a.CopyFor != "" { // another relay does not pass on where the copies are
+		return r, nil
+	}
+	s.Followup.AwaitCopies(ctx, func(ctx context.Context) (storage.NotedEnvelope, error) { return s.Parcels.Noted(ctx, r.Outbox) })
+	return s.Parcels.Refresh(ctx, a, r), nil
 }
 
-// Resolve returns the recipient that a target names, and what its policies say about a message with a tag.
-func (s *Service) Resolve(ctx context.Context, target, tag string) (to directory.Recipient, c policy.Choice, err error) {
-	if to, err = s.Directory.Recipient(ctx, target); err != nil {
-		return to, c, err
+// add keeps an envelope. If it seems to be a repeat and the next relay may have sent it back, add changes its route to
+// the cache.
+func (s *Service) add(ctx context.Context, a *parcel.Arrival) (parcel.Receipt, error) {
+	r, err := s.Parcels.Add(ctx, *a)
+	isRepeat := err == nil && !r.Delivered && r.Code != openpayload.Staged
+	if !isRepeat || s.Followup == nil || a.CopyFor == openpayload.Archive || slices.Contains(r.Shelves, openpayload.Cache) {
+		return r, err
 	}
-	m := policy.Message{Recipient: to.DID, Tag: tag}
-	base := policy.Choose(&policy.Record{Constraints: to.Persona.Constraints}, nil, s.Ceilings, m)
-	c, err = s.Policies.Choose(ctx, to.Persona.Name, base.Constraints, m)
-	return to, c, err
+	note, err := s.Followup.CameAgain(ctx, a.Box, a.Tag, nameOf(*a))
+	if note == nil {
+		return r, err
+	}
+	cache := []openpayload.Shelf{openpayload.Cache}
+	a.CopyFor, a.Refusal, a.Route = openpayload.Cache, nil, parcel.Route{TTL: a.Route.TTL, Shelves: cache, Unlisted: cache, DeadLetter: note}
+	return s.Parcels.Add(ctx, *a)
 }

@@ -3,6 +3,7 @@ package relay
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/dispatch"
@@ -25,8 +26,8 @@ func (s *Service) route(ctx context.Context, a parcel.Arrival, labels mailbox.La
 		return r, err
 	}
 	d := dispatch.Begin(plan, dispatch.Start{
-		Mailbox: to.Box, Tag: a.Tag, Forwarded: labels.Forwarded, MaxReplicas: c.Constraints.MaxReplicas,
-		Key:  func() string { return cmp.Or(a.Group, a.ID) }, // all chunks of a set go to the same caches
+		Mailbox: to.Box, Tag: a.Tag, Forwarded: labels.Forwarded, Copy: labels.Copy, MaxReplicas: c.Constraints.MaxReplicas,
+		Key:  func() string { return nameOf(a) },
 		Here: s.hereIn(ctx, plan),
 	})
 	if !d.Away {
@@ -35,8 +36,22 @@ func (s *Service) route(ctx context.Context, a parcel.Arrival, labels mailbox.La
 	if d.Archive {
 		r.Shelves = append(r.Shelves, openpayload.Archive)
 	}
-	r.Note = d.Job
+	r.Note, r.Routed, r.DeadLetter, r.Unlisted = d.Job, d.Routed, d.DeadLetter, s.unlisted(to.Document, r.Shelves)
 	return r, s.Charge(ctx, cost*int64(1+d.Relays)+int64(len(d.Job)))
+}
+
+// nameOf names the parcel of an envelope. All chunks of a set go the same way.
+func nameOf(a parcel.Arrival) string { return cmp.Or(a.Group, a.ID) }
+
+// unlisted returns those of the shelves that a document does not name at this relay.
+func (s *Service) unlisted(d directory.Document, shelves []openpayload.Shelf) []openpayload.Shelf {
+	isHere := func(url string) bool {
+		place, _ := s.Services.At(url) // only other places have errors
+		return place.Here
+	}
+	return slices.DeleteFunc(slices.Clone(shelves), func(shelf openpayload.Shelf) bool {
+		return slices.ContainsFunc(d.URLsOf(shelf.ServiceType()), isHere)
+	})
 }
 
 // minCharge is how many bytes an envelope is charged for at least. A commit writes about as much for a small one.

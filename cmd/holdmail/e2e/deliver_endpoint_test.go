@@ -7,38 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 )
-
-// recordingServer is an HTTPS server that records the paths of its requests.
-type recordingServer struct {
-	Endpoint string
-	mu       sync.Mutex // guards paths
-	paths    []string
-}
-
-// startRecordingServer starts a server that answers with answer.
-func startRecordingServer(t testing.TB, ca *certificateAuthority, answer http.HandlerFunc) *recordingServer {
-	t.Helper()
-	s := &recordingServer{}
-	s.Endpoint = "https://" + serveTLS(t, listenLocally(t), ca.issue(t, "localhost"), func(w http.ResponseWriter, r *http.Request) {
-		s.mu.Lock()
-		s.paths = append(s.paths, r.URL.Path)
-		s.mu.Unlock()
-		_, _ = io.Copy(io.Discard, r.Body)
-		answer(w, r)
-	}) + "/didcomm"
-	return s
-}
-
-// take returns the recorded paths and forgets them.
-func (s *recordingServer) take() (paths []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	paths, s.paths = s.paths, nil
-	return paths
-}
 
 func TestDeliverReachesBothKindsOfRelay(t *testing.T) {
 	t.Parallel()

@@ -3,12 +3,9 @@
 package e2e
 
 import (
-	"crypto/tls"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"sync"
 	"testing"
@@ -45,31 +42,6 @@ func scanTargets(t testing.TB, ca *certificateAuthority) map[string]string {
 		"unlisted address":    "https://[::1]:1",
 		"the relay itself":    "https://0.0.0.0:4236",
 	}
-}
-
-func listenLocally(t testing.TB) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	return l
-}
-
-// serveTLS serves HTTPS on l until the test ends, and returns the address.
-func serveTLS(t testing.TB, l net.Listener, p pair, answer http.HandlerFunc) string {
-	t.Helper()
-	certificate, err := tls.LoadX509KeyPair(p.Chain, p.Key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := httptest.NewUnstartedServer(answer)
-	server.Listener.Close()
-	server.Listener, server.TLS = l, &tls.Config{Certificates: []tls.Certificate{certificate}}
-	server.StartTLS()
-	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
-	return l.Addr().String()
 }
 
 // neverAnswer takes a request and says nothing.

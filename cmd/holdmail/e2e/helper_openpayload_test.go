@@ -148,13 +148,18 @@ func merged(members, more extra) extra {
 // setRules sets the first delivery policy of the DID.
 func (o payloadOwner) setRules(t testing.TB, r *relay, rules ...extra) {
 	t.Helper()
-	w := wallet{DID: o.DID}
-	challenge, audience := r.boundChallenge(t, w)
-	wantJSON(t, r.send(t, request{Method: http.MethodPut, Path: ofDID(w).path, Body: jsonText(extra{
+	wantJSON(t, o.putRules(t, r, ofDID(wallet{DID: o.DID}), rules...), `{"revision":1}`)
+}
+
+// putRules asks to set the first delivery policy of a scope.
+func (o payloadOwner) putRules(t testing.TB, r *relay, s scope, rules ...extra) answer {
+	t.Helper()
+	challenge, audience := r.boundChallenge(t, wallet{DID: o.DID})
+	return r.send(t, request{Method: http.MethodPut, Path: s.path, Body: jsonText(extra{
 		"did": o.DID, "challenge": challenge, "audience": audience,
 		"signature": hex.EncodeToString(ed25519.Sign(o.key, []byte("holdmail pickup\n"+audience+"\n"+challenge))),
-		"policy":    extra{"scope": ofDID(w).json, "revision": 1, "operator_did": o.DID, "ruleset": rules},
-	})}), `{"revision":1}`)
+		"policy":    extra{"scope": s.json, "revision": 1, "operator_did": o.DID, "ruleset": rules},
+	})})
 }
 
 // envelope returns an envelope with a ciphertext of so many bytes. Its JSON has a space that must not get lost.

@@ -1,0 +1,30 @@
+package didcomm
+
+import (
+	"net/http"
+
+	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// reportPolicies tells an owner what waits for other relays, and what has failed. It accepts only proofs for this relay.
+func (a *API) reportPolicies(w http.ResponseWriter, r *http.Request) error {
+	s, redeemed, err := a.readSigned(r, signedRequestLimit)
+	if err != nil {
+		return err
+	}
+	if s.proof.Audience == "" {
+		return a.errNoAudience()
+	}
+	owner, err := a.Verifier.Verify(r.Context(), redeemed)
+	if err != nil {
+		return err
+	}
+	report, err := a.Report(r.Context(), owner)
+	if err != nil {
+		return err
+	}
+	report.Targets, report.DeadLetters = append([]status.Target{}, report.Targets...), append([]status.DeadLetters{}, report.DeadLetters...)
+	w.Header().Set("Cache-Control", "no-store")
+	return api.JSON(w, http.StatusOK, report)
+}

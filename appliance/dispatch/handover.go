@@ -1,0 +1,105 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/mailbox"
+	"github.com/holdmail/holdmail/storage"
+)
+
+// A relay that is not holdmail may send an envelope back without the headers that it got. The envelope then looks like a
+// sender's repeat, and to answer it as one would lose it. It may even come back before the answer of that relay. So both
+// events change one record, and whichever is second puts the envelope into the mailbox here.
+
+const (
+	handoverTime = 48 * time.Hour
+	// maxHandovers limits the records to a few megabytes. An envelope that gets none stays here too.
+	maxHandovers = 1 << 15
+)
+
+// handover is what has happened to one envelope for one mailbox.
+type handover struct {
+	Note  string `json:"note,omitzero"`  // id of the job that has given it to such a relay
+	Again bool   `json:"again,omitzero"` // it has arrived again before that
+}
+
+// handoverKey returns the key of the handover of the envelope with a name, as in Start.Key.
+func handoverKey(mailbox, name string) string { return shortHash(mailbox + " " + name) }
+
+var (
+	errSentBack  = errors.New(reasonSentBack)
+	errMayReturn = errors.New("the next relay is no current holdmail, and may send it back unnoticed")
+)
+
+// handOver returns nil if this relay can rely on one that has accepted an envelope without confirming its recipient.
+func (s *Service) handOver(ctx context.Context, d delivery) error {
+	if d.Key == "" || d.target().archives() || d.Plan.has(mailboxHere) {
+		return nil
+	}
+	if d.Forwarded && !d.Plan.storedElsewhere() { // the relay before this one would take it for a repeat
+		return errMayReturn
+	}
+	back := false
+	err := s.handovers.change(context.WithoutCancel(ctx), d.Key, func(h handover) handover {
+		if back = h.Again || h.Note != "" && h.Note != d.ID; !back {
+			h.Note = d.ID
+		}
+		return h
+	})
+	switch {
+	case back:
+		return errSentBack
+	case mailbox.IsFull(err):
+		return errMayReturn
+	}
+	return err
+}
+
+// Repeated implements mailbox.Followup.
+func (s *Service) Repeated(ctx context.Context, note []byte) (deadLetter []byte, err error) {
+	j, err := parseJob(note)
+	if err != nil {
+		return nil, err
+	}
+	return s.repeated(ctx, j)
+}
+
+// CameAgain is like Repeated, for the message with a name as in Start.Key.
+func (s *Service) CameAgain(ctx context.Context, mailbox, tag, name string) (deadLetter []byte, err error) {
+	return s.repeated(ctx, job{Mailbox: mailbox, Tag: tag, Key: handoverKey(mailbox, name)})
+}
+
+func (s *Service) repeated(ctx context.Context, j job) (deadLetter []byte, err error) {
+	back := false
+	err = s.handovers.change(ctx, j.Key, func(h handover) handover {
+		back = h.Note != ""
+		h.Again = h.Again || !back
+		return h
+	})
+	switch {
+	case back, errors.Is(err, storage.ErrFull):
+		return j.deadLetter(reasonSentBack), nil
+	case err != nil:
+		return nil, fmt.Errorf("recording a repeated envelope: %w", err)
+	}
+	return nil, nil
+}
+
+// unlessSentBack returns d, or the decision to keep an envelope that was handed over before. It would go in circles
+// otherwise, if it comes back too late to count as a repeat.
+func (s *Service) unlessSentBack(ctx context.Context, d mailbox.Decision, j job, name func() string) (mailbox.Decision, error) {
+	if !d.Away || d.Job == nil {
+		return d, nil
+	}
+	h, err := s.handovers.get(ctx, handoverKey(j.Mailbox, name()))
+	if err != nil {
+		return d, fmt.Errorf("looking for an earlier delivery: %w", err)
+	}
+	if h.Note != "" {
+		d = mailbox.Decision{TTL: d.TTL, DeadLetter: j.deadLetter(reasonSentBack)}
+	}
+	return d, nil
+}

@@ -1,0 +1,133 @@
+package dispatch
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/storage"
+)
+
+// failingFor is how long a target counts as failing after it has last lost a copy, unless it takes one.
+const failingFor = 24 * time.Hour
+
+// notedJob is a job with its envelope.
+type notedJob struct {
+	storage.NotedEnvelope
+	job
+}
+
+// jobs yields the jobs and dead letters of a mailbox, or of all if that is "". An error is the last thing it yields.
+func (s *Service) jobs(ctx context.Context, mailbox string) iter.Seq2[notedJob, error] {
+	return func(yield func(notedJob, error) bool) {
+		name := []byte(mailbox)
+		for _, o := range s.outboxes() {
+			for n, err := range o.Notes.Notes(ctx, "") {
+				if err != nil {
+					yield(notedJob{}, err)
+					return
+				}
+				if !bytes.Contains(n.Note, name) { // much faster than parsing
+					continue
+				}
+				j, err := parseJob(n.Note) // Run reports notes that cannot be read
+				if err == nil && cmp.Or(mailbox, j.Mailbox) == j.Mailbox && !yield(notedJob{n, j}, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Report returns how the delivery policies of all recipients fare. It contains no DID. After an error it lacks a part.
+func (s *Service) Report(ctx context.Context) (r status.Routes, err error) {
+	err = s.report(ctx, "", r.AddDeadLetter, func(t status.Target) { r.AddTarget(t.WithoutDIDs()) })
+	return r, err
+}
+
+// ReportFor returns how the policies of one owner fare. aliases are the names of its mailboxes in other outboxes. Owners
+// wait for each other, because each report reads all notes.
+func (s *Service) ReportFor(ctx context.Context, owner string, aliases ...string) (r status.Routes, err error) {
+	select {
+	case s.reporting <- struct{}{}:
+		defer func() { <-s.reporting }()
+	case <-ctx.Done():
+		return r, ctx.Err()
+	}
+	for _, name := range append([]string{owner}, aliases...) {
+		if err := s.report(ctx, name, r.AddDeadLetter, r.AddTarget); err != nil {
+			return r, err
+		}
+	}
+	r.Staying, err = s.staying(ctx, owner)
+	return r, err
+}
+
+// maxStaying is how many personas a report names.
+const maxStaying = 100
+
+// staying returns the personas of an owner whose own rules take mail and do not forward it.
+func (s *Service) staying(ctx context.Context, owner string) (names []string, err error) {
+	if s.Personas == nil {
+		return nil, nil
+	}
+	keeps := func(r policy.Rule) bool {
+		return r.Action.Type != policy.Reject && !slices.ContainsFunc(r.Action.Steps, func(s policy.Step) bool { return s.Type == policy.Forward })
+	}
+	for stored, err := range s.Personas.PersonasOf(ctx, owner) {
+		if err != nil || len(names) == maxStaying {
+			return names, err
+		}
+		if r := s.parse(stored); r != nil && r.Policy != nil && slices.ContainsFunc(r.Policy.Rules, keeps) {
+			names = append(names, r.Policy.Scope.Persona)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names))), nil
+}
+
+// maxReported is how many pairs of mailbox and target a report keeps apart while it reads the notes.
+const maxReported = 2 * maxTroubles
+
+// report passes on the dead letters and the targets of a mailbox, or of all if that is "".
+func (s *Service) report(ctx context.Context, mailbox string, deadLetter func(reason string, received time.Time), add func(status.Target)) error {
+	troubles, failure := s.troubles.all(ctx, mailbox)
+	targets := map[string]status.Target{}
+	for key, t := range troubles {
+		targets[key] = t.reported()
+	}
+	for j, err := range s.jobs(ctx, mailbox) {
+		if failure = cmp.Or(failure, err); err == nil && j.Plan == nil {
+			deadLetter(j.Failure, j.Received)
+		}
+		for _, i := range j.due(j.Left) {
+			to := j.Plan.Targets[i]
+			name := to.name()
+			key := troubleKey(j.Mailbox, name)
+			known := troubles[key]
+			overdue := known.Reason != "" && !known.Worked && (to.State == late || time.Since(j.Received) > s.RouteTimeout)
+			if _, ok := targets[key]; !ok && len(targets) >= maxReported {
+				key, name = "", status.OtherTargets
+			}
+			targets[key] = targets[key].And(status.Target{Name: name, Waiting: 1, Since: new(j.Received), Failing: overdue})
+		}
+	}
+	// The worst come first, because the report names only some.
+	for _, t := range slices.SortedFunc(maps.Values(targets), status.Target.Compare) {
+		add(t)
+	}
+	return failure
+}
+
+// reported returns t without what waits.
+func (t trouble) reported() status.Target {
+	return status.Target{
+		Name: t.Target, Failed: t.Failed, Reason: t.Reason, LastFailure: &t.At,
+		Failing: t.InARow > 1 && time.Since(t.At) < failingFor,
+	}
+}

@@ -1,0 +1,96 @@
+package status
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Routes is how delivery policies fare: those of one owner, or of all.
+type Routes struct {
+	Targets     []Target      `json:"targets"`
+	DeadLetters []DeadLetters `json:"deadLetters"`
+	// Staying names the personas of one owner whose mail a Forward of the owner does not move.
+	Staying []string `json:"stayingPersonas,omitempty"`
+}
+
+// Target is a place that delivery policies name, and for which copies wait or have failed.
+type Target struct {
+	Name    string     `json:"name"` // its URL, if that is known
+	Waiting int64      `json:"waiting"`
+	Since   *time.Time `json:"since,omitempty"` // arrival of the oldest copy that waits
+
+	// Failed is how many copies it never got. The count ends a week after the last failure.
+	Failed      int64      `json:"failed"`
+	Reason      string     `json:"reason,omitempty"` // of the last failure, which may have been that of one try
+	LastFailure *time.Time `json:"lastFailure,omitempty"`
+	Failing     bool       `json:"failing"` // again and again, and until now
+}
+
+// OtherTargets is the name of the targets that are too many to name.
+const OtherTargets = "other targets"
+
+// maxTargets is how many targets Routes names.
+const maxTargets = 32
+
+// AddTarget adds the figures of t to those of the target with the same name.
+func (r *Routes) AddTarget(t Target) {
+	same := func(u Target) bool { return u.Name == t.Name }
+	if len(r.Targets) >= maxTargets && !slices.ContainsFunc(r.Targets, same) {
+		t.Name = OtherTargets
+	}
+	if i := slices.IndexFunc(r.Targets, same); i >= 0 {
+		r.Targets[i] = r.Targets[i].And(t)
+		return
+	}
+	r.Targets = append(r.Targets, t)
+}
+
+// And returns the figures of t and u together.
+func (t Target) And(u Target) Target {
+	t.Name, t.Waiting, t.Failed, t.Failing = cmp.Or(t.Name, u.Name), t.Waiting+u.Waiting, t.Failed+u.Failed, t.Failing || u.Failing
+	if t.Since == nil || u.Since != nil && u.Since.Before(*t.Since) {
+		t.Since = u.Since
+	}
+	if t.LastFailure == nil || u.LastFailure != nil && u.LastFailure.After(*t.LastFailure) {
+		t.Reason, t.LastFailure = u.Reason, u.LastFailure
+	}
+	return t
+}
+
+// Compare sorts targets that are failing first, and then those with more copies.
+func (t Target) Compare(u Target) int {
+	switch {
+	case t.Failing == u.Failing:
+		return cmp.Or(cmp.Compare(u.Waiting+u.Failed, t.Waiting+t.Failed), cmp.Compare(t.Name, u.Name))
+	case t.Failing:
+		return -1
+	}
+	return 1
+}
+
+// WithoutDIDs returns t as the operator sees it. A hash takes the place of a name with a DID.
+func (t Target) WithoutDIDs() Target {
+	if strings.Contains(t.Name, "did:") {
+		sum := sha256.Sum256([]byte(t.Name))
+		t.Name = fmt.Sprintf("service %x", sum[:4])
+	}
+	t.Reason = WithoutDIDs(t.Reason)
+	return t
+}
+
+// Summary returns the figures in one line, without the name. age writes a time as the reader's other times.
+func (t Target) Summary(age func(time.Time) string) string {
+	text := fmt.Sprintf("%d waiting", t.Waiting)
+	if t.Since != nil {
+		text += ", the oldest for " + age(*t.Since)
+	}
+	text += fmt.Sprintf("; %d failed", t.Failed)
+	if t.LastFailure != nil {
+		text += fmt.Sprintf("; last failure %s ago: %s", age(*t.LastFailure), t.Reason)
+	}
+	return text
+}
