@@ -1,0 +1,16 @@
+package model
+
+import (
+	"github.com/holdmail/holdmail/appliance/dispatch"
+	"github.com/holdmail/holdmail/appliance/mailbox"
+	oprelay "github.com/holdmail/holdmail/appliance/openpayload/relay"
+)
+
+// connect makes what carries out the policies, and lets the other parts of a relay call it.
+func (r *relay) connect(o dispatch.Options, mail *mailbox.Service, payload *oprelay.Service) {
+	o.Rows = r.store.Rows()
+	r.dispatch = dispatch.New(o)
+	mail.Policies, payload.Policies = r.dispatch, r.dispatch
+	mail.Followup, payload.Followup = r.dispatch, r.dispatch
+	r.parcels.Skipped, r.proofs.HasUnlisted = r.dispatch.Skipped, r.parcels.HasUnlisted
+}
