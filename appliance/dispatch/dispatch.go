@@ -22,6 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/services"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/table"
 )
 
 // Store is the part of a storage engine that this package uses.
@@ -125,7 +126,7 @@ type Service struct {
 // New returns a Service that sends nothing before Run.
 func New(o Options) *Service {
 	s := &Service{Options: o, delays: newDelays(firstRetry), seed: maphash.MakeSeed(), stored: make(chan struct{}, 1)}
-	s.handovers = memo[handover]{rows: o.Rows, prefix: "handover/", max: maxHandovers, keep: handoverTime}
+	s.handovers = memo[handover]{rows: o.Rows, prefix: table.Local + "handover/", max: maxHandovers, keep: handoverTime}
 	s.troubles, s.reporting = newTroubles(o.Rows, o.Log), make(chan struct{}, 1)
 	if o.Peers != nil {
 		s.lease = &lease{time: leaseTime}

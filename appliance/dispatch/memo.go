@@ -16,7 +16,7 @@ import (
 // rows it keeps none.
 type memo[T comparable] struct {
 	rows   storage.Rows
-	prefix string // of the keys
+	prefix string // of the keys; it begins with table.Local, so that a relay with such records can be the target of a migration
 	max    int64
 	keep   time.Duration
 }
@@ -37,7 +37,7 @@ func (e entry[T]) at(now time.Duration) (value T) {
 
 func (m memo[T]) table() table.Table { return table.Table{Rows: m.rows} }
 
-func (m memo[T]) counter() string { return "count/" + m.prefix }
+func (m memo[T]) counter() string { return table.Local + "count/" + m.prefix }
 
 // get returns a record, or zero.
 func (m memo[T]) get(ctx context.Context, key string) (value T, err error) {

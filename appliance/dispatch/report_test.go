@@ -191,7 +191,7 @@ func TestRecordsAreLimitedAndLeaveNothingBehind(t *testing.T) {
 	w := newWorld(t)
 	w.clock = clock.NewFake(time.Now())
 	w.open()
-	m := memo[int]{rows: w.store.Rows(), prefix: "test/", max: 2, keep: time.Hour}
+	m := memo[int]{rows: w.store.Rows(), prefix: "#test/", max: 2, keep: time.Hour}
 	add := func(key string) error { return m.change(t.Context(), key, func(n int) int { return n + 1 }) }
 	if err := errors.Join(add("a"), add("b"), add("a")); err != nil || !errors.Is(add("c"), storage.ErrFull) {
 		t.Fatalf("two records: %v; want no third", err)
@@ -207,7 +207,7 @@ func TestRecordsAreLimitedAndLeaveNothingBehind(t *testing.T) {
 	if err := m.sweep(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for row, err := range m.table().Scan(t.Context(), "", "A", 10) {
+	for row, err := range m.table().Scan(t.Context(), "", "!", 10) {
 		t.Errorf("the row %s stays, %v", row.Key, err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/services"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/table"
 )
 
 const (
@@ -66,7 +67,7 @@ type troubles struct {
 
 func newTroubles(rows storage.Rows, log *slog.Logger) *troubles {
 	return &troubles{
-		saved: memo[trouble]{rows: rows, prefix: "trouble/", max: maxTroubles, keep: troubleTime},
+		saved: memo[trouble]{rows: rows, prefix: table.Local + "trouble/", max: maxTroubles, keep: troubleTime},
 		log:   log, changed: make(chan struct{}, 1), unsaved: map[string]trouble{},
 	}
 }

@@ -139,7 +139,7 @@ func (t Table) MoveTo(ctx context.Context, origin storage.Origin, to Table) erro
 		return err
 	}
 	for {
-		rows, err := t.Range(ctx, firstKey, endKey, copyPage)
+		rows, err := t.Range(ctx, Local, endKey, copyPage)
 		if err != nil {
 			return err
 		}

@@ -18,7 +18,10 @@ import (
 // Table is the rows of one store. It is safe for concurrent use.
 type Table struct{ storage.Rows }
 
-// Keys of the table's own rows. All other keys are ASCII, and begin with a letter.
+// Local begins the keys of records that belong to one store. A copy neither takes them along nor minds those of its target.
+const Local = "#"
+
+// Keys of the table's own rows. All other keys are ASCII, and begin with a letter or with Local.
 const (
 	changesKey = "!changes" // counts the transactions in this store; a fresh copy has none
 	offsetKey  = "!offset"  // what Now adds to the age of the store; only a copy has it

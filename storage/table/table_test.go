@@ -134,6 +134,26 @@ func (f *failingRows) Change(ctx context.Context, c storage.RowChange) error {
 	return f.Rows.Change(ctx, c)
 }
 
+func TestLocalRecordsStayOutOfAMove(t *testing.T) {
+	from, to := open(t, clock.System{}), open(t, clock.System{})
+	for key, in := range map[string]table.Table{table.Local + "from": from, table.Local + "to": to} {
+		must(t, in.Update(t.Context(), func(tx *table.Tx) error {
+			tx.Put(key, 1)
+			tx.Count(key+"/count", 1, 0)
+			return nil
+		}))
+	}
+	fill(t, from, 1, 3)
+	must(t, from.MoveTo(t.Context(), storage.Origin{1}, to))
+	wantNumbers(t, to, 1, 3)
+	if rows, err := to.Range(t.Context(), table.Local, "A", 10); len(rows) != 2 || rows[0].Key != table.Local+"to" || err != nil {
+		t.Errorf("the target has %q, %v; want its own two rows", rows, err)
+	}
+	if rows, err := from.Range(t.Context(), "!", "~", 10); len(rows) > 0 || err != nil {
+		t.Errorf("the source keeps %q, %v", rows, err)
+	}
+}
+
 func TestInterruptedMoveLosesNothing(t *testing.T) {
 	from, to := open(t, clock.System{}), open(t, clock.System{})
 	fill(t, from, 0, 299)

@@ -6,9 +6,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"iter"
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
@@ -49,7 +51,9 @@ func (t Table) update(ctx context.Context, change func(*Tx) error, frees bool) e
 		// The reads of a refusal are checked too: they may be from different moments.
 		c := storage.RowChange{Expect: sortedRows(tx.read), Frees: frees}
 		if refusal == nil && tx.Len() > 0 {
-			tx.Count(changesKey, 1, 0)
+			if !tx.isLocal() {
+				tx.Count(changesKey, 1, 0)
+			}
 			c.Set, c.Count = sortedRows(tx.set), tx.sortedCounts()
 		}
 		if err := t.Change(ctx, c); !errors.Is(err, storage.ErrChanged) {
@@ -57,6 +61,20 @@ func (t Table) update(ctx context.Context, change func(*Tx) error, frees bool) e
 		}
 		time.Sleep(rand.N(pause)) // so that those who compete do not return together
 	}
+}
+
+// isLocal reports whether the transaction changes only rows that begin with Local.
+func (tx *Tx) isLocal() bool {
+	return allLocal(maps.Keys(tx.set)) && allLocal(maps.Keys(tx.counts))
+}
+
+func allLocal(keys iter.Seq[string]) bool {
+	for key := range keys {
+		if !strings.HasPrefix(key, Local) {
+			return false
+		}
+	}
+	return true
 }
 
 func sortedRows(values map[string][]byte) (rows []storage.Row) {
