@@ -2,10 +2,11 @@ package appliance
 
 import (
 	"context"
-	"iter"
 
 	"github.com/holdmail/holdmail/appliance/admission"
+	"github.com/holdmail/holdmail/appliance/api/didcomm"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/dispatch"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -15,41 +16,40 @@ func policyCaps() storage.PolicyCaps {
 	return storage.PolicyCaps{Bytes: 16 << 20, Reserve: 4 << 20, SourceBytes: 4 << 20, SourceReserve: 2 << 20, MinBytes: 1 << 10}
 }
 
-// policyStore is the store as requests use it: they pay for the policies that they read, and owners on the
-// list have a reserve.
-type policyStore struct {
-	mailStore
-	reader admission.PolicyReader
-	owners ownerList // nil without a list
+// policyReader reads policies for requests, which pay for large ones.
+func (a *Appliance) policyReader(forMail bool) admission.PolicyReader {
+	return admission.PolicyReader{Store: a.stores.mailbox, ForMail: forMail, LookupMemory: memoryPerSource(a.config)}
 }
 
 // policiesForClients returns the store for the calls that set and show policies.
-func (a *Appliance) policiesForClients() policyStore {
-	reader := admission.PolicyReader{Store: a.stores.mailbox, LookupMemory: memoryPerSource(a.config)}
-	return policyStore{a.stores.mailbox, reader, a.owners}
+func (a *Appliance) policiesForClients() didcomm.Policies {
+	return struct {
+		admission.PolicyReader
+		policyWriter
+	}{a.policyReader(false), policyWriter{a.stores.mailbox, a.owners}}
 }
 
 // policiesForMail returns the store for deciding about messages, which keeps their policies from being evicted.
-func (a *Appliance) policiesForMail() policyStore {
-	s := a.policiesForClients()
-	s.reader.ForMail = true
-	return s
+func (a *Appliance) policiesForMail() dispatch.Store {
+	return struct {
+		admission.PolicyReader
+		noteStore
+	}{a.policyReader(true), a.stores.mailbox}
 }
 
-// Policies returns the record of each scope.
-func (s policyStore) Policies(ctx context.Context, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
-	return s.reader.Policies(ctx, scopes...)
-}
+// noteStore has another name than its method Notes, so that it can be embedded.
+type noteStore interface{ dispatch.Notes }
 
-// Personas yields what each owner has set for its persona of this name.
-func (s policyStore) Personas(ctx context.Context, name string) iter.Seq2[storage.PolicyRecord, error] {
-	return s.reader.Personas(ctx, name)
+// policyWriter gives the owners on the list their reserve.
+type policyWriter struct {
+	store  mailStore
+	owners ownerList // nil without a list
 }
 
 // SetPolicy replaces what is set for a scope.
-func (s policyStore) SetPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error {
-	if s.owners != nil && s.owners.Names(did.ID(scope.Recipient)) {
-		return s.SetListedPolicy(ctx, scope, r, from)
+func (w policyWriter) SetPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error {
+	if w.owners != nil && w.owners.Names(did.ID(scope.Recipient)) {
+		return w.store.SetListedPolicy(ctx, scope, r, from)
 	}
-	return s.mailStore.SetPolicy(ctx, scope, r, from)
+	return w.store.SetPolicy(ctx, scope, r, from)
 }
