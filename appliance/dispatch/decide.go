@@ -171,10 +171,13 @@ func Begin(a policy.Action, m Start) mailbox.Decision {
 	p.storeHere()
 	j := job{Mailbox: m.Mailbox, Tag: m.Tag, Plan: p}
 	var dead []byte
-	if p.leftOut() {
+	switch {
+	case p.leftOut():
 		p.accept(p.find(mailboxHere))
 		p.storeHere()
 		dead = j.deadLetter(reasonLeftOut)
+	case p.Returned:
+		dead = j.deadLetter(reasonCopy)
 	}
 	d := mailbox.Decision{Away: !p.has(mailboxHere), Archive: p.has(archiveHere), DeadLetter: dead}
 	if len(p.due(0)) == 0 {

@@ -28,6 +28,7 @@ type job struct {
 // Reasons of dead letters and failures that no target has given.
 const (
 	reasonLeftOut  = "it was marked as sent on by another relay, and mail is forwarded only once"
+	reasonCopy     = "it was marked as a copy from another relay, and copies are not sent on"
 	reasonSentBack = "it came again after it was sent on, so the next relay may have sent it back"
 	reasonNoRoom   = "there was no room for this copy"
 )

@@ -143,7 +143,7 @@ func (w *world) send(r *relay, u *user) {
 	w.mu.Unlock()
 	header := http.Header{}
 	if w.chance(10) {
-		header.Set(outbound.ForwardedHeader, "1")
+		header.Set(pick(w, outbound.ForwardedHeader, "Holdmail-Copy"), "1")
 	}
 	status, ids := 0, 0
 	for _, body := range m.bodies {
