@@ -121,11 +121,12 @@ func (s *Store) begin(c redis.Conn) error {
 	if err != nil {
 		return err
 	}
-	return s.restore(c, r.bytes(0), r.text(1))
+	return s.restore(c, r.bytes(0), r.text(1), r.number(2) == 1)
 }
 
-// restore continues the clock and the ids of the deliveries, once.
-func (s *Store) restore(c redis.Conn, clock []byte, delivery string) error {
+// restore continues the clock and the ids of the deliveries, once. oldPolicies means that the use of the policies is
+// not recorded yet.
+func (s *Store) restore(c redis.Conn, clock []byte, delivery string, oldPolicies bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.clock.Load() != nil {
@@ -135,7 +136,7 @@ func (s *Store) restore(c redis.Conn, clock []byte, delivery string) error {
 	if err == nil && !known {
 		_, err = run(c, "end_challenges", 0, nil)
 	}
-	if err == nil {
+	if err == nil && oldPolicies {
 		now, _ := a.Now()
 		_, err = run(c, "adopt_policies", now, a.Save())
 	}

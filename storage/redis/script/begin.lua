@@ -17,5 +17,6 @@ function calls.begin()
     call('HINCRBY', 'holdmail:store', 'sequence', 2 ^ 32)
     call('HSET', 'holdmail:store', 'run', run)
   end
-  return {'ok', call('HGET', 'holdmail:store', 'clock') or '', call('HGET', 'holdmail:store', 'delivery') or ''}
+  local old_policies = call('EXISTS', 'holdmail:policies') * (1 - call('HEXISTS', 'holdmail:store', 'policies since'))
+  return {'ok', call('HGET', 'holdmail:store', 'clock') or '', call('HGET', 'holdmail:store', 'delivery') or '', old_policies}
 end

@@ -6,11 +6,9 @@ local function begin_policy_use() call('HSETNX', 'holdmail:store', 'policies sin
 
 -- adopt_policies makes the policies of a holdmail that did not record their use count as used now.
 function calls.adopt_policies()
-  if call('EXISTS', 'holdmail:policies') == 1 and call('HEXISTS', 'holdmail:store', 'policies since') == 0 then
-    use_reserve()
-    begin_policy_use()
-    save()
-  end
+  use_reserve()
+  begin_policy_use()
+  save()
   return {'ok'}
 end
 
