@@ -71,13 +71,17 @@ func TestAnotherRelayNamesTheDIDBehindAnAlias(t *testing.T) {
 }
 
 func TestAnAliasIsSentOnlyToARelayThatMeansTheSameDID(t *testing.T) {
-	for _, same := range []bool{true, false} {
+	for _, alias := range []string{"the same", "another", "unknown"} {
+		same := alias == "the same"
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			ann := w.register("ann", "Relay "+there)
 			var calls []string
 			w.answer = func(to egress.Endpoint, m egress.Message) (string, error) {
 				calls = append(calls, to.Path+" for "+m.Header().Get(outbound.RecipientHeader))
+				if alias == "unknown" {
+					return "", &egress.Failure{Party: egress.Relay, Status: 404}
+				}
 				return fmt.Sprintf(`{"success":true,"recipient_did":%q}`, map[bool]string{true: ann.did, false: "did:openpayload:other"}[same]), nil
 			}
 			w.run()
@@ -89,7 +93,7 @@ func TestAnAliasIsSentOnlyToARelayThatMeansTheSameDID(t *testing.T) {
 				want, dead = want[:1], 1
 			}
 			if !slices.Equal(calls, want) || w.cached(ann) != dead || len(w.deadLetters()) != dead {
-				t.Errorf("calls %q, %d cached, dead letters %q; want %q and %d", calls, w.cached(ann), w.deadLetters(), want, dead)
+				t.Errorf("%s: calls %q, %d cached, dead letters %q; want %q and %d", alias, calls, w.cached(ann), w.deadLetters(), want, dead)
 			}
 		})
 	}

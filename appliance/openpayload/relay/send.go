@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -69,11 +70,13 @@ func (o outbox) bind(ctx context.Context, base egress.Endpoint, e outbound.Store
 		_ = json.Unmarshal(text, &resolved) // any other answer names no DID
 		return nil
 	}
+	// A 404 may be about this alias alone, and must not hold up the parcels behind it.
+	refuses := func(status int) bool { return status == http.StatusNotFound || outbound.IsFinal(status) }
 	err = o.poster.Post(ctx, base, egress.Message{
 		Get: true, MediaType: "application/json", Header: e.HeaderFor(id),
-		Targets: []egress.Target{{Path: "/delivery-resolution/" + url.PathEscape(name), Accept: read}}, Refuses: outbound.IsFinal,
+		Targets: []egress.Target{{Path: "/delivery-resolution/" + url.PathEscape(name), Accept: read}}, Refuses: refuses,
 	}, limits...)
-	if err == nil && resolved.DID != id {
+	if f, ok := errors.AsType[*egress.Failure](err); ok && refuses(f.Status) || err == nil && resolved.DID != id {
 		err = errUnbound
 	}
 	return id, err
