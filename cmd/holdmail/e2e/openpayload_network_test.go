@@ -3,8 +3,8 @@
 package e2e
 
 import (
-	"bytes"
 	"net/http"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -64,8 +64,7 @@ func TestOpenPayloadOverSeveralRelays(t *testing.T) {
 		a.mustRelay(t, "accepted", e)
 		ann.cache(a).await(t, e)
 		isDeadLetter := func() bool {
-			out, _ := a.command("status", "--json").Output()
-			return bytes.Contains(out, []byte("no relay was reached"))
+			return strings.Contains(jsonText(a.routes(t).DeadLetters), "no relay was reached")
 		}
 		before := isDeadLetter()
 		ann.cache(a).acknowledgeAll(t)

@@ -66,7 +66,7 @@ type routeReport struct {
 		Waiting, Failed int
 		Failing         bool
 	}
-	DeadLetters     []struct{ Count int }
+	DeadLetters     []struct{ Reason string }
 	StayingPersonas []string
 }
 

@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ func killedMessages() int {
 
 const (
 	killedTrickle = 250
+	killedCalm    = 150 // of these, at most, come without kills
 	killedHold    = 500
 
 	closedAfter = 2 // kills, after which the receiver answers 404
@@ -70,6 +72,12 @@ func (k *killer) besiegeTwice(t *testing.T, hooks map[string]string) {
 	k.closes = true
 	sent := k.besiege(t, flood)
 	k.closes = false
+	// Kills may keep pull away for the whole trickle, so that begins without any, until a sender has a live answer.
+	for calm := trickle; trickle.First < flood.End+killedCalm && !slices.ContainsFunc(sent, posted.live); trickle.First = calm.End {
+		calm.First, calm.End = trickle.First, trickle.First+killedCalm/10
+		sent = append(sent, startSending(t, calm).report(t, 10*time.Minute)...)
+		k.drain(t, calm.End)
+	}
 	sent = append(sent, k.besiege(t, trickle)...)
 	audit(t, sent, k.home.receiver.handled(t), k)
 }
@@ -119,12 +127,12 @@ func (k *killer) strike(t *testing.T) {
 		}
 		select {
 		case <-wait:
-			switch k.rnd.IntN(3) {
-			case 0:
+			switch victim := k.rnd.IntN(3); {
+			case victim == 0, k.relays == 0: // held answers make sure of the other two
 				k.killRelay(t)
-			case 1:
+			case victim == 1:
 				k.killPull(t)
-			case 2:
+			default:
 				k.killReceiver(t)
 			}
 			return
