@@ -88,6 +88,7 @@ func TestAnAliasIsSentOnlyToARelayThatMeansTheSameDID(t *testing.T) {
 			_, err := w.accept(envelopeFor("ann"), mailbox.Labels{})
 			w.must(err)
 			time.Sleep(time.Minute)
+			synctest.Wait()
 			want, dead := []string{"/delivery-resolution/ann for " + ann.did, "/relay for " + ann.did}, 0
 			if !same {
 				want, dead = want[:1], 1
