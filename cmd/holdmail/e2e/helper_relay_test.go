@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -31,6 +32,7 @@ type relay struct {
 	cmd    *exec.Cmd     // the last process started
 	log    *output       // what that process wrote
 	exited chan struct{} // closed once it has ended
+	starts int32         // number of processes so far; atomic
 }
 
 // newRelay returns a relay that is not started yet. The settings env (NAME=value)
@@ -110,6 +112,7 @@ func (r *relay) launch(t testing.TB) {
 // spawn runs the binary and does not wait until it is ready.
 func (r *relay) spawn(t testing.TB) {
 	t.Helper()
+	atomic.AddInt32(&r.starts, 1)
 	r.log = &output{}
 	r.cmd = exec.Command(r.Run[0], append(slices.Clone(r.Run[1:]), "serve")...)
 	r.cmd.Env = append([]string{"HOLDMAIL_DATA=" + r.Dir}, r.Env...)

@@ -51,13 +51,27 @@ async function compose(number, scheme) {
   return { path, headers, body };
 }
 
+// post gives up after half a minute. If a connection breaks just as it opens, Node's fetch may never settle.
+function post(url, headers, body) {
+  const request = new AbortController();
+  let timer;
+  return new Promise((resolve, reject) => {
+    timer = setTimeout(() => {
+      request.abort();
+      reject(new Error('no answer'));
+    }, 30_000);
+    fetch(url, { method: 'POST', headers, body, signal: request.signal })
+      .then(async (response) => ({ response, answer: await response.text() }))
+      .then(resolve, reject);
+  }).finally(() => clearTimeout(timer));
+}
+
 // send retries until a 2xx and returns the report.
 async function send({ path, headers, body }) {
   const tries = { refused: 0, cut: 0 };
   for (;;) {
     try {
-      const response = await fetch(task.to + path, { method: 'POST', headers, body });
-      const answer = await response.text();
+      const { response, answer } = await post(task.to + path, headers, body);
       if (response.ok) {
         return { status: response.status, answer, ...tries };
       }

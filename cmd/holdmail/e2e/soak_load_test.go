@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -80,9 +81,15 @@ func (s *soak) send(ctx context.Context, t testing.TB, sender int) {
 // collect waits for mail and removes it. Each side serves every second wallet.
 func (s *soak) collect(ctx context.Context, t testing.TB, side int) {
 	for i := side; ctx.Err() == nil; i += 2 {
-		w := s.wallets[i%len(s.wallets)]
+		w, starts := s.wallets[i%len(s.wallets)], atomic.LoadInt32(&s.relay.starts)
+		answered := func(err error) bool {
+			if no, ok := errors.AsType[*refusal](err); ok && no.Status == http.StatusUnauthorized && atomic.LoadInt32(&s.relay.starts) != starts {
+				return false // a crash between a challenge and its use ends the challenge
+			}
+			return s.answered(ctx, t, err)
+		}
 		ms, err := s.waitForMail(w)
-		if !s.answered(ctx, t, err) || len(ms) == 0 {
+		if !answered(err) || len(ms) == 0 {
 			continue
 		}
 		s.ledger.seen(t, w, ms)
@@ -92,7 +99,7 @@ func (s *soak) collect(ctx context.Context, t testing.TB, side int) {
 		}
 		s.ledger.removing(w, ms, false)
 		removed, err := s.relay.remove(w, ids...)
-		if !s.answered(ctx, t, err) {
+		if !answered(err) {
 			continue
 		}
 		if removed != len(ms) {
