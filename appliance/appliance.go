@@ -22,6 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/ingress"
 	"github.com/holdmail/holdmail/appliance/ingress/connlimit"
 	"github.com/holdmail/holdmail/appliance/ingress/source"
+	"github.com/holdmail/holdmail/appliance/internal/certificates"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/page"
@@ -56,7 +57,7 @@ type Appliance struct {
 	resolvers     resolvers
 	owners        ownerList
 	notifications notifications
-	certificates  *certificates // nil for plain HTTP
+	certificates  *certificates.Set // nil for plain HTTP
 	listeners     ingress.Listeners
 	sources       *source.Rules
 	waiters       *mailbox.Waiters
@@ -106,7 +107,7 @@ func New(ctx context.Context, c config.Config, log *slog.Logger) (*Appliance, er
 func (a *Appliance) open() (err error) {
 	c := a.config
 	removeUnfinished(c, a.log)
-	if a.certificates, err = openCertificates(c, a.log); err != nil {
+	if a.certificates, err = certificates.Open(c, a.log); err != nil {
 		return err
 	}
 	if a.resolvers, err = openResolvers(c); err != nil {
@@ -128,7 +129,7 @@ func (a *Appliance) open() (err error) {
 		Log:      a.log,
 	}
 	limiter := connlimit.New(a.connections, a.sources.PeerNetwork)
-	if a.listeners, err = ingress.Open(listenOptions(c, a.certificates.tlsConfig(), a.sockets), limiter); err != nil {
+	if a.listeners, err = ingress.Open(listenOptions(c, a.certificates.TLSConfig(), a.sockets), limiter); err != nil {
 		return err
 	}
 	a.waiters = mailbox.NewWaiters(maxWaiters(c, a.connections))
@@ -217,7 +218,7 @@ func (a *Appliance) Serve(ctx context.Context) error {
 // background returns what runs beside the requests of clients. Each function returns when its context ends.
 func (a *Appliance) background() []func(context.Context) {
 	return []func(context.Context){
-		a.certificates.renew,
+		a.certificates.Renew,
 		a.notifications.Run,
 		a.dispatch.Run,
 		a.stores.peers.Run,

@@ -2,13 +2,11 @@ package appliance
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -64,7 +62,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Resolvers:     c.Resolvers,
 		Gatekeeper:    a.gatekeeperStatus(),
 		Tor:           torStatus(ctx, c),
-		Certificates:  a.certificates.status(c.HTTPS.Domains),
+		Certificates:  a.certificates.Status(c.HTTPS.Domains),
 		History:       a.counters.traffic.History(),
 		Refusals:      a.counters.refusals.LastHour(),
 	}
@@ -136,29 +134,6 @@ func checkProxy(ctx context.Context, address string) error {
 		return err
 	}
 	return conn.Close()
-}
-
-// status returns the certificates for the domains, or the certificate from files if there are none.
-func (c *certificates) status(domains []string) (all []status.Certificate) {
-	if c == nil {
-		return nil
-	}
-	if len(domains) == 0 {
-		if pair, err := c.tls.GetCertificate(&tls.ClientHelloInfo{}); err == nil {
-			all = append(all, status.Certificate{Domain: strings.Join(pair.Leaf.DNSNames, ","), Expires: moment(pair.Leaf.NotAfter)})
-		}
-		return all
-	}
-	for _, domain := range domains {
-		s := status.Certificate{Domain: domain}
-		pair, err := c.tls.GetCertificate(&tls.ClientHelloInfo{ServerName: domain})
-		// Until a domain has a certificate, the relay answers with that of another domain, or with none.
-		if err == nil && pair.Leaf.VerifyHostname(domain) == nil {
-			s.Expires = moment(pair.Leaf.NotAfter)
-		}
-		all = append(all, s)
-	}
-	return all
 }
 
 // replacedProgram returns the path of this program if another file has been installed there.

@@ -1,4 +1,7 @@
-package appliance
+// Package certificates turns the settings for HTTPS into a TLS configuration, and keeps its certificates valid.
+//
+// It does not open the relay's listeners, and knows nothing of the calls that they answer.
+package certificates
 
 import (
 	"context"
@@ -12,6 +15,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,32 +24,33 @@ import (
 	"github.com/holdmail/holdmail/appliance/ingress/certificate"
 	"github.com/holdmail/holdmail/appliance/ingress/connlimit"
 	"github.com/holdmail/holdmail/appliance/request"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
-// certificates answers TLS handshakes, and renews certificates by ACME. Nil is plain HTTP.
-type certificates struct {
+// Set answers TLS handshakes, and renews certificates by ACME. Nil is plain HTTP.
+type Set struct {
 	tls    *tls.Config
 	keeper *certificate.ACME // nil for certificates in files
 	http01 net.Listener      // for HTTP-01 challenges; nil if that port is off
 	log    *slog.Logger
 }
 
-// openCertificates returns nil if c names no certificate.
-func openCertificates(c config.Config, log *slog.Logger) (*certificates, error) {
+// Open returns nil if c names no certificate.
+func Open(c config.Config, log *slog.Logger) (*Set, error) {
 	switch {
 	case c.HTTPS.CertFile != "":
 		files, err := certificate.OpenFiles(c.HTTPS.CertFile, c.HTTPS.KeyFile, log)
 		if err != nil {
 			return nil, fmt.Errorf("reading the certificate: %w", err)
 		}
-		return &certificates{tls: serverTLS(files.Certificate), log: log}, nil
+		return &Set{tls: serverTLS(files.Certificate), log: log}, nil
 	case len(c.HTTPS.Domains) > 0:
 		return openACME(c, log)
 	}
 	return nil, nil
 }
 
-func openACME(c config.Config, log *slog.Logger) (*certificates, error) {
+func openACME(c config.Config, log *slog.Logger) (*Set, error) {
 	var ca *x509.CertPool
 	if c.HTTPS.CAFile != "" {
 		pool, err := certificate.Authorities(c.HTTPS.CAFile)
@@ -63,7 +68,7 @@ func openACME(c config.Config, log *slog.Logger) (*certificates, error) {
 		HTTP:      c.HTTPS.ChallengePort != 0,
 		Log:       log,
 	})
-	all := &certificates{tls: serverTLS(keeper.Certificate, keeper.Protocols()...), keeper: keeper, log: log}
+	all := &Set{tls: serverTLS(keeper.Certificate, keeper.Protocols()...), keeper: keeper, log: log}
 	if c.HTTPS.ChallengePort == 0 {
 		return all, nil
 	}
@@ -94,16 +99,16 @@ func serverTLS(certificate func(*tls.ClientHelloInfo) (*tls.Certificate, error),
 	}
 }
 
-// tlsConfig returns nil for plain HTTP.
-func (c *certificates) tlsConfig() *tls.Config {
+// TLSConfig returns nil for plain HTTP.
+func (c *Set) TLSConfig() *tls.Config {
 	if c == nil {
 		return nil
 	}
 	return c.tls
 }
 
-// renew renews certificates and answers HTTP-01 challenges until ctx ends.
-func (c *certificates) renew(ctx context.Context) {
+// Renew renews certificates and answers HTTP-01 challenges until ctx ends.
+func (c *Set) Renew(ctx context.Context) {
 	if c == nil || c.keeper == nil {
 		return
 	}
@@ -127,7 +132,7 @@ func (c *certificates) renew(ctx context.Context) {
 }
 
 // Close closes the port for challenges.
-func (c *certificates) Close() error {
+func (c *Set) Close() error {
 	if c == nil || c.http01 == nil {
 		return nil
 	}
@@ -135,4 +140,27 @@ func (c *certificates) Close() error {
 		return err
 	}
 	return nil
+}
+
+// Status returns the certificates for the domains, or the certificate from files if there are none.
+func (c *Set) Status(domains []string) (all []status.Certificate) {
+	if c == nil {
+		return nil
+	}
+	if len(domains) == 0 {
+		if pair, err := c.tls.GetCertificate(&tls.ClientHelloInfo{}); err == nil {
+			all = append(all, status.Certificate{Domain: strings.Join(pair.Leaf.DNSNames, ","), Expires: new(pair.Leaf.NotAfter)})
+		}
+		return all
+	}
+	for _, domain := range domains {
+		s := status.Certificate{Domain: domain}
+		pair, err := c.tls.GetCertificate(&tls.ClientHelloInfo{ServerName: domain})
+		// Until a domain has a certificate, the relay answers with that of another domain, or with none.
+		if err == nil && pair.Leaf.VerifyHostname(domain) == nil {
+			s.Expires = new(pair.Leaf.NotAfter)
+		}
+		all = append(all, s)
+	}
+	return all
 }
