@@ -30,7 +30,7 @@ func (a *Appliance) apis(budgets *admission.Admission) []api.Table {
 
 func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 	mail := &mailbox.Service{
-		Store:         a.stores.mailbox,
+		Store:         a.stores.Mailbox,
 		MaxRecipients: a.config.MaxRecipients,
 		Waiters:       a.waiters,
 		Recent:        a.newRecent(),
@@ -45,7 +45,7 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 	endpoint := a.config.Endpoint()
 	calls := &didcomm.API{
 		Mailbox:         mail,
-		Verifier:        &auth.Verifier{Challenges: a.stores.challenges, Resolver: a.resolvers, Audience: endpoint},
+		Verifier:        &auth.Verifier{Challenges: a.stores.Challenges, Resolver: a.resolvers, Audience: endpoint},
 		Outbound:        newOutbound(a.config, mail, a.forwarding),
 		Policies:        a.policiesForClients(),
 		Services:        newDirectory(a.config, a.resolvers),
@@ -73,7 +73,7 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 func (a *Appliance) newRecent() *mailbox.Recent {
 	const topic = "stored"
 	recent := mailbox.NewRecent(a.config.ShortestTTL())
-	if peers := a.stores.peers; peers != nil {
+	if peers := a.stores.Peers; peers != nil {
 		recent.Stored = func(text []byte) { peers.Tell(topic, text) }
 		peers.Hear(topic, recent.Hear)
 	}

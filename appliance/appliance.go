@@ -1,7 +1,7 @@
 // Package appliance assembles the relay: it opens the store and the listeners, builds the
 // APIs on top of them, and starts and stops everything in order.
 //
-// No code of this package runs for a request of a client.
+// No code of this package runs for a deposit or a fetch.
 package appliance
 
 import (
@@ -23,6 +23,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/ingress/connlimit"
 	"github.com/holdmail/holdmail/appliance/ingress/source"
 	"github.com/holdmail/holdmail/appliance/internal/certificates"
+	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/page"
@@ -53,7 +54,7 @@ type Appliance struct {
 	counters        counters
 	sockets         *systemd.Sockets
 
-	stores        stores
+	stores        engine.Stores
 	resolvers     resolvers
 	owners        ownerList
 	notifications notifications
@@ -80,7 +81,7 @@ type Appliance struct {
 // If a service manager restarts the relay, clients can connect meanwhile, until New returns an error.
 func New(ctx context.Context, c config.Config, log *slog.Logger) (*Appliance, error) {
 	sockets := systemd.LeftSockets()
-	opened, err := openStores(ctx, c, log)
+	opened, err := engine.Open(ctx, c, log)
 	if err != nil {
 		sockets.Close()
 		return nil, err
@@ -106,7 +107,7 @@ func New(ctx context.Context, c config.Config, log *slog.Logger) (*Appliance, er
 // open opens everything that stands on the store.
 func (a *Appliance) open() (err error) {
 	c := a.config
-	removeUnfinished(c, a.log)
+	engine.RemoveUnfinished(c, a.log)
 	if a.certificates, err = certificates.Open(c, a.log); err != nil {
 		return err
 	}
@@ -133,8 +134,8 @@ func (a *Appliance) open() (err error) {
 		return err
 	}
 	a.waiters = mailbox.NewWaiters(maxWaiters(c, a.connections))
-	if a.stores.peers != nil {
-		a.waiters.Share(a.stores.peers)
+	if a.stores.Peers != nil {
+		a.waiters.Share(a.stores.Peers)
 	}
 	a.forwarding = newSlots(c)
 	a.openPayload = a.newOpenPayload()
@@ -149,7 +150,7 @@ func (a *Appliance) open() (err error) {
 
 // newHandler returns what answers all requests.
 func (a *Appliance) newHandler() http.Handler {
-	budgets := newAdmission(a.config, a.stores.peers)
+	budgets := newAdmission(a.config, a.stores.Peers)
 	router := api.Router(a.config.BasePath, a.requestLog, budgets.Charge, a.apis(budgets)...)
 	return inOrder(router,
 		request.Begin,
@@ -221,7 +222,7 @@ func (a *Appliance) background() []func(context.Context) {
 		a.certificates.Renew,
 		a.notifications.Run,
 		a.dispatch.Run,
-		a.stores.peers.Run,
+		a.stores.Peers.Run,
 		a.watchMailboxes,
 		a.counters.writes.Run,
 		func(ctx context.Context) { a.counters.saveTraffic(ctx, a.log) },
@@ -235,10 +236,17 @@ func (a *Appliance) background() []func(context.Context) {
 	}
 }
 
+// watchMailboxes wakes fetches that wait for mail when somebody else has stored some, until ctx ends.
+func (a *Appliance) watchMailboxes(ctx context.Context) {
+	if a.stores.Peers != nil {
+		a.waiters.Watch(ctx, a.stores.Peers)
+	}
+}
+
 // keepCompact makes the file of the store smaller when it is mostly free.
 func (a *Appliance) keepCompact(ctx context.Context) {
-	if a.stores.backup != nil {
-		a.stores.backup.KeepCompact(ctx)
+	if a.stores.File != nil {
+		a.stores.File.KeepCompact(ctx)
 	}
 }
 
@@ -290,7 +298,7 @@ func (a *Appliance) shutdown(server *http.Server, cancelRequests context.CancelF
 func (a *Appliance) logStart() {
 	c := a.config
 	a.log.Info("holdmail is ready", "version", c.Version, "address", a.Addr().String(), "endpoint", c.Endpoint())
-	a.logStore()
+	a.stores.LogPlace(c, a.log)
 	if c.Onion.Listen != "" {
 		a.log.Info("listening for Tor", "address", c.Onion.Listen, "circuits", c.Onion.Circuits)
 	}
@@ -306,24 +314,6 @@ func (a *Appliance) logStart() {
 	for _, h := range a.webhooks {
 		a.log.Info("accepting webhooks for a home computer", "key", h.setup.KeyID(), "url", cmp.Or(hookURL(c), "as each sender calls it"))
 	}
-}
-
-// logStore logs where mail is kept and how much there is.
-func (a *Appliance) logStore() {
-	file := dataFile(a.config)
-	if a.config.Engine == "redis" {
-		return // the engine says where mail is kept, and how safely, as soon as it has reached the server
-	}
-	if file == "" {
-		a.log.Warn("mail is kept in memory only, and lost when the relay stops")
-		return
-	}
-	held, err := a.stores.figures.Totals(context.Background())
-	if err != nil {
-		a.log.Error("mail cannot be counted", "file", file, "cause", err)
-		return
-	}
-	a.log.Info("mail is kept in a file", "file", file, "messages", held.Messages, "bytes", held.Bytes)
 }
 
 // notify tells the service manager about a change of state.

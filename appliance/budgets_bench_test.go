@@ -28,7 +28,7 @@ func BenchmarkSharedBudgets(b *testing.B) {
 	}
 	defer a.Close()
 	shared := a.handler
-	a.stores.peers = nil
+	a.stores.Peers = nil
 	own := a.newHandler()
 	calls := 0
 	for _, path := range []string{"didcomm-endpoint", "challenge"} {

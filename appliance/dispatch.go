@@ -29,8 +29,8 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 		Directory:    newDirectory(c, a.resolvers),
 		Sender:       sender,
 		Slots:        dispatchSlots,
-		Personas:     a.stores.mailbox,
-		Rows:         a.stores.rows,
+		Personas:     a.stores.Mailbox,
+		Rows:         a.stores.Rows,
 		RouteTimeout: c.RouteTimeout,
 		Arrived: func(mailboxes []string) {
 			a.waiters.Wake(mailboxes)
@@ -41,12 +41,12 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 	if p := a.openPayload; p != nil {
 		o.Others = append(o.Others, relay.Outbox(p.parcels, p.services, sender))
 	}
-	if a.stores.peers == nil {
+	if a.stores.Peers == nil {
 		return dispatch.New(o)
 	}
-	o.Peers = a.stores.peers
+	o.Peers = a.stores.Peers
 	s := dispatch.New(o)
-	a.stores.peers.Hear(dispatch.JobsTopic, s.JobsStoredElsewhere)
+	a.stores.Peers.Hear(dispatch.JobsTopic, s.JobsStoredElsewhere)
 	return s
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/notify"
 	"github.com/holdmail/holdmail/appliance/notify/subscription"
 	"github.com/holdmail/holdmail/storage/redis"
@@ -22,8 +23,8 @@ type notifications struct {
 	changed chan struct{}         // has an element if another relay has changed the URLs; nil if there can be none
 }
 
-func openNotifications(c config.Config, list ownerList, s stores, log *slog.Logger) (notifications, error) {
-	n, peers := notifications{}, s.peers
+func openNotifications(c config.Config, list ownerList, s engine.Stores, log *slog.Logger) (notifications, error) {
+	n, peers := notifications{}, s.Peers
 	if peers != nil {
 		n.changed = make(chan struct{}, 1)
 	}
@@ -76,11 +77,11 @@ func turns(c config.Config, peers *redis.Peers, kind string) turnTaker {
 const urlsTopic = "notify urls"
 
 // openClients opens the URLs of clients. Relays on one server share them.
-func (n notifications) openClients(c config.Config, s stores) (*subscription.Service, error) {
-	peers := s.peers
+func (n notifications) openClients(c config.Config, s engine.Stores) (*subscription.Service, error) {
+	peers := s.Peers
 	o := subscription.Options{
 		URLs: subscription.NewFile(notifyFile(c)), Codes: subscription.NewFile(""), Max: c.MaxNotifyURLs, Name: c.Endpoint(),
-		Changed: func() { peers.Tell(urlsTopic, nil) }, Now: s.now,
+		Changed: func() { peers.Tell(urlsTopic, nil) }, Now: s.Now,
 	}
 	if peers != nil {
 		o.URLs, o.Codes = peers.Document("notify urls"), peers.Document("notify codes")
@@ -123,7 +124,7 @@ func (n notifications) refresh(ctx context.Context) {
 // notifyFile returns the path of the file with the URLs of clients, or "" if the engine keeps no
 // files.
 func notifyFile(c config.Config) string {
-	if !hasDataFolder(c) {
+	if !engine.HasDataFolder(c) {
 		return ""
 	}
 	return filepath.Join(c.DataFolder, "notify.json")

@@ -39,13 +39,13 @@ func (a *Appliance) newOpenPayload() *openPayload {
 	if !c.On {
 		return nil
 	}
-	records := table.Table{Rows: a.stores.rows}
+	records := table.Table{Rows: a.stores.Rows}
 	p := &openPayload{
 		directory: &directory.Directory{
-			Table: records, MaxDIDs: c.MaxDIDs, Now: a.stores.now, Deleted: a.forgetDID, DNS: directory.NewDNS(c.DNS, a.log),
+			Table: records, MaxDIDs: c.MaxDIDs, Now: a.stores.Now, Deleted: a.forgetDID, DNS: directory.NewDNS(c.DNS, a.log),
 		},
 		parcels: parcel.New(parcel.Options{
-			Table: records, Window: c.Window, Now: a.stores.now, Log: a.log,
+			Table: records, Window: c.Window, Now: a.stores.Now, Log: a.log,
 			Caps: parcel.Caps{All: c.MaxBytes, Box: c.MaxBytes / 2, Staged: c.MaxBytes / 2, Source: c.MaxBytes / 4, Unaddressed: c.MaxBytes / 8},
 		}),
 	}
@@ -60,7 +60,7 @@ func (a *Appliance) newOpenPayload() *openPayload {
 	if p.services = newDirectory(a.config, a.resolvers); p.services.Endpoints == nil {
 		p.services.Endpoints = loopbackEndpoints(a.config)
 	}
-	if a.stores.peers == nil { // other relays may have uploads in progress
+	if a.stores.Peers == nil { // other relays may have uploads in progress
 		if err := p.parcels.RemoveUploads(context.Background()); err != nil {
 			a.log.Warn("unfinished OpenPayload messages stay for now", "cause", err)
 		}
@@ -88,7 +88,7 @@ func (p *openPayload) isHere(url string) bool {
 // payloads returns the calls of OpenPayload.
 func (a *Appliance) payloads(budgets *admission.Admission) api.Table {
 	const topic = "cached"
-	c, p, peers := a.config.OpenPayload, a.openPayload, a.stores.peers
+	c, p, peers := a.config.OpenPayload, a.openPayload, a.stores.Peers
 	budgets = budgets.Apart(openPayloadClass, openpayload.MaxEnvelopeBytes)
 	calls := &payloads.API{
 		Relay: &relay.Service{
@@ -96,7 +96,7 @@ func (a *Appliance) payloads(budgets *admission.Admission) api.Table {
 			Ceilings: openpayload.Ceilings(c.TTL), URL: p.url(), Charge: budgets.ChargeRest,
 			Live: p.live, LiveCopy: c.LiveCopy, Cached: func(text []byte) { peers.Tell(topic, text) },
 		},
-		Proofs:    &proof.Verifier{Directory: p.directory, IsHere: p.isHere, Now: a.stores.now, Started: a.counters.started, HasUnlisted: p.parcels.HasUnlisted},
+		Proofs:    &proof.Verifier{Directory: p.directory, IsHere: p.isHere, Now: a.stores.Now, Started: a.counters.started, HasUnlisted: p.parcels.HasUnlisted},
 		Directory: p.directory, Parcels: p.parcels, Charge: budgets.Charge, PrivateRules: a.owners != nil,
 	}
 	p.parcels.Skipped = a.dispatch.Skipped
@@ -129,9 +129,9 @@ func openPayloadBudgets(c config.Config) map[ratelimit.Class]ratelimit.Budget {
 // forgetDID removes the delivery policy and the messages of a DID that was deleted.
 func (a *Appliance) forgetDID(ctx context.Context, r *directory.Record) {
 	scope := storage.PolicyScope{Recipient: r.DID}
-	set, err := a.stores.mailbox.Policies(ctx, scope)
+	set, err := a.stores.Mailbox.Policies(ctx, scope)
 	if err == nil && len(set[0].Document) > 0 {
-		err = a.stores.mailbox.SetPolicy(context.WithoutCancel(ctx), scope, storage.PolicyRecord{Revision: set[0].Revision + 1}, storage.Source{})
+		err = a.stores.Mailbox.SetPolicy(context.WithoutCancel(ctx), scope, storage.PolicyRecord{Revision: set[0].Revision + 1}, storage.Source{})
 	}
 	if err := errors.Join(err, a.openPayload.parcels.Drop(context.WithoutCancel(ctx), r.Box)); err != nil {
 		a.log.Warn("the policy or the messages of a deleted DID could not be removed", "cause", err)

@@ -29,7 +29,7 @@ func (a *Appliance) openControl() *control.Server {
 		Group:     c.ControlGroup,
 		Status:    a.figures,
 		Link:      a.pageLink,
-		Backups:   backups{a.stores.backup, noBackup(c), backupRecord(c)},
+		Backups:   a.stores.Backups(c),
 		Directory: dids,
 		Personas:  personas,
 		Log:       a.log,

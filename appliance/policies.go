@@ -7,18 +7,13 @@ import (
 	"github.com/holdmail/holdmail/appliance/api/didcomm"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/dispatch"
+	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/storage"
 )
 
-// policyCaps limit the delivery policies of all recipients. A stranger's source has an eighth, which holds the
-// largest policy, and there are at most 16,384 records.
-func policyCaps() storage.PolicyCaps {
-	return storage.PolicyCaps{Bytes: 16 << 20, Reserve: 4 << 20, SourceBytes: 4 << 20, SourceReserve: 2 << 20, MinBytes: 1 << 10}
-}
-
 // policyReader reads policies for requests, which pay for large ones.
 func (a *Appliance) policyReader(forMail bool) admission.PolicyReader {
-	return admission.PolicyReader{Store: a.stores.mailbox, ForMail: forMail, LookupMemory: memoryPerSource(a.config)}
+	return admission.PolicyReader{Store: a.stores.Mailbox, ForMail: forMail, LookupMemory: memoryPerSource(a.config)}
 }
 
 // policiesForClients returns the store for the calls that set and show policies.
@@ -26,7 +21,7 @@ func (a *Appliance) policiesForClients() didcomm.Policies {
 	return struct {
 		admission.PolicyReader
 		policyWriter
-	}{a.policyReader(false), policyWriter{a.stores.mailbox, a.owners}}
+	}{a.policyReader(false), policyWriter{a.stores.Mailbox, a.owners}}
 }
 
 // policiesForMail returns the store for deciding about messages, which keeps their policies from being evicted.
@@ -34,7 +29,7 @@ func (a *Appliance) policiesForMail() dispatch.Store {
 	return struct {
 		admission.PolicyReader
 		noteStore
-	}{a.policyReader(true), a.stores.mailbox}
+	}{a.policyReader(true), a.stores.Mailbox}
 }
 
 // noteStore has another name than its method Notes, so that it can be embedded.
@@ -42,7 +37,7 @@ type noteStore interface{ dispatch.Notes }
 
 // policyWriter gives the owners on the list their reserve.
 type policyWriter struct {
-	store  mailStore
+	store  engine.MailStore
 	owners ownerList // nil without a list
 }
 

@@ -11,13 +11,14 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/storage"
 )
 
 func TestAListedOwnerSetsAPolicyAfterStrangersHaveFilledTheRoom(t *testing.T) {
 	c := memoryConfig(t)
-	opened, err := openStores(t.Context(), c, slog.New(slog.DiscardHandler))
+	opened, err := engine.Open(t.Context(), c, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +44,7 @@ func TestAListedOwnerSetsAPolicyAfterStrangersHaveFilledTheRoom(t *testing.T) {
 
 // useCounter counts the reads of policies for mail.
 type useCounter struct {
-	mailStore
+	engine.MailStore
 	uses int
 }
 
@@ -51,7 +52,7 @@ func (s *useCounter) ReadPolicies(ctx context.Context, read storage.PolicyRead, 
 	if read.ForMail {
 		s.uses++
 	}
-	return s.mailStore.ReadPolicies(ctx, read, scopes...)
+	return s.MailStore.ReadPolicies(ctx, read, scopes...)
 }
 
 func TestADepositUsesAPolicyAndAGetDoesNot(t *testing.T) {
@@ -60,8 +61,8 @@ func TestADepositUsesAPolicyAndAGetDoesNot(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer a.Close()
-	store := &useCounter{mailStore: a.stores.mailbox}
-	a.stores.mailbox = store
+	store := &useCounter{MailStore: a.stores.Mailbox}
+	a.stores.Mailbox = store
 	a.dispatch = a.newDispatch()
 	relay := a.newHandler()
 	relay.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/delivery-policies/dids/did:cid:ann", nil))

@@ -34,7 +34,7 @@ func (a *Appliance) report(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		a.notify(func() error { return systemd.Status(a.summary(ctx)) })
-		err := a.stores.figures.CheckWriting(ctx)
+		err := a.stores.Figures.CheckWriting(ctx)
 		switch {
 		case err == nil, errors.Is(err, storage.ErrReopening):
 			a.notify(systemd.Alive)
@@ -51,9 +51,9 @@ func (a *Appliance) report(ctx context.Context) error {
 
 // summary returns what the relay holds, and what is wrong with its store, in one line.
 func (a *Appliance) summary(ctx context.Context) string {
-	held, err := a.stores.figures.Totals(ctx)
+	held, err := a.stores.Figures.Totals(ctx)
 	if err == nil {
-		err = a.stores.mailbox.Ready(ctx)
+		err = a.stores.Mailbox.Ready(ctx)
 	}
 	caps := a.config.Caps
 	return status.Store{

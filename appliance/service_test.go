@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -55,7 +56,7 @@ func TestTheServiceManagerLearnsWhatTheRelayHolds(t *testing.T) {
 }
 
 // broken is a store that has stopped writing.
-type broken struct{ figures }
+type broken struct{ engine.Reporter }
 
 func (broken) CheckWriting(context.Context) error { return storage.ErrBroken }
 
@@ -65,7 +66,7 @@ func TestARelayThatCannotWriteStopsIfItWillBeRestarted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.stores.figures = broken{a.stores.figures}
+	a.stores.Figures = broken{a.stores.Figures}
 	if err := a.Serve(t.Context()); !errors.Is(err, storage.ErrBroken) {
 		t.Errorf("Serve = %v, want %v", err, storage.ErrBroken)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -26,7 +27,7 @@ type counters struct {
 
 func newCounters(c config.Config, log *slog.Logger) counters {
 	file := ""
-	if hasDataFolder(c) {
+	if engine.HasDataFolder(c) {
 		file = filepath.Join(c.DataFolder, "traffic.json")
 	}
 	traffic, err := status.OpenTraffic(file)
@@ -57,7 +58,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Webhooks:      a.webhookStatus(ctx),
 		OpenPayload:   a.openPayload.status(ctx),
 		Written:       a.counters.writes.Today(),
-		Backup:        lastBackup(backupRecord(c)),
+		Backup:        engine.LastBackup(c),
 		ClockSynced:   clock.System{}.Synced(),
 		Resolvers:     c.Resolvers,
 		Gatekeeper:    a.gatekeeperStatus(),
@@ -74,15 +75,15 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 // storeStatus describes the mail and the file that it is in.
 func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 	c := a.config
-	found, err := a.stores.figures.Figures(ctx)
+	found, err := a.stores.Figures.Figures(ctx)
 	if err == nil {
-		err = a.stores.mailbox.Ready(ctx)
+		err = a.stores.Mailbox.Ready(ctx)
 	}
 	if errors.Is(err, storage.ErrPartlyDamaged) { // Damaged says so
 		err = nil
 	}
 	s := status.Store{
-		File:        dataFile(c),
+		File:        engine.DataFile(c),
 		Mailboxes:   found.Mailboxes,
 		Messages:    found.Messages,
 		MaxMessages: c.Caps.TotalMessages,
@@ -98,7 +99,7 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 		WriteFailures: found.WriteFailures,
 		LastFailure:   moment(found.LastFailure),
 	}
-	if server, ok := a.stores.figures.(*redis.Store); ok {
+	if server := a.stores.Server; server != nil {
 		s.Server, s.Durability = redis.Shown(c.RedisURL), server.Durability()
 	}
 	if s.File != "" {

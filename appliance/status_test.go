@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -64,7 +65,7 @@ func TestStatusOfARelayWithMail(t *testing.T) {
 		m.MaxBytes != c.Caps.TotalBytes || m.MaxMessages != c.Caps.TotalMessages || m.Problem != "" {
 		t.Errorf("store = %+v, want one message of %d bytes", m, len(envelope))
 	}
-	if m := s.Store; m.File != dataFile(c) || m.FileBytes < m.FreeBytes || m.FreeBytes <= 0 || m.Disk == nil || m.Disk.FreeBytes <= 0 {
+	if m := s.Store; m.File != engine.DataFile(c) || m.FileBytes < m.FreeBytes || m.FreeBytes <= 0 || m.Disk == nil || m.Disk.FreeBytes <= 0 {
 		t.Errorf("file = %+v, disk = %+v", m, m.Disk)
 	}
 	if len(s.Refusals) != 1 || s.Refusals[0] != (status.Refusal{Status: 404, Reason: "no such call", Count: 3}) {
@@ -179,7 +180,7 @@ func TestStatusOfWebhooks(t *testing.T) {
 func TestStatusOfDeadLetters(t *testing.T) {
 	c := statusConfig(t)
 	_, stop := start(t, c, func(a *Appliance) {
-		_, err := a.stores.mailbox.AddAll(t.Context(), []storage.Envelope{{
+		_, err := a.stores.Mailbox.AddAll(t.Context(), []storage.Envelope{{
 			Recipients: []string{"did:cid:ann"},
 			Body:       []byte("{}"),
 			Note:       []byte(`{"to":"did:cid:ann","failure":"the endpoint answered 403: did:web:friend.example#relay"}`),

@@ -9,10 +9,10 @@ import (
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/api/hooks"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
-	"github.com/holdmail/holdmail/storage"
 )
 
 // homeComputer is a computer with a setup code. It shares neither its queue nor its limits with other home computers.
@@ -21,19 +21,11 @@ type homeComputer struct {
 	queue *queue.Service
 }
 
-// computersOf returns the identifiers of the home computers that have a setup code.
-func computersOf(c config.Config) (all []storage.Computer) {
-	for _, setup := range c.Webhook.Setups {
-		all = append(all, setup.ID())
-	}
-	return all
-}
-
 // maxPolls is how many calls of a home computer may wait for deliveries at the same time.
 const maxPolls = 16
 
 // openWebhooks opens the queues of the home computers, which share the connections equally.
-func openWebhooks(c config.Config, stores stores, connections int) (all []homeComputer, err error) {
+func openWebhooks(c config.Config, stores engine.Stores, connections int) (all []homeComputer, err error) {
 	n := len(c.Webhook.Setups)
 	for _, setup := range c.Webhook.Setups {
 		o := queue.Options{
@@ -42,9 +34,9 @@ func openWebhooks(c config.Config, stores stores, connections int) (all []homeCo
 			MaxPolls: max(maxPolls/n, 2),
 			Topic:    "webhooks " + setup.KeyID(),
 		}
-		o.Store, o.Registry = stores.webhooks(setup.ID())
-		if stores.peers != nil {
-			o.Peers = stores.peers
+		o.Store, o.Registry = stores.Webhooks(setup.ID())
+		if stores.Peers != nil {
+			o.Peers = stores.Peers
 		}
 		opened, err := queue.Open(context.Background(), o)
 		if err != nil {
@@ -100,7 +92,7 @@ func (a *Appliance) removeExpiredDeliveries(ctx context.Context) {
 	hourly := time.NewTicker(time.Hour)
 	defer hourly.Stop()
 	for {
-		if err := a.stores.expired(ctx); err != nil {
+		if err := a.stores.RemoveExpired(ctx); err != nil {
 			a.log.Debug("expired webhook deliveries stay for an hour", "cause", err)
 		}
 		select {

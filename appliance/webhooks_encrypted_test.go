@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/engine"
 )
 
 // These are parts of a webhook request that must not be in any file.
@@ -59,7 +60,7 @@ func (r webhookRelay) receiveSecrets(n int) {
 // checkFiles looks for parts of the webhook requests in all files of the relay.
 func (r webhookRelay) checkFiles(c config.Config, when string) {
 	r.t.Helper()
-	database, err := os.ReadFile(dataFile(c))
+	database, err := os.ReadFile(engine.DataFile(c))
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -67,7 +68,7 @@ func (r webhookRelay) checkFiles(c config.Config, when string) {
 	if !bytes.Contains(database, hash[:]) {
 		r.t.Fatalf("%s: the database does not even hold the hash of the hook: the test reads the wrong file", when)
 	}
-	files, err := filepath.Glob(filepath.Join(filepath.Dir(dataFile(c)), "*"))
+	files, err := filepath.Glob(filepath.Join(filepath.Dir(engine.DataFile(c)), "*"))
 	if err != nil {
 		r.t.Fatal(err)
 	}

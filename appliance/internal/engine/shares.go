@@ -1,4 +1,4 @@
-package appliance
+package engine
 
 import (
 	"github.com/holdmail/holdmail/appliance/config"

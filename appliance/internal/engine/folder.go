@@ -1,0 +1,28 @@
+package engine
+
+import (
+	"fmt"
+	"log/slog"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+// makeDataFolder creates the data folder if necessary, for its owner alone.
+func makeDataFolder(c config.Config) error {
+	// A new folder must be on the disk before any deposit in it is.
+	if err := durable.MakeFolder(c.DataFolder); err != nil {
+		return fmt.Errorf("creating the data folder: %w", err)
+	}
+	return nil
+}
+
+// RemoveUnfinished removes what a crash has left of the relay's small files while they were replaced.
+func RemoveUnfinished(c config.Config, log *slog.Logger) {
+	if !HasDataFolder(c) {
+		return
+	}
+	if err := durable.RemoveUnfinished(c.DataFolder, "backup.json", "notify.json", "traffic.json"); err != nil {
+		log.Warn("files that a crash has left cannot be removed", "folder", c.DataFolder, "cause", err)
+	}
+}

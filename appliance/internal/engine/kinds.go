@@ -1,0 +1,62 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/storage/bolt"
+)
+
+// kind is what differs between the engines before one is open.
+type kind struct {
+	open      func(config.Config, bolt.Options) (Stores, error)
+	hasFolder bool   // the relay may keep files in its data folder
+	noFile    string // why there is no database to back up; "" if there is one
+}
+
+// kindOf returns the engine that c names.
+func kindOf(c config.Config) kind {
+	switch c.Engine {
+	case "bolt":
+		return kind{open: openBolt, hasFolder: true}
+	case "redis":
+		return kind{open: openRedis, hasFolder: true, noFile: "this relay keeps mail in Redis: back up the Redis server instead"}
+	case "memory":
+		return kind{open: openMemory, noFile: "this relay keeps mail in memory only, and a backup could not be restored"}
+	}
+	return kind{noFile: fmt.Sprintf("unknown engine %q", c.Engine)}
+}
+
+// Open opens the engine that c names. If ctx ends while it verifies the database, it returns an error.
+func Open(ctx context.Context, c config.Config, log *slog.Logger) (Stores, error) {
+	k := kindOf(c)
+	if k.open == nil {
+		return Stores{}, errors.New(k.noFile)
+	}
+	options := Options(c, log)
+	options.Start = ctx
+	return k.open(c, options)
+}
+
+// HasDataFolder reports whether the relay may keep files, such as the URLs for notifications.
+func HasDataFolder(c config.Config) bool { return kindOf(c).hasFolder }
+
+// DataFile returns the path of the database, or "" for an engine without a file.
+func DataFile(c config.Config) string {
+	if NoBackup(c) != nil {
+		return ""
+	}
+	return filepath.Join(c.DataFolder, "holdmail.db")
+}
+
+// NoBackup returns why the engine has no file that can be copied, or nil.
+func NoBackup(c config.Config) error {
+	if why := kindOf(c).noFile; why != "" {
+		return errors.New(why)
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/webhook/queue"
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/redis"
+)
+
+// openBolt opens the database.
+func openBolt(c config.Config, options bolt.Options) (Stores, error) {
+	if err := makeDataFolder(c); err != nil {
+		return Stores{}, err
+	}
+	s, err := bolt.Open(DataFile(c), options)
+	if err != nil {
+		return Stores{}, err
+	}
+	opened := boltStores(s)
+	opened.File = s
+	return opened, nil
+}
+
+func openMemory(_ config.Config, options bolt.Options) (Stores, error) {
+	s, err := bolt.OpenMemory(options)
+	if err != nil {
+		return Stores{}, err
+	}
+	return boltStores(s), nil
+}
+
+func boltStores(s *bolt.Store) Stores {
+	return Stores{
+		Mailbox:       s.Mailbox(),
+		Challenges:    s.Challenges(),
+		Rows:          s.Rows(),
+		Webhooks:      func(c storage.Computer) (queue.Store, queue.Registry) { return s.Hooks().Of(c), nil },
+		RemoveExpired: s.Hooks().RemoveExpired,
+		Figures:       s,
+		Now:           s.Now,
+		Closer:        s,
+	}
+}
+
+// openRedis opens the store on a Redis server. The data folder has what concerns this relay only.
+func openRedis(c config.Config, options bolt.Options) (Stores, error) {
+	if err := makeDataFolder(c); err != nil {
+		return Stores{}, err
+	}
+	s, err := redis.Open(redis.Options{
+		Options: options.Options, URL: c.RedisURL, AcceptEviction: c.Eviction == "accept", CopyBytes: config.CommitBytes(c), Log: options.Log,
+	})
+	if errors.Is(err, redis.ErrEviction) {
+		err = fmt.Errorf("%w, or set HOLDMAIL_REDIS_EVICTION to accept", err)
+	}
+	if err != nil {
+		return Stores{}, err
+	}
+	return redisStores(s), nil
+}
+
+func redisStores(s *redis.Store) Stores {
+	return Stores{
+		Mailbox:    s.Mailbox(),
+		Challenges: s.Challenges(),
+		Rows:       s.Rows(),
+		Webhooks: func(c storage.Computer) (queue.Store, queue.Registry) {
+			return s.Hooks().Of(c), s.Hooks().Of(c).Registry()
+		},
+		RemoveExpired: s.Hooks().RemoveExpired,
+		Figures:       s,
+		Peers:         s.Peers(),
+		Server:        s,
+		Now:           s.Now,
+		Closer:        s,
+	}
+}

@@ -1,0 +1,42 @@
+package engine
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/clock"
+)
+
+// challengeTTL is how long a challenge is valid.
+const challengeTTL = 5 * time.Minute
+
+// Options returns what the settings say to an engine.
+func Options(c config.Config, log *slog.Logger) bolt.Options {
+	return bolt.Options{
+		Options: storage.Options{
+			Caps: c.Caps, Shares: shares(c), MessageTTL: c.MessageTTL, ChallengeTTL: challengeTTL,
+			Hooks: c.Webhook.Caps, HookTTL: c.Webhook.TTL, Computers: computersOf(c),
+			Policies: policyCaps(),
+			Clock:    clock.System{},
+		},
+		DiskFloor: c.DiskFloor,
+		Log:       log,
+	}
+}
+
+// policyCaps limit the delivery policies of all recipients. A stranger's source has an eighth, which holds the
+// largest policy, and there are at most 16,384 records.
+func policyCaps() storage.PolicyCaps {
+	return storage.PolicyCaps{Bytes: 16 << 20, Reserve: 4 << 20, SourceBytes: 4 << 20, SourceReserve: 2 << 20, MinBytes: 1 << 10}
+}
+
+// computersOf returns the identifiers of the home computers that have a setup code.
+func computersOf(c config.Config) (all []storage.Computer) {
+	for _, setup := range c.Webhook.Setups {
+		all = append(all, setup.ID())
+	}
+	return all
+}

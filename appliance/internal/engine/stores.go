@@ -1,0 +1,98 @@
+// Package engine opens the storage engine that the settings name, and checks, copies and migrates its store.
+//
+// It is the only part of the relay that knows which engines there are. It knows nothing of HTTP or of listeners.
+package engine
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/admission"
+	"github.com/holdmail/holdmail/appliance/api/didcomm"
+	"github.com/holdmail/holdmail/appliance/auth"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/dispatch"
+	"github.com/holdmail/holdmail/appliance/mailbox"
+	"github.com/holdmail/holdmail/appliance/webhook/queue"
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/redis"
+)
+
+// Stores are the parts of an open engine.
+type Stores struct {
+	Mailbox       MailStore
+	Challenges    auth.Challenges
+	Rows          storage.Rows
+	Webhooks      func(storage.Computer) (queue.Store, queue.Registry) // the registry is nil for an engine that serves one relay
+	RemoveExpired func(context.Context) error                          // removes expired webhook deliveries
+	Figures       Reporter
+	File          Copier           // nil for an engine without a file
+	Peers         *redis.Peers     // nil for an engine that serves one relay
+	Server        Server           // nil for an engine without a server
+	Now           func() time.Time // the best known wall-clock time
+	io.Closer
+}
+
+// MailStore keeps mail and delivery policies.
+type MailStore interface {
+	mailbox.Store
+	dispatch.Store
+	dispatch.Personas
+	didcomm.Policies
+	admission.PolicyStore
+	// SetListedPolicy is like SetPolicy, and may use all of the reserve for policies.
+	SetListedPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error
+}
+
+// Copier is an engine with a file, which can be copied for a backup.
+type Copier interface {
+	// Copy returns a copy of everything but the challenges at one moment. The caller closes the file. Copy
+	// calls progress with the number of bytes that are copied.
+	Copy(ctx context.Context, progress func(copied int64)) (*os.File, error)
+	// Check reads everything. It returns how much mail there is, and a line for each damage. It does not keep others
+	// waiting, and calls progress with the number of bytes that it has read.
+	Check(ctx context.Context, progress func(read int64)) (storage.Totals, []string, error)
+	// KeepCompact gives free space in the engine's file back to the disk, until ctx ends.
+	KeepCompact(ctx context.Context)
+}
+
+// Reporter says what the operator wants to know about an engine.
+type Reporter interface {
+	// Totals returns the number and the size of all messages. It takes little time.
+	Totals(context.Context) (storage.Totals, error)
+	// Figures counts what is in the store. It may take a second, and does not keep others waiting.
+	Figures(context.Context) (storage.Figures, error)
+	// CheckWriting returns nil if a removal could be committed now. It writes nothing. The error is
+	// storage.ErrReopening while the engine recovers from a failed write, and storage.ErrBroken if a
+	// restart may help.
+	CheckWriting(context.Context) error
+	// Recount reads everything in the store. The error says what is damaged.
+	Recount(context.Context) (storage.Totals, error)
+}
+
+// Server is an engine that keeps its store in another program.
+type Server interface {
+	// Durability says in words what a crash of the server loses.
+	Durability() string
+}
+
+// LogPlace logs where mail is kept and how much there is.
+func (s Stores) LogPlace(c config.Config, log *slog.Logger) {
+	if s.Server != nil {
+		return // the engine says where mail is kept, and how safely, as soon as it has reached the server
+	}
+	file := DataFile(c)
+	if file == "" {
+		log.Warn("mail is kept in memory only, and lost when the relay stops")
+		return
+	}
+	held, err := s.Figures.Totals(context.Background())
+	if err != nil {
+		log.Error("mail cannot be counted", "file", file, "cause", err)
+		return
+	}
+	log.Info("mail is kept in a file", "file", file, "messages", held.Messages, "bytes", held.Bytes)
+}
