@@ -28,6 +28,9 @@ const (
 	ResolverGatekeeper = "gatekeeper"
 )
 
+// DatabaseName is the name of the database in Config.DataFolder, for the engine bolt.
+const DatabaseName = "holdmail.db"
+
 // Config has the values of all settings. Load checks that each is valid and that they fit
 // together.
 type Config struct {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
@@ -25,7 +26,7 @@ func printMissing(dataFolder, envFile string) {
 	add("settings", envFile)
 	entries, _ := os.ReadDir(dataFolder) // what this user cannot read is not this user's to back up
 	for _, e := range entries {
-		if name := e.Name(); !strings.HasPrefix(name, "holdmail.db") && !slices.Contains(dispensable, name) {
+		if name := e.Name(); !strings.HasPrefix(name, config.DatabaseName) && !slices.Contains(dispensable, name) {
 			add("data of the relay", filepath.Join(dataFolder, name))
 		}
 	}

@@ -35,7 +35,7 @@ func (c check) Run(ctx context.Context) error {
 		return interrupted(ctx, err)
 	}
 	if relay.socket == "" {
-		return checkFile(ctx, filepath.Join(relay.folder, "holdmail.db"))
+		return checkFile(ctx, filepath.Join(relay.folder, config.DatabaseName))
 	}
 	show := newProgress()
 	found, err := control.Check(ctx, relay.socket, func(n int64) { show.line("reading the mail: %s", status.Size(n)) })
@@ -67,7 +67,7 @@ func checkFile(ctx context.Context, file string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(folder)) }()
-	if err := copyClosed(file, filepath.Join(folder, "holdmail.db")); err != nil {
+	if err := copyClosed(file, filepath.Join(folder, config.DatabaseName)); err != nil {
 		return fmt.Errorf("copying %s: %w", file, err)
 	}
 	settings, err := trialSettings(folder)

@@ -18,7 +18,7 @@ import (
 type place struct{ appliance.Mail }
 
 func placeIn(folder string) place {
-	return place{appliance.Mail{File: filepath.Join(folder, "holdmail.db")}}
+	return place{appliance.Mail{File: filepath.Join(folder, config.DatabaseName)}}
 }
 
 func parsePlace(text string, c config.Config) (place, error) {

@@ -94,12 +94,11 @@ func dataFolder(settings string) string {
 // copyMail copies everything in the old folder, unless the new one has the mail of a relay and the
 // old one has none. The new folder appears only once it is complete and on the disk.
 func copyMail(ctx context.Context, old, folder string) (copied bool, err error) {
-	const database = "holdmail.db"
-	if !exists(filepath.Join(old, database)) {
+	if !exists(filepath.Join(old, config.DatabaseName)) {
 		return false, os.MkdirAll(folder, 0o700)
 	}
-	if exists(filepath.Join(folder, database)) {
-		return false, fmt.Errorf("there is mail in %s and in %s: move one %s away first", old, folder, database)
+	if exists(filepath.Join(folder, config.DatabaseName)) {
+		return false, fmt.Errorf("there is mail in %s and in %s: move one %s away first", old, folder, config.DatabaseName)
 	}
 	incomplete := folder + ".incomplete"
 	defer func() { err = errors.Join(err, os.RemoveAll(incomplete)) }()

@@ -50,7 +50,7 @@ func DataFile(c config.Config) string {
 	if NoBackup(c) != nil {
 		return ""
 	}
-	return filepath.Join(c.DataFolder, "holdmail.db")
+	return filepath.Join(c.DataFolder, config.DatabaseName)
 }
 
 // NoBackup returns why the engine has no file that can be copied, or nil.
