@@ -35,7 +35,7 @@ func (b Backups) Copy(ctx context.Context, progress func(copied int64)) (*os.Fil
 // Check implements control.Backups.
 func (b Backups) Check(ctx context.Context, progress func(read int64)) (status.Check, error) {
 	if b.store == nil {
-		return status.Check{}, errors.New("this relay keeps its mail in no file that could be checked")
+		return status.Check{}, errNoFile
 	}
 	return checkStore(ctx, b.store, progress)
 }

@@ -10,9 +10,14 @@ import (
 	"github.com/holdmail/holdmail/storage"
 )
 
+var errNoFile = errors.New("this relay keeps its mail in no file that could be checked")
+
 // Check opens the database that c names, reads everything in it, and returns what is damaged. No relay may use
 // the database at the same time.
 func Check(ctx context.Context, c config.Config) (found status.Check, err error) {
+	if DataFile(c) == "" {
+		return found, errNoFile
+	}
 	opened, err := Open(ctx, c, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return found, err
