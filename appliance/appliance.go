@@ -233,6 +233,7 @@ func (a *Appliance) background() []func(context.Context) {
 		a.openPayload.run,
 		a.keepCompact,
 		a.removeExpiredDeliveries,
+		a.keepTurnedAway,
 	}
 }
 
@@ -332,6 +333,7 @@ func (a *Appliance) Close() error {
 	if err := errors.Join(a.control.Close(), a.listeners.Close(), a.certificates.Close(), a.resolvers.Close()); err != nil {
 		a.log.Debug("closing the listeners and the resolvers", "cause", err)
 	}
+	a.saveTurnedAway()
 	if err := a.stores.Close(); err != nil {
 		return fmt.Errorf("closing the store: %w", err)
 	}

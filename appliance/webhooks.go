@@ -2,7 +2,9 @@ package appliance
 
 import (
 	"context"
+	"errors"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/admission"
@@ -10,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/api/hooks"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
+	"github.com/holdmail/holdmail/appliance/internal/turnedaway"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -17,8 +20,9 @@ import (
 
 // homeComputer is a computer with a setup code. It shares neither its queue nor its limits with other home computers.
 type homeComputer struct {
-	setup seal.Setup
-	queue *queue.Service
+	setup      seal.Setup
+	queue      *queue.Service
+	turnedAway *turnedaway.Tally
 }
 
 // maxPolls is how many calls of a home computer may wait for deliveries at the same time.
@@ -42,7 +46,7 @@ func openWebhooks(c config.Config, stores engine.Stores, connections int) (all [
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, homeComputer{setup, opened})
+		all = append(all, homeComputer{setup, opened, turnedaway.New(stores.Rows, setup.ID(), stores.Now)})
 	}
 	return all, nil
 }
@@ -56,7 +60,9 @@ func (a *Appliance) hooks(budgets *admission.Admission) api.Table {
 		Caps:         a.config.Webhook.Caps,
 	}
 	for _, c := range a.webhooks {
-		o.Computers = append(o.Computers, hooks.HomeComputer{Queue: c.queue, Setup: c.setup, Budgets: budgets.ForComputer(c.setup.KeyID())})
+		o.Computers = append(o.Computers, hooks.HomeComputer{
+			Queue: c.queue, Setup: c.setup, Budgets: budgets.ForComputer(c.setup.KeyID()), TurnedAway: c.turnedAway,
+		})
 	}
 	calls := hooks.New(o)
 	return api.Table{Routes: calls.Routes(), Rules: calls.Rules()}
@@ -86,13 +92,33 @@ func (a *Appliance) webhookStatus(ctx context.Context) *status.Webhooks {
 	return status.AllWebhooks(all)
 }
 
-// removeExpiredDeliveries removes expired deliveries every hour, also those for home computers whose setup code was
-// removed, until ctx ends.
+// keepTurnedAway writes what was turned away for each home computer, until ctx ends.
+func (a *Appliance) keepTurnedAway(ctx context.Context) {
+	var g sync.WaitGroup
+	defer g.Wait()
+	for _, c := range a.webhooks {
+		g.Go(func() { c.turnedAway.Run(ctx) })
+	}
+}
+
+// saveTurnedAway writes what was turned away since the last write. No request may be running.
+func (a *Appliance) saveTurnedAway() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	for _, c := range a.webhooks {
+		if err := c.turnedAway.Save(ctx); err != nil {
+			a.log.Debug("the latest counts of refused webhooks are lost", "key", c.setup.KeyID(), "cause", err)
+		}
+	}
+}
+
+// removeExpiredDeliveries removes expired deliveries and counts of refused ones every hour, also those for home
+// computers whose setup code was removed, until ctx ends.
 func (a *Appliance) removeExpiredDeliveries(ctx context.Context) {
 	hourly := time.NewTicker(time.Hour)
 	defer hourly.Stop()
 	for {
-		if err := a.stores.RemoveExpired(ctx); err != nil {
+		if err := errors.Join(a.stores.RemoveExpired(ctx), turnedaway.RemoveExpired(ctx, a.stores.Rows)); err != nil {
 			a.log.Debug("expired webhook deliveries stay for an hour", "cause", err)
 		}
 		select {

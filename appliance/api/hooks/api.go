@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/internal/turnedaway"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
@@ -45,9 +46,10 @@ type Budgets interface {
 
 // HomeComputer has a queue of its own, and budgets that no other computer can use up.
 type HomeComputer struct {
-	Queue   Queue
-	Setup   Setup
-	Budgets Budgets
+	Queue      Queue
+	Setup      Setup
+	Budgets    Budgets
+	TurnedAway *turnedaway.Tally // may be nil
 }
 
 // Options configure an API.

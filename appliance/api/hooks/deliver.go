@@ -26,15 +26,9 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 		}
 		return notFound(r)
 	}
-	giveBack, err := c.admit(r, hook)
+	pending, err := c.accept(r, hook)
 	if err != nil {
-		return closeUnread(r, err)
-	}
-	pending, err := c.store(r, hook)
-	if isOutOfMemory(err) {
-		giveBack() // the sender will try again, and pays then
-	}
-	if err != nil {
+		c.countRefusal(hook, err)
 		return closeUnread(r, err)
 	}
 	request.Of(r).Memory.FreeAll() // waiting for the answer needs no memory
@@ -46,6 +40,19 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 		return writeAccepted(w, r)
 	}
 	return writeAnswer(w, answer)
+}
+
+// accept charges a request to a registered hook, and stores it.
+func (c *computer) accept(r *http.Request, hook storage.Hook) (*queue.PendingAnswer, error) {
+	giveBack, err := c.admit(r, hook)
+	if err != nil {
+		return nil, err
+	}
+	pending, err := c.store(r, hook)
+	if isOutOfMemory(err) {
+		giveBack() // the sender will try again, and pays then
+	}
+	return pending, err
 }
 
 // store reads a request and puts it in the queue. The body itself can be freed when this calls

@@ -30,10 +30,11 @@ func (c *computer) next(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	batch, err := c.Queue.Next(r.Context(), poll)
-	if err != nil {
+	register := errors.Is(err, queue.ErrOtherHooks)
+	if err != nil && !register {
 		return err
 	}
-	if err := c.writeBatch(r.Context(), w, batch); err != nil {
+	if err := c.writeBatch(r.Context(), w, batch, register); err != nil {
 		c.Queue.Release(batch)
 		return err
 	}
@@ -55,6 +56,13 @@ func parsePoll(query string) (poll queue.Poll, err error) {
 	poll.Wait = time.Duration(wait) * time.Second
 	if poll.Renew, ok = parseIDList(values.Get("holding")); !ok {
 		return queue.Poll{}, badRequest(fmt.Sprintf("holding must be up to %d ids of deliveries, separated by commas", maxHolding))
+	}
+	if values.Has("registered") {
+		digest, ok := parseHook(values.Get("registered")) // it has the same form
+		if !ok {
+			return queue.Poll{}, badRequest("registered must be a SHA-256 in hex")
+		}
+		poll.Hooks = new(queue.Digest(digest))
 	}
 	return poll, nil
 }
@@ -84,7 +92,7 @@ func parseIDList(list string) (ids []string, ok bool) {
 
 // writeBatch writes {"deliveries":[...]} with one delivery in memory at a time. It returns nil
 // only if everything was sent and the client is still connected.
-func (c *computer) writeBatch(ctx context.Context, w http.ResponseWriter, batch []queue.Leased) error {
+func (c *computer) writeBatch(ctx context.Context, w http.ResponseWriter, batch []queue.Leased, register bool) error {
 	w.Header().Set("Content-Type", "application/json")
 	out := bufio.NewWriterSize(w, 32<<10)
 	out.WriteString(`{"deliveries":[`)
@@ -101,7 +109,11 @@ func (c *computer) writeBatch(ctx context.Context, w http.ResponseWriter, batch 
 			separator = ","
 		}
 	}
-	out.WriteString("]}")
+	out.WriteString("]")
+	if register {
+		out.WriteString(`,"register":true`)
+	}
+	out.WriteString("}")
 	if err := out.Flush(); err != nil {
 		return err
 	}

@@ -9,9 +9,13 @@ import (
 // protocol is the version of the calls under /relay/v1.
 const protocol = 1
 
-// status returns the key that the relay seals for, and how full the queue is.
+// status returns the key that the relay seals for, how full the queue is, and what was turned away.
 func (c *computer) status(w http.ResponseWriter, r *http.Request) error {
 	queued, err := c.Queue.Status(r.Context())
+	if err != nil {
+		return err
+	}
+	refused, err := c.refusals(r.Context())
 	if err != nil {
 		return err
 	}
@@ -21,12 +25,13 @@ func (c *computer) status(w http.ResponseWriter, r *http.Request) error {
 		oldest = &at
 	}
 	return api.JSON(w, http.StatusOK, struct {
-		Protocol int    `json:"protocol"`
-		KeyID    string `json:"keyId"`
-		Depth    int64  `json:"depth"`
-		Bytes    int64  `json:"bytes"`
-		Oldest   *int64 `json:"oldest"`
-		Max      int64  `json:"max"`
-		MaxBytes int64  `json:"maxBytes"`
-	}{protocol, c.Setup.KeyID(), queued.Deliveries, queued.Bytes, oldest, c.Caps.Deliveries, c.Caps.Bytes})
+		Protocol   int        `json:"protocol"`
+		KeyID      string     `json:"keyId"`
+		Depth      int64      `json:"depth"`
+		Bytes      int64      `json:"bytes"`
+		Oldest     *int64     `json:"oldest"`
+		Max        int64      `json:"max"`
+		MaxBytes   int64      `json:"maxBytes"`
+		TurnedAway []refusals `json:"turnedAway"`
+	}{protocol, c.Setup.KeyID(), queued.Deliveries, queued.Bytes, oldest, c.Caps.Deliveries, c.Caps.Bytes, refused})
 }

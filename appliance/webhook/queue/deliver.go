@@ -62,11 +62,11 @@ type PendingAnswer struct {
 }
 
 // expectAnswer returns a PendingAnswer for a delivery. It returns nil if the home computer is
-// not polling, or if too many senders wait already.
+// not connected, or if too many senders wait already.
 func (s *Service) expectAnswer(id string, wait time.Duration) *PendingAnswer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.isEnded || !s.isPolled() || len(s.pending) >= s.maxLive {
+	if s.isEnded || !s.isConnected() || len(s.pending) >= s.maxLive {
 		return nil
 	}
 	a := &PendingAnswer{service: s, id: id, deadline: time.Now().Add(wait), answer: make(chan *webhook.Response, 1)}

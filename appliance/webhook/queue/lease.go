@@ -46,6 +46,19 @@ func (s *Service) markLeased(ids []string) {
 	}
 }
 
+// markReleased undoes markLeased. The caller holds the lock.
+func (s *Service) markReleased(ids []string) {
+	if len(ids) == 0 {
+		return
+	}
+	for _, id := range ids {
+		if answer, ok := s.pending[id]; ok {
+			answer.leased = false
+		}
+	}
+	s.endHopelessWaits()
+}
+
 // releaseTimeout is how long ending leases may take.
 const releaseTimeout = 5 * time.Second
 
@@ -55,10 +68,15 @@ func (s *Service) Release(batch []Leased) {
 	if len(batch) == 0 {
 		return
 	}
-	deliveries := make([]storage.LeasedDelivery, len(batch))
+	deliveries, ids := make([]storage.LeasedDelivery, len(batch)), make([]string, len(batch))
 	for i, leased := range batch {
-		deliveries[i] = leased.LeasedDelivery
+		deliveries[i], ids[i] = leased.LeasedDelivery, leased.ID
 	}
+	// This must come first: once the leases have ended, another poll may mark the deliveries.
+	s.mu.Lock()
+	s.markReleased(ids)
+	s.mu.Unlock()
+	s.tell(news{Released: ids})
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout) // that of the request has ended
 	defer cancel()
 	if s.registry.Release(ctx, deliveries) == nil {

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 )
@@ -15,13 +16,15 @@ type Poll struct {
 	Max   int           // deliveries, up to MaxBatch; with 0, Next only renews leases
 	Wait  time.Duration // for the first delivery
 	Renew []string      // ids of deliveries with leases to renew
+	Hooks *Digest       // of the hooks that the home computer has registered; nil if it does not say
 }
 
 // Next leases the oldest deliveries that are free, each to one caller. It waits for the first,
 // and returns an empty batch when the wait is over or the Service ends. The caller must
 // Release deliveries that do not reach the home computer.
 //
-// Next returns the error of ctx if that ends, or an error of the Registry.
+// If Poll.Hooks is not the digest of the registered hooks, Next stops waiting, and returns ErrOtherHooks together
+// with the batch, which may be empty. Otherwise it returns the error of ctx if that ends, or an error of the Registry.
 func (s *Service) Next(ctx context.Context, poll Poll) ([]Leased, error) {
 	if len(poll.Renew) > 0 {
 		if err := s.registry.Renew(ctx, poll.Renew, LeaseTime); err != nil {
@@ -29,21 +32,33 @@ func (s *Service) Next(ctx context.Context, poll Poll) ([]Leased, error) {
 		}
 	}
 	if poll.Max <= 0 {
-		return nil, nil
+		return nil, s.checkHooks(ctx, poll.Hooks)
 	}
 	// This must come before the first look, or a delivery between the two wakes no poller.
 	p := s.addPoller()
 	if p == nil {
 		return nil, nil
 	}
-	defer s.removePoller(p)
+	again := false
+	defer func() { s.removePoller(p, again) }()
+	batch, err := s.await(ctx, p, poll)
+	// A caller that does not wait for deliveries fetches what there is, and leaves.
+	again = poll.Wait > 0 && ctx.Err() == nil && (err == nil || errors.Is(err, ErrOtherHooks))
+	return batch, err
+}
+
+// await looks for deliveries until there are some, or the poll is over.
+func (s *Service) await(ctx context.Context, p *poller, poll Poll) ([]Leased, error) {
 	timeout := time.NewTimer(poll.Wait)
 	defer timeout.Stop()
 	look := time.NewTicker(lookInterval)
 	defer look.Stop()
 	for {
-		s.tell(news{Polls: &polls{s.name, true}})
+		s.tell(news{Polls: &polls{Relay: s.name, Open: true}})
 		batch, err := s.lease(ctx, min(poll.Max, MaxBatch))
+		if err == nil {
+			err = s.checkHooks(ctx, poll.Hooks)
+		}
 		if len(batch) > 0 || err != nil {
 			return batch, err
 		}
@@ -85,8 +100,9 @@ func (s *Service) addPoller() *poller {
 }
 
 // removePoller removes p and passes on a signal that p may not have followed. After the last
-// poller, senders stop waiting unless the home computer has their deliveries.
-func (s *Service) removePoller(p *poller) {
+// poller, senders stop waiting unless the home computer has their deliveries, or polls again in time.
+// again says whether that is expected.
+func (s *Service) removePoller(p *poller, again bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if i := slices.Index(s.pollers, p); i >= 0 {
@@ -94,21 +110,9 @@ func (s *Service) removePoller(p *poller) {
 	}
 	s.wakePoller()
 	if len(s.pollers) == 0 {
-		s.tell(news{Polls: &polls{s.name, false}})
-		s.endHopelessWaits()
-	}
-}
-
-// endHopelessWaits ends the waits for answers to deliveries that the home computer does not have, unless it is
-// polling. The caller holds the lock.
-func (s *Service) endHopelessWaits() {
-	if s.isPolled() {
-		return
-	}
-	for id, answer := range s.pending {
-		if !answer.leased {
-			s.answer(id, nil)
-		}
+		ended := polls{Relay: s.name, Again: again}
+		s.tell(news{Polls: &ended})
+		s.notePolls(ended)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
@@ -34,16 +35,18 @@ type Service struct {
 	sealer   Sealer
 	maxLive  int
 	maxPolls int
-	peers    Peers         // nil for a single relay
-	topic    string        // for peers
-	name     string        // of this relay, for the others
-	ended    chan struct{} // closed by End
+	peers    Peers                       // nil for a single relay
+	topic    string                      // for peers
+	name     string                      // of this relay, for the others
+	ended    chan struct{}               // closed by End
+	digest   atomic.Pointer[knownDigest] // nil if the hooks must be read
 
-	mu      sync.Mutex                // guards the rest; never held while sealing, reading or writing
-	pending map[string]*PendingAnswer // by delivery
-	pollers []*poller                 // in the order in which they came
-	polled  map[string]time.Time      // until when the polls of other relays count, by relay
-	isEnded bool
+	mu         sync.Mutex                // guards the rest; never held while sealing, reading or writing
+	pending    map[string]*PendingAnswer // by delivery
+	pollers    []*poller                 // in the order in which they came
+	polled     map[string]time.Time      // until when the home computer counts as connected without a poll here, by relay
+	disconnect *time.Timer               // fires at the last of those times; nil before the first
+	isEnded    bool
 }
 
 // Open returns a Service with the hooks that are registered in the store.
@@ -94,6 +97,7 @@ func (s *Service) Register(ctx context.Context, registrations []Registration) er
 	if err := s.registry.Register(ctx, hooks); err != nil {
 		return err
 	}
+	s.digest.Store(nil)
 	s.announce()
 	return nil
 }
@@ -132,5 +136,8 @@ func (s *Service) End() {
 	if !s.isEnded {
 		s.isEnded = true
 		close(s.ended)
+	}
+	if s.disconnect != nil {
+		s.disconnect.Stop()
 	}
 }
