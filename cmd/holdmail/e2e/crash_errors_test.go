@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
 )
 
 // TestDiskErrorAtEachStepOfACommit makes one operation of a commit fail. The relay says so, opens its
@@ -17,17 +19,17 @@ func TestDiskErrorAtEachStepOfACommit(t *testing.T) {
 	t.Parallel()
 	for _, step := range []struct {
 		name string
-		fail operation
+		fail faultdisk.Operation
 		n    int
 	}{
-		{"the first page", writing, 1},
-		{"the last page", writing, 4},
-		{"the sync of the pages", syncing, 1},
-		{"the sync of the meta page", syncing, 2},
+		{"the first page", faultdisk.Write, 1},
+		{"the last page", faultdisk.Write, 4},
+		{"the sync of the pages", faultdisk.Sync, 1},
+		{"the sync of the meta page", faultdisk.Sync, 2},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			t.Parallel()
-			folder := newFailingFolder(t)
+			folder := faultdisk.NewFolder(t)
 			c := newDiskRelay(t, folder.Dir)
 			for range 20 {
 				c.mustDeposit(t, 800)
@@ -37,7 +39,7 @@ func TestDiskErrorAtEachStepOfACommit(t *testing.T) {
 				t.Fatal(err)
 			}
 			live := challenge(t, c.relay)
-			folder.failOnce(step.fail, step.n)
+			folder.FailOnce(step.fail, step.n)
 			c.mustFail(t)
 			c.mustDeposit(t, 800)
 			if _, err := c.relay.fetchWith(c.wallets[0], live); err != nil {
@@ -56,17 +58,17 @@ func TestDiskErrorAtEachStepOfACommit(t *testing.T) {
 // disk is back, and then goes on by itself.
 func TestDiskFailsForAWhile(t *testing.T) {
 	t.Parallel()
-	folder := newFailingFolder(t)
+	folder := faultdisk.NewFolder(t)
 	c := newDiskRelay(t, folder.Dir)
 	for range 20 {
 		c.mustDeposit(t, 800)
 		c.mustDeposit(t, 64<<10)
 	}
-	folder.fail(func(o operation) bool { return o != reading })
+	folder.Fail(func(o faultdisk.Operation) bool { return o != faultdisk.Read })
 	c.mustFail(t)
 	c.audit(t) // the mail can still be read
-	folder.fail(func(operation) bool { return true })
-	folder.forget(t)
+	folder.Fail(func(faultdisk.Operation) bool { return true })
+	folder.Forget(t)
 	for _, w := range c.wallets {
 		if ms, err := c.relay.fetch(w); err == nil {
 			t.Errorf("%d messages were read from a disk that does not answer", len(ms))
@@ -74,7 +76,7 @@ func TestDiskFailsForAWhile(t *testing.T) {
 	}
 	c.mustFail(t)
 	c.mustBeUnhealthy(t)
-	folder.repair()
+	folder.Repair()
 	c.relay.await(t, http.StatusOK)
 	c.mustDeposit(t, 800)
 	c.audit(t)
@@ -86,12 +88,12 @@ func TestDiskFailsForAWhile(t *testing.T) {
 // space, still removes mail, and goes on when the file can grow.
 func TestFileCannotGrow(t *testing.T) {
 	t.Parallel()
-	folder := newFailingFolder(t)
+	folder := faultdisk.NewFolder(t)
 	c := newDiskRelay(t, folder.Dir)
-	folder.fail(func(o operation) bool { return o == growing })
+	folder.Fail(func(o faultdisk.Operation) bool { return o == faultdisk.Grow })
 	c.depositUntilRefused(t, 64<<10)
 	c.acknowledge(t, 5)
-	folder.repair()
+	folder.Repair()
 	for range 10 {
 		c.mustDeposit(t, 64<<10)
 	}

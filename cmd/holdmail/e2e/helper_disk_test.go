@@ -4,16 +4,14 @@ package e2e
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
 )
 
 // fill appends to the file at path until its disk has no free byte.
@@ -55,32 +53,13 @@ func mountExt4(t testing.TB) string {
 		t.Fatal(err)
 	}
 	command(t, "mkfs.ext4", "-q", "-m", "0", image)
-	return mount(t, "-o", "loop", image)
+	return faultdisk.Mount(t, "-o", "loop", image)
 }
 
 // mountTmpfs mounts a tmpfs of 64 MiB and returns its folder.
 func mountTmpfs(t testing.TB) string {
 	t.Helper()
-	return mount(t, "-t", "tmpfs", "-o", "size=64m", "tmpfs")
-}
-
-// mount runs mount with args and a new folder, and unmounts it when the test ends.
-func mount(t testing.TB, args ...string) string {
-	t.Helper()
-	dir := t.TempDir()
-	command(t, "mount", append(args, dir)...)
-	t.Cleanup(func() { unmount(t, dir) })
-	return dir
-}
-
-// unmount waits until the disk is free: the kernel closes the files of a process, and releases a loop device, a
-// little later.
-func unmount(t testing.TB, dir string) {
-	t.Helper()
-	eventually(t, time.Minute, func() (bool, string) {
-		err := unix.Unmount(dir, 0)
-		return err == nil, fmt.Sprintf("unmounting %s: %v", dir, err)
-	})
+	return faultdisk.Mount(t, "-t", "tmpfs", "-o", "size=64m", "tmpfs")
 }
 
 func command(t testing.TB, name string, args ...string) {

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
 )
 
 // newMachine returns a command that runs a script as the first process of a machine with its own mounts and processes.
@@ -34,7 +36,7 @@ func shareMounts() error {
 func TestAMachineDoesNotKeepADiskBusy(t *testing.T) {
 	t.Parallel()
 	failures := try(t, func(disk testing.TB) {
-		newRecordedDisk(disk)
+		faultdisk.NewRecorded(disk)
 		machine := newMachine(t, "echo started; exec sleep infinity")
 		out, err := machine.StdoutPipe()
 		if err == nil {

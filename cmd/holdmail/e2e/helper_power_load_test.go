@@ -17,12 +17,14 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
 )
 
 // poweredRelay is a relay on a recorded disk, with everything that its clients know.
 type poweredRelay struct {
 	*relay
-	disk     *recordedDisk
+	disk     *faultdisk.Recorded
 	history  *history
 	settings []string
 	token    string // of the home computer
@@ -44,8 +46,8 @@ type spentChallenge struct {
 // newPoweredRelay returns a relay that is not started yet. Its binary is at program.
 func newPoweredRelay(t testing.TB, program string) *poweredRelay {
 	t.Helper()
-	p := &poweredRelay{disk: newRecordedDisk(t), brief: newWallet(t), backedUp: never}
-	p.history = newHistory(p.disk.now)
+	p := &poweredRelay{disk: faultdisk.NewRecorded(t), brief: newWallet(t), backedUp: never}
+	p.history = newHistory(p.disk.Now)
 	owners := "*\n"
 	for range 4 {
 		w := newWallet(t)
@@ -74,7 +76,7 @@ func (p *poweredRelay) live(t testing.TB, written int) {
 	t.Helper()
 	hasWritten := func(bytes int) func() (int, string) {
 		return func() (int, string) {
-			size := p.disk.size()
+			size := p.disk.Written()
 			return bytes - size, fmt.Sprintf("%d bytes were written", size)
 		}
 	}
@@ -84,13 +86,13 @@ func (p *poweredRelay) live(t testing.TB, written int) {
 	saved := challenge(t, p.relay)
 	p.stop(t)
 	command(t, "truncate", "--size", "+100M", filepath.Join(p.Dir, "holdmail.db")) // free space, as after a flood
-	p.compaction.sent = p.disk.now()
+	p.compaction.sent = p.disk.Now()
 	p.start(t)
 	p.spend(t, saved)
 	p.load(t, func() (int, string) {
 		return 1 - strings.Count(p.log.String(), "gave the free space in the file of the store back"), "the file is not compacted"
 	})
-	p.compaction.answered = p.disk.now()
+	p.compaction.answered = p.disk.Now()
 	p.load(t, hasWritten(written))
 	p.kill(t)
 }
@@ -101,14 +103,14 @@ func (p *poweredRelay) spend(t testing.TB, challenge string) {
 	if _, err := p.fetchWith(p.wallets[0], challenge); err != nil {
 		t.Fatalf("fetching: %v\n%s", err, p.log)
 	}
-	p.spent = append(p.spent, spentChallenge{challenge, p.disk.now()})
+	p.spent = append(p.spent, spentChallenge{challenge, p.disk.Now()})
 }
 
 // load uses the relay until no work is left.
 func (p *poweredRelay) load(t testing.TB, work func() (left int, reason string)) {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
-	seed := uint64(p.disk.now())
+	seed := uint64(p.disk.Now())
 	var clients sync.WaitGroup
 	for n, client := range []func(*rand.Rand) error{
 		p.send, p.send, p.send, p.collect, p.sendBriefly, p.sendWebhook, p.collectWebhooks, p.backUp,
@@ -199,7 +201,7 @@ func (p *poweredRelay) backUp(*rand.Rand) error {
 	if out, err := p.command("backup", "--keep", "2", p.backups()).CombinedOutput(); err != nil {
 		return fmt.Errorf("backup: %w\n%s", err, out)
 	}
-	p.backedUp = min(p.backedUp, p.disk.now())
+	p.backedUp = min(p.backedUp, p.disk.Now())
 	return nil
 }
 

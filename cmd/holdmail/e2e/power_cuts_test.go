@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
 )
 
 // TestPowerCuts cuts the power of a relay under load. The disk then has all that was written before
@@ -38,23 +40,23 @@ func powerCuts(t *testing.T, seed uint64, n int) {
 		p := newPoweredRelay(t, binary)
 		p.live(t, 48<<20)
 		rnd := rand.New(rand.NewPCG(seed, 0))
-		c := newCutter(p.disk)
+		c := faultdisk.NewCutter(p.disk)
 		var checks errgroup.Group
 		checks.SetLimit(4)
 		for _, at := range slices.Sorted(slices.Values(slices.Concat(
-			c.moments(rnd, n-n/4, 0, len(c.record)),
-			c.moments(rnd, n/4, p.compaction.sent, p.compaction.answered),
+			c.Moments(rnd, n-n/4, 0, c.End()),
+			c.Moments(rnd, n/4, p.compaction.sent, p.compaction.answered),
 		))) {
-			content := c.cut(at, rnd)
+			content := c.Cut(at, rnd)
 			checks.Go(func() error {
 				for _, f := range try(t, func(t testing.TB) { p.checkAfter(t, at, content) }) {
-					t.Errorf("after a power cut at %d of %d: %s", at, len(c.record), f)
+					t.Errorf("after a power cut at %d of %d: %s", at, c.End(), f)
 				}
 				return nil
 			})
 		}
 		checks.Wait()
-		t.Logf("%d power cuts among %d writes and flushes; %d messages and webhooks", n, len(c.record), len(p.history.items))
+		t.Logf("%d power cuts among %d writes and flushes; %d messages and webhooks", n, c.End(), len(p.history.items))
 	})
 	if len(failures) > 0 {
 		t.Fatal(strings.Join(failures, "\n"))
@@ -63,11 +65,11 @@ func powerCuts(t *testing.T, seed uint64, n int) {
 
 // checkAfter starts the relay on what a power cut has left of its disk, and compares it with what its
 // clients know.
-func (p *poweredRelay) checkAfter(t testing.TB, cut int, content diskContent) {
+func (p *poweredRelay) checkAfter(t testing.TB, cut int, content faultdisk.Content) {
 	t.Helper()
 	after := *p
 	after.relay = newRelay(t, p.settings...)
-	after.Dir = filepath.Join(content.mount(t), "data")
+	after.Dir = filepath.Join(content.Mount(t), "data")
 	after.checkBackups(t, cut)
 	after.start(t)
 	for _, c := range p.spent {

@@ -13,6 +13,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
 )
 
 // TestPowerCutsLeaveWholeFiles cuts the power while commands write keys, lists and mail, and while the
@@ -75,7 +77,7 @@ func TestPowerCutsLeaveURLsForNotifications(t *testing.T) {
 
 // workshop is a recorded disk on which commands run one after the other.
 type workshop struct {
-	disk       *recordedDisk
+	disk       *faultdisk.Recorded
 	home, data string // folders on the disk
 	tools      string // a folder with programs that replace those of the system
 	owner      wallet
@@ -93,7 +95,7 @@ type diskState struct {
 
 func newWorkshop(t testing.TB) *workshop {
 	t.Helper()
-	d := newRecordedDisk(t)
+	d := faultdisk.NewRecorded(t)
 	w := &workshop{disk: d, home: filepath.Join(d.Dir, "home"), data: filepath.Join(d.Dir, "data"), tools: t.TempDir(), owner: newWallet(t)}
 	w.states = []diskState{{}}
 	w.changing = regexp.MustCompile(`\.new|\.incomplete|/\.local/share/|/lost\+found`) // unfinished, or nobody misses them
@@ -119,7 +121,7 @@ func (w *workshop) run(t testing.TB, name string, args ...string) {
 // finish records that a command has finished, and what the disk has now.
 func (w *workshop) finish(t testing.TB, command ...string) {
 	t.Helper()
-	at := w.disk.now()
+	at := w.disk.Now()
 	copied := filepath.Join(t.TempDir(), "copy")
 	mustRun(t, exec.Command("cp", "-r", w.disk.Dir, copied)) // this process must never wait for the disk that it serves
 	w.states = append(w.states, diskState{command, at, readTree(t, copied)})
@@ -164,20 +166,20 @@ func (w *workshop) release(t testing.TB, version string) string {
 func (w *workshop) cutPower(t *testing.T, n int) {
 	t.Helper()
 	rnd := rand.New(rand.NewPCG(1, 2))
-	c := newCutter(w.disk)
-	for _, at := range c.moments(rnd, n, w.states[2].at, len(c.record)) {
-		content := c.cut(at, rnd)
+	c := faultdisk.NewCutter(w.disk)
+	for _, at := range c.Moments(rnd, n, w.states[2].at, c.End()) {
+		content := c.Cut(at, rnd)
 		for _, f := range try(t, func(t testing.TB) { w.checkAfter(t, at, content) }) {
-			t.Errorf("after a power cut at %d of %d: %s", at, len(c.record), f)
+			t.Errorf("after a power cut at %d of %d: %s", at, c.End(), f)
 		}
 	}
 }
 
 // checkAfter compares the files that a power cut has left with those before and after the command that
 // was running.
-func (w *workshop) checkAfter(t testing.TB, cut int, content diskContent) {
+func (w *workshop) checkAfter(t testing.TB, cut int, content faultdisk.Content) {
 	t.Helper()
-	left := readTree(t, content.mount(t))
+	left := readTree(t, content.Mount(t))
 	before, after := w.states[0], w.states[0]
 	for _, after = range w.states {
 		if after.at > cut {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -17,7 +18,7 @@ import (
 func TestPowerCutsDuringAMigration(t *testing.T) {
 	t.Parallel()
 	const messages = 1_600 // are removed in four steps
-	m := &redisToDisk{disk: newRecordedDisk(t), server: startRedis(t, "--appendonly", "no"), owner: newWallet(t)}
+	m := &redisToDisk{disk: faultdisk.NewRecorded(t), server: startRedis(t, "--appendonly", "no"), owner: newWallet(t)}
 	for n := range messages {
 		packed := envelope(600+n%10*500, fmt.Sprint("envelope ", n), m.owner)
 		fileAsReference(t, m.server, m.owner, packed)
@@ -35,7 +36,7 @@ func TestPowerCutsDuringAMigration(t *testing.T) {
 		keys, _ := m.server.Do(t, "DBSIZE").(int64)
 		return keys < messages, "the server still has all mail"
 	})
-	removing := m.disk.now()
+	removing := m.disk.Now()
 	remove.Process.Kill()
 	remove.Wait()
 	t.Logf("%v keys are left at the server", m.server.Do(t, "DBSIZE"))
@@ -44,7 +45,7 @@ func TestPowerCutsDuringAMigration(t *testing.T) {
 
 // redisToDisk is a migration from a Redis server to a recorded disk.
 type redisToDisk struct {
-	disk   *recordedDisk
+	disk   *faultdisk.Recorded
 	server *redistest.Server
 	owner  wallet
 	want   []string // the envelopes
@@ -54,19 +55,19 @@ type redisToDisk struct {
 func (m *redisToDisk) cutPower(t *testing.T, n, from int) {
 	t.Helper()
 	rnd := rand.New(rand.NewPCG(uint64(from), 0))
-	c := newCutter(m.disk)
-	for _, at := range c.moments(rnd, n, from, len(c.record)) {
-		content := c.cut(at, rnd)
+	c := faultdisk.NewCutter(m.disk)
+	for _, at := range c.Moments(rnd, n, from, c.End()) {
+		content := c.Cut(at, rnd)
 		for _, f := range try(t, func(t testing.TB) { m.checkAfter(t, content) }) {
-			t.Errorf("after a power cut at %d of %d: %s", at, len(c.record), f)
+			t.Errorf("after a power cut at %d of %d: %s", at, c.End(), f)
 		}
 	}
 }
 
-func (m *redisToDisk) checkAfter(t testing.TB, content diskContent) {
+func (m *redisToDisk) checkAfter(t testing.TB, content faultdisk.Content) {
 	t.Helper()
 	r := newRelay(t)
-	r.Dir = filepath.Join(content.mount(t), "data")
+	r.Dir = filepath.Join(content.Mount(t), "data")
 	mustRun(t, r.command("migrate", "--from", m.server.URL, "--to", r.Dir))
 	if totals := checkRecount(t, r); totals.Messages != int64(len(m.want)) {
 		t.Errorf("the file has %d messages; want %d", totals.Messages, len(m.want))

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
 )
 
 // TestPowerCutsFindAMissingSync removes one of the two syncs of a commit from the relay. The check of
@@ -21,10 +23,10 @@ func TestPowerCutsFindAMissingSync(t *testing.T) {
 			p := newPoweredRelay(t, buildWithoutSync(t, n))
 			p.live(t, 8<<20)
 			rnd := rand.New(rand.NewPCG(1, uint64(n)))
-			c := newCutter(p.disk)
+			c := faultdisk.NewCutter(p.disk)
 			const cuts = 100
-			for i, at := range c.moments(rnd, cuts, 0, len(c.record)) {
-				content := c.cut(at, rnd)
+			for i, at := range c.Moments(rnd, cuts, 0, c.End()) {
+				content := c.Cut(at, rnd)
 				if failures := try(t, func(t testing.TB) { p.checkAfter(t, at, content) }); len(failures) > 0 {
 					t.Logf("found by power cut %d: %.300s", i+1, failures[0])
 					return

@@ -1,6 +1,6 @@
 //go:build slow
 
-package e2e
+package faultdisk
 
 import (
 	"io"
@@ -9,16 +9,16 @@ import (
 	"testing"
 )
 
-// diskContent is what a disk has, in blocks. A block that is nil has only zeros. Blocks never change, so
+// Content is what a disk has, in blocks. A block that is nil has only zeros. Blocks never change, so
 // copies of a disk share them.
-type diskContent []*diskBlock
+type Content []*diskBlock
 
 const blockBytes = 4096
 
 type diskBlock [blockBytes]byte
 
 // readImage returns the content of a file, whose size must be a multiple of blockBytes.
-func readImage(t testing.TB, path string) (c diskContent) {
+func readImage(t testing.TB, path string) (c Content) {
 	t.Helper()
 	f, err := os.Open(path)
 	if err != nil {
@@ -39,9 +39,9 @@ func readImage(t testing.TB, path string) (c diskContent) {
 	}
 }
 
-func (c diskContent) size() int64 { return int64(len(c)) * blockBytes }
+func (c Content) size() int64 { return int64(len(c)) * blockBytes }
 
-func (c diskContent) write(data []byte, at int64) {
+func (c Content) write(data []byte, at int64) {
 	for len(data) > 0 {
 		changed := new(diskBlock)
 		if old := c[at/blockBytes]; old != nil {
@@ -53,7 +53,7 @@ func (c diskContent) write(data []byte, at int64) {
 	}
 }
 
-func (c diskContent) read(to []byte, at int64) int {
+func (c Content) read(to []byte, at int64) int {
 	to = to[:min(int64(len(to)), c.size()-at)]
 	for done := 0; done < len(to); {
 		b := c[(at+int64(done))/blockBytes]
@@ -65,11 +65,11 @@ func (c diskContent) read(to []byte, at int64) int {
 	return len(to)
 }
 
-// mount mounts a copy of the disk until the test ends, and returns the folder. The copy is in memory, where a
+// Mount mounts a copy of the disk until the test ends, and returns the folder. The copy is in memory, where a
 // flush takes no time.
-func (c diskContent) mount(t testing.TB) string {
+func (c Content) Mount(t testing.TB) string {
 	t.Helper()
-	image := filepath.Join(mount(t, "-t", "tmpfs", "-o", "size=1g", "tmpfs"), "disk")
+	image := filepath.Join(Mount(t, "-t", "tmpfs", "-o", "size=1g", "tmpfs"), "disk")
 	f, err := os.Create(image)
 	if err != nil {
 		t.Fatal(err)
@@ -86,5 +86,5 @@ func (c diskContent) mount(t testing.TB) string {
 			t.Fatal(err)
 		}
 	}
-	return mount(t, "-o", "loop", image)
+	return Mount(t, "-o", "loop", image)
 }

@@ -1,6 +1,6 @@
 //go:build slow
 
-package e2e
+package faultdisk
 
 import (
 	"context"
@@ -12,33 +12,37 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/poll"
 )
 
-// operation is what a failing folder can refuse.
-type operation string
+// Operation is what a failing folder can refuse.
+type Operation string
 
+// The operations on a file.
 const (
-	writing operation = "write"
-	syncing operation = "sync"
-	growing operation = "grow"
-	reading operation = "read"
+	Write Operation = "write"
+	Sync  Operation = "sync"
+	Grow  Operation = "grow"
+	Read  Operation = "read"
 )
 
-// failingFolder is a folder on a FUSE file system whose operations fail with an I/O error when a test
+// Folder is a folder on a FUSE file system whose operations fail with an I/O error when a test
 // wants it.
-type failingFolder struct {
+type Folder struct {
 	Dir   string
 	Below string // where its files really are; this process must not map those in Dir, because it serves them
 
 	mu    sync.Mutex // guards the fields below
-	fails func(operation) bool
+	fails func(Operation) bool
 	files []*fs.Inode // that were opened
 }
 
-func newFailingFolder(t testing.TB) *failingFolder {
+// NewFolder mounts a folder that works, until the test ends.
+func NewFolder(t testing.TB) *Folder {
 	t.Helper()
-	f := &failingFolder{Dir: t.TempDir(), Below: t.TempDir()}
-	f.repair()
+	f := &Folder{Dir: t.TempDir(), Below: t.TempDir()}
+	f.Repair()
 	root := &fs.LoopbackRoot{Path: f.Below}
 	node := &failingNode{&fs.LoopbackNode{RootData: root}, f}
 	root.RootNode = node
@@ -47,7 +51,7 @@ func newFailingFolder(t testing.TB) *failingFolder {
 		t.Fatalf("mounting a FUSE file system, which needs root and /dev/fuse: %v", err)
 	}
 	t.Cleanup(func() {
-		eventually(t, time.Minute, func() (bool, string) { // the kernel closes the files of a process a little later
+		poll.Until(t, time.Minute, func() (bool, string) { // the kernel closes the files of a process a little later
 			err := server.Unmount()
 			return err == nil, fmt.Sprint("unmounting: ", err)
 		})
@@ -55,16 +59,16 @@ func newFailingFolder(t testing.TB) *failingFolder {
 	return f
 }
 
-// fail makes each operation fail for which fails returns true, until repair is called.
-func (f *failingFolder) fail(fails func(operation) bool) {
+// Fail makes each operation fail for which fails returns true, until Repair is called.
+func (f *Folder) Fail(fails func(Operation) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fails = fails
 }
 
-// failOnce makes the n-th operation of a kind fail, from 1.
-func (f *failingFolder) failOnce(o operation, n int) {
-	f.fail(func(next operation) bool {
+// FailOnce makes the n-th operation of a kind fail, from 1.
+func (f *Folder) FailOnce(o Operation, n int) {
+	f.Fail(func(next Operation) bool {
 		if next == o {
 			n--
 		}
@@ -72,9 +76,10 @@ func (f *failingFolder) failOnce(o operation, n int) {
 	})
 }
 
-func (f *failingFolder) repair() { f.fail(func(operation) bool { return false }) }
+// Repair makes all operations work again.
+func (f *Folder) Repair() { f.Fail(func(Operation) bool { return false }) }
 
-func (f *failingFolder) check(o operation) syscall.Errno {
+func (f *Folder) check(o Operation) syscall.Errno {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fails(o) {
@@ -83,8 +88,8 @@ func (f *failingFolder) check(o operation) syscall.Errno {
 	return 0
 }
 
-// forget makes the kernel forget what it has cached of the files, even of mapped pages.
-func (f *failingFolder) forget(t testing.TB) {
+// Forget makes the kernel forget what it has cached of the files, even of mapped pages.
+func (f *Folder) Forget(t testing.TB) {
 	t.Helper()
 	f.mu.Lock()
 	files := f.files
@@ -98,7 +103,7 @@ func (f *failingFolder) forget(t testing.TB) {
 
 type failingNode struct {
 	*fs.LoopbackNode
-	folder *failingFolder
+	folder *Folder
 }
 
 // WrapChild makes the operations of all files in the folder fail too.
@@ -127,35 +132,35 @@ func (n *failingNode) Create(ctx context.Context, name string, flags, mode uint3
 
 type failingFile struct {
 	*fs.LoopbackFile
-	folder *failingFolder
+	folder *Folder
 }
 
 // PassthroughFd keeps the kernel from using the file below.
 func (f *failingFile) PassthroughFd() (int, bool) { return 0, false }
 
 func (f *failingFile) Read(ctx context.Context, to []byte, at int64) (fuse.ReadResult, syscall.Errno) {
-	if errno := f.folder.check(reading); errno != 0 {
+	if errno := f.folder.check(Read); errno != 0 {
 		return nil, errno
 	}
 	return f.LoopbackFile.Read(ctx, to, at)
 }
 
 func (f *failingFile) Write(ctx context.Context, data []byte, at int64) (uint32, syscall.Errno) {
-	if errno := f.folder.check(writing); errno != 0 {
+	if errno := f.folder.check(Write); errno != 0 {
 		return 0, errno
 	}
 	return f.LoopbackFile.Write(ctx, data, at)
 }
 
 func (f *failingFile) Fsync(ctx context.Context, flags uint32) syscall.Errno {
-	if errno := f.folder.check(syncing); errno != 0 {
+	if errno := f.folder.check(Sync); errno != 0 {
 		return errno
 	}
 	return f.LoopbackFile.Fsync(ctx, flags)
 }
 
 func (f *failingFile) Allocate(ctx context.Context, at, size uint64, mode uint32) syscall.Errno {
-	if errno := f.folder.check(growing); errno != 0 {
+	if errno := f.folder.check(Grow); errno != 0 {
 		return errno
 	}
 	return f.LoopbackFile.Allocate(ctx, at, size, mode)

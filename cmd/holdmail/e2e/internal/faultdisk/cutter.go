@@ -1,28 +1,32 @@
 //go:build slow
 
-package e2e
+package faultdisk
 
 import (
 	"math/rand/v2"
 	"slices"
 )
 
-// cutter makes what power cuts would have left on a recorded disk.
-type cutter struct {
+// Cutter makes what power cuts would have left on a recorded disk.
+type Cutter struct {
 	record  []diskWrite
-	durable diskContent // as of the last flush before the cut
-	next    int         // the first entry of record that is not in durable
+	durable Content // as of the last flush before the cut
+	next    int     // the first entry of record that is not in durable
 }
 
-func newCutter(d *recordedDisk) *cutter {
+// NewCutter returns a Cutter for what d has recorded so far.
+func NewCutter(d *Recorded) *Cutter {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return &cutter{record: slices.Clone(d.record), durable: slices.Clone(d.first)}
+	return &Cutter{record: slices.Clone(d.record), durable: slices.Clone(d.first)}
 }
 
-// moments returns n positions between two others of the record, in ascending order. Every second one is just
+// End returns the last position of the record.
+func (c *Cutter) End() int { return len(c.record) }
+
+// Moments returns n positions between two others of the record, in ascending order. Every second one is just
 // before a flush, where the disk can lose most.
-func (c *cutter) moments(rnd *rand.Rand, n, from, to int) []int {
+func (c *Cutter) Moments(rnd *rand.Rand, n, from, to int) []int {
 	at := make([]int, n)
 	for i := range at {
 		at[i] = from + rnd.IntN(to-from+1)
@@ -34,10 +38,10 @@ func (c *cutter) moments(rnd *rand.Rand, n, from, to int) []int {
 	return at
 }
 
-// cut returns the content of the disk after a power cut at a position of the record. The disk has all
+// Cut returns the content of the disk after a power cut at a position of the record. The disk has all
 // that was written before the last flush, and some sectors of what was written since. The position
 // must not be lower than in the last call.
-func (c *cutter) cut(at int, rnd *rand.Rand) diskContent {
+func (c *Cutter) Cut(at int, rnd *rand.Rand) Content {
 	for i := at - 1; i >= c.next; i-- {
 		if c.record[i].isFlush() {
 			for _, w := range c.record[c.next:i] {
@@ -61,7 +65,7 @@ const (
 )
 
 // writeSome writes the sectors that survive.
-func (w diskWrite) writeSome(content diskContent, survives func() bool) {
+func (w diskWrite) writeSome(content Content, survives func() bool) {
 	for done := 0; done < len(w.data); {
 		at := w.at + int64(done)
 		size := min(max(sectorBytes, superblockBytes-int(at)), len(w.data)-done)

@@ -1,6 +1,6 @@
 //go:build slow
 
-package e2e
+package faultdisk
 
 import (
 	"context"
@@ -16,16 +16,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// recordedDisk is a disk that records what is written to it, and when the system
+// Recorded is a disk that records what is written to it, and when the system
 // flushes its cache. From this record a test makes what a power cut would have left
 // at any moment. The disk is a FUSE file under a loop device.
-type recordedDisk struct {
+type Recorded struct {
 	Dir string // where the disk is mounted
 
-	first diskContent // before the first write
+	first Content // before the first write
 
 	mu      sync.Mutex // guards the rest
-	content diskContent
+	content Content
 	record  []diskWrite
 	written int // bytes in record
 }
@@ -36,16 +36,16 @@ type diskWrite struct {
 	data []byte
 }
 
-// newRecordedDisk mounts a disk with a new ext4. Both exist until the test ends.
-func newRecordedDisk(t testing.TB) *recordedDisk {
+// NewRecorded mounts a disk with a new ext4. Both exist until the test ends.
+func NewRecorded(t testing.TB) *Recorded {
 	t.Helper()
 	folder := t.TempDir()
 	image := filepath.Join(t.TempDir(), "ext4")
 	command(t, "mkfs.ext4", "-q", "-b", "4096", "-m", "0", "-J", "size=4", "-E", "lazy_itable_init=0,lazy_journal_init=0", image, "256m")
 	content := readImage(t, image)
-	d := &recordedDisk{first: content, content: slices.Clone(content)}
+	d := &Recorded{first: content, content: slices.Clone(content)}
 	serveFUSE(t, folder, &diskFolder{disk: &diskFile{disk: d}})
-	d.Dir = mount(t, "-o", "loop", filepath.Join(folder, diskName))
+	d.Dir = Mount(t, "-o", "loop", filepath.Join(folder, diskName))
 	return d
 }
 
@@ -72,15 +72,15 @@ func serveFUSE(t testing.TB, folder string, root fs.InodeEmbedder) {
 	})
 }
 
-// now returns the number of writes and flushes so far.
-func (d *recordedDisk) now() int {
+// Now returns the number of writes and flushes so far.
+func (d *Recorded) Now() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.record)
 }
 
-// size returns how many bytes were written.
-func (d *recordedDisk) size() int {
+// Written returns how many bytes were written.
+func (d *Recorded) Written() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.written
@@ -101,7 +101,7 @@ func (f *diskFolder) OnAdd(ctx context.Context) {
 // diskFile is the file under the loop device.
 type diskFile struct {
 	fs.Inode
-	disk *recordedDisk
+	disk *Recorded
 }
 
 func (f *diskFile) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
