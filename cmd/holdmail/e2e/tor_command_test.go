@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/tornet"
 )
 
 // One run of "holdmail tor --write" creates an onion service and checks that it
@@ -43,15 +45,15 @@ func TestTorCommandMakesTheRelayReachable(t *testing.T) {
 		text, err := os.ReadFile(file)
 		return err == nil && strings.Contains(string(text), "HiddenServiceDir "+service), out.String()
 	})
-	node, err := runTorFile(file)
+	node, err := tornet.RunFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(node.stop)
+	t.Cleanup(node.Stop)
 	if err := cmd.Wait(); err != nil {
-		t.Fatalf("the command: %v\n%s\nTor:\n%s", err, out, node.log())
+		t.Fatalf("the command: %v\n%s\nTor:\n%s", err, out, node.Log())
 	}
-	name := node.awaitHost(t, service)
+	name := node.AwaitHost(t, service)
 	for _, want := range []string{"HiddenServicePort 80 unix:" + r.socket, "HiddenServiceExportCircuitID haproxy", "http://" + name + "/didcomm", "remove the envelope", "PASS"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the command does not say %q:\n%s", want, out)

@@ -37,7 +37,7 @@ func TestRelaysDeliverToEachOtherThroughTor(t *testing.T) {
 	wantUndelivered(t, near, unservedOnion(t), "the onion service cannot be reached: its descriptor was not found, it may be down")
 	wantUndelivered(t, near, unservedOnionName, "the onion service cannot be reached: its name is not valid") // the right form, but not a valid key
 
-	near.tor.stop()
+	near.tor.Stop()
 	wantUndelivered(t, near, far.tor.Onion, "the proxy for onion services cannot be reached")
 	wantType(t, near.deliver(t, bob, near.tor.url(), packed), http.StatusOK) // without a connection: it is its own onion name
 	wantMail(t, near.relay, bob, string(packed))

@@ -1,6 +1,6 @@
 //go:build slow
 
-package e2e
+package tornet
 
 import (
 	"fmt"
@@ -26,11 +26,11 @@ func (a torAuthorityKeys) line() string {
 
 // newAuthorities creates three authorities: the smallest number that can agree when
 // one is late. Their keys take a second each, so it creates them at the same time.
-func newAuthorities(dir string) ([]torAuthorityKeys, error) {
+func newAuthorities(dir string, findPort func() (string, error)) ([]torAuthorityKeys, error) {
 	made, errs := make([]torAuthorityKeys, 3), make([]error, 3)
 	var all sync.WaitGroup
 	for i := range made {
-		all.Go(func() { made[i], errs[i] = newTorAuthority(dir, fmt.Sprintf("authority%d", i)) })
+		all.Go(func() { made[i], errs[i] = newTorAuthority(dir, fmt.Sprintf("authority%d", i), findPort) })
 	}
 	all.Wait()
 	for _, err := range errs {
@@ -46,7 +46,7 @@ var (
 	relayLine = regexp.MustCompile(`(?m)^\S+ ([0-9A-F ]{49})$`)
 )
 
-func newTorAuthority(dir, name string) (a torAuthorityKeys, err error) {
+func newTorAuthority(dir, name string, findPort func() (string, error)) (a torAuthorityKeys, err error) {
 	a.name = name
 	if a.orPort, err = findPort(); err != nil {
 		return a, err
