@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,23 +13,6 @@ import (
 	"testing"
 	"time"
 )
-
-// command runs a command of holdmail for the relay on its machine.
-func (r *relay) command(args ...string) *exec.Cmd {
-	all := append(slices.Clone(r.Run), args...)
-	cmd := exec.Command(all[0], all[1:]...)
-	cmd.Env = append(append(os.Environ(), "HOLDMAIL_DATA="+r.Dir), r.Env...)
-	return cmd
-}
-
-func mustRun(t testing.TB, cmd *exec.Cmd) string {
-	t.Helper()
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %v\n%s", cmd.Args, err, out)
-	}
-	return string(out)
-}
 
 // drill makes a backup of a relay under load, and restores it on another machine.
 type drill struct {

@@ -7,8 +7,6 @@ import (
 	"testing"
 )
 
-const packedType = "application/didcomm-encrypted+json"
-
 // envelopeFor is a small envelope. Tests replace KID with the recipient's key id.
 // The protected header is {"enc":"A256GCM"}.
 const envelopeFor = `{"protected":"eyJlbmMiOiJBMjU2R0NNIn0","recipients":[{"header":{"kid":"KID"}}],"ciphertext":"AAAA"}`

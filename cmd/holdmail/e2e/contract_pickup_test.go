@@ -4,15 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"testing"
 )
-
-// extra are members of the body of a fetch or remove, in addition to the proof.
-type extra map[string]any
 
 // pickup is the answer to a fetch or remove. Members that the answer lacks are
 // zero.
@@ -21,18 +16,6 @@ type pickup struct {
 	Removed   int
 	More      *bool
 	Challenge string
-}
-
-// proofWith returns a proof with more members. A member of the same name replaces the
-// proof's own.
-func (w wallet) proofWith(challenge string, members extra) []byte {
-	all := extra{"did": w.DID, "challenge": challenge, "signature": w.sign(challenge)}
-	maps.Copy(all, members)
-	body, err := json.Marshal(all)
-	if err != nil {
-		panic(err) // tests use only types that can be encoded
-	}
-	return body
 }
 
 // pickUp makes the call "fetch" or "remove" for w.
@@ -176,16 +159,6 @@ func TestNextChallengeCountsTowardsTheShareOfItsSource(t *testing.T) {
 	if p := fetch(held, extra{"next": true}); p.Challenge == "" {
 		t.Error("no challenge in exchange for the one held")
 	}
-}
-
-// boundChallenge asks for a challenge that works for one DID only.
-func (r *relay) boundChallenge(t testing.TB, w wallet) (challenge, audience string) {
-	t.Helper()
-	var got struct{ Challenge, Audience string }
-	if err := r.ask(http.MethodGet, "/api/v1/challenge?did="+url.QueryEscape(w.DID), "", nil, &got); err != nil {
-		t.Fatal(err)
-	}
-	return got.Challenge, got.Audience
 }
 
 // The challenge is also spent by a wrong DID, and stays bound over a restart.

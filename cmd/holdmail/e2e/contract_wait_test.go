@@ -57,16 +57,6 @@ func (r *relay) startWaits(t testing.TB, address string, wallets ...wallet) []*w
 	return all
 }
 
-// canWait starts a fetch that waits one second, and reports whether the relay let
-// it wait.
-func (r *relay) canWait(t testing.TB, address string) bool {
-	t.Helper()
-	start := time.Now()
-	body := newWallet(t).proofWith(challenge(t, r), extra{"wait": 1})
-	wantJSON(t, r.mustCallFrom(t, address, http.MethodPost, "/api/v1/messages/fetch", body), `{"messages":[]}`)
-	return time.Since(start) >= time.Second
-}
-
 func TestDepositWakesWaitingFetches(t *testing.T) {
 	t.Parallel()
 	for _, engine := range engines() {

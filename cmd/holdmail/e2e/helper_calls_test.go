@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"testing"
 	"time"
 )
 
@@ -121,4 +122,31 @@ func (r *relay) removeWith(w wallet, challenge string, ids ...string) (int, erro
 	var got struct{ Removed int }
 	err := r.ask(http.MethodPost, "/api/v1/messages/remove", "application/json", w.proof(challenge, ids...), &got)
 	return got.Removed, err
+}
+
+const packedType = "application/didcomm-encrypted+json"
+
+func (r *relay) mustCallFrom(t testing.TB, address, method, path string, body []byte) answer {
+	t.Helper()
+	a, err := r.callFrom(address, method, path, body)
+	if err != nil {
+		t.Fatalf("%s %s: %v\n%s", method, path, err, r.log)
+	}
+	return a
+}
+
+// callFrom makes a call with address as its source. An empty address sets no forwarding
+// header.
+func (r *relay) callFrom(address, method, path string, body []byte) (answer, error) {
+	req, err := http.NewRequest(method, r.URL+path, bytes.NewReader(body))
+	if err != nil {
+		return answer{}, err
+	}
+	if address != "" {
+		req.Header.Set("X-Forwarded-For", address)
+	}
+	if body != nil {
+		req.Header.Set("Content-Type", "application/didcomm-encrypted+json")
+	}
+	return r.do(req)
 }

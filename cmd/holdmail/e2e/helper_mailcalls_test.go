@@ -3,6 +3,8 @@ package e2e
 import (
 	"bytes"
 	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
 	"testing"
 )
@@ -118,4 +120,23 @@ func wantEnvelopes(t testing.TB, r *relay, w wallet, want []string) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the wallet fetches %d envelopes, %d of them distinct; want %d", len(got), len(slices.Compact(got)), len(want))
 	}
+}
+
+// boundChallenge asks for a challenge that works for one DID only.
+func (r *relay) boundChallenge(t testing.TB, w wallet) (challenge, audience string) {
+	t.Helper()
+	var got struct{ Challenge, Audience string }
+	if err := r.ask(http.MethodGet, "/api/v1/challenge?did="+url.QueryEscape(w.DID), "", nil, &got); err != nil {
+		t.Fatal(err)
+	}
+	return got.Challenge, got.Audience
+}
+
+func challenge(t testing.TB, r *relay) string {
+	t.Helper()
+	c, err := r.challenge()
+	if err != nil {
+		t.Fatalf("asking for a challenge: %v\n%s", err, r.log)
+	}
+	return c
 }

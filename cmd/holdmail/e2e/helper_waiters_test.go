@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 	"time"
 )
@@ -71,4 +72,14 @@ func (r *relay) fillWithWaiters(b testing.TB, n int) (wallets []wallet, connecti
 		return false, "there is a place left"
 	})
 	return wallets, connections, idle
+}
+
+// canWait starts a fetch that waits one second, and reports whether the relay let
+// it wait.
+func (r *relay) canWait(t testing.TB, address string) bool {
+	t.Helper()
+	start := time.Now()
+	body := newWallet(t).proofWith(challenge(t, r), extra{"wait": 1})
+	wantJSON(t, r.mustCallFrom(t, address, http.MethodPost, "/api/v1/messages/fetch", body), `{"messages":[]}`)
+	return time.Since(start) >= time.Second
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -73,4 +74,19 @@ func envelope(size int, text string, to ...wallet) []byte {
 		panic(fmt.Sprintf("an envelope for %d wallets needs %d bytes, not %d", len(to), size-padding, size))
 	}
 	return []byte(head + strings.Repeat("A", padding) + tail)
+}
+
+// extra are members of the body of a fetch or remove, in addition to the proof.
+type extra map[string]any
+
+// proofWith returns a proof with more members. A member of the same name replaces the
+// proof's own.
+func (w wallet) proofWith(challenge string, members extra) []byte {
+	all := extra{"did": w.DID, "challenge": challenge, "signature": w.sign(challenge)}
+	maps.Copy(all, members)
+	body, err := json.Marshal(all)
+	if err != nil {
+		panic(err) // tests use only types that can be encoded
+	}
+	return body
 }

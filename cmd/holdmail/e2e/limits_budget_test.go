@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"io"
@@ -20,31 +19,6 @@ import (
 func startRelayWithBudgets(t testing.TB, env ...string) *relay {
 	t.Helper()
 	return startRelay(t, append([]string{"HOLDMAIL_RATE_LIMIT=on", "HOLDMAIL_TRUSTED_PROXIES=127.0.0.0/8"}, env...)...)
-}
-
-// callFrom makes a call with address as its source. An empty address sets no forwarding
-// header.
-func (r *relay) callFrom(address, method, path string, body []byte) (answer, error) {
-	req, err := http.NewRequest(method, r.URL+path, bytes.NewReader(body))
-	if err != nil {
-		return answer{}, err
-	}
-	if address != "" {
-		req.Header.Set("X-Forwarded-For", address)
-	}
-	if body != nil {
-		req.Header.Set("Content-Type", "application/didcomm-encrypted+json")
-	}
-	return r.do(req)
-}
-
-func (r *relay) mustCallFrom(t testing.TB, address, method, path string, body []byte) answer {
-	t.Helper()
-	a, err := r.callFrom(address, method, path, body)
-	if err != nil {
-		t.Fatalf("%s %s: %v\n%s", method, path, err, r.log)
-	}
-	return a
 }
 
 // wantOverBudget fails the test unless a refuses a call for its budget and says

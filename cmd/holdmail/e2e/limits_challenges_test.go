@@ -61,15 +61,6 @@ func TestChallengesOfOneSourceAreATenthOfAll(t *testing.T) {
 	ask("203.0.113.2", http.StatusTooManyRequests)
 }
 
-func challenge(t testing.TB, r *relay) string {
-	t.Helper()
-	c, err := r.challenge()
-	if err != nil {
-		t.Fatalf("asking for a challenge: %v\n%s", err, r.log)
-	}
-	return c
-}
-
 // mustAcceptChallenge spends a challenge that must work.
 func mustAcceptChallenge(t testing.TB, r *relay, w wallet, challenge string) {
 	t.Helper()
