@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/hookheader"
 	"github.com/holdmail/holdmail/appliance/webhook"
 )
 
@@ -24,14 +25,15 @@ func writeAccepted(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// writeAnswer passes on the home computer's answer: status, content type and body. Other
-// headers are about the connection at home, or would apply to the whole domain of the relay.
+// writeAnswer passes on the home computer's answer: status, body, and the headers that are safe.
 func writeAnswer(w http.ResponseWriter, answer *webhook.Response) error {
 	h := w.Header()
 	h["Content-Type"] = nil // or net/http would guess one from the body
-	for _, header := range answer.Headers {
+	for _, header := range hookheader.OfAnswer(answer.Status, answer.Headers) {
 		if strings.EqualFold(header[0], "Content-Type") {
-			h.Set("Content-Type", header[1])
+			h.Set(header[0], header[1]) // the last one counts
+		} else {
+			h.Add(header[0], header[1])
 		}
 	}
 	if answer.Status == http.StatusNoContent || answer.Status == http.StatusNotModified {

@@ -3,6 +3,8 @@ package hooks
 import (
 	"net/http"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/hookheader"
 )
 
 func FuzzAcknowledgement(f *testing.F) {
@@ -34,7 +36,7 @@ func FuzzForwardedHeaders(f *testing.F) {
 			h.Set("Connection", connection)
 		}
 		for _, header := range forwardedHeaders(h) {
-			if isRemoved(header[0]) {
+			if hookheader.IsForRelay(header[0]) {
 				t.Errorf("%q is forwarded", header)
 			}
 			if len(h[header[0]]) == 0 {

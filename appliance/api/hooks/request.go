@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/hookheader"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/appliance/webhook"
 )
@@ -30,7 +31,7 @@ func forwardedHeaders(h http.Header) (forwarded [][2]string) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(h)) {
-		if hopByHop[name] || isRemoved(name) {
+		if hopByHop[name] || hookheader.IsForRelay(name) {
 			continue
 		}
 		for _, value := range h[name] {
@@ -38,23 +39,4 @@ func forwardedHeaders(h http.Header) (forwarded [][2]string) {
 		}
 	}
 	return forwarded
-}
-
-// isRemoved reports whether a header is only for the relay: headers of one connection
-// (RFC 9110 §7.6.1), Expect, cookies, and headers in which proxies name the sender's address.
-func isRemoved(name string) bool {
-	switch name {
-	case "Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization",
-		"Te", "Trailer", "Transfer-Encoding", "Upgrade", "Http2-Settings", "Expect",
-		"Cookie", "Cookie2",
-		"Forwarded", "X-Forwarded", "Forwarded-For", "X-Forwarded-For", "X-Original-Forwarded-For",
-		"X-Real-Ip", "X-Client-Ip", "X-Cluster-Client-Ip", "X-Remote-Ip", "X-Remote-Addr", "X-Originating-Ip",
-		"Client-Ip", "True-Client-Ip", "Proxy-Client-Ip", "Wl-Proxy-Client-Ip",
-		"Cf-Connecting-Ip", "Cf-Connecting-Ipv6", "Cf-Pseudo-Ipv4", "Fastly-Client-Ip", "Fly-Client-Ip",
-		"Do-Connecting-Ip", "X-Appengine-User-Ip", "X-Azure-Clientip", "X-Azure-Socketip",
-		"X-Envoy-External-Address", "X-Nf-Client-Connection-Ip", "X-Vercel-Forwarded-For",
-		"Cloudfront-Viewer-Address":
-		return true
-	}
-	return false
 }
