@@ -132,6 +132,7 @@ func (a *Appliance) forgetDID(ctx context.Context, r *directory.Record) {
 	set, err := a.stores.Mailbox.Policies(ctx, scope)
 	if err == nil && len(set[0].Document) > 0 {
 		err = a.stores.Mailbox.SetPolicy(context.WithoutCancel(ctx), scope, storage.PolicyRecord{Revision: set[0].Revision + 1}, storage.Source{})
+		a.dispatch.PolicyReplaced(scope)
 	}
 	if err := errors.Join(err, a.openPayload.parcels.Drop(context.WithoutCancel(ctx), r.Box)); err != nil {
 		a.log.Warn("the policy or the messages of a deleted DID could not be removed", "cause", err)

@@ -21,7 +21,7 @@ func (a *Appliance) policiesForClients() didcomm.Policies {
 	return struct {
 		admission.PolicyReader
 		policyWriter
-	}{a.policyReader(false), policyWriter{a.stores.Mailbox, a.owners}}
+	}{a.policyReader(false), policyWriter{a.stores.Mailbox, a.owners, a.dispatch}}
 }
 
 // policiesForMail returns the store for deciding about messages, which keeps their policies from being evicted.
@@ -35,16 +35,22 @@ func (a *Appliance) policiesForMail() dispatch.Store {
 // noteStore has another name than its method Notes, so that it can be embedded.
 type noteStore interface{ dispatch.Notes }
 
-// policyWriter gives the owners on the list their reserve.
+// policyWriter gives the owners on the list their reserve, and tells dispatch about changes.
 type policyWriter struct {
-	store  engine.MailStore
-	owners ownerList // nil without a list
+	store    engine.MailStore
+	owners   ownerList // nil without a list
+	dispatch *dispatch.Service
 }
 
 // SetPolicy replaces what is set for a scope.
 func (w policyWriter) SetPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error {
+	set := w.store.SetPolicy
 	if w.owners != nil && w.owners.Names(did.ID(scope.Recipient)) {
-		return w.store.SetListedPolicy(ctx, scope, r, from)
+		set = w.store.SetListedPolicy
 	}
-	return w.store.SetPolicy(ctx, scope, r, from)
+	if err := set(ctx, scope, r, from); err != nil {
+		return err
+	}
+	w.dispatch.PolicyReplaced(scope)
+	return nil
 }

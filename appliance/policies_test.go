@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/dispatch"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/storage"
@@ -23,7 +24,7 @@ func TestAListedOwnerSetsAPolicyAfterStrangersHaveFilledTheRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer opened.Close()
-	store := (&Appliance{config: c, stores: opened, owners: owners.New([]did.ID{"did:cid:ann"})}).policiesForClients()
+	store := (&Appliance{config: c, stores: opened, dispatch: dispatch.New(dispatch.Options{}), owners: owners.New([]did.ID{"did:cid:ann"})}).policiesForClients()
 	largest := storage.PolicyRecord{Revision: 1, Document: make([]byte, 2<<20-storage.PolicyRecordBytes)}
 	set := func(recipient string, from storage.Source) error {
 		return store.SetPolicy(t.Context(), storage.PolicyScope{Recipient: recipient}, largest, from)

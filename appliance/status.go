@@ -99,6 +99,7 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 		WriteFailures: found.WriteFailures,
 		LastFailure:   moment(found.LastFailure),
 	}
+	s.Policies.Ignored = a.dispatch.IgnoredPolicies()
 	if server := a.stores.Server; server != nil {
 		s.Server, s.Durability = redis.Shown(c.RedisURL), server.Durability()
 	}

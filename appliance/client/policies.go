@@ -22,7 +22,8 @@ type PolicyRecord struct {
 }
 
 // Policy returns what is set for a DID, or for its persona with a name. If the relay shows policies to
-// their owners only, reader must control the DID. It may be nil otherwise.
+// their owners only, reader must control the DID. It may be nil otherwise. A policy that is damaged at the relay is
+// an *Error with the code "policy_damaged" and its revision.
 func (c *Client) Policy(ctx context.Context, id did.ID, persona string, reader *identity.Identity) (PolicyRecord, error) {
 	query := url.Values{"did": {string(id)}}
 	r, err := c.policy(ctx, id, persona, query)

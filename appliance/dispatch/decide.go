@@ -75,12 +75,13 @@ func (s *Service) records(ctx context.Context, mailboxes []string, persona strin
 func (s *Service) decide(e incoming, name string, records []storage.PolicyRecord) mailbox.Decision {
 	var persona *policy.Record
 	if len(records) > 1 {
-		if records[1].Revision == 0 {
+		if records[1].Revision == 0 && len(records[1].Document) == 0 {
 			return mailbox.Decision{Refused: &mailbox.Refusal{Code: mailbox.PersonaNotActive}}
 		}
-		persona = s.parse(records[1])
+		persona = s.parse(storage.PolicyScope{Recipient: name, Persona: e.Persona}, records[1])
 	}
-	c := policy.Choose(persona, s.parse(records[0]), policy.Constraints{}, policy.Message{Recipient: name, Tag: e.Tag})
+	own := s.parse(storage.PolicyScope{Recipient: name}, records[0])
+	c := policy.Choose(persona, own, policy.Constraints{}, policy.Message{Recipient: name, Tag: e.Tag})
 	if exceeds(e.size, c.Constraints.MaxEnvelopeBytes) || exceeds(e.size, c.Constraints.MaxMessageBytes) {
 		return mailbox.Decision{Refused: &mailbox.Refusal{Code: mailbox.EnvelopeTooLarge}}
 	}
@@ -104,20 +105,6 @@ func (s *Service) decide(e incoming, name string, records []storage.PolicyRecord
 	return d
 }
 
-// parse returns what the owner has set, or nil if that is empty. It ignores a record that this version
-// cannot read, so that the owner still gets mail.
-func (s *Service) parse(r storage.PolicyRecord) *policy.Record {
-	if len(r.Document) == 0 {
-		return nil
-	}
-	record, err := policy.ParseRecord(r.Document)
-	if err != nil {
-		s.Log.Warn("a delivery policy is ignored: it is not valid", "cause", err)
-		return nil
-	}
-	return record
-}
-
 func exceeds(size, limit int64) bool { return limit > 0 && size > limit }
 
 // Choose returns what the policies of a recipient say about a message, within the constraints of the relay. The
@@ -134,13 +121,13 @@ func (s *Service) Choose(ctx context.Context, persona string, relay policy.Const
 	}
 	var ofPersona *policy.Record
 	if persona != "" {
-		ofPersona = s.parse(records[1])
+		ofPersona = s.parse(scopes[1], records[1])
 	}
 	if persona != "" && scopes[1].Recipient != m.Recipient && (ofPersona == nil || ofPersona.Policy == nil) {
 		relay, m.Operator = policy.Choose(ofPersona, nil, relay, m).Constraints, ""
 		return s.Choose(ctx, persona, relay, m)
 	}
-	return policy.Choose(ofPersona, s.parse(records[0]), relay, m), nil
+	return policy.Choose(ofPersona, s.parse(scopes[0], records[0]), relay, m), nil
 }
 
 // Start is what a plan needs to know about its message.

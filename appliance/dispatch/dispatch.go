@@ -120,12 +120,13 @@ type Service struct {
 
 	handovers memo[handover]
 	troubles  *troubles
+	ignored   *ignored
 	reporting chan struct{} // has an element while Report reads the notes for an owner
 }
 
 // New returns a Service that sends nothing before Run.
 func New(o Options) *Service {
-	s := &Service{Options: o, delays: newDelays(firstRetry), seed: maphash.MakeSeed(), stored: make(chan struct{}, 1)}
+	s := &Service{Options: o, delays: newDelays(firstRetry), seed: maphash.MakeSeed(), stored: make(chan struct{}, 1), ignored: newIgnored()}
 	s.handovers = memo[handover]{rows: o.Rows, prefix: table.Local + "handover/", max: maxHandovers, keep: handoverTime}
 	s.troubles, s.reporting = newTroubles(o.Rows, o.Log), make(chan struct{}, 1)
 	if o.Peers != nil {

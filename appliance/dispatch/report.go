@@ -84,7 +84,8 @@ func (s *Service) staying(ctx context.Context, owner string) (names []string, er
 		if err != nil || len(names) == maxStaying {
 			return names, err
 		}
-		if r := s.parse(stored); r != nil && r.Policy != nil && slices.ContainsFunc(r.Policy.Rules, keeps) {
+		r, _ := parseStored(stored) // the mail of a damaged one is like that of its owner
+		if r != nil && r.Policy != nil && slices.ContainsFunc(r.Policy.Rules, keeps) {
 			names = append(names, r.Policy.Scope.Persona)
 		}
 	}

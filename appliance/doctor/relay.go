@@ -67,6 +67,10 @@ func (f *findings) space(s status.Store) {
 		f.wrong("check the disk, and see docs/backup.md: holdmail salvage copies what can be read",
 			"some of the mail is damaged, and is not delivered; the log of the relay names it")
 	}
+	if s.Policies.Ignored > 0 {
+		f.wrong("have each owner run holdmail policy show, and set the policy again if it is damaged",
+			"%d delivery policies are damaged and ignored, so their mail stays here", s.Policies.Ignored)
+	}
 	if s.LastFailure != nil {
 		f.wrong("look for errors of the disk in the output of sudo dmesg, make a backup with holdmail backup, and replace the disk",
 			"writing to %s has failed %d times since the start", s.File, s.WriteFailures)

@@ -50,6 +50,7 @@ func TestRelayFindsEachProblem(t *testing.T) {
 		}},
 		{"mail takes 80% of its limit", "MAX_TOTAL_BYTES", func(s *status.Snapshot) { s.Store.Bytes = 800 }},
 		{"the number of messages is at 80%", "MAX_MESSAGES", func(s *status.Snapshot) { s.Store.Messages = 80 }},
+		{"2 delivery policies are damaged", "holdmail policy show", func(s *status.Snapshot) { s.Store.Policies.Ignored = 2 }},
 		{"in memory only", "ARCHON_DIDCOMM_DB", func(s *status.Snapshot) { s.Store.File, s.Store.Disk = "", nil }},
 		{"does not know its own address", "holdmail tor --write", func(s *status.Snapshot) { s.Endpoint = "" }},
 		{"there is no certificate for relay.example yet", "port 443", func(s *status.Snapshot) { s.Certificates[0].Expires = nil }},

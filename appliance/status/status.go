@@ -77,6 +77,8 @@ type PolicyRoom struct {
 	Bytes    int64 `json:"bytes"`
 	MaxBytes int64 `json:"maxBytes"`
 	Evicted  int   `json:"evicted"` // unused ones that have made room for others since the start
+	// Ignored is how many policies were found damaged when mail arrived, and have not been replaced since.
+	Ignored int `json:"ignored,omitempty"`
 }
 
 // Check is what a check of all mail has found.

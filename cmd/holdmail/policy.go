@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -108,6 +109,19 @@ func (a account) policy(ctx context.Context) (client.PolicyRecord, error) {
 	return r, policyError(interrupted(ctx, err))
 }
 
+// policyToChange is like policy, and returns an empty record in place of a damaged one.
+func (a account) policyToChange(ctx context.Context) (client.PolicyRecord, error) {
+	r, err := a.relay.Policy(ctx, a.owner.DID(), a.persona, a.owner)
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == policyDamaged {
+		fmt.Fprintln(os.Stderr, "The policy at the relay was damaged. None of its rules and limits are kept.")
+		return client.PolicyRecord{Revision: refused.Revision}, nil
+	}
+	return r, policyError(interrupted(ctx, err))
+}
+
+// policyDamaged is the code of the answer for a policy that the relay cannot read.
+const policyDamaged = "policy_damaged"
+
 // set replaces what is set at the relay, and prints it. r has the revision of the last change.
 func (a account) set(ctx context.Context, r client.PolicyRecord) error {
 	r.Revision++
@@ -148,6 +162,9 @@ func policyError(err error) error {
 	case !ok:
 	case refused.Code == "policy_revision_conflict":
 		return temporary{errors.New("the policy was changed at the same time: run the command again")}
+	case refused.Code == policyDamaged:
+		return errors.New(`the policy is damaged at the relay, and is ignored: mail is kept there as if there were none. ` +
+			`Its owner can set it again, or remove it with "holdmail policy none"`)
 	case isUnknownCall(err):
 		return errors.New("this relay does not support delivery policies: it needs a newer version of holdmail")
 	}

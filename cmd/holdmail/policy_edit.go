@@ -102,7 +102,7 @@ func (n policyNone) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r, err := a.policy(ctx)
+	r, err := a.policyToChange(ctx)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (f policyFlags) edit(ctx context.Context, change func(account, *simple.Deli
 	if err != nil {
 		return err
 	}
-	r, err := a.policy(ctx)
+	r, err := a.policyToChange(ctx)
 	if err != nil {
 		return err
 	}

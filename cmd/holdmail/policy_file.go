@@ -54,7 +54,7 @@ func (s policySet) Run(ctx context.Context) error {
 	if err := a.checkScope(r.Policy); err != nil {
 		return fmt.Errorf("%s: %s: %w", s.File, policy.CodeScope, err)
 	}
-	last, err := a.policy(ctx)
+	last, err := a.policyToChange(ctx)
 	if err != nil {
 		return err
 	}

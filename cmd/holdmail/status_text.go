@@ -81,6 +81,9 @@ func (t *table) store(s status.Store, now time.Time) {
 	if p := s.Policies; p.Records > 0 {
 		t.row("policies", "%d, %s of %s; %d evicted since the start", p.Records, status.Size(p.Bytes), status.Size(p.MaxBytes), p.Evicted)
 	}
+	if n := s.Policies.Ignored; n > 0 {
+		t.row("IGNORED", "%d delivery policies are damaged; their mail stays here until the owners set them again", n)
+	}
 	if s.Server != "" {
 		t.row("redis", "%s", s.Server)
 		t.row("durability", "%s", s.Durability)

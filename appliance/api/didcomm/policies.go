@@ -65,6 +65,10 @@ func (a *API) policy(w http.ResponseWriter, r *http.Request) error {
 		// This is an answer, not an *api.Error: holdmail status would list it among the refused requests.
 		return api.JSON(w, http.StatusNotFound, coded{Error: "there is no delivery policy", Code: "policy_not_found", Revision: &record.Revision})
 	}
+	if _, err := policy.ParseRecord(record.Document); err != nil {
+		// The revision lets the owner replace it.
+		return api.JSON(w, http.StatusConflict, coded{Error: "the delivery policy is damaged, and is ignored until it is replaced", Code: "policy_damaged", Revision: &record.Revision})
+	}
 	answer := policyAnswer{Revision: record.Revision}
 	if err := json.Unmarshal(record.Document, &answer); err != nil {
 		return err

@@ -41,7 +41,7 @@ function calls.policy_page()
   local page = call('HSCAN', 'holdmail:policies', text(), 'COUNT', 500)
   local reply, since = {'ok', page[1]}, tonumber(call('HGET', 'holdmail:store', 'policies since') or now)
   for i = 1, #page[2], 2 do
-    local p = cjson.decode(page[2][i + 1])
+    local p = decode_policy(page[2][i], page[2][i + 1])
     for _, v in ipairs({page[2][i], p.from, p.size, math.max(p.set, since), has(p.recipient) and 1 or 0}) do reply[#reply + 1] = v end
   end
   return reply
