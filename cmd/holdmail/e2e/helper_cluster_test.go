@@ -19,10 +19,10 @@ type cluster struct {
 	relays []*relay
 }
 
-// balancer returns the load balancer with the configuration of docs/redis.md.
+// balancer returns the load balancer with the configuration of docs/scaling.md.
 func balancer(t testing.TB, name, port, dir string) (command *exec.Cmd, configuration string) {
 	t.Helper()
-	site, upstream, _ := strings.Cut(examples(t, "redis.md", "Several relays"), "upstream relays")
+	site, upstream, _ := strings.Cut(examples(t, "scaling.md", "Several relays"), "upstream relays")
 	if name == "Caddy" {
 		return caddy(t, port, dir, site)
 	}
@@ -38,7 +38,7 @@ func startCluster(t *testing.T, proxy string, env ...string) cluster {
 	for i, r := range c.relays {
 		address := fmt.Sprintf("10.0.0.%d:4236", i+1)
 		if !strings.Contains(text, address) {
-			t.Fatalf("docs/redis.md does not name the relay %s", address)
+			t.Fatalf("docs/scaling.md does not name the relay %s", address)
 		}
 		text = strings.ReplaceAll(text, address, strings.TrimPrefix(r.URL, "http://"))
 	}
