@@ -21,10 +21,10 @@ const Method = "openpayload"
 
 // Prefixes of the keys in the table.
 const (
-	didRows     = "did/"     // DID: Record
-	aliasRows   = "alias/"   // alias: DID
-	personaRows = "persona/" // name: Persona
-	placeRows   = "places/"  // source, or nothing for all: counter
+	didRows     = table.DIDs     // DID: Record
+	aliasRows   = table.Aliases  // alias: DID
+	personaRows = table.Personas // name: Persona
+	placeRows   = "places/"      // source, or nothing for all: counter
 )
 
 // Directory is safe for concurrent use, also by several relays. Its errors for clients are *openpayload.Refusal.

@@ -24,14 +24,14 @@ import (
 
 // Prefixes of the keys in the table. The name of a parcel is its box and its id.
 const (
-	parcelRows = "parcel/" // name: parcel
-	partRows   = "part/"   // name, sequence: part
-	idRows     = "id/"     // box, message id: place
-	bodyRows   = "body/"   // id of the body, number: one piece
-	uploadRows = "upload/" // id of the body: unfinished
-	shelfRows  = "shelf/"  // box, shelf, time, id of the parcel: name
-	outboxRows = "outbox/" // number: outgoing
-	dueRows    = "due/"    // time, name: due
+	parcelRows = table.Parcels // name: parcel
+	partRows   = table.Parts   // name, sequence: part
+	idRows     = "id/"         // box, message id: place
+	bodyRows   = "body/"       // id of the body, number: one piece
+	uploadRows = "upload/"     // id of the body: unfinished
+	shelfRows  = "shelf/"      // box, shelf, time, id of the parcel: name
+	outboxRows = "outbox/"     // number: outgoing
+	dueRows    = "due/"        // time, name: due
 
 	lastOutgoing = "last outgoing" // number
 
