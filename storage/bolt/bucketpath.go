@@ -1,29 +1,17 @@
 package bolt
 
 import (
-	"bytes"
+	"fmt"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
 // bucketPath is the name of a bucket, with those of the buckets that it is in.
 type bucketPath [][]byte
 
-// trees returns the buckets with all that is kept. Live challenges, and what is valid only in a closed file,
-// are in others.
-func trees(version int) (all []bucketPath) {
-	for _, name := range buckets(version) {
-		if bytes.Equal(name, deliveryBucket) {
-			all = append(all, bucketPath{name, noteBucket}, bucketPath{name, policyBucket})
-		} else {
-			all = append(all, bucketPath{name})
-		}
-	}
-	if version >= 6 {
-		all = append(all, bucketPath{deliveryBucket, rowBucket})
-	}
-	return all
-}
+func (p bucketPath) last() []byte { return p[len(p)-1] }
 
 func (p bucketPath) find(tx *bbolt.Tx) *bbolt.Bucket {
 	b := tx.Bucket(p[0])
@@ -42,4 +30,21 @@ func (p bucketPath) create(tx *bbolt.Tx) error {
 		b, err = b.CreateBucketIfNotExists(name)
 	}
 	return err
+}
+
+var errNoBucket = fmt.Errorf("a bucket is missing: %w", errDamaged)
+
+// read finds the bucket without bbolt. It returns errNoBucket if the pages on the way are whole and lack it.
+func (p bucketPath) read(f *pages.File, in pages.Tree) (pages.Tree, error) {
+	for _, name := range p {
+		e, _, _, err := f.Find(in, name)
+		if err != nil {
+			return pages.Tree{}, err
+		}
+		if e.Bucket == nil {
+			return pages.Tree{}, fmt.Errorf("%q: %w", name, errNoBucket)
+		}
+		in = *e.Bucket
+	}
+	return in, nil
 }

@@ -47,9 +47,9 @@ func (s *Store) restoreChallenges(tx *bbolt.Tx, known bool) error {
 		return err
 	}
 	var saved []challenge.Saved
-	err = b.ForEach(func(_, v []byte) error {
-		if len(v) < 8 {
-			return fmt.Errorf("a challenge of %d bytes: %w", len(v), errDamaged)
+	err = b.ForEach(func(k, v []byte) error {
+		if err := checkChallenge(k, v); err != nil {
+			return err
 		}
 		saved = append(saved, challenge.Saved{Text: string(v[8:]), TTL: millis(v) - downtime})
 		return nil
@@ -61,6 +61,13 @@ func (s *Store) restoreChallenges(tx *bbolt.Tx, known bool) error {
 		tx.OnCommit(func() { s.challenges.Restore(saved) })
 	}
 	return tx.DeleteBucket(challengeBucket)
+}
+
+func checkChallenge(_, value []byte) error {
+	if len(value) < 8 {
+		return fmt.Errorf("a challenge of %d bytes: %w", len(value), errDamaged)
+	}
+	return nil
 }
 
 // downtime returns how much the store has aged since it was closed.

@@ -49,7 +49,7 @@ func (c *copier) copyKeys(to, from *bbolt.Tx, keys []changedKey) (rest []changed
 			return keys[i:], nil
 		}
 		c.left -= keyCost
-		p := c.trees[slices.IndexFunc(c.trees, func(p bucketPath) bool { return string(p[len(p)-1]) == k.tree })]
+		p := c.trees[slices.IndexFunc(c.trees, func(p bucketPath) bool { return string(p.last()) == k.tree })]
 		if err := c.copyKey(p.find(to), p.find(from), []byte(k.key)); err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"go.etcd.io/bbolt"
 
@@ -15,18 +16,51 @@ import (
 	"github.com/holdmail/holdmail/storage/ids"
 )
 
-// Check reads everything in the store: each body, and whether the index and the totals agree with the mail. It
-// returns how much mail it has read, and a line for each damage. It works while the store is in use: each record
-// and each mailbox has a short transaction of its own. It calls progress with the number of bytes that it has read.
+// Checked is what a check has found.
+type Checked struct {
+	Held    storage.Totals  // mail that was read
+	Counts  []storage.Tally // of each kind of record, also of those that the store lacks; messages are first
+	Damaged []string        // a line for each damage
+}
+
+// Check is like CheckAll, without the counts.
 func (s *Store) Check(ctx context.Context, progress func(read int64)) (read storage.Totals, damaged []string, err error) {
-	c := &checker{store: s, ctx: ctx, progress: progress}
+	found, err := s.CheckAll(ctx, progress)
+	return found.Held, found.Damaged, err
+}
+
+// CheckAll reads and counts everything in the store: each record, each body, and whether the index and the totals
+// agree with the mail. It works while the store is in use, in short transactions. It calls progress with the number
+// of bytes of mail that it has read.
+func (s *Store) CheckAll(ctx context.Context, progress func(read int64)) (Checked, error) {
+	c := &checker{store: s, ctx: ctx, progress: progress, records: map[string]int64{}}
 	s.damages.beginCheck()
-	for _, part := range []func() error{c.mail, c.index, c.deliveries, c.rows, c.others} {
-		if err := part(); err != nil {
-			return c.read, nil, fmt.Errorf("checking the store: %w", err)
-		}
+	if err := c.all(); err != nil {
+		return Checked{Held: c.read}, fmt.Errorf("checking the store: %w", err)
 	}
-	return c.read, s.damages.endCheck(), nil
+	return Checked{c.read, tallies(c.records), s.damages.endCheck()}, nil
+}
+
+// Verify is like CheckAll, for a store that nobody else uses. It also compares all records at one moment, as Recount
+// does. PrepareRestore refuses a file if Verify finds damage in it.
+func (s *Store) Verify(ctx context.Context, progress func(read int64)) (Checked, error) {
+	found, err := s.CheckAll(ctx, progress)
+	if err != nil || len(found.Damaged) > 0 {
+		return found, err
+	}
+	if _, err = s.Recount(ctx); errors.Is(err, errDamaged) {
+		found.Damaged, err = []string{err.Error()}, nil
+	}
+	return found, err
+}
+
+// verifyWhole is like Verify, and returns damage as an error.
+func (s *Store) verifyWhole(ctx context.Context) (Checked, error) {
+	found, err := s.Verify(ctx, func(int64) {})
+	if err == nil && len(found.Damaged) > 0 {
+		err = fmt.Errorf("%s: %w", strings.TrimSuffix(found.Damaged[0], ": "+errDamaged.Error()), errDamaged)
+	}
+	return found, err
 }
 
 type checker struct {
@@ -34,6 +68,23 @@ type checker struct {
 	ctx      context.Context
 	progress func(int64)
 	read     storage.Totals
+	records  map[string]int64 // by the name of their kind
+}
+
+func (c *checker) all() error {
+	for _, k := range kinds() {
+		var err error
+		switch {
+		case k.checkAll != nil:
+			err = k.checkAll(c, k)
+		case k.check != nil:
+			err = c.entries(k)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return c.others()
 }
 
 // each calls check for each record of a log, in transactions of their own. What check returns is called after that.
@@ -71,7 +122,7 @@ func (c *checker) each(log func(*bbolt.Tx) recordLog, check func(l *recordLog, k
 }
 
 // mail checks the envelopes.
-func (c *checker) mail() error {
+func (c *checker) mail(k kind) error {
 	log := func(tx *bbolt.Tx) recordLog { return c.store.mailLog(tx, 0) }
 	return c.each(log, func(l *recordLog, key []byte, r record) func() error {
 		owners, err := l.ownersWithCopy(key, r)
@@ -87,6 +138,7 @@ func (c *checker) mail() error {
 			c.store.damaged("the copies of message "+msg.ID, err)
 		}
 		return func() error {
+			c.records[k.name] += int64(len(owners))
 			c.count(msg.Size, len(owners))
 			_, err := msg.Body.WriteTo(io.Discard) // it reports damage itself
 			return err
@@ -106,10 +158,11 @@ func (l *recordLog) ownersWithCopy(key []byte, r record) (owners []owner, err er
 }
 
 // deliveries checks the webhook deliveries.
-func (c *checker) deliveries() error {
+func (c *checker) deliveries(k kind) error {
 	log := func(tx *bbolt.Tx) recordLog { return c.store.hookLog(tx, 0) }
 	return c.each(log, func(l *recordLog, key []byte, r record) func() error {
 		id := ids.Delivery(key).String()
+		c.records[k.name]++
 		return func() error {
 			_, err := c.store.Hooks().Sealed(c.ctx, id)
 			return err
@@ -117,24 +170,8 @@ func (c *checker) deliveries() error {
 	})
 }
 
-// rows checks the rows. Range reports those that are damaged.
-func (c *checker) rows() error {
-	for from := ""; ; {
-		rows, err := c.store.Rows().Range(c.ctx, from, "\xff", 32)
-		if errors.Is(err, errDamaged) {
-			c.store.damaged("the rows", err)
-			return nil
-		}
-		if len(rows) == 0 {
-			return err
-		}
-		from = rows[len(rows)-1].Key + "\x00"
-		c.progress(c.read.Bytes)
-	}
-}
-
 // index checks each mailbox: that its entries have records, and that its totals are right.
-func (c *checker) index() error {
+func (c *checker) index(mailboxes kind) error {
 	sum, whole := storage.Totals{}, true
 	for from := []byte{}; from != nil; {
 		if err := c.ctx.Err(); err != nil {
@@ -170,6 +207,7 @@ func (c *checker) index() error {
 			var t storage.Totals
 			t, err = decodeTotals(v)
 			sum = plus(sum, t.Bytes, t.Messages)
+			c.records[mailboxes.name]++
 		}
 		if err == nil && sum != l.totals {
 			err = fmt.Errorf("the mailboxes have %+v, and the totals say %+v: %w", sum, l.totals, errDamaged)
@@ -210,15 +248,13 @@ func (l *recordLog) checkMailbox(from []byte) (next []byte, err error) {
 	return nil, err
 }
 
-// others checks the notes, the policies and the registered hooks, and the totals of the deliveries.
+// others checks that each note has its envelope, and the totals of the deliveries.
 func (c *checker) others() error {
 	for name, check := range map[string]func(*bbolt.Tx) error{
 		"the notes of delivery policies": func(tx *bbolt.Tx) error {
 			l := c.store.mailLog(tx, 0)
 			return l.recountNotes()
 		},
-		"the delivery policies":   recountPolicies,
-		"the registered webhooks": func(tx *bbolt.Tx) error { _, err := registered(tx); return err },
 		"the totals of the webhook deliveries": func(tx *bbolt.Tx) error {
 			l := c.store.hookLog(tx, 0)
 			err := l.loadState(tx)

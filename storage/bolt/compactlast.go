@@ -47,15 +47,18 @@ func (c *compaction) copyLast(keys []changedKey) error {
 	return c.commit(to)
 }
 
-// copySmall copies the head and the registered hooks, and how far each sequence is.
+// copySmall copies the buckets whose changes are not recorded, and how far each sequence is.
 func (c *compaction) copySmall(to, from *bbolt.Tx) error {
 	for _, p := range c.trees {
 		if err := p.find(to).SetSequence(p.find(from).Sequence()); err != nil {
 			return err
 		}
 	}
-	for _, name := range [][]byte{headBucket, addressBucket} {
-		more, err := c.copyTree(to.Bucket(name), from.Bucket(name))
+	for _, k := range kinds() {
+		if !k.unrecorded {
+			continue
+		}
+		more, err := c.copyTree(k.path.find(to), k.path.find(from))
 		if err != nil {
 			return err
 		}

@@ -78,6 +78,13 @@ func (t *txn) copy(from storage.Origin, e storage.ReadEnvelope) error {
 	return all.Put(expiresKey, binary.BigEndian.AppendUint64(nil, expires))
 }
 
+func checkCopied(key, value []byte) error {
+	if len(value) != 8 && !bytes.Equal(key, removingKey) {
+		return fmt.Errorf("a mark of %d bytes on copied mail: %w", len(value), errDamaged)
+	}
+	return nil
+}
+
 // copiedFrom returns a tree without a bucket if nothing is being copied from there.
 func copiedFrom(tx *bbolt.Tx, from storage.Origin) tree {
 	if all := treeOf(tx, copiedBucket); all.bucket != nil {
@@ -198,7 +205,11 @@ func (t *Transfer) change(ctx context.Context, from storage.Origin, fn func(all 
 func (s *Store) forgetCopied() error {
 	over := func(tx *bbolt.Tx) bool {
 		all := tx.Bucket(copiedBucket)
-		return all != nil && binary.BigEndian.Uint64(all.Get(expiresKey)) < uint64(s.age.Age().Milliseconds())
+		if all == nil {
+			return false
+		}
+		expires := all.Get(expiresKey) // a salvage may have lost it
+		return expires == nil || len(expires) == 8 && millis(expires) < s.age.Age()
 	}
 	var forget bool
 	err := s.view(func(tx *bbolt.Tx) error { forget = over(tx); return nil })

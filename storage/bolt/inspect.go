@@ -66,9 +66,9 @@ func inspectPages(ctx context.Context, f *pages.File, size int64) error {
 	if err := f.Verify(ctx, last, func(err error) error { return err }); err != nil {
 		return err
 	}
-	for _, name := range buckets(version) {
-		if e, _, _, err := f.Find(last.Root, name); err != nil || e.Bucket == nil {
-			return errors.Join(err, fmt.Errorf("the bucket %q is missing: %w", name, errDamaged))
+	for _, p := range trees(version) {
+		if _, err := p.read(f, last.Root); err != nil {
+			return err
 		}
 	}
 	return nil

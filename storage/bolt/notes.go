@@ -61,6 +61,13 @@ func decodeNote(b []byte, r record) (note []byte, ok bool) {
 	return bytes.Clone(b[4:][:binary.BigEndian.Uint32(b)]), true
 }
 
+func checkNote(key, b []byte) error {
+	if len(key) != 8 || len(b) <= 4 || int64(binary.BigEndian.Uint32(b)) > int64(len(b)-4) {
+		return fmt.Errorf("a note of %d bytes: %w", len(b), errDamaged)
+	}
+	return nil
+}
+
 // recountNotes returns an error if a note has no record that says so.
 func (l *recordLog) recountNotes() error {
 	return notesOf(l.records.Tx()).ForEach(func(k, _ []byte) error {

@@ -2,6 +2,7 @@ package bolt
 
 import (
 	"encoding/binary"
+	"fmt"
 	"strings"
 	"time"
 )
@@ -58,6 +59,13 @@ func (r registry) decode(b []byte) (o ownerRecord, ok bool) {
 	}
 	o = ownerRecord{millis(b), millis(b[8:]), share(binary.BigEndian.Uint16(b[16:]))}
 	return o, r.age-o.last < forgottenAfter
+}
+
+func checkOwner(key, b []byte) error {
+	if len(key) != len(owner{}) || len(b) != 18 {
+		return fmt.Errorf("an owner of %d bytes: %w", len(b), errDamaged)
+	}
+	return nil
 }
 
 // knows reports whether an owner is known.

@@ -204,12 +204,9 @@ func planPolicy(tx *bbolt.Tx, key []byte, next policyEntry, room policyRoom, age
 // policyOwner returns the recipient in the key of a scope.
 func policyOwner(key []byte) owner { return owner(key[len(owner{}):]) }
 
-// recountPolicies returns an error if a policy is damaged.
-func recountPolicies(tx *bbolt.Tx) error {
-	return policiesOf(tx).ForEach(func(k, v []byte) error {
-		if _, ok := decodePolicy(v); !ok || len(k) != 2*len(owner{}) {
-			return fmt.Errorf("a damaged policy: %w", errDamaged)
-		}
-		return nil
-	})
+func checkPolicy(key, value []byte) error {
+	if _, ok := decodePolicy(value); !ok || len(key) != 2*len(owner{}) {
+		return fmt.Errorf("a policy of %d bytes: %w", len(value), errDamaged)
+	}
+	return nil
 }

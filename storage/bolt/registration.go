@@ -76,8 +76,8 @@ func registered(tx *bbolt.Tx) (all []storage.Registration, err error) {
 	first := firstComputer(tx)
 	err = treeOf(tx, addressBucket).ForEach(func(k, v []byte) error {
 		r := storage.Registration{Computer: first}
-		if len(k) != len(r.Hook) || len(v) != 0 && len(v) != len(r.Computer) {
-			return fmt.Errorf("a registered hook of %d and %d bytes: %w", len(k), len(v), errDamaged)
+		if err := checkRegistration(k, v); err != nil {
+			return err
 		}
 		copy(r.Hook[:], k)
 		copy(r.Computer[:], v)
@@ -85,6 +85,13 @@ func registered(tx *bbolt.Tx) (all []storage.Registration, err error) {
 		return nil
 	})
 	return all, err
+}
+
+func checkRegistration(hook, computer []byte) error {
+	if len(hook) != len(storage.Hook{}) || len(computer) != 0 && len(computer) != len(storage.Computer{}) {
+		return fmt.Errorf("a registered hook of %d and %d bytes: %w", len(hook), len(computer), errDamaged)
+	}
+	return nil
 }
 
 // register replaces the registered hooks, all of them or those of one home computer. An older version registered hooks

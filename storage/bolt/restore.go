@@ -20,8 +20,9 @@ import (
 
 // Restoration is a backup that was checked and can take the place of a store.
 type Restoration struct {
-	Taken time.Time      // when the backup was made; zero if the clock was not synchronised then
-	Held  storage.Totals // mail in the backup
+	Taken  time.Time       // when the backup was made; zero if the clock was not synchronised then
+	Held   storage.Totals  // mail in the backup
+	Counts []storage.Tally // of each kind of record in the backup, as in Checked
 
 	// Known reports whether there is a store to compare the backup with: the one that it was made of.
 	Known bool
@@ -118,7 +119,12 @@ func (r *Restoration) check(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	if r.Held, err = s.Recount(ctx); err != nil {
+	found, err := s.verifyWhole(ctx)
+	if err != nil {
+		return err
+	}
+	r.Counts = found.Counts
+	if r.Held, err = s.Totals(ctx); err != nil {
 		return err
 	}
 	if err := r.compare(ctx, s); err != nil {

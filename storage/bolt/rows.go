@@ -42,6 +42,13 @@ func decodeRow(key, b []byte) ([]byte, error) {
 	return b[4:], nil
 }
 
+func checkRow(key, b []byte) error {
+	if value, _ := decodeRow(key, b); value == nil {
+		return errRow
+	}
+	return nil
+}
+
 // value returns the value of a row, which is valid until the transaction ends.
 func (r *Rows) value(rows tree, key string) ([]byte, error) {
 	value, err := decodeRow([]byte(key), rows.Get([]byte(key)))
@@ -51,10 +58,7 @@ func (r *Rows) value(rows tree, key string) ([]byte, error) {
 	return value, err
 }
 
-// damaged reports damage at a key. The key itself must not be logged, because it may contain a DID.
-func (r *Rows) damaged(key []byte, err error) {
-	r.store.damaged(fmt.Sprintf("row %08x", checksum(key)), err)
-}
+func (r *Rows) damaged(key []byte, err error) { r.store.damaged(kindOf(rowBucket).entryName(key), err) }
 
 // Get implements storage.Rows.
 func (r *Rows) Get(_ context.Context, key string) (value []byte, err error) {

@@ -1,17 +1,18 @@
 package bolt
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/ids"
 )
@@ -20,10 +21,11 @@ import (
 type Salvaged struct {
 	Held       storage.Totals
 	Deliveries storage.HookTotals
+	Checked    *Checked // the new store, with the counts of all kinds of record
 }
 
 // Salvage copies what can be read of the store at from into a new store at to, which must not exist. The old file
-// stays as it is. Messages keep their ids. Salvage calls lost with a line for each message, and for each part of
+// stays as it is. Messages keep their ids. Salvage calls lost with a line for each record, and for each part of
 // the file, that it cannot copy. It needs memory for one message of the largest size.
 //
 // If the index of the mail is damaged, messages that were removed shortly before may come back.
@@ -48,8 +50,11 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 		return done, err
 	}
 	defer old.Close()
-	s := &salvager{ctx: ctx, file: pages.Open(old, size), lost: lost}
+	s := &salvager{ctx: ctx, file: pages.Open(old, size), lost: lost, clock: o.Clock}
 	if err := s.findRoot(); err != nil {
+		return done, err
+	}
+	if err := s.readVersion(); err != nil {
 		return done, err
 	}
 	folder, err := MakeTemporaryFolder(to)
@@ -80,12 +85,14 @@ func giveFileToOwner(path, folder string) error {
 
 // salvager reads a damaged store, and writes another.
 type salvager struct {
-	ctx  context.Context
-	file *pages.File
-	root pages.Tree // of the old store
-	to   *Store
-	lost func(string)
-	done Salvaged
+	ctx     context.Context
+	file    *pages.File
+	root    pages.Tree // of the old store
+	version int        // of the old store
+	to      *Store
+	lost    func(string)
+	done    Salvaged
+	clock   storage.Clock
 
 	pending []func(*txn) error // additions for the next commit
 	bytes   int                // in them
@@ -116,6 +123,27 @@ func (s *salvager) findRoot() error {
 	}
 	s.lost("the first two pages: the newest state that could be found is used, and the last messages may be missing")
 	return err
+}
+
+// readVersion finds out which buckets the old store must have. A newer one may have records that nobody here could copy
+// or report.
+func (s *salvager) readVersion() (err error) {
+	s.version, err = parseVersion(string(s.value(s.headOf(s.root), schemaKey)))
+	if errors.Is(err, errDamaged) {
+		s.version, err = schemaVersion, nil
+	}
+	return err
+}
+
+// open returns the bucket of a kind, or a missing tree if there is none to read. If the old store should have the
+// bucket, open reports the loss.
+func (s *salvager) open(k kind) (t pages.Tree, lost bool) {
+	t, err := k.path.read(s.file, s.root)
+	if err == nil || errors.Is(err, errNoBucket) && !k.isIn(s.version) {
+		return t, false
+	}
+	s.lost(fmt.Sprintf("the page that leads to all %s: %v", k.name, err))
+	return t, true
 }
 
 func (s *salvager) headOf(root pages.Tree) pages.Tree { return s.bucket(root, headBucket) }
@@ -168,8 +196,13 @@ func (s *salvager) fill(path string, o Options) (err error) {
 	if err := s.to.skipIDs(s.ctx); err != nil {
 		return err
 	}
+	found, err := s.to.verifyWhole(s.ctx)
+	if err != nil {
+		return err
+	}
+	s.done.Checked = &found
 	if s.done.Deliveries, err = s.to.Hooks().Totals(s.ctx); err == nil {
-		s.done.Held, err = s.to.Recount(s.ctx)
+		s.done.Held, err = s.to.Totals(s.ctx)
 	}
 	return err
 }
@@ -183,10 +216,8 @@ func (s *salvager) copyHead(path string, head pages.Tree) error {
 	}
 	err = db.Update(func(tx *bbolt.Tx) error {
 		to := tx.Bucket(headBucket)
-		if clock := s.value(head, clockKey); len(clock) > 0 {
-			if err := to.Put(clockKey, clock); err != nil {
-				return err
-			}
+		if err := s.copyClock(to, s.value(head, clockKey)); err != nil {
+			return err
 		}
 		if c := s.value(head, computersKey); len(c) >= len(storage.Computer{}) {
 			if err := to.Put(computersKey, c[:len(storage.Computer{})]); err != nil {
@@ -198,44 +229,64 @@ func (s *salvager) copyHead(path string, head pages.Tree) error {
 	return errors.Join(err, db.Close())
 }
 
-// copyOthers copies what is neither mail nor a delivery.
+// copyClock copies the age of the store, unless it is damaged.
+func (s *salvager) copyClock(head *bbolt.Bucket, saved []byte) error {
+	if len(saved) == 0 {
+		return nil
+	}
+	if _, _, err := age.Restore(s.clock, saved); err != nil {
+		s.lost("the age of the store, so mail expires late")
+		return nil
+	}
+	return head.Put(clockKey, saved)
+}
+
+// copyOthers copies the kinds that are not part of a log.
 func (s *salvager) copyOthers() error {
-	delivery := s.bucket(s.root, deliveryBucket)
-	for _, b := range []struct {
-		tree pages.Tree
-		path bucketPath
-	}{
-		{s.bucket(s.root, addressBucket), bucketPath{addressBucket}},
-		{s.bucket(s.root, ownerBucket), bucketPath{ownerBucket}},
-		{s.bucket(delivery, policyBucket), bucketPath{deliveryBucket, policyBucket}},
-		{s.bucket(delivery, rowBucket), bucketPath{deliveryBucket, rowBucket}},
-	} {
-		if b.tree.Missing() {
-			continue // an older version has none
+	for _, k := range kinds() {
+		if k.role != standalone && k.role != duringTransfer {
+			continue
 		}
-		err := s.file.Walk(s.ctx, b.tree, pages.Visitor{
-			Element: func(e pages.Element) error {
-				if bytes.Equal(b.path[len(b.path)-1], rowBucket) {
-					if _, err := decodeRow(e.Key, e.Value); err != nil {
-						s.lost(err.Error())
-						return nil
-					}
-				}
-				return s.add(len(e.Value), func(t *txn) error {
-					t.mail.changed = true
-					return b.path.find(t.tx).Put(e.Key, e.Value)
-				})
-			},
-			Damaged: func(_, _ []byte, err error) error {
-				s.lost(fmt.Sprintf("a part of the %s: %v", b.path[len(b.path)-1], err))
-				return nil
-			},
-		})
-		if err != nil {
+		t, _ := s.open(k)
+		if err := s.copyEntries(k, k.path, t); err != nil {
 			return err
 		}
 	}
 	return s.flush()
+}
+
+// copyEntries copies the whole entries of t into the bucket at path, and reports the others.
+func (s *salvager) copyEntries(k kind, path bucketPath, t pages.Tree) error {
+	return s.walk(k, t, func(e pages.Element) error {
+		if e.Bucket != nil && k.role == duringTransfer && len(path) == len(k.path) {
+			return s.copyEntries(k, append(slices.Clip(path), e.Key), *e.Bucket)
+		}
+		if err := k.check(e.Key, e.Value); err != nil {
+			s.lost(fmt.Sprintf("%s: %v", k.entryName(e.Key), err))
+			return nil
+		}
+		return s.add(len(e.Value), func(t *txn) error {
+			t.mail.changed = true
+			if err := path.create(t.tx); err != nil {
+				return err
+			}
+			return path.find(t.tx).Put(e.Key, e.Value)
+		})
+	})
+}
+
+// walk calls element for each entry of t that can be read, and reports the parts that cannot. t may be missing.
+func (s *salvager) walk(k kind, t pages.Tree, element func(pages.Element) error) error {
+	if t.Missing() {
+		return nil
+	}
+	return s.file.Walk(s.ctx, t, pages.Visitor{
+		Element: element,
+		Damaged: func(_, _ []byte, err error) error {
+			s.lost(fmt.Sprintf("a part of the %s: %v", k.name, err))
+			return nil
+		},
+	})
 }
 
 // add adds something to the new store in one of the next commits.

@@ -2,6 +2,7 @@ package bolt
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -32,10 +33,10 @@ func (g gap) has(key []byte) bool {
 }
 
 func (s *salvager) mailLog(head pages.Tree, o Options) *salvagedLog {
+	notes, _ := s.open(kindOf(noteBucket))
 	return &salvagedLog{
 		salvager: s, layout: mailLayout, keyBytes: 8,
-		records: s.bucket(s.root, logBucket), index: s.bucket(s.root, mailBucket),
-		notes:  s.bucket(s.bucket(s.root, deliveryBucket), noteBucket),
+		index: s.bucket(s.root, mailBucket), notes: notes,
 		oldTTL: s.oldTTL(head, totalsKey, o.MessageTTL),
 	}
 }
@@ -43,8 +44,7 @@ func (s *salvager) mailLog(head pages.Tree, o Options) *salvagedLog {
 func (s *salvager) hookLog(head pages.Tree, o Options) *salvagedLog {
 	return &salvagedLog{
 		salvager: s, layout: hookLayout, keyBytes: len(ids.Delivery{}),
-		records: s.bucket(s.root, hooksBucket),
-		oldTTL:  s.oldTTL(head, hookTotalsKey, o.HookTTL),
+		oldTTL: s.oldTTL(head, hookTotalsKey, o.HookTTL),
 	}
 }
 
@@ -58,22 +58,7 @@ func (s *salvager) oldTTL(head pages.Tree, key []byte, ttl time.Duration) int64 
 
 // copy copies all records that can be found, and reports the others.
 func (l *salvagedLog) copy() error {
-	if l.records.Missing() && !l.layout.indexed() {
-		return nil // version 1 has no deliveries
-	}
-	err := l.file.Walk(l.ctx, l.records, pages.Visitor{
-		Element: func(e pages.Element) error {
-			if e.Bucket != nil || len(e.Key) != l.keyBytes {
-				return nil
-			}
-			return l.record(e, l.bucket(l.records, bodyKey(e.Key)))
-		},
-		Damaged: func(from, to []byte, err error) error {
-			l.lost(fmt.Sprintf("a part of the bucket %s: %v", l.layout.records, err))
-			l.gaps = append(l.gaps, gap{bytes.Clone(from), bytes.Clone(to)})
-			return nil
-		},
-	})
+	err := l.copyTree(kindOf(l.layout.records))
 	if err == nil && len(l.gaps) > 0 {
 		err = l.copyStray()
 	}
@@ -81,9 +66,33 @@ func (l *salvagedLog) copy() error {
 		err = l.flush()
 	}
 	if err == nil && l.layout.indexed() {
-		err = l.reportMissing()
+		err = cmp.Or(l.reportMissing(), l.walk(kindOf(noteBucket), l.notes, func(pages.Element) error { return nil }))
 	}
 	return err
+}
+
+// copyTree copies the records to which branches lead, and notes the gaps.
+func (l *salvagedLog) copyTree(k kind) error {
+	var lost bool
+	if l.records, lost = l.open(k); lost {
+		l.gaps = []gap{{}}
+	}
+	if l.records.Missing() {
+		return nil
+	}
+	return l.file.Walk(l.ctx, l.records, pages.Visitor{
+		Element: func(e pages.Element) error {
+			if e.Bucket != nil || len(e.Key) != l.keyBytes {
+				return nil
+			}
+			return l.record(e, l.bucket(l.records, bodyKey(e.Key)))
+		},
+		Damaged: func(from, to []byte, err error) error {
+			l.lost(fmt.Sprintf("a part of the %s: %v", k.name, err))
+			l.gaps = append(l.gaps, gap{bytes.Clone(from), bytes.Clone(to)})
+			return nil
+		},
+	})
 }
 
 // copyStray copies records of the gaps from leaves to which no branch leads any more.
@@ -128,7 +137,7 @@ func (l *salvagedLog) record(e pages.Element, apart pages.Tree) error {
 	if len(copies) == 0 {
 		return nil // an old version of a page has it, and it was removed since
 	}
-	note, _ := decodeNote(l.value(l.notes, e.Key), r)
+	note := l.note(e.Key, r)
 	r.checked, r.checksum = true, checksum(body)
 	return l.add(len(body)+len(note), func(t *txn) error {
 		log := &t.mail
@@ -137,6 +146,16 @@ func (l *salvagedLog) record(e pages.Element, apart pages.Tree) error {
 		}
 		return log.restore(e.Key, r, copies, body, note)
 	})
+}
+
+// note returns the note of a record, or nil. It reports one that is damaged.
+func (l *salvagedLog) note(key []byte, r record) []byte {
+	b := l.value(l.notes, key)
+	note, ok := decodeNote(b, r)
+	if b != nil && !ok {
+		l.lost(kindOf(noteBucket).entryName(key) + ", so its message is not sent on")
+	}
+	return note
 }
 
 // damaged reports a record that cannot be copied, unless reportMissing will do that.
@@ -213,7 +232,7 @@ func (l *salvagedLog) reportMissing() error {
 			}
 			o, key := owner(e.Key), e.Key[len(owner{}):]
 			return l.to.view(func(tx *bbolt.Tx) error {
-				if tx.Bucket(l.layout.records).Get(key) == nil {
+				if tx.Bucket(l.layout.index).Get(e.Key) == nil {
 					l.lost("message " + l.to.names.ID(o, sequenceOf(key)))
 				}
 				return nil

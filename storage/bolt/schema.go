@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/table"
 )
 
 // schemaVersion is the version of the file's schema. There are few buckets, because a
@@ -83,19 +85,23 @@ var (
 	policiesSinceKey = []byte("policies since") // see policiesSince; absent before the first policy
 )
 
-// buckets returns the buckets that every file of a version has.
-func buckets(version int) [][]byte {
-	all := [][]byte{headBucket, logBucket, mailBucket}
-	if version >= 2 {
-		all = append(all, hooksBucket, addressBucket)
+// kinds returns a row for each bucket that has records. Creating, copying, checking and salvaging read this table, so
+// a new bucket needs only its row here.
+func kinds() []kind {
+	return []kind{
+		{path: bucketPath{headBucket}, since: 1, name: "values about the store", role: aboutStore, unrecorded: true},
+		{path: bucketPath{logBucket}, since: 1, name: "messages", role: inLog, checkAll: (*checker).mail},
+		{path: bucketPath{mailBucket}, since: 1, name: "mailboxes", role: inLog, checkAll: (*checker).index},
+		{path: bucketPath{hooksBucket}, since: 2, name: "webhook deliveries", role: inLog, checkAll: (*checker).deliveries},
+		{path: bucketPath{addressBucket}, since: 2, name: "registered webhooks", check: checkRegistration, unrecorded: true},
+		{path: bucketPath{ownerBucket}, since: 3, name: "owners who remove mail", check: checkOwner},
+		{path: bucketPath{deliveryBucket, noteBucket}, since: 4, name: "notes on mail to send on", role: inLog, check: checkNote},
+		{path: bucketPath{deliveryBucket, policyBucket}, since: 4, name: "delivery policies", check: checkPolicy},
+		{path: bucketPath{deliveryBucket, rowBucket}, since: 6, name: "rows", check: checkRow, parts: table.Kinds()},
+		{path: bucketPath{copiedBucket}, since: 4, name: "marks on copied mail", role: duringTransfer, check: checkCopied},
+		{path: bucketPath{shareBucket}, since: 3, name: "totals of shares", role: whileClosed, check: checkShare},
+		{path: bucketPath{challengeBucket}, since: 1, name: "challenges", role: whileClosed, check: checkChallenge},
 	}
-	if version >= 3 {
-		all = append(all, ownerBucket)
-	}
-	if version >= 4 {
-		all = append(all, deliveryBucket)
-	}
-	return all
 }
 
 // checkSchema returns the version of the file's schema. It returns an error if the file
@@ -127,13 +133,8 @@ func parseVersion(text string) (version int, err error) {
 // putSchema gives the file the schema of schemaVersion. The file may be empty or have any
 // older version.
 func putSchema(tx *bbolt.Tx) error {
-	for _, name := range buckets(schemaVersion) {
-		if _, err := tx.CreateBucketIfNotExists(name); err != nil {
-			return err
-		}
-	}
-	for _, name := range [][]byte{noteBucket, policyBucket, rowBucket} {
-		if _, err := tx.Bucket(deliveryBucket).CreateBucketIfNotExists(name); err != nil {
+	for _, p := range trees(schemaVersion) {
+		if err := p.create(tx); err != nil {
 			return err
 		}
 	}

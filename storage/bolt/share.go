@@ -1,6 +1,7 @@
 package bolt
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
@@ -119,6 +120,11 @@ func checkShareKey(key, _ []byte) error {
 		return fmt.Errorf("the totals of the shares: %w", errDamaged)
 	}
 	return nil
+}
+
+func checkShare(key, value []byte) error {
+	_, err := decodeTotals(value)
+	return cmp.Or(checkShareKey(key, value), err)
 }
 
 func (s share) key() []byte { return binary.BigEndian.AppendUint16(nil, uint16(s)) }

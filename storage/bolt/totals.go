@@ -22,8 +22,8 @@ func (s *Store) Totals(context.Context) (t storage.Totals, err error) {
 }
 
 // Recount counts all messages and returns their totals. It returns an error that says where
-// if anything in the store contradicts them, or if the deliveries, the notes or the policies
-// are damaged. It reads the whole store in one transaction, so it is for tests and repairs.
+// if anything in the store contradicts them, or if a record of any other kind
+// is damaged. It reads the whole store in one transaction, so it is for tests and repairs.
 func (s *Store) Recount(ctx context.Context) (t storage.Totals, err error) {
 	err = s.view(func(tx *bbolt.Tx) error {
 		l := s.mailLog(tx, 0)
@@ -32,7 +32,7 @@ func (s *Store) Recount(ctx context.Context) (t storage.Totals, err error) {
 			return err
 		}
 		_, err := s.recountHooks(tx)
-		return errors.Join(err, l.recountNotes(), recountPolicies(tx))
+		return errors.Join(err, l.recountNotes(), checkEntries(tx))
 	})
 	if err == nil {
 		err = s.recountShares(ctx)
