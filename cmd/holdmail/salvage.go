@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -36,10 +37,24 @@ func (s salvage) Run(ctx context.Context) error {
 	if err != nil {
 		return interrupted(ctx, err)
 	}
-	fmt.Printf("messages copied: %d (%s)\n", done.Held.Messages, status.Size(done.Held.Bytes))
-	if n := done.Deliveries.Deliveries; n > 0 {
-		fmt.Printf("webhook deliveries copied: %d (%s)\n", n, status.Size(done.Deliveries.Bytes))
-	}
+	printSalvaged(done)
 	fmt.Printf("To use %s, run: holdmail restore %s\n", s.New, s.New)
+	if lost > 0 {
+		fmt.Fprintf(os.Stderr, "holdmail: warning: some of %s cannot be read, as listed above; a backup may have it\n", s.Old)
+	}
 	return nil
+}
+
+// printSalvaged prints how many records of each kind were copied.
+func printSalvaged(done bolt.Salvaged) {
+	fmt.Printf("messages copied: %d (%s)\n", done.Held.Messages, status.Size(done.Held.Bytes))
+	for _, kind := range done.Checked.Counts[1:] { // the first are the messages
+		size := ""
+		if kind.Name == "webhook deliveries" {
+			size = " (" + status.Size(done.Deliveries.Bytes) + ")"
+		}
+		if kind.Records > 0 {
+			fmt.Printf("%s copied: %d%s\n", kind.Name, kind.Records, size)
+		}
+	}
 }
