@@ -240,15 +240,20 @@ func (s payloadShelf) ids(t testing.TB) (ids []string) {
 	return ids
 }
 
-// want fails the test unless the shelf has exactly these bytes, in this order.
-func (s payloadShelf) want(t testing.TB, envelopes ...string) {
+// envelopes returns the bytes of everything on the shelf.
+func (s payloadShelf) envelopes(t testing.TB) (got []string) {
 	t.Helper()
-	var got []string
 	for _, id := range s.ids(t) {
 		a := s.relay.send(t, s.request("/message/"+s.DID+"/"+id, "pull_message", id))
 		got = append(got, string(decoded[struct{ Message shelvedMessage }](t, a).Message.Envelope))
 	}
-	if !slices.Equal(got, envelopes) {
+	return got
+}
+
+// want fails the test unless the shelf has exactly these bytes, in this order.
+func (s payloadShelf) want(t testing.TB, envelopes ...string) {
+	t.Helper()
+	if got := s.envelopes(t); !slices.Equal(got, envelopes) {
 		t.Fatalf("the %s has %.90q, want %.90q", s.name, got, envelopes)
 	}
 }

@@ -68,6 +68,18 @@ func (h *history) removed(keys ...messageKey) {
 	}
 }
 
+// countAccepted returns how many items the relay has accepted.
+func (h *history) countAccepted() (n int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, i := range h.items {
+		if i.arrival.answered != never {
+			n++
+		}
+	}
+	return n
+}
+
 // compare checks what a relay has after a power cut.
 func (h *history) compare(t testing.TB, cut int, found []messageKey) {
 	t.Helper()

@@ -31,8 +31,10 @@ type poweredRelay struct {
 	wallets  []wallet
 	brief    wallet   // its mail expires after a second
 	hooks    []string // ids, each for one webhook, so that its delivery can be recognised
+	parcels  *parcels
 
 	spent      []spentChallenge
+	registered int    // when the owner of the parcels was in the directory
 	backedUp   int    // when the first backup was complete
 	compaction change // when the relay began to compact its file, and when it had finished
 }
@@ -59,7 +61,7 @@ func newPoweredRelay(t testing.TB, program string) *poweredRelay {
 		t.Fatal(err)
 	}
 	p.settings = []string{
-		"HOLDMAIL_DISK_FLOOR=0",
+		"HOLDMAIL_DISK_FLOOR=0", withOpenPayload, publicURL,
 		"HOLDMAIL_MAILBOXES=" + list, "HOLDMAIL_OWNER_TTL=604800", "ARCHON_DIDCOMM_MESSAGE_TTL_MS=1000",
 	}
 	home := pairedHome(t, nil, p.settings...)
@@ -82,6 +84,8 @@ func (p *poweredRelay) live(t testing.TB, written int) {
 	}
 	p.start(t)
 	p.register(t, 2_000)
+	p.parcels = newParcels(withCacheAt(t, p.relay), p.disk.Now)
+	p.registered = p.disk.Now()
 	p.load(t, hasWritten(written/2))
 	saved := challenge(t, p.relay)
 	p.stop(t)
@@ -114,6 +118,7 @@ func (p *poweredRelay) load(t testing.TB, work func() (left int, reason string))
 	var clients sync.WaitGroup
 	for n, client := range []func(*rand.Rand) error{
 		p.send, p.send, p.send, p.collect, p.sendBriefly, p.sendWebhook, p.collectWebhooks, p.backUp,
+		p.sendParcel, p.sendParcel, p.collectParcels,
 	} {
 		clients.Go(func() {
 			rnd := rand.New(rand.NewPCG(seed, uint64(n)))
@@ -195,6 +200,10 @@ func (p *poweredRelay) removePart(w wallet, mail []message) error {
 	p.history.removed(keys...)
 	return err
 }
+
+func (p *poweredRelay) sendParcel(rnd *rand.Rand) error { return p.parcels.send(p.relay, rnd) }
+
+func (p *poweredRelay) collectParcels(rnd *rand.Rand) error { return p.parcels.collect(p.relay, rnd) }
 
 // backUp writes a backup to the relay's own disk.
 func (p *poweredRelay) backUp(*rand.Rand) error {

@@ -56,7 +56,8 @@ func powerCuts(t *testing.T, seed uint64, n int) {
 			})
 		}
 		checks.Wait()
-		t.Logf("%d power cuts among %d writes and flushes; %d messages and webhooks", n, c.End(), len(p.history.items))
+		t.Logf("%d power cuts among %d writes and flushes; %d messages and webhooks; %d OpenPayload envelopes, and %d sets",
+			n, c.End(), len(p.history.items), p.parcels.history.countAccepted(), len(p.parcels.sets))
 	})
 	if len(failures) > 0 {
 		t.Fatal(strings.Join(failures, "\n"))
@@ -78,6 +79,9 @@ func (p *poweredRelay) checkAfter(t testing.TB, cut int, content faultdisk.Conte
 		}
 	}
 	p.history.compare(t, cut, after.contents(t))
+	if p.registered <= cut {
+		p.parcels.audit(t, after.relay, cut)
+	}
 	after.kill(t)
 	checkRecount(t, after.relay)
 	if left, err := filepath.Glob(filepath.Join(after.Dir, "*.new-*")); len(left) > 0 || err != nil {

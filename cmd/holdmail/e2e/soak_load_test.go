@@ -26,6 +26,7 @@ func (s *soak) load(ctx context.Context, t *testing.T, clients *sync.WaitGroup) 
 	}
 	clients.Go(func() { s.travel(ctx, t) })
 	clients.Go(func() { s.ring(ctx, t) })
+	clients.Go(func() { s.exchangeParcels(ctx, t) })
 	clients.Go(func() { s.backUp(ctx, t) })
 }
 
@@ -160,6 +161,23 @@ func (s *soak) ringOnce(number string) error {
 		err = &refusal{a.Status, string(a.Body), a.Header.Get("Retry-After")}
 	}
 	return err
+}
+
+// exchangeParcels sends and acknowledges OpenPayload messages and sets of chunks. The relay remembers each for a day,
+// so a long run sends them more slowly than a short one, or they would fill the disk.
+func (s *soak) exchangeParcels(ctx context.Context, t testing.TB) {
+	rnd := rand.New(rand.NewPCG(s.seed, uint64(10*s.rounds+9)))
+	for ctx.Err() == nil {
+		for _, call := range []func(*relay, *rand.Rand) error{s.parcels.send, s.parcels.collect} {
+			err := call(s.relay, rnd)
+			no, refused := errors.AsType[*refusal](err)
+			// A wrong clock or a start makes a proof stale, and OpenPayload has its own status for a full disk.
+			if !refused || no.Status != http.StatusInsufficientStorage && !strings.Contains(no.Message, "stale_proof") {
+				s.answered(ctx, t, err)
+			}
+		}
+		sleep(ctx, min(50*time.Millisecond+time.Since(s.started)/1000, time.Second))
+	}
 }
 
 // backUp makes one backup after the other. A backup fails if the relay ends meanwhile.

@@ -133,6 +133,7 @@ func (s *soak) report(t testing.TB) {
 		{"envelopes sent on to another relay", len(s.travels)},
 		{"webhooks acknowledged and delivered", len(s.webhooks)},
 		{"webhooks and forwarded envelopes that came twice", s.repeated},
+		{"OpenPayload messages and chunks delivered", s.payloads},
 		{"backups", s.backups},
 		{"deposit, median", s.quantile(0.5, 0, length).Round(100 * time.Microsecond)},
 		{"deposit, 99th percentile", s.quantile(0.99, 0, length).Round(time.Millisecond)},

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -27,7 +28,10 @@ type soak struct {
 	mount string
 	logs  []string // of the last processes of the relay
 
-	traveller wallet // its policy sends its mail to far
+	traveller wallet       // its policy sends its mail to far
+	addressee payloadOwner // gets the OpenPayload messages
+	parcels   *parcels     // of this round
+	payloads  int          // OpenPayload envelopes that were delivered in all rounds
 	*measurements
 
 	mu       sync.Mutex          // guards the fields below
@@ -77,6 +81,7 @@ func newSoak(t *testing.T, seed uint64) *soak {
 
 	metrics := "127.0.0.1:" + freePort(t)
 	s.home = newHomeComputer(t, "SSL_CERT_FILE="+ca.File, atHome, "HOLDMAIL_ROUTE_TIMEOUT=2", "HOLDMAIL_DISK_FLOOR=0", "HOLDMAIL_METRICS="+metrics,
+		withOpenPayload, "HOLDMAIL_OPENPAYLOAD_MAX_BYTES=16gb", // the disk is the limit
 		"HOLDMAIL_TRUSTED_PROXIES=127.0.0.1", "ARCHON_DIDCOMM_MAX_CHALLENGES=10000000") // strangers must not use up all challenges
 	r := s.home.relay
 	r.Dir, r.Env = filepath.Join(s.mount, "data"), append(r.Env, "HOLDMAIL_PUBLIC_URL="+r.URL)
@@ -87,6 +92,7 @@ func newSoak(t *testing.T, seed uint64) *soak {
 	s.clock.set(t, time.Now(), true)
 	r.start(t)
 	r.setRules(t, s.traveller, ofDID(s.traveller), 1, rule("", plan(step("forward", "Forward", s.far))))
+	s.addressee = withCacheAt(t, r)
 	s.hook = s.home.addHook(t, "soak")
 	s.home.start(t, s.hook)
 	s.measurements = newMeasurements(time.Now(), filepath.Join(r.Dir, "holdmail.db"), "http://"+metrics+"/metrics")
@@ -98,6 +104,8 @@ func (s *soak) round(t *testing.T, e event) {
 	t.Helper()
 	s.rounds++
 	s.logs = nil
+	var steps atomic.Int64
+	s.parcels = newParcels(s.addressee, func() int { return int(steps.Add(1)) })
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var clients sync.WaitGroup
@@ -108,9 +116,21 @@ func (s *soak) round(t *testing.T, e event) {
 	stop()
 	clients.Wait()
 	s.ledger.audit(t, s.relay, s.wallets...)
+	s.auditParcels(t)
 	s.collectTravels(t)
 	if t.Failed() {
 		t.Fatalf("%v after the start, during %q\n%s\n%s", time.Since(s.started).Round(time.Second), e.name, strings.Join(s.logs, "\n"), s.relay.log)
+	}
+}
+
+// auditParcels checks the OpenPayload messages of a round, and acknowledges the rest. One that comes back in a later
+// round is unknown there, which fails the test.
+func (s *soak) auditParcels(t *testing.T) {
+	t.Helper()
+	s.parcels.audit(t, s.relay, s.parcels.history.now())
+	s.payloads += s.parcels.history.countAccepted()
+	if cache := s.addressee.cache(s.relay); len(cache.ids(t)) > 0 {
+		cache.acknowledgeAll(t)
 	}
 }
 
