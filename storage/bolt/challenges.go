@@ -29,8 +29,8 @@ func (s *Store) saveChallenges(tx *bbolt.Tx, live []challenge.Saved) error {
 		return err
 	}
 	for i, c := range live {
-		v := binary.BigEndian.AppendUint64(nil, uint64(c.TTL.Milliseconds()))
-		if err := b.Put(binary.BigEndian.AppendUint32(nil, uint32(i)), append(v, c.Text...)); err != nil {
+		key, v := sequenceKey(uint64(i)), binary.BigEndian.AppendUint64(nil, uint64(c.TTL.Milliseconds()))
+		if err := b.Put(key, withSum(key, append(v, c.Text...))); err != nil {
 			return err
 		}
 	}
@@ -48,8 +48,10 @@ func (s *Store) restoreChallenges(tx *bbolt.Tx, known bool) error {
 	}
 	var saved []challenge.Saved
 	err = b.ForEach(func(k, v []byte) error {
-		if err := checkChallenge(k, v); err != nil {
-			return err
+		v, err := decodeChallenge(k, v)
+		if err != nil { // its client asks for another
+			s.challengeDamage = err
+			return nil
 		}
 		saved = append(saved, challenge.Saved{Text: string(v[8:]), TTL: millis(v) - downtime})
 		return nil
@@ -63,9 +65,22 @@ func (s *Store) restoreChallenges(tx *bbolt.Tx, known bool) error {
 	return tx.DeleteBucket(challengeBucket)
 }
 
-func checkChallenge(_, value []byte) error {
-	if len(value) < 8 {
-		return fmt.Errorf("a challenge of %d bytes: %w", len(value), errDamaged)
+// decodeChallenge returns the TTL and the text of a saved challenge. Versions before 8 wrote keys of four bytes, and no
+// checksum.
+func decodeChallenge(key, b []byte) (_ []byte, err error) {
+	if len(key) != 4 {
+		b, err = withoutSum(key, b)
+	}
+	if err != nil || len(b) < 8 {
+		return nil, fmt.Errorf("a challenge: %w", errSum)
+	}
+	return b, nil
+}
+
+// challenges reports the damage that Open has found. It has erased the challenges from the file.
+func (c *checker) challenges(k kind) error {
+	if err := c.store.challengeDamage; err != nil {
+		c.store.damaged("the "+k.name, err)
 	}
 	return nil
 }

@@ -101,8 +101,9 @@ func (c *checker) each(log func(*bbolt.Tx) recordLog, check func(l *recordLog, k
 			next, r, ok, err := l.next(l.all(), last)
 			key = bytes.Clone(next)
 			if ok {
-				after = check(&l, key, r)
-			} else if key != nil && errors.Is(err, errDamaged) {
+				after, err = check(&l, key, r), r.checkHead(key)
+			}
+			if key != nil && errors.Is(err, errDamaged) {
 				c.store.damaged(fmt.Sprintf("record %x of %s", key, l.layout.records), err)
 				err = nil
 			}

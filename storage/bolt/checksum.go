@@ -2,6 +2,7 @@ package bolt
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"hash/crc32"
 )
@@ -9,6 +10,38 @@ import (
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(body []byte) uint32 { return crc32.Checksum(body, castagnoli) }
+
+// sumBytes is the length of a checksum.
+const sumBytes = 4
+
+var errSum = fmt.Errorf("it does not match its checksum: %w", errDamaged)
+
+func sumOf(key, value []byte) uint32 { return crc32.Update(checksum(key), castagnoli, value) }
+
+// withSum appends to a value the checksum of its key and itself.
+func withSum(key, value []byte) []byte {
+	return binary.BigEndian.AppendUint32(value, sumOf(key, value))
+}
+
+// withoutSum returns the value in b, which withSum has made.
+func withoutSum(key, b []byte) ([]byte, error) {
+	n := len(b) - sumBytes
+	if n < 0 || binary.BigEndian.Uint32(b[n:]) != sumOf(key, b[:n]) {
+		return nil, errSum
+	}
+	return b[:n], nil
+}
+
+// sizedValue is withoutSum for a value of a known size, which lacks the checksum if a version before 8 wrote it.
+func sizedValue(key, b []byte, size int) ([]byte, error) {
+	switch len(b) {
+	case size:
+		return b, nil
+	case size + sumBytes:
+		return withoutSum(key, b)
+	}
+	return nil, fmt.Errorf("it has %d bytes: %w", len(b), errDamaged)
+}
 
 var errBody = fmt.Errorf("a body is not what was deposited: %w", errDamaged)
 

@@ -68,21 +68,24 @@ func (t *txn) copy(from storage.Origin, e storage.ReadEnvelope) error {
 		return err
 	}
 	copied.FillPercent = appendFill
-	if err := copied.Put(position, sequenceKey(sequence)); err != nil {
+	if err := copied.Put(position, withSum(position, sequenceKey(sequence))); err != nil {
 		return err
 	}
 	expires := uint64((t.mail.age + e.Left).Milliseconds())
-	if before := all.Get(expiresKey); before != nil && binary.BigEndian.Uint64(before) >= expires {
+	if before, err := copiedValue(expiresKey, all.Get(expiresKey)); err == nil && binary.BigEndian.Uint64(before) >= expires {
 		return nil
 	}
-	return all.Put(expiresKey, binary.BigEndian.AppendUint64(nil, expires))
+	return all.Put(expiresKey, withSum(expiresKey, binary.BigEndian.AppendUint64(nil, expires)))
 }
 
-func checkCopied(key, value []byte) error {
-	if len(value) != 8 && !bytes.Equal(key, removingKey) {
-		return fmt.Errorf("a mark of %d bytes on copied mail: %w", len(value), errDamaged)
+// copiedValue returns the sequence or the time in b.
+func copiedValue(key, b []byte) ([]byte, error) { return sizedValue(key, b, 8) }
+
+func checkCopied(key, b []byte) (err error) {
+	if !bytes.Equal(key, removingKey) { // only its presence counts
+		_, err = copiedValue(key, b)
 	}
-	return nil
+	return err
 }
 
 // copiedFrom returns a tree without a bucket if nothing is being copied from there.
@@ -118,8 +121,12 @@ func (t *Transfer) Copied(ctx context.Context, from storage.Origin) iter.Seq2[st
 	}
 }
 
-func (t *Transfer) copied(tx *bbolt.Tx, position, key []byte) (storage.CopiedEnvelope, error) {
+func (t *Transfer) copied(tx *bbolt.Tx, position, mark []byte) (storage.CopiedEnvelope, error) {
 	e := storage.CopiedEnvelope{Position: sequenceOf(position)}
+	key, err := copiedValue(position, mark)
+	if err != nil {
+		return e, err
+	}
 	l := t.store.mailLog(tx, t.store.age.Age())
 	r, ok, err := l.record(key)
 	if !ok || l.expired(r) {
@@ -140,7 +147,7 @@ func (t *Transfer) Update(ctx context.Context, from storage.Origin, envelopes []
 				return nil
 			}
 			for _, e := range some {
-				if err := t.mail.update(copied.Get(sequenceKey(e.Position)), e); err != nil {
+				if err := t.mail.update(copied, e); err != nil {
 					return err
 				}
 			}
@@ -153,8 +160,17 @@ func (t *Transfer) Update(ctx context.Context, from storage.Origin, envelopes []
 	return nil
 }
 
-// update gives the record with this key the note of e, and removes the copies that e lacks.
-func (l *recordLog) update(key []byte, e storage.KeptEnvelope) error {
+// update gives the record that was copied from e the note of e, and removes the copies that e lacks.
+func (l *recordLog) update(copied tree, e storage.KeptEnvelope) error {
+	position := sequenceKey(e.Position)
+	mark := copied.Get(position)
+	if mark == nil {
+		return nil
+	}
+	key, err := copiedValue(position, mark)
+	if err != nil {
+		return err
+	}
 	r, ok, err := l.record(key)
 	if !ok {
 		return err
@@ -208,8 +224,9 @@ func (s *Store) forgetCopied() error {
 		if all == nil {
 			return false
 		}
-		expires := all.Get(expiresKey) // a salvage may have lost it
-		return expires == nil || len(expires) == 8 && millis(expires) < s.age.Age()
+		saved := all.Get(expiresKey) // a salvage may have lost it
+		expires, err := copiedValue(expiresKey, saved)
+		return saved == nil || err == nil && millis(expires) < s.age.Age()
 	}
 	var forget bool
 	err := s.view(func(tx *bbolt.Tx) error { forget = over(tx); return nil })

@@ -28,7 +28,7 @@ func (s *Store) Copy(ctx context.Context, progress func(copied int64)) (*os.File
 	c := copier{from: s.view, space: s.writer.space, progress: progress}
 	f, err := c.copy(ctx, s.path, func(head *bbolt.Bucket) error {
 		s.age.Now()
-		return head.Put(clockKey, s.age.Save())
+		return changeHead(head.Tx(), func(*bbolt.Tx) error { return head.Put(clockKey, s.age.Save()) })
 	})
 	if err != nil {
 		return nil, fmt.Errorf("copying the store: %w", err)

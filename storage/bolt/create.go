@@ -76,7 +76,7 @@ func initialize(path string) error {
 		if err := putSchema(tx); err != nil {
 			return err
 		}
-		return tx.Bucket(headBucket).Put(secretKey, secret)
+		return errors.Join(tx.Bucket(headBucket).Put(secretKey, secret), sumHead(tx))
 	})
 	return errors.Join(err, db.Sync(), db.Close())
 }

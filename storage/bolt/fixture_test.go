@@ -29,7 +29,7 @@ func newFixture(t *testing.T, path string) *Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = db.Update(func(tx *bbolt.Tx) error {
+	err = updateHead(db, func(tx *bbolt.Tx) error {
 		return tx.Bucket(headBucket).Put(secretKey, bytes.Repeat([]byte("s"), ids.SecretBytes))
 	})
 	if err != nil || db.Close() != nil {

@@ -216,7 +216,7 @@ func hookTotals(t storage.Totals) storage.HookTotals {
 }
 
 func (s *Store) recountHooks(tx *bbolt.Tx) (storage.Totals, error) {
-	if _, err := registered(tx); err != nil {
+	if err := treeOf(tx, addressBucket).ForEach(checkRegistration); err != nil {
 		return storage.Totals{}, err
 	}
 	l := s.hookLog(tx, 0)

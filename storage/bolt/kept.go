@@ -77,17 +77,22 @@ func (l *recordLog) copyOwners(key []byte, r record) (left []owner, err error) {
 	return left, err
 }
 
-// Policies yields all policy records, including those without a document.
+// Policies yields all policy records, including those without a document. It ends with storage.ErrDamaged at a damaged one.
 func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, error] {
 	return func(yield func(storage.KeptPolicy, error) bool) {
 		var key []byte
 		list(ctx, t.store, yield, func(tx *bbolt.Tx) (storage.KeptPolicy, bool, error) {
 			c := policiesOf(tx).Cursor()
 			for k, v := c.Seek(key); k != nil; k, v = c.Next() {
-				if p, ok := decodePolicy(v); ok && !bytes.Equal(k, key) {
-					key = bytes.Clone(k)
-					return storage.KeptPolicy{Persona: storage.Name(key), Recipient: storage.Name(policyOwner(key)), PolicyRecord: p.record()}, true, nil
+				if bytes.Equal(k, key) {
+					continue
 				}
+				p, err := t.store.readPolicy(k, v)
+				if err != nil {
+					return storage.KeptPolicy{}, false, err
+				}
+				key = bytes.Clone(k)
+				return storage.KeptPolicy{Persona: storage.Name(key), Recipient: storage.Name(policyOwner(key)), PolicyRecord: p.record()}, true, nil
 			}
 			return storage.KeptPolicy{}, false, nil
 		})
@@ -99,7 +104,7 @@ func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, e
 func (t *Transfer) SetPolicy(ctx context.Context, p storage.KeptPolicy) error {
 	key := join(p.Persona[:], p.Recipient[:])
 	err := t.store.writer.do(ctx, &task{bytes: len(p.Document), pages: policyPages(len(p.Document)), work: func(t *txn) error {
-		if before, ok := decodePolicy(policiesOf(t.tx).Get(key)); ok && before.revision >= p.Revision {
+		if before, _ := decodePolicy(key, policiesOf(t.tx).Get(key)); before.revision > 0 && before.revision >= p.Revision {
 			return nil
 		}
 		return t.putPolicy(key, policyEntry{revision: p.Revision, used: t.mail.age, document: p.Document})

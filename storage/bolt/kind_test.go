@@ -246,7 +246,7 @@ func wantKinds(t *testing.T, path bucketPath, b *bbolt.Bucket) error {
 
 func TestSalvageRefusesANewerVersion(t *testing.T) {
 	path := writeStore(t, changeStore(t, newEveryKind(t, 1), func(tx *bbolt.Tx) error {
-		return tx.Bucket(headBucket).Put(schemaKey, []byte("1000"))
+		return errors.Join(tx.Bucket(headBucket).Put(schemaKey, []byte("1000")), sumHead(tx))
 	}))
 	if _, err := Salvage(t.Context(), path, path+".new", smallOptions(), func(string) {}); !errors.Is(err, errNewer) {
 		t.Errorf("Salvage = %v, want %v", err, errNewer)

@@ -42,30 +42,66 @@ func (l *recordLog) putNote(key []byte, r record, note []byte) error {
 	if len(note) > int(r.room) {
 		return fmt.Errorf("a note of %d bytes, and %d are reserved for it", len(note), r.room)
 	}
-	b := make([]byte, 4+r.room)
-	binary.BigEndian.PutUint32(b, uint32(len(note)))
+	return notes.Put(key, encodeNote(key, note, r))
+}
+
+// noteSummed is set in the length of a note that ends with a checksum. It has two bits, so that one changed bit cannot
+// hide the checksum.
+const noteSummed = 3 << 30
+
+// encodeNote returns the length of a note, the note, and its room to grow. The note of an older record gets no checksum,
+// because it has no room for one.
+func encodeNote(key, note []byte, r record) []byte {
+	b := make([]byte, 4+r.room, 4+r.room+sumBytes)
 	copy(b[4:], note)
-	return notes.Put(key, b)
+	if !r.summed {
+		binary.BigEndian.PutUint32(b, uint32(len(note)))
+		return b
+	}
+	binary.BigEndian.PutUint32(b, uint32(len(note))|noteSummed)
+	return withSum(key, b)
+}
+
+// parseNote returns the note in b, which encodeNote has made, and how long it may become.
+func parseNote(key, b []byte) (note []byte, room int, err error) {
+	if len(b) <= 4 {
+		return nil, 0, fmt.Errorf("a note of %d bytes: %w", len(b), errDamaged)
+	}
+	size := binary.BigEndian.Uint32(b)
+	if size&noteSummed == noteSummed {
+		size &^= noteSummed
+		b, err = withoutSum(key, b)
+	}
+	if err != nil || int64(size) > int64(len(b))-4 {
+		return nil, 0, errSum
+	}
+	return b[4:][:size], len(b) - 4, nil
 }
 
 // note returns a copy of a record's note; ok is false if it has none or if the note is damaged.
 func (l *recordLog) note(key []byte, r record) (note []byte, ok bool) {
-	return decodeNote(notesOf(l.records.Tx()).Get(key), r)
+	b := notesOf(l.records.Tx()).Get(key)
+	if note, ok = decodeNote(key, b, r); b != nil && !ok {
+		l.store.damaged(kindOf(noteBucket).entryName(key), errSum)
+	}
+	return note, ok
 }
 
-// decodeNote returns a copy of the note in b, which putNote has made.
-func decodeNote(b []byte, r record) (note []byte, ok bool) {
-	if r.room == 0 || len(b) != int(r.room)+4 || binary.BigEndian.Uint32(b) > r.room {
+// decodeNote returns a copy of the note in b, if it is whole and has the room that the record says.
+func decodeNote(key, b []byte, r record) (note []byte, ok bool) {
+	if b == nil {
 		return nil, false
 	}
-	return bytes.Clone(b[4:][:binary.BigEndian.Uint32(b)]), true
+	note, room, err := parseNote(key, b)
+	if err != nil || room != int(r.room) {
+		return nil, false
+	}
+	return bytes.Clone(note), true
 }
 
 func checkNote(key, b []byte) error {
-	if len(key) != 8 || len(b) <= 4 || int64(binary.BigEndian.Uint32(b)) > int64(len(b)-4) {
-		return fmt.Errorf("a note of %d bytes: %w", len(b), errDamaged)
-	}
-	return nil
+	_, _, err := parseNote(key, b)
+	return err
 }
 
 // recountNotes returns an error if a note has no record that says so.

@@ -2,7 +2,6 @@ package bolt
 
 import (
 	"encoding/binary"
-	"fmt"
 	"strings"
 	"time"
 )
@@ -46,15 +45,17 @@ type ownerRecord struct {
 	from        share // source of the mail that was removed first
 }
 
-func (o ownerRecord) encode() []byte {
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, 18), uint64(o.first.Milliseconds()))
+const ownerBytes = 8 + 8 + 2
+
+func (o ownerRecord) encode(key []byte) []byte {
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, ownerBytes+sumBytes), uint64(o.first.Milliseconds()))
 	b = binary.BigEndian.AppendUint64(b, uint64(o.last.Milliseconds()))
-	return binary.BigEndian.AppendUint16(b, uint16(o.from))
+	return withSum(key, binary.BigEndian.AppendUint16(b, uint16(o.from)))
 }
 
 // decode decodes an owner's record; ok is false if it is missing, damaged or too old.
-func (r registry) decode(b []byte) (o ownerRecord, ok bool) {
-	if len(b) != 18 {
+func (r registry) decode(key, b []byte) (o ownerRecord, ok bool) {
+	if b == nil || checkOwner(key, b) != nil {
 		return ownerRecord{}, false
 	}
 	o = ownerRecord{millis(b), millis(b[8:]), share(binary.BigEndian.Uint16(b[16:]))}
@@ -62,21 +63,19 @@ func (r registry) decode(b []byte) (o ownerRecord, ok bool) {
 }
 
 func checkOwner(key, b []byte) error {
-	if len(key) != len(owner{}) || len(b) != 18 {
-		return fmt.Errorf("an owner of %d bytes: %w", len(b), errDamaged)
-	}
-	return nil
+	_, err := sizedValue(key, b, ownerBytes)
+	return err
 }
 
 // knows reports whether an owner is known.
 func (r registry) knows(o owner) bool {
-	found, ok := r.decode(r.owners.Get(o[:]))
+	found, ok := r.decode(o[:], r.owners.Get(o[:]))
 	return ok && r.age-found.first >= knownAfter
 }
 
 // has reports whether an owner has removed mail and is not forgotten.
 func (r registry) has(o owner) bool {
-	_, ok := r.decode(r.owners.Get(o[:]))
+	_, ok := r.decode(o[:], r.owners.Get(o[:]))
 	return ok
 }
 
@@ -84,7 +83,7 @@ func (r registry) has(o owner) bool {
 // recorded that recently, or if the registry is full. It reads a full registry only once, because a
 // commit may remove thousands of messages.
 func (r registry) removed(o owner, from share) error {
-	found, ok := r.decode(r.owners.Get(o[:]))
+	found, ok := r.decode(o[:], r.owners.Get(o[:]))
 	if ok && r.age-found.last < refreshAfter || !ok && r.full[from] {
 		return nil
 	}
@@ -96,7 +95,7 @@ func (r registry) removed(o owner, from share) error {
 		}
 	}
 	found.last = r.age
-	return r.owners.Put(o[:], found.encode())
+	return r.owners.Put(o[:], found.encode(o[:]))
 }
 
 // clean deletes the entries that are too old. It reports whether the registry has no space for
@@ -105,7 +104,7 @@ func (r registry) clean(from share) (full bool, err error) {
 	var old [][]byte
 	all, same := 0, 0
 	err = r.owners.ForEach(func(k, v []byte) error {
-		o, ok := r.decode(v)
+		o, ok := r.decode(k, v)
 		if !ok {
 			old = append(old, k)
 			return nil
@@ -125,8 +124,8 @@ func (r registry) clean(from share) (full bool, err error) {
 
 // count returns how many owners are known.
 func (r registry) count() (known int, err error) {
-	err = r.owners.ForEach(func(_, v []byte) error {
-		if o, ok := r.decode(v); ok && r.age-o.first >= knownAfter {
+	err = r.owners.ForEach(func(k, v []byte) error {
+		if o, ok := r.decode(k, v); ok && r.age-o.first >= knownAfter {
 			known++
 		}
 		return nil

@@ -19,7 +19,7 @@ func TestACommitReadsAFullRegistryOnce(t *testing.T) {
 		var other owner
 		for i := range uint32(maxOwners) {
 			binary.BigEndian.PutUint32(other[:], i)
-			if err := r.owners.Put(other[:], ownerRecord{first: r.age, last: r.age}.encode()); err != nil {
+			if err := r.owners.Put(other[:], ownerRecord{first: r.age, last: r.age}.encode(other[:])); err != nil {
 				return err
 			}
 		}

@@ -2,6 +2,7 @@ package bolt
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -21,21 +22,41 @@ type policyEntry struct {
 	document []byte        // valid until the transaction ends
 }
 
-const policyHead = 8 + 8 + 2
+// A policy is its revision, its time, its source, the document and a checksum. policySummed takes the place of the first
+// byte of the time, which is zero in the entries of versions before 8. They have no checksum.
+const policyHead, policySummed = 8 + 8 + 2, 0xff
 
-func (p policyEntry) encode() []byte {
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, policyHead+len(p.document)), p.revision)
-	b = binary.BigEndian.AppendUint64(b, uint64(p.used.Milliseconds()))
-	return append(binary.BigEndian.AppendUint16(b, uint16(p.from)), p.document...)
+func (p policyEntry) encode(key []byte) []byte {
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, policyHead+len(p.document)+sumBytes), p.revision)
+	b = binary.BigEndian.AppendUint64(b, policySummed<<56|uint64(p.used.Milliseconds()))
+	return withSum(key, append(binary.BigEndian.AppendUint16(b, uint16(p.from)), p.document...))
 }
 
-// decodePolicy decodes the result of encode. A damaged entry counts as missing, so that its owner
-// can replace it.
-func decodePolicy(b []byte) (p policyEntry, ok bool) {
-	if len(b) < policyHead {
-		return p, false
+// decodePolicy decodes the result of encode. It returns the zero entry if b is nil. For a damaged entry it returns an
+// error, and an entry of which only the size is of use.
+func decodePolicy(key, b []byte) (p policyEntry, err error) {
+	if b == nil {
+		return p, nil
 	}
-	return policyEntry{binary.BigEndian.Uint64(b), millis(b[8:]), share(binary.BigEndian.Uint16(b[16:])), b[policyHead:]}, true
+	value := b
+	if len(b) >= policyHead && b[8] != 0 {
+		value, err = withoutSum(key, b)
+	}
+	if err != nil || len(value) < policyHead || len(key) != 2*len(owner{}) {
+		return policyEntry{document: b[min(len(b), policyHead+sumBytes):]}, fmt.Errorf("a delivery policy: %w", errSum)
+	}
+	used := time.Duration(binary.BigEndian.Uint64(value[8:])&^(policySummed<<56)) * time.Millisecond
+	return policyEntry{binary.BigEndian.Uint64(value), used, share(binary.BigEndian.Uint16(value[16:])), value[policyHead:]}, nil
+}
+
+// readPolicy is like decodePolicy. It reports a damaged entry, and returns the zero entry for it.
+func (s *Store) readPolicy(key, b []byte) (policyEntry, error) {
+	p, err := decodePolicy(key, b)
+	if err != nil {
+		s.damaged(kindOf(policyBucket).entryName(key), err)
+		return policyEntry{}, err
+	}
+	return p, nil
 }
 
 // record returns a copy for callers.
@@ -57,7 +78,8 @@ func policyKey(s storage.PolicyScope) []byte {
 }
 
 // Policies returns what was set last for each scope, all at the same moment. The zero record stands
-// for a scope for which nothing was ever set.
+// for a scope for which nothing was ever set. If a record is damaged, Policies returns storage.ErrDamaged together
+// with all records, and the damaged one is zero.
 func (m *Mailbox) Policies(ctx context.Context, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
 	return m.ReadPolicies(ctx, storage.PolicyRead{}, scopes...)
 }
@@ -66,38 +88,55 @@ func (m *Mailbox) Policies(ctx context.Context, scopes ...storage.PolicyScope) (
 func (m *Mailbox) ReadPolicies(ctx context.Context, read storage.PolicyRead, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
 	records := make([]storage.PolicyRecord, len(scopes))
 	var use policyUse
+	var damage error
 	err := m.store.view(func(tx *bbolt.Tx) error {
-		entries, err := policyEntries(tx, scopes, read.MaxBytes)
+		var entries []policyEntry
+		entries, damage = m.store.policyEntries(tx, scopes)
+		if err := checkPolicySize(entries, read.MaxBytes); err != nil {
+			return err
+		}
 		for i, p := range entries {
 			records[i] = p.record()
 			if read.ForMail && p.revision > 0 && p.isStale(m.store.age.Age()) {
 				use.add(policyKey(scopes[i]), p)
 			}
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("reading policies: %w", err)
 	}
 	m.store.recordUse(ctx, use)
+	if damage != nil {
+		return records, fmt.Errorf("reading policies: %w", damage)
+	}
 	return records, nil
 }
 
-// policyEntries returns the entry of each scope, unless their documents have more than maxBytes.
-func policyEntries(tx *bbolt.Tx, scopes []storage.PolicyScope, maxBytes int64) ([]policyEntry, error) {
-	entries, size := make([]policyEntry, len(scopes)), int64(0)
-	for i, s := range scopes {
-		entries[i], _ = decodePolicy(policiesOf(tx).Get(policyKey(s)))
-		size += int64(len(entries[i].document))
+// policyEntries returns the entry of each scope, also if the error says that one is damaged.
+func (s *Store) policyEntries(tx *bbolt.Tx, scopes []storage.PolicyScope) (entries []policyEntry, damage error) {
+	for _, scope := range scopes {
+		key := policyKey(scope)
+		p, err := s.readPolicy(key, policiesOf(tx).Get(key))
+		entries, damage = append(entries, p), cmp.Or(damage, err)
+	}
+	return entries, damage
+}
+
+// checkPolicySize returns an error if the documents have more than maxBytes. Zero means no limit.
+func checkPolicySize(entries []policyEntry, maxBytes int64) error {
+	var size int64
+	for _, p := range entries {
+		size += int64(len(p.document))
 	}
 	if maxBytes > 0 && size > maxBytes {
-		return nil, &storage.PolicySizeError{Bytes: size}
+		return &storage.PolicySizeError{Bytes: size}
 	}
-	return entries, nil
+	return nil
 }
 
 // Personas yields what each recipient has set for its persona of this name, including records
-// without a document. No transaction is open while the caller has a record.
+// without a document. It leaves out damaged records. No transaction is open while the caller has a record.
 func (m *Mailbox) Personas(ctx context.Context, name string) iter.Seq2[storage.PolicyRecord, error] {
 	return func(yield func(storage.PolicyRecord, error) bool) {
 		persona := ownerOf(name)
@@ -105,7 +144,7 @@ func (m *Mailbox) Personas(ctx context.Context, name string) iter.Seq2[storage.P
 		list(ctx, m.store, yield, func(tx *bbolt.Tx) (storage.PolicyRecord, bool, error) {
 			c := policiesOf(tx).Cursor()
 			for k, v := c.Seek(key); bytes.HasPrefix(k, persona[:]); k, v = c.Next() {
-				if p, ok := decodePolicy(v); ok && !bytes.Equal(k, key) {
+				if p, err := m.store.readPolicy(k, v); err == nil && !bytes.Equal(k, key) {
 					key = bytes.Clone(k)
 					return p.record(), true, nil
 				}
@@ -119,7 +158,7 @@ func (m *Mailbox) Personas(ctx context.Context, name string) iter.Seq2[storage.P
 // Once SetPolicy returns nil, the change is on the disk. It returns a *storage.RevisionError unless
 // the revision of r is the last one plus one, storage.ErrFull if r would exceed a cap, and
 // storage.ErrDiskFull if the disk has too little free space. A document that is not longer than the
-// one that it replaces can always be set.
+// one that it replaces can always be set. A damaged record has no known revision, so any replaces it.
 //
 // At a cap, other records make room as package policyroom says. The revisions of a scope begin again if
 // its record was removed.
@@ -186,12 +225,13 @@ func (c policyChange) apply(t *txn) error {
 
 // planPolicy returns the change that sets next, or the reason why it is refused. It changes nothing.
 func planPolicy(tx *bbolt.Tx, key []byte, next policyEntry, room policyRoom, age time.Duration) (c policyChange, err error) {
-	before, exists := decodePolicy(policiesOf(tx).Get(key))
-	if next.revision != before.revision+1 {
+	stored := policiesOf(tx).Get(key)
+	before, damage := decodePolicy(key, stored)
+	if next.revision != before.revision+1 && (damage == nil || next.revision == 0) {
 		return c, &storage.RevisionError{Current: before.revision}
 	}
 	next.used = age
-	if exists && len(next.document) <= len(before.document) {
+	if stored != nil && len(next.document) <= len(before.document) {
 		// It keeps its source: two sources could otherwise hand over their records to each other
 		// and exceed their share.
 		next.from = before.from
@@ -205,8 +245,9 @@ func planPolicy(tx *bbolt.Tx, key []byte, next policyEntry, room policyRoom, age
 func policyOwner(key []byte) owner { return owner(key[len(owner{}):]) }
 
 func checkPolicy(key, value []byte) error {
-	if _, ok := decodePolicy(value); !ok || len(key) != 2*len(owner{}) {
-		return fmt.Errorf("a policy of %d bytes: %w", len(value), errDamaged)
+	if value == nil {
+		return errSum
 	}
-	return nil
+	_, err := decodePolicy(key, value)
+	return err
 }

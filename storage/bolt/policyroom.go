@@ -22,7 +22,7 @@ func (r policyRoom) make(tx *bbolt.Tx, key []byte, next policyEntry) (remove [][
 	since := policiesSince(tx, next.used)
 	err = policiesOf(tx).ForEach(func(k, v []byte) error {
 		if !bytes.Equal(k, key) {
-			p, _ := decodePolicy(v)
+			p, _ := decodePolicy(k, v)
 			p.used = max(p.used, since)
 			others = append(others, r.record(k, p))
 		}
@@ -58,8 +58,8 @@ func (s *Store) policyFigures() (storage.PolicyFigures, error) {
 				err = nil
 			}
 		}()
-		return policiesOf(tx).ForEach(func(_, v []byte) error {
-			p, _ := decodePolicy(v)
+		return policiesOf(tx).ForEach(func(k, v []byte) error {
+			p, _ := decodePolicy(k, v)
 			f.Records++
 			f.Bytes += caps.Counted(int64(len(p.document)))
 			return nil

@@ -26,7 +26,10 @@ func TestBoltPolicyRoomRestarts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			err = db.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte("holdmail")).Delete([]byte("policies since")) })
+			err = db.Update(func(tx *bbolt.Tx) error {
+				head := tx.Bucket([]byte("holdmail"))
+				return errors.Join(head.Delete([]byte("policies since")), head.Delete([]byte("checksum")))
+			})
 			if err := errors.Join(err, db.Close()); err != nil {
 				t.Fatal(err)
 			}

@@ -30,8 +30,8 @@ func (s *Store) recordUse(ctx context.Context, u policyUse) {
 	}
 	err := s.writer.do(ctx, &task{bytes: u.bytes, pages: policyPages(u.bytes), work: func(t *txn) error {
 		for _, key := range u.keys {
-			p, ok := decodePolicy(policiesOf(t.tx).Get(key))
-			if !ok || !p.isStale(t.mail.age) { // another caller was faster
+			p, _ := decodePolicy(key, policiesOf(t.tx).Get(key))
+			if p.revision == 0 || !p.isStale(t.mail.age) { // another caller was faster
 				continue
 			}
 			p.used = t.mail.age
@@ -52,7 +52,7 @@ func (t *txn) putPolicy(key []byte, p policyEntry) error {
 	if err := t.beginPolicyUse(); err != nil {
 		return err
 	}
-	return t.policies().Put(key, p.encode())
+	return t.policies().Put(key, p.encode(key))
 }
 
 // policiesSince returns the store's age since which the use of policies is recorded, or now if that has not begun.

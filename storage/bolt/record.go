@@ -16,6 +16,8 @@ type record struct {
 	copies   uint32 // not removed yet
 	checksum uint32 // of the body, if checked
 	checked  bool   // false if version 1 or 2 wrote the record, without a checksum
+	headSum  uint32 // see sum; valid if summed
+	summed   bool   // false if a version before 8 wrote the record
 	owner    owner  // unless shared
 	shared   bool   // the record has several owners, which are listed in the body's bucket
 	apart    bool   // the body is in a bucket of its own
@@ -26,8 +28,7 @@ type record struct {
 	computer storage.Computer // of a delivery; zero if an older version wrote it
 }
 
-// The first byte of a record says which fields it has. A later version can add fields with
-// the bits that are left, and records of older versions stay as they are.
+// The first byte of a record says which fields it has. All its bits are in use. Records of older versions stay as they are.
 const (
 	flagShared = 1 << iota
 	flagApart
@@ -36,8 +37,7 @@ const (
 	flagIndexed
 	flagNoted    // the room for a note is in the record, after the checksum
 	flagComputer // the home computer is in the record, after the fixed fields
-
-	knownFlags = 1<<iota - 1
+	flagSummed   // the checksum of the head is in the record, before the owner
 )
 
 // counted returns how many bytes each copy of the record adds to the totals.
@@ -48,8 +48,8 @@ const recordHead = 1 + 8 + 8 + 4 + 4
 func (r record) encode() []byte {
 	flags := flagExpires | flagIf(r.shared, flagShared) | flagIf(r.apart, flagApart) |
 		flagIf(r.checked, flagChecksum) | flagIf(r.indexed, flagIndexed) | flagIf(r.room > 0, flagNoted) |
-		flagIf(r.computer != storage.Computer{}, flagComputer)
-	b := make([]byte, 0, recordHead+len(r.computer)+4+4+len(r.owner)+len(r.body))
+		flagIf(r.computer != storage.Computer{}, flagComputer) | flagIf(r.summed, flagSummed)
+	b := make([]byte, 0, recordHead+len(r.computer)+4+4+sumBytes+len(r.owner)+len(r.body))
 	b = append(b, flags)
 	b = binary.BigEndian.AppendUint64(b, uint64(r.expires))
 	b = binary.BigEndian.AppendUint64(b, uint64(r.received))
@@ -64,10 +64,28 @@ func (r record) encode() []byte {
 	if r.room > 0 {
 		b = binary.BigEndian.AppendUint32(b, r.room)
 	}
+	if r.summed {
+		b = binary.BigEndian.AppendUint32(b, r.headSum)
+	}
 	if !r.shared {
 		b = append(b, r.owner[:]...)
 	}
 	return append(b, r.body...)
+}
+
+// sum returns the checksum of the key and of all that never changes in the record, without the body. The index confirms
+// the number of copies.
+func (r record) sum(key []byte) uint32 {
+	r.copies, r.headSum, r.body = 0, 0, nil
+	return sumOf(key, r.encode())
+}
+
+// checkHead returns an error if a field of the record is damaged. Its body may still be whole, and is then delivered.
+func (r record) checkHead(key []byte) error {
+	if r.summed && r.headSum != r.sum(key) || !r.summed && r.apart && len(r.body) > 0 {
+		return fmt.Errorf("the head of a record: %w", errSum)
+	}
+	return nil
 }
 
 func flagIf(set bool, flag byte) byte {
@@ -93,7 +111,7 @@ func computerIn(b []byte) (c storage.Computer) {
 // decodeRecord decodes the result of encode, or a record of an older version, which expires
 // oldTTL milliseconds after it was added.
 func decodeRecord(b []byte, oldTTL int64) (record, error) {
-	if len(b) < recordHead || b[0]&^knownFlags != 0 {
+	if len(b) < recordHead {
 		return record{}, fmt.Errorf("a record of %d bytes has no valid head: %w", len(b), errDamaged)
 	}
 	flags := b[0]
@@ -128,6 +146,12 @@ func decodeRecord(b []byte, oldTTL int64) (record, error) {
 			return record{}, fmt.Errorf("a record without the size of its note: %w", errDamaged)
 		}
 		r.room, r.body = binary.BigEndian.Uint32(r.body), r.body[4:]
+	}
+	if r.summed = flags&flagSummed != 0; r.summed {
+		if len(r.body) < sumBytes {
+			return record{}, fmt.Errorf("a record without the checksum of its head: %w", errDamaged)
+		}
+		r.headSum, r.body = binary.BigEndian.Uint32(r.body), r.body[sumBytes:]
 	}
 	if !r.shared {
 		if len(r.body) < len(r.owner) {

@@ -133,11 +133,14 @@ func (l *recordLog) add(key []byte, a addition) error {
 // put writes a new record with its body and its note, and raises the sequence of the log if necessary.
 func (l *recordLog) put(key []byte, r record, a addition) error {
 	l.computers.count(r.computer, r.counted(), 1)
+	r.body = nil // of a salvaged record
 	if r.apart = r.shared || r.size > inlineBytes; !r.apart {
 		r.body = a.body
 	} else if err := l.putBody(key, a.owners, a.body); err != nil {
 		return err
 	}
+	r.summed = true
+	r.headSum = r.sum(key)
 	if err := l.records.Put(key, r.encode()); err != nil {
 		return err
 	}

@@ -57,6 +57,9 @@ func (l *recordLog) recountRecord(key []byte, counted map[owner]storage.Totals) 
 	if _, err := l.body(key, r); err != nil {
 		return err
 	}
+	if err := r.checkHead(key); err != nil {
+		return err
+	}
 	owners, err := l.ownersOf(key, r)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package bolt
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -49,7 +50,7 @@ func (h *Hooks) others(ctx context.Context) (n int, err error) {
 // registrationPages estimates how many pages so many hooks need. bbolt adds half of its
 // size to each, and one branch for about a hundred leaves.
 func registrationPages(hooks int) int64 {
-	return int64(hooks)*2*int64(len(storage.Hook{})+len(storage.Computer{}))/pageBytes + 8
+	return int64(hooks)*2*int64(len(storage.Hook{})+len(storage.Computer{})+sumBytes)/pageBytes + 8
 }
 
 // Registered returns the registered hooks, sorted.
@@ -72,15 +73,16 @@ func (t *Transfer) Registrations(context.Context) (all []storage.Registration, e
 	return all, err
 }
 
+// registered returns the registered hooks, without those that are damaged. Their home computers register them again.
 func registered(tx *bbolt.Tx) (all []storage.Registration, err error) {
 	first := firstComputer(tx)
 	err = treeOf(tx, addressBucket).ForEach(func(k, v []byte) error {
-		r := storage.Registration{Computer: first}
-		if err := checkRegistration(k, v); err != nil {
-			return err
+		if checkRegistration(k, v) != nil {
+			return nil
 		}
-		copy(r.Hook[:], k)
+		r := storage.Registration{Hook: storage.Hook(k)}
 		copy(r.Computer[:], v)
+		r.Computer = cmp.Or(r.Computer, first)
 		all = append(all, r)
 		return nil
 	})
@@ -88,10 +90,14 @@ func registered(tx *bbolt.Tx) (all []storage.Registration, err error) {
 }
 
 func checkRegistration(hook, computer []byte) error {
-	if len(hook) != len(storage.Hook{}) || len(computer) != 0 && len(computer) != len(storage.Computer{}) {
-		return fmt.Errorf("a registered hook of %d and %d bytes: %w", len(hook), len(computer), errDamaged)
+	if len(hook) != len(storage.Hook{}) {
+		return fmt.Errorf("a registered hook of %d bytes: %w", len(hook), errDamaged)
 	}
-	return nil
+	if len(computer) == 0 { // an older version did not know the computer
+		return nil
+	}
+	_, err := sizedValue(hook, computer, len(storage.Computer{}))
+	return err
 }
 
 // register replaces the registered hooks, all of them or those of one home computer. An older version registered hooks
@@ -134,14 +140,14 @@ func (h *Hooks) own(registered []storage.Registration) (own storage.Computer, ot
 	return *h.computer, others
 }
 
-// putRegistered writes the registered hooks if they have changed.
+// putRegistered writes the registered hooks if they have changed, or if one is damaged.
 func (t *txn) putRegistered(before []storage.Registration, after map[storage.Hook]storage.Computer) error {
 	same := len(before) == len(after)
 	for _, r := range before {
 		of, ok := after[r.Hook]
 		same = same && ok && of == r.Computer
 	}
-	if same {
+	if same && treeOf(t.tx, addressBucket).ForEach(checkRegistration) == nil {
 		return nil
 	}
 	t.hooks.changed = true
@@ -154,11 +160,8 @@ func (t *txn) putRegistered(before []storage.Registration, after map[storage.Hoo
 	}
 	b.FillPercent = appendFill
 	for _, hook := range slices.SortedFunc(maps.Keys(after), func(a, b storage.Hook) int { return bytes.Compare(a[:], b[:]) }) {
-		var of []byte
-		if c := after[hook]; c != (storage.Computer{}) {
-			of = c[:]
-		}
-		if err := b.Put(hook[:], of); err != nil {
+		of := after[hook]
+		if err := b.Put(hook[:], withSum(hook[:], of[:])); err != nil {
 			return err
 		}
 	}

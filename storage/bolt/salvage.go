@@ -54,6 +54,7 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 	if err := s.findRoot(); err != nil {
 		return done, err
 	}
+	s.findHead()
 	if err := s.readVersion(); err != nil {
 		return done, err
 	}
@@ -85,14 +86,14 @@ func giveFileToOwner(path, folder string) error {
 
 // salvager reads a damaged store, and writes another.
 type salvager struct {
-	ctx     context.Context
-	file    *pages.File
-	root    pages.Tree // of the old store
-	version int        // of the old store
-	to      *Store
-	lost    func(string)
-	done    Salvaged
-	clock   storage.Clock
+	ctx        context.Context
+	file       *pages.File
+	root, head pages.Tree // of the old store
+	version    int        // of the old store
+	to         *Store
+	lost       func(string)
+	done       Salvaged
+	clock      storage.Clock
 
 	pending []func(*txn) error // additions for the next commit
 	bytes   int                // in them
@@ -125,10 +126,35 @@ func (s *salvager) findRoot() error {
 	return err
 }
 
+// findHead chooses the head of the root or, if only that one is damaged, the head of the state before.
+func (s *salvager) findHead() {
+	if s.head = s.headOf(s.root); s.isWhole(s.head) {
+		return
+	}
+	states, _ := s.file.States() // findRoot has reported the error
+	if len(states) == 2 {
+		if before := s.headOf(states[1].Root); s.age(before) > 0 && s.isWhole(before) {
+			s.head = before
+			s.lost("the last head of the store: the one before is used")
+			return
+		}
+	}
+	s.lost("a part of the head of the store: messages may get other ids, or expire at another time")
+}
+
+func (s *salvager) isWhole(head pages.Tree) bool {
+	var h headSum
+	err := s.file.Walk(s.ctx, head, pages.Visitor{
+		Element: func(e pages.Element) error { return h.add(e.Key, e.Value) },
+		Damaged: func(_, _ []byte, err error) error { return err },
+	})
+	return err == nil && h.err() == nil
+}
+
 // readVersion finds out which buckets the old store must have. A newer one may have records that nobody here could copy
 // or report.
 func (s *salvager) readVersion() (err error) {
-	s.version, err = parseVersion(string(s.value(s.headOf(s.root), schemaKey)))
+	s.version, err = parseVersion(string(s.value(s.head, schemaKey)))
 	if errors.Is(err, errDamaged) {
 		s.version, err = schemaVersion, nil
 	}
@@ -174,7 +200,7 @@ func (s *salvager) value(in pages.Tree, key []byte) []byte {
 
 // fill makes the new store at path.
 func (s *salvager) fill(path string, o Options) (err error) {
-	head := s.headOf(s.root)
+	head := s.head
 	if err := initialize(path); err != nil {
 		return err
 	}
@@ -214,7 +240,7 @@ func (s *salvager) copyHead(path string, head pages.Tree) error {
 	if err != nil {
 		return err
 	}
-	err = db.Update(func(tx *bbolt.Tx) error {
+	err = updateHead(db, func(tx *bbolt.Tx) error {
 		to := tx.Bucket(headBucket)
 		if err := s.copyClock(to, s.value(head, clockKey)); err != nil {
 			return err

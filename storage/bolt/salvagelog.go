@@ -137,6 +137,9 @@ func (l *salvagedLog) record(e pages.Element, apart pages.Tree) error {
 	if len(copies) == 0 {
 		return nil // an old version of a page has it, and it was removed since
 	}
+	if r.checkHead(e.Key) != nil {
+		l.lost(fmt.Sprintf("the times or the recipient of record %x of the %s: it is copied as it is", e.Key, kindOf(l.layout.records).name))
+	}
 	note := l.note(e.Key, r)
 	r.checked, r.checksum = true, checksum(body)
 	return l.add(len(body)+len(note), func(t *txn) error {
@@ -151,7 +154,7 @@ func (l *salvagedLog) record(e pages.Element, apart pages.Tree) error {
 // note returns the note of a record, or nil. It reports one that is damaged.
 func (l *salvagedLog) note(key []byte, r record) []byte {
 	b := l.value(l.notes, key)
-	note, ok := decodeNote(b, r)
+	note, ok := decodeNote(key, b, r)
 	if b != nil && !ok {
 		l.lost(kindOf(noteBucket).entryName(key) + ", so its message is not sent on")
 	}

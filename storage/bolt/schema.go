@@ -14,7 +14,7 @@ import (
 // commit writes some pages of every bucket that it changes (docs/storage.md).
 //
 //	holdmail                        small values about the whole store
-//	  schema, secret, totals, hook totals, computers, clock, closed, policies since
+//	  schema, secret, totals, hook totals, computers, clock, closed, policies since, checksum
 //	owners
 //	  <owner>                -> when the owner removed mail: see registry
 //	log                             mail: see layout
@@ -52,12 +52,13 @@ import (
 // shares, and the fields of logState after the totals. Its records say when they expire, and
 // have a checksum. Version 4 added delivery, and records with notes. Version 5 added computers, and
 // names the home computer of each delivery and hook. Version 6 added rows. Version 7 added policies
-// since, and the time in a policy is that of its last use. Records and entries of older versions are not
-// rewritten; they are read as they are.
+// since, and the time in a policy is that of its last use. Version 8 added checksums to the head, and to
+// all values that no others confirm. Records and entries of older versions are not rewritten;
+// they are read as they are.
 //
 // The sequence of the bucket log or hooks is the highest sequence number that a key in it
 // ever had.
-const schemaVersion = 7
+const schemaVersion = 8
 
 var (
 	headBucket      = []byte("holdmail")
@@ -80,6 +81,7 @@ var (
 	hookTotalsKey = []byte("hook totals") // logState of the deliveries; absent before the first
 	computersKey  = []byte("computers")   // see computers
 	clockKey      = []byte("clock")       // see age.Clock
+	headSumKey    = []byte("checksum")    // see headSum
 	closedKey     = []byte("closed")      // number of the transaction that closed the file in order
 
 	policiesSinceKey = []byte("policies since") // see policiesSince; absent before the first policy
@@ -89,7 +91,7 @@ var (
 // a new bucket needs only its row here.
 func kinds() []kind {
 	return []kind{
-		{path: bucketPath{headBucket}, since: 1, name: "values about the store", role: aboutStore, unrecorded: true},
+		{path: bucketPath{headBucket}, since: 1, name: "values about the store", role: aboutStore, checkAll: (*checker).head, unrecorded: true},
 		{path: bucketPath{logBucket}, since: 1, name: "messages", role: inLog, checkAll: (*checker).mail},
 		{path: bucketPath{mailBucket}, since: 1, name: "mailboxes", role: inLog, checkAll: (*checker).index},
 		{path: bucketPath{hooksBucket}, since: 2, name: "webhook deliveries", role: inLog, checkAll: (*checker).deliveries},
@@ -100,7 +102,7 @@ func kinds() []kind {
 		{path: bucketPath{deliveryBucket, rowBucket}, since: 6, name: "rows", check: checkRow, parts: table.Kinds()},
 		{path: bucketPath{copiedBucket}, since: 4, name: "marks on copied mail", role: duringTransfer, check: checkCopied},
 		{path: bucketPath{shareBucket}, since: 3, name: "totals of shares", role: whileClosed, check: checkShare},
-		{path: bucketPath{challengeBucket}, since: 1, name: "challenges", role: whileClosed, check: checkChallenge},
+		{path: bucketPath{challengeBucket}, since: 1, name: "challenges", role: whileClosed, checkAll: (*checker).challenges},
 	}
 }
 

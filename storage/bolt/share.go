@@ -107,7 +107,7 @@ func (t *shareTotals) save(tx *bbolt.Tx) error {
 		if *held == (storage.Totals{}) {
 			continue
 		}
-		if err := b.Put(s.key(), encodeTotals(*held)); err != nil {
+		if err := b.Put(s.key(), withSum(s.key(), encodeTotals(*held))); err != nil {
 			return err
 		}
 	}
@@ -122,8 +122,19 @@ func checkShareKey(key, _ []byte) error {
 	return nil
 }
 
+// decodeShare returns the totals that save has written, or zero if b is nil.
+func decodeShare(key, b []byte) (t storage.Totals, err error) {
+	if b == nil {
+		return t, nil
+	}
+	if b, err = sizedValue(key, b, totalsBytes); err != nil {
+		return t, err
+	}
+	return decodeTotals(b)
+}
+
 func checkShare(key, value []byte) error {
-	_, err := decodeTotals(value)
+	_, err := decodeShare(key, value)
 	return cmp.Or(checkShareKey(key, value), err)
 }
 
@@ -139,7 +150,7 @@ func loadShares(tx *bbolt.Tx) (*shareTotals, error) {
 	t := &shareTotals{}
 	for s, held := range t.all() {
 		var err error
-		if *held, err = decodeTotals(b.Get(s.key())); err != nil {
+		if *held, err = decodeShare(s.key(), b.Get(s.key())); err != nil {
 			return countShares(tx)
 		}
 	}

@@ -65,6 +65,7 @@ type Store struct {
 	keepExpired bool // a damaged page is next to the expired records; used by the writer only
 	// These never change while the store is open: see logState.oldTTL.
 	oldMessageTTL, oldHookTTL int64
+	challengeDamage           error // that Open has found in a saved challenge
 
 	buffers   sync.Pool // of *[pieceBytes]byte, for reading large bodies
 	closeOnce func() error
@@ -233,11 +234,11 @@ func (s *Store) saveForRestart(live []challenge.Saved) {
 	s.db.MaxSize = int(s.writer.space.size.Load())
 	s.db.NoFreelistSync = false
 	save := func(tx *bbolt.Tx) error { return errors.Join(s.saveChallenges(tx, live), s.shares.Load().save(tx)) }
-	if err := update(s.db, save); err == nil {
+	if err := updateHead(s.db, save); err == nil {
 		return
 	}
 	s.db.NoFreelistSync = true
-	if err := update(s.db, save); err != nil {
+	if err := updateHead(s.db, save); err != nil {
 		s.opts.Log.Warn("the live challenges could not be saved", "cause", err)
 	}
 }

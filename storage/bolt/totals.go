@@ -32,7 +32,7 @@ func (s *Store) Recount(ctx context.Context) (t storage.Totals, err error) {
 			return err
 		}
 		_, err := s.recountHooks(tx)
-		return errors.Join(err, l.recountNotes(), checkEntries(tx))
+		return errors.Join(err, l.recountNotes(), checkHead(tx), checkEntries(tx))
 	})
 	if err == nil {
 		err = s.recountShares(ctx)

@@ -20,6 +20,7 @@ type txn struct {
 	mail, hooks recordLog
 	now         time.Time // the best known wall-clock time
 	expired     bool      // expireOnce was called
+	headWhole   bool      // the head matched its checksum when t began
 	changes     *changes  // nil if no compaction is running
 	keepCounted func()    // is called if the store is as t has left it
 }
@@ -30,7 +31,7 @@ func newTxn(tx *bbolt.Tx, s *Store, adds bool) (*txn, error) {
 	if adds {
 		age = s.age.AgeForNew()
 	}
-	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, changes: s.writer.changes}
+	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, changes: s.writer.changes, headWhole: checkHead(tx) == nil}
 	for _, l := range []*recordLog{&t.mail, &t.hooks} {
 		l.records.changes, l.owners.changes = t.changes, t.changes
 	}
@@ -87,7 +88,11 @@ func (t *txn) expireOnce() error {
 
 // finish writes what every commit contains.
 func (t *txn) finish(a *age.Clock) error {
-	return errors.Join(t.mail.saveState(t.tx), t.hooks.saveState(t.tx), t.tx.Bucket(headBucket).Put(clockKey, a.Save()))
+	err := errors.Join(t.mail.saveState(t.tx), t.hooks.saveState(t.tx), t.tx.Bucket(headBucket).Put(clockKey, a.Save()))
+	if err != nil || !t.headWhole { // a damaged head keeps its wrong checksum
+		return err
+	}
+	return sumHead(t.tx)
 }
 
 // acknowledgeMail removes the owner's copy of an envelope, and remembers that the person

@@ -16,7 +16,10 @@ func upgrade(db *bbolt.DB, o storage.Options) error {
 	var version int
 	var claimed bool
 	err := db.View(func(tx *bbolt.Tx) (err error) {
-		if version, err = checkSchema(tx); err != nil || version < schemaVersion {
+		if version, err = checkSchema(tx); err != nil {
+			return err
+		}
+		if err := checkHead(tx); err != nil || version < schemaVersion {
 			return err
 		}
 		c, err := readComputers(tx)
@@ -26,7 +29,7 @@ func upgrade(db *bbolt.DB, o storage.Options) error {
 	if err != nil || claimed {
 		return err
 	}
-	err = update(db, func(tx *bbolt.Tx) error {
+	err = updateHead(db, func(tx *bbolt.Tx) error {
 		if err := errors.Join(putSchema(tx), upgradeComputers(tx, version, o.Computers)); err != nil || version >= 3 {
 			return err
 		}
