@@ -33,10 +33,11 @@ func openWebhooks(c config.Config, stores engine.Stores, connections int) (all [
 	n := len(c.Webhook.Setups)
 	for _, setup := range c.Webhook.Setups {
 		o := queue.Options{
-			Sealer:   setup,
-			MaxLive:  min(c.Webhook.MaxLive, connections/8/n),
-			MaxPolls: max(maxPolls/n, 2),
-			Topic:    "webhooks " + setup.KeyID(),
+			Sealer:     setup,
+			MaxLive:    min(c.Webhook.MaxLive, connections/8/n),
+			MaxPolls:   max(maxPolls/n, 2),
+			KeepLeases: setup.IsConch(),
+			Topic:      "webhooks " + setup.KeyID(),
 		}
 		o.Store, o.Registry = stores.Webhooks(setup.ID())
 		if stores.Peers != nil {
@@ -58,11 +59,14 @@ func (a *Appliance) hooks(budgets *admission.Admission) api.Table {
 		PublicURL:    hookURL(a.config),
 		MaxBody:      a.config.Webhook.MaxBody,
 		Caps:         a.config.Webhook.Caps,
+		TTL:          a.config.Webhook.TTL,
 	}
 	for _, c := range a.webhooks {
-		o.Computers = append(o.Computers, hooks.HomeComputer{
-			Queue: c.queue, Setup: c.setup, Budgets: budgets.ForComputer(c.setup.KeyID()), TurnedAway: c.turnedAway,
-		})
+		home := hooks.HomeComputer{Queue: c.queue, Setup: c.setup, Budgets: budgets.ForComputer(c.setup.KeyID()), TurnedAway: c.turnedAway}
+		if c.setup.IsConch() {
+			home.Conch = c.queue
+		}
+		o.Computers = append(o.Computers, home)
 	}
 	calls := hooks.New(o)
 	return api.Table{Routes: calls.Routes(), Rules: calls.Rules()}
@@ -89,7 +93,11 @@ func (a *Appliance) webhookStatus(ctx context.Context) *status.Webhooks {
 			Problem:       text(err),
 		})
 	}
-	return status.AllWebhooks(all)
+	sum := status.AllWebhooks(all)
+	if only := a.webhooks[0].setup; len(all) == 1 && only.IsConch() {
+		sum.Key = only.KeyID() // a gateway has no holdmail doctor that compares it
+	}
+	return sum
 }
 
 // keepTurnedAway writes what was turned away for each home computer, until ctx ends.

@@ -59,7 +59,7 @@ const maxComputers = 16
 
 // setupCodes accepts the setup codes of home computers.
 func setupCodes(field *[]seal.Setup) parser {
-	return parser{"a setup code as holdmail pair prints it, or several with spaces or commas between them", func(text string) bool {
+	return parser{"a setup code as holdmail pair prints it or Conch shows it, or several with spaces or commas between them", func(text string) bool {
 		setups, err := parseSetups(text)
 		*field = setups
 		return err == nil

@@ -54,7 +54,7 @@ func groups(c *Config) []group {
 			{"HOLDMAIL_TRUSTED_PROXIES", "trusted-proxies", "", prefixes(&c.TrustedProxies),
 				"proxies whose forwarding headers are trusted; from others they are ignored, so that no client can pretend to be another"},
 			{"CONCH_RELAY_SETUP", "relay-setup", "", setupCodes(&c.Webhook.Setups),
-				"setup codes of the home computers, without which the relay accepts no webhooks; the default is the systemd credential relay-setup"},
+				"setup codes of the home computers and Conch gateways, without which the relay accepts no webhooks; the default is the systemd credential relay-setup"},
 			{"HOLDMAIL_DATA", "data", "", folder(&c.DataFolder),
 				"folder for the database and ACME certificates; the default is $STATE_DIRECTORY, else $XDG_STATE_HOME/holdmail, else ~/.local/state/holdmail"},
 			{"ARCHON_DIDCOMM_MAX_TOTAL_BYTES", "max-total-bytes", "268435456", number(&c.Caps.TotalBytes, 1, maxBytes),

@@ -135,7 +135,7 @@ func (o OpenPayload) Summary() string {
 
 // Webhooks are the deliveries that wait for a home computer, or for all of them.
 type Webhooks struct {
-	Key           string     `json:"key,omitempty"` // names the home computer if there are several
+	Key           string     `json:"key,omitempty"` // names the home computer if there are several, or if it is a Conch gateway
 	Deliveries    int64      `json:"deliveries"`
 	MaxDeliveries int64      `json:"maxDeliveries"`
 	Bytes         int64      `json:"bytes"` // encrypted

@@ -19,7 +19,16 @@ func (h *Hooks) Registry() *Registry { return &Registry{h} }
 // hook wait for an answer. It returns a storage.TakenError, and changes nothing, if one of the hooks belongs to
 // another of Options.Computers.
 func (r *Registry) Register(ctx context.Context, hooks map[storage.Hook]time.Duration) error {
-	args := []any{r.computer, len(r.store.opts.Computers)}
+	return r.register(ctx, hooks, false)
+}
+
+// RegisterKeepingLeases is like Register, and ends no lease.
+func (r *Registry) RegisterKeepingLeases(ctx context.Context, hooks map[storage.Hook]time.Duration) error {
+	return r.register(ctx, hooks, true)
+}
+
+func (r *Registry) register(ctx context.Context, hooks map[storage.Hook]time.Duration, keepLeases bool) error {
+	args := []any{keepLeases, r.computer, len(r.store.opts.Computers)}
 	for _, c := range r.store.opts.Computers {
 		args = append(args, computerText(c))
 	}

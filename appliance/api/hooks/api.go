@@ -1,5 +1,5 @@
 // Package hooks is the HTTP API for webhooks: senders deliver to hooks, and home computers
-// fetch the deliveries.
+// fetch the deliveries, in holdmail's formats or in those of Conch's relay.
 //
 // It does not check the signatures of senders, since it does not have their secrets. It does
 // not interpret bodies. It does not know how deliveries are encrypted or stored.
@@ -30,6 +30,11 @@ type Queue interface {
 	Status(ctx context.Context) (queue.Status, error)
 }
 
+// ConchQueue is the part of queue.Service that only the calls of a Conch gateway need.
+type ConchQueue interface {
+	CountHooks(ctx context.Context) (int, error)
+}
+
 // Setup is the part of seal.Setup that this API calls. It identifies the home computer.
 type Setup interface {
 	Admits(token string) bool
@@ -50,6 +55,7 @@ type HomeComputer struct {
 	Setup      Setup
 	Budgets    Budgets
 	TurnedAway *turnedaway.Tally // may be nil
+	Conch      ConchQueue        // nil unless the computer is a Conch gateway, which has Conch's formats
 }
 
 // Options configure an API.
@@ -62,6 +68,7 @@ type Options struct {
 	PublicURL string           // the start of all hook URLs; "" means that it is taken from each request
 	MaxBody   int64            // bytes of a delivery
 	Caps      storage.HookCaps // of each home computer, which it can ask for
+	TTL       time.Duration    // of a delivery, which a Conch gateway can ask for
 }
 
 // API answers the webhook calls. It is safe for concurrent use.
@@ -74,6 +81,7 @@ type API struct {
 type computer struct {
 	*API
 	HomeComputer
+	format  format
 	uploads chan struct{} // has an element for each of its bodies
 }
 
@@ -88,7 +96,11 @@ const UploadMemory = maxUploads * 2 * maxAcknowledgement
 func New(o Options) *API {
 	a := &API{Options: o}
 	for _, c := range o.Computers {
-		a.computers = append(a.computers, &computer{a, c, make(chan struct{}, maxUploads)})
+		var f format = ownFormat{a}
+		if c.Conch != nil {
+			f = conchFormat{a}
+		}
+		a.computers = append(a.computers, &computer{a, c, f, make(chan struct{}, maxUploads)})
 	}
 	return a
 }
@@ -96,11 +108,15 @@ func New(o Options) *API {
 // Routes returns the calls. The handlers charge them, since the budget depends on the hook or
 // the token.
 func (a *API) Routes() []api.Route {
+	register := byFormat((*computer).register, (*computer).conchRegister)
+	next := byFormat((*computer).next, (*computer).conchNext)
+	acknowledge := byFormat((*computer).acknowledge, (*computer).conchAcknowledge)
+	status := byFormat((*computer).status, (*computer).conchStatus)
 	return append(a.hookRoutes(), []api.Route{
-		{Method: http.MethodPut, Path: "/relay/v1/hooks", Class: api.ChargedByHandler, Handler: a.authenticated(limitUploads((*computer).register))},
-		{Method: http.MethodGet, Path: "/relay/v1/next", Class: api.ChargedByHandler, Handler: a.authenticated((*computer).next)},
-		{Method: http.MethodPost, Path: "/relay/v1/ack", Class: api.ChargedByHandler, Handler: a.authenticated(limitUploads((*computer).acknowledge))},
-		{Method: http.MethodGet, Path: "/relay/v1/status", Class: api.ChargedByHandler, Handler: a.authenticated((*computer).status)},
+		{Method: http.MethodPut, Path: "/relay/v1/hooks", Class: api.ChargedByHandler, Handler: a.authenticated(limitUploads(register))},
+		{Method: http.MethodGet, Path: "/relay/v1/next", Class: api.ChargedByHandler, Handler: a.authenticated(next)},
+		{Method: http.MethodPost, Path: "/relay/v1/ack", Class: api.ChargedByHandler, Handler: a.authenticated(limitUploads(acknowledge))},
+		{Method: http.MethodGet, Path: "/relay/v1/status", Class: api.ChargedByHandler, Handler: a.authenticated(status)},
 	}...)
 }
 

@@ -66,12 +66,12 @@ func (c *computer) store(r *http.Request, hook storage.Hook) (*queue.PendingAnsw
 }
 
 // plaintext reads a request and returns the JSON that is to be sealed.
-func (a *API) plaintext(r *http.Request) ([]byte, error) {
-	body, err := a.body(r)
+func (c *computer) plaintext(r *http.Request) ([]byte, error) {
+	body, err := c.body(r)
 	if err != nil {
 		return nil, err
 	}
-	return a.request(r, body).AppendJSON(nil), nil
+	return c.format.plaintext(r, body)
 }
 
 // isOutOfMemory reports whether the relay had no memory for a delivery, or gave it to one that

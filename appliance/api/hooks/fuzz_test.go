@@ -45,3 +45,23 @@ func FuzzForwardedHeaders(f *testing.F) {
 		}
 	})
 }
+
+func FuzzConchCalls(f *testing.F) {
+	f.Add([]byte(`{"acks":[{"id":"a","reply":{"status":200,"body":"x","type":"text/plain; a=b"}},{"id":"b"}]}`))
+	f.Add([]byte(`{"tags":["AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"]}`))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		if hooks, err := parseTags(body); len(hooks) > maxTags || err != nil && hooks != nil {
+			t.Errorf("%d hooks, %v", len(hooks), err)
+		}
+		ids, answers, err := parseAcks(body)
+		if len(ids) > maxAcks || len(answers) > len(ids) || err != nil && ids != nil {
+			t.Errorf("%d ids, %d answers, %v", len(ids), len(answers), err)
+		}
+		for id, a := range answers { // another relay must be able to read them
+			text, _ := a.MarshalJSON()
+			if _, err := parseAnswer(text); err != nil {
+				t.Errorf("%q: %+v was accepted: %v", id, a, err)
+			}
+		}
+	})
+}

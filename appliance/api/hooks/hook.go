@@ -1,34 +1,33 @@
 package hooks
 
 import (
-	"crypto/sha256"
 	"net/http"
-	"regexp"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/storage"
 )
 
-// hookID matches the id of a hook. Its characters are never escaped in a URL (RFC 3986 §2.3),
-// so that each id has only one spelling.
-var hookID = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,256}$`)
-
 // hook returns the hook that a request was sent to, and the home computer that has registered it, or nil. It
 // ignores an id with escaped characters, since the home computer would compute another hash from the URL.
-func (a *API) hook(r *http.Request) (of *computer, hook storage.Hook, err error) {
+//
+// The formats have different hashes, so computers with different formats can both register one id. The first gets it.
+func (a *API) hook(r *http.Request) (*computer, storage.Hook, error) {
 	id := r.PathValue("id")
-	_, found := webhook.PathBelow(target(r), func(sent string) bool { return sent == id })
-	if !found || !hookID.MatchString(id) {
+	below, found := webhook.PathBelow(target(r), func(sent string) bool { return sent == id })
+	if !found {
 		return nil, storage.Hook{}, nil
 	}
-	hook = sha256.Sum256([]byte(id))
 	for _, c := range a.computers {
+		hook, ok := c.format.hook(r.Method, id, below)
+		if !ok {
+			continue
+		}
 		if registered, err := c.Queue.Registered(r.Context(), hook); registered || err != nil {
 			return c, hook, err
 		}
 	}
-	return nil, hook, nil
+	return nil, storage.Hook{}, nil
 }
 
 // target returns path and query of a request as the sender wrote them.

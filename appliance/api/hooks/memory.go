@@ -32,11 +32,12 @@ func PlaintextFor(body int64) int64 { return 2 * (body + maxHeaderSize) }
 // MemoryFor returns how much memory a delivery with a body of so many bytes can need.
 func MemoryFor(body int64) int64 { return memory(body, maxHeaderSize) }
 
-// memory returns how much memory a delivery needs while it is sealed and stored: the plaintext
+// memory returns how much memory a delivery needs in holdmail's format.
+func memory(body, headers int64) int64 { return sealingMemory(2 * (body + headers)) }
+
+// sealingMemory returns how much memory a delivery needs while it is sealed and stored: the plaintext
 // and a sealed copy of it. Reading the body needs less.
-func memory(body, headers int64) int64 {
-	return 4*(body+headers) + queue.Overhead + 8<<10
-}
+func sealingMemory(plaintext int64) int64 { return 2*plaintext + queue.Overhead + 8<<10 }
 
 // admit charges a delivery and reserves memory for all of it before any of its body is read.
 // It returns membudget.ErrBusy if memory does not become free in time, or an error of Budgets.
@@ -48,7 +49,7 @@ func (c *computer) admit(r *http.Request, hook storage.Hook) (giveBack func(), e
 		return nil, err
 	}
 	// A body over the limit would wait for memory in vain.
-	if err := api.CheckRawBody(r, c.MaxBody); err != nil {
+	if err := api.CheckRawBody(r, c.format.maxBody()); err != nil {
 		return nil, err
 	}
 	need := c.memoryNeeded(r)
@@ -70,12 +71,12 @@ func (a *API) waitForMemory(r *http.Request, need int64) error {
 }
 
 // memoryNeeded returns how much memory to reserve for a delivery with the declared length.
-func (a *API) memoryNeeded(r *http.Request) int64 {
+func (c *computer) memoryNeeded(r *http.Request) int64 {
 	length := r.ContentLength
 	if length < 0 {
-		length = a.MaxBody
+		length = c.format.maxBody()
 	}
-	return memory(length, headerSize(r))
+	return c.format.memory(length, headerSize(r))
 }
 
 // headerSize returns the size of headers and URL. In the plaintext they take at most twice as
@@ -92,11 +93,11 @@ func headerSize(r *http.Request) int64 {
 
 // body reads the body exactly as it was sent, and frees the memory that was reserved for a
 // longer one.
-func (a *API) body(r *http.Request) ([]byte, error) {
-	body, err := api.RawBody(r, a.MaxBody)
+func (c *computer) body(r *http.Request) ([]byte, error) {
+	body, err := api.RawBody(r, c.format.maxBody())
 	if err != nil {
 		return nil, err
 	}
-	request.Of(r).Memory.Free(a.memoryNeeded(r) - memory(int64(len(body)), headerSize(r)))
+	request.Of(r).Memory.Free(c.memoryNeeded(r) - c.format.memory(int64(len(body)), headerSize(r)))
 	return body, nil
 }

@@ -2,7 +2,6 @@ package hooks
 
 import (
 	"bufio"
-	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
-	"github.com/holdmail/holdmail/storage"
 )
 
 const (
@@ -34,7 +32,11 @@ func (c *computer) next(w http.ResponseWriter, r *http.Request) error {
 	if err != nil && !register {
 		return err
 	}
-	if err := c.writeBatch(r.Context(), w, batch, register); err != nil {
+	form := batchForm{`{"deliveries":[`, writeLeased, `]}`}
+	if register {
+		form.after = `],"register":true}`
+	}
+	if err := c.writeBatch(r.Context(), w, batch, form); err != nil {
 		c.Queue.Release(batch)
 		return err
 	}
@@ -90,45 +92,10 @@ func parseIDList(list string) (ids []string, ok bool) {
 	return ids, len(ids) <= maxHolding
 }
 
-// writeBatch writes {"deliveries":[...]} with one delivery in memory at a time. It returns nil
-// only if everything was sent and the client is still connected.
-func (c *computer) writeBatch(ctx context.Context, w http.ResponseWriter, batch []queue.Leased, register bool) error {
-	w.Header().Set("Content-Type", "application/json")
-	out := bufio.NewWriterSize(w, 32<<10)
-	out.WriteString(`{"deliveries":[`)
-	separator := ""
-	for _, leased := range batch {
-		switch sealed, err := c.Queue.Sealed(ctx, leased.ID); {
-		case errors.Is(err, storage.ErrGone): // it was acknowledged or expired a moment ago
-		case errors.Is(err, storage.ErrDamaged): // the others must not wait behind it
-		case err != nil:
-			return err
-		default:
-			out.WriteString(separator)
-			writeLeased(out, leased, sealed)
-			separator = ","
-		}
-	}
-	out.WriteString("]")
-	if register {
-		out.WriteString(`,"register":true`)
-	}
-	out.WriteString("}")
-	if err := out.Flush(); err != nil {
-		return err
-	}
-	if err := http.NewResponseController(w).Flush(); err != nil {
-		return err
-	}
-	return ctx.Err()
-}
-
 // writeLeased writes one delivery. out keeps the first error until Flush.
 func writeLeased(out *bufio.Writer, l queue.Leased, sealed []byte) {
 	fmt.Fprintf(out, `{"id":"%s","hook":"%x","receivedAt":%d,"live":%t,"attempt":%d,"sealed":"`,
 		l.ID, l.Hook, l.Received.UnixMilli(), l.Live, l.Attempt)
-	encoder := base64.NewEncoder(base64.StdEncoding, out)
-	_, _ = encoder.Write(sealed)
-	_ = encoder.Close()
+	writeBase64(out, base64.StdEncoding, sealed)
 	out.WriteString(`"}`)
 }

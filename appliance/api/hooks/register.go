@@ -1,6 +1,7 @@
 package hooks
 
 import (
+	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -33,15 +34,20 @@ func (c *computer) register(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	err = c.Queue.Register(r.Context(), registrations)
-	if taken, ok := errors.AsType[storage.TakenError](err); ok {
-		return &api.Error{Status: http.StatusConflict, Message: taken.Error()}
-	}
-	if err != nil {
+	if err := c.replaceHooks(r.Context(), registrations); err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
+}
+
+// replaceHooks returns a 409 if a hook belongs to another home computer.
+func (c *computer) replaceHooks(ctx context.Context, registrations []queue.Registration) error {
+	err := c.Queue.Register(ctx, registrations)
+	if taken, ok := errors.AsType[storage.TakenError](err); ok {
+		return &api.Error{Status: http.StatusConflict, Message: taken.Error()}
+	}
+	return err
 }
 
 // parseRegistrations reads the body of a register call. It refuses a body without the member

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/webhook/queue"
 )
 
 // protocol is the version of the calls under /relay/v1.
@@ -19,11 +20,6 @@ func (c *computer) status(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var oldest *int64 // Unix milliseconds
-	if !queued.Oldest.IsZero() {
-		at := queued.Oldest.UnixMilli()
-		oldest = &at
-	}
 	return api.JSON(w, http.StatusOK, struct {
 		Protocol   int        `json:"protocol"`
 		KeyID      string     `json:"keyId"`
@@ -33,5 +29,13 @@ func (c *computer) status(w http.ResponseWriter, r *http.Request) error {
 		Max        int64      `json:"max"`
 		MaxBytes   int64      `json:"maxBytes"`
 		TurnedAway []refusals `json:"turnedAway"`
-	}{protocol, c.Setup.KeyID(), queued.Deliveries, queued.Bytes, oldest, c.Caps.Deliveries, c.Caps.Bytes, refused})
+	}{protocol, c.Setup.KeyID(), queued.Deliveries, queued.Bytes, oldest(queued), c.Caps.Deliveries, c.Caps.Bytes, refused})
+}
+
+// oldest returns when the oldest delivery was received, in Unix milliseconds, or nil.
+func oldest(queued queue.Status) *int64 {
+	if queued.Oldest.IsZero() {
+		return nil
+	}
+	return new(queued.Oldest.UnixMilli())
 }

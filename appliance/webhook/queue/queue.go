@@ -80,6 +80,12 @@ type Registry interface {
 	Remove(ctx context.Context, ids []string) (removed int, err error)
 }
 
+// LeaseKeeper is a Registry that can keep its leases when hooks are registered.
+type LeaseKeeper interface {
+	// RegisterKeepingLeases is like Register, and ends no lease.
+	RegisterKeepingLeases(ctx context.Context, hooks map[storage.Hook]time.Duration) error
+}
+
 // Peers sends messages to the other relays that share the Store. Messages can be lost.
 type Peers interface {
 	// Tell sends a message soon, and does not block.

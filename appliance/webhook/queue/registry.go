@@ -43,6 +43,18 @@ func openRegistry(ctx context.Context, store Store) (*registry, error) {
 // Register replaces the hooks. How long senders wait does not survive a restart. It is not needed then: no
 // sender waits until the home computer polls, and the home computer registers its hooks first.
 func (r *registry) Register(ctx context.Context, hooks map[storage.Hook]time.Duration) error {
+	if err := r.RegisterKeepingLeases(ctx, hooks); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id, l := range r.leases {
+		r.leases[id] = lease{attempt: l.attempt}
+	}
+	return nil
+}
+
+func (r *registry) RegisterKeepingLeases(ctx context.Context, hooks map[storage.Hook]time.Duration) error {
 	r.registering.Lock()
 	defer r.registering.Unlock()
 	if err := r.store.Register(ctx, slices.Collect(maps.Keys(hooks))); err != nil {
@@ -51,9 +63,6 @@ func (r *registry) Register(ctx context.Context, hooks map[storage.Hook]time.Dur
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.hooks = hooks
-	for id, l := range r.leases {
-		r.leases[id] = lease{attempt: l.attempt}
-	}
 	return nil
 }
 

@@ -20,6 +20,10 @@ type Options struct {
 	// its client may be gone. It must be above zero.
 	MaxPolls int
 
+	// KeepLeases is for a home computer that registers hooks while it works on deliveries, and would get those
+	// twice. A Registry must be a LeaseKeeper for it.
+	KeepLeases bool
+
 	// Registry and Peers are for relays that share the Store. Both are nil for a single relay. Topic is that
 	// of the messages about this queue.
 	Registry Registry
@@ -30,16 +34,17 @@ type Options struct {
 // Service is the queue. Anyone may call Deliver for a registered hook. The caller must make
 // sure that only the home computer reaches the other methods. It is safe for concurrent use.
 type Service struct {
-	store    Store
-	registry Registry
-	sealer   Sealer
-	maxLive  int
-	maxPolls int
-	peers    Peers                       // nil for a single relay
-	topic    string                      // for peers
-	name     string                      // of this relay, for the others
-	ended    chan struct{}               // closed by End
-	digest   atomic.Pointer[knownDigest] // nil if the hooks must be read
+	store      Store
+	registry   Registry
+	sealer     Sealer
+	maxLive    int
+	maxPolls   int
+	keepLeases bool
+	peers      Peers                       // nil for a single relay
+	topic      string                      // for peers
+	name       string                      // of this relay, for the others
+	ended      chan struct{}               // closed by End
+	digest     atomic.Pointer[knownDigest] // nil if the hooks must be read
 
 	mu         sync.Mutex                // guards the rest; never held while sealing, reading or writing
 	pending    map[string]*PendingAnswer // by delivery
@@ -52,17 +57,18 @@ type Service struct {
 // Open returns a Service with the hooks that are registered in the store.
 func Open(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{
-		store:    o.Store,
-		registry: o.Registry,
-		sealer:   o.Sealer,
-		maxLive:  o.MaxLive,
-		maxPolls: o.MaxPolls,
-		peers:    o.Peers,
-		topic:    o.Topic,
-		name:     rand.Text(),
-		ended:    make(chan struct{}),
-		pending:  map[string]*PendingAnswer{},
-		polled:   map[string]time.Time{},
+		store:      o.Store,
+		registry:   o.Registry,
+		sealer:     o.Sealer,
+		maxLive:    o.MaxLive,
+		maxPolls:   o.MaxPolls,
+		keepLeases: o.KeepLeases,
+		peers:      o.Peers,
+		topic:      o.Topic,
+		name:       rand.Text(),
+		ended:      make(chan struct{}),
+		pending:    map[string]*PendingAnswer{},
+		polled:     map[string]time.Time{},
 	}
 	if s.peers != nil {
 		s.peers.Hear(s.topic, s.hear)
@@ -83,8 +89,8 @@ type Registration struct {
 
 // Register replaces the registered hooks. Once it returns nil, they survive a crash.
 //
-// Register also ends all leases. A home computer registers when it starts, perhaps after a
-// crash, and must get back the deliveries that it had leased but not acknowledged, before
+// Without Options.KeepLeases, Register also ends all leases. A home computer registers when it starts,
+// perhaps after a crash, and must get back the deliveries that it had leased but not acknowledged, before
 // newer ones.
 func (s *Service) Register(ctx context.Context, registrations []Registration) error {
 	hooks := make(map[storage.Hook]time.Duration, len(registrations))
@@ -94,7 +100,11 @@ func (s *Service) Register(ctx context.Context, registrations []Registration) er
 		}
 		hooks[r.Hook] = r.AnswerWait
 	}
-	if err := s.registry.Register(ctx, hooks); err != nil {
+	register := s.registry.Register
+	if keeper, ok := s.registry.(LeaseKeeper); ok && s.keepLeases {
+		register = keeper.RegisterKeepingLeases
+	}
+	if err := register(ctx, hooks); err != nil {
 		return err
 	}
 	s.digest.Store(nil)
@@ -107,6 +117,12 @@ func (s *Service) Register(ctx context.Context, registrations []Registration) er
 func (s *Service) Registered(ctx context.Context, hook storage.Hook) (bool, error) {
 	_, ok, err := s.registry.AnswerWait(ctx, hook)
 	return ok, err
+}
+
+// CountHooks returns how many hooks are registered.
+func (s *Service) CountHooks(ctx context.Context) (int, error) {
+	hooks, err := s.store.Registered(ctx)
+	return len(hooks), err
 }
 
 // Status describes the stored deliveries.

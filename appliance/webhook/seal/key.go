@@ -88,6 +88,9 @@ func (k *Key) UnmarshalJSON(b []byte) error {
 	if err != nil {
 		return err
 	}
+	if setup.IsConch() {
+		return errors.New("setup is the code of a Conch gateway")
+	}
 	b, err = decode(parts.Private)
 	if err != nil {
 		return errors.New("privateKey is not base64url")

@@ -3,7 +3,7 @@
 // so that the relay itself cannot decrypt what it sealed.
 //
 // crypto/hpke does the cryptography. This package chooses the suite, and the data that a
-// delivery is bound to. It does not know what it encrypts, and does no I/O.
+// delivery is bound to. It does not interpret what it encrypts, and does no I/O.
 package seal
 
 import (
@@ -12,6 +12,8 @@ import (
 	"errors"
 	"strconv"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/conch"
 )
 
 // info binds a delivery to this use of the key: Open refuses what was encrypted with the
@@ -30,22 +32,34 @@ type version struct {
 }
 
 // versions returns the known versions, the default first. The second needs 1,088 bytes
-// more for each delivery. It also resists a quantum computer that breaks X25519.
+// more for each delivery. It also resists a quantum computer that breaks X25519. The third
+// is that of a Conch gateway, which keeps its key itself.
 func versions() []version {
 	return []version{
 		{tag: "hm1", kem: hpke.DHKEM(ecdh.X25519()), encapsulated: 32},
 		{tag: "hm2", kem: hpke.MLKEM768X25519(), encapsulated: 1120},
+		{tag: conch.SetupTag, kem: hpke.DHKEM(ecdh.X25519()), encapsulated: conch.EncapsulatedBytes},
 	}
 }
 
 // Seal encrypts plaintext for the home computer. The result is bound to id and received,
 // which are not encrypted: Open needs the same ones. received counts to the millisecond.
+//
+// For a Conch gateway, plaintext must be a JSON object with members. Seal adds the version, id and time to them.
 func (s Setup) Seal(id string, received time.Time, plaintext []byte) ([]byte, error) {
+	if s.IsConch() {
+		return s.seal(conch.Info, conch.AssociatedData(id, received), conch.Plaintext(id, received, plaintext))
+	}
+	return s.seal(info, associatedData(id, received), plaintext)
+}
+
+// seal returns the encapsulated key, followed by the ciphertext.
+func (s Setup) seal(info string, associated, plaintext []byte) ([]byte, error) {
 	encapsulated, sender, err := hpke.NewSender(s.public, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(info))
 	if err != nil {
 		return nil, err
 	}
-	sealed, err := sender.Seal(associatedData(id, received), plaintext)
+	sealed, err := sender.Seal(associated, plaintext)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/holdmail/holdmail/appliance/internal/conch"
 )
 
 // Setup is what a relay knows about a home computer: the public key and the SHA-256 of
@@ -24,7 +26,7 @@ type Setup struct {
 func ParseSetup(code string) (Setup, error) {
 	parts := strings.Split(strings.TrimSpace(code), ".")
 	if len(parts) != 3 {
-		return Setup{}, errors.New("a setup code has three parts with dots between them, such as hm1.KEY.HASH: copy it whole from holdmail pair")
+		return Setup{}, errors.New("a setup code has three parts with dots between them, such as hm1.KEY.HASH: copy it whole from holdmail pair or from Conch")
 	}
 	v, err := versionOf(parts[0])
 	if err != nil {
@@ -47,7 +49,7 @@ func versionOf(tag string) (version, error) {
 			return v, nil
 		}
 	}
-	return version{}, fmt.Errorf("want a setup code that starts with hm1 or hm2, not with %.10q", tag)
+	return version{}, fmt.Errorf("want a setup code that starts with hm1, hm2 or conch-relay-1, not with %.16q", tag)
 }
 
 // parsePublic decodes a public key and tries it out: NewPublicKey accepts some points of
@@ -70,21 +72,37 @@ func (s Setup) Code() string {
 	return s.version.tag + "." + encode(s.public.Bytes()) + "." + encode(s.token[:])
 }
 
-// ID identifies the home computer by its public key.
+// IsConch reports whether the home computer is a Conch gateway, which has the formats of Conch's relay.
+func (s Setup) IsConch() bool { return s.version.tag == conch.SetupTag }
+
+// ID identifies the home computer by its public key. One key has another ID in a code of Conch, so that no
+// computer gets deliveries in a format that it cannot read.
 func (s Setup) ID() [8]byte {
+	if s.IsConch() {
+		id := conch.KeyID(s.public.Bytes())
+		return [8]byte(id[:])
+	}
 	sum := sha256.Sum256(s.public.Bytes())
 	return [8]byte(sum[:])
 }
 
-// KeyID returns the ID in hex: the first 16 digits of the SHA-256 of the public key.
+// KeyID returns the ID in hex: the first 16 digits of the SHA-256 of the public key. For a Conch
+// gateway, it returns the name that Conch gives the key.
 func (s Setup) KeyID() string {
+	if s.IsConch() {
+		id := conch.KeyID(s.public.Bytes())
+		return encode(id[:])
+	}
 	id := s.ID()
 	return hex.EncodeToString(id[:])
 }
 
 // Admits reports whether token is the home computer's. It takes the same time for every
-// wrong token.
+// wrong token of the right form.
 func (s Setup) Admits(token string) bool {
+	if s.IsConch() && !conch.IsToken(token) {
+		return false
+	}
 	hash := sha256.Sum256([]byte(token))
 	return s.public != nil && subtle.ConstantTimeCompare(hash[:], s.token[:]) == 1
 }

@@ -1,6 +1,7 @@
 package seal
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,12 +16,14 @@ func ParseSetups(codes string) (all []Setup, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%.40q: %w", code, err)
 		}
-		same := func(other Setup) bool { return other.ID() == s.ID() || other.token == s.token }
+		same := func(other Setup) bool {
+			return other.ID() == s.ID() || bytes.Equal(other.public.Bytes(), s.public.Bytes()) || other.token == s.token
+		}
 		switch i := slices.IndexFunc(all, same); {
 		case i < 0:
 			all = append(all, s)
 		case all[i].Code() != s.Code():
-			return nil, fmt.Errorf("%.40q and %.40q have the same key or the same token: copy each whole from holdmail pair", all[i].Code(), code)
+			return nil, fmt.Errorf("%.40q and %.40q have the same key or the same token: copy each whole from holdmail pair or from Conch", all[i].Code(), code)
 		}
 	}
 	return all, nil

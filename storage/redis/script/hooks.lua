@@ -92,10 +92,11 @@ local function end_leases(computer)
   end
 end
 
--- register replaces the hooks of a home computer, and ends its leases. Each hook comes with the time that its senders
--- wait. The other computers that have webhooks now keep their hooks. The reply says whether one of the hooks named no
--- computer.
+-- register replaces the hooks of a home computer, and ends its leases unless they are to be kept. Each hook comes with
+-- the time that its senders wait. The other computers that have webhooks now keep their hooks. The reply says whether
+-- one of the hooks named no computer.
 function calls.register()
+  local keep_leases = text() == '1'
   local own, others, unnamed, all = text(), {}, 0, call('HGETALL', 'holdmail:hooks')
   for _ = 1, number() do others[text()] = true end
   others[own] = nil
@@ -110,7 +111,7 @@ function calls.register()
     if own == '' or owner == own or owner == '' and unnamed == 1 then call('HDEL', 'holdmail:hooks', hook) end
   end
   for i = position + 1, #ARGV, 2 do call('HSET', 'holdmail:hooks', ARGV[i], ARGV[i + 1] .. ' ' .. own) end
-  end_leases(own)
+  if not keep_leases then end_leases(own) end
   save()
   return {'ok', unnamed}
 end

@@ -45,7 +45,7 @@ complete -c holdmail -n '__holdmail_has serve' -l public-url -x -d 'URL at which
 complete -c holdmail -n '__holdmail_has serve' -l acme-domain -x -d 'domain names for HTTPS, with certificates from Let'\''s Encrypt or another ACME server'
 complete -c holdmail -n '__holdmail_has serve' -l acme-accept-terms -x -d 'yes to accept the terms of service of the ACME server'
 complete -c holdmail -n '__holdmail_has serve' -l trusted-proxies -x -d 'proxies whose forwarding headers are trusted'
-complete -c holdmail -n '__holdmail_has serve' -l relay-setup -x -d 'setup codes of the home computers, without which the relay accepts no webhooks'
+complete -c holdmail -n '__holdmail_has serve' -l relay-setup -x -d 'setup codes of the home computers and Conch gateways, without which the relay accepts no webhooks'
 complete -c holdmail -n '__holdmail_has serve' -l data -x -d 'folder for the database and ACME certificates'
 complete -c holdmail -n '__holdmail_has serve' -l max-total-bytes -x -d 'maximum size of all mailboxes together, in bytes, so that mail cannot fill the disk'
 complete -c holdmail -n '__holdmail_has serve' -l message-ttl-ms -x -d 'time until a message expires, in milliseconds'
