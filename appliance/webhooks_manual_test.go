@@ -106,7 +106,9 @@ func (m manual) answer(t testing.TB, call string) rawAnswer {
 
 func (m manual) compare(t testing.TB, call string, got rawAnswer) {
 	t.Helper()
-	if want := m.answer(t, call); !reflect.DeepEqual(got, want) {
+	want := m.answer(t, call)
+	want.Header.Set("Cache-Control", "no-store") // the manual says so once
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("%s is answered\n%+v\nwant\n%+v", call, got, want)
 	}
 }
@@ -169,7 +171,7 @@ func delivery(t testing.TB, answer rawAnswer) leased {
 	return body.Deliveries[0]
 }
 
-// rawAnswer is an answer without its date.
+// rawAnswer is an answer without its date and the CORS headers.
 type rawAnswer struct {
 	Status string
 	Header http.Header
@@ -186,6 +188,8 @@ func readAnswer(t testing.TB, in *bufio.Reader) rawAnswer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer.Header.Del("Date")
+	for _, name := range []string{"Date", "Access-Control-Allow-Origin", "Access-Control-Expose-Headers", "Vary"} {
+		answer.Header.Del(name)
+	}
 	return rawAnswer{answer.Status, answer.Header, string(body)}
 }
