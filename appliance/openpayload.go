@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/api/payloads"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/openpayload"
 	"github.com/holdmail/holdmail/appliance/openpayload/directory"
 	"github.com/holdmail/holdmail/appliance/openpayload/live"
@@ -129,7 +130,7 @@ func openPayloadBudgets(c config.Config) map[ratelimit.Class]ratelimit.Budget {
 // forgetDID removes the delivery policy and the messages of a DID that was deleted.
 func (a *Appliance) forgetDID(ctx context.Context, r *directory.Record) {
 	scope := storage.PolicyScope{Recipient: r.DID}
-	set, err := a.stores.Mailbox.Policies(ctx, scope)
+	set, err := engine.Policies{PolicyStore: a.stores.Mailbox}.ReadPolicies(ctx, storage.PolicyRead{}, scope)
 	if err == nil && len(set[0].Document) > 0 {
 		err = a.stores.Mailbox.SetPolicy(context.WithoutCancel(ctx), scope, storage.PolicyRecord{Revision: set[0].Revision + 1}, storage.Source{})
 		a.dispatch.PolicyReplaced(scope)

@@ -13,7 +13,7 @@ import (
 
 // policyReader reads policies for requests, which pay for large ones.
 func (a *Appliance) policyReader(forMail bool) admission.PolicyReader {
-	return admission.PolicyReader{Store: a.stores.Mailbox, ForMail: forMail, LookupMemory: memoryPerSource(a.config)}
+	return admission.PolicyReader{Store: engine.Policies{PolicyStore: a.stores.Mailbox}, ForMail: forMail, LookupMemory: memoryPerSource(a.config)}
 }
 
 // policiesForClients returns the store for the calls that set and show policies.

@@ -75,7 +75,7 @@ func (s *Service) records(ctx context.Context, mailboxes []string, persona strin
 func (s *Service) decide(e incoming, name string, records []storage.PolicyRecord) mailbox.Decision {
 	var persona *policy.Record
 	if len(records) > 1 {
-		if records[1].Revision == 0 && len(records[1].Document) == 0 {
+		if records[1].Revision == 0 {
 			return mailbox.Decision{Refused: &mailbox.Refusal{Code: mailbox.PersonaNotActive}}
 		}
 		persona = s.parse(storage.PolicyScope{Recipient: name, Persona: e.Persona}, records[1])

@@ -3,6 +3,7 @@ package didcomm
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/go-json-experiment/json"
@@ -46,6 +47,9 @@ func (a *API) checkDeclaredSize(r *http.Request) error {
 func (a *API) largestEnvelope(ctx context.Context, persona string) (largest int64, err error) {
 	n := 0
 	for record, err := range a.Policies.Personas(ctx, persona) {
+		if errors.Is(err, storage.ErrDamaged) {
+			return 0, nil // a damaged policy is ignored
+		}
 		if err != nil {
 			return 0, err
 		}

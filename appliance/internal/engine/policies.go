@@ -1,0 +1,33 @@
+package engine
+
+import (
+	"context"
+	"errors"
+
+	"github.com/holdmail/holdmail/appliance/admission"
+	"github.com/holdmail/holdmail/storage"
+)
+
+// Policies reads delivery policies. A damaged record reads as one that cannot be parsed, so that it stops neither its own
+// mail nor that of other recipients, and both kinds of damage have one treatment. The store reports the damage itself.
+type Policies struct{ admission.PolicyStore }
+
+// ReadPolicies implements admission.PolicyStore.
+func (p Policies) ReadPolicies(ctx context.Context, read storage.PolicyRead, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
+	records, err := p.PolicyStore.ReadPolicies(ctx, read, scopes...)
+	switch {
+	case !errors.Is(err, storage.ErrDamaged):
+		return records, err
+	case len(scopes) == 1: // a change of any revision replaces it
+		return []storage.PolicyRecord{{Revision: 1, Document: []byte(`"damaged in the store"`)}}, nil
+	}
+	records = nil
+	for _, scope := range scopes {
+		one, err := p.ReadPolicies(ctx, read, scope)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, one...)
+	}
+	return records, nil
+}

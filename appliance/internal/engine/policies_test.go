@@ -1,0 +1,40 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/admission"
+	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/storage"
+)
+
+// failingPolicies fails all reads that concern bob. The others have the revision 7.
+type failingPolicies struct {
+	admission.PolicyStore
+	err error
+}
+
+func (f failingPolicies) ReadPolicies(_ context.Context, _ storage.PolicyRead, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
+	if slices.Contains(scopes, storage.PolicyScope{Recipient: "bob"}) {
+		return nil, f.err
+	}
+	return slices.Repeat([]storage.PolicyRecord{{Revision: 7, Document: []byte("{}")}}, len(scopes)), nil
+}
+
+func TestADamagedPolicyLeavesTheOthersReadable(t *testing.T) {
+	scopes := []storage.PolicyScope{{Recipient: "ann"}, {Recipient: "bob"}, {Recipient: "eve"}}
+	got, err := Policies{failingPolicies{err: storage.ErrDamaged}}.ReadPolicies(t.Context(), storage.PolicyRead{}, scopes...)
+	if err != nil || len(got) != 3 || got[0].Revision != 7 || got[2].Revision != 7 {
+		t.Fatalf("ReadPolicies = %+v, %v; want the records of ann and eve", got, err)
+	}
+	if _, err := policy.ParseRecord(got[1].Document); err == nil || got[1].Revision == 0 {
+		t.Errorf("bob has %+v, want a record that exists and cannot be parsed", got[1])
+	}
+	_, err = Policies{failingPolicies{err: storage.ErrUnavailable}}.ReadPolicies(t.Context(), storage.PolicyRead{}, scopes...)
+	if !errors.Is(err, storage.ErrUnavailable) {
+		t.Errorf("a store that is away: %v, want %v", err, storage.ErrUnavailable)
+	}
+}
