@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -71,8 +72,8 @@ func (w *writer) commitTogether(tasks []*task, noSpace func([]*task)) {
 			// The commit needed more pages than estimated, as the removal of much
 			// expired mail does, or a longer run of free pages than the file has.
 			grown = true
-			if w.space.grow(maxGrowth) != nil {
-				w.space.setFragmented()
+			if w.space.Grow(diskspace.MaxGrowth) != nil {
+				w.space.SetFragmented()
 			}
 		case isNoSpace(err):
 			noSpace(tasks)
@@ -108,7 +109,7 @@ const maxExpiryCommits = 16
 func (w *writer) commitAfterExpiry(t *task) {
 	for range maxExpiryCommits {
 		w.countFreedPages()
-		if _, err := w.space.reserve(t.pages + commitPages); err == nil {
+		if _, err := w.space.Reserve(t.pages + commitPages); err == nil {
 			break
 		}
 		removed := 0
@@ -128,7 +129,7 @@ func (w *writer) commitAfterExpiry(t *task) {
 func (w *writer) countFreedPages() {
 	if tx, err := w.store.db.Begin(true); err == nil {
 		w.rollback(tx)
-		w.warn(w.space.measure(w.store.db))
+		w.warn(w.space.Measure(w.store.db))
 	}
 }
 
@@ -193,10 +194,10 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 		return err
 	}
 	db, id := w.store.db, tx.ID()
-	maxSize := w.space.size.Load()
+	maxSize := w.space.Size()
 	if needed > 0 {
 		var err error
-		if maxSize, err = w.space.reserve(needed + commitPages); err != nil {
+		if maxSize, err = w.space.Reserve(needed + commitPages); err != nil {
 			return err
 		}
 	}
@@ -211,7 +212,7 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 		return err
 	}
 	w.committed = id
-	w.warn(w.space.measure(db))
+	w.warn(w.space.Measure(db))
 	w.freeList = pages.Head{}
 	return nil
 }

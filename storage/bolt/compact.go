@@ -48,7 +48,7 @@ func (s *Store) compact(ctx context.Context) (done Compacted, err error) {
 	defer old.Close()
 	c := compaction{store: s, path: path, old: old, errors: newCommitErrors(path)}
 	c.copier = copier{from: s.view, space: s.writer.space, spare: depositSpace, slow: true, progress: func(int64) {}}
-	done.Before = s.writer.space.size.Load()
+	done.Before = s.writer.space.Size()
 	if err := c.checkRoom(); err != nil {
 		return done, err
 	}
@@ -56,15 +56,15 @@ func (s *Store) compact(ctx context.Context) (done Compacted, err error) {
 		return done, err
 	}
 	err = errors.Join(c.run(ctx), c.discard())
-	done.After, done.Took, done.Paused = s.writer.space.size.Load(), time.Since(start), c.paused
+	done.After, done.Took, done.Paused = s.writer.space.Size(), time.Since(start), c.paused
 	return done, err
 }
 
 // checkRoom returns an error if the disk has no room for a copy.
 func (c *compaction) checkRoom() error {
-	need := c.space.size.Load() - c.space.freeBytes() + 2*lastKeys*pageBytes
-	free, limited, err := c.space.diskFree()
-	if left := free - c.space.floor - c.spare; err == nil && limited && left < need {
+	need := c.space.Size() - c.space.FreeBytes() + 2*lastKeys*pageBytes
+	free, limited, err := c.space.DiskFree()
+	if left := free - c.space.Floor - c.spare; err == nil && limited && left < need {
 		err = fmt.Errorf("it needs %d MiB of the disk, and may use %d: %w", need>>20, max(0, left)>>20, storage.ErrDiskFull)
 	}
 	return err

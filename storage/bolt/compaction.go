@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 )
 
 // compaction replaces the file of an open store.
@@ -28,7 +30,7 @@ const (
 
 	// depositSpace is how much of the disk a compaction leaves free besides Options.DiskFloor, so that
 	// no deposit fails because of it.
-	depositSpace = 2 * maxGrowth
+	depositSpace = 2 * diskspace.MaxGrowth
 
 	// A compaction gives up after so many passes over the store, or so many rounds after a pass.
 	maxPasses, maxRounds = 3, 100
@@ -117,13 +119,13 @@ func (c *compaction) catchUp(ctx context.Context) error {
 	return errBusy
 }
 
-// allocate gives the new file the free space that a store needs (see diskSpace), and the space for the last step.
+// allocate gives the new file the free space that a store needs (see package diskspace), and the space for the last step.
 func (c *compaction) allocate() error {
-	space, err := newDiskSpace(c.name, c.space.floor+depositSpace)
+	space, err := diskspace.New(c.name, c.space.Floor+depositSpace)
 	if err != nil {
 		return err
 	}
-	return errors.Join(space.measure(c.to), space.fillHoles(), space.grow(2*lastKeys*pageBytes), space.file.Sync(), space.close())
+	return errors.Join(space.Measure(c.to), space.FillHoles(), space.Grow(2*lastKeys*pageBytes), space.File().Sync(), space.Close())
 }
 
 // copyChanges copies keys in steps.

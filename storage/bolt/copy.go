@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 )
 
 // Copy returns a copy of the store at one moment, for a backup. It has everything that was committed
@@ -65,11 +67,11 @@ func copyFile(ctx context.Context, path string, progress func(copied int64)) (*o
 		return nil, err
 	}
 	defer db.Close()
-	space, err := newDiskSpace(path, 0)
+	space, err := diskspace.New(path, 0)
 	if err != nil {
 		return nil, err
 	}
-	defer space.close()
+	defer space.Close()
 	view := func(fn func(*bbolt.Tx) error) error { return view(db, fn) }
 	c := copier{from: view, space: space, progress: progress}
 	return c.copy(ctx, path, func(*bbolt.Bucket) error { return nil })
@@ -80,7 +82,7 @@ func copyFile(ctx context.Context, path string, progress func(copied int64)) (*o
 type copier struct {
 	from     func(func(*bbolt.Tx) error) error // calls a function in a read transaction
 	to       *bbolt.DB
-	space    *diskSpace
+	space    *diskspace.Space
 	spare    int64 // bytes of the disk that stay free besides the floor
 	slow     bool  // leaves the disk to others for half of the time
 	progress func(copied int64)
@@ -197,7 +199,7 @@ func (c *copier) pass(ctx context.Context) error {
 // step calls fn, which copies until the step is full and reports whether there is more, and commits what it has
 // copied.
 func (c *copier) step(ctx context.Context, fn func(to *bbolt.Tx) (more bool, err error)) (more bool, err error) {
-	if err := errors.Join(ctx.Err(), c.space.checkDisk(4*stepBytes+c.spare)); err != nil {
+	if err := errors.Join(ctx.Err(), c.space.CheckDisk(4*stepBytes+c.spare)); err != nil {
 		return false, err
 	}
 	to, err := c.to.Begin(true)

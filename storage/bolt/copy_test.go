@@ -134,11 +134,11 @@ func TestACopyLeavesTheDiskToMail(t *testing.T) {
 	path := newStoreFile(t, true)
 	o := smallOptions()
 	s := mustOpen(t, path, o)
-	free, _, err := s.writer.space.diskFree()
+	free, _, err := s.writer.space.DiskFree()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.writer.space.floor = free + 1<<40 // other programs may free space meanwhile
+	s.writer.space.Floor = free + 1<<40 // other programs may free space meanwhile
 	if _, err := s.Copy(t.Context(), noProgress); !errors.Is(err, storage.ErrDiskFull) {
 		t.Errorf("Copy = %v, want %v", err, storage.ErrDiskFull)
 	}

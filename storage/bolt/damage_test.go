@@ -121,7 +121,7 @@ func zeroPages(t *testing.T, s *Store, texts ...[]byte) (pages int) {
 			continue
 		}
 		pages++
-		if _, err := s.writer.space.file.WriteAt(make([]byte, pageBytes), int64(at)); err != nil {
+		if _, err := s.writer.space.File().WriteAt(make([]byte, pageBytes), int64(at)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -230,7 +230,7 @@ func TestALackOfSpaceInADamagedFile(t *testing.T) {
 	if zeroPages(t, s, []byte("letter 0050 ")) == 0 {
 		t.Fatal("no page was damaged")
 	}
-	s.db.MaxSize = int(s.writer.space.size.Load())
+	s.db.MaxSize = int(s.writer.space.Size())
 	err := update(s.db, func(tx *bbolt.Tx) error {
 		return tx.Bucket(logBucket).Put(sequenceKey(1000), make([]byte, 2*s.db.MaxSize))
 	})

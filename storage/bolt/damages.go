@@ -53,7 +53,7 @@ func (s *Store) damaged(name string, err error) { s.damages.add(s.opts.Log, name
 // greater than key, so a loop over damaged pages ends.
 func (s *Store) keyBehind(t tree, key []byte) []byte {
 	space := s.writer.space
-	behind := pages.Open(space.file, space.size.Load()).Behind(pages.At(pages.ID(t.Root())), key)
+	behind := pages.Open(space.File(), space.Size()).Behind(pages.At(pages.ID(t.Root())), key)
 	if bytes.Compare(behind, key) <= 0 {
 		return nil
 	}

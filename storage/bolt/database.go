@@ -7,7 +7,11 @@ import (
 
 	"go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
+
+const pageBytes = pages.Size // on every machine: a card can move to a board with larger pages
 
 // lockTimeout is how long Open waits for another process to close the file.
 const lockTimeout = time.Second

@@ -34,9 +34,9 @@ func (s *Store) Figures(ctx context.Context) (f storage.Figures, err error) {
 	}
 	f.Damaged = s.damages.count()
 	space := s.writer.space
-	f.FileBytes = space.size.Load()
-	f.FreeBytes = space.freeBytes()
-	if f.DiskFree, _, err = space.diskFree(); err != nil {
+	f.FileBytes = space.Size()
+	f.FreeBytes = space.FreeBytes()
+	if f.DiskFree, _, err = space.DiskFree(); err != nil {
 		return f, err
 	}
 	return f, nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -26,7 +27,7 @@ func TestFigures(t *testing.T) {
 		if f.Mailboxes != mailboxes || f.Messages != messages || !f.Oldest.Equal(oldest) {
 			t.Errorf("Figures has %d mailboxes, %d messages, the oldest of %v; want %d, %d, %v", f.Mailboxes, f.Messages, f.Oldest, mailboxes, messages, oldest)
 		}
-		if f.FileBytes < minGrowth || f.FreeBytes <= 0 || f.FreeBytes > f.FileBytes || f.DiskFree <= 0 {
+		if f.FileBytes < diskspace.MinGrowth || f.FreeBytes <= 0 || f.FreeBytes > f.FileBytes || f.DiskFree <= 0 {
 			t.Errorf("Figures = %+v: a size cannot be right", f)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 func (w *writer) freeListHead() (pages.Head, error) {
-	return pages.Open(w.space.file, w.space.size.Load()).FreeListHead()
+	return pages.Open(w.space.File(), w.space.Size()).FreeListHead()
 }
 
 // keepFreeList repairs the head of the list of free pages, which is in the file from a Close until the next commit.
@@ -21,7 +21,7 @@ func (w *writer) keepFreeList() error {
 		return err
 	}
 	w.store.damaged("the list of free pages, which is now repaired", errDamaged)
-	if _, err := w.space.file.WriteAt(w.freeList[:], w.freeList.Offset()); err != nil {
+	if _, err := w.space.File().WriteAt(w.freeList[:], w.freeList.Offset()); err != nil {
 		return fmt.Errorf("repairing the list of free pages: %w", err)
 	}
 	return nil

@@ -18,14 +18,14 @@ func TestDamagedFreeListFreesNoMail(t *testing.T) {
 	for _, overflow := range []uint32{3, 1<<32 - 1} {
 		s := mustOpenCopy(t, raw)
 		length := binary.LittleEndian.AppendUint32(nil, overflow)
-		if _, err := s.writer.space.file.WriteAt(length, s.writer.freeList.Offset()+12); err != nil {
+		if _, err := s.writer.space.File().WriteAt(length, s.writer.freeList.Offset()+12); err != nil {
 			t.Fatal(err)
 		}
 		s.mustAdd(t, []byte("hello"), "bob")
 		if s.damages.count() != 1 {
 			t.Errorf("%d damages were reported; want 1", s.damages.count())
 		}
-		f := pages.Open(s.writer.space.file, s.writer.space.size.Load())
+		f := pages.Open(s.writer.space.File(), s.writer.space.Size())
 		states, err := f.States()
 		if err == nil {
 			err = f.Verify(t.Context(), states[0], func(err error) error { return err })

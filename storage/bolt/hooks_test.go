@@ -75,7 +75,7 @@ func TestRemovedDeliveriesFreeAllPages(t *testing.T) {
 		}
 		return nil
 	})
-	if size := s.writer.space.size.Load(); size > 8<<20 || err != nil {
+	if size := s.writer.space.Size(); size > 8<<20 || err != nil {
 		t.Errorf("the file grew to %d bytes, %v", size, err)
 	}
 }

@@ -186,7 +186,7 @@ func TestCheckFindsAPageOfAnyKindThatIsLostLater(t *testing.T) {
 		}
 		s := mustOpen(t, writeStore(t, raw), everyKindOptions())
 		must(t, s.view(func(tx *bbolt.Tx) error {
-			_, err := s.writer.space.file.WriteAt(make([]byte, pageBytes), int64(k.path.find(tx).Root())*pageBytes)
+			_, err := s.writer.space.File().WriteAt(make([]byte, pageBytes), int64(k.path.find(tx).Root())*pageBytes)
 			return err
 		}))
 		if _, damaged := mustCheck(t, s); len(damaged) == 0 {

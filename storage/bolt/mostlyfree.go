@@ -46,7 +46,7 @@ func (s *Store) keepCompact(ctx context.Context, ticks <-chan time.Time) {
 func (s *Store) isMostlyFree(ctx context.Context) (mostly bool, err error) {
 	err = s.betweenCommits(ctx, func() error {
 		s.writer.countFreedPages()
-		mostly = mostlyFree(s.writer.space.size.Load(), s.writer.space.freeBytes())
+		mostly = mostlyFree(s.writer.space.Size(), s.writer.space.FreeBytes())
 		return nil
 	})
 	return mostly, err

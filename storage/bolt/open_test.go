@@ -281,7 +281,7 @@ func TestNoTransactionIsOpenWhileTheCallerHasAMessage(t *testing.T) {
 			}
 		}
 	}
-	if size := s.writer.space.size.Load(); size > 8<<20 {
+	if size := s.writer.space.Size(); size > 8<<20 {
 		t.Errorf("the file grew to %d bytes for 1 MiB of mail", size)
 	}
 }

@@ -20,7 +20,7 @@ import (
 //
 // What is in memory stays valid: live challenges, the age of the store, and reserved delivery ids.
 func (s *Store) reopen() error {
-	before, err := s.writer.space.file.Stat()
+	before, err := s.writer.space.File().Stat()
 	if err != nil {
 		return err
 	}

@@ -63,8 +63,8 @@ func (s *Store) useFile(db *bbolt.DB) error {
 }
 
 func (s *Store) useLocked(db *bbolt.DB) error {
-	db.AllocSize = 0 // diskSpace makes the file grow
-	if err := errors.Join(s.writer.space.open(s.path), s.writer.space.measure(db), s.writer.setCommitted(db)); err != nil {
+	db.AllocSize = 0 // package diskspace makes the file grow
+	if err := errors.Join(s.writer.space.Open(s.path), s.writer.space.Measure(db), s.writer.setCommitted(db)); err != nil {
 		return err
 	}
 	s.db = db
@@ -72,7 +72,7 @@ func (s *Store) useLocked(db *bbolt.DB) error {
 }
 
 func (s *Store) mapFirstPages() (err error) {
-	s.first, err = mapFirstPages(s.writer.space.file)
+	s.first, err = mapFirstPages(s.writer.space.File())
 	return err
 }
 

@@ -290,7 +290,7 @@ func TestRandomDamageOfARunningStore(t *testing.T) {
 			t.Fatal(err)
 		}
 		bad := corrupt(random, bytes.Clone(now), older)
-		if _, err := s.writer.space.file.WriteAt(bad[2*pageBytes:], 2*pageBytes); err != nil {
+		if _, err := s.writer.space.File().WriteAt(bad[2*pageBytes:], 2*pageBytes); err != nil {
 			t.Fatal(err)
 		}
 		useDamaged(t, s, seed, letters)
@@ -335,7 +335,7 @@ func TestPagesInAWrongPlaceCostOnlyWhatWasThere(t *testing.T) {
 		page := bytes.Clone(raw[other*pageBytes:][:pageBytes])
 		binary.LittleEndian.PutUint64(page, uint64(place)) // bbolt compares the number
 		s := mustOpenCopy(t, raw)
-		if _, err := s.writer.space.file.WriteAt(page, int64(place)*pageBytes); err != nil {
+		if _, err := s.writer.space.File().WriteAt(page, int64(place)*pageBytes); err != nil {
 			t.Fatal(err)
 		}
 		if _, found, err := s.Check(t.Context(), func(int64) {}); len(found) == 0 && err == nil && place != other {

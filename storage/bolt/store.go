@@ -23,6 +23,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/age"
+	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/challenge"
 	"github.com/holdmail/holdmail/storage/ids"
 	"github.com/holdmail/holdmail/storage/policyroom"
@@ -132,26 +133,26 @@ func openFile(path string, o Options) (_ *Store, err error) {
 }
 
 func (s *Store) start() error {
-	s.db.AllocSize = 0 // diskSpace makes the file grow
+	s.db.AllocSize = 0 // package diskspace makes the file grow
 	if err := upgrade(s.db, s.opts.Options); err != nil {
 		return err
 	}
 	if err := s.load(); err != nil {
 		return err
 	}
-	space, err := newDiskSpace(s.path, s.opts.DiskFloor)
+	space, err := diskspace.New(s.path, s.opts.DiskFloor)
 	if err != nil {
 		return err
 	}
-	if err := space.measure(s.db); err != nil {
-		return errors.Join(err, space.close())
+	if err := space.Measure(s.db); err != nil {
+		return errors.Join(err, space.Close())
 	}
-	if err := errors.Join(space.fillHoles(), space.grow(minGrowth)); err != nil {
+	if err := errors.Join(space.FillHoles(), space.Grow(diskspace.MinGrowth)); err != nil {
 		s.opts.Log.Warn("the disk has too little free space for new mail", "cause", err)
 	}
 	s.writer = newWriter(s, space)
 	if err := errors.Join(s.writer.setCommitted(s.db), s.mapFirstPages()); err != nil {
-		return errors.Join(err, space.close())
+		return errors.Join(err, space.Close())
 	}
 	s.closeOnce = sync.OnceValue(s.close)
 	if err := s.forgetCopied(); err != nil {
@@ -215,9 +216,9 @@ func (s *Store) close() (err error) {
 	live := s.challenges.Close()
 	if s.writer.broken.Load() == nil {
 		s.saveForRestart(live)
-		return errors.Join(s.writer.space.close(), s.closeFile())
+		return errors.Join(s.writer.space.Close(), s.closeFile())
 	}
-	err = errors.Join(s.writer.space.close(), s.closeFile())
+	err = errors.Join(s.writer.space.Close(), s.closeFile())
 	if dropped := dropCachedPages(s.path); dropped != nil { // the next start must see what is on the disk
 		s.opts.Log.Warn("the next start may see mail that is not on the disk", "cause", dropped)
 	}
@@ -231,7 +232,7 @@ func (s *Store) saveForRestart(live []challenge.Saved) {
 		s.opts.Log.Warn("the next start must verify the whole store", "cause", err)
 		return
 	}
-	s.db.MaxSize = int(s.writer.space.size.Load())
+	s.db.MaxSize = int(s.writer.space.Size())
 	s.db.NoFreelistSync = false
 	save := func(tx *bbolt.Tx) error { return errors.Join(s.saveChallenges(tx, live), s.shares.Load().save(tx)) }
 	if err := updateHead(s.db, save); err == nil {

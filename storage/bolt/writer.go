@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -65,7 +66,7 @@ func (t *task) answer(err error) {
 // of a commit. A caller gets the outcome of its task only after the sync.
 type writer struct {
 	store *Store
-	space *diskSpace
+	space *diskspace.Space
 	log   *slog.Logger
 
 	mu      sync.Mutex // guards idle, waiting, leading and closed
@@ -94,7 +95,7 @@ type writer struct {
 	commits, members atomic.Int64 // members/commits is the mean batch size
 }
 
-func newWriter(s *Store, d *diskSpace) *writer {
+func newWriter(s *Store, d *diskspace.Space) *writer {
 	w := &writer{store: s, space: d, log: s.opts.Log}
 	w.idle = sync.NewCond(&w.mu)
 	w.running, w.stop = context.WithCancel(context.Background())
@@ -252,5 +253,5 @@ func (w *writer) ready() error {
 	if broken := w.broken.Load(); broken != nil {
 		return broken.err
 	}
-	return w.space.ready()
+	return w.space.Ready((commitPages + 16) * pageBytes)
 }
