@@ -58,7 +58,7 @@ func (l *recordLog) ownersOf(key []byte, r record) ([]owner, error) {
 		return []owner{r.owner}, nil
 	}
 	b := l.records.Bucket(bodyKey(key))
-	if b.bucket == nil {
+	if !b.Exists() {
 		return nil, errNoBody
 	}
 	var owners []owner
@@ -74,7 +74,7 @@ func (l *recordLog) body(key []byte, r record) ([]byte, error) {
 		return append(make([]byte, 0, len(r.body)), r.body...), checkBody(r, r.body)
 	}
 	b := l.records.Bucket(bodyKey(key))
-	if b.bucket == nil {
+	if !b.Exists() {
 		return nil, errNoBody
 	}
 	// Check the last piece before allocating memory for a size that may be damaged.
@@ -146,7 +146,7 @@ func (b largeBody) each(buf *[pieceBytes]byte, fn func(piece []byte) error) erro
 func (b largeBody) read(n int, buf *[pieceBytes]byte) (piece []byte, err error) {
 	err = b.store.view(func(tx *bbolt.Tx) error {
 		body := treeOf(tx, logBucket).Bucket(bodyKey(b.key))
-		if body.bucket == nil {
+		if !body.Exists() {
 			return fmt.Errorf("reading a body: %w", storage.ErrGone)
 		}
 		v := body.Get(pieceKey(n))

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/ids"
 )
 
@@ -154,7 +155,7 @@ func (c *checker) count(bytes int64, copies int) {
 
 // ownersWithCopy is copyOwners, and returns an error if a page is damaged.
 func (l *recordLog) ownersWithCopy(key []byte, r record) (owners []owner, err error) {
-	defer guard(&err)
+	defer guard.Recover(&err)
 	return l.copyOwners(key, r)
 }
 
@@ -181,7 +182,7 @@ func (c *checker) index(mailboxes kind) error {
 		var next []byte
 		err := c.store.view(func(tx *bbolt.Tx) (err error) {
 			l := c.store.mailLog(tx, 0)
-			if next, err = l.checkMailbox(from); errors.Is(err, errPage) {
+			if next, err = l.checkMailbox(from); errors.Is(err, guard.ErrPage) {
 				next = c.store.keyBehind(l.owners, from)
 			}
 			return err
@@ -223,7 +224,7 @@ func (c *checker) index(mailboxes kind) error {
 
 // checkMailbox checks the first mailbox from a key on, and returns the key from which to go on, or nil at the end.
 func (l *recordLog) checkMailbox(from []byte) (next []byte, err error) {
-	defer guard(&err)
+	defer guard.Recover(&err)
 	c := l.owners.Cursor()
 	var sum storage.Totals
 	k, v := c.Seek(from)

@@ -6,6 +6,8 @@ import (
 	"errors"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
 // entriesPerView is how many entries a check reads in one transaction. A value may have 256 KiB.
@@ -37,7 +39,7 @@ func (c *checker) entries(k kind) error {
 
 // someEntries checks entries from a key on, and returns the key from which to go on, or nil at the end.
 func (c *checker) someEntries(k kind, t tree, from []byte) (next []byte) {
-	err := guarded(func() error {
+	err := guard.Do(func() error {
 		cursor := t.Cursor()
 		key, value := cursor.Seek(from)
 		for n := 0; key != nil && n < entriesPerView; n++ {

@@ -9,10 +9,10 @@ import (
 
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
-	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -22,7 +22,7 @@ func (w *writer) commit(tasks []*task) {
 	all := slices.Clone(tasks)
 	defer func() {
 		var err error
-		guardWith(recover(), &err)
+		guard.Explain(recover(), &err)
 		if err != nil {
 			w.fail(slices.DeleteFunc(all, func(t *task) bool { return t.answered }), w.setBroken(err))
 		}
@@ -62,7 +62,7 @@ func (w *writer) commitTogether(tasks []*task, noSpace func([]*task)) {
 				t.answer(results[i])
 			}
 			return
-		case errors.Is(err, errPage):
+		case errors.Is(err, guard.ErrPage):
 			w.commitDespiteDamage(tasks)
 			return
 		case failed >= 0:
@@ -150,8 +150,8 @@ func (w *writer) fail(tasks []*task, err error) {
 // cap does not make the file grow.
 func (w *writer) try(tasks []*task, results []error) (failed int, err error) {
 	failed = -1
-	defer guard(&err)
-	w.store.first.touch()
+	defer guard.Recover(&err)
+	w.store.first.Touch()
 	tx, err := w.store.db.Begin(true)
 	if err != nil {
 		return failed, err
@@ -202,11 +202,11 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 		}
 	}
 	db.MaxSize = int(maxSize)
-	if err := guarded(tx.Commit); err != nil {
-		if errors.Is(err, errPage) && isVisible(db, id) {
+	if err := guard.Do(tx.Commit); err != nil {
+		if errors.Is(err, guard.ErrPage) && isVisible(db, id) {
 			return fmt.Errorf("after writing: %v", err)
 		}
-		if isDiskFull(err) && !isVisible(db, id) {
+		if guard.IsDiskFull(err) && !isVisible(db, id) {
 			return fmt.Errorf("writing: %w: %w", storage.ErrDiskFull, err)
 		}
 		return err
@@ -216,8 +216,6 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 	w.freeList = pages.Head{}
 	return nil
 }
-
-func isDiskFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
 
 // isVisible reports whether readers see the transaction. After a failed sync they may:
 // some file systems notice only then that they are full.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
 // Compacted says what Compact has done.
@@ -46,7 +47,7 @@ func (s *Store) compact(ctx context.Context) (done Compacted, err error) {
 	}
 	// The last one that closes the old file waits until the disk has freed it. That must not be the writer.
 	defer old.Close()
-	c := compaction{store: s, path: path, old: old, errors: newCommitErrors(path)}
+	c := compaction{store: s, path: path, old: old, errors: guard.NewCommitAborter(path)}
 	c.copier = copier{from: s.view, space: s.writer.space, spare: depositSpace, slow: true, progress: func(int64) {}}
 	done.Before = s.writer.space.Size()
 	if err := c.checkRoom(); err != nil {

@@ -9,7 +9,9 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
 // compaction replaces the file of an open store.
@@ -18,7 +20,7 @@ type compaction struct {
 	store    *Store
 	old      *os.File // that is replaced
 	path     string   // of the old file, without symbolic links
-	errors   *commitErrors
+	errors   *guard.CommitAborter
 	name     string // of the new file, until it takes the place of the old one
 	replaced bool
 	paused   time.Duration
@@ -75,7 +77,7 @@ func (c *compaction) run(ctx context.Context) error {
 	}
 	defer c.record(context.WithoutCancel(ctx), nil) // fails if the store is closed, and records nothing then
 	for range maxPasses {
-		if err := c.record(ctx, newChanges()); err != nil {
+		if err := c.record(ctx, changes.New()); err != nil {
 			return err
 		}
 		if err := c.pass(ctx); err != nil {
@@ -88,10 +90,10 @@ func (c *compaction) run(ctx context.Context) error {
 	return errBusy
 }
 
-// record makes the writer record in changes what it changes from now on, or stop recording if changes is nil.
-func (c *compaction) record(ctx context.Context, changes *changes) error {
+// record makes the writer record in keys what it changes from now on, or stop recording if keys is nil.
+func (c *compaction) record(ctx context.Context, keys *changes.Set) error {
 	return c.store.betweenCommits(ctx, func() error {
-		c.store.writer.changes = changes
+		c.store.writer.changes = keys
 		return nil
 	})
 }
@@ -103,16 +105,16 @@ func (c *compaction) catchUp(ctx context.Context) error {
 		if err := c.allocate(); err != nil {
 			return err
 		}
-		var changed *changes
+		var changed *changes.Set
 		err := c.store.betweenCommits(ctx, func() error {
-			changed, c.store.writer.changes = c.store.writer.changes, newChanges()
+			changed, c.store.writer.changes = c.store.writer.changes, changes.New()
 			// Only a busy store needs a long last step, and there a commit takes long, too.
 			return c.finish(changed, min(lastKeys, lastKeys/16*(round+1)))
 		})
-		if !errors.Is(err, errBusy) || changed.lost {
+		if !errors.Is(err, errBusy) || changed.Lost() {
 			return err
 		}
-		if err := c.copyChanges(ctx, changed.sorted()); err != nil {
+		if err := c.copyChanges(ctx, changed.Sorted()); err != nil {
 			return err
 		}
 	}
@@ -129,7 +131,7 @@ func (c *compaction) allocate() error {
 }
 
 // copyChanges copies keys in steps.
-func (c *compaction) copyChanges(ctx context.Context, keys []changedKey) error {
+func (c *compaction) copyChanges(ctx context.Context, keys []changes.Key) error {
 	for len(keys) > 0 {
 		err := c.from(func(from *bbolt.Tx) error {
 			_, err := c.step(ctx, func(to *bbolt.Tx) (more bool, err error) {

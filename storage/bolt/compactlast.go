@@ -7,16 +7,19 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 )
 
 // finish copies the last changes and replaces the file. It runs between two commits. If there are more than limit
 // keys to copy, it returns errBusy at once.
-func (c *compaction) finish(changed *changes, limit int) error {
+func (c *compaction) finish(changed *changes.Set, limit int) error {
 	start := time.Now()
-	if changed.lost || len(changed.keys) > limit {
+	if changed.Lost() || changed.Len() > limit {
 		return errBusy
 	}
-	if err := c.copyLast(changed.sorted()); err != nil {
+	if err := c.copyLast(changed.Sorted()); err != nil {
 		return err
 	}
 	err := c.replace()
@@ -25,14 +28,14 @@ func (c *compaction) finish(changed *changes, limit int) error {
 }
 
 // copyLast copies keys, and the small buckets that are not recorded, in one commit.
-func (c *compaction) copyLast(keys []changedKey) error {
+func (c *compaction) copyLast(keys []changes.Key) error {
 	to, err := c.to.Begin(true)
 	if err != nil {
 		return err
 	}
 	defer to.Rollback() // fails after the commit
 	c.left = lastBytes
-	err = view(c.store.db, func(from *bbolt.Tx) error {
+	err = boltfile.View(c.store.db, func(from *bbolt.Tx) error {
 		if isCopying(from) {
 			return errCopying
 		}
@@ -81,7 +84,7 @@ func (c *compaction) replace() error {
 		return err
 	}
 	c.replaced = true
-	c.errors.enabled = true
+	c.errors.Enable()
 	errSync := syncFolder(filepath.Dir(c.path))
 	err := c.store.replaceFile(func() (*bbolt.DB, error) { return c.to, nil })
 	if err != nil {

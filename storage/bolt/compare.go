@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // Returning is a message that was removed after a backup.
@@ -28,7 +30,7 @@ func (r *Restoration) compare(ctx context.Context, backup *Store) error {
 	}
 	defer db.Close()
 	return backup.view(func(old *bbolt.Tx) error {
-		err := view(db, func(now *bbolt.Tx) error { return r.compareMail(backup, old, now) })
+		err := boltfile.View(db, func(now *bbolt.Tx) error { return r.compareMail(backup, old, now) })
 		if errors.Is(err, errDamaged) {
 			r.Known, r.Returning, r.Newer = false, nil, 0
 			return nil

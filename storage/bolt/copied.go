@@ -90,7 +90,7 @@ func checkCopied(key, b []byte) (err error) {
 
 // copiedFrom returns a tree without a bucket if nothing is being copied from there.
 func copiedFrom(tx *bbolt.Tx, from storage.Origin) tree {
-	if all := treeOf(tx, copiedBucket); all.bucket != nil {
+	if all := treeOf(tx, copiedBucket); all.Exists() {
 		return all.Bucket(from[:])
 	}
 	return tree{}
@@ -103,7 +103,7 @@ func (t *Transfer) Copied(ctx context.Context, from storage.Origin) iter.Seq2[st
 		position := sequenceKey(0)
 		list(ctx, t.store, yield, func(tx *bbolt.Tx) (storage.CopiedEnvelope, bool, error) {
 			copied := copiedFrom(tx, from)
-			if copied.bucket == nil {
+			if !copied.Exists() {
 				return storage.CopiedEnvelope{}, false, nil
 			}
 			c := copied.Cursor()
@@ -143,7 +143,7 @@ func (t *Transfer) Update(ctx context.Context, from storage.Origin, envelopes []
 	for some := range slices.Chunk(envelopes, maxAcknowledged) {
 		err := t.store.writer.do(ctx, &task{work: func(t *txn) error {
 			copied := copiedFrom(t.tx, from)
-			if copied.bucket == nil || copied.Get(removingKey) != nil {
+			if !copied.Exists() || copied.Get(removingKey) != nil {
 				return nil
 			}
 			for _, e := range some {
@@ -209,7 +209,7 @@ func (t *Transfer) EndRemoval(ctx context.Context, from storage.Origin) error {
 // change calls fn if there is a bucket of the origin.
 func (t *Transfer) change(ctx context.Context, from storage.Origin, fn func(all *bbolt.Bucket) error) error {
 	return t.store.writer.do(ctx, &task{work: func(t *txn) error {
-		if copiedFrom(t.tx, from).bucket == nil {
+		if !copiedFrom(t.tx, from).Exists() {
 			return nil
 		}
 		t.mail.changed = true

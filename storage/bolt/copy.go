@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 )
 
@@ -72,7 +73,7 @@ func copyFile(ctx context.Context, path string, progress func(copied int64)) (*o
 		return nil, err
 	}
 	defer space.Close()
-	view := func(fn func(*bbolt.Tx) error) error { return view(db, fn) }
+	view := func(fn func(*bbolt.Tx) error) error { return boltfile.View(db, fn) }
 	c := copier{from: view, space: space, progress: progress}
 	return c.copy(ctx, path, func(*bbolt.Bucket) error { return nil })
 }
@@ -247,7 +248,7 @@ func (c *copier) copyTree(to, from *bbolt.Bucket) (next []byte, err error) {
 		}
 	}
 	to.FillPercent = appendFill
-	source, target := tree{bucket: from}.Cursor(), to.Cursor()
+	source, target := boltfile.Wrap(from).Cursor(), to.Cursor()
 	key, value := source.Seek(c.key)
 	old, was := target.Seek(c.key)
 	for key != nil || old != nil {
@@ -290,7 +291,7 @@ func (c *copier) add(to, from *bbolt.Bucket, key, value []byte) error {
 	if err != nil {
 		return err
 	}
-	return tree{bucket: from}.Bucket(key).ForEach(func(k, v []byte) error {
+	return boltfile.Wrap(from).Bucket(key).ForEach(func(k, v []byte) error {
 		c.count(len(k) + len(v))
 		return body.Put(k, v)
 	})

@@ -17,6 +17,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -231,7 +232,7 @@ func TestALackOfSpaceInADamagedFile(t *testing.T) {
 		t.Fatal("no page was damaged")
 	}
 	s.db.MaxSize = int(s.writer.space.Size())
-	err := update(s.db, func(tx *bbolt.Tx) error {
+	err := boltfile.Update(s.db, func(tx *bbolt.Tx) error {
 		return tx.Bucket(logBucket).Put(sequenceKey(1000), make([]byte, 2*s.db.MaxSize))
 	})
 	if !errors.Is(err, berrors.ErrMaxSizeReached) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
 // removeBody frees the pages of a record's body. If a damaged page leads to those of other mail, that would be lost, so
@@ -20,9 +21,9 @@ func (l *recordLog) removeBody(key []byte, r record) error {
 
 // checkApart returns an error if a body in a bucket of its own is damaged.
 func (l *recordLog) checkApart(key []byte, r record) (err error) {
-	defer guard(&err)
+	defer guard.Recover(&err)
 	body := l.records.Bucket(bodyKey(key))
-	if body.bucket == nil {
+	if !body.Exists() {
 		return errNoBody
 	}
 	check, size := bodyCheck{record: r}, 0
@@ -51,7 +52,7 @@ func (w *writer) commitDespiteDamage(tasks []*task) {
 		switch {
 		case err == nil:
 			t.answer(results[0])
-		case errors.Is(err, errPage):
+		case errors.Is(err, guard.ErrPage):
 			w.store.damaged("a page that a change needs", err)
 			t.answer(err)
 		case isNoSpace(err):
@@ -65,14 +66,14 @@ func (w *writer) commitDespiteDamage(tasks []*task) {
 // tryDespiteDamage leaves expired mail in the file if its removal needs a damaged page.
 func (w *writer) tryDespiteDamage(t *task, results []error) (failed int, err error) {
 	failed, err = w.try([]*task{t}, results)
-	if !errors.Is(err, errPage) || w.store.keepExpired {
+	if !errors.Is(err, guard.ErrPage) || w.store.keepExpired {
 		return failed, err
 	}
 	w.store.keepExpired = true
-	if failed, err = w.try([]*task{t}, results); errors.Is(err, errPage) {
+	if failed, err = w.try([]*task{t}, results); errors.Is(err, guard.ErrPage) {
 		w.store.keepExpired = false // it was not the reason
 	} else {
-		w.store.damaged("a page beside expired mail, which therefore stays", errPage)
+		w.store.damaged("a page beside expired mail, which therefore stays", guard.ErrPage)
 	}
 	return failed, err
 }

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
 // keysPerView is how many keys one transaction of Figures reads at most. A deposit that makes the file
@@ -52,7 +53,7 @@ func (s *Store) countMailboxes(ctx context.Context) (n int, err error) {
 			mail, from := treeOf(tx, mailBucket), next
 			defer func() {
 				if p := recover(); p != nil { // the mailboxes on a damaged page are not counted
-					guardWith(p, &err)
+					guard.Explain(p, &err)
 					s.damaged(fmt.Sprintf("a page of mail, behind %x", from), err)
 					next, err = s.keyBehind(mail, from), nil
 				}

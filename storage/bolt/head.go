@@ -9,6 +9,8 @@ import (
 	"hash/crc32"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // The head has one checksum for all its values. A wrong secret would change all ids, and a wrong clock could make all
@@ -63,7 +65,7 @@ func changeHead(tx *bbolt.Tx, change func(*bbolt.Tx) error) error {
 
 // updateHead is changeHead in a commit of its own.
 func updateHead(db *bbolt.DB, change func(*bbolt.Tx) error) error {
-	return update(db, func(tx *bbolt.Tx) error { return changeHead(tx, change) })
+	return boltfile.Update(db, func(tx *bbolt.Tx) error { return changeHead(tx, change) })
 }
 
 // head checks the head.

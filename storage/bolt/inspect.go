@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -45,7 +46,7 @@ func inspect(ctx context.Context, path string, log *slog.Logger) error {
 const trustedBytes = 64 << 20
 
 func inspectPages(ctx context.Context, f *pages.File, size int64) error {
-	last, err := lastState(f)
+	last, err := guard.LastState(f)
 	if err == nil {
 		err = f.Complete(last)
 	}
@@ -72,19 +73,6 @@ func inspectPages(ctx context.Context, f *pages.File, size int64) error {
 		}
 	}
 	return nil
-}
-
-// lastState returns the state after the last commit. If one of the two states is damaged, nobody knows
-// whether it was the last. A power cut does not damage it, because it fits into one sector of the disk.
-func lastState(f *pages.File) (pages.State, error) {
-	states, err := f.States()
-	if err != nil {
-		return pages.State{}, err
-	}
-	if len(states) < 2 {
-		return pages.State{}, fmt.Errorf("one of the first two pages is damaged, and the last mail may be missing: %w", errDamaged)
-	}
-	return states[0], nil
 }
 
 // readHead returns a function that returns values of headBucket.

@@ -119,5 +119,5 @@ func (k kind) open(tx *bbolt.Tx) (t tree, ok bool) {
 	for _, name := range k.path[1:] {
 		t = t.Bucket(name)
 	}
-	return t, t.bucket != nil || k.isIn(schemaVersion)
+	return t, t.Exists() || k.isIn(schemaVersion)
 }

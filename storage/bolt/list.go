@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
 // keyRange is the sorted keys of a log's records: all of them, or those of one owner.
@@ -34,7 +36,7 @@ func (l *recordLog) of(o owner) keyRange {
 func (l *recordLog) next(in keyRange, after []byte) (key []byte, r record, ok bool, err error) {
 	for from := join(in.prefix, after); from != nil; from = l.store.keyBehind(in.tree, from) {
 		key, r, ok, err = l.nextReadable(in, from, after)
-		if key != nil || !errors.Is(err, errPage) {
+		if key != nil || !errors.Is(err, guard.ErrPage) {
 			return key, r, ok, err
 		}
 		l.store.damaged(fmt.Sprintf("a page of %s, behind %x", l.layout.records, from), err)
@@ -45,12 +47,12 @@ func (l *recordLog) next(in keyRange, after []byte) (key []byte, r record, ok bo
 // maxKeyBytes is more than any key of a log has without its owner.
 const maxKeyBytes = 64
 
-// nextReadable is next from a key on. It returns errPage without a key if a page of in is damaged.
+// nextReadable is next from a key on. It returns guard.ErrPage without a key if a page of in is damaged.
 func (l *recordLog) nextReadable(in keyRange, from, after []byte) (key []byte, r record, ok bool, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			key = nil
-			guardWith(p, &err)
+			guard.Explain(p, &err)
 		}
 	}()
 	c := in.tree.Cursor()
@@ -60,13 +62,13 @@ func (l *recordLog) nextReadable(in keyRange, from, after []byte) (key []byte, r
 		case len(key) == 0 || key[0] >= expiryMark:
 			return nil, r, false, nil
 		case len(key) > maxKeyBytes:
-			return nil, r, false, errPage
+			return nil, r, false, guard.ErrPage
 		case v == nil || bytes.Compare(key, after) <= 0: // a large body, the start, or a page in a wrong place
 			continue
 		case in.skip != nil && in.skip(v):
 			continue
 		}
-		if in.tree.bucket != l.records.bucket { // v is an entry of the index
+		if !bytes.Equal(in.tree.Name, l.records.Name) { // v is an entry of the index
 			r, ok, err = l.readRecord(key)
 			return key, r, ok, err
 		}
@@ -78,7 +80,7 @@ func (l *recordLog) nextReadable(in keyRange, from, after []byte) (key []byte, r
 
 // readRecord returns the record of an entry. It returns an error if the record or its page is damaged.
 func (l *recordLog) readRecord(key []byte) (r record, ok bool, err error) {
-	defer guard(&err)
+	defer guard.Recover(&err)
 	r, err = decodeRecord(l.records.Get(key), l.oldTTL)
 	return r, err == nil, err
 }

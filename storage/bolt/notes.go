@@ -35,7 +35,7 @@ func notePages(note []byte) int64 { return int64(noteRoom(note)) * 4 / pageBytes
 // putNote stores or replaces the note of a record, or removes it if it is nil.
 func (l *recordLog) putNote(key []byte, r record, note []byte) error {
 	notes := notesOf(l.records.Tx())
-	notes.changes = l.records.changes
+	notes.WillChange = l.records.WillChange
 	if note == nil {
 		return notes.Delete(key)
 	}

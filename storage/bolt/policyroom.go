@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/policyroom"
 )
 
@@ -53,7 +54,7 @@ func (s *Store) policyFigures() (storage.PolicyFigures, error) {
 	f := storage.PolicyFigures{MaxBytes: caps.Bytes, Reserve: caps.Reserve, Evicted: s.evictions.Count()}
 	err := s.view(func(tx *bbolt.Tx) (err error) {
 		defer func() {
-			if guardWith(recover(), &err); err != nil {
+			if guard.Explain(recover(), &err); err != nil {
 				s.damaged("a page of the delivery policies", err)
 				err = nil
 			}

@@ -8,6 +8,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
 	"github.com/holdmail/holdmail/storage/ids"
 )
 
@@ -27,7 +29,7 @@ func (s *Store) reopen() error {
 	if err := s.closeFile(); err != nil {
 		return err
 	}
-	if err := dropCachedPages(s.path); err != nil {
+	if err := pagecache.Drop(s.path); err != nil {
 		return err
 	}
 	if err := inspect(s.writer.running, s.path, s.opts.Log); err != nil {
@@ -56,7 +58,7 @@ func (s *Store) openForReading() error {
 	if err != nil {
 		return err
 	}
-	if err := view(db, s.checkUnchanged); err != nil {
+	if err := boltfile.View(db, s.checkUnchanged); err != nil {
 		return errors.Join(err, db.Close())
 	}
 	s.replacing.Lock()
@@ -73,7 +75,7 @@ func (s *Store) closeFile() error {
 }
 
 func (s *Store) closeLocked() error {
-	err := s.first.unmap()
+	err := s.first.Unmap()
 	s.first = nil
 	return errors.Join(err, s.db.Close())
 }
@@ -87,7 +89,7 @@ func (s *Store) resume(db *bbolt.DB, before os.FileInfo) error {
 	if !os.SameFile(before, now) && s.writer.committed != 0 {
 		return errReplaced
 	}
-	if err := view(db, s.checkUnchanged); err != nil {
+	if err := boltfile.View(db, s.checkUnchanged); err != nil {
 		return err
 	}
 	if err := s.useFile(db); err != nil {

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
 )
 
 // betweenCommits calls fn when no commit is running, and returns its error. Later commits wait for it.
@@ -72,7 +73,7 @@ func (s *Store) useLocked(db *bbolt.DB) error {
 }
 
 func (s *Store) mapFirstPages() (err error) {
-	s.first, err = mapFirstPages(s.writer.space.File())
+	s.first, err = pagecache.MapFirstPages(s.writer.space.File())
 	return err
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/age"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // Restoration is a backup that was checked and can take the place of a store.
@@ -140,7 +141,7 @@ func savedAt(path string) (saved time.Time, err error) {
 		return saved, err
 	}
 	defer db.Close()
-	err = view(db, func(tx *bbolt.Tx) error {
+	err = boltfile.View(db, func(tx *bbolt.Tx) error {
 		saved = age.WallTime(tx.Bucket(headBucket).Get(clockKey))
 		return nil
 	})

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
 // Rows implements storage.Rows. In the file, each value follows a checksum of itself and its key.
@@ -78,7 +79,7 @@ func (r *Rows) Range(ctx context.Context, from, to string, limit int) (found []s
 	err = r.store.view(func(tx *bbolt.Tx) error {
 		rows := rowsOf(tx)
 		for at := []byte(from); at != nil && string(at) < to; at = r.store.keyBehind(rows, at) {
-			err := guarded(func() error {
+			err := guard.Do(func() error {
 				c := rows.Cursor()
 				for k, b := c.Seek(at); k != nil && string(k) < to && len(found) < limit; k, b = c.Next() {
 					at = k
@@ -86,7 +87,7 @@ func (r *Rows) Range(ctx context.Context, from, to string, limit int) (found []s
 				}
 				return ctx.Err()
 			})
-			if !errors.Is(err, errPage) {
+			if !errors.Is(err, guard.ErrPage) {
 				return err
 			}
 			r.damaged(at, err)
@@ -129,8 +130,7 @@ func (r *Rows) Change(ctx context.Context, c storage.RowChange) error {
 
 // change checks everything before it writes, because the writer commits what a refused task has written.
 func (r *Rows) change(t *txn, c storage.RowChange) error {
-	rows := rowsOf(t.tx)
-	rows.changes = t.changes
+	rows := t.recorded(rowsOf(t.tx))
 	for _, want := range c.Expect {
 		if got, err := r.value(rows, want.Key); err != nil || !bytes.Equal(got, want.Value) {
 			return cmp.Or(err, storage.ErrChanged)

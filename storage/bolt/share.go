@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
 // share says which parts of the store a copy counts towards, besides its mailbox. Zero is
@@ -91,7 +92,7 @@ func (t *shareTotals) all() iter.Seq2[share, *storage.Totals] {
 
 // save writes the totals for the next Open. They are valid until something else is committed.
 func (t *shareTotals) save(tx *bbolt.Tx) error {
-	if old := treeOf(tx, shareBucket); old.bucket != nil {
+	if old := treeOf(tx, shareBucket); old.Exists() {
 		if err := old.ForEach(checkShareKey); err != nil {
 			return err
 		}
@@ -159,7 +160,7 @@ func loadShares(tx *bbolt.Tx) (*shareTotals, error) {
 
 // countShares counts all mail in tx. After an error it returns what it has counted.
 func countShares(tx *bbolt.Tx) (t *shareTotals, err error) {
-	defer guard(&err)
+	defer guard.Recover(&err)
 	t = &shareTotals{}
 	return t, treeOf(tx, mailBucket).ForEach(func(k, v []byte) error {
 		if _, ok := mailLayout.totalsOwner(k); ok {

@@ -23,7 +23,10 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/age"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
 	"github.com/holdmail/holdmail/storage/challenge"
 	"github.com/holdmail/holdmail/storage/ids"
 	"github.com/holdmail/holdmail/storage/policyroom"
@@ -49,10 +52,10 @@ type Options struct {
 type Store struct {
 	opts        Options
 	path        string
-	memory      *os.File     // the file of OpenMemory, which has its path only while it is open
-	replacing   sync.RWMutex // held by each reader; guards db against replaceFile
-	db          *bbolt.DB    // the leader of the writer may use it without replacing
-	first       firstPages   // of db; guarded like db
+	memory      *os.File             // the file of OpenMemory, which has its path only while it is open
+	replacing   sync.RWMutex         // held by each reader; guards db against replaceFile
+	db          *bbolt.DB            // the leader of the writer may use it without replacing
+	first       pagecache.FirstPages // of db; guarded like db
 	names       ids.Namer
 	deliveries  ids.Deliveries
 	age         *age.Clock
@@ -119,7 +122,7 @@ func open(path string, o Options) (*Store, error) {
 // openFile opens a file that is known to be a whole store.
 func openFile(path string, o Options) (_ *Store, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer guard(&err)
+	defer guard.Recover(&err)
 	db, err := openCurrent(path, o.openFile)
 	if err != nil {
 		return nil, err
@@ -191,7 +194,7 @@ func (s *Store) load() error {
 	if err != nil || !challenges {
 		return err
 	}
-	return update(s.db, func(tx *bbolt.Tx) error { return s.restoreChallenges(tx, ageKnown) })
+	return boltfile.Update(s.db, func(tx *bbolt.Tx) error { return s.restoreChallenges(tx, ageKnown) })
 }
 
 // Mailbox returns the store's mail.
@@ -212,14 +215,14 @@ func (s *Store) close() (err error) {
 	s.writer.close()
 	defer s.memory.Close() // returns an error if there is none
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer guard(&err)
+	defer guard.Recover(&err)
 	live := s.challenges.Close()
 	if s.writer.broken.Load() == nil {
 		s.saveForRestart(live)
 		return errors.Join(s.writer.space.Close(), s.closeFile())
 	}
 	err = errors.Join(s.writer.space.Close(), s.closeFile())
-	if dropped := dropCachedPages(s.path); dropped != nil { // the next start must see what is on the disk
+	if dropped := pagecache.Drop(s.path); dropped != nil { // the next start must see what is on the disk
 		s.opts.Log.Warn("the next start may see mail that is not on the disk", "cause", dropped)
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage/age"
+	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 )
 
 // appendFill packs the pages of a bucket in which most keys are added at the end.
@@ -18,11 +19,11 @@ const appendFill = 0.95
 type txn struct {
 	tx          *bbolt.Tx
 	mail, hooks recordLog
-	now         time.Time // the best known wall-clock time
-	expired     bool      // expireOnce was called
-	headWhole   bool      // the head matched its checksum when t began
-	changes     *changes  // nil if no compaction is running
-	keepCounted func()    // is called if the store is as t has left it
+	now         time.Time    // the best known wall-clock time
+	expired     bool         // expireOnce was called
+	headWhole   bool         // the head matched its checksum when t began
+	changes     *changes.Set // nil if no compaction is running
+	keepCounted func()       // is called if the store is as t has left it
 }
 
 // newTxn begins the work of a transaction that adds records, or that only changes and removes some.
@@ -33,7 +34,7 @@ func newTxn(tx *bbolt.Tx, s *Store, adds bool) (*txn, error) {
 	}
 	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, changes: s.writer.changes, headWhole: checkHead(tx) == nil}
 	for _, l := range []*recordLog{&t.mail, &t.hooks} {
-		l.records.changes, l.owners.changes = t.changes, t.changes
+		l.records, l.owners = t.recorded(l.records), t.recorded(l.owners)
 	}
 	t.loadShares(s, age)
 	t.mail.records.FillPercent, t.hooks.records.FillPercent = appendFill, appendFill
@@ -42,7 +43,7 @@ func newTxn(tx *bbolt.Tx, s *Store, adds bool) (*txn, error) {
 
 // loadShares prepares what the shares need. The store gets the new totals when t is committed.
 func (t *txn) loadShares(s *Store, age time.Duration) {
-	ledger := &shareLedger{*s.shares.Load(), s.counted, s.opts.Shares, registry{tree{t.tx.Bucket(ownerBucket), ownerBucket, t.changes}, age, map[share]bool{}}}
+	ledger := &shareLedger{*s.shares.Load(), s.counted, s.opts.Shares, registry{t.recorded(treeOf(t.tx, ownerBucket)), age, map[share]bool{}}}
 	if ledger.counted == nil {
 		ledger.counted = mailboxShares{}
 	}
@@ -55,12 +56,16 @@ func (t *txn) loadShares(s *Store, age time.Duration) {
 	t.mail.shares = ledger
 }
 
-// policies returns the bucket of policies.
-func (t *txn) policies() tree {
-	p := policiesOf(t.tx)
-	p.changes = t.changes
-	return p
+// recorded returns a tree whose changes a running compaction gets to know.
+func (t *txn) recorded(b tree) tree {
+	if t.changes != nil {
+		b.WillChange = t.changes.Add
+	}
+	return b
 }
+
+// policies returns the bucket of policies.
+func (t *txn) policies() tree { return t.recorded(policiesOf(t.tx)) }
 
 // changed reports whether there is something to commit.
 func (t *txn) changed() bool { return t.mail.changed || t.hooks.changed }

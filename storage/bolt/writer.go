@@ -11,7 +11,9 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -80,7 +82,7 @@ type writer struct {
 	lastEnd   time.Time
 	lastTook  time.Duration
 
-	changes *changes // what commits change while a compaction is running, or nil; used by the leader only
+	changes *changes.Set // what commits change while a compaction is running, or nil; used by the leader only
 
 	// Number of the last successful commit, or 0 if the file may be another one. Used by the leader only.
 	committed int
@@ -153,7 +155,7 @@ func (w *writer) run(t *task) error {
 func (w *writer) lead(t *task) {
 	defer w.passLead()
 	if t.alone != nil {
-		t.answer(guarded(t.alone))
+		t.answer(guard.Do(t.alone))
 		return
 	}
 	batch := w.gather(t)

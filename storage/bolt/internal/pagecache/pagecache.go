@@ -1,4 +1,7 @@
-package bolt
+// Package pagecache controls which pages of a bbolt file the system has in memory.
+//
+// It does not know what the pages contain.
+package pagecache
 
 import (
 	"errors"
@@ -10,9 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dropCachedPages makes the system forget what it has cached of a file that no process uses, so that the
+// Drop makes the system forget what it has cached of a file that no process uses, so that the
 // next reader sees what is on the disk. Pages that wait to be written are written first.
-func dropCachedPages(path string) error {
+func Drop(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err

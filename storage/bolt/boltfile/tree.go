@@ -1,0 +1,117 @@
+package boltfile
+
+import (
+	"fmt"
+	"unsafe"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/pages"
+)
+
+type bucket = bbolt.Bucket
+
+// Tree is a bucket in a file that the disk may have damaged since it was verified. The methods that Tree defines check
+// the pages on the way to a key first, and panic if they are damaged, as bbolt does on other damage. They must be called
+// within View or Update.
+type Tree struct {
+	*bucket
+	Name []byte
+
+	// CanHave, unless it is nil, reports whether a key can be in the bucket with this name. It finds the pages of
+	// other buckets.
+	CanHave func(name, key []byte) bool
+	// WillChange, unless it is nil, is called before a key is put or deleted.
+	WillChange func(name, key []byte)
+}
+
+// TreeOf returns a bucket at the top of the file.
+func TreeOf(tx *bbolt.Tx, name []byte) Tree { return Tree{bucket: tx.Bucket(name), Name: name} }
+
+// Wrap returns a bucket as a Tree without a name.
+func Wrap(b *bbolt.Bucket) Tree { return Tree{bucket: b} }
+
+// Exists reports whether the file has the bucket. If not, the other methods panic.
+func (t Tree) Exists() bool { return t.bucket != nil }
+
+// leafOf returns the place of a key. It panics if a page on the way is damaged.
+func (t Tree) leafOf(key []byte) pages.Leaf {
+	root := pages.ID(t.Root())
+	if root == 0 { // the bucket is so small that it is inside a page
+		return pages.Leaf{}
+	}
+	l, err := pages.LeafOf(mapped(t.Tx()), root, key)
+	if err == nil && l.Last != nil && t.CanHave != nil && !t.CanHave(t.Name, l.Last) {
+		err = fmt.Errorf("a page of %s has the keys of another bucket: %w", t.Name, storage.ErrDamaged)
+	}
+	if err != nil {
+		panic(err)
+	}
+	return l
+}
+
+// mapped returns the file as bbolt has mapped it into memory.
+func mapped(tx *bbolt.Tx) []byte {
+	start := tx.DB().Info().Data
+	return unsafe.Slice(*(**byte)(unsafe.Pointer(&start)), tx.Size())
+}
+
+// Get returns the value of a key, or nil.
+func (t Tree) Get(key []byte) []byte {
+	t.leafOf(key)
+	return t.bucket.Get(key)
+}
+
+// Bucket returns a bucket in t, without CanHave and WillChange. It may not exist.
+func (t Tree) Bucket(key []byte) Tree {
+	t.leafOf(key)
+	return Tree{bucket: t.bucket.Bucket(key), Name: key}
+}
+
+// ForEach calls fn for each key in order, until that returns an error.
+func (t Tree) ForEach(fn func(k, v []byte) error) error {
+	c := t.Cursor()
+	for k, v := c.Seek(nil); k != nil; k, v = c.Next() {
+		if err := fn(k, v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Put sets the value of a key.
+func (t Tree) Put(key, value []byte) error {
+	t.willChange(key)
+	return t.bucket.Put(key, value)
+}
+
+// Delete removes a key.
+func (t Tree) Delete(key []byte) error {
+	t.willChange(key)
+	return t.bucket.Delete(key)
+}
+
+// CreateBucket creates a bucket in t.
+func (t Tree) CreateBucket(key []byte) (*bbolt.Bucket, error) {
+	t.willChange(key)
+	return t.bucket.CreateBucket(key)
+}
+
+// DeleteBucket frees all pages of a bucket, which the caller has read before.
+func (t Tree) DeleteBucket(key []byte) error {
+	t.willChange(key)
+	return t.bucket.DeleteBucket(key)
+}
+
+func (t Tree) willChange(key []byte) {
+	t.leafOf(key)
+	if root := pages.ID(t.Root()); root != 0 {
+		if err := pages.CheckNeighbours(mapped(t.Tx()), root, key); err != nil {
+			panic(err)
+		}
+	}
+	if t.WillChange != nil {
+		t.WillChange(t.Name, key)
+	}
+}
