@@ -34,6 +34,49 @@ func (c *Cursor) Seek(key []byte) (k, v []byte) {
 	return k, v
 }
 
+// First moves to the first key.
+func (c *Cursor) First() (k, v []byte) { return c.Seek(nil) }
+
+// Last moves to the last key. The transaction must not have deleted keys of the tree.
+func (c *Cursor) Last() (k, v []byte) {
+	c.checkBefore(nil)
+	k, v = c.cursor.Last()
+	if k != nil {
+		c.seekExactly(k)
+	}
+	return k, v
+}
+
+// Prev moves to the key before, like Last. The cursor must be at a key.
+func (c *Cursor) Prev() (k, v []byte) {
+	c.checkBefore(c.key)
+	k, v = c.cursor.Prev()
+	switch {
+	case k == nil:
+	case bytes.Compare(k, c.key) >= 0:
+		panic(errOrder)
+	default:
+		c.seekExactly(k)
+	}
+	return k, v
+}
+
+// checkBefore panics if bbolt could not reach the leaf before that of key, or the last leaf if key is nil.
+func (c *Cursor) checkBefore(key []byte) {
+	if root := pages.ID(c.tree.Root()); root != 0 {
+		if err := pages.CheckBefore(mapped(c.tree.Tx()), root, key); err != nil {
+			panic(err)
+		}
+	}
+}
+
+// seekExactly panics unless a search finds key. The pages that lead bbolt's cursor there are then those that were checked.
+func (c *Cursor) seekExactly(key []byte) {
+	if k, _ := c.Seek(key); !bytes.Equal(k, key) {
+		panic(errOrder)
+	}
+}
+
 // Next moves to the next key.
 func (c *Cursor) Next() (k, v []byte) {
 	c.checkNext(bytes.Compare(c.key, c.leaf.Last) >= 0)

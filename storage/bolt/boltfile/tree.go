@@ -27,7 +27,7 @@ type Tree struct {
 }
 
 // TreeOf returns a bucket at the top of the file.
-func TreeOf(tx *bbolt.Tx, name []byte) Tree { return Tree{bucket: tx.Bucket(name), Name: name} }
+func TreeOf(tx *bbolt.Tx, name []byte) Tree { return Wrap(tx.Cursor().Bucket()).Bucket(name) }
 
 // Wrap returns a bucket as a Tree without a name.
 func Wrap(b *bbolt.Bucket) Tree { return Tree{bucket: b} }

@@ -58,6 +58,52 @@ func checkFirstLeaf(file []byte, id ID) error {
 	return errCircle(id)
 }
 
+// CheckBefore checks the pages that lead bbolt from the first key of a leaf to the key before it. If key is nil, it checks
+// those that lead to the last key, and if key is not the first of its leaf, only those that lead to it.
+func CheckBefore(file []byte, root ID, key []byte) error {
+	if key == nil {
+		return checkLastLeaf(file, root, nil)
+	}
+	var from []byte
+	id, before := root, ID(0)
+	for range maxDepth {
+		p, err := mapped(file, id)
+		switch {
+		case err != nil:
+			return err
+		case p.leaf && (before == 0 || p.count > 0 && !bytes.Equal(p.key(0), key)):
+			return nil
+		case p.leaf:
+			return checkLastLeaf(file, before, from)
+		}
+		i := p.search(key)
+		if i > 0 {
+			before, from = p.child(i-1), p.key(i-1)
+		}
+		id = p.child(i)
+	}
+	return errCircle(id)
+}
+
+// checkLastLeaf returns an error unless bbolt finds a last key below a page, whose keys begin with from. That is nil for
+// the root of a tree, which alone may be empty.
+func checkLastLeaf(file []byte, id ID, from []byte) error {
+	for range maxDepth {
+		p, err := mapped(file, id)
+		if err == nil && p.count == 0 && from != nil {
+			err = fmt.Errorf("page %d has no keys: %w", id, storage.ErrDamaged)
+		}
+		if err == nil {
+			err = p.between(id, from, nil)
+		}
+		if err != nil || p.leaf {
+			return err
+		}
+		id, from = p.child(p.count-1), p.key(p.count-1)
+	}
+	return errCircle(id)
+}
+
 func errCircle(id ID) error {
 	return fmt.Errorf("page %d leads back to itself: %w", id, storage.ErrDamaged)
 }
