@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // roomParts says how much of a full log Save empties at once: one part of so many. It then has
@@ -21,12 +23,12 @@ func (j *Journal) Expire(now time.Time) error {
 	defer j.mu.Unlock()
 	var old, forgotten [][]byte
 	err := j.view(func(tx *bbolt.Tx) error {
-		for key, h := range settled(tx.Bucket(logTree)) {
+		for key, h := range settled(boltfile.TreeOf(tx, logTree)) {
 			if now.Sub(h.arrived) >= j.limits.LogAge {
 				old = append(old, bytes.Clone(key))
 			}
 		}
-		forgotten = expired(tx.Bucket(ledgerTree), now)
+		forgotten = expired(boltfile.TreeOf(tx, ledgerTree), now)
 		return nil
 	})
 	if err != nil || len(old)+len(forgotten) == 0 {
@@ -43,7 +45,7 @@ func (j *Journal) Expire(now time.Time) error {
 }
 
 // expired returns the keys of the ledger that are expired at now.
-func expired(ledger *bbolt.Bucket, now time.Time) (keys [][]byte) {
+func expired(ledger boltfile.Tree, now time.Time) (keys [][]byte) {
 	c := ledger.Cursor()
 	for key, value := c.First(); key != nil; key, value = c.Next() {
 		if isExpired(value, now) {
@@ -54,7 +56,7 @@ func expired(ledger *bbolt.Bucket, now time.Time) (keys [][]byte) {
 }
 
 // settled yields the keys and heads of the deliveries that do not wait, oldest first.
-func settled(log *bbolt.Bucket) iter.Seq2[[]byte, head] {
+func settled(log boltfile.Tree) iter.Seq2[[]byte, head] {
 	return func(yield func([]byte, head) bool) {
 		c := log.Cursor()
 		for key, record := c.First(); key != nil; key, record = c.Next() {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
+	"strings"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -13,6 +13,9 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
 // The layout of the file. A file of version 1 has only a ledger.
@@ -46,9 +49,7 @@ func Open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	return j, nil
 }
 
-func open(path string, key seal.Key, limits Limits) (_ *Journal, err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer recoverDamage(&err)
+func open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	facts, err := newFacts(key)
 	if err != nil {
 		return nil, err
@@ -56,8 +57,8 @@ func open(path string, key seal.Key, limits Limits) (_ *Journal, err error) {
 	if err := verify(path); err != nil {
 		return nil, err
 	}
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{
-		Timeout: lockTimeout, PageSize: 4096, FreelistType: bbolt.FreelistMapType,
+	db, err := boltfile.Open(path, bbolt.Options{
+		Timeout: lockTimeout, PageSize: pages.Size, FreelistType: bbolt.FreelistMapType,
 		NoFreelistSync: true, // it can be long after many deliveries were removed; Close writes it
 	})
 	if err != nil {
@@ -84,6 +85,8 @@ func openError(err error) error {
 		return ErrInUse
 	case errors.Is(err, os.ErrNotExist), errors.Is(err, os.ErrPermission):
 		return err
+	case errors.Is(err, storage.ErrDamaged):
+		return explainDamage(err)
 	default:
 		return fmt.Errorf("it is not a journal, or damaged: %w", err)
 	}
@@ -93,7 +96,7 @@ func openError(err error) error {
 // refuses the file of another program.
 func (j *Journal) initialize() error {
 	return j.update(func(tx *bbolt.Tx) error {
-		if first, _ := tx.Cursor().First(); first != nil {
+		if first, _ := boltfile.Wrap(tx.Cursor().Bucket()).Cursor().First(); first != nil {
 			if err := checkHead(tx); err != nil {
 				return err
 			}
@@ -103,13 +106,13 @@ func (j *Journal) initialize() error {
 				return err
 			}
 		}
-		return tx.Bucket(headTree).Put(schemaKey, []byte{schemaVersion})
+		return boltfile.TreeOf(tx, headTree).Put(schemaKey, []byte{schemaVersion})
 	})
 }
 
 func checkHead(tx *bbolt.Tx) error {
-	head := tx.Bucket(headTree)
-	if head == nil || tx.Bucket(ledgerTree) == nil {
+	head := boltfile.TreeOf(tx, headTree)
+	if !head.Exists() || !boltfile.TreeOf(tx, ledgerTree).Exists() {
 		return errors.New("it belongs to another program")
 	}
 	if got := head.Get(schemaKey); len(got) != 1 || got[0] < 1 || got[0] > schemaVersion {
@@ -121,11 +124,11 @@ func checkHead(tx *bbolt.Tx) error {
 // count counts what the file holds.
 func (j *Journal) count() error {
 	return j.view(func(tx *bbolt.Tx) error {
-		err := tx.Bucket(ledgerTree).ForEach(func(key, value []byte) error {
+		err := boltfile.TreeOf(tx, ledgerTree).ForEach(func(key, value []byte) error {
 			j.ledger.add(key, value, 1)
 			return nil
 		})
-		return errors.Join(err, tx.Bucket(logTree).ForEach(func(_, record []byte) error {
+		return errors.Join(err, boltfile.TreeOf(tx, logTree).ForEach(func(_, record []byte) error {
 			j.log.add(parseHead(record))
 			return nil
 		}))
@@ -138,27 +141,21 @@ func (j *Journal) Close() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.db.NoFreelistSync = false
-	_ = j.update(func(tx *bbolt.Tx) error { return tx.Bucket(headTree).Put(schemaKey, []byte{schemaVersion}) })
+	_ = j.update(func(tx *bbolt.Tx) error { return boltfile.TreeOf(tx, headTree).Put(schemaKey, []byte{schemaVersion}) })
 	return j.db.Close()
 }
 
 // update runs fn in a transaction, which is on the disk once update returns nil.
-func (j *Journal) update(fn func(*bbolt.Tx) error) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer recoverDamage(&err)
-	return j.db.Update(fn)
+func (j *Journal) update(fn func(*bbolt.Tx) error) error {
+	return explainDamage(boltfile.Update(j.db, fn))
 }
 
-func (j *Journal) view(fn func(*bbolt.Tx) error) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer recoverDamage(&err)
-	return j.db.View(fn)
-}
+func (j *Journal) view(fn func(*bbolt.Tx) error) error { return explainDamage(boltfile.View(j.db, fn)) }
 
-// recoverDamage turns a panic into an error. bbolt panics on a damaged file, and a mapped
-// page that the disk cannot read causes a fault.
-func recoverDamage(err *error) {
-	if p := recover(); p != nil {
-		*err = fmt.Errorf("%w: %v", ErrDamaged, p)
+// explainDamage returns ErrDamaged instead of storage.ErrDamaged, which people would take for the store of the relay.
+func explainDamage(err error) error {
+	if errors.Is(err, storage.ErrDamaged) {
+		return fmt.Errorf("%w: %s", ErrDamaged, strings.TrimSuffix(err.Error(), ": "+storage.ErrDamaged.Error()))
 	}
+	return err
 }

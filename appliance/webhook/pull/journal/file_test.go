@@ -1,8 +1,10 @@
 package journal_test
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
+	"iter"
 	"os"
 	"path/filepath"
 	"strings"
@@ -96,4 +98,76 @@ func TestOpenRefusesADamagedFile(t *testing.T) {
 			}
 		}
 	}
+}
+
+// branchOf returns the number of the page that leads to all others of a bucket.
+func branchOf(t *testing.T, path, bucket string) (page int) {
+	t.Helper()
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true})
+	check(t, err)
+	defer db.Close()
+	check(t, db.View(func(tx *bbolt.Tx) error {
+		page = int(tx.Bucket([]byte(bucket)).Root())
+		return nil
+	}))
+	return page
+}
+
+// useAll reads and changes every part of a journal, and returns the first error.
+func useAll(j *journal.Journal, ids []string) error {
+	var errs []error
+	for _, entries := range []iter.Seq2[journal.Entry, error]{j.Newest(), j.Oldest()} {
+		for _, err := range entries {
+			errs = append(errs, err)
+		}
+	}
+	for i, id := range ids {
+		_, errSeen := j.Seen(id)
+		_, errSealed := j.Sealed(uint64(i + 1))
+		errs = append(errs, errSeen, errSealed)
+	}
+	return cmp.Or(append(errs, j.Expire(start().Add(journal.Keep)))...)
+}
+
+// bbolt would follow such a page until it has used all memory. The disk may damage it before Open, or later.
+func TestABranchThatLeadsToItselfIsDamage(t *testing.T) {
+	f, ids := newFixture(t), numbers(200)
+	f.saveAll(journal.Accepted, ids...)
+	check(t, f.Close())
+	whole, err := os.ReadFile(f.path)
+	check(t, err)
+	for _, bucket := range []string{"entries", "log", "requests"} {
+		page := branchOf(t, f.path, bucket)
+		children := int(binary.LittleEndian.Uint16(whole[page*4096+10:]))
+		for _, child := range []int{0, 1, children - 1} {
+			for _, later := range []bool{false, true} {
+				path := filepath.Join(t.TempDir(), "journal.db")
+				check(t, os.WriteFile(path, whole, 0o600))
+				err := useDamaged(t, f, path, ids, later, func(file *os.File) {
+					_, err := file.WriteAt(binary.LittleEndian.AppendUint64(nil, uint64(page)), int64(page*4096+16+16*child+8))
+					check(t, err)
+				})
+				if !errors.Is(err, journal.ErrDamaged) {
+					t.Errorf("child %d of %s, later %v: %v, want ErrDamaged", child, bucket, later, err)
+				}
+			}
+		}
+	}
+}
+
+// useDamaged calls damage before it opens the journal at path, or later, and then returns what useAll does.
+func useDamaged(t *testing.T, f *fixture, path string, ids []string, later bool, damage func(*os.File)) error {
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	check(t, err)
+	defer file.Close()
+	if !later {
+		damage(file)
+	}
+	j, err := journal.Open(path, f.key, f.limits)
+	if err != nil {
+		return err
+	}
+	defer j.Close()
+	damage(file)
+	return useAll(j, ids)
 }

@@ -4,13 +4,15 @@ import (
 	"bytes"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // Find returns the delivery with a number. It returns ErrNotFound if the log does not have it
 // any more, or has it from the time of another pairing key.
 func (j *Journal) Find(number uint64) (e Entry, err error) {
 	err = j.view(func(tx *bbolt.Tx) error {
-		e, err = j.unpack(numberKey(number), tx.Bucket(logTree).Get(numberKey(number)))
+		e, err = j.unpack(numberKey(number), boltfile.TreeOf(tx, logTree).Get(numberKey(number)))
 		if err != nil {
 			return ErrNotFound
 		}
@@ -24,7 +26,7 @@ func (j *Journal) Find(number uint64) (e Entry, err error) {
 // have it any more.
 func (j *Journal) Sealed(number uint64) (sealed []byte, err error) {
 	err = j.view(func(tx *bbolt.Tx) error {
-		sealed = bytes.Clone(tx.Bucket(requestTree).Get(numberKey(number)))
+		sealed = bytes.Clone(boltfile.TreeOf(tx, requestTree).Get(numberKey(number)))
 		if sealed == nil {
 			return ErrNotFound
 		}

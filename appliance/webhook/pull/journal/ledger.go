@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // Keep is how long the ledger remembers a delivery: longer than a relay can claim that it
@@ -47,7 +49,7 @@ func isExpired(value []byte, now time.Time) bool {
 // Seen reports whether a delivery with this id came in the last eight days.
 func (j *Journal) Seen(id string) (seen bool, err error) {
 	err = j.view(func(tx *bbolt.Tx) error {
-		seen = tx.Bucket(ledgerTree).Get(idKey(id)) != nil
+		seen = boltfile.TreeOf(tx, ledgerTree).Get(idKey(id)) != nil
 		return nil
 	})
 	return seen, err
@@ -58,7 +60,7 @@ func (j *Journal) Seen(id string) (seen bool, err error) {
 // request, so that a repeat does not reach a program whose URL has changed.
 func (j *Journal) Had(digest [32]byte, to string) (had bool, err error) {
 	err = j.view(func(tx *bbolt.Tx) error {
-		value := tx.Bucket(ledgerTree).Get(digestKey(digest))
+		value := boltfile.TreeOf(tx, ledgerTree).Get(digestKey(digest))
 		had = value != nil && marksOf(value).had(to)
 		return nil
 	})
@@ -67,7 +69,7 @@ func (j *Journal) Had(digest [32]byte, to string) (had bool, err error) {
 
 // record writes an entry of the log into the ledger. at is the latest time that the relay or
 // this computer claims.
-func (l *ledger) record(tree *bbolt.Bucket, e *Entry, at time.Time) error {
+func (l *ledger) record(tree boltfile.Tree, e *Entry, at time.Time) error {
 	if tree.Get(idKey(e.ID)) == nil {
 		if err := l.put(tree, idKey(e.ID), append(expiryValue(at), shareOf(e).text()...)); err != nil {
 			return err
@@ -84,7 +86,7 @@ func (l *ledger) record(tree *bbolt.Bucket, e *Entry, at time.Time) error {
 	return nil
 }
 
-func (l *ledger) recordDigest(tree *bbolt.Bucket, key []byte, targets []Target, at time.Time) error {
+func (l *ledger) recordDigest(tree boltfile.Tree, key []byte, targets []Target, at time.Time) error {
 	old := tree.Get(key)
 	m := marksOf(old)
 	if old == nil || len(m) > 0 { // otherwise it is of version 1, and every target had the request
@@ -98,7 +100,7 @@ func (l *ledger) recordDigest(tree *bbolt.Bucket, key []byte, targets []Target, 
 	return l.put(tree, key, append(expiryValue(at), m...))
 }
 
-func (l *ledger) put(tree *bbolt.Bucket, key, value []byte) error {
+func (l *ledger) put(tree boltfile.Tree, key, value []byte) error {
 	if err := l.remove(tree, key); err != nil {
 		return err
 	}
@@ -106,7 +108,7 @@ func (l *ledger) put(tree *bbolt.Bucket, key, value []byte) error {
 	return tree.Put(key, value)
 }
 
-func (l *ledger) remove(tree *bbolt.Bucket, key []byte) error {
+func (l *ledger) remove(tree boltfile.Tree, key []byte) error {
 	if value := tree.Get(key); value != nil {
 		l.add(key, value, -1)
 	}

@@ -6,6 +6,8 @@ import (
 	"iter"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // pageEntries is how many entries are read in one transaction. The file cannot grow meanwhile.
@@ -48,7 +50,7 @@ func (j *Journal) list(d direction) iter.Seq2[Entry, error] {
 // at. That is nil at the end of the log.
 func (j *Journal) page(d direction, last []byte) (page []Entry, _ []byte, err error) {
 	err = j.view(func(tx *bbolt.Tx) error {
-		c := tx.Bucket(logTree).Cursor()
+		c := boltfile.TreeOf(tx, logTree).Cursor()
 		key, record := d.start(c, last)
 		for ; key != nil && len(page) < pageEntries; key, record = d.next(c) {
 			last = bytes.Clone(key)
@@ -72,7 +74,7 @@ func (j *Journal) page(d direction, last []byte) (page []Entry, _ []byte, err er
 
 // start returns the entry that follows the key last, which may have been removed. It returns
 // the first entry if last is nil.
-func (d direction) start(c *bbolt.Cursor, last []byte) (key, record []byte) {
+func (d direction) start(c *boltfile.Cursor, last []byte) (key, record []byte) {
 	if last == nil {
 		last = numberKey(0)
 		if d.backwards {
@@ -89,7 +91,7 @@ func (d direction) start(c *bbolt.Cursor, last []byte) (key, record []byte) {
 	return key, record
 }
 
-func (d direction) next(c *bbolt.Cursor) (key, record []byte) {
+func (d direction) next(c *boltfile.Cursor) (key, record []byte) {
 	if d.backwards {
 		return c.Prev()
 	}

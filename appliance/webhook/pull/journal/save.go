@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // appendFill is how full a page is before bbolt begins another. The log grows only at its end.
@@ -75,7 +77,7 @@ func (j *Journal) save(t trees, e *Entry, now time.Time) (number uint64, err err
 func numberKey(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) }
 
 // trees are the parts of the file in a transaction.
-type trees struct{ ledger, log, requests *bbolt.Bucket }
+type trees struct{ ledger, log, requests boltfile.Tree }
 
 // change makes the changes of fn in one transaction, and corrects the counts if it fails. The
 // caller holds the lock.
@@ -84,7 +86,7 @@ func (j *Journal) change(fn func(trees) error) error {
 	j.log.shares.begin()
 	ledgerBefore, logBefore := j.ledger.bytes, j.log
 	err := j.update(func(tx *bbolt.Tx) error {
-		t := trees{tx.Bucket(ledgerTree), tx.Bucket(logTree), tx.Bucket(requestTree)}
+		t := trees{boltfile.TreeOf(tx, ledgerTree), boltfile.TreeOf(tx, logTree), boltfile.TreeOf(tx, requestTree)}
 		t.log.FillPercent, t.requests.FillPercent = appendFill, appendFill
 		return fn(t)
 	})

@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -18,7 +19,7 @@ func verify(path string) error {
 	if st, err := os.Stat(path); errors.Is(err, os.ErrNotExist) || err == nil && st.Size() == 0 {
 		return nil // bbolt writes a new one
 	}
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockTimeout, ReadOnly: true}) // locks the file
+	db, err := boltfile.Open(path, bbolt.Options{Timeout: lockTimeout, ReadOnly: true}) // locks the file
 	if err != nil {
 		return openError(err)
 	}
