@@ -16,6 +16,7 @@ type Migration struct {
 	From, To     Mail
 	RemoveSource bool // once everything is copied and compared; only from Redis
 	Progress     func(doing string, done storage.Totals)
+	Counted      func(storage.Tally) // as in migration.Migration
 }
 
 // Mail is where a relay keeps its mail.
@@ -46,7 +47,10 @@ func Migrate(ctx context.Context, c config.Config, m Migration) (r MigrationResu
 		return r, fmt.Errorf("opening the target: %w", err)
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
-	run := migration.Migration{From: from.Store, To: to.Store, Recipients: engine.PossibleMailboxes, NeedsNames: m.To.Redis != "", Progress: m.Progress}
+	run := migration.Migration{
+		From: from.Store, To: to.Store, Recipients: engine.PossibleMailboxes, NeedsNames: m.To.Redis != "",
+		Progress: m.Progress, Counted: m.Counted,
+	}
 	if r.Result, err = run.Run(ctx); err != nil {
 		return r, err
 	}

@@ -86,6 +86,13 @@ type Check struct {
 	Messages int64    `json:"messages"` // that were read
 	Bytes    int64    `json:"bytes"`
 	Damaged  []string `json:"damaged"`
+	Others   []Count  `json:"others,omitempty"` // kinds of record besides the messages
+}
+
+// Count says how many records of one kind there are.
+type Count struct {
+	Name    string `json:"name"` // for people, in the plural
+	Records int64  `json:"records"`
 }
 
 // Summary returns how much mail there is, in one line. It begins with the problem, if there is one.

@@ -49,6 +49,9 @@ func (c check) Run(ctx context.Context) error {
 // report prints what a check has found. It returns an error if anything is damaged.
 func report(found status.Check) error {
 	fmt.Printf("messages: %d (%d bytes)\n", found.Messages, found.Bytes)
+	for _, kind := range found.Others {
+		fmt.Printf("%s: %d\n", terminal.Line(kind.Name), kind.Records)
+	}
 	if len(found.Damaged) == 0 {
 		return nil
 	}

@@ -48,8 +48,14 @@ func (m migrate) Run(ctx context.Context) (err error) {
 	return nil
 }
 
+// migrated is what a migration has done.
+type migrated struct {
+	appliance.MigrationResult
+	counts []storage.Tally // of the kinds that have no number in the result
+}
+
 // copy migrates. It reads a copy of a database, because a relay may be using the original.
-func (m migrate) copy(ctx context.Context, c config.Config, from, to place) (r appliance.MigrationResult, err error) {
+func (m migrate) copy(ctx context.Context, c config.Config, from, to place) (r migrated, err error) {
 	if !from.isRedis() {
 		database, err := m.copyDatabase(ctx, c, from)
 		if err != nil {
@@ -60,18 +66,23 @@ func (m migrate) copy(ctx context.Context, c config.Config, from, to place) (r a
 	}
 	show := newProgress()
 	defer show.clear()
-	return appliance.Migrate(ctx, c, appliance.Migration{
+	r.MigrationResult, err = appliance.Migrate(ctx, c, appliance.Migration{
 		From: from.Mail, To: to.Mail, RemoveSource: m.RemoveSource,
 		Progress: func(doing string, done storage.Totals) {
 			show.line("%s: %d messages, %s", doing, done.Messages, status.Size(done.Bytes))
 		},
+		Counted: func(kind storage.Tally) { r.counts = append(r.counts, kind) },
 	})
+	return r, err
 }
 
-func (m migrate) print(r appliance.MigrationResult, from, to place) {
+func (m migrate) print(r migrated, from, to place) {
 	fmt.Printf("new messages: %d (%s)\n", r.New.Messages, status.Size(r.New.Bytes))
 	fmt.Printf("messages compared with the source: %d (%s)\n", r.Mail.Messages, status.Size(r.Mail.Bytes))
 	fmt.Printf("delivery policies: %d, webhook deliveries: %d\n", r.Policies, r.Deliveries)
+	for _, kind := range r.counts {
+		fmt.Printf("%s: %d\n", kind.Name, kind.Records)
+	}
 	if r.Rows > 0 {
 		fmt.Printf("records of OpenPayload: %d\n", r.Rows)
 	}

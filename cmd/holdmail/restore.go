@@ -53,6 +53,9 @@ func printRestoration(r *bolt.Restoration) {
 	if !r.Taken.IsZero() {
 		fmt.Printf("time of the backup: %s\n", r.Taken.Local().Format(time.DateTime))
 	}
+	for _, kind := range r.Counts[1:] { // the first are the messages
+		fmt.Printf("%s in the backup: %d\n", kind.Name, kind.Records)
+	}
 	if !r.Known {
 		fmt.Println("All messages that were removed after the backup come back. Nothing here says which they are.")
 		return

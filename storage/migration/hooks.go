@@ -31,10 +31,13 @@ func (m *Migration) copyHooks(ctx context.Context) (n int, err error) {
 // register adds the hooks of the source to those of the target.
 func (m *Migration) register(ctx context.Context) error {
 	hooks, err := m.From.Mail.Registrations(ctx)
-	if err != nil || len(hooks) == 0 {
-		return err
+	if err == nil && len(hooks) > 0 {
+		err = m.To.Mail.AddRegistrations(ctx, hooks)
 	}
-	return m.To.Mail.AddRegistrations(ctx, hooks)
+	if err == nil {
+		m.count("registered webhooks", len(hooks))
+	}
+	return err
 }
 
 func (m *Migration) copyDelivery(ctx context.Context, d storage.StoredDelivery) (copied bool, err error) {

@@ -63,6 +63,8 @@ type Migration struct {
 	NeedsNames bool // by the target
 	// Progress is called often, with what is being done and how much mail that was so far.
 	Progress func(doing string, done storage.Totals)
+	// Counted, if not nil, is called once for each kind of record that has no number in Result.
+	Counted func(storage.Tally)
 }
 
 // Result is what the target has after a migration.
@@ -102,8 +104,10 @@ func (m *Migration) Run(ctx context.Context) (r Result, err error) {
 	if r.Mail, err = c.verify(ctx); err != nil {
 		return r, err
 	}
-	r.Rows, err = m.From.Table.CopyTo(ctx, from, m.To.Table)
-	return r, err
+	if r.Rows, err = m.From.Table.CopyTo(ctx, from, m.To.Table); err != nil {
+		return r, err
+	}
+	return r, m.countRows(ctx)
 }
 
 func (m *Migration) copyPolicies(ctx context.Context) (n int, err error) {

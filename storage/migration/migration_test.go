@@ -210,6 +210,18 @@ func TestEverythingMoves(t *testing.T) {
 	})
 }
 
+func TestNotesAreCounted(t *testing.T) {
+	eachDirection(t, func(t *testing.T, from, to side) {
+		from.deposit(t, storage.Envelope{Recipients: []string{"ann"}}, "plain")
+		from.deposit(t, storage.Envelope{Recipients: []string{"bob", "outbox bob"}, Note: []byte("a note")}, "noted")
+		m, counts := migrationOf(from, to), map[string]int64{}
+		m.Counted = func(kind storage.Tally) { counts[kind.Name] += kind.Records }
+		if _, err := m.Run(t.Context()); err != nil || counts["notes on mail to send on"] != 1 {
+			t.Errorf("Run = %v with the counts %v, want one note", err, counts)
+		}
+	})
+}
+
 func TestTTLsRemain(t *testing.T) {
 	t.Parallel()
 	eachDirection(t, func(t *testing.T, from, to side) {

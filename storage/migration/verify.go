@@ -11,7 +11,7 @@ import (
 
 // verify reads all copied mail at the target, and compares it with the source. It returns how much there is.
 func (c *copier) verify(ctx context.Context) (same storage.Totals, err error) {
-	missing := -c.result.Damaged
+	missing, notes := -c.result.Damaged, 0
 	for p, err := range c.pairs(ctx, c.from) {
 		switch {
 		case err != nil:
@@ -27,12 +27,16 @@ func (c *copier) verify(ctx context.Context) (same storage.Totals, err error) {
 		if err := check(*p.kept, *p.copied); err != nil {
 			return same, err
 		}
+		if p.kept.Note != nil {
+			notes++
+		}
 		add(&same, p.copied.Copies, p.copied.Size)
 		c.progress("comparing", same)
 	}
 	if missing > c.result.Nameless {
 		return same, fmt.Errorf("the target lacks %d envelopes of the source: run the migration again", missing)
 	}
+	c.count("notes on mail to send on", notes)
 	return same, nil
 }
 

@@ -37,12 +37,8 @@ func (b Backups) Check(ctx context.Context, progress func(read int64)) (status.C
 	if b.store == nil {
 		return status.Check{}, errNoFile
 	}
-	return checkStore(ctx, b.store, progress)
-}
-
-func checkStore(ctx context.Context, s Copier, progress func(read int64)) (status.Check, error) {
-	read, damaged, err := s.Check(ctx, progress)
-	return status.Check{Messages: read.Messages, Bytes: read.Bytes, Damaged: damaged}, err
+	found, err := b.store.CheckAll(ctx, progress)
+	return checkStatus(found), err
 }
 
 // Saved implements control.Backups. The relay must be able to read the file even if root has written it.

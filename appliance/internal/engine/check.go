@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt"
 )
 
 var errNoFile = errors.New("this relay keeps its mail in no file that could be checked")
@@ -23,12 +23,15 @@ func Check(ctx context.Context, c config.Config) (found status.Check, err error)
 		return found, err
 	}
 	defer func() { err = errors.Join(err, opened.Close()) }()
-	if found, err = checkStore(ctx, opened.File, func(int64) {}); err != nil || len(found.Damaged) > 0 {
-		return found, err
+	checked, err := opened.File.Verify(ctx, func(int64) {})
+	return checkStatus(checked), err
+}
+
+// checkStatus returns the result of a check in the form that the operator gets.
+func checkStatus(c bolt.Checked) status.Check {
+	s := status.Check{Messages: c.Held.Messages, Bytes: c.Held.Bytes, Damaged: c.Damaged}
+	for _, kind := range c.Counts[min(1, len(c.Counts)):] { // the first are the messages
+		s.Others = append(s.Others, status.Count(kind))
 	}
-	// Without other users, everything can also be compared at one moment.
-	if _, err = opened.Figures.Recount(ctx); errors.Is(err, storage.ErrDamaged) {
-		found.Damaged, err = []string{err.Error()}, nil
-	}
-	return found, err
+	return s
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 
@@ -52,9 +53,11 @@ type Copier interface {
 	// Copy returns a copy of everything but the challenges at one moment. The caller closes the file. Copy
 	// calls progress with the number of bytes that are copied.
 	Copy(ctx context.Context, progress func(copied int64)) (*os.File, error)
-	// Check reads everything. It returns how much mail there is, and a line for each damage. It does not keep others
-	// waiting, and calls progress with the number of bytes that it has read.
-	Check(ctx context.Context, progress func(read int64)) (storage.Totals, []string, error)
+	// CheckAll reads and counts everything. It does not keep others waiting, and calls progress with the number of
+	// bytes that it has read.
+	CheckAll(ctx context.Context, progress func(read int64)) (bolt.Checked, error)
+	// Verify is like CheckAll, for a store that nobody else uses. It is what a restore asks of a backup.
+	Verify(ctx context.Context, progress func(read int64)) (bolt.Checked, error)
 	// KeepCompact gives free space in the engine's file back to the disk, until ctx ends.
 	KeepCompact(ctx context.Context)
 }
@@ -69,8 +72,6 @@ type Reporter interface {
 	// storage.ErrReopening while the engine recovers from a failed write, and storage.ErrBroken if a
 	// restart may help.
 	CheckWriting(context.Context) error
-	// Recount reads everything in the store. The error says what is damaged.
-	Recount(context.Context) (storage.Totals, error)
 }
 
 // Server is an engine that keeps its store in another program.
