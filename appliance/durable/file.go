@@ -1,5 +1,5 @@
-// Package durable creates and replaces small files, such as keys and lists, and folders, so
-// that they survive a crash. Once a function returns nil, its result is on the disk.
+// Package durable creates and replaces small files, such as keys and lists, and folders, and puts
+// larger files in place, so that they survive a crash. Once a function returns nil, its result is on the disk.
 //
 // It does not store mail: package storage/bolt does.
 package durable
@@ -11,8 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"golang.org/x/sys/unix"
 )
 
 // CreateFile writes data to a new file. It returns fs.ErrExist, wrapped, if path
@@ -68,21 +66,6 @@ func RemoveUnfinished(folder string, names ...string) error {
 		}
 	}
 	return err
-}
-
-// renameNew renames a file unless the new name exists.
-func renameNew(from, to string) error {
-	err := unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
-	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) { // the file system lacks RENAME_NOREPLACE
-		if _, err := os.Lstat(to); errors.Is(err, fs.ErrNotExist) {
-			return os.Rename(from, to)
-		}
-		err = unix.EEXIST
-	}
-	if err != nil {
-		return &fs.PathError{Op: "open", Path: to, Err: err}
-	}
-	return nil
 }
 
 // finish writes, checks, syncs and closes a new file.
