@@ -83,10 +83,10 @@ func (b *File) Finish() (path string, err error) {
 	if err := errors.Join(b.File.Sync(), b.checkNew()); err != nil {
 		return "", err
 	}
-	if err := os.Rename(b.File.Name(), b.path); err != nil {
+	if err := durable.MoveNew(b.File.Name(), b.path); err != nil {
 		return "", err
 	}
-	return b.path, durable.SyncNames(filepath.Dir(b.path))
+	return b.path, nil
 }
 
 // Keep removes the oldest numbered backups in the folder, so that the newest n are left.

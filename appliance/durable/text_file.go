@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 )
 
 // TextFile is a file that people and other programs change as well, such as a torrc or a unit of systemd.
@@ -69,8 +68,7 @@ func (f TextFile) backUp(path string, old fs.FileInfo) error {
 // of old.
 func replaceLike(old fs.FileInfo, path string, text []byte, check func(candidate string) error) error {
 	return ReplaceFileIf(path, text, old.Mode().Perm(), func(candidate string) error {
-		owner := old.Sys().(*syscall.Stat_t)
-		if err := os.Chown(candidate, int(owner.Uid), int(owner.Gid)); err != nil {
+		if err := CopyOwner(candidate, old); err != nil {
 			return err
 		}
 		return check(candidate)

@@ -123,8 +123,7 @@ func replace(path string, folder *os.File, text []byte) error {
 		if os.Geteuid() != 0 {
 			return nil // only root can give a file away
 		}
-		owner := like.Sys().(*syscall.Stat_t)
-		return os.Chown(candidate, int(owner.Uid), int(owner.Gid))
+		return durable.CopyOwner(candidate, like)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 )
@@ -85,7 +86,7 @@ func (c *compaction) replace() error {
 	}
 	c.replaced = true
 	c.errors.Enable()
-	errSync := syncFolder(filepath.Dir(c.path))
+	errSync := durable.SyncNames(filepath.Dir(c.path))
 	err := c.store.replaceFile(func() (*bbolt.DB, error) { return c.to, nil })
 	if err != nil {
 		err = errors.Join(err, c.to.Close())

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"go.etcd.io/bbolt"
-	"golang.org/x/sys/unix"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage/ids"
 )
 
@@ -37,10 +37,13 @@ func create(path string) error {
 	if err := initialize(f.Name()); err != nil {
 		return fmt.Errorf("creating a new store: %w", err)
 	}
-	if err := renameNew(f.Name(), path); err != nil {
-		return err
+	err = durable.MoveNew(f.Name(), path)
+	if errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) {
+		// Another process has created the store, and may also have removed the temporary file.
+		_, errStat := os.Lstat(path)
+		return errors.Join(errStat, durable.SyncNames(folder))
 	}
-	return syncFolder(folder)
+	return err
 }
 
 // temporary is added to the name of a store while it is created.
@@ -79,29 +82,4 @@ func initialize(path string) error {
 		return errors.Join(tx.Bucket(headBucket).Put(secretKey, secret), sumHead(tx))
 	})
 	return errors.Join(err, db.Sync(), db.Close())
-}
-
-// renameNew renames a file unless the new name exists. If another process has created the
-// store meanwhile, it may also have removed the file.
-func renameNew(from, to string) error {
-	err := unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
-	switch {
-	case errors.Is(err, unix.EEXIST):
-		return nil
-	case errors.Is(err, unix.ENOENT):
-		if _, statErr := os.Lstat(to); statErr == nil {
-			return nil
-		}
-	case errors.Is(err, unix.EINVAL), errors.Is(err, unix.ENOSYS): // the file system lacks RENAME_NOREPLACE
-		return os.Rename(from, to)
-	}
-	return err
-}
-
-func syncFolder(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 var (
@@ -58,9 +59,5 @@ func likeFile(f, other *os.File) error {
 	if err := f.Chmod(st.Mode().Perm()); err != nil {
 		return err
 	}
-	owner := st.Sys().(*syscall.Stat_t)
-	if int(owner.Uid) == os.Geteuid() {
-		return nil
-	}
-	return f.Chown(int(owner.Uid), int(owner.Gid))
+	return durable.GiveAway(f, st)
 }

@@ -14,6 +14,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
@@ -84,14 +85,19 @@ func (r *Restoration) copy(backup string) error {
 		return err
 	}
 	defer from.Close()
-	folder := filepath.Dir(r.path)
-	to, err := os.CreateTemp(folder, filepath.Base(r.path)+temporary)
+	r.prepared, err = copyBeside(r.path, from)
+	return err
+}
+
+// copyBeside copies a file to a temporary name beside path. The caller renames or removes the copy, also after an error.
+func copyBeside(path string, from *os.File) (name string, err error) {
+	folder := filepath.Dir(path)
+	to, err := os.CreateTemp(folder, filepath.Base(path)+temporary)
 	if err != nil {
-		return err
+		return "", err
 	}
-	r.prepared = to.Name()
 	_, err = io.Copy(to, from)
-	return errors.Join(err, giveToOwner(to, folder), to.Sync(), to.Close())
+	return to.Name(), errors.Join(err, giveToOwner(to, folder), to.Sync(), to.Close())
 }
 
 // giveToOwner makes the owner of a folder the owner of a file in it. Only root can do that for others.
@@ -100,11 +106,7 @@ func giveToOwner(f *os.File, folder string) error {
 	if err != nil {
 		return err
 	}
-	owner := st.Sys().(*syscall.Stat_t)
-	if int(owner.Uid) == os.Geteuid() {
-		return nil
-	}
-	return f.Chown(int(owner.Uid), int(owner.Gid))
+	return durable.GiveAway(f, st)
 }
 
 // check reads everything in the copy, and prepares it for a new life.
@@ -162,31 +164,45 @@ func (s *Store) skipIDs(ctx context.Context) error {
 // path, or "" if there was none. A crash leaves one or the other at the store's path.
 func (r *Restoration) Replace() (kept string, err error) {
 	if r.present == nil {
-		err = r.putNew()
-	} else if kept, err = linkNew(r.path); err == nil {
-		err = os.Rename(r.prepared, r.path)
+		return "", r.putNew()
 	}
-	if err != nil {
+	if kept, err = r.keepPresent(); err != nil {
+		return "", err
+	}
+	if err := os.Rename(r.prepared, r.path); err != nil {
 		return kept, err
 	}
-	return kept, syncFolder(filepath.Dir(r.path))
+	return kept, durable.SyncNames(filepath.Dir(r.path))
 }
 
 // putNew puts the backup where there was no store. It never replaces one that a relay has created
 // meanwhile.
 func (r *Restoration) putNew() error {
-	err := os.Link(r.prepared, r.path)
-	if _, errStat := os.Lstat(r.path); err != nil && errStat == nil {
+	err := durable.MoveNew(r.prepared, r.path)
+	if errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) { // the relay removes temporary files
 		return fmt.Errorf("%s: %w", r.path, ErrInUse)
 	}
 	return err
 }
 
-// linkNew gives the file at path a second name that is not in use.
-func linkNew(path string) (name string, err error) {
+// keepPresent gives the present store a second name that is not in use. On a disk without hard links, a copy gets it.
+func (r *Restoration) keepPresent() (name string, err error) {
+	if name, err = r.nameReplaced(os.Link, r.path); err == nil {
+		return name, nil
+	}
+	copied, err := copyBeside(r.path, r.present)
+	defer os.Remove(copied) // fails once the file is renamed
+	if err != nil {
+		return "", fmt.Errorf("keeping the present store: %w", err)
+	}
+	return r.nameReplaced(durable.MoveNew, copied)
+}
+
+// nameReplaced gives a file the first name for a replaced store that is not in use.
+func (r *Restoration) nameReplaced(give func(from, to string) error, file string) (name string, err error) {
 	for n := 1; ; n++ {
-		name = fmt.Sprintf("%s.replaced-%d", path, n)
-		if err = os.Link(path, name); !errors.Is(err, fs.ErrExist) {
+		name = fmt.Sprintf("%s.replaced-%d", r.path, n)
+		if err = give(file, name); !errors.Is(err, fs.ErrExist) {
 			return name, err
 		}
 	}

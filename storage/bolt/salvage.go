@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
@@ -70,18 +71,22 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 	if err := giveFileToOwner(path, filepath.Dir(to)); err != nil {
 		return done, err
 	}
-	if err := os.Link(path, to); err != nil { // it never replaces a file
+	if err := durable.MoveNew(path, to); err != nil {
 		return done, err
 	}
-	return s.done, syncFolder(filepath.Dir(to))
+	return s.done, nil
 }
 
+// giveFileToOwner makes root give a file to the owner of a folder. Other users keep their files, for example in /tmp.
 func giveFileToOwner(path, folder string) error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	return errors.Join(giveToOwner(f, folder), f.Close())
+	return errors.Join(giveToOwner(f, folder), f.Sync(), f.Close())
 }
 
 // salvager reads a damaged store, and writes another.

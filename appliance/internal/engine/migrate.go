@@ -7,7 +7,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
@@ -65,8 +64,7 @@ func giveToFolderOwner(path string) error {
 	if err != nil || os.Geteuid() != 0 {
 		return err
 	}
-	owner := folder.Sys().(*syscall.Stat_t)
-	return os.Chown(path, int(owner.Uid), int(owner.Gid))
+	return durable.CopyOwner(path, folder)
 }
 
 // PossibleMailboxes returns the names of all mailboxes that may have a copy of an envelope.
