@@ -186,6 +186,10 @@ func isRefusal(err error) bool {
 	return revision || errors.Is(err, storage.ErrFull) || errors.Is(err, storage.ErrGone) || errors.Is(err, storage.ErrChanged)
 }
 
+// withRollback returns an error with the text of err that is no refusal. A task returns it if it has already written
+// something, because the writer commits what a refused task has written.
+func withRollback(err error) error { return errors.New(err.Error()) }
+
 // sync reserves disk space for the deposits in tx, which need so many pages, and commits
 // tx. Once it returns nil, everything in tx is durable. A transaction without deposits may
 // use all free space of the file.

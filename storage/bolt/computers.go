@@ -17,6 +17,8 @@ type computers struct {
 	// it is known.
 	first storage.Computer
 	held  []computerTotals // without those of zero
+
+	changed bool // by count or claim
 }
 
 type computerTotals struct {
@@ -82,7 +84,7 @@ func (c *computers) count(computer storage.Computer, size, deliveries int64) {
 	if c == nil {
 		return
 	}
-	computer = c.named(computer)
+	computer, c.changed = c.named(computer), true
 	for i := range c.held {
 		t := &c.held[i]
 		if t.computer != computer {
@@ -106,7 +108,7 @@ func (c *computers) claim(computer storage.Computer) {
 		c.count(storage.Computer{}, -unnamed.Bytes, -unnamed.Messages)
 		c.count(computer, unnamed.Bytes, unnamed.Messages)
 	}
-	c.first = computer
+	c.first, c.changed = computer, true
 }
 
 // recountComputers compares the totals of each home computer with its deliveries.

@@ -29,7 +29,7 @@ func (t *Transfer) Copy(ctx context.Context, from storage.Origin, envelopes []st
 	all := &task{work: func(t *txn) error {
 		for _, e := range envelopes {
 			if err := t.copy(from, e); err != nil {
-				return fmt.Errorf("%v", err) // the writer keeps what a refused task has done
+				return withRollback(err)
 			}
 		}
 		return nil
@@ -176,7 +176,6 @@ func (l *recordLog) update(copied tree, e storage.KeptEnvelope) error {
 		return err
 	}
 	if note, noted := l.note(key, r); noted && !bytes.Equal(note, e.Note) {
-		l.changed = true
 		if err := l.putNote(key, r, e.Note); err != nil {
 			return err
 		}
@@ -212,7 +211,6 @@ func (t *Transfer) change(ctx context.Context, from storage.Origin, fn func(all 
 		if !copiedFrom(t.tx, from).Exists() {
 			return nil
 		}
-		t.mail.changed = true
 		return fn(t.tx.Bucket(copiedBucket))
 	}})
 }
@@ -234,7 +232,6 @@ func (s *Store) forgetCopied() error {
 		return err
 	}
 	return s.writer.do(context.Background(), &task{work: func(t *txn) error {
-		t.mail.changed = true
 		return t.tx.DeleteBucket(copiedBucket)
 	}})
 }

@@ -81,7 +81,7 @@ func (l *recordLog) expire(enough int) (removed int, err error) {
 		}
 		copies, err := l.remove(key, r, nil)
 		if copies == 0 && err == nil { // a damaged record without copies would stay the first
-			l.changed, copies = true, 1
+			copies = 1
 			err = l.removeRecord(key, r)
 		}
 		if err != nil {

@@ -232,7 +232,6 @@ func (t *txn) settle(key []byte, s storage.Settlement, remove []owner, d *deposi
 	if err := t.deposit(d); err != nil {
 		return cmp.Or(l.addCopies(key, removed), err)
 	}
-	l.changed = true
 	if err := l.putNote(key, r, s.Note); err != nil {
 		return err
 	}

@@ -48,7 +48,6 @@ func (s *Store) recordUse(ctx context.Context, u policyUse) {
 
 // putPolicy writes the entry of a scope.
 func (t *txn) putPolicy(key []byte, p policyEntry) error {
-	t.mail.changed = true
 	if err := t.beginPolicyUse(); err != nil {
 		return err
 	}
@@ -70,7 +69,6 @@ func (t *txn) beginPolicyUse() error {
 	if len(head.Get(policiesSinceKey)) == 8 {
 		return nil
 	}
-	t.mail.changed = true
 	return head.Put(policiesSinceKey, binary.BigEndian.AppendUint64(nil, uint64(t.mail.age.Milliseconds())))
 }
 

@@ -27,7 +27,7 @@ type recordLog struct {
 	caps     logCaps
 	ttl      time.Duration // of a record that has none of its own
 	age      time.Duration // the store's age
-	changed  bool
+	loaded   logState      // as the file has it
 
 	shares    *shareLedger // of mail, in write transactions
 	computers *computers   // of deliveries, after loadState
@@ -48,18 +48,19 @@ func (l *recordLog) loadState(tx *bbolt.Tx) (err error) {
 	if l.logState, err = readState(tx, l.layout.stateKey); err == nil && !l.layout.indexed() {
 		l.computers, err = readComputers(tx)
 	}
+	l.loaded = l.logState
 	return err
 }
 
-// saveState writes the log's state if the log has changed. It is called once before a commit.
+// saveState writes what has changed of the log's state. It is called once before a commit.
 func (l *recordLog) saveState(tx *bbolt.Tx) error {
-	if !l.changed {
-		return nil
-	}
-	if l.computers != nil {
+	if l.computers != nil && l.computers.changed {
 		if err := l.computers.write(tx); err != nil {
 			return err
 		}
+	}
+	if l.logState == l.loaded {
+		return nil
 	}
 	return l.logState.write(tx, l.layout.stateKey)
 }
@@ -111,7 +112,6 @@ func (l *recordLog) add(key []byte, a addition) error {
 	if err := l.makeSpace(a, shares, r.counted()); err != nil {
 		return err
 	}
-	l.changed = true
 	if err := l.setExpiry(key, &r, a.ttl); err != nil {
 		return err
 	}
@@ -236,7 +236,6 @@ func (l *recordLog) lose(key []byte, r record, copies int) error {
 	if copies == 0 {
 		return nil
 	}
-	l.changed = true
 	if int(r.copies) > copies {
 		r.copies -= uint32(copies)
 		return l.records.Put(key, r.encode())

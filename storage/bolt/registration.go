@@ -150,7 +150,6 @@ func (t *txn) putRegistered(before []storage.Registration, after map[storage.Hoo
 	if same && treeOf(t.tx, addressBucket).ForEach(checkRegistration) == nil {
 		return nil
 	}
-	t.hooks.changed = true
 	if err := t.tx.DeleteBucket(addressBucket); err != nil {
 		return err
 	}

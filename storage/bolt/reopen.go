@@ -129,7 +129,6 @@ const skippedIDs = 1 << 20
 func (s *Store) skipUsedIDs() error {
 	results := make([]error, 1)
 	_, err := s.writer.try([]*task{{work: func(t *txn) error {
-		t.mail.changed = true
 		return t.mail.records.SetSequence(t.mail.records.Sequence() + skippedIDs)
 	}}}, results)
 	return errors.Join(err, results[0])

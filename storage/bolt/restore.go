@@ -155,7 +155,6 @@ func savedAt(path string) (saved time.Time, err error) {
 // how often this backup was restored, so the store continues at a random place far ahead.
 func (s *Store) skipIDs(ctx context.Context) error {
 	return s.writer.do(ctx, &task{work: func(t *txn) error {
-		t.mail.changed = true
 		return t.mail.records.SetSequence(t.mail.records.Sequence() + 1<<47 + rand.Uint64N(1<<47))
 	}})
 }

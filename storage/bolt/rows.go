@@ -141,7 +141,6 @@ func (r *Rows) change(t *txn, c storage.RowChange) error {
 		return err
 	}
 	for _, row := range slices.Concat(c.Set, counters) {
-		t.mail.changed = true
 		if key := []byte(row.Key); row.Value == nil {
 			err = rows.Delete(key)
 		} else {

@@ -297,7 +297,6 @@ func (s *salvager) copyEntries(k kind, path bucketPath, t pages.Tree) error {
 			return nil
 		}
 		return s.add(len(e.Value), func(t *txn) error {
-			t.mail.changed = true
 			if err := path.create(t.tx); err != nil {
 				return err
 			}
@@ -336,7 +335,7 @@ func (s *salvager) flush() error {
 	t := &task{bytes: s.bytes, pages: s.pages + 1, work: func(t *txn) error {
 		for _, work := range pending {
 			if err := work(t); err != nil {
-				return fmt.Errorf("%v", err) // the writer keeps what a refused task has done
+				return withRollback(err)
 			}
 		}
 		return nil

@@ -253,7 +253,6 @@ func (l *recordLog) restore(key []byte, r record, copies []salvagedCopy, body, n
 	if l.records.Get(key) != nil {
 		return nil
 	}
-	l.changed = true
 	a := addition{body: body, note: note}
 	for _, c := range copies {
 		a.owners = append(a.owners, c.owner)

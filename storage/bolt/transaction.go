@@ -67,8 +67,12 @@ func (t *txn) recorded(b tree) tree {
 // policies returns the bucket of policies.
 func (t *txn) policies() tree { return t.recorded(policiesOf(t.tx)) }
 
-// changed reports whether there is something to commit.
-func (t *txn) changed() bool { return t.mail.changed || t.hooks.changed }
+// changed reports whether there is something to commit. bbolt makes a node of each page that a transaction writes to,
+// and of no other, so no task has to say that it has written.
+func (t *txn) changed() bool {
+	stats := t.tx.Stats()
+	return stats.GetNodeCount() > 0
+}
 
 // expire removes expired mail and deliveries until it has removed enough copies or
 // all. It returns how many copies it removed.

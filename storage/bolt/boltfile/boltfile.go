@@ -15,6 +15,7 @@
 //     the first or last elements of the branches. A deletion joins a page only with those beside it.
 //   - A page has as much overflow as its content needs, or one page more.
 //   - A transaction begins by reading the first two pages while it holds locks, and by calling Logger.Debugf.
+//   - TxStats.GetNodeCount is above zero once a transaction has written anything.
 //   - A failed commit calls Logger.Errorf with the error before it scans the file. Tx.Rollback does not scan it.
 package boltfile
 

@@ -1,0 +1,43 @@
+package bolt
+
+import (
+	"cmp"
+	"path/filepath"
+	"testing"
+
+	"github.com/holdmail/holdmail/storage"
+)
+
+func TestWhateverATaskWritesIsCommitted(t *testing.T) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	key := []byte("key")
+	for _, tt := range []struct {
+		name    string
+		work    func(*txn) error
+		commits int
+	}{
+		{"reading", func(t *txn) error { rowsOf(t.tx).Get(key); return nil }, 0},
+		{"deleting nothing", func(t *txn) error { return rowsOf(t.tx).Delete(key) }, 0},
+		{"putting", func(t *txn) error { return rowsOf(t.tx).Put(key, key) }, 1},
+		{"deleting", func(t *txn) error { return rowsOf(t.tx).Delete(key) }, 1},
+		{"a sequence", func(t *txn) error { return t.mail.records.SetSequence(9) }, 1},
+		{"a new bucket", func(t *txn) error { return bucketPath{key}.create(t.tx) }, 1},
+		{"deleting a bucket", func(t *txn) error { return t.tx.DeleteBucket(key) }, 1},
+	} {
+		before := transaction(t, s.db)
+		must(t, s.writer.do(t.Context(), &task{work: tt.work}))
+		if got := transaction(t, s.db) - before; got != tt.commits {
+			t.Errorf("%s: %d commits, want %d", tt.name, got, tt.commits)
+		}
+	}
+}
+
+func TestARefusalWithRollbackKeepsNothing(t *testing.T) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	err := s.writer.do(t.Context(), &task{work: func(t *txn) error {
+		return cmp.Or(rowsOf(t.tx).Put([]byte("key"), encodeRow([]byte("key"), []byte("value"))), withRollback(storage.ErrFull))
+	}})
+	if value, errGet := s.Rows().Get(t.Context(), "key"); err == nil || value != nil || errGet != nil {
+		t.Errorf("after %v the row is %q, %v; want an error and no row", err, value, errGet)
+	}
+}
