@@ -215,25 +215,31 @@ func (t *Transfer) change(ctx context.Context, from storage.Origin, fn func(all 
 	}})
 }
 
-// forgetCopied deletes the bucket copied when all mail in it has expired.
-func (s *Store) forgetCopied() error {
-	over := func(tx *bbolt.Tx) bool {
-		all := tx.Bucket(copiedBucket)
-		if all == nil {
-			return false
-		}
-		saved := all.Get(expiresKey) // a salvage may have lost it
-		expires, err := copiedValue(expiresKey, saved)
-		return saved == nil || err == nil && millis(expires) < s.age.Age()
-	}
+// forgetCopied deletes the bucket copied when all mail in it has expired. After a failure, the next call tries again.
+func (s *Store) forgetCopied(ctx context.Context) {
 	var forget bool
-	err := s.view(func(tx *bbolt.Tx) error { forget = over(tx); return nil })
-	if err != nil || !forget {
-		return err
+	err := s.view(func(tx *bbolt.Tx) error { forget = s.copiedHasExpired(tx); return nil })
+	if err == nil && forget {
+		err = s.writer.do(ctx, &task{work: func(t *txn) error {
+			if !s.copiedHasExpired(t.tx) { // more mail was copied meanwhile
+				return nil
+			}
+			return t.tx.DeleteBucket(copiedBucket)
+		}})
 	}
-	return s.writer.do(context.Background(), &task{work: func(t *txn) error {
-		return t.tx.DeleteBucket(copiedBucket)
-	}})
+	if err != nil && ctx.Err() == nil {
+		s.opts.Log.Warn("the list of copied mail could not be removed", "cause", err)
+	}
+}
+
+func (s *Store) copiedHasExpired(tx *bbolt.Tx) bool {
+	all := treeOf(tx, copiedBucket)
+	if !all.Exists() {
+		return false
+	}
+	saved := all.Get(expiresKey) // a salvage may have lost it
+	expires, err := copiedValue(expiresKey, saved)
+	return saved == nil || err == nil && millis(expires) < s.age.Age()
 }
 
 var errCopying = errors.New("mail is being copied here from another store")

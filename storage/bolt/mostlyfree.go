@@ -28,6 +28,7 @@ func (s *Store) KeepCompact(ctx context.Context) {
 
 func (s *Store) keepCompact(ctx context.Context, ticks <-chan time.Time) {
 	for free := freeChecks; ctx.Err() == nil; {
+		s.forgetCopied(ctx) // until then, no compaction is possible
 		switch mostly, err := s.isMostlyFree(ctx); {
 		case err != nil || !mostly:
 			free = 0

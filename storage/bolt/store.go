@@ -158,9 +158,7 @@ func (s *Store) start() error {
 		return errors.Join(err, space.Close())
 	}
 	s.closeOnce = sync.OnceValue(s.close)
-	if err := s.forgetCopied(); err != nil {
-		s.opts.Log.Warn("the list of copied mail could not be removed", "cause", err)
-	}
+	s.forgetCopied(context.Background())
 	if err := s.adoptPolicies(); err != nil {
 		s.opts.Log.Warn("older delivery policies count as used until a later start", "cause", err)
 	}
