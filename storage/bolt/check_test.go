@@ -48,10 +48,10 @@ func TestCheckFindsEachDamage(t *testing.T) {
 		}, "message "},
 		{"a missing record", func(tx *bbolt.Tx) error { return tx.Bucket(logBucket).Delete(sequenceKey(1)) }, "is missing"},
 		{"a missing entry", func(tx *bbolt.Tx) error {
-			return tx.Bucket(mailBucket).Delete(entryKey(ownerOf("ann"), sequenceKey(1)))
+			return tx.Bucket(mailIndexBucket).Delete(entryKey(ownerOf("ann"), sequenceKey(1)))
 		}, "copies"},
 		{"the totals of a mailbox", func(tx *bbolt.Tx) error {
-			return tx.Bucket(mailBucket).Put(mailLayout.ownerTotalsKey(ownerOf("ann")), encodeTotals(storage.Totals{Messages: 9}))
+			return tx.Bucket(mailIndexBucket).Put(mailLayout.ownerTotalsKey(ownerOf("ann")), encodeTotals(storage.Totals{Messages: 9}))
 		}, "its totals say"},
 		{"the totals", func(tx *bbolt.Tx) error {
 			return tx.Bucket(headBucket).Put(totalsKey, encodeTotals(storage.Totals{Messages: 9}))

@@ -117,7 +117,7 @@ func TestMailWithADamagedTimeIsDeliveredAndSalvaged(t *testing.T) {
 }
 
 func TestADamagedHookCanBeRegisteredAgain(t *testing.T) {
-	raw, _ := flip(t, newEveryKind(t, 2), kindOf(addressBucket), nil, 0)
+	raw, _ := flip(t, newEveryKind(t, 2), kindOf(registrationBucket), nil, 0)
 	s := mustOpenCopy(t, raw)
 	defer s.Close()
 	home := s.Hooks().Of(storage.Computer{1})

@@ -45,7 +45,7 @@ func (r *Restoration) compareMail(backup *Store, old, now *bbolt.Tx) error {
 		return nil // the backup is of another store
 	}
 	r.Known = true
-	mail, present := treeOf(old, mailBucket), treeOf(now, mailBucket)
+	mail, present := treeOf(old, mailIndexBucket), treeOf(now, mailIndexBucket)
 	log := backup.mailLog(old, backup.age.Age())
 	err := mail.ForEach(func(k, _ []byte) error {
 		if _, ok := mailLayout.totalsOwner(k); ok || present.Get(k) != nil {

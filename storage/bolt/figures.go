@@ -50,7 +50,7 @@ func (s *Store) countMailboxes(ctx context.Context) (n int, err error) {
 			break
 		}
 		err = s.view(func(tx *bbolt.Tx) (err error) {
-			mail, from := treeOf(tx, mailBucket), next
+			mail, from := treeOf(tx, mailIndexBucket), next
 			defer func() {
 				if p := recover(); p != nil { // the mailboxes on a damaged page are not counted
 					guard.Explain(p, &err)

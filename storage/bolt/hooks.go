@@ -38,7 +38,7 @@ func (h *Hooks) lacks(tx *bbolt.Tx) func(record []byte) bool {
 
 // has reports whether there is a delivery that does not belong to another home computer.
 func (h *Hooks) has(tx *bbolt.Tx, key []byte) bool {
-	record, lacks := treeOf(tx, hooksBucket).Get(key), h.lacks(tx)
+	record, lacks := treeOf(tx, hookLogBucket).Get(key), h.lacks(tx)
 	return record != nil && (lacks == nil || !lacks(record))
 }
 
@@ -216,7 +216,7 @@ func hookTotals(t storage.Totals) storage.HookTotals {
 }
 
 func (s *Store) recountHooks(tx *bbolt.Tx) (storage.Totals, error) {
-	if err := treeOf(tx, addressBucket).ForEach(checkRegistration); err != nil {
+	if err := treeOf(tx, registrationBucket).ForEach(checkRegistration); err != nil {
 		return storage.Totals{}, err
 	}
 	l := s.hookLog(tx, 0)

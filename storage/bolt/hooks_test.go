@@ -17,7 +17,7 @@ import (
 func TestStoreWithoutWebhooksHasNoPagesForThem(t *testing.T) {
 	s := mustOpen(t, newStoreFile(t, true), smallOptions())
 	err := s.db.View(func(tx *bbolt.Tx) error {
-		for _, name := range [][]byte{hooksBucket, addressBucket} {
+		for _, name := range [][]byte{hookLogBucket, registrationBucket} {
 			b := tx.Bucket(name).Stats()
 			if pages := b.BranchPageN + b.LeafPageN + b.BranchOverflowN + b.LeafOverflowN; pages != 0 || b.InlineBucketN != 1 {
 				t.Errorf("the bucket %q has %d pages", name, pages)
@@ -70,7 +70,7 @@ func TestRemovedDeliveriesFreeAllPages(t *testing.T) {
 		}
 	}
 	err := s.db.View(func(tx *bbolt.Tx) error {
-		if n := tx.Bucket(hooksBucket).Stats().KeyN; n != 0 {
+		if n := tx.Bucket(hookLogBucket).Stats().KeyN; n != 0 {
 			t.Errorf("%d keys are left", n)
 		}
 		return nil
@@ -163,14 +163,14 @@ func TestHooksAreReadOnlyAfterAFailedWrite(t *testing.T) {
 
 func TestRecountFindsDamagedDeliveries(t *testing.T) {
 	inTree := func(fn func(*bbolt.Bucket, ids.Delivery) error) func(*bbolt.Tx, ids.Delivery) error {
-		return func(tx *bbolt.Tx, id ids.Delivery) error { return fn(tx.Bucket(hooksBucket), id) }
+		return func(tx *bbolt.Tx, id ids.Delivery) error { return fn(tx.Bucket(hookLogBucket), id) }
 	}
 	for _, tt := range []struct {
 		name   string
 		damage func(*bbolt.Tx, ids.Delivery) error
 	}{
 		{"totals of the log are missing", func(tx *bbolt.Tx, _ ids.Delivery) error { return tx.Bucket(headBucket).Delete(hookTotalsKey) }},
-		{"a registered hook is invalid", func(tx *bbolt.Tx, _ ids.Delivery) error { return tx.Bucket(addressBucket).Put([]byte("x"), nil) }},
+		{"a registered hook is invalid", func(tx *bbolt.Tx, _ ids.Delivery) error { return tx.Bucket(registrationBucket).Put([]byte("x"), nil) }},
 		{"totals of a hook are missing", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error {
 			return b.Delete(hookLayout.ownerTotalsKey(ownerOf("hook")))
 		})},

@@ -18,8 +18,8 @@ type layout struct {
 }
 
 var (
-	mailLayout = layout{records: logBucket, index: mailBucket, stateKey: totalsKey}
-	hookLayout = layout{records: hooksBucket, stateKey: hookTotalsKey}
+	mailLayout = layout{records: logBucket, index: mailIndexBucket, stateKey: totalsKey}
+	hookLayout = layout{records: hookLogBucket, stateKey: hookTotalsKey}
 )
 
 func (l layout) indexed() bool { return l.index != nil }

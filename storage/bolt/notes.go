@@ -18,7 +18,7 @@ import (
 // writes to that bucket, and Notes reads only the noted envelopes. A value never changes its length, so
 // replacing a note needs no space.
 
-func notesOf(tx *bbolt.Tx) tree { return treeOf(tx, deliveryBucket).Bucket(noteBucket) }
+func notesOf(tx *bbolt.Tx) tree { return treeOf(tx, extrasBucket).Bucket(noteBucket) }
 
 // noteRoom returns how many bytes are reserved for a new note.
 func noteRoom(note []byte) int {

@@ -21,7 +21,7 @@ const (
 	maxOwnersPerSource = maxOwners / 8
 )
 
-// personOf returns the owner that the registry has for the owner of a mailbox. It is another one if
+// personOf returns the owner that knownOwners has for the owner of a mailbox. It is another one if
 // the mailbox is one of several that a person has: see storage.Envelope.
 func personOf(recipient string, o owner) owner {
 	if i := strings.LastIndexByte(recipient, ' '); i >= 0 {
@@ -30,10 +30,10 @@ func personOf(recipient string, o owner) owner {
 	return o
 }
 
-// registry remembers in one transaction which owners remove mail. They are known after a day,
+// knownOwners remembers in one transaction which owners remove mail. They are known after a day,
 // and a part of the store is reserved for their mail. A damaged entry counts as missing, so that
 // removing always works.
-type registry struct {
+type knownOwners struct {
 	owners tree
 	age    time.Duration  // the store's age
 	full   map[share]bool // sources for which clean found no space; nil in read transactions
@@ -54,7 +54,7 @@ func (o ownerRecord) encode(key []byte) []byte {
 }
 
 // decode decodes an owner's record; ok is false if it is missing, damaged or too old.
-func (r registry) decode(key, b []byte) (o ownerRecord, ok bool) {
+func (r knownOwners) decode(key, b []byte) (o ownerRecord, ok bool) {
 	if b == nil || checkOwner(key, b) != nil {
 		return ownerRecord{}, false
 	}
@@ -68,21 +68,21 @@ func checkOwner(key, b []byte) error {
 }
 
 // knows reports whether an owner is known.
-func (r registry) knows(o owner) bool {
+func (r knownOwners) knows(o owner) bool {
 	found, ok := r.decode(o[:], r.owners.Get(o[:]))
 	return ok && r.age-found.first >= knownAfter
 }
 
 // has reports whether an owner has removed mail and is not forgotten.
-func (r registry) has(o owner) bool {
+func (r knownOwners) has(o owner) bool {
 	_, ok := r.decode(o[:], r.owners.Get(o[:]))
 	return ok
 }
 
 // removed records that an owner has removed mail of a source. It writes nothing if it has
-// recorded that recently, or if the registry is full. It reads a full registry only once, because a
+// recorded that recently, or if the bucket is full. It reads a full bucket only once, because a
 // commit may remove thousands of messages.
-func (r registry) removed(o owner, from share) error {
+func (r knownOwners) removed(o owner, from share) error {
 	found, ok := r.decode(o[:], r.owners.Get(o[:]))
 	if ok && r.age-found.last < refreshAfter || !ok && r.full[from] {
 		return nil
@@ -98,9 +98,9 @@ func (r registry) removed(o owner, from share) error {
 	return r.owners.Put(o[:], found.encode(o[:]))
 }
 
-// clean deletes the entries that are too old. It reports whether the registry has no space for
+// clean deletes the entries that are too old. It reports whether the bucket has no space for
 // another owner with mail of this source.
-func (r registry) clean(from share) (full bool, err error) {
+func (r knownOwners) clean(from share) (full bool, err error) {
 	var old [][]byte
 	all, same := 0, 0
 	err = r.owners.ForEach(func(k, v []byte) error {
@@ -123,7 +123,7 @@ func (r registry) clean(from share) (full bool, err error) {
 }
 
 // count returns how many owners are known.
-func (r registry) count() (known int, err error) {
+func (r knownOwners) count() (known int, err error) {
 	err = r.owners.ForEach(func(k, v []byte) error {
 		if o, ok := r.decode(k, v); ok && r.age-o.first >= knownAfter {
 			known++

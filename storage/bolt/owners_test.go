@@ -15,7 +15,7 @@ func TestACommitReadsAFullRegistryOnce(t *testing.T) {
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
 	ann := ownerOf("ann")
 	err := s.db.Update(func(tx *bbolt.Tx) error {
-		r := registry{treeOf(tx, ownerBucket), time.Hour, map[share]bool{}}
+		r := knownOwners{treeOf(tx, ownerBucket), time.Hour, map[share]bool{}}
 		var other owner
 		for i := range uint32(maxOwners) {
 			binary.BigEndian.PutUint32(other[:], i)

@@ -68,7 +68,7 @@ func (p policyEntry) record() storage.PolicyRecord {
 	return r
 }
 
-func policiesOf(tx *bbolt.Tx) tree { return treeOf(tx, deliveryBucket).Bucket(policyBucket) }
+func policiesOf(tx *bbolt.Tx) tree { return treeOf(tx, extrasBucket).Bucket(policyBucket) }
 
 // policyKey returns the key of a scope. It begins with the persona, so that all owners of a persona
 // are together.

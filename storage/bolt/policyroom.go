@@ -32,7 +32,7 @@ func (r policyRoom) make(tx *bbolt.Tx, key []byte, next policyEntry) (remove [][
 	if err != nil {
 		return nil, err
 	}
-	known := registry{owners: treeOf(tx, ownerBucket), age: next.used}
+	known := knownOwners{owners: treeOf(tx, ownerBucket), age: next.used}
 	remove, err = policyroom.Make(others, r.record(key, next), policyroom.Owners[[]byte]{
 		InUse:  known.knows(policyOwner(key)),
 		Listed: r.listed,

@@ -76,7 +76,7 @@ func (t *Transfer) Registrations(context.Context) (all []storage.Registration, e
 // registered returns the registered hooks, without those that are damaged. Their home computers register them again.
 func registered(tx *bbolt.Tx) (all []storage.Registration, err error) {
 	first := firstComputer(tx)
-	err = treeOf(tx, addressBucket).ForEach(func(k, v []byte) error {
+	err = treeOf(tx, registrationBucket).ForEach(func(k, v []byte) error {
 		if checkRegistration(k, v) != nil {
 			return nil
 		}
@@ -147,13 +147,13 @@ func (t *txn) putRegistered(before []storage.Registration, after map[storage.Hoo
 		of, ok := after[r.Hook]
 		same = same && ok && of == r.Computer
 	}
-	if same && treeOf(t.tx, addressBucket).ForEach(checkRegistration) == nil {
+	if same && treeOf(t.tx, registrationBucket).ForEach(checkRegistration) == nil {
 		return nil
 	}
-	if err := t.tx.DeleteBucket(addressBucket); err != nil {
+	if err := t.tx.DeleteBucket(registrationBucket); err != nil {
 		return err
 	}
-	b, err := t.tx.CreateBucket(addressBucket)
+	b, err := t.tx.CreateBucket(registrationBucket)
 	if err != nil {
 		return err
 	}

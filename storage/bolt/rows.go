@@ -23,7 +23,7 @@ type Rows struct{ store *Store }
 // Rows returns the store's rows.
 func (s *Store) Rows() *Rows { return &Rows{s} }
 
-func rowsOf(tx *bbolt.Tx) tree { return treeOf(tx, deliveryBucket).Bucket(rowBucket) }
+func rowsOf(tx *bbolt.Tx) tree { return treeOf(tx, extrasBucket).Bucket(rowBucket) }
 
 func encodeRow(key, value []byte) []byte {
 	b := make([]byte, 0, 4+len(value))

@@ -36,7 +36,7 @@ func (s *salvager) mailLog(head pages.Tree, o Options) *salvagedLog {
 	notes, _ := s.open(kindOf(noteBucket))
 	return &salvagedLog{
 		salvager: s, layout: mailLayout, keyBytes: 8,
-		index: s.bucket(s.root, mailBucket), notes: notes,
+		index: s.bucket(s.root, mailIndexBucket), notes: notes,
 		oldTTL: s.oldTTL(head, totalsKey, o.MessageTTL),
 	}
 }

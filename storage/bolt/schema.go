@@ -16,7 +16,7 @@ import (
 //	holdmail                        small values about the whole store
 //	  schema, secret, totals, hook totals, computers, clock, closed, policies since, checksum
 //	owners
-//	  <owner>                -> when the owner removed mail: see registry
+//	  <owner>                -> when the owner removed mail: see knownOwners
 //	log                             mail: see layout
 //	  <sequence>             -> record: an envelope; a small body is inside it
 //	  <sequence> 'b'         -> bucket: the pieces of a large or shared body, and its owners
@@ -61,19 +61,19 @@ import (
 const schemaVersion = 8
 
 var (
-	headBucket      = []byte("holdmail")
-	logBucket       = []byte("log")
-	mailBucket      = []byte("mail")
-	hooksBucket     = []byte("hooks")
-	addressBucket   = []byte("addresses")
-	ownerBucket     = []byte("owners")
-	challengeBucket = []byte("challenges")
-	shareBucket     = []byte("shares")
-	copiedBucket    = []byte("copied")
-	deliveryBucket  = []byte("delivery")
-	noteBucket      = []byte("notes")    // in deliveryBucket
-	policyBucket    = []byte("policies") // in deliveryBucket
-	rowBucket       = []byte("rows")     // in deliveryBucket
+	headBucket         = []byte("holdmail")
+	logBucket          = []byte("log")
+	mailIndexBucket    = []byte("mail")
+	hookLogBucket      = []byte("hooks")
+	registrationBucket = []byte("addresses")
+	ownerBucket        = []byte("owners")
+	challengeBucket    = []byte("challenges")
+	shareBucket        = []byte("shares")
+	copiedBucket       = []byte("copied")
+	extrasBucket       = []byte("delivery")
+	noteBucket         = []byte("notes")    // in extrasBucket
+	policyBucket       = []byte("policies") // in extrasBucket
+	rowBucket          = []byte("rows")     // in extrasBucket
 
 	schemaKey     = []byte("schema")      // schemaVersion, in decimal
 	secretKey     = []byte("secret")      // 32 random bytes that hide sequence numbers in ids
@@ -93,13 +93,13 @@ func kinds() []kind {
 	return []kind{
 		{path: bucketPath{headBucket}, since: 1, name: "values about the store", role: aboutStore, checkAll: (*checker).head, unrecorded: true},
 		{path: bucketPath{logBucket}, since: 1, name: "messages", role: inLog, checkAll: (*checker).mail},
-		{path: bucketPath{mailBucket}, since: 1, name: "mailboxes", role: inLog, checkAll: (*checker).index},
-		{path: bucketPath{hooksBucket}, since: 2, name: "webhook deliveries", role: inLog, checkAll: (*checker).deliveries},
-		{path: bucketPath{addressBucket}, since: 2, name: "registered webhooks", check: checkRegistration, unrecorded: true},
+		{path: bucketPath{mailIndexBucket}, since: 1, name: "mailboxes", role: inLog, checkAll: (*checker).index},
+		{path: bucketPath{hookLogBucket}, since: 2, name: "webhook deliveries", role: inLog, checkAll: (*checker).deliveries},
+		{path: bucketPath{registrationBucket}, since: 2, name: "registered webhooks", check: checkRegistration, unrecorded: true},
 		{path: bucketPath{ownerBucket}, since: 3, name: "owners who remove mail", check: checkOwner},
-		{path: bucketPath{deliveryBucket, noteBucket}, since: 4, name: "notes on mail to send on", role: inLog, check: checkNote},
-		{path: bucketPath{deliveryBucket, policyBucket}, since: 4, name: "delivery policies", check: checkPolicy},
-		{path: bucketPath{deliveryBucket, rowBucket}, since: 6, name: "rows", check: checkRow, parts: table.Kinds()},
+		{path: bucketPath{extrasBucket, noteBucket}, since: 4, name: "notes on mail to send on", role: inLog, check: checkNote},
+		{path: bucketPath{extrasBucket, policyBucket}, since: 4, name: "delivery policies", check: checkPolicy},
+		{path: bucketPath{extrasBucket, rowBucket}, since: 6, name: "rows", check: checkRow, parts: table.Kinds()},
 		{path: bucketPath{copiedBucket}, since: 4, name: "marks on copied mail", role: duringTransfer, check: checkCopied},
 		{path: bucketPath{shareBucket}, since: 3, name: "totals of shares", role: whileClosed, check: checkShare},
 		{path: bucketPath{challengeBucket}, since: 1, name: "challenges", role: whileClosed, checkAll: (*checker).challenges},

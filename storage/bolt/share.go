@@ -162,7 +162,7 @@ func loadShares(tx *bbolt.Tx) (*shareTotals, error) {
 func countShares(tx *bbolt.Tx) (t *shareTotals, err error) {
 	defer guard.Recover(&err)
 	t = &shareTotals{}
-	return t, treeOf(tx, mailBucket).ForEach(func(k, v []byte) error {
+	return t, treeOf(tx, mailIndexBucket).ForEach(func(k, v []byte) error {
 		if _, ok := mailLayout.totalsOwner(k); ok {
 			return nil
 		}
@@ -177,7 +177,7 @@ type shareLedger struct {
 	shareTotals
 	counted mailboxShares
 	limits  storage.Shares
-	known   registry
+	known   knownOwners
 }
 
 // count adds a copy to the totals of its share, or removes it.

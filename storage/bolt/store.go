@@ -179,7 +179,7 @@ func (s *Store) load() error {
 			return err
 		}
 		s.oldMessageTTL, s.oldHookTTL = mail.oldTTL, hooks.oldTTL
-		s.deliveries.Begin(tx.Bucket(hooksBucket).Sequence())
+		s.deliveries.Begin(tx.Bucket(hookLogBucket).Sequence())
 		challenges = tx.Bucket(challengeBucket) != nil
 		shares, err := loadShares(tx)
 		if err != nil { // the rest of the mail is worth more than exact shares

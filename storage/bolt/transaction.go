@@ -43,7 +43,7 @@ func newTxn(tx *bbolt.Tx, s *Store, adds bool) (*txn, error) {
 
 // loadShares prepares what the shares need. The store gets the new totals when t is committed.
 func (t *txn) loadShares(s *Store, age time.Duration) {
-	ledger := &shareLedger{*s.shares.Load(), s.counted, s.opts.Shares, registry{t.recorded(treeOf(t.tx, ownerBucket)), age, map[share]bool{}}}
+	ledger := &shareLedger{*s.shares.Load(), s.counted, s.opts.Shares, knownOwners{t.recorded(treeOf(t.tx, ownerBucket)), age, map[share]bool{}}}
 	if ledger.counted == nil {
 		ledger.counted = mailboxShares{}
 	}

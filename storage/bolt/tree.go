@@ -24,11 +24,11 @@ func treeOf(tx *bbolt.Tx, name []byte) tree {
 func canHave(bucket, key []byte) bool {
 	const sequence, id = 8, len(ids.Delivery{})
 	switch n := len(key); {
-	case bytes.Equal(bucket, mailBucket):
+	case bytes.Equal(bucket, mailIndexBucket):
 		return n == len(owner{})+sequence
 	case bytes.Equal(bucket, logBucket):
 		return n == sequence || n == sequence+1 || n == 1+8+sequence
-	case bytes.Equal(bucket, hooksBucket):
+	case bytes.Equal(bucket, hookLogBucket):
 		return n == id || n == id+1 || n == 1+len(owner{}) || n == 1+8+id
 	}
 	return true

@@ -62,7 +62,7 @@ func (m *Mailbox) Usage(context.Context) (u storage.Usage, err error) {
 				u.LargestSource = t
 			}
 		}
-		u.KnownOwners, err = registry{owners: treeOf(tx, ownerBucket), age: m.store.age.Age()}.count()
+		u.KnownOwners, err = knownOwners{owners: treeOf(tx, ownerBucket), age: m.store.age.Age()}.count()
 		return err
 	})
 	return u, err
