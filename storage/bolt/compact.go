@@ -4,9 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
+	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
+	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
@@ -69,4 +77,221 @@ func (c *compaction) checkRoom() error {
 		err = fmt.Errorf("it needs %d MiB of the disk, and may use %d: %w", need>>20, max(0, left)>>20, storage.ErrDiskFull)
 	}
 	return err
+}
+
+// compaction replaces the file of an open store.
+type compaction struct {
+	copier
+	store    *Store
+	old      *os.File // that is replaced
+	path     string   // of the old file, without symbolic links
+	errors   *guard.CommitAborter
+	name     string // of the new file, until it takes the place of the old one
+	replaced bool
+	paused   time.Duration
+}
+
+const (
+	// lastKeys and lastBytes are how much the last step copies at most.
+	lastKeys, lastBytes = 512, 256 << 10
+
+	// depositSpace is how much of the disk a compaction leaves free besides Options.DiskFloor, so that
+	// no deposit fails because of it.
+	depositSpace = 2 * diskspace.MaxGrowth
+
+	// A compaction gives up after so many passes over the store, or so many rounds after a pass.
+	maxPasses, maxRounds = 3, 100
+)
+
+var errBusy = errors.New("mail arrives too fast: it is tried again later")
+
+// create creates the new file beside the old one, with the same owner and permissions.
+func (c *compaction) create() (err error) {
+	f, err := os.CreateTemp(filepath.Dir(c.path), filepath.Base(c.path)+temporary)
+	if err != nil {
+		return err
+	}
+	c.name = f.Name()
+	if err = errors.Join(likeFile(f, c.old), f.Close()); err == nil {
+		o := boltOptions()
+		o.OpenFile, o.Logger = c.store.opts.openFile, c.errors
+		c.to, err = bbolt.Open(c.name, 0o600, o)
+	}
+	if err != nil {
+		return errors.Join(err, c.discard())
+	}
+	c.to.AllocSize = stepBytes
+	return nil
+}
+
+// discard removes the new file, unless it has taken the place of the old one.
+func (c *compaction) discard() (err error) {
+	if c.replaced {
+		return nil
+	}
+	if c.to != nil {
+		err = c.to.Close()
+	}
+	return errors.Join(err, os.Remove(c.name))
+}
+
+// run copies everything in steps, and then what has changed meanwhile.
+func (c *compaction) run(ctx context.Context) error {
+	if err := c.createTrees(); err != nil {
+		return err
+	}
+	defer c.record(context.WithoutCancel(ctx), nil) // fails if the store is closed, and records nothing then
+	for range maxPasses {
+		if err := c.record(ctx, changes.New()); err != nil {
+			return err
+		}
+		if err := c.pass(ctx); err != nil {
+			return err
+		}
+		if err := c.catchUp(ctx); !errors.Is(err, errBusy) {
+			return err
+		}
+	}
+	return errBusy
+}
+
+// record makes the writer record in keys what it changes from now on, or stop recording if keys is nil.
+func (c *compaction) record(ctx context.Context, keys *changes.Set) error {
+	return c.store.betweenCommits(ctx, func() error {
+		c.store.writer.changes = keys
+		return nil
+	})
+}
+
+// catchUp copies what has changed since record, and then what has changed during that, until so little is left
+// that the writer can wait for it. It returns errBusy if that does not happen.
+func (c *compaction) catchUp(ctx context.Context) error {
+	for round := range maxRounds {
+		if err := c.allocate(); err != nil {
+			return err
+		}
+		var changed *changes.Set
+		err := c.store.betweenCommits(ctx, func() error {
+			changed, c.store.writer.changes = c.store.writer.changes, changes.New()
+			// Only a busy store needs a long last step, and there a commit takes long, too.
+			return c.finish(changed, min(lastKeys, lastKeys/16*(round+1)))
+		})
+		if !errors.Is(err, errBusy) || changed.Lost() {
+			return err
+		}
+		if err := c.copyChanges(ctx, changed.Sorted()); err != nil {
+			return err
+		}
+	}
+	return errBusy
+}
+
+// allocate gives the new file the free space that a store needs (see package diskspace), and the space for the last step.
+func (c *compaction) allocate() error {
+	space, err := diskspace.New(c.name, c.space.Floor+depositSpace)
+	if err != nil {
+		return err
+	}
+	return errors.Join(space.Measure(c.to), space.FillHoles(), space.Grow(2*lastKeys*pageBytes), space.File().Sync(), space.Close())
+}
+
+// copyChanges copies keys in steps.
+func (c *compaction) copyChanges(ctx context.Context, keys []changes.Key) error {
+	for len(keys) > 0 {
+		err := c.from(func(from *bbolt.Tx) error {
+			_, err := c.step(ctx, func(to *bbolt.Tx) (more bool, err error) {
+				keys, err = c.copyKeys(to, from, keys)
+				return false, err
+			})
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// finish copies the last changes and replaces the file. It runs between two commits. If there are more than limit
+// keys to copy, it returns errBusy at once.
+func (c *compaction) finish(changed *changes.Set, limit int) error {
+	start := time.Now()
+	if changed.Lost() || changed.Len() > limit {
+		return errBusy
+	}
+	if err := c.copyLast(changed.Sorted()); err != nil {
+		return err
+	}
+	err := c.replace()
+	c.paused = time.Since(start)
+	return err
+}
+
+// copyLast copies keys, and the small buckets that are not recorded, in one commit.
+func (c *compaction) copyLast(keys []changes.Key) error {
+	to, err := c.to.Begin(true)
+	if err != nil {
+		return err
+	}
+	defer to.Rollback() // fails after the commit
+	c.left = lastBytes
+	err = boltfile.View(c.store.db, func(from *bbolt.Tx) error {
+		if isCopying(from) {
+			return errCopying
+		}
+		if keys, err = c.copyKeys(to, from, keys); len(keys) > 0 && err == nil {
+			return errBusy
+		}
+		return errors.Join(err, c.copySmall(to, from))
+	})
+	if err != nil {
+		return err
+	}
+	return c.commit(to)
+}
+
+// copySmall copies the buckets whose changes are not recorded, and how far each sequence is.
+func (c *compaction) copySmall(to, from *bbolt.Tx) error {
+	for _, p := range c.trees {
+		if err := p.find(to).SetSequence(p.find(from).Sequence()); err != nil {
+			return err
+		}
+	}
+	for _, k := range kinds() {
+		if !k.unrecorded {
+			continue
+		}
+		more, err := c.copyTree(k.path.find(to), k.path.find(from))
+		if err != nil {
+			return err
+		}
+		if more != nil {
+			return errBusy
+		}
+	}
+	return to.Bucket(headBucket).Delete(closedKey) // it is about the other file
+}
+
+// replace puts the new file in the place of the old one, on the disk and then in the store.
+func (c *compaction) replace() error {
+	if err := isFileAt(c.old, c.path); err != nil {
+		return err
+	}
+	if compacted := c.store.opts.compacted; compacted != nil {
+		compacted(c.store.db, c.to)
+	}
+	if err := os.Rename(c.name, c.path); err != nil {
+		return err
+	}
+	c.replaced = true
+	c.errors.Enable()
+	errSync := durable.SyncNames(filepath.Dir(c.path))
+	err := c.store.replaceFile(func() (*bbolt.DB, error) { return c.to, nil })
+	if err != nil {
+		err = errors.Join(err, c.to.Close())
+	}
+	if err = errors.Join(errSync, err); err != nil { // after a power cut, either file may be at the path
+		return c.store.writer.setBroken(err)
+	}
+	return nil
 }

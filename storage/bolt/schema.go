@@ -39,7 +39,7 @@ import (
 //	  rows
 //	    <key>                -> a checksum and a value: see rows.go
 //	challenges                      only while the store is closed
-//	copied                          only after mail was copied from another store: see copied.go
+//	copied                          only after mail was copied from another store: see transfer_in.go
 //	  expires                -> the store's age at which the last of that mail expires
 //	  <origin>               -> bucket: <position there> -> <sequence>, and removing if that has begun there
 //	shares                          valid only while the store is closed
