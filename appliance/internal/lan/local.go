@@ -1,0 +1,64 @@
+package lan
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// maxSearch is how long the search for a .local name may take.
+const maxSearch = 3 * time.Second
+
+// source returns the addresses of a name. It returns soon after ctx has ended.
+type source func(ctx context.Context, host string) ([]netip.Addr, error)
+
+// findLocal asks all sources at once, since each may take seconds to say that it does not know a name. It returns
+// what it has when one has named an IPv4 address, when all have answered, or after the timeout.
+func findLocal(ctx context.Context, host string, timeout time.Duration, sources ...source) (all []netip.Addr, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	answers := make(chan []netip.Addr, len(sources))
+	for _, ask := range sources {
+		go func() {
+			addresses, _ := ask(ctx, host) // as a rule, only one source knows the name
+			answers <- addresses
+		}()
+	}
+	for range sources {
+		if all = append(all, <-answers...); slices.ContainsFunc(all, netip.Addr.Is4) {
+			break
+		}
+	}
+	if len(all) == 0 {
+		return nil, &net.DNSError{Name: host, Err: "no computer on this network answers to this name; is it on, and in the same network?", IsNotFound: true}
+	}
+	return all, nil
+}
+
+// fromResolver asks /etc/hosts and the name servers.
+func fromResolver(ctx context.Context, host string) ([]netip.Addr, error) {
+	addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	for i, a := range addresses {
+		addresses[i] = a.Unmap()
+	}
+	return addresses, err
+}
+
+// fromSystem asks the C library, which may ask Avahi or systemd-resolved. Those also work behind a firewall that drops
+// the answers to fromNeighbours.
+func fromSystem(ctx context.Context, host string) (addresses []netip.Addr, err error) {
+	cmd := exec.CommandContext(ctx, "getent", "ahosts", host)
+	cmd.WaitDelay = 100 * time.Millisecond
+	out, err := cmd.Output()
+	for line := range strings.Lines(string(out)) {
+		first, _, _ := strings.Cut(line, " ")
+		if a, err := netip.ParseAddr(first); err == nil && !slices.Contains(addresses, a.Unmap()) {
+			addresses = append(addresses, a.Unmap())
+		}
+	}
+	return addresses, err
+}
