@@ -19,7 +19,7 @@ const module = "github.com/holdmail/holdmail"
 // lower layers.
 func layers() [][]string {
 	return [][]string{
-		{"ratelimit/quota", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookheader"},
+		{"ratelimit/quota", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "cmd/holdmail/e2e/internal/poll"},
 		{
 			"appliance/client/idle", "appliance/did", "appliance/onion", "appliance/torrc",
 			"appliance/webhook", "appliance/webhook/seal", "appliance/webhook/pull/target",
@@ -27,12 +27,15 @@ func layers() [][]string {
 			"ratelimit", "ratelimit/membudget",
 			"storage", "storage/clock", "storage/ids", "systemd",
 			"appliance/backups", "appliance/status", "appliance/unixsocket",
+			"cmd/holdmail/e2e/internal/faultdisk", "cmd/holdmail/e2e/internal/tornet",
 		},
-		{"storage/bolt/pages", "storage/table", "appliance/operator", "appliance/request", "appliance/owners", "appliance/policy", "appliance/notify", "appliance/notify/subscription"},
+		{"appliance/webhook/pull/internal/signature", "storage/bolt/pages", "storage/table", "appliance/operator", "appliance/request", "appliance/owners", "appliance/policy", "appliance/notify", "appliance/notify/subscription"},
+		{"storage/bolt/internal/changes", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "storage/bolt/internal/pagecache"},
+		{"storage/bolt/boltfile"},
 		{
 			"appliance/api", "appliance/openpayload", "appliance/control", "appliance/egress", "appliance/mailbox", "appliance/ingress/connlimit",
 			"appliance/client/identity", "appliance/policy/simple", "appliance/torhost",
-			"appliance/webhook/queue", "appliance/webhook/pairing", "appliance/webhook/pull/journal",
+			"appliance/internal/turnedaway", "appliance/webhook/queue", "appliance/webhook/pairing", "appliance/webhook/pull/journal",
 			"storage/age", "storage/challenge", "storage/migration", "storage/policyroom", "storage/redis/redistest", "storage/storagetest",
 		},
 		{
@@ -42,7 +45,7 @@ func layers() [][]string {
 		},
 		{"appliance/auth", "appliance/config", "appliance/openpayload/directory", "appliance/doctor", "appliance/client/pickup", "appliance/services", "appliance/webhook/pull/program"},
 		{"appliance/api/didcomm", "appliance/dispatch", "appliance/metrics", "appliance/page", "appliance/openpayload/proof"},
-		{"appliance/openpayload/relay"},
+		{"appliance/openpayload/relay", "appliance/internal/engine", "appliance/internal/certificates"},
 		{"appliance/api/payloads"},
 		{"appliance"},
 		{"cmd/holdmail", "cmd/holdmail/e2e"},
@@ -64,15 +67,16 @@ func importers() map[string][]string {
 		"github.com/go-json-experiment/json":        {"appliance/client", "appliance/mailbox", "appliance/api", "appliance/api/didcomm", "appliance/api/hooks", "appliance/dispatch", "appliance/webhook", "appliance/policy", "appliance/openpayload", "appliance/openpayload/directory", "appliance/api/payloads", "storage/redis"},
 		"github.com/gomodule/redigo":                {"storage/redis", "storage/redis/redistest"},
 		"github.com/google/uuid":                    {},
+		"github.com/hanwen/go-fuse/v2":              {"cmd/holdmail/e2e/internal/faultdisk"},
 		"github.com/hashicorp/golang-lru/v2":        {"appliance/resolve", "appliance/admission", "appliance/mailbox", "appliance/dispatch"},
 		"github.com/julienschmidt/httprouter":       {"appliance/api/router.go"},
 		"github.com/mr-tron/base58":                 {"appliance/did"},
 		"github.com/piglig/go-qr":                   {"cmd/holdmail", "appliance/page"},
 		"github.com/pires/go-proxyproto":            {"appliance/ingress/proxyproto.go"},
 		"github.com/rs/cors":                        {"appliance/api/cors.go"},
-		"go.etcd.io/bbolt":                          {"storage/bolt", "appliance/webhook/pull/journal"},
+		"go.etcd.io/bbolt":                          {"storage/bolt", "storage/bolt/boltfile", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "appliance/webhook/pull/journal"},
 		"golang.org/x/crypto":                       {"appliance/ingress/certificate", "appliance/policy"},
-		"golang.org/x/net":                          {"appliance/egress", "appliance/operator"},
+		"golang.org/x/net":                          {"appliance/egress", "appliance/internal/lan", "appliance/operator"},
 		"golang.org/x/sync":                         {},
 		"golang.org/x/sys":                          {},
 		"golang.org/x/time":                         {"ratelimit", "appliance/resolve"},
@@ -150,7 +154,7 @@ func TestArchitectureNamesEveryPackage(t *testing.T) {
 	}
 	for _, packages := range layers() {
 		for _, p := range packages {
-			if !regexp.MustCompile(`(?m)^(.*  )?(` + p + `|` + path.Base(p) + `)/ `).Match(text) {
+			if !regexp.MustCompile(`(?m)^(.*  )?(internal/)?(` + p + `|` + path.Base(p) + `)/ `).Match(text) {
 				t.Errorf("docs/architecture.md does not name %s", p)
 			}
 		}
