@@ -14,16 +14,21 @@ var ErrEnded = errors.New("holdmail pull has ended")
 // change is called on the goroutine of Run. Again returns once the changes are saved, or
 // journal.ErrNotFound if the log lacks one of the deliveries.
 func (p *Pull) Again(ctx context.Context, numbers []uint64, change func(*journal.Entry)) error {
-	saved := make(chan error, 1)
+	return p.ask(ctx, func(saved chan<- error) { p.again(numbers, change, saved) })
+}
+
+// ask calls begin on the goroutine of Run, and waits for the result of what that begins.
+func (p *Pull) ask(ctx context.Context, begin func(result chan<- error)) error {
+	result := make(chan error, 1)
 	select {
-	case p.done <- func() { p.again(numbers, change, saved) }:
+	case p.done <- func() { begin(result) }:
 	case <-p.ended:
 		return ErrEnded
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	select {
-	case err := <-saved:
+	case err := <-result:
 		return err
 	case <-p.ended:
 		return ErrEnded
@@ -33,6 +38,7 @@ func (p *Pull) Again(ctx context.Context, numbers []uint64, change func(*journal
 }
 
 func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<- error) {
+	p.reloadHooks() // the owner may just have corrected them
 	jobs := make([]*job, len(numbers))
 	for i, number := range numbers {
 		e, err := p.Journal.Find(number)

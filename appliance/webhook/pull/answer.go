@@ -18,11 +18,25 @@ func (p *Pull) stateAfter(r result) journal.State {
 		return journal.SetAside
 	case r.err != nil || p.Retries(r.answer.Status):
 		return journal.Waiting
+	case isRedirect(r.answer.Status):
+		return journal.SetAside // at once, since the program may have done its work
 	case r.answer.Status >= 400:
 		return journal.Refused
 	default:
 		return journal.Accepted
 	}
+}
+
+// isRedirect reports whether a status says that the request belongs elsewhere. A 303 says that it was handled.
+func isRedirect(status int) bool {
+	return status/100 == 3 && status != http.StatusSeeOther && status != http.StatusNotModified
+}
+
+func redirectText(answer webhook.Response) string {
+	for _, location := range (webhook.Request{Headers: answer.Headers}).Values("Location") {
+		return "the program redirects to " + location
+	}
+	return "the program redirects without a Location"
 }
 
 // isNotNow reports whether a later try can have another answer. A program that restarts, or whose

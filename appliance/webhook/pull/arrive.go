@@ -92,10 +92,18 @@ func (p *Pull) take(s *sealed, hook Hook, path string, request webhook.Request) 
 		p.refusePath(j, hook, s.Live, err)
 		return taken
 	}
-	id := identify(hook, j.path, request, s.received())
-	if !id.isForged() {
-		j.entry.Digests = id.digests[:min(len(id.digests), journal.MaxDigests)]
+	id := identify(hook, j.path, request)
+	if hook.Verify != "" {
+		unchecked := id
+		if id, err = hook.verify(p.base, request, path, s.received()); err != nil {
+			p.refuseSignature(j, hook, s.Live, err)
+			return taken
+		}
+		if j.entry.Verified = hook.Verify; unchecked.proven {
+			id.former = unchecked.digests
+		}
 	}
+	j.entry.Digests = id.digests
 	for _, to := range hook.targets() {
 		t, err := p.target(to, id)
 		if err != nil {
@@ -122,9 +130,14 @@ func (p *Pull) refusePath(j *job, hook Hook, live bool, cause error) {
 	for _, to := range hook.targets() {
 		j.entry.Targets = append(j.entry.Targets, journal.Target{To: to, State: journal.Refused, Status: http.StatusNotFound, Error: cause.Error()})
 	}
+	p.settleAtOnce(j, live, http.StatusNotFound)
+}
+
+// settleAtOnce saves a new delivery that goes to no target. A sender that waits gets the status.
+func (p *Pull) settleAtOnce(j *job, live bool, status int) {
 	var answer *webhook.Response
 	if live {
-		answer = &webhook.Response{Status: http.StatusNotFound}
+		answer = &webhook.Response{Status: status}
 	}
 	p.addJob(j)
 	p.save(j, func() {
@@ -134,22 +147,14 @@ func (p *Pull) refusePath(j *job, hook Hook, live bool, cause error) {
 }
 
 // target returns the state in which a new delivery begins at a target.
-func (p *Pull) target(to string, id identity) (t journal.Target, err error) {
-	if id.isForged() {
-		return journal.Target{To: to, State: journal.SetAside, Error: "it has more headers with an id or a time than a sender sends"}, nil
-	}
-	t = journal.Target{To: to, State: journal.Waiting}
-	if had, err := p.had(id.other, to); err != nil || had {
-		t.State = journal.Repeat
-		return t, err
-	}
-	for _, digest := range id.digests {
-		had, err := p.had(digest, to)
-		switch {
+func (p *Pull) target(to string, id identity) (journal.Target, error) {
+	t := journal.Target{To: to, State: journal.Waiting, Known: id.once}
+	for _, digest := range slices.Concat(id.digests, id.former) {
+		switch had, err := p.had(digest, to); {
 		case err != nil:
 			return t, err
-		case had && id.numbered:
-			t.State = journal.Repeat
+		case had && id.proven:
+			return journal.Target{To: to, State: journal.Repeat, Error: "withheld: the program has had this request"}, nil
 		case had:
 			t.Marked, t.Known = true, true
 		}
@@ -160,9 +165,11 @@ func (p *Pull) target(to string, id identity) (t journal.Target, err error) {
 // had reports whether a request waits for a target, or the target has accepted it. The journal
 // does not have those that are with a handler for a sender that waits.
 func (p *Pull) had(digest [32]byte, to string) (bool, error) {
-	for j := range p.fresh {
-		if j.target(to) != nil && slices.Contains(j.entry.Digests, digest) {
-			return true, nil
+	for _, unsaved := range []map[*job]bool{p.fresh, p.checked} {
+		for j := range unsaved {
+			if j.target(to) != nil && slices.Contains(j.entry.Digests, digest) {
+				return true, nil
+			}
 		}
 	}
 	return p.Journal.Had(digest, to)
@@ -175,7 +182,7 @@ func (p *Pull) begin(j *job, live bool) {
 	first := j.entry.Targets[0]
 	l := p.lane(j, first.To)
 	j.live = live && first.State == journal.Waiting && !l.down
-	free := j.live && !l.busy && len(l.ready) == 0 && len(p.turns) == 0 && p.canStart(j.entry.Size)
+	free := j.live && l.isFreeFor(j) && len(p.turns) == 0 && p.canStart(j.entry.Size)
 	for _, t := range j.entry.Targets {
 		p.enqueue(j, t.To)
 	}
@@ -187,7 +194,8 @@ func (p *Pull) begin(j *job, live bool) {
 			if !j.live {
 				p.acknowledge(j.entry.ID, nil)
 			}
-			if !j.entry.Waits() { // every target had it
+			if !j.entry.Waits() {
+				p.Log.Info("delivery withheld: its program has had this request", "id", j.entry.ID, "hook", j.entry.Hook)
 				p.tell(j)
 			}
 		})

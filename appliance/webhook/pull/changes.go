@@ -43,6 +43,7 @@ func (p *Pull) commit() {
 	for _, j := range saved.jobs {
 		j.changed, j.request = false, nil
 		delete(p.fresh, j)
+		delete(p.checked, j)
 		if !j.entry.Waits() {
 			p.removeJob(j)
 		}

@@ -2,7 +2,10 @@ package pull
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 )
@@ -11,6 +14,7 @@ import (
 type hookList struct {
 	all     []Hook
 	served  map[string]Hook // by the hex SHA-256 of the id
+	digest  string          // of the hashes, by which a relay tells whether it has them
 	changed time.Time
 	problem string // the last error of Hooks, or "" after a success
 }
@@ -26,8 +30,19 @@ func (p *Pull) readHooks() error {
 	for _, h := range hooks {
 		p.hooks.served[h.hash()] = h
 	}
+	p.hooks.digest = digestOfHooks(p.hooks.served)
 	p.retarget()
 	return nil
+}
+
+// digestOfHooks returns the hex SHA-256 of the sorted hashes.
+func digestOfHooks(served map[string]Hook) string {
+	d := sha256.New()
+	for _, hash := range slices.Sorted(maps.Keys(served)) {
+		raw, _ := hex.DecodeString(hash) // Hook.hash has encoded it
+		d.Write(raw)
+	}
+	return hex.EncodeToString(d.Sum(nil))
 }
 
 // reloadHooks reads the hooks again. If that fails, the known hooks stay, and the error
@@ -49,27 +64,54 @@ func (p *Pull) reloadHooks() {
 // them, since it cannot decrypt them.
 func (p *Pull) connect(ctx context.Context) {
 	p.polls.busy = true
-	hooks := p.hooks.all
-	p.work(func() func() {
-		err := p.register(ctx, hooks)
-		return func() {
-			p.polls.busy = false
-			if ctx.Err() == nil {
-				p.registered(err)
-			}
+	p.register(ctx, func(err error) {
+		p.polls.busy = false
+		if ctx.Err() == nil {
+			p.registered(err)
 		}
 	})
 }
 
-func (p *Pull) register(ctx context.Context, hooks []Hook) error {
-	status, err := p.Relay.Status(ctx)
-	if err != nil {
-		return err
+// register registers the hooks, and calls then with the result. There is one such call at a time, so that the relay ends up
+// with the latest hooks.
+func (p *Pull) register(ctx context.Context, then func(error)) {
+	p.polls.registering = true
+	hooks := p.hooks.all
+	p.work(func() func() {
+		turnedAway, err := p.Relay.connect(ctx, p.Key, hooks)
+		return func() {
+			p.polls.registering = false
+			p.polls.connected = err == nil && slices.EqualFunc(hooks, p.hooks.all, Hook.equal)
+			p.logTurnedAway(turnedAway)
+			then(err)
+		}
+	})
+}
+
+// Reload reads the hooks again while Run runs, without waiting for the next poll. Once it returns nil, the relay accepts
+// deliveries for them.
+func (p *Pull) Reload(ctx context.Context) error {
+	return p.ask(ctx, func(registered chan<- error) {
+		if err := p.readHooks(); err != nil || p.polls.connected || p.Relay == nil {
+			registered <- err
+			return
+		}
+		p.polls.reloads = append(p.polls.reloads, registered)
+	})
+}
+
+// startReload registers the hooks for the calls of Reload, beside a poll that waits.
+func (p *Pull) startReload(ctx context.Context) {
+	waiting := p.polls.reloads
+	if len(waiting) == 0 || p.polls.registering {
+		return
 	}
-	if err := status.CheckKey(p.Key); err != nil {
-		return err
-	}
-	return p.Relay.register(ctx, hooks)
+	p.polls.reloads = nil
+	p.register(ctx, func(err error) {
+		for _, registered := range waiting {
+			registered <- err
+		}
+	})
 }
 
 func (p *Pull) registered(err error) {
@@ -81,7 +123,6 @@ func (p *Pull) registered(err error) {
 		p.pollFailed(err)
 		return
 	}
-	p.polls.connected = true
 	if p.status.Updated.IsZero() {
 		// The first poll may take half a minute, and doctor must not say until then that pull has not run.
 		p.updateStatus(func(s *Status) { s.Polled = p.Now() })

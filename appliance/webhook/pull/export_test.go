@@ -49,7 +49,7 @@ func (r *Relay) SetConnectionAge(d time.Duration) {
 
 // Next polls once, without a wait.
 func (r *Relay) Next(ctx context.Context) error {
-	_, err := r.next(ctx, 0, maxBatch)
+	_, err := r.next(ctx, 0, maxBatch, "")
 	return err
 }
 
@@ -66,8 +66,8 @@ func (p *Pull) LongPollPauses() { p.pauses.poll = backoff{min: time.Hour, max: t
 
 // ReadDeliveries reads an answer with deliveries, and returns their ids.
 func ReadDeliveries(answer io.Reader, max int) (ids []string, err error) {
-	deliveries, err := readDeliveries(answer, max)
-	for _, d := range deliveries {
+	b, err := readBatch(answer, max)
+	for _, d := range b.deliveries {
 		ids = append(ids, d.ID)
 	}
 	return ids, err

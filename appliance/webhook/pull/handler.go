@@ -12,14 +12,15 @@ import (
 // program behind the handler. The deliveries then wait for as long as that takes.
 var ErrUnreachable = errors.New("the program cannot be reached")
 
-// Handler hands deliveries to a target. Those of one hook come one at a time, and those of
-// different hooks at the same time, unless Pull.Serial is set.
+// Handler hands deliveries to a target. Those of one hook and path come one at a time, and
+// others at the same time, unless Pull.Serial is set.
 type Handler interface {
 	// Deliver hands over a delivery and returns the answer for its sender.
 	//
 	// An error, a status of 500 or more, and a status that means "not now", such as 404 or 429,
 	// lead to another try later. The header Retry-After can say when. Other statuses settle the
-	// delivery: the target has accepted it, or refused it with 400 or more.
+	// delivery: the target has accepted it, or refused it with 400 or more. A redirect other than
+	// 303 sets it aside.
 	//
 	// Deliver may be called twice with the same ID if this program was killed before
 	// it could record the first call. ctx ends some time after Run is told to stop.
@@ -38,4 +39,6 @@ type Delivery struct {
 	Repeat  bool
 	Path    string // below the hook, decoded and clean; "" if the sender called the hook's own URL
 	Request webhook.Request
+	// Verified means that the sender whom the hook names has signed the request. Signature then signs it afresh.
+	Verified bool
 }

@@ -3,11 +3,13 @@ package pull
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
 
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
@@ -32,8 +34,14 @@ func (h *Hook) Set(option, value string) (err error) {
 		h.To, err = addTarget(h.To, value)
 	case "ready":
 		h.Ready, err = parseReady(value)
+	case "verify":
+		var sender signature.Sender
+		sender, err = signature.Of(value)
+		h.Verify = sender.Name
+	case "relay":
+		h.Relay, err = parseRelay(value)
 	default:
-		err = errors.New("unknown option; want deadline, paths, to or ready")
+		err = errors.New("unknown option; want deadline, paths, to, ready, verify or relay")
 	}
 	return err
 }
@@ -52,7 +60,21 @@ func (h Hook) options() (options []string) {
 	if h.Ready != (Ready{}) {
 		options = append(options, "ready="+h.Ready.String())
 	}
+	if h.Verify != "" {
+		options = append(options, "verify="+h.Verify)
+	}
+	if h.Relay != "" {
+		options = append(options, "relay="+h.Relay)
+	}
 	return options
+}
+
+func parseRelay(text string) (string, error) {
+	u, err := url.Parse(strings.TrimRight(text, "/"))
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
+		return "", errors.New("want a URL such as https://relay.example")
+	}
+	return u.String(), nil
 }
 
 func parseDeadline(text string) (time.Duration, error) {

@@ -25,6 +25,9 @@ type Hook struct {
 	Paths    []string      // prefixes of the paths that senders may call, in whole segments; empty means only the URL of the hook
 	To       []string      // its targets, as for target.Check; empty means the target of all hooks
 	Ready    Ready         // how a target shows that it is ready
+	Verify   string        // the sender whose signature each request must have, such as stripe; empty means that none is checked
+	Secrets  []string      // of that sender. Each may have signed a request, and the first signs it afresh. They are not in the line.
+	Relay    string        // URL at which senders call the relay, for a sender that signs it; empty means that of Pull.Relay
 }
 
 // NewHook returns a hook with a new random ID of 128 bits.
@@ -40,6 +43,9 @@ func (h Hook) hash() string {
 	return hex.EncodeToString(sum[:])
 }
 
+// URL returns the URL for senders at a relay, or only its path if relay is empty.
+func (h Hook) URL(relay string) string { return strings.TrimRight(relay, "/") + "/hooks/" + h.ID }
+
 // Line returns the line that ParseHooks reads as h.
 func (h Hook) Line() string {
 	line := h.ID
@@ -49,7 +55,9 @@ func (h Hook) Line() string {
 	return strings.Join(append([]string{line}, h.options()...), " ")
 }
 
-func (h Hook) equal(other Hook) bool { return h.Line() == other.Line() }
+func (h Hook) equal(other Hook) bool {
+	return h.Line() == other.Line() && slices.Equal(h.Secrets, other.Secrets)
+}
 
 var (
 	hookID   = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,256}$`)

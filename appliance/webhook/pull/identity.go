@@ -6,7 +6,6 @@ import (
 	"hash"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -17,63 +16,59 @@ import (
 // not sign. An identity therefore holds on to the parts that a signature can cover.
 type identity struct {
 	// digests are of the hook, the method, the path, the query, the body, the signature, and the
-	// ids and times in well-known headers. If these contain no id and no time, but other headers
-	// look like one, there is a digest with each of those headers. The signature may cover one.
+	// ids and times in well-known headers. If these prove nothing, but other headers look like an
+	// id or a time, there is a digest with each of those headers.
 	digests [][sha256.Size]byte
-	// numbered means that a request with one of these digests is the same request. Otherwise
-	// both may be genuine, such as two heartbeats.
-	numbered bool
-	// other is the digest that the request had if it came before, and was judged differently. Whether
-	// a time in the body is that of the request depends on when the relay claims to have received it.
-	other [sha256.Size]byte
+	// proven means that a request with one of these digests is the same request. Otherwise both may be
+	// genuine: two heartbeats, or two events that differ in a header whose meaning is not known here.
+	proven bool
+	// once means that not even its sender sends it again after a target has refused it.
+	once bool
+	// former are digests under which the ledger may have the request from an earlier release, or from before its hook
+	// named a sender.
+	former [][sha256.Size]byte
 }
 
-func identify(h Hook, path string, r webhook.Request, received time.Time) identity {
-	digest, signed, numbered := digest(h, path, r)
-	asNumbered := sha256.Sum256(append([]byte("numbered"), digest[:]...))
-	if numbered || signed && isNumbered(r, received) {
-		return identity{[][sha256.Size]byte{asNumbered}, true, digest}
+// identify returns the identity of a request whose signature is not checked.
+func identify(h Hook, path string, r webhook.Request) identity {
+	plain, proven := digest(h, path, r)
+	numbered := sha256.Sum256(append([]byte("numbered"), plain[:]...))
+	if proven {
+		return identity{digests: [][sha256.Size]byte{numbered}, proven: true, former: [][sha256.Size]byte{plain}}
 	}
 	var others [][sha256.Size]byte
 	for _, header := range r.Headers {
-		if name := strings.ToLower(header[0]); looksNumbered(name) && strings.ContainsAny(header[1], "0123456789") {
+		name := strings.ToLower(header[0])
+		if looksNumbered(name) && strings.ContainsAny(header[1], "0123456789") && len(others) < journal.MaxDigests {
 			d := sha256.New()
-			add(d, string(digest[:]))
+			add(d, string(plain[:]))
 			add(d, name)
 			add(d, header[1])
 			others = append(others, [sha256.Size]byte(d.Sum(nil)))
 		}
 	}
 	if len(others) == 0 {
-		return identity{[][sha256.Size]byte{digest}, false, asNumbered}
+		return identity{digests: [][sha256.Size]byte{plain}, former: [][sha256.Size]byte{numbered}}
 	}
-	return identity{others, signed, asNumbered}
+	return identity{digests: others}
 }
 
-// isForged reports whether a signed request has more ids than any sender gives it, and than the
-// ledger remembers. A hacked relay could hide a repeat behind them.
-func (id identity) isForged() bool { return id.numbered && len(id.digests) > journal.MaxDigests }
-
 // digest returns the digest of a request with its signature, and with the ids and times in
-// well-known headers. It reports whether there is a signature, and whether there is an id or a
-// time in these headers. An equal digest then means the same request.
-func digest(h Hook, path string, r webhook.Request) (sum [sha256.Size]byte, signed, numbered bool) {
+// well-known headers. It reports whether an equal digest proves that it is the same request.
+func digest(h Hook, path string, r webhook.Request) (sum [sha256.Size]byte, proven bool) {
 	d := sha256.New()
 	for _, s := range []string{h.ID + path, r.Method, r.Query(), string(r.Body)} {
 		add(d, s)
 	}
 	for _, header := range r.Headers {
 		name := strings.ToLower(header[0])
-		signs := strings.Contains(name, "signature") || strings.Contains(name, "-hmac-")
-		if !signs && !isWellKnown(name) {
-			continue
+		if strings.Contains(name, "signature") || strings.Contains(name, "-hmac-") || isWellKnown(name) {
+			add(d, name)
+			add(d, header[1])
+			proven = proven || isWellKnown(name)
 		}
-		add(d, name)
-		add(d, header[1])
-		signed = signed || signs
-		numbered = numbered || !signs || looksNumbered(name) || timeInSignature.MatchString(header[1])
 	}
-	return [sha256.Size]byte(d.Sum(nil)), signed, numbered
+	return [sha256.Size]byte(d.Sum(nil)), proven
 }
 
 // add writes a string after its length, so that different lists of strings give
@@ -83,15 +78,12 @@ func add(d hash.Hash, s string) {
 	d.Write([]byte(s))
 }
 
-// timeInSignature matches the time that some senders put into the header with the signature, such
-// as Stripe's t=1533204620 or created=1618884473 of RFC 9421.
-var timeInSignature = regexp.MustCompile(`\b(t|ts|time|timestamp|created)="?[0-9]{9,}`)
-
-// isWellKnown reports whether senders number requests with a header. name is in lower case.
+// isWellKnown reports whether a header differs between any two events with the same body. name is in lower case.
 func isWellKnown(name string) bool {
 	switch name {
 	case "webhook-id", "webhook-timestamp", // Standard Webhooks
 		"svix-id", "svix-timestamp",
+		"stripe-signature", "x-line-signature", // their bodies have the id of the event
 		"x-github-delivery", "x-gitea-delivery", "x-gitlab-event-uuid",
 		"i-twilio-idempotency-token", "x-slack-request-timestamp",
 		"x-shopify-webhook-id", "paypal-transmission-id", "idempotency-key":

@@ -9,8 +9,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook"
 )
 
-// A request comes twice, under two ids of the relay. The target accepts the first. A hacked relay
-// can change what the signature does not cover, but not an id or a time that it covers.
+// A request comes twice, under two ids of the relay. The target accepts the first. The second is withheld only if a
+// well-known header proves that it is the same.
 func TestWhatHappensToARepeat(t *testing.T) {
 	const (
 		dropped = "d1"
@@ -26,18 +26,20 @@ func TestWhatHappensToARepeat(t *testing.T) {
 		{"no signature, no id", post("ring"), post("ring"), arrives, true},
 		{"signed, no id", post("ring", signature), post("ring", signature), arrives, true},
 		{"a time in the signature", post("x", [2]string{"Stripe-Signature", "t=1533204620,v1=82"}), post("x", [2]string{"Stripe-Signature", "t=1533204620,v1=82"}), dropped, false},
-		{"RFC 9421", post("x", [2]string{"Signature-Input", `sig=("@method");created=1618884473`}), post("x", [2]string{"Signature-Input", `sig=("@method");created=1618884473`}), dropped, false},
-		{"an event id", post("x", signature, [2]string{"X-Event-Id", "e1"}), post("x", signature, [2]string{"X-Event-Id", "e1"}), dropped, false},
+		{"an id of GitHub", post("x", [2]string{"X-Github-Delivery", "1"}), post("x", [2]string{"X-Github-Delivery", "1"}), dropped, false},
+		{"a signature of LINE", post("x", [2]string{"X-Line-Signature", "s"}), post("x", [2]string{"X-Line-Signature", "s"}), dropped, false},
+		{"RFC 9421", post("x", [2]string{"Signature-Input", `sig=("@method");created=1618884473`}), post("x", [2]string{"Signature-Input", `sig=("@method");created=1618884473`}), arrives, true},
+		{"an event id", post("x", signature, [2]string{"X-Event-Id", "e1"}), post("x", signature, [2]string{"X-Event-Id", "e1"}), arrives, true},
 		{"another event id, which is not signed", post("x", signature, [2]string{"X-Event-Id", "e1"}), post("x", signature, [2]string{"X-Event-Id", "e2"}), arrives, false},
 		{"a signed time, and a forged id", post("x", signature, [2]string{"X-Acme-Timestamp", "1760000000"}),
-			post("x", signature, [2]string{"X-Acme-Timestamp", "1760000000"}, [2]string{"X-Request-Id", "7"}), dropped, false},
+			post("x", signature, [2]string{"X-Acme-Timestamp", "1760000000"}, [2]string{"X-Request-Id", "7"}), arrives, true},
 		{"an event id without a signature", post("x", [2]string{"X-Event-Id", "e1"}), post("x", [2]string{"X-Event-Id", "e1"}), arrives, true},
-		{"an id in the signed body", post(`{"id":"evt_1"}`, signature), post(`{"id":"evt_1"}`, signature), dropped, false},
-		{"the id of a device in the signed body", post(`{"device":{"id":"d1"}}`, signature), post(`{"device":{"id":"d1"}}`, signature), arrives, true},
-		{"an id in a signed form", post("From=1&MessageSid=SM1", signature), post("From=1&MessageSid=SM1", signature), dropped, false},
-		{"a time in the signed body", post(`{"at":1760000000123}`, signature), post(`{"at":1760000000123}`, signature), dropped, false},
-		{"a date in the signed body", post(`{"at":"2025-10-09T08:53:20Z"}`, signature), post(`{"at":"2025-10-09T08:53:20Z"}`, signature), dropped, false},
-		{"a telephone number in the signed body", post(`{"to":1415867530}`, signature), post(`{"to":1415867530}`, signature), arrives, true},
+		{"the id of a door in the signed body, and another event id", post(`{"id":"gate"}`, signature, [2]string{"X-Event-Id", "1"}),
+			post(`{"id":"gate"}`, signature, [2]string{"X-Event-Id", "2"}), arrives, false},
+		{"another topic in the same second", post(`{"id":7}`, [2]string{"X-Acme-Signature", "t=1760000000,v1=82"}, [2]string{"X-Topic", "created"}),
+			post(`{"id":7}`, [2]string{"X-Acme-Signature", "t=1760000000,v1=82"}, [2]string{"X-Topic", "paid"}), arrives, true},
+		{"an id in a signed form", post("From=1&MessageSid=SM1", signature), post("From=1&MessageSid=SM1", signature), arrives, true},
+		{"a time in the signed body", post(`{"at":1760000000123}`, signature), post(`{"at":1760000000123}`, signature), arrives, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h := newHome(t)
@@ -55,7 +57,7 @@ func TestWhatHappensToARepeat(t *testing.T) {
 
 // A hacked relay can claim any time of the last week for a request that it repeats.
 func TestTimeThatTheRelayClaimsHidesNoRepeat(t *testing.T) {
-	signature, forged := [2]string{"X-Acme-Signature", "0a1b"}, [2]string{"X-Event-Id", "e1"}
+	signature, forged := [2]string{"Stripe-Signature", "t=1760000000,v1=0a1b"}, [2]string{"X-Event-Id", "e1"}
 	for name, again := range map[string]webhook.Request{
 		"as it was": post(`{"at":1760000000123}`, signature), "with a forged id": post(`{"at":1760000000123}`, signature, forged),
 	} {
@@ -77,7 +79,7 @@ func TestTimeThatTheRelayClaimsHidesNoRepeat(t *testing.T) {
 // A hacked relay cannot hide a signed time behind more headers than the ledger has room for.
 func TestManyIDsHideNoRepeat(t *testing.T) {
 	h := newHome(t)
-	signed := [][2]string{{"X-Acme-Signature", "0a1b"}, {"X-Acme-Timestamp", "1760000000"}}
+	signed := [][2]string{{"X-Slack-Signature", "v0=0a1b"}, {"X-Slack-Request-Timestamp", "1760000000"}}
 	forged := slices.Clone(signed)
 	for i := range 50 {
 		forged = append(forged, [2]string{fmt.Sprintf("X-%d-Request-Id", i), "1"})
@@ -87,7 +89,7 @@ func TestManyIDsHideNoRepeat(t *testing.T) {
 		h.mustPullOnce()
 	}
 	h.expect("d0", "d0 d1 d2")
-	if got := h.states(); got != "d0 accepted, d1 aside, d2 repeat" {
+	if got := h.states(); got != "d0 accepted, d1 repeat, d2 repeat" {
 		t.Error(got)
 	}
 }

@@ -1,7 +1,9 @@
 package pull
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
@@ -10,13 +12,26 @@ import (
 
 // job is a delivery that waits for a target.
 type job struct {
-	entry   journal.Entry
-	order   int              // in which it came
-	request *webhook.Request // nil once the journal has it
-	path    string           // of the request, below the hook
-	live    bool             // its sender waits for an answer
-	changed bool             // since it was saved
-	at      map[string]*attempt
+	entry    journal.Entry
+	order    int              // in which it came
+	request  *webhook.Request // nil once the journal has it
+	path     string           // of the request, below the hook
+	lanePath string           // jobs of one hook with the same one keep their order
+	live     bool             // its sender waits for an answer
+	changed  bool             // since it was saved
+	at       map[string]*attempt
+}
+
+// maxLanePath is how many bytes tell paths apart. The journal keeps more.
+const maxLanePath = 256
+
+// lanePathOf returns the same for all spellings of the path of a delivery.
+func lanePathOf(e journal.Entry) string {
+	path, _, _ := strings.Cut(e.Path[:min(len(e.Path), maxLanePath)], "?")
+	if clean, err := cleanPath(cmp.Or(path, "/")); err == nil {
+		return clean
+	}
+	return path
 }
 
 // attempt is the state of a job at one target.

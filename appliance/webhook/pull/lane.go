@@ -9,22 +9,55 @@ import (
 const (
 	maxHandling      = 64       // deliveries that are with handlers at the same time
 	maxHandlingBytes = 64 << 20 // of their bodies; a single one may have more
+	lanePart         = 4        // one lane may take one part of so many of both
 )
 
 // laneKey names a target of a hook.
 type laneKey struct{ hookHash, to string }
 
-// lane hands the deliveries of one hook to one target: one at a time, and the oldest first. A
+// lane hands the deliveries of one hook to one target: one at a time for each path, and the oldest first. A
 // delivery that waits for its next try is not in the lane, and does not stop the others.
 type lane struct {
 	laneKey
 	ready   []*job
-	busy    bool // a delivery is with the handler, or its result is not saved yet
-	queued  bool // in Pull.turns
-	down    bool // the target cannot be reached, and is tried again after a pause
+	busy    []*job // with the handler, or their results are not saved yet
+	queued  bool   // in Pull.turns
+	down    bool   // the target cannot be reached, and is tried again after a pause
 	probe   backoff
 	looks   int    // since the target was last reached
 	trouble string // with the target, now
+}
+
+// next returns the index of the oldest job that the lane can hand over now, or -1.
+func (l *lane) next() int {
+	if l.down {
+		return -1
+	}
+	return slices.IndexFunc(l.ready, func(j *job) bool { return !l.isBusyWith(j.lanePath) })
+}
+
+func (l *lane) isBusyWith(path string) bool {
+	return slices.ContainsFunc(l.busy, func(j *job) bool { return j.lanePath == path })
+}
+
+// hasRoom reports whether a job may be with the handler beside those that are there. A target that could not be reached
+// gets one at a time.
+func (l *lane) hasRoom(j *job) bool {
+	bytes := j.entry.Size
+	for _, other := range l.busy {
+		bytes += other.entry.Size
+	}
+	return len(l.busy) == 0 || l.looks == 0 && len(l.busy) < maxHandling/lanePart && bytes <= maxHandlingBytes/lanePart
+}
+
+// isFreeFor reports whether a job that is not in the lane yet would be handed over at once.
+func (l *lane) isFreeFor(j *job) bool {
+	return l.next() < 0 && !l.isBusyWith(j.lanePath) && l.hasRoom(j)
+}
+
+// finish lets the next job with the same path follow.
+func (l *lane) finish(j *job) {
+	l.busy = slices.DeleteFunc(l.busy, func(other *job) bool { return other == j })
 }
 
 // handling counts what is with handlers.
@@ -40,7 +73,7 @@ func (h handling) fits(size int64) bool {
 
 // canStart reports whether one more delivery of this size may be handed over now.
 func (p *Pull) canStart(size int64) bool {
-	if p.Serial && p.handling.last != nil && p.handling.last.busy {
+	if p.Serial && p.handling.last != nil && len(p.handling.last.busy) > 0 {
 		return false
 	}
 	return p.handling.fits(size)
@@ -69,7 +102,7 @@ func (p *Pull) lane(j *job, to string) *lane {
 
 // queue gives a lane a turn if it has work.
 func (p *Pull) queue(l *lane) {
-	if !l.queued && !l.busy && !l.down && len(l.ready) > 0 {
+	if !l.queued && !l.down && len(l.ready) > 0 {
 		l.queued = true
 		p.turns = append(p.turns, l)
 	}
@@ -80,15 +113,18 @@ func (p *Pull) startHandlers(ctx context.Context) {
 	for len(p.turns) > 0 {
 		i := p.nextTurn()
 		l := p.turns[i]
-		if len(l.ready) > 0 && !p.canStart(l.ready[0].entry.Size) {
+		at := l.next()
+		works := at >= 0 && l.hasRoom(l.ready[at])
+		if works && !p.canStart(l.ready[at].entry.Size) {
 			return
 		}
 		p.turns = slices.Delete(p.turns, i, i+1)
 		l.queued = false
-		if len(l.ready) > 0 {
-			j := l.ready[0]
-			l.ready = slices.Delete(l.ready, 0, 1)
+		if works {
+			j := l.ready[at]
+			l.ready = slices.Delete(l.ready, at, at+1)
 			p.startHandler(ctx, l, j)
+			p.queue(l)
 		}
 	}
 }
@@ -99,7 +135,7 @@ func (p *Pull) nextTurn() (next int) {
 		return 0
 	}
 	for i, l := range p.turns {
-		if len(l.ready) == 0 {
+		if len(l.ready) == 0 || l.down {
 			return i
 		}
 		if l.ready[0].order < p.turns[next].ready[0].order {
@@ -111,16 +147,19 @@ func (p *Pull) nextTurn() (next int) {
 
 // startHandler hands a job to the target of a lane.
 func (p *Pull) startHandler(ctx context.Context, l *lane, j *job) {
+	if j.target(l.to) != nil {
+		p.verifyLate(j)
+	}
 	t := j.target(l.to)
 	if _, served := p.hooks.served[l.hookHash]; t == nil || !served && !t.Extra { // the hooks have changed
 		j.attempt(l.to).queued = false
-		p.queue(l)
 		return
 	}
-	l.busy, p.handling.last = true, l
+	l.busy, p.handling.last = append(l.busy, j), l
 	size := j.entry.Size
 	p.handling.jobs, p.handling.bytes = p.handling.jobs+1, p.handling.bytes+size
 	e, d := j.entry, Delivery{ID: j.entry.ID, Hook: p.hookOf(&j.entry), Received: j.entry.Received, Repeat: t.Marked}
+	d.Verified = e.Verified != "" && e.Verified == d.Hook.Verify
 	if j.request != nil {
 		d.Request, d.Path = *j.request, j.path
 	}

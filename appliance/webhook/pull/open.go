@@ -18,7 +18,7 @@ var (
 // Open decrypts a delivery of the journal. It returns what a handler gets, except for the hook, of which it
 // knows only the name.
 func Open(key seal.Key, e journal.Entry, sealed []byte) (d Delivery, err error) {
-	d = Delivery{ID: e.ID, Hook: Hook{Name: e.Hook}, Received: e.Received}
+	d = Delivery{ID: e.ID, Hook: Hook{Name: e.Hook}, Received: e.Received, Waited: time.Since(e.Received) > longAfter}
 	path := ""
 	if d.Request, path, err = open(key, e.ID, e.Received, e.HookHash, sealed); err != nil {
 		return d, err
@@ -27,6 +27,15 @@ func Open(key seal.Key, e journal.Entry, sealed []byte) (d Delivery, err error) 
 		d.Path = path // which no handler has got
 	}
 	return d, nil
+}
+
+// OpenFor is like Open, with the hook among hooks that the delivery was sent to.
+func OpenFor(hooks []Hook, key seal.Key, e journal.Entry, sealed []byte) (Delivery, error) {
+	d, err := Open(key, e, sealed)
+	if i := slices.IndexFunc(hooks, func(h Hook) bool { return h.hash() == e.HookHash }); i >= 0 {
+		d.Hook, d.Verified = hooks[i], e.Verified != "" && e.Verified == hooks[i].Verify
+	}
+	return d, err
 }
 
 // open decrypts a delivery. It also returns the part of the path below the hook, as the sender

@@ -71,6 +71,12 @@ func (h Hook) route(escaped string) (path string, err error) {
 	return path, nil
 }
 
+// Reaches reports whether a sender may call a path below the hook, as it is written in a URL.
+func (h Hook) Reaches(escaped string) bool {
+	_, err := h.route(escaped)
+	return err == nil
+}
+
 // accepts reports whether senders may call a clean path. A hook without prefixes has only its own
 // URL. If it has prefixes, its target is the root of a program, and they hold for that URL too.
 func (h Hook) accepts(path string) bool {

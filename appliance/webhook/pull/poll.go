@@ -28,11 +28,15 @@ type polls struct {
 	drained   bool   // the last poll found no deliveries
 	problem   string // why deliveries of the last poll stay at the relay
 	expired   time.Time
+
+	registering bool           // a call has the hooks
+	reloads     []chan<- error // wait for the next such call
+	turnedAway  time.Time      // when the relay last did, as far as the log has it
 }
 
 // startPoll begins to fetch deliveries, unless the journal is full.
 func (p *Pull) startPoll(ctx context.Context) {
-	if p.polls.busy || p.Relay == nil || p.Once && p.polls.drained {
+	if p.polls.busy || p.polls.registering || p.Relay == nil || p.Once && p.polls.drained {
 		return
 	}
 	if !p.polls.prepared {
@@ -55,15 +59,28 @@ func (p *Pull) startPoll(ctx context.Context) {
 	if p.Once || p.polls.full != nil {
 		wait = 0
 	}
+	registered := ""
+	if p.polls.connected {
+		registered = p.hooks.digest
+	}
 	p.work(func() func() {
-		deliveries, err := p.Relay.next(ctx, wait, maxBatch)
+		b, err := p.Relay.next(ctx, wait, maxBatch, registered)
 		return func() {
 			p.polls.busy = false
 			if ctx.Err() == nil {
-				p.polled(ctx, deliveries, err, time.Since(asked))
+				p.checkRegistered(b, registered)
+				p.polled(ctx, b.deliveries, err, time.Since(asked))
 			}
 		}
 	})
+}
+
+// checkRegistered has the hooks registered again if the relay lacks those that it was told, as after a restore.
+func (p *Pull) checkRegistered(b batch, told string) {
+	if b.register && p.polls.connected && told == p.hooks.digest {
+		p.Log.Warn("the relay has lost the hooks of this computer; they are registered again")
+		p.polls.connected = false
+	}
 }
 
 // polled takes in the result of a poll.

@@ -3,9 +3,9 @@
 // accept or refuse it.
 //
 // It trusts the relay only to store deliveries. It drops what it cannot decrypt, leaves what
-// has an impossible time, and never hands over twice what the relay hands out again. It does
-// not judge senders: the targets check signatures, over the request exactly as the sender made
-// it. It does not know how a target is reached: package program has two ways.
+// has an impossible time, and never hands over twice what the relay hands out again. It checks
+// signatures only for a hook that names its sender: otherwise the targets do, over the request exactly as the
+// sender made it. It does not know how a target is reached: package program has two ways.
 package pull
 
 import (
@@ -55,6 +55,7 @@ type Pull struct {
 	Now func() time.Time
 
 	events
+	base    string // URL of the relay
 	pauses  pauses
 	polls   polls
 	acks    acknowledgements
@@ -64,6 +65,7 @@ type Pull struct {
 	jobs     map[string]*job // the deliveries that are here and not settled, by id
 	came     int             // deliveries so far
 	fresh    map[*job]bool   // those that the journal does not have yet
+	checked  map[*job]bool   // those with a digest that the journal does not have yet
 	rooms    map[string]room // by the hash of the hook
 	lanes    map[laneKey]*lane
 	turns    []*lane // that have a delivery to hand over
@@ -86,8 +88,12 @@ type pauses struct {
 
 // New returns a Pull that is complete except for Hooks. to gets the deliveries of all hooks.
 func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.Logger) *Pull {
+	base := ""
+	if relay != nil {
+		base = relay.base
+	}
 	return &Pull{
-		Relay: relay, Key: key, Journal: j, Log: log,
+		Relay: relay, base: base, Key: key, Journal: j, Log: log,
 		Targets: func(string) (Handler, error) { return to, nil },
 		TryFor:  time.Hour, StopTimeout: 10 * time.Second, Now: time.Now, Retries: isNotNow,
 		pauses: pauses{
@@ -96,7 +102,7 @@ func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.L
 			probe:   backoff{min: time.Second, max: 8 * time.Second}, retry: backoff{min: time.Second, max: 5 * time.Minute},
 		},
 		events: newEvents(), jobs: map[string]*job{}, lanes: map[laneKey]*lane{},
-		fresh: map[*job]bool{}, rooms: map[string]room{}, refused: refusals{},
+		fresh: map[*job]bool{}, checked: map[*job]bool{}, rooms: map[string]room{}, refused: refusals{},
 	}
 }
 
@@ -135,6 +141,7 @@ func (p *Pull) launch(ctx context.Context) {
 		return
 	}
 	p.startHandlers(ctx)
+	p.startReload(ctx)
 	p.startPoll(ctx)
 }
 

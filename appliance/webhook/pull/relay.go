@@ -83,7 +83,7 @@ type RelayStatus struct {
 
 // Status returns the status of the relay's queue.
 func (r *Relay) Status(ctx context.Context) (s RelayStatus, err error) {
-	err = r.call(ctx, call{method: http.MethodGet, path: "/relay/v1/status", read: decode(&s)})
+	s, _, err = r.Report(ctx, nil)
 	return s, err
 }
 
@@ -95,14 +95,30 @@ func (s RelayStatus) CheckKey(k seal.Key) error {
 	return nil
 }
 
-// next leases up to max deliveries, and waits for the first.
-func (r *Relay) next(ctx context.Context, wait time.Duration, max int) (deliveries []sealed, err error) {
+// next leases up to max deliveries, and waits for the first. registered is the digest of the hooks that the relay
+// should have, or "".
+func (r *Relay) next(ctx context.Context, wait time.Duration, max int, registered string) (b batch, err error) {
 	query := url.Values{"wait": {strconv.Itoa(int(wait.Seconds()))}, "max": {strconv.Itoa(max)}}
+	if registered != "" {
+		query.Set("registered", registered)
+	}
 	err = r.call(ctx, call{
 		method: http.MethodGet, path: "/relay/v1/next?" + query.Encode(), wait: wait, slow: true,
-		read: func(body io.Reader) (err error) { deliveries, err = readDeliveries(body, max); return err },
+		read: func(body io.Reader) (err error) { b, err = readBatch(body, max); return err },
 	})
-	return deliveries, err
+	return b, err
+}
+
+// connect checks that the relay seals for a key, and registers the hooks. It also returns what the relay has turned away.
+func (r *Relay) connect(ctx context.Context, k seal.Key, hooks []Hook) ([]TurnedAway, error) {
+	s, turnedAway, err := r.Report(ctx, hooks)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.CheckKey(k); err != nil {
+		return nil, err
+	}
+	return turnedAway, r.register(ctx, hooks)
 }
 
 // register tells the relay for which hooks to accept deliveries.

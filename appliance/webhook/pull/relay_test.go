@@ -125,7 +125,14 @@ func (r *relay) next(w http.ResponseWriter, q *http.Request) {
 		r.mu.Lock()
 		batch = r.lease(limit)
 	}
-	json.NewEncoder(w).Encode(map[string]any{"deliveries": batch})
+	told := q.FormValue("registered")
+	json.NewEncoder(w).Encode(map[string]any{"deliveries": batch, "register": told != "" && told != r.digest()})
+}
+
+// digest returns the SHA-256 of the sorted hashes of the hooks.
+func (r *relay) digest() string {
+	all, _ := hex.DecodeString(strings.Join(slices.Sorted(slices.Values(r.hooks)), ""))
+	return fmt.Sprintf("%x", sha256.Sum256(all))
 }
 
 func (r *relay) lease(limit int) []delivery {

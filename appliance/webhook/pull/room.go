@@ -17,7 +17,7 @@ func (p *Pull) addJob(j *job) {
 		j.entry.LogBytes = int64(len(j.entry.Sealed))
 	}
 	p.came++
-	j.order = p.came
+	j.order, j.lanePath = p.came, lanePathOf(j.entry)
 	p.jobs[j.entry.ID] = j
 	if j.entry.Number == 0 {
 		p.fresh[j] = true

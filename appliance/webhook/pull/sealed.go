@@ -28,28 +28,35 @@ var deliveryID = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,64}$`)
 
 var errForm = errors.New("want an object with a list of deliveries")
 
-// readDeliveries reads {"deliveries":[...]} with at most max deliveries. It reads one at a
+// batch is the answer to a poll.
+type batch struct {
+	deliveries []sealed
+	register   bool // the relay has other hooks than the poll has named
+}
+
+// readBatch reads {"deliveries":[...]} with at most max deliveries. It reads one at a
 // time, so that a relay that sends more cannot fill the memory.
-func readDeliveries(body io.Reader, max int) (deliveries []sealed, err error) {
+func readBatch(body io.Reader, max int) (b batch, err error) {
 	in := json.NewDecoder(io.LimitReader(body, maxDeliveries))
 	if err := expect(in, json.Delim('{')); err != nil {
-		return nil, err
+		return batch{}, err
 	}
 	for in.More() {
 		name, err := in.Token()
 		switch {
 		case err != nil:
-			return nil, err
-		case name != "deliveries":
-			err = in.Decode(&json.RawMessage{})
+		case name == "deliveries":
+			b.deliveries, err = readList(in, max)
+		case name == "register":
+			err = in.Decode(&b.register)
 		default:
-			deliveries, err = readList(in, max)
+			err = in.Decode(&json.RawMessage{})
 		}
 		if err != nil {
-			return nil, err
+			return batch{}, err
 		}
 	}
-	return deliveries, expect(in, json.Delim('}'))
+	return b, expect(in, json.Delim('}'))
 }
 
 func readList(in *json.Decoder, max int) (deliveries []sealed, err error) {

@@ -4,11 +4,16 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hookheader"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
+
+// maxKeptAnswer is how many bytes of a failed answer the log keeps.
+const maxKeptAnswer = 200
 
 // result is what came of a call to a handler.
 type result struct {
@@ -35,7 +40,13 @@ func (p *Pull) settle(ctx context.Context, l *lane, j *job, r result) {
 	if r.err != nil {
 		t.Error = r.err.Error()
 	}
-	if t.State = p.stateAfter(r); t.State == journal.Waiting {
+	if isRedirect(r.answer.Status) {
+		t.Error = redirectText(r.answer)
+	}
+	if t.State, t.Answer = p.stateAfter(r), ""; t.State != journal.Accepted {
+		t.Answer = string(r.answer.Body[:min(len(r.answer.Body), maxKeptAnswer)])
+	}
+	if t.State == journal.Waiting {
 		p.postpone(l, j, t, r.answer)
 	}
 	p.saveResult(ctx, l, j, r, *t)
@@ -50,13 +61,14 @@ func (p *Pull) saveResult(ctx context.Context, l *lane, j *job, r result, t jour
 	}
 	var answer *webhook.Response
 	if t.State == journal.Accepted || t.State == journal.Refused {
+		r.answer.Headers = hookheader.OfAnswer(r.answer.Status, r.answer.Headers)
 		answer = &r.answer
 	}
 	p.save(j, func() {
 		if answers {
 			p.acknowledge(j.entry.ID, answer)
 		}
-		l.busy = false
+		l.finish(j)
 		p.queue(l)
 		p.sendAcknowledgements(ctx) // before the rest, since the sender waits
 		p.noteResult(l, j, t)
@@ -96,19 +108,22 @@ func (p *Pull) postpone(l *lane, j *job, t *journal.Target, answer webhook.Respo
 // noteResult logs what went wrong, and shows it in the status.
 func (p *Pull) noteResult(l *lane, j *job, t journal.Target) {
 	p.reached(l)
-	log := p.Log.With("id", j.entry.ID, "hook", j.entry.Hook, "status", t.Status, "cause", t.Error)
+	cause, _, _ := strings.Cut(t.Error, "?") // a redirect may repeat the query of the sender
+	log := p.Log.With("id", j.entry.ID, "hook", j.entry.Hook, "status", t.Status, "cause", cause)
 	switch {
 	case t.State == journal.Accepted:
 		p.updateStatus(func(s *Status) { s.Delivered = p.Now() })
 	case t.State == journal.Refused:
 		log.Warn("delivery refused by the program")
+	case t.State == journal.SetAside && isRedirect(t.Status):
+		log.Error("delivery set aside: correct the URL of the program, and holdmail hook replay hands it over again")
 	case t.State == journal.SetAside:
 		log.Error("delivery set aside: the program has failed for too long; holdmail hook replay hands it over again", "tries", t.Tries)
 	case t.Tries == 1:
 		log.Warn("the program failed; the delivery is tried again")
 	}
 	trouble := ""
-	if t.State == journal.Waiting || t.State == journal.SetAside {
+	if t.State == journal.Waiting || t.State == journal.SetAside && !isRedirect(t.Status) {
 		trouble = "the program fails for the hook " + j.entry.Hook
 	}
 	p.setTrouble(l, trouble)

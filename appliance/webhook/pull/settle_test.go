@@ -41,7 +41,8 @@ func TestWhatAnAnswerMeans(t *testing.T) {
 		return func(pull.Delivery) (webhook.Response, error) { return webhook.Response{Status: s}, nil }
 	}
 	for want, answers := range map[string][]int{
-		"accepted": {200, 204, 302, 399},
+		"accepted": {200, 204, 303, 304},
+		"aside":    {300, 301, 302, 307, 308, 399},
 		"refused":  {400, 401, 403, 405, 413, 422, 499},
 		"waiting":  {404, 408, 409, 410, 421, 425, 429, 500, 503, 599},
 	} {
@@ -57,8 +58,8 @@ func TestWhatAnAnswerMeans(t *testing.T) {
 				if got := h.states(); got != "d1 "+want {
 					t.Errorf("%s, want %s", got, want)
 				}
-				if _, answered := h.relay.answers["d1"]; answered != (want != "waiting") {
-					t.Errorf("the sender got the answer: %v; want it unless the delivery waits", answered)
+				if _, answered := h.relay.answers["d1"]; answered != (want == "accepted" || want == "refused") {
+					t.Errorf("the sender got the answer: %v; want it only if the program has decided", answered)
 				}
 			})
 		}

@@ -6,14 +6,19 @@ const maxLooks = 4
 // unreachable leaves a delivery in its lane until the target can be reached. One delivery is
 // enough to find that out. Their senders get a plain 200 meanwhile.
 func (p *Pull) unreachable(l *lane, j *job, err error) {
-	l.busy, l.down = false, true
-	l.looks++
+	known := l.down // from a delivery to another path
+	l.finish(j)
+	l.down = true
 	p.enqueue(j, l.to)
 	for _, waiting := range l.ready {
 		if waiting.answers(l.to) {
 			p.release(waiting)
 		}
 	}
+	if known {
+		return
+	}
+	l.looks++
 	if l.trouble == "" {
 		p.Log.Warn("the program cannot be reached; deliveries wait", "hook", j.entry.Hook, "cause", err)
 	}

@@ -52,6 +52,14 @@ func (c Client) Again(ctx context.Context, s Selection, to string) (numbers []ui
 	return numbers, nil
 }
 
+// Reload calls Log.Reload.
+func (c Client) Reload(ctx context.Context) error {
+	for _, err := range c.ask(ctx, reloadPath, question{}) {
+		return err
+	}
+	return nil
+}
+
 func found(lines iter.Seq2[line, error]) entries {
 	return func(yield func(journal.Entry, error) bool) {
 		for l, err := range lines {

@@ -41,6 +41,8 @@ type Log struct {
 	Journal *journal.Journal
 	// Change changes deliveries, and returns once they are saved. pull.Pull has such a method.
 	Change func(ctx context.Context, numbers []uint64, change func(*journal.Entry)) error
+	// Reload has pull read and register its hooks. pull.Pull has such a method. It is nil if pull does not run.
+	Reload func(ctx context.Context) error
 
 	followers followers
 }

@@ -19,6 +19,7 @@ const (
 	followPath  = "/follow"  // sends their results as they come
 	requestPath = "/request" // sends one delivery with its request
 	againPath   = "/again"   // makes deliveries wait again, and sends their numbers
+	reloadPath  = "/reload"  // has the hooks read and registered
 
 	maxQuestion  = 1 << 20 // bytes
 	maxFollowers = 8       // of the connections that operator.Serve allows
@@ -64,6 +65,7 @@ func (s *Server) Serve(ctx context.Context, log *slog.Logger) {
 	calls.HandleFunc("POST "+followPath, answer(s.follow))
 	calls.HandleFunc("POST "+requestPath, answer(s.request))
 	calls.HandleFunc("POST "+againPath, answer(s.again))
+	calls.HandleFunc("POST "+reloadPath, answer(s.reload))
 	operator.Serve(ctx, s.socket, calls, log)
 }
 
@@ -100,6 +102,13 @@ func (s *Server) again(ctx context.Context, q question, out *output) error {
 		return err
 	}
 	return out.write(line{Numbers: numbers})
+}
+
+func (s *Server) reload(ctx context.Context, _ question, _ *output) error {
+	if s.log.Reload == nil {
+		return errors.ErrUnsupported
+	}
+	return s.log.Reload(ctx)
 }
 
 // answer returns a handler that reads the question, and ends the answer with its last line.

@@ -12,7 +12,7 @@ const (
 	Waiting  State = "waiting"  // for its turn, or for the next try
 	Accepted State = "accepted" // by the target
 	Refused  State = "refused"  // by the target, for good
-	SetAside State = "aside"    // after the target failed for too long, or because its hook is gone
+	SetAside State = "aside"    // after the target failed for too long or redirected it, or because of its signature or its hook
 	Repeat   State = "repeat"   // not handed over, because the target has had an equal request
 )
 
@@ -33,6 +33,10 @@ type Entry struct {
 	// Digests identify the request: the ledger remembers for each of them which targets had it.
 	Digests [][32]byte `json:"digests,omitempty"`
 	Targets []Target   `json:"targets"` // the first answers the sender
+	// Verified names the sender whose signature the request has, if that was checked. Unverified means that the
+	// request has failed that check.
+	Verified   string `json:"verified,omitempty"`
+	Unverified bool   `json:"unverified,omitempty"`
 
 	// Sealed is the request as the relay sealed it. Only a new entry needs it, and methods
 	// that return entries leave it out.
@@ -47,6 +51,7 @@ type Target struct {
 	State   State         `json:"state"`
 	Status  int           `json:"status,omitempty"` // of the last answer; 0 before the first
 	Error   string        `json:"error,omitempty"`  // of the last try
+	Answer  string        `json:"answer,omitempty"` // the start of the last answer, unless the target accepted the delivery
 	Tries   int           `json:"tries,omitempty"`
 	LastTry time.Time     `json:"lastTry,omitzero"`
 	NextTry time.Time     `json:"nextTry,omitzero"`  // about

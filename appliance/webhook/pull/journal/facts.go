@@ -23,7 +23,7 @@ const headSize = 1 + 8 + 8 + 4
 
 const (
 	recordBytes = 600 // that a usual record takes; the log counts them for each delivery
-	maxText     = 300 // bytes of a path or an error
+	maxText     = 300 // bytes of a path, an error or an answer
 )
 
 var errFacts = errors.New("the key is another one, or the record is damaged")
@@ -78,7 +78,7 @@ func (j *Journal) pack(e *Entry, number []byte, h head) ([]byte, error) {
 	short.Path = shorten(e.Path)
 	short.Targets = make([]Target, len(e.Targets))
 	for i, t := range e.Targets {
-		t.Error = shorten(t.Error)
+		t.Error, t.Answer = shorten(t.Error), shorten(t.Answer)
 		short.Targets[i] = t
 	}
 	text, err := json.Marshal(short)

@@ -3,6 +3,7 @@ package program
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,16 +15,20 @@ import (
 // headers start with HOLDMAIL_HEADER_, so that a sender cannot set a variable that has a meaning.
 func environment(d pull.Delivery) []string {
 	headers := http.Header{}
-	setHeaders(headers, d)
+	setHeaders(headers, d, "")
 	if headers.Get("User-Agent") == "" {
 		headers.Del("User-Agent")
 	}
 	all := []string{"HOLDMAIL_HOOK=" + d.Hook.Name, "HOLDMAIL_METHOD=" + d.Request.Method, "HOLDMAIL_PATH=" + d.Path, "HOLDMAIL_QUERY=" + d.Request.Query()}
-	for name, values := range headers {
+	variables := map[string][]string{} // Api-Key and Api_key have the same one
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		variable := strings.ReplaceAll(strings.ToUpper(name), "-", "_")
 		if !strings.HasPrefix(variable, "HOLDMAIL_") {
 			variable = "HOLDMAIL_HEADER_" + variable
 		}
+		variables[variable] = append(variables[variable], headers[name]...)
+	}
+	for variable, values := range variables {
 		all = append(all, variable+"="+strings.Join(values, ", "))
 	}
 	return all

@@ -38,11 +38,13 @@ func TestExecPassesTheRequest(t *testing.T) {
 		d.Request.Body = []byte("$(reboot) \x00\xff")
 		d.Request.Headers = [][2]string{
 			{"X-Hub-Signature-256", "sha256=1"}, {"X-Twice", "1"}, {"X-Twice", "2"}, {"X-Name", "Ren\xe9; `reboot`"},
-			{"Ld-Preload", "/tmp/evil.so"}, {"Proxy", "http://evil.example"}, {"Holdmail-Delivery-Id", "forged"}, {"Pull_To", "forged"},
+			{"Ld-Preload", "/tmp/evil.so"}, {"Proxy", "http://evil.example"}, {"Holdmail-Delivery-Id", "forged"}, {"Pull_To", "b"}, {"Pull-To", "a"},
+			{"Holdmail_Hook", "forged"},
 		}
 	}))
 	want := "$(reboot) \x00\xff\n" + `HOLDMAIL_DELIVERY_ID=d1
 HOLDMAIL_HEADER_LD_PRELOAD=/tmp/evil.so
+HOLDMAIL_HEADER_PULL_TO=a, b
 HOLDMAIL_HEADER_X_HUB_SIGNATURE_256=sha256=1
 HOLDMAIL_HEADER_X_NAME=Ren` + "\xe9" + "; `reboot`" + `
 HOLDMAIL_HEADER_X_TWICE=1, 2

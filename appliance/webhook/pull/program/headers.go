@@ -2,8 +2,10 @@ package program
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/hookheader"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
@@ -18,16 +20,22 @@ const (
 
 const timeFormat = "2006-01-02T15:04:05.000Z07:00"
 
-// setHeaders sets the sender's headers and those that describe the delivery.
-func setHeaders(h http.Header, d pull.Delivery) {
+// setHeaders sets the sender's headers and those that describe the delivery. url is where the request goes, or "".
+func setHeaders(h http.Header, d pull.Delivery, url string) {
+	signature := d.Signature(url)
 	h.Set("User-Agent", "") // or the client adds its own
 	for _, pair := range d.Request.Headers {
-		if name := http.CanonicalHeaderKey(pair[0]); isForwarded(name) {
-			if name == "User-Agent" {
-				h.Del(name)
-			}
-			h.Add(name, pair[1])
+		name := http.CanonicalHeaderKey(pair[0])
+		if !isForwarded(name) || slices.ContainsFunc(signature, func(own [2]string) bool { return own[0] == spelling(name) }) {
+			continue
 		}
+		if name == "User-Agent" {
+			h.Del(name)
+		}
+		h.Add(name, pair[1])
+	}
+	for _, pair := range signature {
+		h.Set(pair[0], pair[1])
 	}
 	h.Set(HeaderID, d.ID)
 	h.Set(HeaderURL, d.Request.URL)
@@ -43,11 +51,9 @@ func setHeaders(h http.Header, d pull.Delivery) {
 // form. Headers of one connection and those that HTTP adds itself do not. Neither do those in
 // which a proxy names another URL or method, which some programs believe.
 func isForwarded(name string) bool {
-	// CGI and its successors pass on Content_Length and Content-Length under one name (RFC
-	// 3875 §4.1.18), and some do the same with other characters. Web servers such as nginx
-	// therefore accept only letters, digits and hyphens.
-	if strings.ContainsFunc(name, isOdd) {
-		return false
+	if spelt := spelling(name); spelt != name {
+		// pull judges a form by its Content-Type, and a target may have its own Authorization.
+		return spelt != "" && spelt != "Content-Type" && spelt != "Authorization" && isForwarded(spelt)
 	}
 	switch name {
 	case "Host", "Connection", "Content-Length", "Transfer-Encoding", "Expect", "Keep-Alive", "Te", "Trailer", "Upgrade",
@@ -60,9 +66,15 @@ func isForwarded(name string) bool {
 			return false
 		}
 	}
-	return true
+	return !hookheader.IsForRelay(name)
 }
 
-func isOdd(c rune) bool {
-	return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '-'
+// spelling returns the header that some program takes a name for. CGI and its successors pass on Content_Length and
+// Content-Length under one name (RFC 3875 §4.1.18), and some do the same with other characters, or trim them.
+func spelling(name string) string {
+	return http.CanonicalHeaderKey(strings.Join(strings.FieldsFunc(name, isSeparator), "-"))
+}
+
+func isSeparator(c rune) bool {
+	return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9')
 }

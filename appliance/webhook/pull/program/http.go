@@ -5,21 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/lan"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
-const (
-	maxAnswer = 1 << 20 // bytes of the body
-	maxDial   = 10 * time.Second
-)
+const maxDial = 10 * time.Second
 
 // HTTP is a Handler that sends each request on to a program on this computer or its
 // network.
@@ -30,7 +27,7 @@ type HTTP struct {
 }
 
 // NewHTTP returns a Handler that sends requests to a URL, as for target.ParseURL. Each request may
-// take as long as timeout. Redirects are not followed: they are answers for the sender.
+// take as long as timeout.
 func NewHTTP(url string, timeout time.Duration) (*HTTP, error) {
 	to, err := target.ParseURL(url)
 	if err != nil {
@@ -40,7 +37,7 @@ func NewHTTP(url string, timeout time.Duration) (*HTTP, error) {
 	transport.Proxy = nil
 	// Shorter than timeout, so that a computer that is asleep counts as unreachable and
 	// not as a failed try.
-	transport.DialContext = (&net.Dialer{Timeout: min(timeout/2, maxDial)}).DialContext
+	transport.DialContext = (&lan.Dialer{Timeout: min(timeout/2, maxDial)}).DialContext
 	transport.DisableCompression = true // send only the sender's own Accept-Encoding
 	transport.DisableKeepAlives = true  // on an old connection, a program that stopped looks like one that failed
 	transport.MaxResponseHeaderBytes = 64 << 10
@@ -54,12 +51,12 @@ func NewHTTP(url string, timeout time.Duration) (*HTTP, error) {
 // String returns the target without its password.
 func (h *HTTP) String() string { return h.target.String() }
 
-// Deliver sends the request and returns the answer: status, content type, Retry-After and body.
-// It leaves out a body over 1 MiB. A status below 200 or above 599 becomes a 502. It refuses a
-// form with a parameter that the target's query sets. If the hook says how a program shows that it
-// is ready, Deliver asks for that first.
+// Deliver sends the request and returns the answer: status, body, and the headers that are for a sender or
+// name a redirect. It leaves out a body over 1 MiB. A status below 200 or above 599 becomes a 502. It follows a
+// 307 or 308 to where a sender could get too. It refuses a form with a parameter that the target's query sets.
+// If the hook says how a program shows that it is ready, Deliver asks for that first.
 func (h *HTTP) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, error) {
-	req, err := h.request(ctx, d)
+	req, err := h.Request(ctx, d)
 	if err != nil {
 		return webhook.Response{}, err
 	}
@@ -69,16 +66,26 @@ func (h *HTTP) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 	if err := h.checkReady(ctx, d); err != nil {
 		return webhook.Response{}, err
 	}
+	for to, redirects := req.URL, 0; ; redirects++ {
+		answer, err := h.send(ctx, d, to)
+		if to = h.redirect(d, to, answer); err != nil || to == nil || redirects == maxRedirects {
+			return answer, err
+		}
+	}
+}
+
+// send sends the request to one URL.
+func (h *HTTP) send(ctx context.Context, d pull.Delivery, to *url.URL) (webhook.Response, error) {
+	req, err := request(ctx, d, to)
+	if err != nil {
+		return webhook.Response{}, err
+	}
 	res, err := h.client.Do(req)
 	if err != nil {
 		return webhook.Response{}, sendError(err)
 	}
 	defer res.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer+1))
-	if err != nil {
-		return webhook.Response{}, fmt.Errorf("the answer broke off: %w", err)
-	}
-	return answer(res, body), nil
+	return readAnswer(res)
 }
 
 // sendError returns the cause of an error of the client. It leaves out the URL, since the
@@ -93,29 +100,8 @@ func sendError(err error) error {
 	return err
 }
 
-func answer(res *http.Response, body []byte) webhook.Response {
-	a := webhook.Response{Status: res.StatusCode}
-	if res.StatusCode < 200 || res.StatusCode > 599 {
-		return webhook.Response{Status: http.StatusBadGateway}
-	}
-	if len(body) > maxAnswer {
-		return a
-	}
-	a.Body = body
-	for _, name := range []string{"Content-Type", "Retry-After"} {
-		if value := res.Header.Get(name); value != "" {
-			a.Headers = append(a.Headers, [2]string{name, value})
-		}
-	}
-	return a
-}
-
-// request returns the sender's request with the target as its URL.
-func (h *HTTP) request(ctx context.Context, d pull.Delivery) (*http.Request, error) {
-	to, err := h.target.For(d.Hook.Name, d.Path, d.Request.Query())
-	if err != nil {
-		return nil, sendError(err)
-	}
+// request returns the sender's request for another URL. The credentials in that URL replace the sender's.
+func request(ctx context.Context, d pull.Delivery, to *url.URL) (*http.Request, error) {
 	req, err := http.NewRequestWithContext(ctx, d.Request.Method, "", bytes.NewReader(d.Request.Body))
 	if err != nil {
 		return nil, err
@@ -124,13 +110,22 @@ func (h *HTTP) request(ctx context.Context, d pull.Delivery) (*http.Request, err
 	if len(d.Request.Body) == 0 {
 		req.Body = http.NoBody
 	}
-	setHeaders(req.Header, d)
+	setHeaders(req.Header, d, to.Scheme+"://"+to.Host+to.RequestURI())
+	req.Header.Set("Connection", "close")
+	if to.User != nil {
+		password, _ := to.User.Password()
+		req.SetBasicAuth(to.User.Username(), password)
+	}
 	return req, nil
 }
 
 // Request returns the request that Deliver sends, without its body.
 func (h *HTTP) Request(ctx context.Context, d pull.Delivery) (*http.Request, error) {
-	r, err := h.request(ctx, d)
+	to, err := h.target.For(d.Hook.Name, d.Path, d.Request.Query())
+	if err != nil {
+		return nil, sendError(err)
+	}
+	r, err := request(ctx, d, to)
 	if err != nil {
 		return nil, err
 	}

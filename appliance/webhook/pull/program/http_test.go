@@ -136,8 +136,8 @@ func TestAnswersOfTheProgram(t *testing.T) {
 			io.WriteString(w, "<a/>")
 		}, webhook.Response{Status: 201, Headers: [][2]string{{"Content-Type", "text/xml"}}, Body: []byte("<a/>")}},
 		{"no content", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(204) }, webhook.Response{Status: 204}},
-		{"a redirect", func(w http.ResponseWriter, r *http.Request) { w.Header().Set("Location", "/x"); w.WriteHeader(307) },
-			webhook.Response{Status: 307}},
+		{"a redirect", func(w http.ResponseWriter, r *http.Request) { w.Header().Set("Location", "/x"); w.WriteHeader(302) },
+			webhook.Response{Status: 302, Headers: [][2]string{{"Location", "/x"}}}},
 		{"the largest body", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header()["Content-Type"] = nil
 			w.Write(make([]byte, 1<<20))

@@ -1,0 +1,48 @@
+package pull_test
+
+import (
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+)
+
+func TestRelayThatHasLostItsHooksGetsThemAgain(t *testing.T) {
+	h := newHome(t)
+	h.hooks = append(h.hooks, pull.Hook{ID: "other", Name: "other"})
+	h.run(h.handler)
+	polls := func() int { return inspect(h.relay, func() int { return h.relay.polls }) }
+	eventually(t, "three polls", func() bool { return polls() >= 3 })
+	h.relay.set(func() { h.relay.hooks[0] = hookHash("from an old backup") })
+	before := polls()
+	eventually(t, "five more polls", func() bool { return polls() >= before+5 })
+	h.relay.set(func() {
+		if !slices.Contains(h.relay.hooks, hookHash("secret-id")) || h.relay.registrations != 2 {
+			t.Errorf("the relay has %v after %d registrations, want the hooks after two", h.relay.hooks, h.relay.registrations)
+		}
+	})
+}
+
+func TestReloadRegistersANewHookBeforeItReturns(t *testing.T) {
+	h := newHome(t)
+	var hooks atomic.Pointer[[]pull.Hook]
+	hooks.Store(&h.hooks)
+	p, j := h.newPull(h.handler)
+	p.Hooks = func() ([]pull.Hook, error) { return *hooks.Load(), nil }
+	p.LongPollPauses()
+	h.runPull(p, j)
+	eventually(t, "a poll", func() bool { return inspect(h.relay, func() bool { return h.relay.polls > 0 }) })
+	hooks.Store(&[]pull.Hook{{ID: "new", Name: "new"}})
+	if err := p.Reload(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := inspect(h.relay, func() []string { return h.relay.hooks }); !slices.Equal(got, []string{hookHash("new")}) {
+		t.Errorf("the relay has %v, want the new hook", got)
+	}
+	h.relay.set(func() { h.relay.down = true })
+	hooks.Store(&h.hooks)
+	if err := p.Reload(t.Context()); err == nil {
+		t.Error("no error although the relay is down")
+	}
+}

@@ -1,0 +1,137 @@
+package pull
+
+import (
+	"crypto/sha256"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/signature"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
+
+var errNoSecret = errors.New("its signature cannot be checked, because the hook has no secret")
+
+// CheckSecret returns an error if the sender that the hook names never has such a secret. The error does not contain it.
+func (h Hook) CheckSecret(secret string) error {
+	sender, err := signature.Of(h.Verify)
+	if err != nil {
+		return err
+	}
+	return sender.CheckSecret(secret)
+}
+
+// Signature returns headers with a signature of now, which replace those of the same names in the request. It returns nil
+// unless the delivery is Verified. url is where the request goes, for senders that sign it, or "" to keep their signature.
+func (d Delivery) Signature(url string) [][2]string {
+	sender, err := signature.Of(d.Hook.Verify)
+	if err != nil || !d.Verified || len(d.Hook.Secrets) == 0 {
+		return nil
+	}
+	return sender.Sign(d.Request, d.Hook.Secrets[0], url, time.Now())
+}
+
+// verify checks the signature of a request as of the time at which a relay received it. The identity that it returns is of
+// the signed bytes alone, so that nothing that a relay can change makes the request a new one.
+func (h Hook) verify(relay string, r webhook.Request, path string, received time.Time) (identity, error) {
+	sender, err := signature.Of(h.Verify)
+	if err != nil {
+		return identity{}, err
+	}
+	if len(h.Secrets) == 0 {
+		return identity{}, errNoSecret
+	}
+	a := signature.Arrival{Request: r, Received: received, Below: withQuery(path, r), URLs: []string{h.URL(relay)}}
+	if h.Relay != "" {
+		a.URLs = append(a.URLs, h.URL(h.Relay))
+	}
+	proof, err := sender.Check(a, h.Secrets)
+	if err != nil {
+		return identity{}, err
+	}
+	d := sha256.New()
+	add(d, "signed for "+h.ID)
+	for _, part := range proof.Signed {
+		d.Write(part)
+	}
+	return identity{digests: [][sha256.Size]byte{[sha256.Size]byte(d.Sum(nil))}, proven: true, once: proof.Timed}, nil
+}
+
+// refuseSignature settles a new delivery that has failed the check. A sender that waits learns of it.
+func (p *Pull) refuseSignature(j *job, hook Hook, live bool, cause error) {
+	for _, to := range hook.targets() {
+		j.entry.Targets = append(j.entry.Targets, journal.Target{To: to, State: journal.Waiting})
+	}
+	p.setUnverified(j, cause)
+	p.settleAtOnce(j, live, http.StatusUnauthorized)
+}
+
+// setUnverified sets a delivery aside for all targets that it waits for. It keeps the request, because the secret may be
+// mistyped or rotated.
+func (p *Pull) setUnverified(j *job, cause error) {
+	p.Log.Warn("delivery set aside: "+cause.Error(), "id", j.entry.ID, "hook", j.entry.Hook)
+	j.entry.Verified, j.entry.Unverified = "", true
+	for i, t := range j.entry.Targets {
+		if t.State == journal.Waiting {
+			j.entry.Targets[i].State, j.entry.Targets[i].Error = journal.SetAside, cause.Error()
+		}
+	}
+}
+
+// verifyLate checks a delivery that waits although it has not passed the check that its hook asks for: its owner has had it
+// handed over again, or has named the sender after it came.
+func (p *Pull) verifyLate(j *job) {
+	hook, served := p.hooks.served[j.entry.HookHash]
+	switch {
+	case !served && j.entry.Unverified:
+		p.setUnverified(j, errors.New("its signature cannot be checked, because its hook was removed"))
+	case hook.Verify == "" && j.entry.Unverified:
+		j.entry.Unverified = false // the owner wants no check any more
+	case hook.Verify == "" || hook.Verify == j.entry.Verified:
+		return
+	default:
+		if err := p.verifyKept(j, hook); err != nil {
+			p.setUnverified(j, err)
+		}
+	}
+	p.checked[j] = true
+	p.save(j, func() {
+		if !j.entry.Waits() {
+			p.tell(j)
+		}
+	})
+}
+
+// verifyKept checks the request of a job. It withholds the request from the targets that have had it as another delivery.
+func (p *Pull) verifyKept(j *job, hook Hook) (err error) {
+	sealed := j.entry.Sealed
+	if sealed == nil {
+		if sealed, err = p.Journal.Sealed(j.entry.Number); err != nil {
+			return err
+		}
+	}
+	request, path, err := open(p.Key, j.entry.ID, j.entry.Received, j.entry.HookHash, sealed)
+	if err != nil {
+		return err
+	}
+	id, err := hook.verify(p.base, request, path, j.entry.Received)
+	if err != nil {
+		return err
+	}
+	for i, t := range j.entry.Targets {
+		if t.State != journal.Waiting || t.Known || t.Extra {
+			continue
+		}
+		fresh, err := p.target(t.To, id)
+		if err != nil {
+			return err
+		}
+		if j.entry.Targets[i].Known = fresh.Known; fresh.State == journal.Repeat {
+			j.entry.Targets[i] = fresh
+		}
+	}
+	j.entry.Verified, j.entry.Unverified = hook.Verify, false
+	j.entry.Digests = append(id.digests, j.entry.Digests[:min(len(j.entry.Digests), journal.MaxDigests-1)]...)
+	return nil
+}
