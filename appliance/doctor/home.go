@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -26,6 +27,11 @@ type HomeComputer struct {
 	Target  string                      // of the hooks that have none of their own, as for target.Check; may be empty
 	Files   HomeFiles
 	Restart string // command that restarts the service of holdmail pull
+	Pairing error  // why holdmail pull may not use the key on this computer, or nil
+	// Secrets returns an error if a hook that names its sender has no good secrets. It may be nil.
+	Secrets func(pull.Hook) error
+	// Failed calls each for the deliveries in the log that were refused or set aside, oldest first. It may be nil.
+	Failed func(ctx context.Context, each func(journal.Entry)) error
 }
 
 // HomeFiles has the paths of a home computer's files.
@@ -39,10 +45,15 @@ type HomeFiles struct {
 func Home(ctx context.Context, h HomeComputer) []Finding {
 	var f findings
 	f.settings(h.Files)
+	if h.Pairing != nil {
+		f.wrong("if this computer replaces that one, stop holdmail pull there, and run holdmail pair --adopt here", "%v", h.Pairing)
+	}
 	f.hooks(h)
-	f.relay(ctx, h)
+	turnedAway := f.relay(ctx, h)
 	f.targets(ctx, h)
 	f.pull(h)
+	f.failed(ctx, h)
+	f.turnedAway(turnedAway)
 	return f
 }
 
@@ -64,11 +75,20 @@ func (f *findings) hooks(h HomeComputer) {
 	default:
 		f.ok("hooks: %d", len(hooks))
 	}
+	for _, hook := range hooks {
+		if hook.Verify == "" || h.Secrets == nil {
+			continue
+		}
+		if err := h.Secrets(hook); err != nil {
+			f.wrong("run holdmail hook secret "+hook.Name, "the secret of the hook %s: %v", hook.Name, err)
+		}
+	}
 }
 
-// relay checks that the relay answers, seals for this computer, and has space.
-func (f *findings) relay(ctx context.Context, h HomeComputer) {
-	s, err := h.Relay.Status(ctx)
+// relay checks that the relay answers, seals for this computer, and has space. It returns what the relay has turned away.
+func (f *findings) relay(ctx context.Context, h HomeComputer) []pull.TurnedAway {
+	hooks, _ := h.Hooks() // an error is reported already
+	s, turnedAway, err := h.Relay.Report(ctx, hooks)
 	if err == nil {
 		err = s.CheckKey(h.Key)
 	}
@@ -84,4 +104,5 @@ func (f *findings) relay(ctx context.Context, h HomeComputer) {
 	default:
 		f.ok("the relay answers and seals for this computer; deliveries waiting there: %d (%d bytes)", s.Depth, s.Bytes)
 	}
+	return turnedAway
 }

@@ -1,6 +1,8 @@
 package doctor_test
 
 import (
+	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -33,6 +36,10 @@ type home struct {
 	stopRelay   bool
 	stopProgram bool
 	files       doctor.HomeFiles
+	turnedAway  string // JSON
+	pairing     error
+	secrets     error
+	failed      []journal.Entry
 }
 
 func newHome(t testing.TB) *home {
@@ -68,7 +75,7 @@ func (h *home) check(t testing.TB) []doctor.Finding {
 			return
 		}
 		w.WriteHeader(h.status)
-		fmt.Fprintf(w, `{"protocol":1,"keyId":%q,"depth":%d,"bytes":%d,"oldest":null,"max":100,"maxBytes":1000}`, h.keyID, h.depth, h.bytes)
+		fmt.Fprintf(w, `{"protocol":1,"keyId":%q,"depth":%d,"bytes":%d,"oldest":null,"max":100,"maxBytes":1000,"turnedAway":[%s]}`, h.keyID, h.depth, h.bytes, h.turnedAway)
 	}))
 	defer server.Close()
 	program := httptest.NewServer(http.NotFoundHandler())
@@ -88,8 +95,15 @@ func (h *home) check(t testing.TB) []doctor.Finding {
 	}
 	return doctor.Home(t.Context(), doctor.HomeComputer{
 		Key: h.key, Relay: relay, Target: h.program, Files: h.files, Restart: "systemctl --user restart holdmail-pull",
-		Hooks: func() ([]pull.Hook, error) { return h.hooks, h.hooksErr },
-		Pull:  func() (*doctor.PullStatus, error) { return h.pull, h.pullErr },
+		Hooks:   func() ([]pull.Hook, error) { return h.hooks, h.hooksErr },
+		Pull:    func() (*doctor.PullStatus, error) { return h.pull, h.pullErr },
+		Pairing: h.pairing, Secrets: func(pull.Hook) error { return h.secrets },
+		Failed: func(_ context.Context, each func(journal.Entry)) error {
+			for _, e := range h.failed {
+				each(e)
+			}
+			return nil
+		},
 	})
 }
 
@@ -133,6 +147,43 @@ func TestHomeFindsEachProblem(t *testing.T) {
 					t.Errorf("%+v names no file", f)
 				}
 			}
+		})
+	}
+}
+
+func TestHomeReportsWhatHasNotArrived(t *testing.T) {
+	came := time.Now().Add(-8 * time.Hour)
+	failed := func(unverified bool, target journal.Target) func(*home) {
+		e := journal.Entry{Hook: "shop", Path: "/new\x1b", Received: came, Unverified: unverified, Targets: []journal.Target{{State: journal.Accepted}, target}}
+		return func(h *home) { h.failed = []journal.Entry{e, e} }
+	}
+	turnedAway := func(status int) func(*home) {
+		return func(h *home) {
+			h.turnedAway = fmt.Sprintf(`{"hook":"%x","status":%d,"count":3,"last":1},{"hook":"removed","status":413}`, sha256.Sum256([]byte("id")), status)
+		}
+	}
+	for _, tt := range []struct {
+		want, do string
+		breakIt  func(h *home)
+	}{
+		{"hook shop: deliveries that the program refused: 2", "correct the program; then run holdmail hook replay --failed --hook shop",
+			failed(false, journal.Target{State: journal.Refused, Status: 422, Tries: 1, LastTry: came})},
+		{`400 too old \x1b[2J`, "holdmail hook secret shop --verify",
+			failed(false, journal.Target{State: journal.Refused, Status: 400, Tries: 1, LastTry: time.Now(), Answer: "too\r\nold \x1b[2J"})},
+		{"302 the program redirects to /login", "its URL", failed(false, journal.Target{State: journal.SetAside, Status: 302, Tries: 1, Error: "the program redirects to /login"})},
+		{"refused for their path", `/new\x1b, add it to paths=`, failed(false, journal.Target{State: journal.Refused, Status: 404})},
+		{"failed the check of their signature: 2", "holdmail hook secret shop", failed(true, journal.Target{State: journal.SetAside})},
+		{"hook shop: requests that the relay refused with 413, because they were too large: 3", "HOLDMAIL_HOOK_MAX_BODY", turnedAway(413)},
+		{"refused with 429", "HOLDMAIL_HOOK_RATE_PER_ADDRESS", turnedAway(429)},
+		{"refused with 503", "HOLDMAIL_HOOK_ADDRESS_DELIVERIES", turnedAway(503)},
+		{"another computer", "holdmail pair --adopt", func(h *home) { h.pairing = errors.New("it belongs to another computer") }},
+		{"the secret of the hook shop", "holdmail hook secret shop", func(h *home) { h.hooks[0].Verify, h.secrets = "stripe", fs.ErrNotExist }},
+	} {
+		t.Run(tt.want, func(t *testing.T) {
+			h := newHome(t)
+			h.hooks = []pull.Hook{{ID: "id", Name: "shop"}}
+			tt.breakIt(h)
+			wantOnly(t, h.check(t), tt.want, tt.do)
 		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"os/exec"
 
+	"github.com/holdmail/holdmail/appliance/internal/lan"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
@@ -61,12 +62,16 @@ func (f *findings) target(ctx context.Context, to, place string) {
 	if port == "" {
 		port = u.Scheme // the name of its default port
 	}
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), port))
+	conn, err := (&lan.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), port))
 	if err != nil {
 		f.wrong("start the program that receives deliveries, or correct "+place, "no program listens at %s: %v", u.Host, err)
 		return
 	}
 	_ = conn.Close() // nothing was sent
+	if at, ok := conn.RemoteAddr().(*net.TCPAddr); ok && !at.IP.IsLoopback() && at.IP.String() != u.Hostname() {
+		f.ok("a program listens at %s (%s)", u.Host, at.IP)
+		return
+	}
 	f.ok("a program listens at %s", u.Host)
 }
 

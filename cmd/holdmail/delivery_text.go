@@ -43,6 +43,8 @@ func targetRow(e journal.Entry, t journal.Target) string {
 	}
 	if t.Error != "" && t.State != journal.Accepted {
 		last += "  " + t.Error
+	} else if t.Answer != "" {
+		last += "  " + strings.Join(strings.Fields(t.Answer), " ")
 	}
 	return fmt.Sprintf(deliveryRow, e.Received.Local().Format(time.Stamp), terminal.Line(e.Hook), terminal.Line(e.Method),
 		terminal.Line(cmp.Or(e.Path, "/")), status.Size(e.Size), answerText(t), took(t), fmt.Sprint(t.Tries), terminal.Line(last)+"\n")
@@ -93,6 +95,7 @@ type loggedTarget struct {
 	State        journal.State `json:"state"`
 	Status       int           `json:"status,omitempty"`
 	Error        string        `json:"error,omitempty"`
+	Answer       string        `json:"answer,omitempty"`
 	Milliseconds int64         `json:"milliseconds"`
 	Tries        int           `json:"tries"`
 	NextTry      time.Time     `json:"nextTry,omitzero"`
@@ -101,7 +104,7 @@ type loggedTarget struct {
 func newLoggedDelivery(e journal.Entry) loggedDelivery {
 	d := loggedDelivery{ID: e.Number, DeliveryID: e.ID, Received: e.Received, Hook: e.Hook, Method: e.Method, Path: e.Path, Bytes: e.Size, Targets: []loggedTarget{}}
 	for _, t := range e.Targets {
-		d.Targets = append(d.Targets, loggedTarget{withoutPassword(t.To), t.State, t.Status, t.Error, t.Took.Milliseconds(), t.Tries, t.NextTry})
+		d.Targets = append(d.Targets, loggedTarget{withoutPassword(t.To), t.State, t.Status, t.Error, t.Answer, t.Took.Milliseconds(), t.Tries, t.NextTry})
 	}
 	return d
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
@@ -136,6 +137,7 @@ func (d findProblems) home(ctx context.Context) ([]doctor.Finding, error) {
 		return nil, err
 	}
 	settings.Key, settings.Hooks, settings.Status = computer.keyFile, computer.hooks, filepath.Join(computer.state, statusName)
+	_, errPairing := pairing.Check(computer.keyFile, d.computer())
 	return doctor.Home(ctx, doctor.HomeComputer{
 		Key:     computer.key,
 		Relay:   computer.relay,
@@ -144,6 +146,9 @@ func (d findProblems) home(ctx context.Context) ([]doctor.Finding, error) {
 		Target:  target,
 		Files:   settings,
 		Restart: restartPull(),
+		Pairing: errPairing,
+		Secrets: func(h pull.Hook) error { return checkSecrets(computer.hooks, h) },
+		Failed:  computer.failed,
 	}), nil
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -43,6 +46,16 @@ func (f homeFlags) open() (h homeComputer, err error) {
 	}
 	h.state, err = stateFolder(f.State)
 	return h, err
+}
+
+// failed calls each for the deliveries in the log that were refused or set aside.
+func (h homeComputer) failed(ctx context.Context, each func(journal.Entry)) error {
+	if !exists(filepath.Join(h.state, journalName)) {
+		return nil
+	}
+	return historyFlags{Key: h.keyFile, State: h.state}.use(ctx, func(log deliveries) error {
+		return printDeliveries(log.List(ctx, history.Selection{Failed: true}), func(e journal.Entry) error { each(e); return nil })
+	})
 }
 
 // stateFolder returns path, or the default if path is empty.

@@ -1,12 +1,13 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -16,6 +17,7 @@ import (
 type hookCommands struct {
 	New    hookNew    `cmd:"" help:"Make a URL for webhooks that cannot be guessed, and print it."`
 	List   hookList   `cmd:"" help:"Print all hooks with their URLs."`
+	Secret hookSecret `cmd:"" help:"Set the secret with which the sender of a hook signs."`
 	Log    hookLog    `cmd:"" help:"Show which deliveries came, and what the program answered."`
 	Show   hookShow   `cmd:"" help:"Print the request of a delivery as a command for curl."`
 	Replay hookReplay `cmd:"" help:"Hand deliveries to the program again, or to another one."`
@@ -31,10 +33,20 @@ type hookNew struct {
 	Paths    string   `placeholder:"PATH,..." help:"Accept requests below these paths, such as /webhook/,/webhook-test/, and nowhere else."`
 	To       []string `placeholder:"URL" sep:"none" help:"URL of the program for this hook, or exec: and the path of a program to run; repeat the flag for several. The default is pull --to."`
 	Ready    string   `placeholder:"STATUS|PATH" help:"Deliver only while the program answers a GET with this HTTP status, such as 405, or a GET of this path with 200."`
+	Verify   string   `placeholder:"SENDER" help:"Check the signature of each request, and sign it afresh for the program: stripe, slack, standard, svix, twilio or github."`
+	secretFlags
 }
 
-// Run prints the hook URL once the hook is in the file and on the disk.
-func (n hookNew) Run() error {
+// Validate checks the flags.
+func (n hookNew) Validate() error {
+	if n.SecretFile != "" && n.Verify == "" {
+		return errors.New("--secret-file needs --verify and the name of the sender")
+	}
+	return nil
+}
+
+// Run prints the hook URL once the hook is on the disk, and a pull that runs has registered it.
+func (n hookNew) Run(ctx context.Context) error {
 	if err := pull.CheckHookName(n.Name); err != nil {
 		return err
 	}
@@ -60,11 +72,30 @@ func (n hookNew) Run() error {
 			return fmt.Errorf("%s already has a hook %s; holdmail hook list prints it", path, n.Name)
 		}
 	}
+	return n.add(ctx, path, h)
+}
+
+// add adds a hook with its secret. A person is asked for the secret after the URL is printed, because some senders show
+// it only then.
+func (n hookNew) add(ctx context.Context, path string, h pull.Hook) error {
+	asks := h.Verify != "" && n.asks()
+	if h.Verify != "" && !asks {
+		if err := n.store(ctx, path, h, nil); err != nil {
+			return err
+		}
+	}
 	if err := appendLine(path, h.Line()); err != nil {
 		return err
 	}
-	_, err = fmt.Println(hookURL(n.Relay, h))
-	return err
+	n.tellPull(ctx)
+	if _, err := fmt.Println(h.URL(n.Relay)); err != nil || !asks {
+		return err
+	}
+	if err := n.store(ctx, path, h, nil); err != nil {
+		return fmt.Errorf("%w; the hook is made, and its requests are set aside until you run holdmail hook secret %s", err, h.Name)
+	}
+	n.tellPull(ctx)
+	return nil
 }
 
 // hook returns a new hook with the options that the flags name.
@@ -73,7 +104,7 @@ func (n hookNew) hook() (pull.Hook, error) {
 	for _, target := range n.To {
 		options = append(options, [2]string{"to", target})
 	}
-	for _, o := range [][2]string{{"deadline", n.Deadline}, {"paths", n.Paths}, {"ready", n.Ready}} {
+	for _, o := range [][2]string{{"deadline", n.Deadline}, {"paths", n.Paths}, {"ready", n.Ready}, {"verify", n.Verify}} {
 		if o[1] != "" {
 			options = append(options, o)
 		}
@@ -83,6 +114,17 @@ func (n hookNew) hook() (pull.Hook, error) {
 		if err := h.Set(o[0], o[1]); err != nil {
 			return h, fmt.Errorf("--%s: %w", o[0], err)
 		}
+	}
+	return withRelay(h, n.Relay)
+}
+
+// withRelay returns a hook that remembers the URL of the relay, if its sender signs that. pull may use another one.
+func withRelay(h pull.Hook, relay string) (pull.Hook, error) {
+	if h.Verify != "twilio" || relay == "" {
+		return h, nil
+	}
+	if err := h.Set("relay", relay); err != nil {
+		return h, fmt.Errorf("--relay: %w", err)
 	}
 	return h, nil
 }
@@ -105,22 +147,17 @@ func (l hookList) Run() error {
 		return err
 	}
 	for _, h := range hooks {
-		if _, err := fmt.Println(h.Name, hookURL(l.Relay, h)); err != nil {
+		if _, err := fmt.Println(h.Name, h.URL(cmp.Or(h.Relay, l.Relay))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// hookURL returns the URL for senders, or only its path if relay is empty.
-func hookURL(relay string, h pull.Hook) string {
-	return strings.TrimRight(relay, "/") + "/hooks/" + h.ID
-}
-
 // hooksFile returns path, or the default if path is empty.
 func hooksFile(path string) (string, error) { return defaultFile(path, "hooks") }
 
-// readHooks reads the file of hooks at path.
+// readHooks reads the file of hooks at path, and their secrets. A hook whose secrets cannot be read has none.
 func readHooks(path string) ([]pull.Hook, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -133,6 +170,11 @@ func readHooks(path string) ([]pull.Hook, error) {
 	hooks, err := pull.ParseHooks(f)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	for i, h := range hooks {
+		if h.Verify != "" {
+			hooks[i].Secrets, _ = readSecrets(path, h) // pull sets its requests aside, and doctor says why
+		}
 	}
 	return hooks, nil
 }

@@ -18,8 +18,9 @@ import (
 // hookShow prints the request of a delivery.
 type hookShow struct {
 	historyFlags
-	ID string `arg:"" help:"Delivery: its id in the output of hook log, or its Holdmail-Delivery-Id."`
-	To string `placeholder:"URL" env:"HOLDMAIL_PULL_TO" help:"URL of the program, if the hook has none of its own; as for pull."`
+	ID    string `arg:"" help:"Delivery: its id in the output of hook log, or its Holdmail-Delivery-Id."`
+	To    string `placeholder:"URL" env:"HOLDMAIL_PULL_TO" help:"URL of the program, if the hook has none of its own; as for pull."`
+	Hooks string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"File of hooks; the default is ~/.config/holdmail/hooks."`
 }
 
 // Run prints a command for curl. What became of the delivery goes to standard error, so that a shell can run
@@ -37,7 +38,7 @@ func (s hookShow) Run(ctx context.Context) error {
 	if err != nil {
 		return interrupted(ctx, err)
 	}
-	d, err := pull.Open(key, found.Entry, found.Sealed)
+	d, err := pull.OpenFor(s.hooks(), key, found.Entry, found.Sealed)
 	if err != nil {
 		return err
 	}
@@ -50,7 +51,14 @@ func (s hookShow) Run(ctx context.Context) error {
 	return err
 }
 
-// request returns the request as the first program got it. If that is not an HTTP server, it is the one that the
+// hooks returns the hooks, whose secrets sign a request afresh. A delivery can be shown without its hook.
+func (s hookShow) hooks() []pull.Hook {
+	path, _ := hooksFile(s.Hooks)
+	hooks, _ := readHooks(path)
+	return hooks
+}
+
+// request returns the request as the first program would get it now. If that is not an HTTP server, it is the one that the
 // sender sent to the relay.
 func (s hookShow) request(ctx context.Context, e journal.Entry, d pull.Delivery) (*http.Request, error) {
 	to := s.To

@@ -24,6 +24,7 @@ type homeFlags struct {
 	Hooks string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"File of hooks; the default is ~/.config/holdmail/hooks."`
 	State string `placeholder:"FOLDER" env:"HOLDMAIL_PULL_STATE" help:"Folder for the deliveries and the ledger; the default is $STATE_DIRECTORY, else $XDG_STATE_HOME/holdmail, else ~/.local/state/holdmail."`
 	Socks string `placeholder:"HOST:PORT" env:"HOLDMAIL_PULL_SOCKS" help:"SOCKS5 proxy for calls to the relay, such as Tor's at 127.0.0.1:9050."`
+	computerFlag
 }
 
 // pullCommand passes webhook deliveries from a relay to programs on this computer.
@@ -66,6 +67,12 @@ func (c pullCommand) Run(ctx context.Context) error {
 	computer, err := c.open()
 	if err != nil {
 		return err
+	}
+	if !c.Offline {
+		if err := c.claim(computer.keyFile, log); err != nil {
+			_ = systemd.Status(err.Error()) // the log has the reason, too
+			return err
+		}
 	}
 	targets, err := c.newTargets()
 	if err != nil {

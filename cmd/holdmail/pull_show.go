@@ -20,7 +20,7 @@ import (
 func (c pullCommand) show(ctx context.Context, p *pull.Pull, computer homeComputer, log *slog.Logger) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var g sync.WaitGroup
-	deliveries, report := &history.Log{Journal: p.Journal, Change: p.Again}, c.report(computer, p.Journal, log)
+	deliveries, report := &history.Log{Journal: p.Journal, Change: p.Again, Reload: p.Reload}, c.report(computer, p.Journal, log)
 	p.Report = report.update
 	p.Tried = func(e journal.Entry) {
 		report.tried(e)

@@ -10,6 +10,8 @@ COPY --chown=65532:65532 data /data
 
 USER 65532:65532
 ENV HOLDMAIL_DATA=/data
+# A new container on the same volume is the same home computer.
+ENV HOLDMAIL_PULL_ANY_COMPUTER=true
 VOLUME /data
 EXPOSE 4236
 HEALTHCHECK --start-period=60s CMD ["/holdmail", "health"]

@@ -7,6 +7,7 @@ data=${1:-/data}
 option() { jq -r ".$1" "$data/options.json"; }
 
 export HOLDMAIL_PULL_KEY="$data/relay.json" HOLDMAIL_PULL_HOOKS="$data/hooks" HOLDMAIL_PULL_STATE="$data"
+export HOLDMAIL_PULL_ANY_COMPUTER=true # each start of the add-on is a new container
 HOLDMAIL_PULL_RELAY=$(option relay)
 HOLDMAIL_PULL_TO=$(option to)
 export HOLDMAIL_PULL_RELAY HOLDMAIL_PULL_TO

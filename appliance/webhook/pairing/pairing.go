@@ -1,5 +1,5 @@
 // Package pairing stores a home computer's key and token in a file that only its owner can
-// read.
+// read, and binds the file to that computer.
 //
 // It does not know what they are for. The file is the only copy: deliveries for a lost key
 // can never be decrypted.
@@ -41,22 +41,7 @@ func Create(path string, hybrid bool) (seal.Key, error) {
 // Open reads the key from a file. It returns ErrExposed if other users can read the file.
 // Its errors do not contain the secrets.
 func Open(path string) (seal.Key, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return seal.Key{}, err
-	}
-	defer f.Close()
-	stat, err := f.Stat()
-	if err != nil {
-		return seal.Key{}, err
-	}
-	if !stat.Mode().IsRegular() || stat.Size() > maxFile {
-		return seal.Key{}, fmt.Errorf("%s is not a key file of holdmail pair", path)
-	}
-	if stat.Mode().Perm()&0o077 != 0 {
-		return seal.Key{}, fmt.Errorf("%s: %w", path, ErrExposed)
-	}
-	b, err := io.ReadAll(io.LimitReader(f, maxFile))
+	b, err := read(path)
 	if err != nil {
 		return seal.Key{}, err
 	}
@@ -65,4 +50,23 @@ func Open(path string) (seal.Key, error) {
 		return seal.Key{}, fmt.Errorf("%s is not a key file of holdmail pair: %w", path, err)
 	}
 	return k, nil
+}
+
+func read(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	stat, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if !stat.Mode().IsRegular() || stat.Size() > maxFile {
+		return nil, fmt.Errorf("%s is not a key file of holdmail pair", path)
+	}
+	if stat.Mode().Perm()&0o077 != 0 {
+		return nil, fmt.Errorf("%s: %w", path, ErrExposed)
+	}
+	return io.ReadAll(io.LimitReader(f, maxFile))
 }

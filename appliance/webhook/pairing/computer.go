@@ -1,0 +1,81 @@
+package pairing
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+// ErrOtherComputer means that a key file is a copy from another computer. If both fetched deliveries, each would get a
+// part of them, and remove the hooks of the other.
+var ErrOtherComputer = errors.New("this pairing belongs to another computer")
+
+// Computer is the computer that a pairing belongs to. The zero value stands for any computer.
+type Computer struct {
+	ID   string `json:"id"`   // follows from its machine id, and does not reveal it
+	Name string `json:"name"` // its host name when it was bound, for people
+}
+
+// ThisComputer returns the computer on which the program runs, or the zero value if that has no machine id.
+func ThisComputer() Computer { return computerIn("/etc/machine-id", "/var/lib/dbus/machine-id") }
+
+// computerIn reads the first of the files that exists.
+func computerIn(files ...string) Computer {
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			continue
+		}
+		id, err := hex.DecodeString(strings.TrimSpace(string(text)))
+		if err != nil || len(id) == 0 { // as in the image of a container
+			break
+		}
+		mac := hmac.New(sha256.New, id) // as machine-id(5) asks
+		mac.Write([]byte("holdmail pairing"))
+		name, _ := os.Hostname()
+		return Computer{hex.EncodeToString(mac.Sum(nil)[:16]), name}
+	}
+	return Computer{}
+}
+
+// Check reports whether the key file at path is bound to a computer. It returns ErrOtherComputer if that is not c.
+func Check(path string, c Computer) (bound bool, err error) {
+	text, err := read(path)
+	if err != nil {
+		return false, err
+	}
+	var file struct{ Computer Computer }
+	if err := json.Unmarshal(text, &file); err != nil {
+		return false, fmt.Errorf("%s is not a key file of holdmail pair: its computer is malformed", path)
+	}
+	if own := file.Computer; own.ID != "" && c.ID != "" && own.ID != c.ID {
+		return true, fmt.Errorf("%s: %w, %.64q", path, ErrOtherComputer, own.Name)
+	}
+	return file.Computer.ID != "", nil
+}
+
+// Bind makes the key file at path belong to a computer. The key stays as it is, and the file is whole after a crash.
+func Bind(path string, c Computer) error {
+	text, err := read(path)
+	if err != nil {
+		return err
+	}
+	var members map[string]json.RawMessage
+	if json.Unmarshal(text, &members) != nil || members == nil {
+		return fmt.Errorf("%s is not a key file of holdmail pair", path)
+	}
+	if members["computer"], err = json.Marshal(c); err != nil {
+		return err
+	}
+	if text, err = json.MarshalIndent(members, "", "  "); err != nil {
+		return err
+	}
+	return durable.TextFile{Path: path}.Replace(string(text) + "\n")
+}
