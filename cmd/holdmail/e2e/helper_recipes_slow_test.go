@@ -5,8 +5,10 @@ package e2e
 import (
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"regexp"
 	"slices"
@@ -57,12 +59,13 @@ type automations struct {
 	webhooks map[string][]string // the allowed methods of each webhook that an automation has registered
 }
 
-func startAutomations(t testing.TB) *automations {
+func startAutomations(t testing.TB, l net.Listener) *automations {
 	t.Helper()
 	a := &automations{webhooks: map[string][]string{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/api/webhook/{id}", a.webhook)
-	a.Server = httptest.NewServer(mux)
+	a.Server = &httptest.Server{Listener: l, Config: &http.Server{Handler: mux}}
+	a.Start()
 	t.Cleanup(a.Close)
 	return a
 }
@@ -92,6 +95,7 @@ func (a *automations) webhook(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodHead {
 			w.WriteHeader(http.StatusMethodNotAllowed)
 		}
+	case !netip.MustParseAddrPort(r.RemoteAddr).Addr().IsPrivate(): // local_only
 	default:
 		body, _ := io.ReadAll(r.Body)
 		a.add(string(body))

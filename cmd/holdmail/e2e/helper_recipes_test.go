@@ -31,13 +31,19 @@ func followRecipe(t testing.TB, r recipe, replace ...string) (*homeComputer, str
 	h := pairedHome(t, nil)
 	h.command = func() *exec.Cmd { return h.holdmail(tested, "pull", "--relay", h.relay.URL) }
 	h.relay.start(t)
+	path := r.makeHook(t, h, replace...)
+	h.start(t, path)
+	return h, path
+}
+
+// makeHook runs the command that makes a hook, and returns the path of its URL.
+func (r recipe) makeHook(t testing.TB, h *homeComputer, replace ...string) string {
+	t.Helper()
 	make := h.holdmail("sh", "-c", strings.NewReplacer(replace...).Replace(r.block(t, "holdmail hook new")))
 	make.Env = append(make.Env, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
 	printed, err := make.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, printed)
 	}
-	path := strings.TrimSpace(string(printed))
-	h.start(t, path)
-	return h, path
+	return strings.TrimSpace(string(printed))
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,16 +31,57 @@ func (e *events) sees(t testing.TB, h *homeComputer, want ...string) {
 	}
 }
 
-// Home Assistant answers 200 before the automation is there, and after.
+// Home Assistant is another machine, with a private IPv4 address and a global IPv6 address, for which Avahi answers. It
+// answers 200 before the automation is there, and after.
 func TestRecipeForHomeAssistant(t *testing.T) {
 	t.Parallel()
-	r, program := readRecipe(t, "Home Assistant"), startAutomations(t)
-	h, path := followRecipe(t, r, "http://homeassistant.local:8123", program.URL)
+	n := newNetwork(t)
+	for machine, host := range map[string]string{n.relay: "1", n.clients: "2"} {
+		address(t, machine, "192.168.7."+host+"/24")
+		address(t, machine, "2001:db8::"+host+"/64")
+	}
+	announce(t, n.clients, "homeassistant")
+	r, program := readRecipe(t, "Home Assistant"), startAutomations(t, n.listen(t, ":8123"))
+	h := pairedHome(t, nil)
+	h.relay.Run, h.relay.client = []string{"ip", "netns", "exec", n.relay, tested}, network{clients: n.relay}.client("127.0.0.1")
+	h.command = func() *exec.Cmd {
+		return h.holdmail("ip", "netns", "exec", n.relay, tested, "pull", "--relay", h.relay.URL)
+	}
+	h.relay.start(t)
+	path := r.makeHook(t, h)
+	h.spawn(t)
+	eventually(t, time.Minute, func() (bool, string) { return h.relay.knows(t, path), h.log.String() })
 	h.deliver(t, path, `{"message":"while it starts"}`, "Content-Type", "application/json")
 	program.register(t, r.block(t, "trigger: webhook"))
 	program.sees(t, h, `{"message":"while it starts"}`)
 	h.deliver(t, path, `{"message":"at once"}`, "Content-Type", "application/json")
 	program.sees(t, h, `{"message":"while it starts"}`, `{"message":"at once"}`)
+}
+
+// announce makes a machine answer for a name in .local.
+func announce(t testing.TB, machine, name string) {
+	t.Helper()
+	settings := filepath.Join(t.TempDir(), "avahi.conf")
+	if err := os.WriteFile(settings, []byte("[server]\nenable-dbus=no\nhost-name="+name+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	script := `mount -t tmpfs none /run && exec "$0" --file "$1" --no-drop-root --no-chroot --no-rlimits`
+	daemon := program(t, "avahi-daemon")
+	avahi := &process{command: func() *exec.Cmd {
+		return exec.Command("ip", "netns", "exec", machine, "sh", "-c", script, daemon, settings)
+	}}
+	avahi.spawn(t)
+	eventually(t, time.Minute, func() (bool, string) {
+		avahi.alive(t)
+		return strings.Contains(avahi.log.String(), "Server startup complete"), avahi.log.String()
+	})
+}
+
+// knows reports whether a hook is registered.
+func (r *relay) knows(t testing.TB, path string) bool {
+	t.Helper()
+	res, err := r.client.Head(r.URL + path)
+	return err == nil && res.Body.Close() == nil && res.StatusCode == http.StatusOK
 }
 
 // n8n answers 200 while it changes its database, and 404 until the workflow is published.
@@ -73,12 +115,12 @@ func TestRecipeForNodeRED(t *testing.T) {
 	h.drained(t)
 }
 
-// The program checks GitHub's signature, and pulls a Git repository.
+// pull checks GitHub's signature, and the program pulls a Git repository.
 func TestRecipeForAProgram(t *testing.T) {
 	t.Parallel()
 	r := readRecipe(t, "A program that runs once per event")
 	site, program := filepath.Join(t.TempDir(), "site"), filepath.Join(t.TempDir(), "on-push")
-	source := strings.ReplaceAll(r.block(t, "#!/usr/bin/env python3"), "/home/ann/site", site)
+	source := strings.ReplaceAll(r.block(t, "#!/bin/sh"), "/home/ann/site", site)
 	if err := os.WriteFile(program, []byte(source), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -87,12 +129,12 @@ func TestRecipeForAProgram(t *testing.T) {
 	shell(t, git+" init --quiet; "+git+" commit --quiet --allow-empty --message one; git clone --quiet "+origin+" "+site)
 	shell(t, "echo hello >"+origin+"/page; "+git+" add page; "+git+" commit --quiet --message two")
 
-	h, path := followRecipe(t, r, "/home/ann/bin/on-push", program)
+	h, path := followRecipe(t, r, "/home/ann/bin/on-push", program, "holdmail hook", "echo the secret at GitHub | holdmail hook")
 	const body = `{"ref":"refs/heads/main"}`
 	h.deliver(t, path, body, "X-Hub-Signature-256", "sha256=forged", "X-GitHub-Delivery", "1")
 	h.drained(t)
 	if _, err := os.Stat(site + "/page"); err == nil {
-		t.Fatal("the program accepted a forged signature")
+		t.Fatal("the program ran for a forged signature")
 	}
 	mac := hmac.New(sha256.New, []byte("the secret at GitHub"))
 	mac.Write([]byte(body))

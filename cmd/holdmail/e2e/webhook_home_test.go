@@ -1,0 +1,78 @@
+package e2e
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+// wantDoctor fails the test unless doctor finds something wrong at home, with these words.
+func (h *homeComputer) wantDoctor(t testing.TB, words ...string) {
+	t.Helper()
+	out, err := h.holdmail(binary, "doctor", "home", "--relay", h.relay.URL, "--exec", "/bin/true").CombinedOutput()
+	for _, want := range words {
+		if err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("doctor ends with %v, want a problem with %q:\n%s", err, want, out)
+		}
+	}
+}
+
+func TestNewHookWorksAtOnceWhilePullRuns(t *testing.T) {
+	t.Parallel()
+	h, p, _ := homeWithProgram(t, nil, "first")
+	for _, name := range []string{"second", "third"} {
+		if a := h.deliver(t, h.addHook(t, name), "x"); a.Status != http.StatusOK {
+			t.Fatalf("%s: answered %d\n%s", name, a.Status, h.log)
+		}
+		p.await(t, "/"+name, http.StatusOK, 1)
+	}
+}
+
+func TestLiveSenderGetsTheHeadersOfAHandshake(t *testing.T) {
+	t.Parallel()
+	h, p, hooks := homeWithProgram(t, nil, "asana")
+	p.answer("/asana", http.StatusUnauthorized, "X-Hook-Secret", "s", "WWW-Authenticate", "Basic", "Set-Cookie", "a=b", "Location", "/inside")
+	var a answer
+	eventually(t, time.Minute, func() (bool, string) { // pull may not poll yet
+		a = h.deliver(t, hooks["asana"], "x")
+		return a.Status == http.StatusUnauthorized, h.log.String()
+	})
+	if a.Header.Get("X-Hook-Secret") != "s" || a.Header.Get("WWW-Authenticate") != "Basic" || a.Header.Get("Set-Cookie")+a.Header.Get("Location") != "" {
+		t.Errorf("the sender got %v", a.Header)
+	}
+}
+
+func TestRedirectedDeliveryIsReportedAndReplayed(t *testing.T) {
+	t.Parallel()
+	h, p, hooks := homeWithProgram(t, nil, "app")
+	p.answer("/app", http.StatusFound, "Location", "/login?next=hunter2")
+	if a := h.deliver(t, hooks["app"], "x"); a.Status != http.StatusOK {
+		t.Errorf("answered %d, want 200, because the delivery is kept", a.Status)
+	}
+	eventually(t, time.Minute, func() (bool, string) { return strings.Contains(h.log.String(), "redirects to /login"), h.log.String() })
+	if strings.Contains(h.log.String(), "hunter2") {
+		t.Errorf("the log has a query:\n%s", h.log)
+	}
+	h.wantDoctor(t, "302 the program redirects to /login")
+	p.answer("/app", http.StatusPermanentRedirect, "Location", "/app/")
+	h.run(t, "hook", "replay", "--failed")
+	if got := p.await(t, "/app/", http.StatusOK, 1); got[0].Body != "x" {
+		t.Errorf("the program got %q", got[0].Body)
+	}
+}
+
+func TestHomeLearnsWhatTheRelayTurnedAway(t *testing.T) {
+	t.Parallel()
+	h := pairedHome(t, nil, "HOLDMAIL_HOOK_MAX_BODY=1kb", "HOLDMAIL_HOOK_ADDRESS_DELIVERIES=1")
+	h.relay.start(t)
+	hook, pull := h.addHook(t, "pushes"), []string{"pull", "--once", "--relay", h.relay.URL, "--exec", "/bin/true"}
+	h.run(t, pull...)
+	for _, body := range []string{strings.Repeat("x", 2000), "kept", "one too many", "and another"} {
+		h.deliver(t, hook, body)
+	}
+	if log, err := h.holdmail(binary, pull...).CombinedOutput(); err != nil || !strings.Contains(string(log), "they were too large") {
+		t.Errorf("pull: %v\n%s", err, log)
+	}
+	h.wantDoctor(t, "hook pushes: requests that the relay refused with 413, because they were too large: 1", "with 503", "store them: 2")
+}
