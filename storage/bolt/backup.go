@@ -28,11 +28,11 @@ func (s *Store) Copy(ctx context.Context, progress func(copied int64)) (*os.File
 		return nil, fmt.Errorf("copying the store: %w", err)
 	}
 	defer end()
-	c := copier{from: s.view, space: s.writer.space, progress: progress}
-	f, err := c.copy(ctx, s.path, func(head *bbolt.Bucket) error {
+	c := copier{from: s.view, space: s.writer.space, progress: progress, streamed: s.mustStream(), clock: func() []byte {
 		s.age.Now()
-		return changeHead(head.Tx(), func(*bbolt.Tx) error { return head.Put(clockKey, s.age.Save()) })
-	})
+		return s.age.Save()
+	}}
+	f, err := c.copy(ctx, s.path)
 	if err != nil {
 		return nil, fmt.Errorf("copying the store: %w", err)
 	}
@@ -74,8 +74,8 @@ func copyFile(ctx context.Context, path string, progress func(copied int64)) (*o
 	}
 	defer space.Close()
 	view := func(fn func(*bbolt.Tx) error) error { return boltfile.View(db, fn) }
-	c := copier{from: view, space: space, progress: progress}
-	return c.copy(ctx, path, func(*bbolt.Bucket) error { return nil })
+	c := copier{from: view, space: space, progress: progress, streamed: space.Size() > maxMappedCopy()}
+	return c.copy(ctx, path)
 }
 
 // copier copies a store into a new file. It works in steps, because a long read transaction would make
@@ -84,8 +84,10 @@ type copier struct {
 	from     func(func(*bbolt.Tx) error) error // calls a function in a read transaction
 	to       *bbolt.DB
 	space    *diskspace.Space
-	spare    int64 // bytes of the disk that stay free besides the floor
-	slow     bool  // leaves the disk to others for half of the time
+	spare    int64         // bytes of the disk that stay free besides the floor
+	slow     bool          // leaves the disk to others for half of the time
+	streamed bool          // does not map the copy: see streamed.go
+	clock    func() []byte // returns the clock for the copy; nil keeps that of the last commit
 	progress func(copied int64)
 	copied   int64
 
@@ -103,13 +105,13 @@ type copier struct {
 // until the disk has written that much.
 const stepBytes = 1 << 20
 
-// copy copies the store at path. It calls finish with the head of the copy.
-func (c *copier) copy(ctx context.Context, path string, finish func(head *bbolt.Bucket) error) (*os.File, error) {
+// copy copies the store at path.
+func (c *copier) copy(ctx context.Context, path string) (*os.File, error) {
 	f, err := createUnnamed(path)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.fill(ctx, f, finish); err != nil {
+	if err := c.fill(ctx, f); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
@@ -127,7 +129,10 @@ func createUnnamed(path string) (*os.File, error) {
 	return f, nil
 }
 
-func (c *copier) fill(ctx context.Context, f *os.File, finish func(head *bbolt.Bucket) error) (err error) {
+func (c *copier) fill(ctx context.Context, f *os.File) (err error) {
+	if c.streamed {
+		return c.from(func(from *bbolt.Tx) error { return c.stream(ctx, f, from) })
+	}
 	if c.to, err = bbolt.Open(fmt.Sprint("/proc/self/fd/", f.Fd()), 0o600, boltOptions()); err != nil {
 		return err
 	}
@@ -136,12 +141,18 @@ func (c *copier) fill(ctx context.Context, f *os.File, finish func(head *bbolt.B
 		err = c.passes(ctx)
 	}
 	if err == nil {
-		err = c.to.Update(func(tx *bbolt.Tx) error {
-			head := tx.Bucket(headBucket)
-			return errors.Join(head.Delete(closedKey), finish(head)) // closedKey is about the other file
-		})
+		err = c.to.Update(c.finishHead)
 	}
 	return errors.Join(err, c.to.Close())
+}
+
+// finishHead sets the clock of the copy, and removes closedKey, which is about the other file.
+func (c *copier) finishHead(tx *bbolt.Tx) error {
+	head := tx.Bucket(headBucket)
+	if err := head.Delete(closedKey); err != nil || c.clock == nil {
+		return err
+	}
+	return changeHead(tx, func(*bbolt.Tx) error { return head.Put(clockKey, c.clock()) })
 }
 
 func (c *copier) createTrees() error {
@@ -200,7 +211,7 @@ func (c *copier) pass(ctx context.Context) error {
 // step calls fn, which copies until the step is full and reports whether there is more, and commits what it has
 // copied.
 func (c *copier) step(ctx context.Context, fn func(to *bbolt.Tx) (more bool, err error)) (more bool, err error) {
-	if err := errors.Join(ctx.Err(), c.space.CheckDisk(4*stepBytes+c.spare)); err != nil {
+	if err := c.mayGoOn(ctx); err != nil {
 		return false, err
 	}
 	to, err := c.to.Begin(true)
@@ -217,6 +228,11 @@ func (c *copier) step(ctx context.Context, fn func(to *bbolt.Tx) (more bool, err
 	}
 	c.progress(c.copied)
 	return more, nil
+}
+
+// mayGoOn returns an error if ctx has ended, or if the disk has no room for another step.
+func (c *copier) mayGoOn(ctx context.Context) error {
+	return errors.Join(ctx.Err(), c.space.CheckDisk(4*stepBytes+c.spare))
 }
 
 // commit commits to. One sync instead of two is enough for a file that is used only when it is complete.

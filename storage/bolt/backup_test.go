@@ -184,7 +184,7 @@ func TestNoTransactionOfACopyIsLong(t *testing.T) {
 		defer func() { copied = append(copied, c.copied-before) }()
 		return s.view(fn)
 	}
-	f, err := c.copy(t.Context(), s.db.Path(), func(*bbolt.Bucket) error { return nil })
+	f, err := c.copy(t.Context(), s.db.Path())
 	if err != nil {
 		t.Fatal(err)
 	}

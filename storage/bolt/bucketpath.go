@@ -1,7 +1,9 @@
 package bolt
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/bbolt"
 
@@ -12,6 +14,12 @@ import (
 type bucketPath [][]byte
 
 func (p bucketPath) last() []byte { return p[len(p)-1] }
+
+// overlaps reports whether one of the buckets is the other, or is in it.
+func (p bucketPath) overlaps(other bucketPath) bool {
+	n := min(len(p), len(other))
+	return slices.EqualFunc(p[:n], other[:n], bytes.Equal)
+}
 
 func (p bucketPath) find(tx *bbolt.Tx) *bbolt.Bucket {
 	b := tx.Bucket(p[0])

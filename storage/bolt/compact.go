@@ -29,6 +29,8 @@ type Compacted struct {
 // which then takes the place of the old one. Deposits and removals wait only for the last step, which copies
 // little. A crash leaves one file or the other at the store's path, and the next Open removes what else is left.
 //
+// In a 32-bit process they wait for the whole copy if the store holds more than 200 MiB.
+//
 // The copy needs disk space. If the disk has too little, or the file cannot be replaced, Compact returns an
 // error, and the store keeps its file.
 func (s *Store) Compact(ctx context.Context) (Compacted, error) {
@@ -57,6 +59,7 @@ func (s *Store) compact(ctx context.Context) (done Compacted, err error) {
 	defer old.Close()
 	c := compaction{store: s, path: path, old: old, errors: guard.NewCommitAborter(path)}
 	c.copier = copier{from: s.view, space: s.writer.space, spare: depositSpace, slow: true, progress: func(int64) {}}
+	c.streamed = s.mustStream()
 	done.Before = s.writer.space.Size()
 	if err := c.checkRoom(); err != nil {
 		return done, err
@@ -112,7 +115,7 @@ func (c *compaction) create() (err error) {
 		return err
 	}
 	c.name = f.Name()
-	if err = errors.Join(likeFile(f, c.old), f.Close()); err == nil {
+	if err = errors.Join(likeFile(f, c.old), f.Close()); err == nil && !c.streamed {
 		o := boltOptions()
 		o.OpenFile, o.Logger = c.store.opts.openFile, c.errors
 		c.to, err = bbolt.Open(c.name, 0o600, o)
@@ -120,7 +123,6 @@ func (c *compaction) create() (err error) {
 	if err != nil {
 		return errors.Join(err, c.discard())
 	}
-	c.to.AllocSize = stepBytes
 	return nil
 }
 
@@ -137,6 +139,10 @@ func (c *compaction) discard() (err error) {
 
 // run copies everything in steps, and then what has changed meanwhile.
 func (c *compaction) run(ctx context.Context) error {
+	if c.streamed {
+		return c.runStreamed(ctx)
+	}
+	c.to.AllocSize = stepBytes
 	if err := c.createTrees(); err != nil {
 		return err
 	}
@@ -222,7 +228,10 @@ func (c *compaction) finish(changed *changes.Set, limit int) error {
 	if err := c.copyLast(changed.Sorted()); err != nil {
 		return err
 	}
-	err := c.replace()
+	if compacted := c.store.opts.compacted; compacted != nil {
+		compacted(c.store.db, c.to)
+	}
+	err := c.replace(func() (*bbolt.DB, error) { return c.to, nil })
 	c.paused = time.Since(start)
 	return err
 }
@@ -272,13 +281,11 @@ func (c *compaction) copySmall(to, from *bbolt.Tx) error {
 	return to.Bucket(headBucket).Delete(closedKey) // it is about the other file
 }
 
-// replace puts the new file in the place of the old one, on the disk and then in the store.
-func (c *compaction) replace() error {
+// replace puts the new file in the place of the old one, on the disk and then in the store. It calls open for
+// the new file when the old one is closed.
+func (c *compaction) replace(open func() (*bbolt.DB, error)) error {
 	if err := isFileAt(c.old, c.path); err != nil {
 		return err
-	}
-	if compacted := c.store.opts.compacted; compacted != nil {
-		compacted(c.store.db, c.to)
 	}
 	if err := os.Rename(c.name, c.path); err != nil {
 		return err
@@ -286,8 +293,8 @@ func (c *compaction) replace() error {
 	c.replaced = true
 	c.errors.Enable()
 	errSync := durable.SyncNames(filepath.Dir(c.path))
-	err := c.store.replaceFile(func() (*bbolt.DB, error) { return c.to, nil })
-	if err != nil {
+	err := c.store.replaceFile(open)
+	if err != nil && c.to != nil {
 		err = errors.Join(err, c.to.Close())
 	}
 	if err = errors.Join(errSync, err); err != nil { // after a power cut, either file may be at the path

@@ -30,7 +30,7 @@ func (s *Store) keepCompact(ctx context.Context, ticks <-chan time.Time) {
 	for free := freeChecks; ctx.Err() == nil; {
 		s.forgetCopied(ctx) // until then, no compaction is possible
 		switch mostly, err := s.isMostlyFree(ctx); {
-		case err != nil || !mostly:
+		case err != nil || !mostly || s.mustStream(): // deposits would wait for a streamed copy
 			free = 0
 		case free >= freeChecks:
 			free = 0

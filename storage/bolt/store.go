@@ -43,9 +43,10 @@ type Options struct {
 	// Start ends Open while it verifies the file, which may take minutes. Nil never does.
 	Start context.Context
 
-	openFile    func(string, int, os.FileMode) (*os.File, error) // for tests of failing writes
-	compacted   func(from, to *bbolt.DB)                         // for tests: is called before a new file takes the place of the old one
-	repairPause time.Duration                                    // for tests; 0 means repairPause
+	openFile      func(string, int, os.FileMode) (*os.File, error) // for tests of failing writes
+	compacted     func(from, to *bbolt.DB)                         // for tests: is called before a new file takes the place of the old one
+	repairPause   time.Duration                                    // for tests; 0 means repairPause
+	maxMappedCopy int64                                            // for tests; 0 means maxMappedCopy()
 }
 
 // Store is an open store.
@@ -100,6 +101,7 @@ func (o Options) withDefaults() Options {
 	if o.Start == nil {
 		o.Start = context.Background()
 	}
+	o.maxMappedCopy = cmp.Or(o.maxMappedCopy, maxMappedCopy())
 	o.repairPause = cmp.Or(o.repairPause, repairPause)
 	return o
 }

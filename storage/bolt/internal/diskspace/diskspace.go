@@ -24,9 +24,6 @@ const (
 	// removal can always write its pages, and thereby free others.
 	reserveBytes = 2 << 20
 
-	// maxFileBytes is what a 32-bit process can map, less what bbolt rounds up.
-	maxFileBytes = math.MaxInt - 64<<20
-
 	// MinGrowth and MaxGrowth limit a step by which the file grows, which is an eighth of its size.
 	MinGrowth, MaxGrowth = 1 << 20, 16 << 20
 )
@@ -146,7 +143,7 @@ func (d *Space) Grow(need int64) error {
 	}
 	step := min(max(size/8, MinGrowth), MaxGrowth)
 	for _, want := range []int64{max(least, size+step), least} {
-		if want > maxFileBytes || d.CheckDisk(want-size) != nil {
+		if !canMap(size, want) || d.CheckDisk(want-size) != nil {
 			continue
 		}
 		err := d.allocate(size, want)
@@ -210,6 +207,9 @@ func (d *Space) Ready(need int64) error {
 	short := d.used.Load() + need + reserveBytes - d.size.Load()
 	if short <= 0 || d.fitsInside(need) {
 		return nil
+	}
+	if size := d.size.Load(); !canMap(size, size+short) {
+		return storage.ErrDiskFull
 	}
 	return d.CheckDisk(short)
 }

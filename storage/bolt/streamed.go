@@ -1,0 +1,163 @@
+package bolt
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"math/bits"
+	"os"
+	"slices"
+	"time"
+
+	"go.etcd.io/bbolt"
+	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/stream"
+)
+
+// bbolt maps a file in powers of two, and 2 GiB of address space have room for 1 GiB, for 256 MiB, and for the heap. A
+// 32-bit process therefore streams a larger copy, without mapping it. That takes one long transaction.
+
+// maxMappedCopy is how much a store may hold for a copy that bbolt writes. It leaves room for mail that arrives meanwhile.
+func maxMappedCopy() int64 {
+	if bits.UintSize == 32 {
+		return 200 << 20
+	}
+	return math.MaxInt64
+}
+
+// mustStream reports whether a copy of the store is too large to be mapped.
+func (s *Store) mustStream() bool {
+	return s.writer.space.Size()-s.writer.space.FreeBytes() > s.opts.maxMappedCopy
+}
+
+// stream writes a copy of the store as it is in from, and syncs it.
+func (c *copier) stream(ctx context.Context, f *os.File, from *bbolt.Tx) error {
+	version, err := checkSchema(from)
+	if err != nil {
+		return err
+	}
+	c.trees = trees(version)
+	return stream.Write(streamedFile{ctx, c, f}, func(root *stream.Bucket) error {
+		return c.streamBucket(root, boltfile.Wrap(from.Cursor().Bucket()), nil)
+	})
+}
+
+// streamBucket copies what a backup needs of the bucket at path.
+func (c *copier) streamBucket(to *stream.Bucket, from tree, path bucketPath) error {
+	if len(path) == 1 && bytes.Equal(path[0], headBucket) {
+		return c.streamHead(to, from)
+	}
+	return from.ForEach(func(key, value []byte) error {
+		if value != nil {
+			return to.Put(key, value)
+		}
+		path, inner := append(slices.Clip(path), key), from.Bucket(key)
+		if !slices.ContainsFunc(c.trees, path.overlaps) {
+			return nil
+		}
+		return to.Nest(key, inner.Sequence(), func(to *stream.Bucket) error { return c.streamBucket(to, inner, path) })
+	})
+}
+
+// streamHead copies the head as finishHead leaves it.
+func (c *copier) streamHead(to *stream.Bucket, from tree) error {
+	head := map[string][]byte{}
+	err := from.ForEach(func(key, value []byte) error {
+		head[string(key)] = value
+		return nil
+	})
+	delete(head, string(closedKey))
+	if c.clock != nil {
+		head[string(clockKey)] = c.clock()
+	}
+	if c.clock != nil && checkHead(from.Tx()) == nil {
+		head[string(headSumKey)] = sumOfHead(head)
+	}
+	for _, key := range slices.Sorted(maps.Keys(head)) {
+		err = cmp.Or(err, to.Put([]byte(key), head[key]))
+	}
+	return err
+}
+
+func sumOfHead(head map[string][]byte) []byte {
+	var h headSum
+	for _, key := range slices.Sorted(maps.Keys(head)) {
+		h.add([]byte(key), head[key])
+	}
+	return h.encode()
+}
+
+// streamedFile treats each write like a step of the copier.
+type streamedFile struct {
+	ctx    context.Context
+	copier *copier
+	file   *os.File
+}
+
+// WriteAt implements io.WriterAt. What it has written is on the disk.
+func (f streamedFile) WriteAt(b []byte, at int64) (int, error) {
+	if err := f.copier.mayGoOn(f.ctx); err != nil {
+		return 0, err
+	}
+	n, err := f.file.WriteAt(b, at)
+	f.copier.count(n)
+	f.copier.progress(f.copier.copied)
+	return n, cmp.Or(err, f.file.Sync())
+}
+
+// runStreamed replaces the file by a streamed copy. The writer waits for all of it.
+func (c *compaction) runStreamed(ctx context.Context) error {
+	f, err := os.OpenFile(c.name, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if c.to == nil { // otherwise bbolt closes it
+			f.Close()
+		}
+	}()
+	// bbolt can map the file only when the old one is closed. It must be locked before it gets the name.
+	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		return err
+	}
+	return c.store.betweenCommits(ctx, func() error {
+		defer func(start time.Time) { c.paused = time.Since(start) }(time.Now())
+		return c.replaceByStream(ctx, f)
+	})
+}
+
+func (c *compaction) replaceByStream(ctx context.Context, f *os.File) error {
+	err := boltfile.View(c.store.db, func(from *bbolt.Tx) error {
+		if isCopying(from) {
+			return errCopying
+		}
+		return c.stream(ctx, f, from)
+	})
+	if err == nil {
+		err = c.allocateStreamed()
+	}
+	if err != nil {
+		return err
+	}
+	return c.replace(func() (_ *bbolt.DB, err error) {
+		o := boltOptions()
+		o.OpenFile = func(string, int, os.FileMode) (*os.File, error) { return f, nil }
+		c.to, err = openLocked(c.path, o)
+		return c.to, err
+	})
+}
+
+// allocateStreamed gives the new file, all of which is in use, the free space that removals need.
+func (c *compaction) allocateStreamed() error {
+	space, err := diskspace.New(c.name, c.space.Floor+depositSpace)
+	if err != nil {
+		return err
+	}
+	return errors.Join(space.Grow(space.Size()), space.File().Sync(), space.Close())
+}
