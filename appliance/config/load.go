@@ -100,7 +100,7 @@ func (c *Config) setDefaults(env map[string]string) {
 
 // warnings returns warnings about settings that are probably a mistake.
 func (c *Config) warnings(env map[string]string) []string {
-	all := unknown(env)
+	all := append(unknown(env), addressSpaceWarnings(*c, math.MaxInt)...)
 	if c.Onion.Listen != "" && !filepath.IsAbs(c.Onion.Listen) {
 		all = append(all, named("HOLDMAIL_ONION_LISTEN")+" is a port, so every user of this machine can pretend to be Tor; the permissions of a Unix socket prevent that")
 	}
