@@ -13,9 +13,11 @@ import (
 // steps must go through a tree that txn.recorded has returned.
 type tree = boltfile.Tree
 
+// treeOf returns a bucket at the top of the file. Unlike boltfile.TreeOf it leaves the root page unchecked: each commit
+// writes that anew, and a deposit would check it many times.
 func treeOf(tx *bbolt.Tx, name []byte) tree {
-	t := boltfile.TreeOf(tx, name)
-	t.CanHave = canHave
+	t := boltfile.Wrap(tx.Bucket(name))
+	t.Name, t.CanHave = name, canHave
 	return t
 }
 
