@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 const day = 24 * time.Hour
@@ -39,4 +41,9 @@ func (a age) String() string {
 	default:
 		return fmt.Sprintf("%ds", max(0, d/time.Second))
 	}
+}
+
+// targetText says in one line how the deliveries to a target of policies are going.
+func targetText(t status.Target, now time.Time) string {
+	return t.Name + ": " + t.Summary(func(then time.Time) string { return age(now.Sub(then)).String() })
 }

@@ -19,6 +19,9 @@ const (
 // temporary is an error of a call to a relay that may succeed later.
 type temporary struct{ error }
 
+// tryLater marks an error as one of a command that may succeed later.
+func tryLater(err error) error { return temporary{err} }
+
 // Unwrap returns the underlying error.
 func (t temporary) Unwrap() error { return t.error }
 

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -73,12 +75,15 @@ func (r hookReplay) Run(ctx context.Context) error {
 
 // handOver hands over what waits in the journal, with the settings of pull.
 func (r hookReplay) handOver(ctx context.Context) error {
-	command, err := newParser().Parse([]string{"pull", "--once", "--offline", "--key", r.Key, "--state", r.State})
+	var c pullCommand
+	parser, err := kong.New(&c)
 	if err != nil {
 		return err
 	}
-	command.BindTo(ctx, (*context.Context)(nil))
-	return command.Run()
+	if _, err := parser.Parse([]string{"--once", "--offline", "--key", r.Key, "--state", r.State}); err != nil {
+		return err
+	}
+	return c.Run(ctx)
 }
 
 // printResults prints the deliveries with their results, as await returns them.
@@ -170,7 +175,7 @@ func replayError(all []journal.Entry) error {
 	case failed > 0:
 		return fmt.Errorf("deliveries that failed again: %d", failed)
 	case waiting > 0:
-		return temporary{fmt.Errorf("deliveries that wait for their program: %d; holdmail pull tries again by itself", waiting)}
+		return tryLater(fmt.Errorf("deliveries that wait for their program: %d; holdmail pull tries again by itself", waiting))
 	}
 	return nil
 }

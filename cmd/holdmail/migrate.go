@@ -109,11 +109,11 @@ func warnAboveCaps(held storage.Totals, c config.Config) {
 func explainMigration(err error) error {
 	switch {
 	case errors.Is(err, storage.ErrUnavailable):
-		return temporary{fmt.Errorf("%w; run this again to continue", err)}
+		return tryLater(fmt.Errorf("%w; run this again to continue", err))
 	case errors.Is(err, storage.ErrDiskFull):
 		return fmt.Errorf("%w; make space, and run this again to continue", err)
 	case errors.Is(err, records.ErrBusy):
-		return temporary{fmt.Errorf("the mail is copied, but OpenPayload is not: %w; stop the relays there, and run this again", err)}
+		return tryLater(fmt.Errorf("the mail is copied, but OpenPayload is not: %w; stop the relays there, and run this again", err))
 	case errors.Is(err, records.ErrInUse):
 		return fmt.Errorf("the mail is copied, but OpenPayload is not: %w, and two directories cannot be merged", err)
 	case errors.Is(err, bolt.ErrInUse):

@@ -84,6 +84,6 @@ func explain(err error, again string) error {
 	case again == "":
 		return fmt.Errorf("%w: raise --max-messages", err)
 	default:
-		return temporary{fmt.Errorf("%w: %s again for the others", err, again)}
+		return tryLater(fmt.Errorf("%w: %s again for the others", err, again))
 	}
 }

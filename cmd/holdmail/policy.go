@@ -161,7 +161,7 @@ func policyError(err error) error {
 		return fmt.Errorf("%w. If you call the relay by another URL than its public one, add --audience with the public one. If it has none, set HOLDMAIL_PUBLIC_URL at the relay", err)
 	case !ok:
 	case refused.Code == "policy_revision_conflict":
-		return temporary{errors.New("the policy was changed at the same time: run the command again")}
+		return tryLater(errors.New("the policy was changed at the same time: run the command again"))
 	case refused.Code == policyDamaged:
 		return errors.New(`the policy is damaged at the relay, and is ignored: mail is kept there as if there were none. ` +
 			`Its owner can set it again, or remove it with "holdmail policy none"`)

@@ -52,10 +52,6 @@ func reportText(r status.Routes, now time.Time) string {
 	return b.String()
 }
 
-func targetText(t status.Target, now time.Time) string {
-	return t.Name + ": " + t.Summary(func(then time.Time) string { return age(now.Sub(then)).String() })
-}
-
 // printStaying names the personas whose mail does not follow that of the owner to a relay.
 func (a account) printStaying(ctx context.Context, relay string) error {
 	const move = "holdmail policy forward-to %s --persona %s"

@@ -81,6 +81,6 @@ func joinErrors(relays []string, errs []error) error {
 	case !later:
 		return fmt.Errorf("%d of %d relays failed: %s", len(failed), len(relays), strings.Join(failed, "; "))
 	default:
-		return temporary{fmt.Errorf("%d of %d relays failed, fetch again later: %s", len(failed), len(relays), strings.Join(failed, "; "))}
+		return tryLater(fmt.Errorf("%d of %d relays failed, fetch again later: %s", len(failed), len(relays), strings.Join(failed, "; ")))
 	}
 }
