@@ -48,6 +48,8 @@ func layers() [][]string {
 		{"appliance/openpayload/relay", "appliance/internal/engine", "appliance/internal/certificates"},
 		{"appliance/api/payloads"},
 		{"appliance"},
+		{"cmd/holdmail/internal/cli"},
+		{"cmd/holdmail/internal/homecmd", "cmd/holdmail/internal/walletcmd"},
 		{"cmd/holdmail", "cmd/holdmail/e2e"},
 		// The deprecated packages are last, so that the program cannot import them.
 		{"appliance/delivery", "appliance/identity", "appliance/pairing", "appliance/pickup", "appliance/pull/ledger", "appliance/seal", "storage/memory"},
@@ -60,7 +62,7 @@ func layers() [][]string {
 func importers() map[string][]string {
 	return map[string][]string{
 		"filippo.io/edwards25519":                   {"appliance/did"},
-		"github.com/alecthomas/kong":                {"appliance/config/flags.go", "cmd/holdmail"},
+		"github.com/alecthomas/kong":                {"appliance/config/flags.go", "cmd/holdmail", "cmd/holdmail/internal/homecmd"},
 		"github.com/coder/websocket":                {"appliance/openpayload/live"},
 		"github.com/coreos/go-systemd/v22":          {"systemd"},
 		"github.com/decred/dcrd/dcrec/secp256k1/v4": {"appliance/did", "appliance/auth", "appliance/client/identity"},
@@ -71,7 +73,7 @@ func importers() map[string][]string {
 		"github.com/hashicorp/golang-lru/v2":        {"appliance/resolve", "appliance/admission", "appliance/mailbox", "appliance/dispatch"},
 		"github.com/julienschmidt/httprouter":       {"appliance/api/router.go"},
 		"github.com/mr-tron/base58":                 {"appliance/did"},
-		"github.com/piglig/go-qr":                   {"cmd/holdmail", "appliance/page"},
+		"github.com/piglig/go-qr":                   {"cmd/holdmail/internal/cli", "appliance/page"},
 		"github.com/pires/go-proxyproto":            {"appliance/ingress/proxyproto.go"},
 		"github.com/rs/cors":                        {"appliance/api/cors.go"},
 		"go.etcd.io/bbolt":                          {"storage/bolt", "storage/bolt/boltfile", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "appliance/webhook/pull/journal"},

@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // backup saves a copy of the mail of the relay on this machine.
@@ -29,7 +30,7 @@ func (b backup) Run(ctx context.Context) error {
 	}
 	relay, err := b.findRelay(ctx)
 	if err != nil {
-		return interrupted(ctx, err)
+		return cli.Interrupted(ctx, err)
 	}
 	if b.File == "-" {
 		return b.print(ctx, relay)
@@ -70,7 +71,7 @@ func (b backup) save(ctx context.Context, relay foundRelay, to *backups.File) er
 
 // print writes the backup to standard output.
 func (b backup) print(ctx context.Context, relay foundRelay) error {
-	if isTerminal(os.Stdout) {
+	if cli.IsTerminal(os.Stdout) {
 		return errors.New("a backup is not for a terminal: redirect the output, or name a file")
 	}
 	bytes, err := relay.copyTo(ctx, os.Stdout)
@@ -108,18 +109,18 @@ func (s relaySocket) findRelay(ctx context.Context) (foundRelay, error) {
 
 // copyTo writes a copy of the mail, and returns its size.
 func (r foundRelay) copyTo(ctx context.Context, to io.Writer) (bytes int64, err error) {
-	show := newProgress()
-	defer show.clear()
-	mail, err := r.copy(ctx, func(n int64) { show.line("copying the mail: %s", status.Size(n)) })
+	show := cli.NewProgress()
+	defer show.Clear()
+	mail, err := r.copy(ctx, func(n int64) { show.Line("copying the mail: %s", status.Size(n)) })
 	if err != nil {
-		return 0, interrupted(ctx, err)
+		return 0, cli.Interrupted(ctx, err)
 	}
 	defer mail.Close()
 	defer context.AfterFunc(ctx, func() { mail.Close() })()
-	count := &counter{tell: func(n int64) { show.line("saving the copy: %s", status.Size(n)) }}
+	count := &cli.Counter{Tell: func(n int64) { show.Line("saving the copy: %s", status.Size(n)) }}
 	bytes, err = io.Copy(io.MultiWriter(to, count), mail)
 	if err != nil {
-		return 0, interrupted(ctx, fmt.Errorf("saving the backup: %w", err))
+		return 0, cli.Interrupted(ctx, fmt.Errorf("saving the backup: %w", err))
 	}
 	return bytes, nil
 }

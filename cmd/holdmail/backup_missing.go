@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // printMissing names the files on this machine that are not in a backup of the mail. Most contain keys,
@@ -19,7 +20,7 @@ import (
 func printMissing(dataFolder, envFile string) {
 	var lines []string
 	add := func(what, path string) {
-		if exists(path) {
+		if cli.Exists(path) {
 			lines = append(lines, fmt.Sprintf("  %-22s %s", what, terminal.Line(path)))
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/storage/bolt"
 )
 
@@ -32,16 +33,16 @@ func (c check) Run(ctx context.Context) error {
 	}
 	relay, err := c.findRelay(ctx)
 	if err != nil {
-		return interrupted(ctx, err)
+		return cli.Interrupted(ctx, err)
 	}
 	if relay.socket == "" {
 		return checkFile(ctx, filepath.Join(relay.folder, config.DatabaseName))
 	}
-	show := newProgress()
-	found, err := control.Check(ctx, relay.socket, func(n int64) { show.line("reading the mail: %s", status.Size(n)) })
-	show.clear()
+	show := cli.NewProgress()
+	found, err := control.Check(ctx, relay.socket, func(n int64) { show.Line("reading the mail: %s", status.Size(n)) })
+	show.Clear()
 	if err != nil {
-		return interrupted(ctx, err)
+		return cli.Interrupted(ctx, err)
 	}
 	return report(found)
 }
@@ -82,7 +83,7 @@ func checkFile(ctx context.Context, file string) (err error) {
 		err = report(found)
 	}
 	if err != nil {
-		return interrupted(ctx, err)
+		return cli.Interrupted(ctx, err)
 	}
 	return trial(ctx, settings)
 }

@@ -10,35 +10,38 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
 )
 
 // commands is the command line.
 type commands struct {
-	Serve    serve               `cmd:"" help:"Run the relay until SIGTERM or SIGINT."`
-	Status   showStatus          `cmd:"" help:"Show what the relay on this machine holds, and what troubles it."`
-	Page     openPage            `cmd:"" help:"Open the status page of the relay on this machine, and print a link to it."`
-	Backup   backup              `cmd:"" help:"Save a copy of all mail of the relay on this machine, also while it is running."`
-	Restore  restore             `cmd:"" help:"Put a backup in the place of the mail of the relay on this machine."`
-	Salvage  salvage             `cmd:"" help:"Copy what can be read of a damaged database into a new one."`
-	Migrate  migrate             `cmd:"" help:"Copy everything that a relay keeps from Redis to a file, or back, also while the relay is running."`
-	Selftest selftest            `cmd:"" help:"Test a relay: deposit, fetch and remove an envelope."`
-	Health   health              `cmd:"" help:"Report by the exit code whether a relay can take mail."`
-	Check    check               `cmd:"" help:"Read all mail of the relay on this machine, or of a database, and say what is damaged. Nothing is changed."`
-	Identity identityCommands    `cmd:"" help:"Make or import an identity that can receive mail, or show its DID."`
-	Deposit  deposit             `cmd:"" help:"Deposit an encrypted envelope at a relay."`
-	Deliver  deliver             `cmd:"" help:"Ask a relay to deliver an encrypted envelope to another relay."`
-	Fetch    fetch               `cmd:"" help:"Fetch the mail of an identity, and remove it from the relay once it is saved."`
-	Remove   remove              `cmd:"" help:"Remove messages of an identity from the relay without saving them."`
-	Mailbox  mailboxCommands     `cmd:"" help:"Choose whose mail the relay on this machine keeps, or show what a relay holds for an identity."`
-	Policy   policyCommands      `cmd:"" help:"Decide what happens to your mail: copies, forwarding, an archive, refusals."`
-	Pair     pair                `cmd:"" help:"Make this computer's key for webhook deliveries, and print the setup code for the relay."`
-	Hook     hookCommands        `cmd:"" help:"Make and list URLs for webhooks, see what arrived, and hand it over again."`
-	Pull     pullCommand         `cmd:"" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
-	Payload  openPayloadCommands `cmd:"" name:"openpayload" help:"List and remove the OpenPayload DIDs of the relay on this machine, and make tokens for live receive."`
-	Doctor   findProblems        `cmd:"" help:"Find out what is wrong with the relay on this machine, or why webhook deliveries do not arrive, and what to do."`
-	Setup    setup               `cmd:"" help:"Move the relay's mail to another disk, or run holdmail pull from the start of the machine. Needs root."`
-	Tor      torSetup            `cmd:"" help:"Make this relay reachable through Tor, and print its address."`
-	Version  showVersion         `cmd:"" help:"Print the version."`
+	Serve    serve                `cmd:"" help:"Run the relay until SIGTERM or SIGINT."`
+	Status   showStatus           `cmd:"" help:"Show what the relay on this machine holds, and what troubles it."`
+	Page     openPage             `cmd:"" help:"Open the status page of the relay on this machine, and print a link to it."`
+	Backup   backup               `cmd:"" help:"Save a copy of all mail of the relay on this machine, also while it is running."`
+	Restore  restore              `cmd:"" help:"Put a backup in the place of the mail of the relay on this machine."`
+	Salvage  salvage              `cmd:"" help:"Copy what can be read of a damaged database into a new one."`
+	Migrate  migrate              `cmd:"" help:"Copy everything that a relay keeps from Redis to a file, or back, also while the relay is running."`
+	Selftest selftest             `cmd:"" help:"Test a relay: deposit, fetch and remove an envelope."`
+	Health   health               `cmd:"" help:"Report by the exit code whether a relay can take mail."`
+	Check    check                `cmd:"" help:"Read all mail of the relay on this machine, or of a database, and say what is damaged. Nothing is changed."`
+	Identity walletcmd.Identities `cmd:"" help:"Make or import an identity that can receive mail, or show its DID."`
+	Deposit  walletcmd.Deposit    `cmd:"" help:"Deposit an encrypted envelope at a relay."`
+	Deliver  walletcmd.Deliver    `cmd:"" help:"Ask a relay to deliver an encrypted envelope to another relay."`
+	Fetch    walletcmd.Fetch      `cmd:"" help:"Fetch the mail of an identity, and remove it from the relay once it is saved."`
+	Remove   walletcmd.Remove     `cmd:"" help:"Remove messages of an identity from the relay without saving them."`
+	Mailbox  mailboxCommands      `cmd:"" help:"Choose whose mail the relay on this machine keeps, or show what a relay holds for an identity."`
+	Policy   walletcmd.Policies   `cmd:"" help:"Decide what happens to your mail: copies, forwarding, an archive, refusals."`
+	Pair     homecmd.Pair         `cmd:"" help:"Make this computer's key for webhook deliveries, and print the setup code for the relay."`
+	Hook     homecmd.Hooks        `cmd:"" help:"Make and list URLs for webhooks, see what arrived, and hand it over again."`
+	Pull     homecmd.Pull         `cmd:"" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
+	Payload  openPayloadCommands  `cmd:"" name:"openpayload" help:"List and remove the OpenPayload DIDs of the relay on this machine, and make tokens for live receive."`
+	Doctor   findProblems         `cmd:"" help:"Find out what is wrong with the relay on this machine, or why webhook deliveries do not arrive, and what to do."`
+	Setup    setup                `cmd:"" help:"Move the relay's mail to another disk, or run holdmail pull from the start of the machine. Needs root."`
+	Tor      torSetup             `cmd:"" help:"Make this relay reachable through Tor, and print its address."`
+	Version  showVersion          `cmd:"" help:"Print the version."`
 }
 
 // run runs the sub-command that args name and returns the exit code. Without args it
@@ -74,7 +77,7 @@ func namedCommand(err error) string {
 // fail prints err and returns the exit code. The text of an error may come from anywhere.
 func fail(err error) int {
 	fmt.Fprintln(os.Stderr, "holdmail:", terminal.Text(err.Error()))
-	return exitCode(err)
+	return cli.ExitCode(err)
 }
 
 // newParser returns the parser of the command line. The manual page and the completions in

@@ -15,12 +15,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
 )
 
 // findProblems finds out what is wrong with the relay on this machine, or with this home computer.
 type findProblems struct {
 	What string `arg:"" optional:"" enum:"all,relay,home" default:"all" help:"What to check: relay is the relay on this machine, and home is what this computer needs to fetch webhooks; the default is what there is."`
-	homeCheck
+	homecmd.Check
 	relaySocket
 }
 
@@ -34,12 +36,12 @@ func (d findProblems) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if running || !home || exists(d.EnvFile) {
+		if running || !home || cli.Exists(d.EnvFile) {
 			all = found
 		}
 	}
 	if home {
-		found, err := d.findings(ctx)
+		found, err := d.Findings(ctx)
 		if err != nil {
 			return err
 		}
@@ -80,11 +82,11 @@ func (d findProblems) relay(ctx context.Context) (found []doctor.Finding, runnin
 		return doctor.InFile(d.settingsFile(used), found), true, nil
 	}
 	if !errors.Is(err, errNoRelay) {
-		return nil, false, interrupted(ctx, err)
+		return nil, false, cli.Interrupted(ctx, err)
 	}
 	environ, err := d.environ()
 	if err != nil {
-		return nil, false, asRoot(err)
+		return nil, false, cli.AsRoot(err)
 	}
 	c, _, invalid := config.Load(config.Flags{}, environ)
 	stopped := doctor.StoppedRelay{
@@ -102,7 +104,7 @@ func (d findProblems) relay(ctx context.Context) (found []doctor.Finding, runnin
 // settingsFile returns the settings file of the relay at a socket: that of the service, or of the user's own relay.
 func (d findProblems) settingsFile(socket string) string {
 	service, _ := d.environ() // a user who may not read the file needs it only if it moves the socket
-	own, err := defaultFile("", "holdmail.env")
+	own, err := cli.DefaultFile("", "holdmail.env")
 	if err == nil && socket == config.ControlSocket(os.Environ()) && socket != config.ControlSocket(service) {
 		return own
 	}

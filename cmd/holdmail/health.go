@@ -1,13 +1,17 @@
 package main
 
-import "context"
+import (
+	"context"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
 
 // health reports whether a relay can store a deposit.
-type health struct{ relayFlags }
+type health struct{ cli.RelayFlags }
 
 // Run prints nothing, and returns an error if the relay is not ready.
 func (h health) Run(ctx context.Context) error {
-	relay, err := h.client()
+	relay, err := h.Client()
 	if err != nil {
 		return err
 	}

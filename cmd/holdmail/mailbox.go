@@ -7,14 +7,16 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/owners"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
 )
 
 // mailboxCommands are the sub-commands of holdmail mailbox.
 type mailboxCommands struct {
-	Show  mailboxShow  `cmd:"" help:"List the messages that a relay holds for an identity: id, bytes, age and keys."`
-	Allow mailboxAllow `cmd:"" help:"Let the relay on this machine keep mail for an owner."`
-	Deny  mailboxDeny  `cmd:"" help:"Let the relay on this machine accept no more mail for an owner."`
-	List  mailboxList  `cmd:"" help:"Print the owners whose mail the relay on this machine keeps."`
+	Show  walletcmd.MailboxShow `cmd:"" help:"List the messages that a relay holds for an identity: id, bytes, age and keys."`
+	Allow mailboxAllow          `cmd:"" help:"Let the relay on this machine keep mail for an owner."`
+	Deny  mailboxDeny           `cmd:"" help:"Let the relay on this machine accept no more mail for an owner."`
+	List  mailboxList           `cmd:"" help:"Print the owners whose mail the relay on this machine keeps."`
 }
 
 // listFlags find the file with the list of owners.
@@ -30,7 +32,7 @@ func (f listFlags) path() (string, error) {
 	}
 	environ, err := f.environ()
 	if err != nil {
-		return "", asRoot(err)
+		return "", cli.AsRoot(err)
 	}
 	c, _, err := config.Load(config.Flags{}, environ)
 	if err != nil {
@@ -71,7 +73,7 @@ func (f listFlags) edit(all []string, change func(path, owner string) error) err
 	}
 	for _, owner := range all {
 		if err := change(path, owner); err != nil {
-			return asRoot(fmt.Errorf("%s: %w", owner, err))
+			return cli.AsRoot(fmt.Errorf("%s: %w", owner, err))
 		}
 	}
 	return nil
@@ -88,7 +90,7 @@ func (l mailboxList) Run() error {
 	}
 	text, err := owners.ReadFile(path)
 	if err != nil {
-		return asRoot(err)
+		return cli.AsRoot(err)
 	}
 	_, err = os.Stdout.Write(text)
 	return err

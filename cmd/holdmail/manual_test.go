@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 var update = flag.Bool("update", false, "write the manual page and the completions to packaging/share")
@@ -94,7 +96,7 @@ prints the help of a command.
 	}
 	b.WriteString(".SH SETTINGS\nThe relay can be set up with variables and with flags of\n.BR \"holdmail serve\" .\nThe variable is in parentheses. A flag overrides it.\n")
 	manualFlags(&b, settings)
-	fmt.Fprintf(&b, manualEnd, exitLater, exitRefused, exitFailed)
+	fmt.Fprintf(&b, manualEnd, cli.ExitLater, cli.ExitRefused, cli.ExitFailed)
 	return b.String()
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
 	records "github.com/holdmail/holdmail/storage/table"
@@ -38,7 +39,7 @@ func (m migrate) Run(ctx context.Context) (err error) {
 	}
 	r, err := m.copy(ctx, c, from, to)
 	if err != nil {
-		return interrupted(ctx, explainMigration(err))
+		return cli.Interrupted(ctx, explainMigration(err))
 	}
 	m.print(r, from, to)
 	warnAboveCaps(r.Held, c)
@@ -64,12 +65,12 @@ func (m migrate) copy(ctx context.Context, c config.Config, from, to place) (r m
 		defer database.Close()
 		from.File = fmt.Sprint("/proc/self/fd/", database.Fd())
 	}
-	show := newProgress()
-	defer show.clear()
+	show := cli.NewProgress()
+	defer show.Clear()
 	r.MigrationResult, err = appliance.Migrate(ctx, c, appliance.Migration{
 		From: from.Mail, To: to.Mail, RemoveSource: m.RemoveSource,
 		Progress: func(doing string, done storage.Totals) {
-			show.line("%s: %d messages, %s", doing, done.Messages, status.Size(done.Bytes))
+			show.Line("%s: %d messages, %s", doing, done.Messages, status.Size(done.Bytes))
 		},
 		Counted: func(kind storage.Tally) { r.counts = append(r.counts, kind) },
 	})
@@ -109,11 +110,11 @@ func warnAboveCaps(held storage.Totals, c config.Config) {
 func explainMigration(err error) error {
 	switch {
 	case errors.Is(err, storage.ErrUnavailable):
-		return tryLater(fmt.Errorf("%w; run this again to continue", err))
+		return cli.Temporary(fmt.Errorf("%w; run this again to continue", err))
 	case errors.Is(err, storage.ErrDiskFull):
 		return fmt.Errorf("%w; make space, and run this again to continue", err)
 	case errors.Is(err, records.ErrBusy):
-		return tryLater(fmt.Errorf("the mail is copied, but OpenPayload is not: %w; stop the relays there, and run this again", err))
+		return cli.Temporary(fmt.Errorf("the mail is copied, but OpenPayload is not: %w; stop the relays there, and run this again", err))
 	case errors.Is(err, records.ErrInUse):
 		return fmt.Errorf("the mail is copied, but OpenPayload is not: %w, and two directories cannot be merged", err)
 	case errors.Is(err, bolt.ErrInUse):

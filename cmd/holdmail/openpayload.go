@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // openPayloadCommands are the sub-commands of holdmail openpayload.
@@ -52,7 +53,7 @@ func (l liveToken) Run(ctx context.Context) error {
 func (s relaySocket) print(ctx context.Context, call func(ctx context.Context, socket string) (string, error)) error {
 	text, err := askRelay(ctx, s.sockets(), call)
 	if err != nil {
-		return interrupted(ctx, err)
+		return cli.Interrupted(ctx, err)
 	}
 	_, err = fmt.Print(terminal.Text(text))
 	return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // openPage prints a link to the status page. It starts no browser, because other users of this machine
@@ -18,7 +19,7 @@ type openPage struct{ relaySocket }
 func (p openPage) Run(ctx context.Context) error {
 	link, err := askRelay(ctx, p.sockets(), control.NewLink)
 	if err != nil {
-		return interrupted(ctx, err)
+		return cli.Interrupted(ctx, err)
 	}
 	u, err := url.Parse(link.URL)
 	if err != nil {

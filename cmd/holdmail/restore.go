@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/storage/bolt"
 )
 
@@ -29,7 +30,7 @@ func (r restore) Run(ctx context.Context) (err error) {
 		return fmt.Errorf("%w: stop the relay first (systemctl stop holdmail)", err)
 	}
 	if err != nil {
-		return interrupted(ctx, err)
+		return cli.Interrupted(ctx, err)
 	}
 	defer func() { err = errors.Join(err, prepared.Close()) }()
 	printRestoration(prepared)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/storage/bolt"
 )
 
@@ -35,7 +36,7 @@ func (s salvage) Run(ctx context.Context) error {
 		return fmt.Errorf("%w: stop the relay first (systemctl stop holdmail)", err)
 	}
 	if err != nil {
-		return interrupted(ctx, err)
+		return cli.Interrupted(ctx, err)
 	}
 	printSalvaged(done)
 	fmt.Printf("To use %s, run: holdmail restore %s\n", s.New, s.New)

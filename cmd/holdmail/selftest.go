@@ -6,18 +6,19 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // selftest tests a relay.
-type selftest struct{ relayFlags }
+type selftest struct{ cli.RelayFlags }
 
 // Run prints each step with its time, and returns an error if one fails.
 func (s selftest) Run(ctx context.Context) error {
-	address, err := s.address()
+	address, err := s.Address()
 	if err != nil {
 		return err
 	}
-	relay, err := s.client()
+	relay, err := s.Client()
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/systemd"
 )
 
@@ -29,7 +30,7 @@ func (s serve) serve(ctx context.Context) error {
 		return err
 	}
 	config.Version = linkedVersion()
-	log := newLog(config, os.Stderr, os.Getenv("JOURNAL_STREAM"))
+	log := cli.NewLog(config, os.Stderr, os.Getenv("JOURNAL_STREAM"))
 	// net/http logs broken answers of other servers to the default log. Log them at debug
 	// level only.
 	slog.SetLogLoggerLevel(slog.LevelDebug)

@@ -9,6 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // serviceSettings is part of each command that needs the settings of the relay service.
@@ -21,7 +22,7 @@ type serviceSettings struct {
 func (s serviceSettings) environ() ([]string, error) {
 	text, err := durable.TextFile{Path: s.EnvFile}.Read()
 	environ := os.Environ()
-	if os.Getenv("RUNTIME_DIRECTORY") == "" && exists(systemdRuns) {
+	if os.Getenv("RUNTIME_DIRECTORY") == "" && cli.Exists(cli.SystemdRuns) {
 		environ = append(environ, "RUNTIME_DIRECTORY=/run/holdmail", "STATE_DIRECTORY=/var/lib/holdmail") // as systemd sets them for the service
 	}
 	return append(environ, config.Variables(text)...), err

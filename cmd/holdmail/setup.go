@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"os"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
 )
 
 // setup changes how systemd runs holdmail on this machine.
@@ -15,14 +18,14 @@ type setup struct {
 
 // Run makes the change, or returns an error and changes nothing.
 func (s setup) Run(ctx context.Context) error {
-	if !exists(systemdRuns) {
+	if !cli.Exists(cli.SystemdRuns) {
 		return errors.New("this machine does not run systemd: set HOLDMAIL_DATA for the relay, and start holdmail pull yourself")
 	}
 	if os.Geteuid() != 0 {
 		return errors.New("run this as root (sudo)")
 	}
 	if s.Pull != "" {
-		return installPull(ctx, s.Pull)
+		return homecmd.InstallPull(ctx, s.Pull)
 	}
 	return moveMail(ctx, s.Data, s.EnvFile)
 }

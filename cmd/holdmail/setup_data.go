@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 const (
@@ -46,12 +47,12 @@ func moveMail(ctx context.Context, folder, envFile string) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := command(ctx, "systemctl", "stop", "holdmail"); err != nil {
+	if err := cli.Run(ctx, "systemctl", "stop", "holdmail"); err != nil {
 		return err
 	}
 	defer func() {
 		// The relay must run again, also after Ctrl-C.
-		err = errors.Join(err, command(context.WithoutCancel(ctx), "systemctl", "start", "holdmail"))
+		err = errors.Join(err, cli.Run(context.WithoutCancel(ctx), "systemctl", "start", "holdmail"))
 	}()
 	copied, err := copyMail(ctx, old, folder)
 	if err != nil {
@@ -70,7 +71,7 @@ func moveMail(ctx context.Context, folder, envFile string) (err error) {
 // mountPoint returns where the disk of a folder is mounted. The folder may be missing, but not the one
 // that it is in.
 func mountPoint(ctx context.Context, folder string) (string, error) {
-	if !exists(folder) {
+	if !cli.Exists(folder) {
 		folder = filepath.Dir(folder)
 	}
 	out, err := exec.CommandContext(ctx, "findmnt", "--noheadings", "--first-only", "--output", "TARGET", "--target", folder).Output()
@@ -94,10 +95,10 @@ func dataFolder(settings string) string {
 // copyMail copies everything in the old folder, unless the new one has the mail of a relay and the
 // old one has none. The new folder appears only once it is complete and on the disk.
 func copyMail(ctx context.Context, old, folder string) (copied bool, err error) {
-	if !exists(filepath.Join(old, config.DatabaseName)) {
+	if !cli.Exists(filepath.Join(old, config.DatabaseName)) {
 		return false, os.MkdirAll(folder, 0o700)
 	}
-	if exists(filepath.Join(folder, config.DatabaseName)) {
+	if cli.Exists(filepath.Join(folder, config.DatabaseName)) {
 		return false, fmt.Errorf("there is mail in %s and in %s: move one %s away first", old, folder, config.DatabaseName)
 	}
 	incomplete := folder + ".incomplete"
@@ -106,10 +107,10 @@ func copyMail(ctx context.Context, old, folder string) (copied bool, err error) 
 		return false, err
 	}
 	fmt.Println("copying the mail to", folder)
-	if err := command(ctx, "cp", "--archive", old, incomplete); err != nil {
+	if err := cli.Run(ctx, "cp", "--archive", old, incomplete); err != nil {
 		return false, err
 	}
-	if err := command(ctx, "sync", "--file-system", incomplete); err != nil {
+	if err := cli.Run(ctx, "sync", "--file-system", incomplete); err != nil {
 		return false, err
 	}
 	if err := os.Rename(incomplete, folder); errors.Is(err, fs.ErrExist) || errors.Is(err, syscall.ENOTEMPTY) {
@@ -133,21 +134,21 @@ func useFolder(ctx context.Context, settings durable.TextFile, folder, disk stri
 	err := errors.Join(
 		unit.Replace(folderUnit(folder, disk)),
 		settings.Replace(config.SetVariable(oldSettings, dataSetting, folder)),
-		command(ctx, "systemctl", "daemon-reload"),
+		cli.Run(ctx, "systemctl", "daemon-reload"),
 	)
 	if err == nil {
-		err = command(ctx, "systemctl", "start", "holdmail")
+		err = cli.Run(ctx, "systemctl", "start", "holdmail")
 	}
 	// Ctrl-C ends systemctl, but not the start.
-	if err == nil || command(ctx, "systemctl", "is-active", "--quiet", "holdmail") == nil {
+	if err == nil || cli.Run(ctx, "systemctl", "is-active", "--quiet", "holdmail") == nil {
 		return nil
 	}
 	return errors.Join(
 		fmt.Errorf("the relay does not start with its mail in %s, so its mail stays where it was; see journalctl -u holdmail: %w", folder, err),
-		command(ctx, "systemctl", "stop", "holdmail"),
+		cli.Run(ctx, "systemctl", "stop", "holdmail"),
 		restoreUnit(unit, oldUnit),
 		settings.Replace(oldSettings),
-		command(ctx, "systemctl", "daemon-reload"),
+		cli.Run(ctx, "systemctl", "daemon-reload"),
 	)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // showStatus prints the figures of a relay that runs on this machine.
@@ -27,7 +28,7 @@ func (s showStatus) Run(ctx context.Context) error {
 	sockets := s.sockets()
 	snapshot, err := askRelay(ctx, sockets, control.Status)
 	if err != nil {
-		return interrupted(ctx, err)
+		return cli.Interrupted(ctx, err)
 	}
 	if err := s.print(snapshot); err != nil || !s.Watch {
 		return err
@@ -66,7 +67,7 @@ func (s showStatus) print(snapshot status.Snapshot) error {
 
 // separator returns what precedes each text that is watched: on a terminal the commands that clear it.
 func separator() string {
-	if !isTerminal(os.Stdout) {
+	if !cli.IsTerminal(os.Stdout) {
 		return "\n"
 	}
 	return "\x1b[H\x1b[2J"

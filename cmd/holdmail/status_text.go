@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // table is text in two columns.
@@ -22,7 +23,7 @@ func (t *table) row(name, format string, values ...any) {
 // disk, or "" if it is unknown.
 func statusText(s status.Snapshot, installed string) string {
 	t := &table{}
-	t.row("version", "%s, running for %v", s.Version, age(s.UptimeSeconds)*age(time.Second))
+	t.row("version", "%s, running for %v", s.Version, cli.Age(s.UptimeSeconds)*cli.Age(time.Second))
 	if s.Replaced != "" {
 		t.row("installed", "%s in %s: restart the relay to run it", cmp.Or(installed, "another version"), s.Replaced)
 	}
@@ -76,7 +77,7 @@ func (t *table) store(s status.Store, now time.Time) {
 		t.row("mail", "%s of %s", status.Size(s.Bytes), status.Size(s.MaxBytes))
 	}
 	if s.Oldest != nil {
-		t.row("oldest", "%v", age(now.Sub(*s.Oldest)))
+		t.row("oldest", "%v", cli.Age(now.Sub(*s.Oldest)))
 	}
 	if p := s.Policies; p.Records > 0 {
 		t.row("policies", "%d, %s of %s; %d evicted since the start", p.Records, status.Size(p.Bytes), status.Size(p.MaxBytes), p.Evicted)
@@ -96,7 +97,7 @@ func (t *table) store(s status.Store, now time.Time) {
 	}
 	t.row("file", "%s: %s", s.File, file)
 	if s.LastFailure != nil {
-		t.row("disk errors", "%d, the last one %v ago", s.WriteFailures, age(now.Sub(*s.LastFailure)))
+		t.row("disk errors", "%d, the last one %v ago", s.WriteFailures, cli.Age(now.Sub(*s.LastFailure)))
 	}
 	t.row("disk", "%s free; mail leaves %s to other programs", status.Size(s.Disk.FreeBytes), status.Size(s.Disk.FloorBytes))
 }
@@ -112,7 +113,7 @@ func (t *table) webhooks(w status.Webhooks, now time.Time) {
 	case w.Oldest == nil:
 		t.row("webhooks", "%snone are waiting", of)
 	default:
-		t.row("webhooks", "%s%d of %d, %s of %s, the oldest for %v", of, w.Deliveries, w.MaxDeliveries, status.Size(w.Bytes), status.Size(w.MaxBytes), age(now.Sub(*w.Oldest)))
+		t.row("webhooks", "%s%d of %d, %s of %s, the oldest for %v", of, w.Deliveries, w.MaxDeliveries, status.Size(w.Bytes), status.Size(w.MaxBytes), cli.Age(now.Sub(*w.Oldest)))
 	}
 }
 
@@ -124,7 +125,7 @@ func (t *table) gatekeeper(g *status.Gatekeeper, now time.Time) {
 	case g.Answered == nil:
 		t.row("gatekeeper", "%s, not asked yet", g.URL)
 	default:
-		t.row("gatekeeper", "%s, answered %v ago", g.URL, age(now.Sub(*g.Answered)))
+		t.row("gatekeeper", "%s, answered %v ago", g.URL, cli.Age(now.Sub(*g.Answered)))
 	}
 }
 
@@ -157,7 +158,7 @@ func (t *table) targets(all []status.Target, now time.Time) {
 	}
 	t.row("copies", "that delivery policies ask for, and that wait or have failed:")
 	for _, target := range all {
-		t.row("", "%s", targetText(target, now))
+		t.row("", "%s", cli.TargetText(target, now))
 	}
 }
 
@@ -167,7 +168,7 @@ func (t *table) deadLetters(all []status.DeadLetters, now time.Time) {
 	}
 	t.row("dead letters", "kept here, because delivery policies could not send them on:")
 	for _, d := range all {
-		t.row("", "%6d  %s, the last %v ago", d.Count, d.Reason, age(now.Sub(d.Newest)))
+		t.row("", "%6d  %s, the last %v ago", d.Count, d.Reason, cli.Age(now.Sub(d.Newest)))
 	}
 }
 
@@ -179,5 +180,5 @@ func timeLeft(expires *time.Time, now time.Time) string {
 	case !expires.After(now):
 		return "expired"
 	}
-	return fmt.Sprint(age(expires.Sub(now)), " left")
+	return fmt.Sprint(cli.Age(expires.Sub(now)), " left")
 }

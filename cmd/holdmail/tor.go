@@ -10,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/appliance/torrc"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 const (
@@ -65,7 +66,7 @@ func (s torSetup) Run(ctx context.Context) error {
 func (s torSetup) config() (config.Config, error) {
 	environ, err := s.environ()
 	if err != nil {
-		return config.Config{}, asRoot(err)
+		return config.Config{}, cli.AsRoot(err)
 	}
 	config, _, err := config.Load(config.Flags{}, environ)
 	if err == nil && config.Onion.Listen == "" {
@@ -90,10 +91,10 @@ func (s torSetup) show(config config.Config) error {
 func (s torSetup) printAddress(name string, config config.Config) error {
 	endpoint := "http://" + name + config.BasePath
 	fmt.Printf("name      %s\nendpoint  %s\n\n", name, endpoint)
-	if !s.QR && !isTerminal(os.Stdout) {
+	if !s.QR && !cli.IsTerminal(os.Stdout) {
 		return nil
 	}
-	code, err := drawQR(endpoint)
+	code, err := cli.DrawQR(endpoint)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/torhost"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // selftest tests the relay at its onion address, through Tor.
@@ -24,7 +25,7 @@ func (s torSetup) selftest(ctx context.Context) error {
 		return err
 	}
 	address := "http://" + name + config.BasePath
-	relay, err := relayFlags{URL: address, Socks: s.Socks}.client()
+	relay, err := cli.RelayFlags{URL: address, Socks: s.Socks}.Client()
 	if err != nil {
 		return err
 	}

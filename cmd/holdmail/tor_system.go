@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/torhost"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 const (
@@ -18,7 +19,7 @@ const (
 )
 
 // managed reports whether systemd runs Tor and the relay.
-func (s torSetup) managed() bool { return s.Torrc == systemTorrc && exists(systemdRuns) }
+func (s torSetup) managed() bool { return s.Torrc == systemTorrc && cli.Exists(cli.SystemdRuns) }
 
 // reloadTor makes Tor read its torrc. It does so even if the torrc is unchanged,
 // because an earlier run may have been interrupted before it reloaded Tor.
@@ -30,10 +31,10 @@ func (s torSetup) reloadTor(ctx context.Context, changed bool) error {
 		return nil
 	}
 	unit := "tor.service"
-	if exists("/lib/systemd/system/tor@default.service") {
+	if cli.Exists("/lib/systemd/system/tor@default.service") {
 		unit = "tor@default.service" // on Debian, tor.service only groups its instances
 	}
-	return command(ctx, "systemctl", "reload-or-restart", unit)
+	return cli.Run(ctx, "systemctl", "reload-or-restart", unit)
 }
 
 // restartRelay restarts the relay if its settings have changed since it was started, in
@@ -48,10 +49,10 @@ func (s torSetup) restartRelay(ctx context.Context, target string, changed bool)
 	if !changed && torhost.CheckTarget(target, s.owner()) == nil && torhost.OpenedSince(target, s.EnvFile, dropIn) {
 		return nil
 	}
-	if err := command(ctx, "systemctl", "daemon-reload"); err != nil {
+	if err := cli.Run(ctx, "systemctl", "daemon-reload"); err != nil {
 		return err
 	}
-	return command(ctx, "systemctl", "restart", "holdmail.service")
+	return cli.Run(ctx, "systemctl", "restart", "holdmail.service")
 }
 
 // openSocket lets Tor open the relay's socket, from the relay's next start on. Tor has
@@ -73,7 +74,7 @@ func (s torSetup) openSocket(ctx context.Context, target string) (changed bool, 
 	if err != nil {
 		return false, err
 	}
-	changed, err = replace(f, text, "# By holdmail tor --write: Tor, whose group this is, may open the relay's socket.\n"+
+	changed, err = cli.Replace(f, text, "# By holdmail tor --write: Tor, whose group this is, may open the relay's socket.\n"+
 		"[Service]\nExecStartPost=-+chgrp --no-dereference "+owner.Group+" "+escapeUnit(target)+"\n")
 	if err != nil {
 		return false, err
@@ -92,7 +93,7 @@ func (s torSetup) allowInAppArmor(ctx context.Context, target string) error {
 	f := durable.TextFile{Path: appArmorLocal}
 	text, err := f.Read()
 	rule := target + " rw,\n"
-	if err != nil || !exists(appArmor) || !exists(filepath.Dir(appArmorLocal)) {
+	if err != nil || !cli.Exists(appArmor) || !cli.Exists(filepath.Dir(appArmorLocal)) {
 		return err
 	}
 	allowed := text
@@ -102,11 +103,11 @@ func (s torSetup) allowInAppArmor(ctx context.Context, target string) error {
 		}
 		allowed += rule
 	}
-	if _, err := replace(f, text, allowed); err != nil {
+	if _, err := cli.Replace(f, text, allowed); err != nil {
 		return err
 	}
-	if !exists(appArmorRuns) {
+	if !cli.Exists(appArmorRuns) {
 		return nil // AppArmor reads the file when it starts
 	}
-	return command(ctx, "apparmor_parser", "-r", appArmor)
+	return cli.Run(ctx, "apparmor_parser", "-r", appArmor)
 }

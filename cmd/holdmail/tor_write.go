@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/appliance/torrc"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 const torProxy = "ARCHON_DIDCOMM_TOR_PROXY"
@@ -25,11 +26,11 @@ func (s torSetup) write(ctx context.Context, config config.Config, service torrc
 	}
 	changed, err := s.writeTorrc(ctx, service)
 	if err != nil {
-		return asRoot(err)
+		return cli.AsRoot(err)
 	}
 	opened, err := s.openSocket(ctx, service.Target)
 	if err != nil {
-		return asRoot(err)
+		return cli.AsRoot(err)
 	}
 	if err := s.reloadTor(ctx, changed); err != nil {
 		return err
@@ -40,7 +41,7 @@ func (s torSetup) write(ctx context.Context, config config.Config, service torrc
 	}
 	named, err := s.writeSettings(name)
 	if err != nil {
-		return asRoot(err)
+		return cli.AsRoot(err)
 	}
 	if err := s.restartRelay(ctx, service.Target, opened || named); err != nil {
 		return err
@@ -63,13 +64,13 @@ func (s torSetup) writeTorrc(ctx context.Context, service torrc.Service) (change
 	if err != nil {
 		return false, fmt.Errorf("%s: %w", s.Torrc, err)
 	}
-	return replace(f, text, merged)
+	return cli.Replace(f, text, merged)
 }
 
 // verify returns an error if Tor rejects a torrc.
 func (s torSetup) verify(ctx context.Context, candidate string) error {
 	args := []string{"--verify-config", "-f", candidate}
-	if s.Torrc == systemTorrc && exists(systemDefault) {
+	if s.Torrc == systemTorrc && cli.Exists(systemDefault) {
 		args = append(args, "--defaults-torrc", systemDefault)
 	}
 	if out, err := exec.CommandContext(ctx, "tor", args...).CombinedOutput(); err != nil {
@@ -103,7 +104,7 @@ func (s torSetup) writeSettings(name string) (changed bool, err error) {
 	if !hasVariable(text, torProxy) {
 		updated = config.SetVariable(updated, torProxy, s.Socks)
 	}
-	return replace(f, text, updated)
+	return cli.Replace(f, text, updated)
 }
 
 // hasVariable reports whether the text of a settings file sets a variable.

@@ -1,0 +1,5 @@
+// Package cli has what the commands of holdmail share: exit codes, the flags that name a relay, progress, the log, and
+// files of the user and of the machine.
+//
+// It does not know which commands there are.
+package cli

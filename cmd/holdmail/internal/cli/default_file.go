@@ -1,0 +1,20 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// DefaultFile returns path. If path is "", it returns the file with that name in the
+// user's configuration folder, such as ~/.config/holdmail.
+func DefaultFile(path, name string) (string, error) {
+	if path != "" {
+		return path, nil
+	}
+	config, err := os.UserConfigDir()
+	if err != nil {
+		return "", fmt.Errorf("%s has no default path here, so set one: %w", name, err)
+	}
+	return filepath.Join(config, "holdmail", name), nil
+}

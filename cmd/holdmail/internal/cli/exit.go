@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"context"
+	"errors"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/storage/bolt"
+)
+
+const (
+	ExitFailed  = 1
+	ExitLater   = 75 // EX_TEMPFAIL of sysexits.h: the command may succeed later
+	ExitRefused = 78 // EX_CONFIG of sysexits.h: no other try can help; systemd/holdmail.service names it
+)
+
+// temporary is an error of a call to a relay that may succeed later.
+type temporary struct{ error }
+
+// Temporary marks an error as one of a command that may succeed later.
+func Temporary(err error) error { return temporary{err} }
+
+// Unwrap returns the underlying error.
+func (t temporary) Unwrap() error { return t.error }
+
+// CallError marks err as temporary if the call may succeed later.
+func CallError(err error) error {
+	if client.Temporary(err) || errors.Is(err, pickup.ErrBusy) || errors.Is(err, pickup.ErrSlow) {
+		return temporary{err}
+	}
+	return err
+}
+
+// ExitCode returns the exit code for err, which must not be nil.
+func ExitCode(err error) int {
+	if _, ok := errors.AsType[temporary](err); ok {
+		return ExitLater
+	}
+	if _, refused := errors.AsType[*bolt.Refusal](err); refused || errors.Is(err, config.ErrInvalid) {
+		return ExitRefused
+	}
+	return ExitFailed
+}
+
+// Interrupted returns err, or the cause of ctx if ctx has ended.
+func Interrupted(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}

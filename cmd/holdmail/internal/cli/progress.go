@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// progress is a line on the terminal that says how far a command is. It prints nothing anywhere else.
+type progress struct {
+	on    bool
+	shown time.Time
+}
+
+func NewProgress() *progress { return &progress{on: IsTerminal(os.Stderr)} }
+
+// Line replaces the line, a few times a second at most.
+func (p *progress) Line(format string, values ...any) {
+	if p.on && time.Since(p.shown) > time.Second/5 {
+		p.shown = time.Now()
+		fmt.Fprintf(os.Stderr, "\r"+format+"\x1b[K", values...)
+	}
+}
+
+func (p *progress) Clear() {
+	if !p.shown.IsZero() {
+		fmt.Fprint(os.Stderr, "\r\x1b[K")
+	}
+}
+
+func IsTerminal(f *os.File) bool {
+	_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
+	return err == nil
+}
+
+// Counter is a writer that counts, and tells how many bytes there were so far.
+type Counter struct {
+	bytes int64
+	Tell  func(bytes int64)
+}
+
+// Write implements io.Writer.
+func (c *Counter) Write(p []byte) (int, error) {
+	c.bytes += int64(len(p))
+	c.Tell(c.bytes)
+	return len(p), nil
+}

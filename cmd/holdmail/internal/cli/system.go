@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+// SystemdRuns exists if systemd runs.
+const SystemdRuns = "/run/systemd/system"
+
+// Run runs a program, whose output is in the error if it fails.
+func Run(ctx context.Context, name string, args ...string) error {
+	if out, err := exec.CommandContext(ctx, name, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, out)
+	}
+	return nil
+}
+
+func Exists(path string) bool {
+	_, err := os.Stat(filepath.Clean(path))
+	return err == nil
+}
+
+// Replace replaces the text of a file, if it differs from old, and prints what it did.
+func Replace(f durable.TextFile, old, text string) (changed bool, err error) {
+	if old == text {
+		fmt.Println("unchanged", f.Path)
+		return false, nil
+	}
+	if err := f.Replace(text); err != nil {
+		return false, err
+	}
+	fmt.Println("wrote", f.Path)
+	return true, nil
+}
+
+// AsRoot adds the advice to use root to err, if permission was denied.
+func AsRoot(err error) error {
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w: run this as root (sudo)", err)
+	}
+	return err
+}

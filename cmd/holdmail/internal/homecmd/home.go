@@ -1,0 +1,100 @@
+package homecmd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+
+	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+const (
+	journalName = "pull-ledger.db"
+	statusName  = "pull-status.json"
+)
+
+// homeComputer has a home computer's key, relay and files.
+type homeComputer struct {
+	key     seal.Key
+	keyFile string // path
+	relay   *pull.Relay
+	hooks   string // path of a file
+	state   string // path of a folder
+}
+
+func (f homeFlags) open() (h homeComputer, err error) {
+	if h.keyFile, err = keyFile(f.Key); err != nil {
+		return h, err
+	}
+	if h.key, err = openKey(h.keyFile); err != nil {
+		return h, err
+	}
+	if h.relay, err = pull.NewRelay(f.Relay, h.key.Token(), f.Socks); err != nil {
+		return h, wrongSetting("--relay", "HOLDMAIL_PULL_RELAY", f.Relay, err)
+	}
+	if h.hooks, err = hooksFile(f.Hooks); err != nil {
+		return h, err
+	}
+	h.state, err = stateFolder(f.State)
+	return h, err
+}
+
+// failed calls each for the deliveries in the log that were refused or set aside.
+func (h homeComputer) failed(ctx context.Context, each func(journal.Entry)) error {
+	if !cli.Exists(filepath.Join(h.state, journalName)) {
+		return nil
+	}
+	return historyFlags{Key: h.keyFile, State: h.state}.use(ctx, func(log deliveries) error {
+		return printDeliveries(log.List(ctx, history.Selection{Failed: true}), func(e journal.Entry) error { each(e); return nil })
+	})
+}
+
+// stateFolder returns path, or the default if path is empty.
+func stateFolder(path string) (string, error) {
+	for _, folder := range []string{path, os.Getenv("STATE_DIRECTORY")} {
+		if folder != "" {
+			return folder, nil
+		}
+	}
+	if state := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
+		return filepath.Join(state, "holdmail"), nil
+	}
+	user, err := os.UserHomeDir()
+	if err != nil {
+		return "", fmt.Errorf("--state is needed, since there is no default folder for the ledger: %w", err)
+	}
+	return filepath.Join(user, ".local", "state", "holdmail"), nil
+}
+
+// readStatus returns the last status of a pull from the file at path, or nil if pull has never run.
+func readStatus(path string) (*doctor.PullStatus, error) {
+	b, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	s := &doctor.PullStatus{Stopped: !listens(filepath.Join(filepath.Dir(path), socketName))}
+	return s, json.Unmarshal(b, s)
+}
+
+// listens reports whether a program listens on a Unix socket.
+func listens(socket string) bool {
+	conn, err := net.Dial("unix", socket)
+	if err != nil {
+		return false
+	}
+	_ = conn.Close() // nothing was sent
+	return true
+}

@@ -1,0 +1,208 @@
+package homecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// Hooks are the commands for the file of hooks, and for the log of deliveries.
+type Hooks struct {
+	New    hookNew    `cmd:"" help:"Make a URL for webhooks that cannot be guessed, and print it."`
+	List   hookList   `cmd:"" help:"Print all hooks with their URLs."`
+	Secret hookSecret `cmd:"" help:"Set the secret with which the sender of a hook signs."`
+	Log    hookLog    `cmd:"" help:"Show which deliveries came, and what the program answered."`
+	Show   hookShow   `cmd:"" help:"Print the request of a delivery as a command for curl."`
+	Replay hookReplay `cmd:"" help:"Hand deliveries to the program again, or to another one."`
+}
+
+// hookNew makes a hook.
+type hookNew struct {
+	pullSettings
+	Name     string   `arg:"" help:"Name of the hook, such as github. It replaces {hook} in the URL of pull --to."`
+	Hooks    string   `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"File of hooks; the default is ~/.config/holdmail/hooks."`
+	Relay    string   `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" help:"URL of the relay; without it, only the path is printed."`
+	Deadline string   `placeholder:"3s" help:"How long senders wait for an answer; the default and the maximum are 9s."`
+	Paths    string   `placeholder:"PATH,..." help:"Accept requests below these paths, such as /webhook/,/webhook-test/, and nowhere else."`
+	To       []string `placeholder:"URL" sep:"none" help:"URL of the program for this hook, or exec: and the path of a program to run; repeat the flag for several. The default is pull --to."`
+	Ready    string   `placeholder:"STATUS|PATH" help:"Deliver only while the program answers a GET with this HTTP status, such as 405, or a GET of this path with 200."`
+	Verify   string   `placeholder:"SENDER" help:"Check the signature of each request, and sign it afresh for the program: stripe, slack, standard, svix, twilio or github."`
+	secretFlags
+}
+
+// Validate checks the flags.
+func (n hookNew) Validate() error {
+	if n.SecretFile != "" && n.Verify == "" {
+		return errors.New("--secret-file needs --verify and the name of the sender")
+	}
+	return nil
+}
+
+// Run prints the hook URL once the hook is on the disk, and a pull that runs has registered it.
+func (n hookNew) Run(ctx context.Context) error {
+	if err := pull.CheckHookName(n.Name); err != nil {
+		return err
+	}
+	h, err := n.hook()
+	if err != nil {
+		return err
+	}
+	path, err := hooksFile(n.Hooks)
+	if err != nil {
+		return err
+	}
+	if n.Hooks == "" {
+		if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+			return err
+		}
+	}
+	hooks, err := readHooks(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, h := range hooks {
+		if h.Name == n.Name {
+			return fmt.Errorf("%s already has a hook %s; holdmail hook list prints it", path, n.Name)
+		}
+	}
+	return n.add(ctx, path, h)
+}
+
+// add adds a hook with its secret. A person is asked for the secret after the URL is printed, because some senders show
+// it only then.
+func (n hookNew) add(ctx context.Context, path string, h pull.Hook) error {
+	asks := h.Verify != "" && n.asks()
+	if h.Verify != "" && !asks {
+		if err := n.store(ctx, path, h, nil); err != nil {
+			return err
+		}
+	}
+	if err := appendLine(path, h.Line()); err != nil {
+		return err
+	}
+	n.tellPull(ctx)
+	if _, err := fmt.Println(h.URL(n.Relay)); err != nil || !asks {
+		return err
+	}
+	if err := n.store(ctx, path, h, nil); err != nil {
+		return fmt.Errorf("%w; the hook is made, and its requests are set aside until you run holdmail hook secret %s", err, h.Name)
+	}
+	n.tellPull(ctx)
+	return nil
+}
+
+// hook returns a new hook with the options that the flags name.
+func (n hookNew) hook() (pull.Hook, error) {
+	var options [][2]string
+	for _, target := range n.To {
+		options = append(options, [2]string{"to", target})
+	}
+	for _, o := range [][2]string{{"deadline", n.Deadline}, {"paths", n.Paths}, {"ready", n.Ready}, {"verify", n.Verify}} {
+		if o[1] != "" {
+			options = append(options, o)
+		}
+	}
+	h := pull.NewHook(n.Name)
+	for _, o := range options {
+		if err := h.Set(o[0], o[1]); err != nil {
+			return h, fmt.Errorf("--%s: %w", o[0], err)
+		}
+	}
+	return withRelay(h, n.Relay)
+}
+
+// withRelay returns a hook that remembers the URL of the relay, if its sender signs that. pull may use another one.
+func withRelay(h pull.Hook, relay string) (pull.Hook, error) {
+	if h.Verify != "twilio" || relay == "" {
+		return h, nil
+	}
+	if err := h.Set("relay", relay); err != nil {
+		return h, fmt.Errorf("--relay: %w", err)
+	}
+	return h, nil
+}
+
+// hookList prints the hooks.
+type hookList struct {
+	pullSettings
+	Hooks string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"File of hooks; the default is ~/.config/holdmail/hooks."`
+	Relay string `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" help:"URL of the relay; without it, only the paths are printed."`
+}
+
+// Run prints a line for each hook: its name and its URL.
+func (l hookList) Run() error {
+	path, err := hooksFile(l.Hooks)
+	if err != nil {
+		return err
+	}
+	hooks, err := readHooks(path)
+	if err != nil {
+		return err
+	}
+	for _, h := range hooks {
+		if _, err := fmt.Println(h.Name, h.URL(cmp.Or(h.Relay, l.Relay))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hooksFile returns path, or the default if path is empty.
+func hooksFile(path string) (string, error) { return cli.DefaultFile(path, "hooks") }
+
+// readHooks reads the file of hooks at path, and their secrets. A hook whose secrets cannot be read has none.
+func readHooks(path string) ([]pull.Hook, error) {
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: holdmail hook new makes it", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	hooks, err := pull.ParseHooks(f)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	for i, h := range hooks {
+		if h.Verify != "" {
+			hooks[i].Secrets, _ = readSecrets(path, h) // pull sets its requests aside, and doctor says why
+		}
+	}
+	return hooks, nil
+}
+
+// appendLine appends a line to a file, and creates the file if necessary. Only the owner can
+// read a new file, since anyone with the id of a hook can send to it.
+func appendLine(path, line string) error {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	newline, err := missingNewline(f)
+	if err == nil {
+		_, err = f.WriteString(newline + line + "\n")
+	}
+	return errors.Join(err, f.Sync(), f.Close(), durable.SyncNames(filepath.Dir(path)))
+}
+
+// missingNewline returns a newline if the last line of the file does not end with one.
+func missingNewline(f *os.File) (string, error) {
+	stat, err := f.Stat()
+	if err != nil || stat.Size() == 0 {
+		return "", err
+	}
+	last := make([]byte, 1)
+	if _, err := f.ReadAt(last, stat.Size()-1); err != nil || last[0] == '\n' {
+		return "", err
+	}
+	return "\n", nil
+}

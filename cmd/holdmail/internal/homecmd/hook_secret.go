@@ -1,0 +1,147 @@
+package homecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// secretFlags are the flags of the commands that change a hook.
+type secretFlags struct {
+	SecretFile string `placeholder:"FILE" help:"File with the secret of the sender; the default is standard input."`
+	State      string `placeholder:"FOLDER" env:"HOLDMAIL_PULL_STATE" help:"Folder of a pull that runs, which then learns of the change at once."`
+}
+
+// hookSecret sets the secret of a hook.
+type hookSecret struct {
+	pullSettings
+	Name    string `arg:"" help:"Name of the hook."`
+	Hooks   string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"File of hooks; the default is ~/.config/holdmail/hooks."`
+	Relay   string `placeholder:"URL" help:"For Twilio: URL at which it calls the relay, if pull uses another one."`
+	Verify  string `placeholder:"SENDER" help:"Sender, if the hook names none yet: stripe, slack, standard, svix, twilio or github."`
+	KeepOld bool   `help:"Go on accepting the present secret too, for requests that were signed before the change."`
+	secretFlags
+}
+
+// Run stores the secret first, so that no request finds the hook without it.
+func (s hookSecret) Run(ctx context.Context) error {
+	path, err := hooksFile(s.Hooks)
+	if err != nil {
+		return err
+	}
+	hooks, err := readHooks(path)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(hooks, func(h pull.Hook) bool { return h.Name == s.Name })
+	if i < 0 {
+		return fmt.Errorf("%s has no hook %.70q; holdmail hook list prints those that it has", path, s.Name)
+	}
+	h, err := s.withSender(hooks[i])
+	if err != nil {
+		return err
+	}
+	var old []string
+	if s.KeepOld && h.Verify == hooks[i].Verify {
+		old = h.Secrets[:min(len(h.Secrets), 1)]
+	}
+	if err := s.store(ctx, path, h, old); err != nil {
+		return err
+	}
+	if h.Line() != hooks[i].Line() {
+		if err := replaceHook(path, h); err != nil {
+			return err
+		}
+	}
+	s.tellPull(ctx)
+	_, err = fmt.Printf("%s is checked as %s; holdmail hook replay --failed --hook %[1]s checks again what has failed\n", h.Name, h.Verify)
+	return err
+}
+
+func (s hookSecret) withSender(h pull.Hook) (pull.Hook, error) {
+	sender := cmp.Or(s.Verify, h.Verify)
+	if sender == "" {
+		return h, fmt.Errorf("the hook %s names no sender: add --verify and its name, such as --verify stripe", h.Name)
+	}
+	if err := h.Set("verify", sender); err != nil {
+		return h, fmt.Errorf("--verify: %w", err)
+	}
+	return withRelay(h, s.Relay)
+}
+
+// replaceHook replaces the line of a hook in the file at path.
+func replaceHook(path string, h pull.Hook) error {
+	file := durable.TextFile{Path: path}
+	text, err := file.Read()
+	if err != nil {
+		return err
+	}
+	lines := strings.SplitAfter(text, "\n")
+	for i, line := range lines {
+		if found, _ := pull.ParseHooks(strings.NewReader(line)); len(found) == 1 && found[0].ID == h.ID {
+			lines[i] = h.Line() + line[len(strings.TrimRight(line, "\r\n")):]
+		}
+	}
+	return file.Replace(strings.Join(lines, ""))
+}
+
+// asks reports whether a person types the secret.
+func (f secretFlags) asks() bool { return f.SecretFile == "" && cli.IsTerminal(os.Stdin) }
+
+// store reads a secret, and stores it in front of others.
+func (f secretFlags) store(ctx context.Context, hooksPath string, h pull.Hook, others []string) error {
+	text, err := f.read(ctx, h)
+	if err != nil {
+		return err
+	}
+	secrets, err := parseSecrets(text, h)
+	if err != nil {
+		return fmt.Errorf("%s: %w", cmp.Or(f.SecretFile, "standard input"), err)
+	}
+	return writeSecrets(hooksPath, h, append(secrets, others...))
+}
+
+func (f secretFlags) read(ctx context.Context, h pull.Hook) ([]byte, error) {
+	switch {
+	case f.asks():
+		return askHidden(ctx, "Signing secret of "+h.Verify+" (it is not shown): ")
+	case f.SecretFile == "" || f.SecretFile == "-":
+		return readSecretText(os.Stdin)
+	}
+	file, err := os.Open(f.SecretFile)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return readSecretText(file)
+}
+
+// reloadTimeout is how long a command waits for pull to register the hooks.
+const reloadTimeout = 20 * time.Second
+
+// tellPull has a pull that runs use the hooks as they are now. If that fails, it does so with one of its next polls.
+func (f secretFlags) tellPull(ctx context.Context) {
+	state, err := stateFolder(f.State)
+	if err != nil || !cli.Exists(filepath.Join(state, socketName)) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
+	defer cancel()
+	err = history.Client{Socket: filepath.Join(state, socketName)}.Reload(ctx)
+	if err != nil && !errors.Is(err, operator.ErrNotRunning) {
+		fmt.Fprintln(os.Stderr, "the relay does not know of this yet, and holdmail pull tries again:", terminal.Text(err.Error()))
+	}
+}

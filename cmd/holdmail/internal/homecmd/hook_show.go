@@ -1,0 +1,85 @@
+package homecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// hookShow prints the request of a delivery.
+type hookShow struct {
+	historyFlags
+	ID    string `arg:"" help:"Delivery: its id in the output of hook log, or its Holdmail-Delivery-Id."`
+	To    string `placeholder:"URL" env:"HOLDMAIL_PULL_TO" help:"URL of the program, if the hook has none of its own; as for pull."`
+	Hooks string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"File of hooks; the default is ~/.config/holdmail/hooks."`
+}
+
+// Run prints a command for curl. What became of the delivery goes to standard error, so that a shell can run
+// the output.
+func (s hookShow) Run(ctx context.Context) error {
+	key, err := s.key()
+	if err != nil {
+		return err
+	}
+	var found history.Request
+	err = s.use(ctx, func(log deliveries) (err error) {
+		found, err = log.Request(ctx, s.ID)
+		return err
+	})
+	if err != nil {
+		return cli.Interrupted(ctx, err)
+	}
+	d, err := pull.OpenFor(s.hooks(), key, found.Entry, found.Sealed)
+	if err != nil {
+		return err
+	}
+	r, err := s.request(ctx, found.Entry, d)
+	if err != nil {
+		return err
+	}
+	fmt.Fprint(os.Stderr, deliveryHeading(), deliveryRows(found.Entry))
+	_, err = fmt.Println(curl(r, d.Request.Body))
+	return err
+}
+
+// hooks returns the hooks, whose secrets sign a request afresh. A delivery can be shown without its hook.
+func (s hookShow) hooks() []pull.Hook {
+	path, _ := hooksFile(s.Hooks)
+	hooks, _ := readHooks(path)
+	return hooks
+}
+
+// request returns the request as the first program would get it now. If that is not an HTTP server, it is the one that the
+// sender sent to the relay.
+func (s hookShow) request(ctx context.Context, e journal.Entry, d pull.Delivery) (*http.Request, error) {
+	to := s.To
+	if len(e.Targets) > 0 {
+		to, d.Repeat = cmp.Or(e.Targets[0].To, to), e.Targets[0].Marked
+	}
+	if strings.HasPrefix(to, "http") {
+		handler, err := program.NewHTTP(to, time.Second)
+		if err != nil {
+			return nil, err
+		}
+		return handler.Request(ctx, d)
+	}
+	r, err := http.NewRequestWithContext(ctx, d.Request.Method, d.Request.URL, nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, h := range d.Request.Headers {
+		r.Header.Add(h[0], h[1])
+	}
+	r.Header.Del("Content-Length") // curl adds it
+	return r, nil
+}

@@ -1,0 +1,141 @@
+package homecmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/webhook/pairing"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// Pair makes the key for webhook deliveries.
+type Pair struct {
+	pullSettings
+	File        string `placeholder:"FILE" env:"HOLDMAIL_PULL_KEY" help:"Key file; the default is ~/.config/holdmail/relay.json."`
+	Show        bool   `help:"Print the setup code of the existing key."`
+	Adopt       bool   `help:"Make the existing key belong to this computer, after it was restored or moved from another."`
+	PostQuantum bool   `help:"Protect recorded deliveries against future quantum computers (ML-KEM-768 with X25519). The setup code has 1.7 KB, and each delivery needs another kilobyte."`
+	computerFlag
+}
+
+// computerFlag is part of the commands that need to know on which computer they run.
+type computerFlag struct {
+	AnyComputer bool `env:"HOLDMAIL_PULL_ANY_COMPUTER" help:"Do not bind the pairing to this computer, as in a container that gets a new machine id each time."`
+}
+
+// computer returns the computer that a pairing must belong to.
+func (f computerFlag) computer() pairing.Computer {
+	if f.AnyComputer {
+		return pairing.Computer{}
+	}
+	return pairing.ThisComputer()
+}
+
+// claim returns an error if the key file belongs to another computer. It binds one that belongs to none.
+func (f computerFlag) claim(path string, log *slog.Logger) error {
+	here := f.computer()
+	bound, err := pairing.Check(path, here)
+	if errors.Is(err, pairing.ErrOtherComputer) {
+		return fmt.Errorf("%w; nothing is fetched here. If this computer replaces that one, stop holdmail pull there, and run %s pair --adopt here", err, cli.ProgramName())
+	}
+	if err != nil || bound || here.ID == "" {
+		return err
+	}
+	if err := pairing.Bind(path, here); err != nil {
+		log.Warn("the pairing cannot be bound to this computer, so a copy of it works on others too", "cause", err)
+	}
+	return nil
+}
+
+// Validate checks the flags.
+func (p Pair) Validate() error {
+	if p.Show && p.PostQuantum {
+		return errors.New("--show prints the code of an existing key; leave --post-quantum out")
+	}
+	if p.Adopt && (p.Show || p.PostQuantum) {
+		return errors.New("--adopt keeps the existing key as it is; leave --show and --post-quantum out")
+	}
+	return nil
+}
+
+// Run prints the setup code once the key is on the disk. The instructions go to standard error,
+// so that a script reads only the code.
+func (p Pair) Run() error {
+	path, err := keyFile(p.File)
+	if err != nil {
+		return err
+	}
+	k, err := p.key(path)
+	if err != nil {
+		return err
+	}
+	if p.Adopt {
+		return p.adopt(path)
+	}
+	if _, err := fmt.Println(k.Setup().Code()); err != nil {
+		return err
+	}
+	settings, err := pullSettingsFile()
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(os.Stderr, `
+This is the setup code for %[1]s, %[4]s. It is not a secret. Give it to the relay:
+    CONCH_RELAY_SETUP=<the code> holdmail serve
+or add CONCH_RELAY_SETUP=<the code> to /etc/holdmail/holdmail.env there, and restart it. If that has the
+code of another computer, add this one behind it, with a comma between them. Then, on this computer,
+set HOLDMAIL_PULL_RELAY and HOLDMAIL_PULL_TO in %[2]s, and run
+    %[3]s hook new github
+    %[3]s pull
+`, path, settings, cli.ProgramName(), k)
+	return nil
+}
+
+func (p Pair) adopt(path string) error {
+	if err := pairing.Bind(path, p.computer()); err != nil {
+		return err
+	}
+	_, err := fmt.Printf(`%s belongs to this computer now. Stop holdmail pull on the former one, if that still runs.
+The relay will accept only the hooks that holdmail hook list prints here. Start holdmail pull, or run
+    %s
+`, path, restartPull())
+	return err
+}
+
+// key makes the key at path, or opens it for --show and --adopt.
+func (p Pair) key(path string) (seal.Key, error) {
+	if p.Show || p.Adopt {
+		return openKey(path)
+	}
+	if p.File == "" {
+		if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+			return seal.Key{}, err
+		}
+	}
+	k, err := pairing.Create(path, p.PostQuantum)
+	if errors.Is(err, fs.ErrExist) {
+		return k, fmt.Errorf("%w: this computer has a key already; holdmail pair --show prints its setup code", err)
+	}
+	if here := p.computer(); err == nil && here.ID != "" {
+		err = pairing.Bind(path, here)
+	}
+	return k, err
+}
+
+// openKey opens the key at path. The error for a missing file says how to make one.
+func openKey(path string) (seal.Key, error) {
+	k, err := pairing.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return k, fmt.Errorf("%w: holdmail pair makes it", err)
+	}
+	return k, err
+}
+
+// keyFile returns path, or the default if path is empty.
+func keyFile(path string) (string, error) { return cli.DefaultFile(path, "relay.json") }

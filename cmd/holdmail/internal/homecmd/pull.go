@@ -1,0 +1,112 @@
+package homecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/systemd"
+)
+
+// homeFlags are the flags that pull and doctor share: where to find this computer's files and
+// its relay.
+type homeFlags struct {
+	pullSettings
+	Relay string `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" help:"URL of the relay: https, or http for this machine or an onion service."`
+	Key   string `placeholder:"FILE" env:"HOLDMAIL_PULL_KEY" help:"Key file from holdmail pair; the default is ~/.config/holdmail/relay.json."`
+	Hooks string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"File of hooks; the default is ~/.config/holdmail/hooks."`
+	State string `placeholder:"FOLDER" env:"HOLDMAIL_PULL_STATE" help:"Folder for the deliveries and the ledger; the default is $STATE_DIRECTORY, else $XDG_STATE_HOME/holdmail, else ~/.local/state/holdmail."`
+	Socks string `placeholder:"HOST:PORT" env:"HOLDMAIL_PULL_SOCKS" help:"SOCKS5 proxy for calls to the relay, such as Tor's at 127.0.0.1:9050."`
+	computerFlag
+}
+
+// Pull passes webhook deliveries from a relay to programs on this computer.
+type Pull struct {
+	homeFlags
+	targetFlags
+	Timeout   time.Duration `default:"60s" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request; the default is ${default}."`
+	TryFor    time.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long a delivery is tried again while its program fails or answers 404 or 429; the default is ${default}. It is set aside then, and kept."`
+	LogMax    int64         `placeholder:"BYTES" default:"268435456" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. The oldest leave it first, and those that wait for a program never do."`
+	LogDays   int           `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How many days a delivery stays in the log; the default is ${default}."`
+	LedgerMax int64         `placeholder:"BYTES" default:"33554432" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger. It needs about 120 bytes for each delivery of the last eight days; the default is ${default}."`
+	Once      bool          `help:"Exit when the relay has no more deliveries, and each was handed over or tried."`
+	Offline   bool          `hidden:"" help:"Only hand over what waits on this computer."`
+}
+
+// Validate checks the flags.
+func (c Pull) Validate() error {
+	switch {
+	case c.Relay == "" && c.To+c.Exec == "":
+		return errUnset("HOLDMAIL_PULL_RELAY", "HOLDMAIL_PULL_TO")
+	case c.Relay == "":
+		return errUnset("HOLDMAIL_PULL_RELAY")
+	case c.Timeout <= 0:
+		return errors.New("--timeout: want a duration above 0, such as 60s")
+	case c.TryFor < 0:
+		return errors.New("--try-for: want a duration such as 1h, or 0 for a single try")
+	case c.LogMax < 1<<20:
+		return errors.New("--log-max: want at least 1048576 bytes")
+	case c.LogDays < 1 || c.LogDays > 3650:
+		return errors.New("--log-days: want 1 to 3650 days")
+	case c.LedgerMax < 64<<10:
+		return errors.New("--ledger-max: want at least 65536 bytes")
+	}
+	return nil
+}
+
+// Run passes on deliveries until ctx ends.
+func (c Pull) Run(ctx context.Context) error {
+	log := cli.NewLog(config.Config{LogFormat: "auto"}, os.Stderr, os.Getenv("JOURNAL_STREAM"))
+	computer, err := c.open()
+	if err != nil {
+		return err
+	}
+	if !c.Offline {
+		if err := c.claim(computer.keyFile, log); err != nil {
+			_ = systemd.Status(err.Error()) // the log has the reason, too
+			return err
+		}
+	}
+	targets, err := c.newTargets()
+	if err != nil {
+		return err
+	}
+	j, err := c.openJournal(computer)
+	if err != nil {
+		return err
+	}
+	p := pull.New(computer.relay, computer.key, nil, j, log)
+	p.Targets = targets.handler
+	p.Hooks = func() ([]pull.Hook, error) { return readHooks(computer.hooks) }
+	p.Once, p.TryFor = c.Once, c.TryFor
+	if c.Offline {
+		p.Relay = nil
+	}
+	stop := c.show(ctx, p, computer, log)
+	if !c.Once {
+		log.Info("pulling deliveries", "relay", c.Relay, "key", computer.key.Setup().KeyID(), "to", targets.String())
+		if err := systemd.Ready(); err != nil {
+			log.Warn("the service manager cannot be notified", "cause", err)
+		}
+	}
+	err = p.Run(ctx)
+	stop()
+	return cmp.Or(err, j.Close())
+}
+
+func (c Pull) openJournal(computer homeComputer) (*journal.Journal, error) {
+	if err := durable.MakeFolder(computer.state); err != nil {
+		return nil, err
+	}
+	return journal.Open(filepath.Join(computer.state, journalName), computer.key, journal.Limits{
+		LedgerBytes: c.LedgerMax, LogBytes: c.LogMax, LogAge: time.Duration(c.LogDays) * 24 * time.Hour,
+	})
+}

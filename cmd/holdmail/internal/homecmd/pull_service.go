@@ -1,0 +1,49 @@
+package homecmd
+
+import (
+	"fmt"
+	"os"
+	"os/user"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// restartPull returns the command that restarts the service of holdmail pull: that of the machine, if
+// holdmail setup --pull has made one, or that of the user.
+func restartPull() string {
+	if cli.Exists(pullUnit) {
+		return "sudo systemctl restart holdmail-pull"
+	}
+	return "systemctl --user restart holdmail-pull"
+}
+
+// becomePullUser makes root use the files of the user for whom this machine runs holdmail pull.
+func becomePullUser() error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	unit, err := durable.TextFile{Path: pullUnit}.Read()
+	if err != nil {
+		return err
+	}
+	for _, line := range config.Variables(unit) {
+		name, ok := strings.CutPrefix(line, "User=")
+		if !ok {
+			continue
+		}
+		account, err := user.Lookup(name)
+		if err != nil {
+			return fmt.Errorf("%s: %w", pullUnit, err)
+		}
+		for _, folder := range []string{"XDG_CONFIG_HOME", "XDG_STATE_HOME"} {
+			if err := os.Unsetenv(folder); err != nil {
+				return err
+			}
+		}
+		return os.Setenv("HOME", account.HomeDir)
+	}
+	return nil
+}

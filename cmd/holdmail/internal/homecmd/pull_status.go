@@ -1,0 +1,129 @@
+package homecmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/systemd"
+)
+
+// reportInterval is the least time between two reports, unless there is new trouble.
+const reportInterval = time.Second
+
+// statusReport passes the status of a pull to the service manager, and writes it to a file for
+// doctor.
+type statusReport struct {
+	path    string
+	journal *journal.Journal
+	log     *slog.Logger
+
+	mu       sync.Mutex        // guards the rest
+	latest   doctor.PullStatus // not reported yet while later is set
+	later    *time.Timer
+	reported time.Time
+	last     string // result of a delivery
+	summary  string // as the service manager has it
+}
+
+// update reports s, at the latest after reportInterval.
+func (r *statusReport) update(s pull.Status) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	urgent := s.Trouble != r.latest.Trouble || s.Handler != r.latest.Handler
+	r.latest.Status = s
+	r.reportSoon(urgent)
+}
+
+// tried takes in the result of a delivery.
+func (r *statusReport) tried(e journal.Entry) {
+	if len(e.Targets) == 0 {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.last = fmt.Sprintf("last delivery: %s at %s, %s", e.Hook, time.Now().Format(time.TimeOnly), answerText(lastTried(e)))
+	r.reportSoon(false)
+}
+
+// reportSoon needs the lock.
+func (r *statusReport) reportSoon(urgent bool) {
+	wait := reportInterval - time.Since(r.reported)
+	switch {
+	case urgent || wait <= 0:
+		r.report()
+	case r.later == nil:
+		r.later = time.AfterFunc(wait, r.finish)
+	}
+}
+
+// finish reports the latest status, unless that is done.
+func (r *statusReport) finish() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.later != nil {
+		r.report()
+	}
+}
+
+// report needs the lock.
+func (r *statusReport) report() {
+	if r.later != nil {
+		r.later.Stop()
+		r.later = nil
+	}
+	r.reported = time.Now()
+	usage := r.journal.Usage() // the last results may have changed it since the last update
+	r.latest.Waiting, r.latest.Failed = usage.Waiting, usage.Failed
+	if summary := summarize(r.latest.Status, r.last); summary != r.summary {
+		r.summary = summary
+		if err := systemd.Status(summary); err != nil {
+			r.log.Warn("the service manager cannot be notified", "cause", err)
+		}
+	}
+	if err := r.write(); err != nil {
+		r.log.Warn("the status for holdmail doctor cannot be written", "cause", err)
+	}
+}
+
+// write replaces the file without a sync, unlike durable.ReplaceFile: it is written often, and
+// it need not survive a crash.
+func (r *statusReport) write() error {
+	b, err := json.Marshal(r.latest)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(r.path+".new", b, 0o600); err != nil {
+		return err
+	}
+	return os.Rename(r.path+".new", r.path)
+}
+
+// summarize returns a status in one line. last is the last result.
+func summarize(s pull.Status, last string) string {
+	summary := "waiting for deliveries"
+	switch {
+	case s.Trouble != "":
+		summary = s.Trouble
+	case s.Handler != "":
+		summary = s.Handler
+	case s.RefusedForTime > 0:
+		summary = "deliveries are refused for their time: the clocks of the relay and of this computer differ"
+	}
+	if s.Waiting > 0 {
+		summary += fmt.Sprintf("; waiting for their program: %d", s.Waiting)
+	}
+	if s.Failed > 0 {
+		summary += fmt.Sprintf("; failed: %d", s.Failed)
+	}
+	if last != "" {
+		summary += "; " + last
+	}
+	return summary
+}

@@ -1,0 +1,132 @@
+package homecmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+)
+
+const (
+	maxSecretText = 4 << 10 // bytes
+	maxSecrets    = 4       // of a hook
+)
+
+// secretsFile returns the file with the secrets of a hook, one on each line. It is not a part of the file of hooks, which
+// people edit and show.
+func secretsFile(hooksPath string, h pull.Hook) string {
+	return filepath.Join(hooksPath+"-secrets", h.Name)
+}
+
+func readSecrets(hooksPath string, h pull.Hook) ([]string, error) {
+	file, err := os.Open(secretsFile(hooksPath, h))
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	text, err := readSecretText(file)
+	if err != nil {
+		return nil, err
+	}
+	secrets, err := parseSecrets(text, h)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file.Name(), err)
+	}
+	return secrets, nil
+}
+
+// checkSecrets returns an error if the secrets of a hook cannot be read, or if other users can read them.
+func checkSecrets(hooksPath string, h pull.Hook) error {
+	if _, err := readSecrets(hooksPath, h); err != nil {
+		return err
+	}
+	path := secretsFile(hooksPath, h)
+	if file, err := os.Stat(path); err == nil && file.Mode().Perm()&0o077 != 0 {
+		return fmt.Errorf("other users can read %s", path)
+	}
+	return nil
+}
+
+func writeSecrets(hooksPath string, h pull.Hook, secrets []string) error {
+	path := secretsFile(hooksPath, h)
+	if _, err := os.Stat(filepath.Dir(hooksPath)); errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+		return err
+	}
+	return durable.ReplaceFile(path, []byte(strings.Join(secrets[:min(len(secrets), maxSecrets)], "\n")+"\n"), 0o600)
+}
+
+func readSecretText(r io.Reader) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(r, maxSecretText+1))
+	if len(text) > maxSecretText {
+		return nil, fmt.Errorf("want a secret of at most %d bytes", maxSecretText)
+	}
+	return text, err
+}
+
+// parseSecrets returns the secret on each line. Its errors do not contain them.
+func parseSecrets(text []byte, h pull.Hook) (secrets []string, err error) {
+	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
+		secret := strings.TrimSpace(line)
+		switch {
+		case secret == "":
+			continue
+		case !utf8.ValidString(secret) || strings.ContainsFunc(secret, func(c rune) bool { return !unicode.IsPrint(c) }):
+			err = errors.New("want text in UTF-8, without invisible characters")
+		case len(secrets) == maxSecrets:
+			err = fmt.Errorf("want at most %d secrets", maxSecrets)
+		default:
+			err = h.CheckSecret(secret)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", i+1, err)
+		}
+		secrets = append(secrets, secret)
+	}
+	if len(secrets) == 0 {
+		return nil, errors.New("there is no secret: send it to standard input, or name a file with --secret-file")
+	}
+	return secrets, nil
+}
+
+// askHidden reads a line from the terminal, which does not show it.
+func askHidden(ctx context.Context, prompt string) ([]byte, error) {
+	fd := int(os.Stdin.Fd())
+	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+	if err != nil {
+		return nil, err
+	}
+	hidden := *before
+	hidden.Lflag &^= unix.ECHO
+	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
+		return nil, err
+	}
+	defer unix.IoctlSetTermios(fd, unix.TCSETS, before)
+	fmt.Fprint(os.Stderr, prompt)
+	defer fmt.Fprintln(os.Stderr)
+	typed := make(chan []byte, 1)
+	go func() {
+		line, _ := bufio.NewReader(os.Stdin).ReadBytes('\n') // after Ctrl-D there is no secret
+		typed <- line
+	}()
+	select {
+	case line := <-typed:
+		return line, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}

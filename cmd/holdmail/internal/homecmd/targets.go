@@ -1,0 +1,92 @@
+package homecmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
+)
+
+// targetFlags name the target of all hooks that do not name one themselves.
+type targetFlags struct {
+	To   string `placeholder:"URL" env:"HOLDMAIL_PULL_TO" help:"URL of the program for hooks that name none, such as http://127.0.0.1:3000/{hook}. {hook} stands for the name of the hook."`
+	Exec string `placeholder:"FILE" env:"HOLDMAIL_PULL_EXEC" help:"Program to run for each delivery, instead of --to."`
+}
+
+// target returns the target in the form of the hooks file, or "" if the flags are not set.
+func (f targetFlags) target() (string, error) {
+	if f.Exec == "" {
+		return f.To, nil
+	}
+	if f.To != "" {
+		return "", errors.New("HOLDMAIL_PULL_TO and HOLDMAIL_PULL_EXEC are both set: remove one")
+	}
+	found, err := exec.LookPath(f.Exec)
+	if err == nil {
+		found, err = filepath.Abs(found)
+	}
+	if err != nil {
+		return "", wrongSetting("--exec", "HOLDMAIL_PULL_EXEC", f.Exec, err)
+	}
+	return target.OfCommand(found), nil
+}
+
+// targets has the handlers for the targets of the hooks. They are made when they are needed.
+type targets struct {
+	usual   string // for hooks that do not name one; may be empty
+	timeout time.Duration
+
+	mu       sync.Mutex              // guards handlers
+	handlers map[string]pull.Handler // by target
+}
+
+// newTargets returns the targets, after checking that of the flags.
+func (c Pull) newTargets() (*targets, error) {
+	usual, err := c.target()
+	if err != nil {
+		return nil, err
+	}
+	t := &targets{usual: usual, timeout: c.Timeout, handlers: map[string]pull.Handler{}}
+	if usual != "" {
+		if _, err := t.handler(""); err != nil {
+			return nil, wrongSetting("--to", "HOLDMAIL_PULL_TO", c.To, err)
+		}
+	}
+	return t, nil
+}
+
+// String returns the usual target without its password.
+func (t *targets) String() string {
+	usual, err := t.handler("")
+	if err != nil {
+		return "the targets of the hooks"
+	}
+	return fmt.Sprint(usual)
+}
+
+// handler returns the handler of a target, or of the usual one if to is empty.
+func (t *targets) handler(to string) (pull.Handler, error) {
+	to = cmp.Or(to, t.usual)
+	if to == "" {
+		return nil, fmt.Errorf("the hook has no to= in its line, and %w", errUnset("HOLDMAIL_PULL_TO"))
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if h := t.handlers[to]; h != nil {
+		return h, nil
+	}
+	h, err := program.New(to, t.timeout, os.Stderr)
+	if err != nil {
+		return nil, err
+	}
+	t.handlers[to] = h
+	return h, nil
+}

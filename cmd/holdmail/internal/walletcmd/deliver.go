@@ -1,0 +1,49 @@
+package walletcmd
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// Deliver asks a relay to deliver an envelope to another relay.
+type Deliver struct {
+	Endpoint string  `arg:"" help:"URL of the recipient's relay: https, or an onion service."`
+	Via      string  `placeholder:"URL" help:"URL of the relay that delivers; the default is the relay on this machine."`
+	Socks    string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for calls to the delivering relay, such as Tor's at 127.0.0.1:9050."`
+	File     string  `placeholder:"FILE" help:"File with the envelope; the default is standard input."`
+	Identity string  `placeholder:"FILE" help:"Identity file of the sender; the default is ~/.config/holdmail/identity.json."`
+	Audience *string `placeholder:"URL" help:"Public URL of the delivering relay. The command fails if another relay answers."`
+}
+
+// deliverTimeout is longer than a relay's own timeout for an onion service.
+const deliverTimeout = 150 * time.Second
+
+// Validate implements kong.Validatable.
+func (d Deliver) Validate() error { return validAudience(d.Audience) }
+
+// Run prints the message ids from the other relay.
+func (d Deliver) Run(ctx context.Context) error {
+	sender, err := openIdentity(d.Identity)
+	if err != nil {
+		return err
+	}
+	relay, err := cli.RelayFlags{URL: d.Via, Socks: d.Socks}.Client()
+	if err != nil {
+		return err
+	}
+	relay.IdleTimeout = deliverTimeout
+	if d.Audience != nil {
+		relay.Audience = *d.Audience
+	}
+	envelope, err := readEnvelope(d.File)
+	if err != nil {
+		return err
+	}
+	ids, err := relay.Deliver(ctx, sender, d.Endpoint, envelope)
+	if err != nil {
+		return cli.CallError(cli.Interrupted(ctx, err))
+	}
+	return printLines(ids)
+}

@@ -1,0 +1,64 @@
+package walletcmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// Deposit deposits an envelope at a relay.
+type Deposit struct {
+	cli.RelayFlags
+	File string `placeholder:"FILE" help:"File with the envelope; the default is standard input."`
+	Tag  string `placeholder:"TAG" help:"What kind of message it is, for the recipient's delivery policy. Everyone on the way can read it."`
+	TTL  ttl    `name:"ttl" placeholder:"TIME" help:"How long the relay may keep the message, such as 90m or 2d; the default is as long as it keeps others."`
+}
+
+// ttl is the time after which a message expires.
+type ttl time.Duration
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (t *ttl) UnmarshalText(text []byte) error {
+	d, err := policy.ParseTTL(string(text))
+	*t = ttl(d)
+	return err
+}
+
+// Validate implements kong.Validatable.
+func (d Deposit) Validate() error {
+	if d.Tag == "" {
+		return nil
+	}
+	return policy.CheckTag(d.Tag)
+}
+
+// Run prints the message ids, one for each recipient.
+func (d Deposit) Run(ctx context.Context) error {
+	relay, err := d.Client()
+	if err != nil {
+		return err
+	}
+	envelope, size, err := openEnvelope(d.File)
+	if err != nil {
+		return err
+	}
+	defer envelope.Close()
+	ids, err := relay.DepositFrom(ctx, envelope, size, client.Labels{Tag: d.Tag, TTL: time.Duration(d.TTL)})
+	if err != nil {
+		return cli.CallError(cli.Interrupted(ctx, err))
+	}
+	return printLines(ids)
+}
+
+func printLines(lines []string) error {
+	for _, line := range lines {
+		if _, err := fmt.Println(line); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,105 @@
+package walletcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// Fetch fetches the mail of an identity.
+type Fetch struct {
+	ownerFlags
+	Relay []string `sep:"none" placeholder:"URL" help:"URL of a relay. Repeat the flag to fetch from several relays at once. The default is the list of \"holdmail identity relays\"."`
+	Out   string   `placeholder:"FOLDER" help:"Folder to save messages in, one file each, and print their paths. The default is to print each message as a line of JSON."`
+	Keep  bool     `help:"Leave the messages at the relay."`
+	Wait  int      `placeholder:"SECONDS" help:"How long to wait for a message if there is none, up to 60; the default is 0."`
+}
+
+const maxWait = 60 // seconds
+
+// Validate implements kong.Validatable.
+func (f Fetch) Validate() error {
+	if f.Wait < 0 || f.Wait > maxWait {
+		return errors.New("--wait: want seconds from 0 to 60")
+	}
+	if f.URL != "" && len(f.Relay) > 0 {
+		return errors.New("want either one URL, or --relay before each of several")
+	}
+	if err := validRelays(f.Relay); err != nil {
+		return err
+	}
+	return f.ownerFlags.Validate()
+}
+
+// Run fetches and saves all waiting mail.
+func (f Fetch) Run(ctx context.Context) error {
+	relays, pickups, err := f.pickups()
+	if err != nil {
+		return err
+	}
+	if f.Out == "" {
+		return f.run(ctx, relays, pickups, pickup.Lines{Out: os.Stdout}, nil)
+	}
+	folder, err := pickup.OpenFolder(f.Out, os.Stdout)
+	if err != nil {
+		return cli.CallError(err)
+	}
+	var history *pickup.History
+	// Messages that stay at the relay, and those of an archive, can be fetched again.
+	if len(relays) > 0 && !f.Keep && !f.Archive {
+		history, err = folder.History()
+	}
+	if err == nil {
+		err = f.run(ctx, relays, pickups, folder, history)
+	}
+	return cmp.Or(err, folder.Close())
+}
+
+// pickups returns a Pickup for each relay of a list: the one of --relay, or else that of the
+// identity. With neither, or with a URL, it returns a Pickup for one relay and no list.
+func (f Fetch) pickups() (relays []string, pickups []pickup.Pickup, err error) {
+	owner, err := openIdentity(f.Identity)
+	if err != nil {
+		return nil, nil, err
+	}
+	relays = f.Relay
+	if len(relays) == 0 && f.URL == "" {
+		relays = owner.Relays()
+	}
+	if len(relays) > 0 {
+		pickups, err = f.fromEach(owner, relays)
+	} else {
+		pickups = make([]pickup.Pickup, 1)
+		pickups[0], err = f.pickup(owner)
+	}
+	for i := range pickups {
+		pickups[i].Wait, pickups[i].Leave = time.Duration(f.Wait)*time.Second, f.Keep
+	}
+	return relays, pickups, err
+}
+
+// run saves the mail of all pickups in store.
+func (f Fetch) run(ctx context.Context, relays []string, pickups []pickup.Pickup, store pickup.Store, history *pickup.History) error {
+	again := "fetch"
+	if f.Keep {
+		again = ""
+	}
+	if len(relays) == 0 {
+		pickups[0].Store = store
+		return explain(cli.Interrupted(ctx, pickups[0].Run(ctx)), again)
+	}
+	once := pickup.NewOnce(store, history)
+	for i := range pickups {
+		pickups[i].Store = once
+	}
+	errs := pickup.RunAll(ctx, pickups, relayTimeout)
+	for i, err := range errs {
+		errs[i] = explain(err, again)
+	}
+	return cli.Interrupted(ctx, joinErrors(relays, errs))
+}

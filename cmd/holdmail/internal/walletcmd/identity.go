@@ -1,0 +1,92 @@
+package walletcmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// Identities are the sub-commands of holdmail identity.
+type Identities struct {
+	New    identityNew    `cmd:"" help:"Make an identity, save its key in a new file, and print its DID."`
+	Import identityImport `cmd:"" help:"Save the key of an existing DID in a new file, so that the other commands can use it."`
+	Show   identityShow   `cmd:"" help:"Print the DID of an identity."`
+	Relays identityRelays `cmd:"" help:"Set or print the relays that \"holdmail fetch\" calls for an identity."`
+}
+
+// identityNew makes an identity.
+type identityNew struct {
+	File string `placeholder:"FILE" help:"New identity file; the default is ~/.config/holdmail/identity.json."`
+}
+
+// Run prints the DID once the identity is saved.
+func (n identityNew) Run() error {
+	created, err := identity.New()
+	if err != nil {
+		return err
+	}
+	return saveIdentity(created, n.File)
+}
+
+// saveIdentity saves an identity in a new file at path, or in the default file if path is
+// "". Then it prints the DID.
+func saveIdentity(i *identity.Identity, path string) error {
+	file, err := identityFile(path)
+	if err != nil {
+		return err
+	}
+	if path == "" {
+		if err := durable.MakeFolder(filepath.Dir(file)); err != nil {
+			return err
+		}
+	}
+	if err := i.Save(file); err != nil {
+		return err
+	}
+	_, err = fmt.Println(i.DID())
+	return err
+}
+
+// identityShow prints the DID or the key id of an identity.
+type identityShow struct {
+	File string `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
+	Kid  bool   `help:"Print the key id that senders write into an envelope, instead of the DID."`
+}
+
+// Run prints one line.
+func (s identityShow) Run() error {
+	owner, err := openIdentity(s.File)
+	if err != nil {
+		return err
+	}
+	line := string(owner.DID())
+	if s.Kid {
+		line = owner.KeyID()
+	}
+	if line == "" {
+		return errors.New("the key id is in the document of the DID; to save it, import the identity by that id")
+	}
+	_, err = fmt.Println(line)
+	return err
+}
+
+// openIdentity opens the identity file at path, or the default file if path is "".
+func openIdentity(path string) (*identity.Identity, error) {
+	file, err := identityFile(path)
+	if err != nil {
+		return nil, err
+	}
+	opened, err := identity.Open(file)
+	if path == "" && errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%w: holdmail identity new makes it", err)
+	}
+	return opened, err
+}
+
+// identityFile returns path, or the default path if path is "".
+func identityFile(path string) (string, error) { return cli.DefaultFile(path, "identity.json") }

@@ -1,0 +1,40 @@
+package walletcmd
+
+import (
+	"errors"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+)
+
+// identityRelays sets or prints the relays of an identity.
+type identityRelays struct {
+	URLs []string `arg:"" optional:"" name:"url" help:"URLs of all relays that have mail for the identity. Without any, the command prints the list."`
+	None bool     `help:"Remove the list."`
+	File string   `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
+}
+
+// Validate implements kong.Validatable.
+func (r identityRelays) Validate() error {
+	if r.None && len(r.URLs) > 0 {
+		return errors.New("want either URLs or --none")
+	}
+	return validRelays(r.URLs)
+}
+
+// Run prints the list that is in the file at the end.
+func (r identityRelays) Run() error {
+	file, err := identityFile(r.File)
+	if err != nil {
+		return err
+	}
+	if r.None || len(r.URLs) > 0 {
+		if err := identity.SetRelays(file, r.URLs); err != nil {
+			return err
+		}
+	}
+	owner, err := identity.Open(file)
+	if err != nil {
+		return err
+	}
+	return printLines(owner.Relays())
+}

@@ -1,0 +1,54 @@
+package walletcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// MailboxShow lists the messages of an identity.
+type MailboxShow struct{ ownerFlags }
+
+// Run prints one line for each message, and leaves them at the relay.
+func (s MailboxShow) Run(ctx context.Context) error {
+	p, err := s.open()
+	if err != nil {
+		return err
+	}
+	p.Leave = true
+	p.Store = messageList{os.Stdout, p.Owner.DID()}
+	return explain(cli.Interrupted(ctx, p.Run(ctx)), "")
+}
+
+// messageList is a pickup.Store that prints what is known of a message, and does not keep it.
+type messageList struct {
+	out   io.Writer
+	owner did.ID
+}
+
+// Save prints the id, the size in bytes, the age, and the ids of the owner's keys that the
+// message is encrypted for, without the DID.
+func (l messageList) Save(m client.Message) error {
+	since := "-"
+	if !m.Received.IsZero() {
+		since = cli.Age(time.Since(m.Received)).String()
+	}
+	keys := m.KeyIDs(l.owner)
+	for i, id := range keys {
+		keys[i] = terminal.Line(cmp.Or(strings.TrimPrefix(id, string(l.owner)), id))
+	}
+	_, err := fmt.Fprintf(l.out, "%s %8d %4s %s\n", m.ID, len(m.Envelope), since, cmp.Or(strings.Join(keys, " "), "-"))
+	return err
+}
+
+// Sync implements pickup.Store.
+func (messageList) Sync() error { return nil }

@@ -1,0 +1,90 @@
+package walletcmd
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// ownerFlags are the flags of all commands that read the mailbox of an identity.
+type ownerFlags struct {
+	cli.RelayFlags
+	Identity    string  `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
+	Audience    *string `placeholder:"URL" help:"Public URL of the relay. The command fails if another relay answers."`
+	Archive     bool    `help:"Use the archive at the relay instead of the mailbox."`
+	OlderThan   cli.Age `placeholder:"AGE" help:"Only messages that arrived longer ago than this, such as 12h or 7d."`
+	MaxAnswer   int64   `placeholder:"BYTES" default:"67108864" help:"Size limit of the relay's answer; the default is ${default}."`
+	MaxMessages int     `placeholder:"NUMBER" default:"10000" help:"How many messages to accept at once; the default is ${default}. It keeps a hostile relay from sending messages without end."`
+}
+
+// Validate implements kong.Validatable.
+func (f ownerFlags) Validate() error {
+	if err := validAudience(f.Audience); err != nil {
+		return err
+	}
+	if f.MaxAnswer <= 0 {
+		return errors.New("--max-answer: want a number of bytes above 0")
+	}
+	if f.MaxMessages <= 0 {
+		return errors.New("--max-messages: want a number above 0")
+	}
+	return nil
+}
+
+func validAudience(audience *string) error {
+	if audience != nil && !cli.IsHTTP(*audience) { // --audience= is an error, not the default
+		return errors.New("--audience: want an http or https URL, such as https://relay.example/didcomm")
+	}
+	return nil
+}
+
+// open returns a Pickup for the mailbox of the identity at the relay of f.URL. Without a URL it
+// is the identity's first relay, or else the one on this machine. The caller sets the Store.
+func (f ownerFlags) open() (pickup.Pickup, error) {
+	owner, err := openIdentity(f.Identity)
+	if err != nil {
+		return pickup.Pickup{}, err
+	}
+	if relays := owner.Relays(); f.URL == "" && len(relays) > 0 {
+		f.URL = relays[0]
+	}
+	return f.pickup(owner)
+}
+
+// pickup returns a Pickup for the mailbox of owner at the relay of f.URL. The caller sets the
+// Store.
+func (f ownerFlags) pickup(owner *identity.Identity) (p pickup.Pickup, err error) {
+	p.Owner = owner
+	if p.Relay, err = f.Client(); err != nil {
+		return p, err
+	}
+	p.Relay.MaxAnswer, p.Relay.MaxMessages, p.Relay.Archive = f.MaxAnswer, f.MaxMessages, f.Archive
+	if f.Audience != nil {
+		p.Relay.Audience = *f.Audience
+	}
+	if f.OlderThan > 0 {
+		p.Before = time.Now().Add(-time.Duration(f.OlderThan))
+	}
+	return p, nil
+}
+
+// explain says how to get the rest of the messages, if there are too many for one call. The
+// verb again names the command that gets the others when it is run again. It is "" if that
+// command would get the same messages.
+func explain(err error, again string) error {
+	switch {
+	case errors.Is(err, client.ErrTooLong):
+		return fmt.Errorf("%w: raise --max-answer", err)
+	case !errors.Is(err, client.ErrTooMany):
+		return cli.CallError(err)
+	case again == "":
+		return fmt.Errorf("%w: raise --max-messages", err)
+	default:
+		return cli.Temporary(fmt.Errorf("%w: %s again for the others", err, again))
+	}
+}

@@ -1,0 +1,142 @@
+package walletcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// policyExplain explains what happens to a message.
+type policyExplain struct {
+	policyFlags
+	To   string `placeholder:"DID[@PERSONA]" help:"Recipient of the message; the default is the DID of the identity. @PERSONA alone is one of its personas."`
+	Tag  string `placeholder:"TAG" help:"Tag of the message; the default is none."`
+	File string `placeholder:"FILE" help:"Explain the policy in this file, instead of the one at the relay."`
+}
+
+// Validate implements kong.Validatable.
+func (e policyExplain) Validate() error {
+	if e.Persona != "" && strings.Contains(e.To, "@") {
+		return errors.New("--to names a persona already: leave out --persona")
+	}
+	if e.Tag != "" {
+		if err := policy.CheckTag(e.Tag); err != nil {
+			return fmt.Errorf("--tag: %w", err)
+		}
+	}
+	return e.policyFlags.Validate()
+}
+
+// Run prints the rule that applies, why the others do not, and the limits.
+func (e policyExplain) Run(ctx context.Context) error {
+	name, persona, _ := strings.Cut(e.To, "@")
+	owner, err := openIdentity(e.Identity)
+	if err != nil && (name == "" || !errors.Is(err, fs.ErrNotExist)) {
+		return err // the policies of others can be read without an identity
+	}
+	id, persona, err := recipient(owner, name, cmp.Or(persona, e.Persona))
+	if err != nil {
+		return err
+	}
+	ofPersona, ofOwner, err := e.records(ctx, owner, id, persona)
+	if err != nil {
+		return err
+	}
+	m := policy.Message{Recipient: string(id.Canonical()), Tag: e.Tag}
+	return printSafely(explanationText(policy.Explain(ofPersona, ofOwner, policy.Constraints{}, m)))
+}
+
+// recipient returns the DID with this name, or that of owner if the name is "", and the persona, if there
+// is one.
+func recipient(owner *identity.Identity, name, persona string) (id did.ID, _ string, err error) {
+	if name == "" {
+		id = owner.DID()
+	} else if id, err = did.Parse(name); err != nil {
+		return "", "", fmt.Errorf("--to: %w", err)
+	}
+	if persona != "" {
+		if persona, err = policy.ParsePersona(persona); err != nil {
+			return "", "", fmt.Errorf("--to: %w", err)
+		}
+	}
+	return id, persona, nil
+}
+
+// records returns what is set for a persona, if it is not "", and for id.
+func (e policyExplain) records(ctx context.Context, reader *identity.Identity, id did.ID, persona string) (ofPersona, ofOwner *policy.Record, err error) {
+	if e.File != "" {
+		r, err := readPolicyFile(e.File)
+		if err != nil {
+			return nil, nil, err
+		}
+		if r.Policy != nil && r.Policy.Scope.Type == policy.PersonaScope {
+			return r, nil, nil
+		}
+		return nil, r, nil
+	}
+	relay, _, err := e.connect(ctx, reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	read := func(persona string) (client.PolicyRecord, error) {
+		r, err := relay.Policy(ctx, id, persona, reader)
+		return r, policyError(cli.Interrupted(ctx, err))
+	}
+	if persona != "" {
+		r, err := read(persona)
+		if err != nil {
+			return nil, nil, err
+		}
+		if r.Revision == 0 {
+			return nil, nil, fmt.Errorf("%s has no persona %q at this relay, so the message is refused", id, persona)
+		}
+		ofPersona = &r.Record
+	}
+	r, err := read("")
+	return ofPersona, &r.Record, err
+}
+
+// explanationText describes an explanation for people.
+func explanationText(e policy.Explanation) string {
+	var b strings.Builder
+	if e.Rule == nil {
+		b.WriteString("No rule applies:\n" + ordinary)
+	} else {
+		whose := ""
+		if e.Policy.Scope.Type == policy.PersonaScope {
+			whose = " of the persona"
+		}
+		fmt.Fprintf(&b, "The rule %q%s applies:\n%s", e.Rule.ID, whose, actionText(e.Rule.Action))
+	}
+	heading := "\nOther rules:\n"
+	for _, v := range e.Verdicts {
+		if v.Reason != "" {
+			fmt.Fprintf(&b, "%s  %s: %s\n", heading, v.Rule.ID, v.Reason)
+			heading = ""
+		}
+	}
+	b.WriteString(limitTexts(e.Limits))
+	return b.String()
+}
+
+// limitTexts describes constraints for people.
+func limitTexts(limits []policy.Limit) string {
+	if len(limits) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("\nLimits:\n")
+	for _, l := range limits {
+		fmt.Fprintf(&b, "  %s: %d, set by the %s\n", l.Name, l.Value, l.From)
+	}
+	return b.String()
+}

@@ -1,0 +1,109 @@
+package walletcmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/policy"
+)
+
+// maxPolicy is how long a file with a policy may be, in bytes. The largest policy fits with its indentation.
+const maxPolicy = 4 << 20
+
+// policyCheck checks a policy in a file.
+type policyCheck struct {
+	File string `arg:"" help:"File with the policy, as \"holdmail policy show --json\" prints it."`
+}
+
+// Run prints what the policy does if it is valid.
+func (c policyCheck) Run() error {
+	r, err := readPolicyFile(c.File)
+	if err != nil {
+		return err
+	}
+	fmt.Println(c.File, "is valid.")
+	return printRecord(r, r.Policy != nil && r.Policy.Scope.Type == policy.PersonaScope)
+}
+
+// policySet sets a policy from a file.
+type policySet struct {
+	policyFlags
+	File string `arg:"" help:"File with the policy, as \"holdmail policy show --json\" prints it."`
+}
+
+// Run returns once the relay has the policy, which replaces that of the same DID or persona. The revision in
+// the file does not matter, so a file can be changed and set again.
+func (s policySet) Run(ctx context.Context) error {
+	r, err := readPolicyFile(s.File)
+	if err != nil {
+		return err
+	}
+	if r.Policy != nil && s.Persona == "" {
+		s.Persona = r.Policy.Scope.Persona
+	}
+	a, err := s.open(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.checkScope(r.Policy); err != nil {
+		return fmt.Errorf("%s: %s: %w", s.File, policy.CodeScope, err)
+	}
+	last, err := a.policyToChange(ctx)
+	if err != nil {
+		return err
+	}
+	last.Record = *r
+	return a.set(ctx, last)
+}
+
+// checkScope returns an error if p is not for the mail of the account.
+func (a account) checkScope(p *policy.Policy) error {
+	switch {
+	case p == nil:
+	case did.ID(p.Operator).Canonical() != a.owner.DID().Canonical():
+		return fmt.Errorf("operator_did is %s, but your DID is %s", p.Operator, a.owner.DID())
+	case p.Scope.Persona != a.persona:
+		return fmt.Errorf("the scope is not the persona %q", a.persona)
+	}
+	return nil
+}
+
+// readPolicyFile reads a policy, alone or with constraints. Its errors give the line.
+func readPolicyFile(path string) (*policy.Record, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxPolicy+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > maxPolicy {
+		return nil, fmt.Errorf("%s is longer than %d bytes, so it is not a policy", path, maxPolicy)
+	}
+	r, err := parsePolicy(text)
+	if invalid, ok := errors.AsType[*policy.Error](err); ok {
+		line := 1 + bytes.Count(text[:min(int(invalid.Offset), len(text))], []byte("\n"))
+		return nil, fmt.Errorf("%s:%d: %s: %s", path, line, invalid.Code, invalid.Message)
+	}
+	return r, err
+}
+
+// parsePolicy parses a record, or a policy alone.
+func parsePolicy(text []byte) (*policy.Record, error) {
+	var alone struct {
+		Rules json.RawMessage `json:"ruleset"`
+	}
+	if json.Unmarshal(text, &alone) != nil || alone.Rules == nil {
+		return policy.ParseRecord(text)
+	}
+	p, err := policy.Parse(text)
+	return &policy.Record{Policy: p}, err
+}

@@ -1,0 +1,87 @@
+package walletcmd
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+const (
+	// maxRelays limits the relays of one fetch. Each may fill its share of --max-answer with
+	// one message, and the share of eight relays fits a message of 5 MiB.
+	maxRelays = 8
+	// relayTimeout is how long one of several relays may take to deliver its mail.
+	relayTimeout = 15 * time.Minute
+)
+
+// validRelays returns an error if relays cannot be a list of relays.
+func validRelays(relays []string) error {
+	if len(relays) > maxRelays {
+		return fmt.Errorf("want at most %d relays", maxRelays)
+	}
+	for _, relay := range relays {
+		if _, err := client.New(relay); err != nil {
+			return fmt.Errorf("%q: %w", relay, err)
+		}
+	}
+	return nil
+}
+
+// fromEach returns a Pickup for each relay. The relays may belong to different owners, so no
+// proof for one of them is valid at another, and they share the memory that one relay may use.
+func (f ownerFlags) fromEach(owner *identity.Identity, relays []string) ([]pickup.Pickup, error) {
+	if err := validRelays(relays); err != nil {
+		return nil, err
+	}
+	if f.Audience != nil && len(relays) > 1 {
+		return nil, errors.New("--audience is for one relay: with several, each must have a name that begins like its URL")
+	}
+	pickups := make([]pickup.Pickup, len(relays))
+	for i, relay := range relays {
+		one := f
+		one.URL = relay
+		host := cli.HostOf(relay)
+		if len(relays) > 1 && cli.IsNear(host) {
+			one.Socks = "" // Tor does not reach it
+		}
+		p, err := one.pickup(owner)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", relay, err)
+		}
+		p.Relay.MaxEnvelope = f.MaxAnswer / int64(len(relays))
+		p.Relay.NamedOnly = len(relays) > 1 && !cli.IsThisMachine(host)
+		pickups[i] = p
+	}
+	return pickups, nil
+}
+
+// joinErrors returns one error for those of several relays, or nil if there is none. It is
+// temporary if all of them are.
+func joinErrors(relays []string, errs []error) error {
+	var failed []string
+	later := true
+	for i, err := range errs {
+		if err == nil {
+			continue
+		}
+		later = later && cli.ExitCode(err) == cli.ExitLater
+		if errors.Is(err, client.ErrAudience) {
+			err = fmt.Errorf("%w; set HOLDMAIL_PUBLIC_URL at that relay, or fetch from it alone", err)
+		}
+		failed = append(failed, relays[i]+": "+err.Error())
+	}
+	switch {
+	case len(failed) == 0:
+		return nil
+	case !later:
+		return fmt.Errorf("%d of %d relays failed: %s", len(failed), len(relays), strings.Join(failed, "; "))
+	default:
+		return cli.Temporary(fmt.Errorf("%d of %d relays failed, fetch again later: %s", len(failed), len(relays), strings.Join(failed, "; ")))
+	}
+}

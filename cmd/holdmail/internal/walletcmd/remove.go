@@ -1,0 +1,80 @@
+package walletcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// Remove removes messages of an identity.
+type Remove struct {
+	ownerFlags
+	IDs []string `arg:"" optional:"" name:"id" help:"Ids of the messages, as \"holdmail mailbox show\" prints them. They may be the only arguments."`
+	All bool     `help:"Remove all messages."`
+}
+
+// ids returns the ids among the arguments. The first argument may be one too, because the URL
+// can be left out.
+func (r Remove) ids() []string {
+	if r.URL != "" && !strings.Contains(r.URL, "://") {
+		return append([]string{r.URL}, r.IDs...)
+	}
+	return r.IDs
+}
+
+// Validate implements kong.Validatable.
+func (r Remove) Validate() error {
+	ways := 0
+	for _, chosen := range []bool{len(r.ids()) > 0, r.All, r.OlderThan > 0} {
+		if chosen {
+			ways++
+		}
+	}
+	if ways != 1 {
+		return errors.New("want either the ids of messages, --older-than or --all")
+	}
+	return r.ownerFlags.Validate()
+}
+
+// Run prints how many messages it has removed.
+func (r Remove) Run(ctx context.Context) error {
+	ids := r.ids()
+	if len(ids) > len(r.IDs) {
+		r.URL = ""
+	}
+	p, err := r.open()
+	if err != nil {
+		return err
+	}
+	var incomplete error
+	if len(ids) == 0 {
+		p.Leave, p.Store = true, (*idList)(&ids)
+		incomplete = explain(cli.Interrupted(ctx, p.Run(ctx)), "remove")
+	}
+	if incomplete != nil && len(ids) == 0 {
+		return incomplete
+	}
+	removed, err := p.Relay.Remove(ctx, p.Owner, ids)
+	if err != nil {
+		return cli.CallError(cli.Interrupted(ctx, err))
+	}
+	_, err = fmt.Printf("%d removed\n", removed)
+	return cmp.Or(incomplete, err)
+}
+
+// idList is a pickup.Store that keeps the ids of messages and nothing else.
+type idList []string
+
+// Save implements pickup.Store.
+func (l *idList) Save(m client.Message) error {
+	*l = append(*l, m.ID)
+	return nil
+}
+
+// Sync implements pickup.Store.
+func (*idList) Sync() error { return nil }
