@@ -1,7 +1,6 @@
 package homecmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -18,14 +17,12 @@ type Check struct {
 }
 
 // BeforeReset makes root check the service that the machine runs for another user.
-func (d Check) BeforeReset() error {
-	return cmp.Or(becomePullUser(), d.homeFlags.BeforeReset())
-}
+func (d *Check) BeforeReset() error { return d.becomePullUser() }
 
 // Findings checks this home computer.
 func (d Check) Findings(ctx context.Context) ([]doctor.Finding, error) {
 	if d.Relay == "" {
-		return nil, fmt.Errorf("this computer does not fetch webhooks: %w", errUnset("HOLDMAIL_PULL_RELAY"))
+		return nil, fmt.Errorf("this computer does not fetch webhooks: %w", d.errUnset("HOLDMAIL_PULL_RELAY"))
 	}
 	computer, err := d.open()
 	if err != nil {
@@ -35,7 +32,7 @@ func (d Check) Findings(ctx context.Context) ([]doctor.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	target, err := d.target()
+	target, err := d.target(d.pullSettings)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +54,7 @@ func (d Check) Findings(ctx context.Context) ([]doctor.Finding, error) {
 
 // settings returns the path of the settings file, and which variables have another value than there.
 func (d Check) settings() (f doctor.HomeFiles, err error) {
-	path, inFile, err := readPullSettings()
+	path, inFile, err := d.readFile()
 	if err != nil {
 		return f, err
 	}

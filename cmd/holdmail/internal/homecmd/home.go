@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"os"
@@ -33,19 +32,19 @@ type homeComputer struct {
 }
 
 func (f homeFlags) open() (h homeComputer, err error) {
-	if h.keyFile, err = keyFile(f.Key); err != nil {
+	if h.keyFile, err = f.keyFile(f.Key); err != nil {
 		return h, err
 	}
 	if h.key, err = openKey(h.keyFile); err != nil {
 		return h, err
 	}
 	if h.relay, err = pull.NewRelay(f.Relay, h.key.Token(), f.Socks); err != nil {
-		return h, wrongSetting("--relay", "HOLDMAIL_PULL_RELAY", f.Relay, err)
+		return h, f.wrongSetting("--relay", "HOLDMAIL_PULL_RELAY", f.Relay, err)
 	}
-	if h.hooks, err = hooksFile(f.Hooks); err != nil {
+	if h.hooks, err = f.hooksFile(f.Hooks); err != nil {
 		return h, err
 	}
-	h.state, err = stateFolder(f.State)
+	h.state, err = f.stateFolder(f.State)
 	return h, err
 }
 
@@ -57,23 +56,6 @@ func (h homeComputer) failed(ctx context.Context, each func(journal.Entry)) erro
 	return historyFlags{Key: h.keyFile, State: h.state}.use(ctx, func(log deliveries) error {
 		return printDeliveries(log.List(ctx, history.Selection{Failed: true}), func(e journal.Entry) error { each(e); return nil })
 	})
-}
-
-// stateFolder returns path, or the default if path is empty.
-func stateFolder(path string) (string, error) {
-	for _, folder := range []string{path, os.Getenv("STATE_DIRECTORY")} {
-		if folder != "" {
-			return folder, nil
-		}
-	}
-	if state := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
-		return filepath.Join(state, "holdmail"), nil
-	}
-	user, err := os.UserHomeDir()
-	if err != nil {
-		return "", fmt.Errorf("--state is needed, since there is no default folder for the ledger: %w", err)
-	}
-	return filepath.Join(user, ".local", "state", "holdmail"), nil
 }
 
 // readStatus returns the last status of a pull from the file at path, or nil if pull has never run.

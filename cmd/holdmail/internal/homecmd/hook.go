@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // Hooks are the commands for the file of hooks, and for the log of deliveries.
@@ -26,7 +25,6 @@ type Hooks struct {
 
 // hookNew makes a hook.
 type hookNew struct {
-	pullSettings
 	Name     string   `arg:"" help:"Name of the hook, such as github. It replaces {hook} in the URL of pull --to."`
 	Hooks    string   `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"File of hooks; the default is ~/.config/holdmail/hooks."`
 	Relay    string   `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" help:"URL of the relay; without it, only the path is printed."`
@@ -55,7 +53,7 @@ func (n hookNew) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	path, err := hooksFile(n.Hooks)
+	path, err := n.hooksFile(n.Hooks)
 	if err != nil {
 		return err
 	}
@@ -139,7 +137,7 @@ type hookList struct {
 
 // Run prints a line for each hook: its name and its URL.
 func (l hookList) Run() error {
-	path, err := hooksFile(l.Hooks)
+	path, err := l.hooksFile(l.Hooks)
 	if err != nil {
 		return err
 	}
@@ -154,9 +152,6 @@ func (l hookList) Run() error {
 	}
 	return nil
 }
-
-// hooksFile returns path, or the default if path is empty.
-func hooksFile(path string) (string, error) { return cli.DefaultFile(path, "hooks") }
 
 // readHooks reads the file of hooks at path, and their secrets. A hook whose secrets cannot be read has none.
 func readHooks(path string) ([]pull.Hook, error) {

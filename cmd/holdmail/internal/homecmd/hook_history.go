@@ -1,7 +1,6 @@
 package homecmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,9 +27,7 @@ type historyFlags struct {
 }
 
 // BeforeReset makes root use the log of the service that the machine runs for another user.
-func (f historyFlags) BeforeReset() error {
-	return cmp.Or(becomePullUser(), f.pullSettings.BeforeReset())
-}
+func (f *historyFlags) BeforeReset() error { return f.becomePullUser() }
 
 // deliveries is the log of a pull that runs, or the journal of one that does not.
 type deliveries interface {
@@ -44,7 +41,7 @@ const startTimeout = 10 * time.Second
 
 // use calls do with the log of this computer. It calls do again if pull starts or stops meanwhile.
 func (f historyFlags) use(ctx context.Context, do func(deliveries) error) error {
-	state, err := stateFolder(f.State)
+	state, err := f.stateFolder(f.State)
 	if err != nil {
 		return err
 	}
@@ -79,7 +76,7 @@ func (f historyFlags) useFile(path string, do func(deliveries) error) error {
 }
 
 func (f historyFlags) key() (seal.Key, error) {
-	file, err := keyFile(f.Key)
+	file, err := f.keyFile(f.Key)
 	if err != nil {
 		return seal.Key{}, err
 	}

@@ -52,7 +52,7 @@ const lastRows = 10
 
 // follow prints the last deliveries, and then the results of a pull that runs.
 func (l hookLog) follow(ctx context.Context, selection history.Selection) error {
-	state, err := stateFolder(l.State)
+	state, err := l.stateFolder(l.State)
 	if err != nil {
 		return err
 	}

@@ -21,13 +21,13 @@ import (
 
 // secretFlags are the flags of the commands that change a hook.
 type secretFlags struct {
+	pullSettings
 	SecretFile string `placeholder:"FILE" help:"File with the secret of the sender; the default is standard input."`
 	State      string `placeholder:"FOLDER" env:"HOLDMAIL_PULL_STATE" help:"Folder of a pull that runs, which then learns of the change at once."`
 }
 
 // hookSecret sets the secret of a hook.
 type hookSecret struct {
-	pullSettings
 	Name    string `arg:"" help:"Name of the hook."`
 	Hooks   string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"File of hooks; the default is ~/.config/holdmail/hooks."`
 	Relay   string `placeholder:"URL" help:"For Twilio: URL at which it calls the relay, if pull uses another one."`
@@ -38,7 +38,7 @@ type hookSecret struct {
 
 // Run stores the secret first, so that no request finds the hook without it.
 func (s hookSecret) Run(ctx context.Context) error {
-	path, err := hooksFile(s.Hooks)
+	path, err := s.hooksFile(s.Hooks)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ const reloadTimeout = 20 * time.Second
 
 // tellPull has a pull that runs use the hooks as they are now. If that fails, it does so with one of its next polls.
 func (f secretFlags) tellPull(ctx context.Context) {
-	state, err := stateFolder(f.State)
+	state, err := f.stateFolder(f.State)
 	if err != nil || !cli.Exists(filepath.Join(state, socketName)) {
 		return
 	}

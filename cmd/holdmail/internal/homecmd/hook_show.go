@@ -54,7 +54,7 @@ func (s hookShow) Run(ctx context.Context) error {
 
 // hooks returns the hooks, whose secrets sign a request afresh. A delivery can be shown without its hook.
 func (s hookShow) hooks() []pull.Hook {
-	path, _ := hooksFile(s.Hooks)
+	path, _ := s.hooksFile(s.Hooks)
 	hooks, _ := readHooks(path)
 	return hooks
 }

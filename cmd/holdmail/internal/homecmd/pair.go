@@ -67,7 +67,7 @@ func (p Pair) Validate() error {
 // Run prints the setup code once the key is on the disk. The instructions go to standard error,
 // so that a script reads only the code.
 func (p Pair) Run() error {
-	path, err := keyFile(p.File)
+	path, err := p.keyFile(p.File)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (p Pair) Run() error {
 	if _, err := fmt.Println(k.Setup().Code()); err != nil {
 		return err
 	}
-	settings, err := pullSettingsFile()
+	settings, err := p.settingsFile()
 	if err != nil {
 		return err
 	}
@@ -136,6 +136,3 @@ func openKey(path string) (seal.Key, error) {
 	}
 	return k, err
 }
-
-// keyFile returns path, or the default if path is empty.
-func keyFile(path string) (string, error) { return cli.DefaultFile(path, "relay.json") }

@@ -45,9 +45,9 @@ type Pull struct {
 func (c Pull) Validate() error {
 	switch {
 	case c.Relay == "" && c.To+c.Exec == "":
-		return errUnset("HOLDMAIL_PULL_RELAY", "HOLDMAIL_PULL_TO")
+		return c.errUnset("HOLDMAIL_PULL_RELAY", "HOLDMAIL_PULL_TO")
 	case c.Relay == "":
-		return errUnset("HOLDMAIL_PULL_RELAY")
+		return c.errUnset("HOLDMAIL_PULL_RELAY")
 	case c.Timeout <= 0:
 		return errors.New("--timeout: want a duration above 0, such as 60s")
 	case c.TryFor < 0:

@@ -21,7 +21,7 @@ func restartPull() string {
 }
 
 // becomePullUser makes root use the files of the user for whom this machine runs holdmail pull.
-func becomePullUser() error {
+func (s *pullSettings) becomePullUser() error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
@@ -38,12 +38,7 @@ func becomePullUser() error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", pullUnit, err)
 		}
-		for _, folder := range []string{"XDG_CONFIG_HOME", "XDG_STATE_HOME"} {
-			if err := os.Unsetenv(folder); err != nil {
-				return err
-			}
-		}
-		return os.Setenv("HOME", account.HomeDir)
+		s.home = account.HomeDir
 	}
 	return nil
 }

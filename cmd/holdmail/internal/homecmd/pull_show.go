@@ -75,7 +75,7 @@ func printResults(ctx context.Context, deliveries *history.Log, results iter.Seq
 // report returns where to report the status.
 func (c Pull) report(computer homeComputer, j *journal.Journal, log *slog.Logger) *statusReport {
 	r := &statusReport{path: filepath.Join(computer.state, statusName), journal: j, log: log}
-	if path, err := pullSettingsFile(); err == nil {
+	if path, err := c.settingsFile(); err == nil {
 		r.latest.Settings = path
 	}
 	if !c.Once {

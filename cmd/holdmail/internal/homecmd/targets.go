@@ -22,7 +22,7 @@ type targetFlags struct {
 }
 
 // target returns the target in the form of the hooks file, or "" if the flags are not set.
-func (f targetFlags) target() (string, error) {
+func (f targetFlags) target(settings pullSettings) (string, error) {
 	if f.Exec == "" {
 		return f.To, nil
 	}
@@ -34,15 +34,16 @@ func (f targetFlags) target() (string, error) {
 		found, err = filepath.Abs(found)
 	}
 	if err != nil {
-		return "", wrongSetting("--exec", "HOLDMAIL_PULL_EXEC", f.Exec, err)
+		return "", settings.wrongSetting("--exec", "HOLDMAIL_PULL_EXEC", f.Exec, err)
 	}
 	return target.OfCommand(found), nil
 }
 
 // targets has the handlers for the targets of the hooks. They are made when they are needed.
 type targets struct {
-	usual   string // for hooks that do not name one; may be empty
-	timeout time.Duration
+	usual    string // for hooks that do not name one; may be empty
+	timeout  time.Duration
+	settings pullSettings
 
 	mu       sync.Mutex              // guards handlers
 	handlers map[string]pull.Handler // by target
@@ -50,14 +51,14 @@ type targets struct {
 
 // newTargets returns the targets, after checking that of the flags.
 func (c Pull) newTargets() (*targets, error) {
-	usual, err := c.target()
+	usual, err := c.target(c.pullSettings)
 	if err != nil {
 		return nil, err
 	}
-	t := &targets{usual: usual, timeout: c.Timeout, handlers: map[string]pull.Handler{}}
+	t := &targets{usual: usual, timeout: c.Timeout, settings: c.pullSettings, handlers: map[string]pull.Handler{}}
 	if usual != "" {
 		if _, err := t.handler(""); err != nil {
-			return nil, wrongSetting("--to", "HOLDMAIL_PULL_TO", c.To, err)
+			return nil, c.wrongSetting("--to", "HOLDMAIL_PULL_TO", c.To, err)
 		}
 	}
 	return t, nil
@@ -76,7 +77,7 @@ func (t *targets) String() string {
 func (t *targets) handler(to string) (pull.Handler, error) {
 	to = cmp.Or(to, t.usual)
 	if to == "" {
-		return nil, fmt.Errorf("the hook has no to= in its line, and %w", errUnset("HOLDMAIL_PULL_TO"))
+		return nil, fmt.Errorf("the hook has no to= in its line, and %w", t.settings.errUnset("HOLDMAIL_PULL_TO"))
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,0 +1,40 @@
+package homecmd
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// These methods return the path that they get, or the default if that is empty.
+
+func (s pullSettings) keyFile(path string) (string, error)   { return s.configFile(path, "relay.json") }
+func (s pullSettings) hooksFile(path string) (string, error) { return s.configFile(path, "hooks") }
+func (s pullSettings) settingsFile() (string, error)         { return s.configFile("", "pull.env") }
+
+func (s pullSettings) configFile(path, name string) (string, error) {
+	if path == "" && s.home != "" {
+		return filepath.Join(s.home, ".config", "holdmail", name), nil
+	}
+	return cli.DefaultFile(path, name)
+}
+
+func (s pullSettings) stateFolder(path string) (_ string, err error) {
+	for _, folder := range []string{path, os.Getenv("STATE_DIRECTORY")} {
+		if folder != "" {
+			return folder, nil
+		}
+	}
+	home := s.home
+	if home == "" {
+		if state := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
+			return filepath.Join(state, "holdmail"), nil
+		}
+		if home, err = os.UserHomeDir(); err != nil {
+			return "", fmt.Errorf("--state is needed, since there is no default folder for the ledger: %w", err)
+		}
+	}
+	return filepath.Join(home, ".local", "state", "holdmail"), nil
+}
