@@ -17,31 +17,41 @@ import (
 
 // commands is the command line.
 type commands struct {
-	Serve    serve                `cmd:"" help:"Run the relay until SIGTERM or SIGINT."`
-	Status   showStatus           `cmd:"" help:"Show what the relay on this machine holds, and what troubles it."`
-	Page     openPage             `cmd:"" help:"Open the status page of the relay on this machine, and print a link to it."`
-	Backup   backup               `cmd:"" help:"Save a copy of all mail of the relay on this machine, also while it is running."`
-	Restore  restore              `cmd:"" help:"Put a backup in the place of the mail of the relay on this machine."`
-	Salvage  salvage              `cmd:"" help:"Copy what can be read of a damaged database into a new one."`
-	Migrate  migrate              `cmd:"" help:"Copy everything that a relay keeps from Redis to a file, or back, also while the relay is running."`
-	Selftest selftest             `cmd:"" help:"Test a relay: deposit, fetch and remove an envelope."`
-	Health   health               `cmd:"" help:"Report by the exit code whether a relay can take mail."`
-	Check    check                `cmd:"" help:"Read all mail of the relay on this machine, or of a database, and say what is damaged. Nothing is changed."`
-	Identity walletcmd.Identities `cmd:"" help:"Make or import an identity that can receive mail, or show its DID."`
-	Deposit  walletcmd.Deposit    `cmd:"" help:"Deposit an encrypted envelope at a relay."`
-	Deliver  walletcmd.Deliver    `cmd:"" help:"Ask a relay to deliver an encrypted envelope to another relay."`
-	Fetch    walletcmd.Fetch      `cmd:"" help:"Fetch the mail of an identity, and remove it from the relay once it is saved."`
-	Remove   walletcmd.Remove     `cmd:"" help:"Remove messages of an identity from the relay without saving them."`
-	Mailbox  mailboxCommands      `cmd:"" help:"Choose whose mail the relay on this machine keeps, or show what a relay holds for an identity."`
-	Policy   walletcmd.Policies   `cmd:"" help:"Decide what happens to your mail: copies, forwarding, an archive, refusals."`
-	Pair     homecmd.Pair         `cmd:"" help:"Make this computer's key for webhook deliveries, and print the setup code for the relay."`
-	Hook     homecmd.Hooks        `cmd:"" help:"Make and list URLs for webhooks, see what arrived, and hand it over again."`
-	Pull     homecmd.Pull         `cmd:"" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
-	Payload  openPayloadCommands  `cmd:"" name:"openpayload" help:"List and remove the OpenPayload DIDs of the relay on this machine, and make tokens for live receive."`
-	Doctor   findProblems         `cmd:"" help:"Find out what is wrong with the relay on this machine, or why webhook deliveries do not arrive, and what to do."`
-	Setup    setup                `cmd:"" help:"Move the relay's mail to another disk, or run holdmail pull from the start of the machine. Needs root."`
-	Tor      torSetup             `cmd:"" help:"Make this relay reachable through Tor, and print its address."`
-	Version  showVersion          `cmd:"" help:"Print the version."`
+	Serve    serve                `cmd:"" group:"operator" help:"Run the relay until SIGTERM or SIGINT."`
+	Status   showStatus           `cmd:"" group:"operator" help:"Show what the relay on this machine holds, and what troubles it."`
+	Page     openPage             `cmd:"" group:"operator" help:"Open the status page of the relay on this machine, and print a link to it."`
+	Backup   backup               `cmd:"" group:"operator" help:"Save a copy of all mail of the relay on this machine, also while it is running."`
+	Restore  restore              `cmd:"" group:"operator" help:"Put a backup in the place of the mail of the relay on this machine."`
+	Salvage  salvage              `cmd:"" group:"operator" help:"Copy what can be read of a damaged database into a new one."`
+	Migrate  migrate              `cmd:"" group:"operator" help:"Copy everything that a relay keeps from Redis to a file, or back, also while the relay is running."`
+	Selftest selftest             `cmd:"" group:"operator" help:"Test a relay: deposit, fetch and remove an envelope."`
+	Health   health               `cmd:"" group:"operator" help:"Report by the exit code whether a relay can take mail."`
+	Check    check                `cmd:"" group:"operator" help:"Read all mail of the relay on this machine, or of a database, and say what is damaged. Nothing is changed."`
+	Identity walletcmd.Identities `cmd:"" group:"owner" help:"Make or import an identity that can receive mail, or show its DID."`
+	Deposit  walletcmd.Deposit    `cmd:"" group:"owner" help:"Deposit an encrypted envelope at a relay."`
+	Deliver  walletcmd.Deliver    `cmd:"" group:"owner" help:"Ask a relay to deliver an encrypted envelope to another relay."`
+	Fetch    walletcmd.Fetch      `cmd:"" group:"owner" help:"Fetch the mail of an identity, and remove it from the relay once it is saved."`
+	Remove   walletcmd.Remove     `cmd:"" group:"owner" help:"Remove messages of an identity from the relay without saving them."`
+	Mailbox  mailboxCommands      `cmd:"" group:"operator" help:"Choose whose mail the relay on this machine keeps, or show what a relay holds for an identity."`
+	Policy   walletcmd.Policies   `cmd:"" group:"owner" help:"Decide what happens to your mail: copies, forwarding, an archive, refusals."`
+	Pair     homecmd.Pair         `cmd:"" group:"home" help:"Make this computer's key for webhook deliveries, and print the setup code for the relay."`
+	Hook     homecmd.Hooks        `cmd:"" group:"home" help:"Make and list URLs for webhooks, see what arrived, and hand it over again."`
+	Pull     homecmd.Pull         `cmd:"" group:"home" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
+	Payload  openPayloadCommands  `cmd:"" group:"operator" name:"openpayload" help:"List and remove the OpenPayload DIDs of the relay on this machine, and make tokens for live receive."`
+	Doctor   findProblems         `cmd:"" group:"any" help:"Find out what is wrong with the relay on this machine, or why webhook deliveries do not arrive, and what to do."`
+	Setup    setup                `cmd:"" group:"any" help:"Move the relay's mail to another disk, or run holdmail pull from the start of the machine. Needs root."`
+	Tor      torSetup             `cmd:"" group:"operator" help:"Make this relay reachable through Tor, and print its address."`
+	Version  showVersion          `cmd:"" group:"any" help:"Print the version."`
+}
+
+// commandGroups has the headings of the help, which say who uses the commands.
+func commandGroups() kong.Groups {
+	return kong.Groups{
+		"operator": "For the operator of a relay:",
+		"owner":    "For the owner of a mailbox, and for senders:",
+		"home":     "For a home computer that receives webhooks:",
+		"any":      "For a relay or a home computer:",
+	}
 }
 
 // run runs the sub-command that args name and returns the exit code. Without args it
@@ -87,7 +97,7 @@ func newParser() *kong.Kong {
 		kong.Name("holdmail"),
 		kong.Description("Holds encrypted mail and webhook deliveries for people who are not online."),
 		kong.Vars{"torrc": systemTorrc},
-		config.HelpGroups(),
+		config.HelpGroups(), commandGroups(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}))
 	if err != nil {
 		panic(err) // a bug in commands
