@@ -24,9 +24,13 @@ func (p *Pull) save(j *job, then func()) {
 	p.unsaved.then = append(p.unsaved.then, then)
 }
 
+func (p *Pull) canCommit() bool {
+	return len(p.unsaved.jobs)+len(p.unsaved.then) > 0 && !p.unsaved.stalled && p.failure == nil
+}
+
 // commit saves all changes in one transaction.
 func (p *Pull) commit() {
-	if len(p.unsaved.jobs)+len(p.unsaved.then) == 0 || p.unsaved.stalled || p.failure != nil {
+	if !p.canCommit() {
 		return
 	}
 	entries := make([]*journal.Entry, len(p.unsaved.jobs))

@@ -124,9 +124,9 @@ func (p *Pull) Run(ctx context.Context) error {
 		return err
 	}
 	for {
-		p.launch(ctx)
-		p.commit()
-		p.launch(ctx) // what the commit has allowed
+		for p.launch(ctx); p.canCommit(); p.launch(ctx) { // each may give the other more to do
+			p.commit()
+		}
 		if p.isDone(ctx) {
 			return cmp.Or(p.failure, p.missed)
 		}

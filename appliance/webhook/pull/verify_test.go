@@ -41,7 +41,12 @@ func (h *home) replay(s history.Selection, to string) {
 	if errClose := j.Close(); err != nil || errClose != nil {
 		h.Fatal(err, errClose)
 	}
-	h.mustPullOnce()
+	p, j := h.newPull(h.handler)
+	defer j.Close()
+	p.Relay, p.Once = nil, true
+	if err := p.Run(h.Context()); err != nil {
+		h.Fatal(err)
+	}
 }
 
 func (h *home) expectStates(want string) {
@@ -147,6 +152,7 @@ func TestDeliveriesFromBeforeTheSenderWasNamedAreChecked(t *testing.T) {
 	h.mustPullOnce()
 	h.hooks[0].Verify, h.hooks[0].Secrets = "stripe", []string{"s"}
 	h.relay.add(h.seal("d3", h.now, inTime))
+	h.mustPullOnce()
 	h.replay(history.Selection{Failed: true}, "")
 	h.expectStates("d0 accepted, d1 accepted, d2 aside, d3 repeat")
 }
