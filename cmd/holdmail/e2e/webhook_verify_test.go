@@ -161,7 +161,7 @@ func TestKeptEventsPassTheVerifiersOfTheirSenders(t *testing.T) {
 	if got := h.results(t, 2*len(hooks))["stripe-plain"]; got != "accepted accepted" {
 		t.Errorf("after the replay: %s", got)
 	}
-	command := h.run(t, "hook", "show", rows[len(rows)-1], "--to", h.program+"/{hook}")
+	command := h.run(t, "hook", "show", rows[len(rows)-1])
 	if out, err := exec.Command("sh", "-c", command).Output(); err != nil || string(out) != "verified" || !strings.Contains(command, "Holdmail-Received-At") {
 		t.Errorf("%s\nprints %q, %v", command, out, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -59,10 +60,22 @@ func (s hookShow) hooks() []pull.Hook {
 	return hooks
 }
 
+// usualTarget returns the URL of the flag, or else the one that pull has last used.
+func (s hookShow) usualTarget() string {
+	state, err := s.stateFolder(s.State)
+	if s.To != "" || err != nil {
+		return s.To
+	}
+	if last, _ := readStatus(filepath.Join(state, statusName)); last != nil {
+		return last.Target
+	}
+	return ""
+}
+
 // request returns the request as the first program would get it now. If that is not an HTTP server, it is the one that the
 // sender sent to the relay.
 func (s hookShow) request(ctx context.Context, e journal.Entry, d pull.Delivery) (*http.Request, error) {
-	to := s.To
+	to := s.usualTarget()
 	if len(e.Targets) > 0 {
 		to, d.Repeat = cmp.Or(e.Targets[0].To, to), e.Targets[0].Marked
 	}
