@@ -30,7 +30,7 @@ func layers() [][]string {
 			"cmd/holdmail/e2e/internal/faultdisk", "cmd/holdmail/e2e/internal/tornet",
 		},
 		{"appliance/webhook/pull/internal/signature", "storage/bolt/pages", "storage/table", "appliance/operator", "appliance/request", "appliance/owners", "appliance/policy", "appliance/notify", "appliance/notify/subscription"},
-		{"storage/bolt/internal/changes", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "storage/bolt/internal/pagecache"},
+		{"storage/bolt/internal/changes", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "storage/bolt/internal/pagecache", "storage/bolt/internal/stream"},
 		{"storage/bolt/boltfile"},
 		{
 			"appliance/api", "appliance/openpayload", "appliance/control", "appliance/egress", "appliance/mailbox", "appliance/ingress/connlimit",
