@@ -8,15 +8,17 @@ import (
 )
 
 const (
-	maxAcknowledged = 500 // ids in one call
-	maxAckCalls     = 4   // at the same time
-	maxAnswers      = 16  // that wait for a call; an answer can have a megabyte
+	maxAcknowledged = 500       // ids in one call
+	maxAckCalls     = 4         // at the same time
+	maxAnswerBytes  = 16 << 20  // of the answers that wait for a call
+	maxCallBytes    = 256 << 10 // of the answers in one call, unless it has only one
 )
 
 // acknowledgements are what the relay is to be told.
 type acknowledgements struct {
 	ids     []string // of deliveries without an answer
 	answers []answered
+	bytes   int // of answers
 	calls   int
 }
 
@@ -25,25 +27,46 @@ type answered struct {
 	answer webhook.Response
 }
 
+// size is about what an answer takes in memory and in a call. It also keeps their number below maxAcknowledged.
+func (a answered) size() int {
+	size := 1<<10 + len(a.answer.Body)
+	for _, h := range a.answer.Headers {
+		size += len(h[0]) + len(h[1]) + 32
+	}
+	return size
+}
+
+// takeAnswers removes the answers for one call.
+func (a *acknowledgements) takeAnswers() (ids []string, answers map[string]webhook.Response) {
+	answers, bytes := map[string]webhook.Response{}, 0
+	for _, next := range a.answers {
+		if len(ids) > 0 && bytes+next.size() > maxCallBytes {
+			break
+		}
+		ids, answers[next.id], bytes = append(ids, next.id), next.answer, bytes+next.size()
+	}
+	a.answers, a.bytes = slices.Delete(a.answers, 0, len(ids)), a.bytes-bytes
+	return ids, answers
+}
+
 func (a *acknowledgements) waiting() bool { return len(a.ids)+len(a.answers) > 0 }
 
 // acknowledge has the relay remove a delivery. answer is for its sender, and may be nil.
 func (p *Pull) acknowledge(id string, answer *webhook.Response) {
-	if answer == nil || len(p.acks.answers) == maxAnswers {
+	if answer == nil || p.acks.bytes >= maxAnswerBytes {
 		p.acks.ids = append(p.acks.ids, id)
 		return
 	}
-	p.acks.answers = append(p.acks.answers, answered{id, *answer})
+	a := answered{id, *answer}
+	p.acks.answers, p.acks.bytes = append(p.acks.answers, a), p.acks.bytes+a.size()
 }
 
-// sendAcknowledgements starts the calls. Each answer has its own, so that a sender gets it at
-// once, and a call is not too long.
+// sendAcknowledgements starts the calls. Answers go first, since their senders wait.
 func (p *Pull) sendAcknowledgements(ctx context.Context) {
 	for p.acks.calls < maxAckCalls && p.acks.waiting() {
 		if len(p.acks.answers) > 0 {
-			a := p.acks.answers[0]
-			p.acks.answers = slices.Delete(p.acks.answers, 0, 1)
-			p.sendAcknowledgement(ctx, []string{a.id}, map[string]webhook.Response{a.id: a.answer})
+			ids, answers := p.acks.takeAnswers()
+			p.sendAcknowledgement(ctx, ids, answers)
 			continue
 		}
 		n := min(len(p.acks.ids), maxAcknowledged)

@@ -40,14 +40,13 @@ func (l *lane) isBusyWith(path string) bool {
 	return slices.ContainsFunc(l.busy, func(j *job) bool { return j.lanePath == path })
 }
 
-// hasRoom reports whether a job may be with the handler beside those that are there. A target that could not be reached
-// gets one at a time.
+// hasRoom reports whether a job may be with the handler beside those that are there.
 func (l *lane) hasRoom(j *job) bool {
 	bytes := j.entry.Size
 	for _, other := range l.busy {
 		bytes += other.entry.Size
 	}
-	return len(l.busy) == 0 || l.looks == 0 && len(l.busy) < maxHandling/lanePart && bytes <= maxHandlingBytes/lanePart
+	return len(l.busy) == 0 || len(l.busy) < maxHandling/lanePart && bytes <= maxHandlingBytes/lanePart
 }
 
 // isFreeFor reports whether a job that is not in the lane yet would be handed over at once.

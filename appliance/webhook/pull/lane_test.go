@@ -2,6 +2,7 @@ package pull_test
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -94,4 +95,50 @@ func TestPathsKeepTheirOrderWhileTheProgramIsDown(t *testing.T) {
 		}
 		last[d.Path] = d.ID
 	}
+}
+
+func TestSlowPathDelaysNoOtherAfterTheProgramWasDown(t *testing.T) {
+	h := newHome(t)
+	defer h.holdPaths()()
+	up, tries := h.handler.answer, atomic.Int64{}
+	h.handler.answer = func(d pull.Delivery) (webhook.Response, error) {
+		if tries.Add(1) <= 4 {
+			return webhook.Response{}, pull.ErrUnreachable
+		}
+		return up(d)
+	}
+	h.addAt("d1", "/slow")
+	h.addAt("d2", "/quick")
+	h.run(h.handler)
+	eventually(t, "the quick path is accepted", func() bool { return !inspectStatus(h).Delivered.IsZero() })
+}
+
+func TestEverySenderOfABurstGetsItsAnswer(t *testing.T) {
+	const senders = 64
+	h := newHome(t)
+	h.hooks[0].Paths = []string{"/"}
+	for i := range senders {
+		h.addAt(fmt.Sprint("d", i), fmt.Sprint("/", i))
+		h.relay.queue[i].Live = true
+	}
+	p, j := h.newPull(h.handler)
+	handled := make(chan struct{})
+	p.Relay.SetTransport(holdAcks{handled})
+	h.runPull(p, j)
+	eventually(t, "all are settled", func() bool { return len(h.handler.deliveredIDs()) == senders && j.Usage().Waiting == 0 })
+	close(handled)
+	eventually(t, "all are acknowledged", func() bool { return len(h.relay.ackedIDs()) == senders })
+	if got := inspect(h.relay, func() int { return len(h.relay.answers) }); got != senders {
+		t.Errorf("%d senders got an answer, want %d", got, senders)
+	}
+}
+
+// holdAcks is a line to the relay on which acknowledgements wait.
+type holdAcks struct{ until <-chan struct{} }
+
+func (h holdAcks) RoundTrip(r *http.Request) (*http.Response, error) {
+	if strings.HasSuffix(r.URL.Path, "/ack") {
+		<-h.until
+	}
+	return http.DefaultTransport.RoundTrip(r)
 }
