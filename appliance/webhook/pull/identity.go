@@ -65,7 +65,7 @@ func digest(h Hook, path string, r webhook.Request) (sum [sha256.Size]byte, prov
 		if strings.Contains(name, "signature") || strings.Contains(name, "-hmac-") || isWellKnown(name) {
 			add(d, name)
 			add(d, header[1])
-			proven = proven || isWellKnown(name)
+			proven = proven || header[1] != "" && isWellKnown(name) && !strings.HasSuffix(name, "-timestamp")
 		}
 	}
 	return [sha256.Size]byte(d.Sum(nil)), proven
@@ -78,12 +78,13 @@ func add(d hash.Hash, s string) {
 	d.Write([]byte(s))
 }
 
-// isWellKnown reports whether a header differs between any two events with the same body. name is in lower case.
+// isWellKnown reports whether a header is the time of a known sender, or differs between any two of its events with the
+// same body. name is in lower case.
 func isWellKnown(name string) bool {
 	switch name {
 	case "webhook-id", "webhook-timestamp", // Standard Webhooks
 		"svix-id", "svix-timestamp",
-		"stripe-signature", "x-line-signature", // their bodies have the id of the event
+		"stripe-signature", "x-slack-signature", "x-line-signature", // their bodies have the id of the event
 		"x-github-delivery", "x-gitea-delivery", "x-gitlab-event-uuid",
 		"i-twilio-idempotency-token", "x-slack-request-timestamp",
 		"x-shopify-webhook-id", "paypal-transmission-id", "idempotency-key":
