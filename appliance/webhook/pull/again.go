@@ -52,6 +52,9 @@ func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<-
 	}
 	for _, j := range jobs {
 		change(&j.entry)
+		if hook, served := p.hooks.served[j.entry.HookHash]; served {
+			j.retarget(hook.targets())
+		}
 		if p.jobs[j.entry.ID] == nil {
 			p.addJob(j)
 		}

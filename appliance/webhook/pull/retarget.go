@@ -32,6 +32,11 @@ func (p *Pull) retarget() {
 		}
 		p.plan(j)
 	}
+	for _, l := range p.lanes {
+		if hook, served := p.hooks.served[l.hookHash]; !served || !slices.Contains(hook.targets(), l.to) {
+			p.setTrouble(l, "")
+		}
+	}
 }
 
 // plan puts a job into the lanes of its targets. If its hook was removed, it waits for a while, in

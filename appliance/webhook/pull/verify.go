@@ -120,7 +120,7 @@ func (p *Pull) verifyKept(j *job, hook Hook) (err error) {
 		return err
 	}
 	for i, t := range j.entry.Targets {
-		if t.State != journal.Waiting || t.Known || t.Extra {
+		if t.State != journal.Waiting && t.State != journal.SetAside || t.Known || t.Extra {
 			continue
 		}
 		fresh, err := p.target(t.To, id)

@@ -164,3 +164,40 @@ func TestHookWithoutASecretHandsOverNothing(t *testing.T) {
 	h.expect("", "d1")
 	h.expectStates("d1 aside")
 }
+
+func TestReplayOfManyLeavesOutCopies(t *testing.T) {
+	h := newShop(t, "s")
+	genuine := fromStripe("s", "x", h.now)
+	h.relay.add(h.seal("d1", h.now, genuine), h.seal("d2", h.now, genuine))
+	h.mustPullOnce()
+	h.replay(history.Selection{Since: h.now}, "http://other")
+	h.replay(history.Selection{Since: h.now}, "")
+	h.expect("d1 d1 d1", "d1 d2")
+	h.replay(history.Selection{IDs: []string{"d2"}}, "")
+	h.expect("d1 d1 d1 d2", "d1 d2")
+}
+
+func TestReplayToAnotherProgramHidesNoRepeat(t *testing.T) {
+	h := newShop(t, "mistyped")
+	genuine := fromStripe("s", "x", h.now)
+	h.relay.add(h.seal("d1", h.now, genuine))
+	h.mustPullOnce()
+	h.hooks[0].Secrets = []string{"s"}
+	h.relay.add(h.seal("d2", h.now, genuine))
+	h.mustPullOnce()
+	h.replay(history.Selection{Failed: true}, "http://other")
+	h.replay(history.Selection{Failed: true}, "")
+	h.expect("d2 d1", "d1 d2")
+	h.expectStates("d1 repeat, d1 accepted, d2 accepted")
+}
+
+func TestForgedRequestsLeaveTheLedgerAfterAnHour(t *testing.T) {
+	h := newShop(t, "s")
+	h.relay.add(h.seal("d1", h.now, post("forged")))
+	h.mustPullOnce()
+	h.now = h.now.Add(time.Hour)
+	h.mustPullOnce()
+	if h.status.LedgerBytes != 0 || h.status.Failed != 1 {
+		t.Errorf("status %+v, want an empty ledger, and the request in the log", h.status)
+	}
+}

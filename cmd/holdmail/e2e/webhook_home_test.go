@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -60,6 +62,24 @@ func TestRedirectedDeliveryIsReportedAndReplayed(t *testing.T) {
 	if got := p.await(t, "/app/", http.StatusOK, 1); got[0].Body != "x" {
 		t.Errorf("the program got %q", got[0].Body)
 	}
+}
+
+func TestReplayGoesToTheCorrectedTarget(t *testing.T) {
+	t.Parallel()
+	p := startProgram(t)
+	p.answer("/old", http.StatusMovedPermanently, "Location", "/new")
+	h, _, hooks := homeWithProgram(t, nil, "app to="+p.URL+"/old")
+	h.deliver(t, hooks["app"], "x")
+	eventually(t, time.Minute, func() (bool, string) { return strings.Contains(h.log.String(), "redirects to"), h.log.String() })
+	if err := os.WriteFile(filepath.Join(filepath.Dir(h.key()), "hooks"), []byte("app secret-id-of-app to="+p.URL+"/new"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if shown := h.run(t, "hook", "show", "1"); !strings.Contains(shown, p.URL+"/new") {
+		t.Errorf("hook show prints\n%s", shown)
+	}
+	h.run(t, "hook", "replay", "--failed")
+	p.await(t, "/new", http.StatusOK, 1)
+	p.await(t, "/old", 0, 1)
 }
 
 func TestHomeLearnsWhatTheRelayTurnedAway(t *testing.T) {

@@ -48,6 +48,7 @@ func TestCopyOfAPairingFetchesNothingUntilItIsAdopted(t *testing.T) {
 	h.deliver(t, known, "x")
 	unknown := h.addHook(t, "unknown")
 	refused("b", pull...)
+	refused("b", append(pull, "--offline")...) // as hook replay runs it
 	refused("b", "doctor", "home", "--relay", h.relay.URL)
 	if a := h.deliver(t, unknown, "x"); a.Status != http.StatusNotFound || h.depth(t) != 1 {
 		t.Errorf("a hook of the other computer answers %d, and %d deliveries wait; want 404 and 1", a.Status, h.depth(t))

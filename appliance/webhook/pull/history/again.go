@@ -13,18 +13,20 @@ const maxChanges = 100
 
 // Again makes deliveries wait again, and returns their numbers. They wait for the target to or, if that is
 // empty, for their own targets. If the selection is of failed deliveries, only the targets that failed get
-// them again.
+// them again. What was withheld as a repeat is handed over only if the selection has its id.
 func (l *Log) Again(ctx context.Context, s Selection, to string) (numbers []uint64, err error) {
 	for e, err := range l.List(ctx, s) {
 		if err != nil {
 			return nil, err
 		}
-		numbers = append(numbers, e.Number)
+		if len(s.IDs) > 0 || slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State != journal.Repeat && !t.Extra }) {
+			numbers = append(numbers, e.Number)
+		}
 	}
 	slices.Sort(numbers)
 	numbers = slices.Compact(numbers)
 	for some := range slices.Chunk(numbers, maxChanges) {
-		if err := l.Change(ctx, some, func(e *journal.Entry) { again(e, s.Failed, to) }); err != nil {
+		if err := l.Change(ctx, some, func(e *journal.Entry) { again(e, s, to) }); err != nil {
 			return nil, err
 		}
 	}
@@ -32,7 +34,7 @@ func (l *Log) Again(ctx context.Context, s Selection, to string) (numbers []uint
 }
 
 // again makes a delivery wait again.
-func again(e *journal.Entry, failed bool, to string) {
+func again(e *journal.Entry, s Selection, to string) {
 	if to != "" {
 		i := slices.IndexFunc(e.Targets, func(t journal.Target) bool { return t.To == to })
 		if i < 0 {
@@ -43,7 +45,8 @@ func again(e *journal.Entry, failed bool, to string) {
 	}
 	for i, t := range e.Targets {
 		isFailed, isNew := t.State == journal.Refused || t.State == journal.SetAside, t.State == journal.Waiting && t.Tries == 0
-		if isFailed || !failed && !isNew {
+		isMeant := !t.Extra && !isNew && (t.State != journal.Repeat || len(s.IDs) > 0)
+		if s.Failed && isFailed || !s.Failed && isMeant {
 			e.Targets[i] = t.Again()
 		}
 	}

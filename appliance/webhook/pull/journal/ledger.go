@@ -14,6 +14,10 @@ import (
 // waited.
 const Keep = 8 * 24 * time.Hour
 
+// keepUnverified is how long it remembers one that has failed the check of its signature: long enough for a lost
+// acknowledgement. Anybody with the URL of a hook can send these, and must not fill its share.
+const keepUnverified = time.Hour
+
 const (
 	maxID      = 64 // bytes of the longest id of a delivery
 	expirySize = 8  // bytes of a time
@@ -71,7 +75,11 @@ func (j *Journal) Had(digest [32]byte, to string) (had bool, err error) {
 // this computer claims.
 func (l *ledger) record(tree boltfile.Tree, e *Entry, at time.Time) error {
 	if tree.Get(idKey(e.ID)) == nil {
-		if err := l.put(tree, idKey(e.ID), append(expiryValue(at), shareOf(e).text()...)); err != nil {
+		since := at
+		if e.Unverified {
+			since = at.Add(keepUnverified - Keep)
+		}
+		if err := l.put(tree, idKey(e.ID), append(expiryValue(since), shareOf(e).text()...)); err != nil {
 			return err
 		}
 	}

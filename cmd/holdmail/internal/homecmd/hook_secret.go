@@ -32,7 +32,7 @@ type hookSecret struct {
 	Hooks   string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"File of hooks; the default is ~/.config/holdmail/hooks."`
 	Relay   string `placeholder:"URL" help:"For Twilio: URL at which it calls the relay, if pull uses another one."`
 	Verify  string `placeholder:"SENDER" help:"Sender, if the hook names none yet: stripe, slack, standard, svix, twilio or github."`
-	KeepOld bool   `help:"Go on accepting the present secret too, for requests that were signed before the change."`
+	KeepOld bool   `help:"Go on accepting the last three secrets too, for requests that were signed before the change."`
 	secretFlags
 }
 
@@ -56,7 +56,7 @@ func (s hookSecret) Run(ctx context.Context) error {
 	}
 	var old []string
 	if s.KeepOld && h.Verify == hooks[i].Verify {
-		old = h.Secrets[:min(len(h.Secrets), 1)]
+		old = h.Secrets
 	}
 	if err := s.store(ctx, path, h, old); err != nil {
 		return err
@@ -111,7 +111,7 @@ func (f secretFlags) store(ctx context.Context, hooksPath string, h pull.Hook, o
 	if err != nil {
 		return fmt.Errorf("%s: %w", cmp.Or(f.SecretFile, "standard input"), err)
 	}
-	return writeSecrets(hooksPath, h, append(secrets, others...))
+	return writeSecrets(hooksPath, h, append(secrets, slices.DeleteFunc(slices.Clone(others), func(s string) bool { return slices.Contains(secrets, s) })...))
 }
 
 func (f secretFlags) read(ctx context.Context, h pull.Hook) ([]byte, error) {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,7 +78,11 @@ func (s hookShow) usualTarget() string {
 func (s hookShow) request(ctx context.Context, e journal.Entry, d pull.Delivery) (*http.Request, error) {
 	to := s.usualTarget()
 	if len(e.Targets) > 0 {
-		to, d.Repeat = cmp.Or(e.Targets[0].To, to), e.Targets[0].Marked
+		own := e.Targets[0].To
+		if d.Hook.ID != "" && !slices.Contains(d.Hook.To, own) { // the hook has other targets since
+			own = append(d.Hook.To, "")[0]
+		}
+		to, d.Repeat = cmp.Or(own, to), e.Targets[0].Marked
 	}
 	if strings.HasPrefix(to, "http") {
 		handler, err := program.NewHTTP(to, time.Second)

@@ -69,11 +69,9 @@ func (c Pull) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !c.Offline {
-		if err := c.claim(computer.keyFile, log); err != nil {
-			_ = systemd.Status(err.Error()) // the log has the reason, too
-			return err
-		}
+	if err := c.claim(computer.keyFile, log); err != nil {
+		_ = systemd.Status(err.Error()) // the log has the reason, too
+		return err
 	}
 	targets, err := c.newTargets()
 	if err != nil {

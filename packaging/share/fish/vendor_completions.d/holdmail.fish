@@ -292,7 +292,7 @@ complete -c holdmail -n '__holdmail_has hook list' -l relay -x -d 'URL of the re
 complete -c holdmail -n '__holdmail_has hook secret' -l hooks -r -F -d 'File of hooks'
 complete -c holdmail -n '__holdmail_has hook secret' -l relay -x -d 'For Twilio'
 complete -c holdmail -n '__holdmail_has hook secret' -l verify -x -d 'Sender, if the hook names none yet'
-complete -c holdmail -n '__holdmail_has hook secret' -l keep-old -d 'Go on accepting the present secret too, for requests that were signed before the change'
+complete -c holdmail -n '__holdmail_has hook secret' -l keep-old -d 'Go on accepting the last three secrets too, for requests that were signed before the change'
 complete -c holdmail -n '__holdmail_has hook secret' -l secret-file -r -F -d 'File with the secret of the sender'
 complete -c holdmail -n '__holdmail_has hook secret' -l state -r -F -d 'Folder of a pull that runs, which then learns of the change at once'
 complete -c holdmail -n '__holdmail_has hook log' -l key -r -F -d 'Key file from holdmail pair'
