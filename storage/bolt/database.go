@@ -21,7 +21,7 @@ func boltOptions() *bbolt.Options {
 		Timeout:        lockTimeout,
 		PageSize:       pageBytes,
 		FreelistType:   bbolt.FreelistMapType,
-		NoFreelistSync: true, // Close writes the list: see docs/storage.md
+		NoFreelistSync: true, // Close writes the list, which spares the next Open a scan of the file
 	}
 }
 
