@@ -145,7 +145,11 @@ func (b largeBody) each(buf *[pieceBytes]byte, fn func(piece []byte) error) erro
 
 func (b largeBody) read(n int, buf *[pieceBytes]byte) (piece []byte, err error) {
 	err = b.store.view(func(tx *bbolt.Tx) error {
-		body := treeOf(tx, logBucket).Bucket(bodyKey(b.key))
+		log := treeOf(tx, logBucket)
+		body := log.Bucket(bodyKey(b.key))
+		if !body.Exists() && log.Get(b.key) != nil {
+			return errNoBody
+		}
 		if !body.Exists() {
 			return fmt.Errorf("reading a body: %w", storage.ErrGone)
 		}

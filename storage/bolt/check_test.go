@@ -46,6 +46,7 @@ func TestCheckFindsEachDamage(t *testing.T) {
 		{"a body", func(tx *bbolt.Tx) error {
 			return tx.Bucket(logBucket).Bucket(bodyKey(sequenceKey(2))).Put(pieceKey(1), make([]byte, pieceBytes))
 		}, "message "},
+		{"a missing body", func(tx *bbolt.Tx) error { return tx.Bucket(logBucket).DeleteBucket(bodyKey(sequenceKey(2))) }, "without its body"},
 		{"a missing record", func(tx *bbolt.Tx) error { return tx.Bucket(logBucket).Delete(sequenceKey(1)) }, "is missing"},
 		{"a missing entry", func(tx *bbolt.Tx) error {
 			return tx.Bucket(mailIndexBucket).Delete(entryKey(ownerOf("ann"), sequenceKey(1)))
