@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -173,6 +174,26 @@ func TestNoDamageOfAnyKindGoesUnnoticed(t *testing.T) {
 					t.Errorf("Salvage names no loss, and has copied %v; want %v", counts, whole.Counts)
 				}
 			})
+		}
+	}
+}
+
+// The first bytes of a page say how many keys it has, and where they are.
+func TestSalvageNamesWhatAChangedBitInAPageCosts(t *testing.T) {
+	raw := newEveryKind(t, 20)
+	whole := verifyFile(t, raw)
+	s := mustOpenCopy(t, changeStore(t, raw, func(tx *bbolt.Tx) error { return tx.DeleteBucket(challengeBucket) }))
+	defer s.Close()
+	raw, err := os.ReadFile(s.path)
+	must(t, err)
+	used := pagesInUse(t, s)
+	for seed := range damageRounds() {
+		random := rand.New(rand.NewPCG(seed, 26))
+		page, at := used[random.IntN(len(used))], []int{10, random.IntN(64), random.IntN(1024)}[seed%3]
+		damaged := bytes.Clone(raw)
+		damaged[page*pageBytes+at] ^= 1 << random.IntN(8)
+		if counts, lost := salvageFile(t, damaged); len(lost) == 0 && !slices.Equal(counts, whole.Counts) {
+			t.Errorf("seed %d, byte %d of page %d: Salvage names no loss, and has copied %v; want %v", seed, at, page, counts, whole.Counts)
 		}
 	}
 }

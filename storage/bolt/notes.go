@@ -64,7 +64,7 @@ func encodeNote(key, note []byte, r record) []byte {
 
 // parseNote returns the note in b, which encodeNote has made, and how long it may become.
 func parseNote(key, b []byte) (note []byte, room int, err error) {
-	if len(b) <= 4 {
+	if len(key) != 8 || len(b) <= 4 {
 		return nil, 0, fmt.Errorf("a note of %d bytes: %w", len(b), errDamaged)
 	}
 	size := binary.BigEndian.Uint32(b)

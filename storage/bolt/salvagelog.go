@@ -66,7 +66,7 @@ func (l *salvagedLog) copy() error {
 		err = l.flush()
 	}
 	if err == nil && l.layout.indexed() {
-		err = cmp.Or(l.reportMissing(), l.walk(kindOf(noteBucket), l.notes, func(pages.Element) error { return nil }))
+		err = cmp.Or(l.reportMissing(), l.walk(kindOf(noteBucket), l.notes, l.reportNote))
 	}
 	return err
 }
@@ -82,8 +82,11 @@ func (l *salvagedLog) copyTree(k kind) error {
 	}
 	return l.file.Walk(l.ctx, l.records, pages.Visitor{
 		Element: func(e pages.Element) error {
-			if e.Bucket != nil || len(e.Key) != l.keyBytes {
-				return nil
+			switch {
+			case e.Bucket != nil && len(e.Key) == l.keyBytes+1, len(e.Key) > l.keyBytes && e.Key[0] >= expiryMark:
+				return nil // a body, an expiry or totals
+			case e.Bucket != nil || len(e.Key) != l.keyBytes:
+				return l.damaged(e.Key, errDamaged)
 			}
 			return l.record(e, l.bucket(l.records, bodyKey(e.Key)))
 		},
@@ -151,14 +154,22 @@ func (l *salvagedLog) record(e pages.Element, apart pages.Tree) error {
 	})
 }
 
-// note returns the note of a record, or nil. It reports one that is damaged.
+// note returns the note of a record, or nil. It reports one that does not fit the record, and reportNote the others.
 func (l *salvagedLog) note(key []byte, r record) []byte {
 	b := l.value(l.notes, key)
 	note, ok := decodeNote(key, b, r)
-	if b != nil && !ok {
+	if !ok && checkNote(key, b) == nil {
 		l.lost(kindOf(noteBucket).entryName(key) + ", so its message is not sent on")
 	}
 	return note
+}
+
+// reportNote reports a note that is damaged.
+func (l *salvagedLog) reportNote(e pages.Element) error {
+	if err := checkNote(e.Key, e.Value); err != nil {
+		l.lost(kindOf(noteBucket).entryName(e.Key) + ", so its message is not sent on")
+	}
+	return nil
 }
 
 // damaged reports a record that cannot be copied, unless reportMissing will do that.
@@ -230,7 +241,11 @@ func (l *salvagedLog) copies(key []byte, r record, apart pages.Tree) (sure []sal
 func (l *salvagedLog) reportMissing() error {
 	return l.file.Walk(l.ctx, l.index, pages.Visitor{
 		Element: func(e pages.Element) error {
-			if len(e.Key) != len(owner{})+l.keyBytes || e.Key[len(owner{})] == totalsMark {
+			if len(e.Key) != len(owner{})+l.keyBytes {
+				l.lost("an entry in the index of the mail, and perhaps its message")
+				return nil
+			}
+			if _, isTotals := l.layout.totalsOwner(e.Key); isTotals {
 				return nil
 			}
 			o, key := owner(e.Key), e.Key[len(owner{}):]

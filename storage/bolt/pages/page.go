@@ -132,6 +132,28 @@ func (p page) bounds(i int) (start, middle, end uint64) {
 	return start, start + keyBytes, start + keyBytes + valueBytes
 }
 
+// hasAllKeys reports whether the first key follows the places of all keys, as bbolt writes it. With a count that is too
+// low, the last keys would seem to be removed.
+func (p page) hasAllKeys() bool {
+	if p.count == 0 {
+		first := p.bytes[headBytes:min(len(p.bytes), headBytes+elementBytes)]
+		return bytes.Count(first, []byte{0}) == len(first)
+	}
+	start, _, _ := p.bounds(0)
+	return start == uint64(headBytes+p.count*elementBytes)
+}
+
+// isPacked reports whether the page has all keys, and each follows the value before it.
+func (p page) isPacked() bool {
+	for i := 1; i < p.count; i++ {
+		_, _, end := p.bounds(i - 1)
+		if start, _, _ := p.bounds(i); start != end {
+			return false
+		}
+	}
+	return p.hasAllKeys()
+}
+
 func (p page) key(i int) []byte {
 	key, _, _ := p.place(i)
 	return key

@@ -122,7 +122,7 @@ func mapped(file []byte, id ID) (p page, err error) {
 		return p, fmt.Errorf("page %d has the content of another: %w", id, storage.ErrDamaged)
 	case flags != leafFlag && flags != branchFlag:
 		return p, fmt.Errorf("page %d has the wrong type: %w", id, storage.ErrDamaged)
-	case headBytes+p.count*elementBytes > len(p.bytes) || !p.leaf && p.count == 0:
+	case headBytes+p.count*elementBytes > len(p.bytes) || !p.leaf && p.count == 0 || !p.hasAllKeys():
 		return p, fmt.Errorf("page %d has %d keys: %w", id, p.count, storage.ErrDamaged)
 	case !p.fills(run):
 		return p, fmt.Errorf("page %d does not have the length of its content: %w", id, storage.ErrDamaged)

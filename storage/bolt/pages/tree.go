@@ -3,6 +3,7 @@ package pages
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"sort"
@@ -42,6 +43,9 @@ func (f *File) Walk(ctx context.Context, t Tree, v Visitor) error {
 		if err != nil || !p.leaf {
 			return v.Damaged(nil, nil, errors.Join(err, fmt.Errorf("a small bucket: %w", storage.ErrDamaged)))
 		}
+		if err := p.reportMissing(nil, nil, v); err != nil {
+			return err
+		}
 		return p.elements(v)
 	}
 	return f.walk(ctx, t.root, nil, nil, maxDepth, v)
@@ -64,6 +68,9 @@ func (f *File) walk(ctx context.Context, id ID, from, to []byte, depth int, v Vi
 	if err != nil {
 		return v.Damaged(from, to, err)
 	}
+	if err := p.reportMissing(from, to, v); err != nil {
+		return err
+	}
 	if p.leaf {
 		return p.elements(v)
 	}
@@ -77,6 +84,14 @@ func (f *File) walk(ctx context.Context, id ID, from, to []byte, depth int, v Vi
 		}
 	}
 	return nil
+}
+
+// reportMissing tells v if keys of a page are missing or cut. The others can still be read.
+func (p page) reportMissing(from, to []byte, v Visitor) error {
+	if p.isPacked() {
+		return nil
+	}
+	return v.Damaged(from, to, fmt.Errorf("page %d has lost keys: %w", binary.LittleEndian.Uint64(p.bytes), storage.ErrDamaged))
 }
 
 // between returns an error if a key of the page is not in its part of the tree.
