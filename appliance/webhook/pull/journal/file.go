@@ -155,7 +155,7 @@ func (j *Journal) view(fn func(*bbolt.Tx) error) error { return explainDamage(bo
 // explainDamage returns ErrDamaged instead of storage.ErrDamaged, which people would take for the store of the relay.
 func explainDamage(err error) error {
 	if errors.Is(err, storage.ErrDamaged) {
-		return fmt.Errorf("%w: %s", ErrDamaged, strings.TrimSuffix(err.Error(), ": "+storage.ErrDamaged.Error()))
+		return fmt.Errorf("%w: %s", ErrDamaged, strings.ReplaceAll(err.Error(), ": "+storage.ErrDamaged.Error(), ""))
 	}
 	return err
 }

@@ -147,8 +147,8 @@ func TestABranchThatLeadsToItselfIsDamage(t *testing.T) {
 					_, err := file.WriteAt(binary.LittleEndian.AppendUint64(nil, uint64(page)), int64(page*4096+16+16*child+8))
 					check(t, err)
 				})
-				if !errors.Is(err, journal.ErrDamaged) {
-					t.Errorf("child %d of %s, later %v: %v, want ErrDamaged", child, bucket, later, err)
+				if !errors.Is(err, journal.ErrDamaged) || strings.Contains(err.Error(), "store") {
+					t.Errorf("child %d of %s, later %v: %v, want ErrDamaged and no word of a store", child, bucket, later, err)
 				}
 			}
 		}
