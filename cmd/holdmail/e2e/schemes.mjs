@@ -52,8 +52,8 @@ export const schemes = {
   twilio: {
     secret: '12345',
     mark: 'x-twilio-signature',
-    sign({ url, body }) {
-      return { 'x-twilio-signature': twilio.getExpectedTwilioSignature(this.secret, url, form(body)) };
+    sign({ id, url, body }) {
+      return { 'i-twilio-idempotency-token': id, 'x-twilio-signature': twilio.getExpectedTwilioSignature(this.secret, url, form(body)) };
     },
     trusts({ url, headers, body }) {
       return twilio.validateRequest(this.secret, headers['x-twilio-signature'], url, form(body));
