@@ -79,7 +79,7 @@ func (c *checker) all() error {
 		case k.checkAll != nil:
 			err = k.checkAll(c, k)
 		case k.check != nil:
-			err = c.entries(k)
+			err = c.entries(c.store.opts.withPolicyCheck(k))
 		}
 		if err != nil {
 			return err

@@ -279,7 +279,7 @@ func (s *salvager) copyOthers() error {
 			continue
 		}
 		t, _ := s.open(k)
-		if err := s.copyEntries(k, k.path, t); err != nil {
+		if err := s.copyEntries(s.to.opts.withPolicyCheck(k), k.path, t); err != nil {
 			return err
 		}
 	}

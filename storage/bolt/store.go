@@ -42,6 +42,9 @@ type Options struct {
 	Log *slog.Logger
 	// Start ends Open while it verifies the file, which may take minutes. Nil never does.
 	Start context.Context
+	// CheckPolicy, if not nil, returns an error if the document of a policy is of no use. Checks, PrepareRestore and
+	// Salvage then treat the record as damaged.
+	CheckPolicy func(document []byte) error
 
 	openFile      func(string, int, os.FileMode) (*os.File, error) // for tests of failing writes
 	compacted     func(from, to *bbolt.DB)                         // for tests: is called before a new file takes the place of the old one

@@ -22,8 +22,9 @@ func Options(c config.Config, log *slog.Logger) bolt.Options {
 			Policies: policyCaps(),
 			Clock:    clock.System{},
 		},
-		DiskFloor: c.DiskFloor,
-		Log:       log,
+		DiskFloor:   c.DiskFloor,
+		Log:         log,
+		CheckPolicy: checkPolicy,
 	}
 }
 

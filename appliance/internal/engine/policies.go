@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdmail/holdmail/appliance/admission"
+	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -30,4 +31,12 @@ func (p Policies) ReadPolicies(ctx context.Context, read storage.PolicyRead, sco
 		records = append(records, one...)
 	}
 	return records, nil
+}
+
+// checkPolicy returns an error if the relay would ignore a stored policy.
+func checkPolicy(document []byte) error {
+	if _, err := policy.ParseRecord(document); err != nil {
+		return errors.New("it is not a valid policy") // err may quote a DID
+	}
+	return nil
 }

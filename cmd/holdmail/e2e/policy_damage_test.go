@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -122,5 +124,41 @@ func TestAnOwnerReplacesADamagedPolicy(t *testing.T) {
 				r.launch(t)
 			})
 		})
+	}
+}
+
+func TestTheToolsAgreeAboutADamagedPolicy(t *testing.T) {
+	t.Parallel()
+	for name, damage := range policyDamages() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, other := startRelay(t), newRelay(t)
+			o := newPolicyOwner(t, r)
+			wantType(t, r.depositWith(t, "", envelope(600, "kept", wallet{DID: o.did}), nil), http.StatusOK)
+			r.stop(t)
+			damage(t, r, o.did)
+			file, saved := filepath.Join(r.Dir, "holdmail.db"), filepath.Join(t.TempDir(), "saved.db")
+			wantDamagedPolicy(t, other.command("check", file))
+			wantDamagedPolicy(t, other.command("restore", file))
+			if out := mustRun(t, other.command("salvage", file, saved)); !damagedPolicy.MatchString(out) {
+				t.Errorf("salvage does not name the policy:\n%s", out)
+			}
+			if out := mustRun(t, other.command("restore", saved)); !strings.Contains(out, "messages in the backup: 1 ") {
+				t.Errorf("the salvaged file lacks the message:\n%s", out)
+			}
+			r.launch(t)
+			wantDamagedPolicy(t, r.command("check"))
+			o.want(t, true, "was damaged", "none")
+			mustRun(t, r.command("check"))
+		})
+	}
+}
+
+var damagedPolicy = regexp.MustCompile(`entry [0-9a-f]+ of the delivery policies`)
+
+func wantDamagedPolicy(t testing.TB, cmd *exec.Cmd) {
+	t.Helper()
+	if out, err := cmd.CombinedOutput(); err == nil || !damagedPolicy.Match(out) {
+		t.Errorf("%v: %v, want a failure that names the policy:\n%s", cmd.Args[1:], err, out)
 	}
 }
