@@ -67,15 +67,24 @@ func Bind(path string, c Computer) error {
 	if err != nil {
 		return err
 	}
+	if text, err = withComputer(text, c); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return durable.TextFile{Path: path}.Replace(string(text))
+}
+
+// withComputer returns the text of a key file that belongs to a computer.
+func withComputer(text []byte, c Computer) (_ []byte, err error) {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(text, &members) != nil || members == nil {
-		return fmt.Errorf("%s is not a key file of holdmail pair", path)
+		return nil, errors.New("it is not a key file of holdmail pair")
 	}
 	if members["computer"], err = json.Marshal(c); err != nil {
-		return err
+		return nil, err
 	}
-	if text, err = json.MarshalIndent(members, "", "  "); err != nil {
-		return err
+	if c == (Computer{}) {
+		delete(members, "computer")
 	}
-	return durable.TextFile{Path: path}.Replace(string(text) + "\n")
+	text, err = json.MarshalIndent(members, "", "  ")
+	return append(text, '\n'), err
 }

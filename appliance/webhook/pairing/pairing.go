@@ -26,16 +26,22 @@ var ErrExposed = errors.New("other users can read this key: pair again with a ne
 
 // Create generates a key and stores it in a new file. It never overwrites a file. Once it
 // returns nil, the file survives a crash.
-func Create(path string, hybrid bool) (seal.Key, error) {
+func Create(path string, hybrid bool) (seal.Key, error) { return CreateFor(path, hybrid, Computer{}) }
+
+// CreateFor is like Create, for a file that belongs to a computer from the start.
+func CreateFor(path string, hybrid bool, c Computer) (seal.Key, error) {
 	k, err := seal.NewKey(hybrid)
 	if err != nil {
 		return seal.Key{}, err
 	}
-	b, err := json.MarshalIndent(k, "", "  ")
+	text, err := json.Marshal(k)
+	if err == nil {
+		text, err = withComputer(text, c)
+	}
 	if err != nil {
 		return seal.Key{}, err
 	}
-	return k, durable.CreateFile(path, append(b, '\n'), fileMode)
+	return k, durable.CreateFile(path, text, fileMode)
 }
 
 // Open reads the key from a file. It returns ErrExposed if other users can read the file.

@@ -118,12 +118,9 @@ func (p Pair) key(path string) (seal.Key, error) {
 			return seal.Key{}, err
 		}
 	}
-	k, err := pairing.Create(path, p.PostQuantum)
+	k, err := pairing.CreateFor(path, p.PostQuantum, p.computer())
 	if errors.Is(err, fs.ErrExist) {
 		return k, fmt.Errorf("%w: this computer has a key already; holdmail pair --show prints its setup code", err)
-	}
-	if here := p.computer(); err == nil && here.ID != "" {
-		err = pairing.Bind(path, here)
 	}
 	return k, err
 }
