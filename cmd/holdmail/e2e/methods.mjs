@@ -1,7 +1,8 @@
 // DID methods that need no resolver, written from their specifications. They share no
 // code with the relay. Keys and signatures come from Node's crypto.
 
-import { createHash, createPrivateKey, createPublicKey, ECDH, generateKeyPairSync, sign } from 'node:crypto';
+import { createHash, createPrivateKey, createPublicKey, ECDH, sign } from 'node:crypto';
+import { newKeyPair } from './keys.mjs';
 
 import { ed25519 } from '@noble/curves/ed25519.js';
 
@@ -50,7 +51,7 @@ export class Holder {
 
 function newKey(curve) {
   const ec = curve === 'P-256' || curve === 'secp256k1';
-  return (ec ? generateKeyPairSync('ec', { namedCurve: names[curve] }) : generateKeyPairSync(names[curve])).privateKey;
+  return (ec ? newKeyPair('ec', { namedCurve: names[curve] }) : newKeyPair(names[curve])).privateKey;
 }
 
 // encryptionKey returns a new key, or the signing key if the DID holds only one.

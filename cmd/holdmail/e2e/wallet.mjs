@@ -1,7 +1,8 @@
 // A wallet that shares no code with the relay. Its keys and signatures come from Node's
 // crypto.
 
-import { createHash, generateKeyPairSync, sign } from 'node:crypto';
+import { createHash, sign } from 'node:crypto';
+import { newKeyPair } from './keys.mjs';
 
 const curveOrder = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141n;
 const base58Alphabet = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz';
@@ -12,12 +13,12 @@ export class Wallet {
   #signingKey;
 
   constructor(method, encryptionKeys) {
-    const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'secp256k1' });
+    const { publicKey, privateKey } = newKeyPair('ec', { namedCurve: 'secp256k1' });
     this.#signingKey = privateKey;
     this.signingJwk = publicKey.export({ format: 'jwk' });
     this.did = { key: didKey, cid: didCid }[method](this.signingJwk);
     this.encryption = Array.from({ length: encryptionKeys }, (_, i) => {
-      const pair = generateKeyPairSync('x25519');
+      const pair = newKeyPair('x25519');
       return {
         kid: `${this.did}#encryption-${i + 1}`,
         publicJwk: pair.publicKey.export({ format: 'jwk' }),
