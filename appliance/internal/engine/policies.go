@@ -33,9 +33,11 @@ func (p Policies) ReadPolicies(ctx context.Context, read storage.PolicyRead, sco
 	return records, nil
 }
 
-// checkPolicy returns an error if the relay would ignore a stored policy.
+// checkPolicy returns an error if a stored policy is damaged. One that is only too large is not: an earlier release may
+// have accepted it, and its backups must restore.
 func checkPolicy(document []byte) error {
-	if _, err := policy.ParseRecord(document); err != nil {
+	_, err := policy.ParseRecord(document)
+	if wrong, ok := errors.AsType[*policy.Error](err); err != nil && (!ok || wrong.Code != policy.CodeComplex) {
 		return errors.New("it is not a valid policy") // err may quote a DID
 	}
 	return nil

@@ -3,7 +3,9 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/admission"
@@ -36,5 +38,21 @@ func TestADamagedPolicyLeavesTheOthersReadable(t *testing.T) {
 	_, err = Policies{failingPolicies{err: storage.ErrUnavailable}}.ReadPolicies(t.Context(), storage.PolicyRead{}, scopes...)
 	if !errors.Is(err, storage.ErrUnavailable) {
 		t.Errorf("a store that is away: %v, want %v", err, storage.ErrUnavailable)
+	}
+}
+
+func TestAPolicyAboveTodaysLimitsIsNoDamage(t *testing.T) {
+	dids := slices.Repeat([]string{`"did:example:` + strings.Repeat("x", 400) + `"`}, 16)
+	conditions := slices.Repeat([]string{`{"type":"` + string(policy.RecipientIn) + `","dids":[` + strings.Join(dids, ",") + `]}`}, 8)
+	var rules []string
+	for i := range 28 {
+		rules = append(rules, fmt.Sprintf(`{"id":"r%d","priority":0,"conditions":[%s],"action":{"type":"%s"}}`, i, strings.Join(conditions, ","), policy.BaseDIDDelivery))
+	}
+	large := []byte(`{"policy":{"scope":{"type":"DID","did":"did:example:a"},"operator_did":"did:example:a","revision":1,"ruleset":[` + strings.Join(rules, ",") + `]}}`)
+	if _, err := policy.ParseRecord(large); err == nil || !strings.Contains(err.Error(), "bytes in the DIDs") {
+		t.Fatalf("ParseRecord: %v, want too many bytes in the DIDs", err)
+	}
+	if errLarge, errCut := checkPolicy(large), checkPolicy(large[:100]); errLarge != nil || errCut == nil {
+		t.Errorf("a large policy: %v, a cut one: %v; want only the second to be damaged", errLarge, errCut)
 	}
 }
