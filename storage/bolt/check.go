@@ -105,7 +105,7 @@ func (c *checker) each(log func(*bbolt.Tx) recordLog, check func(l *recordLog, k
 				after, err = check(&l, key, r), r.checkHead(key)
 			}
 			if key != nil && errors.Is(err, errDamaged) {
-				c.store.damaged(fmt.Sprintf("record %x of %s", key, l.layout.records), err)
+				l.damaged(key, err)
 				err = nil
 			}
 			return err

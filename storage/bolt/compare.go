@@ -53,7 +53,7 @@ func (r *Restoration) compareMail(backup *Store, old, now *bbolt.Tx) error {
 		}
 		o, key := owner(k), k[len(owner{}):]
 		record, _, err := log.record(key)
-		if err == nil && !log.expired(record) {
+		if err == nil && !log.expired(key, record) {
 			r.Returning = append(r.Returning, Returning{
 				ID:       backup.names.ID(o, sequenceOf(key)),
 				Received: time.UnixMilli(record.received),

@@ -30,13 +30,57 @@ func (l *recordLog) setExpiry(key []byte, r *record, ttl time.Duration) error {
 	return l.records.Put(expiryKey(r.expires, key), nil)
 }
 
-func (l *recordLog) expired(r record) bool {
-	return l.left(r) <= 0
+// expired reports whether a record has expired. One with a damaged head never does, because its expiry may be wrong.
+func (l *recordLog) expired(key []byte, r record) bool {
+	return l.until(r.expires) <= 0 && !l.hasDamagedHead(key, r)
 }
 
-// left returns the time until a record expires.
-func (l *recordLog) left(r record) time.Duration {
-	return time.Duration(r.expires)*time.Millisecond - l.age
+// left returns the time until a record expires, or a whole TTL if only its damaged head says that it has.
+func (l *recordLog) left(key []byte, r record) time.Duration {
+	left := l.until(r.expires)
+	if left <= 0 && l.hasDamagedHead(key, r) {
+		return l.ttl
+	}
+	return left
+}
+
+func (l *recordLog) until(expires int64) time.Duration {
+	return time.Duration(expires)*time.Millisecond - l.age
+}
+
+// hasDamagedHead checks the head of a record, and reports the damage.
+func (l *recordLog) hasDamagedHead(key []byte, r record) bool {
+	err := r.checkHead(key)
+	if err != nil {
+		l.damaged(key, err)
+	}
+	return err != nil
+}
+
+func (l *recordLog) damaged(key []byte, err error) {
+	l.store.damaged(fmt.Sprintf("record %x of %s", key, l.layout.records), err)
+}
+
+// removeExpiry removes a record from the index of expiries. A damaged head cannot tell whether and where it is there.
+func (l *recordLog) removeExpiry(key []byte, r record) error {
+	if r.checkHead(key) != nil {
+		r.expires, r.indexed = l.findExpiry(key)
+	}
+	if !r.indexed {
+		return nil
+	}
+	return l.records.Delete(expiryKey(r.expires, key))
+}
+
+// findExpiry searches the whole index of expiries for a record.
+func (l *recordLog) findExpiry(key []byte) (expires int64, ok bool) {
+	c := l.records.Cursor()
+	for k, _ := c.Seek([]byte{expiryMark}); len(k) > 0 && k[0] == expiryMark; k, _ = c.Next() {
+		if expires, of := parseExpiryKey(k); bytes.Equal(of, key) {
+			return expires, true
+		}
+	}
+	return 0, false
 }
 
 // firstExpired returns an expired record; ok is false if there is none.
@@ -44,10 +88,10 @@ func (l *recordLog) firstExpired() (key []byte, r record, ok bool, err error) {
 	expiries := l.records.Cursor()
 	for k, _ := expiries.Seek([]byte{expiryMark}); len(k) > 0 && k[0] == expiryMark; k, _ = expiries.Next() {
 		expires, key := parseExpiryKey(k)
-		if !l.expired(record{expires: expires}) {
+		if l.until(expires) > 0 {
 			break
 		}
-		if r, ok, _ := l.record(key); ok { // one damaged record must not keep the others from expiring
+		if r, ok, _ := l.record(key); ok && l.expired(key, r) { // one damaged record must not keep the others from expiring
 			return bytes.Clone(key), r, true, nil
 		}
 	}
@@ -61,9 +105,14 @@ func (l *recordLog) firstExpired() (key []byte, r record, ok bool, err error) {
 		case !ok:
 			l.cleared = l.records.Sequence()
 			return nil, record{}, false, nil
-		case !r.indexed:
+		case r.indexed:
+			continue
+		}
+		// No record in order expires after the newest, so a later expiry is suspect too.
+		due := l.until(r.expires) <= 0
+		if suspect := due || r.expires > l.newest; !suspect || !l.hasDamagedHead(key, r) {
 			l.cleared = sequenceOf(key) - 1
-			return key, r, l.expired(r), nil
+			return key, r, due, nil
 		}
 	}
 }

@@ -154,7 +154,7 @@ func (h *Hooks) List(ctx context.Context, after string) iter.Seq2[storage.Stored
 				Hook:     storage.Hook(r.owner),
 				Received: time.UnixMilli(r.received).UTC(),
 				Size:     int64(r.size),
-				Left:     l.left(r),
+				Left:     l.left(key, r),
 			}, true, nil
 		})
 	}
@@ -171,7 +171,7 @@ func (h *Hooks) Sealed(_ context.Context, id string) (sealed []byte, err error) 
 		if err != nil {
 			return err
 		}
-		if !valid || !ok || l.expired(r) || !h.has(tx, key[:]) {
+		if !valid || !ok || l.expired(key[:], r) || !h.has(tx, key[:]) {
 			return storage.ErrGone
 		}
 		sealed, err = l.body(key[:], r)

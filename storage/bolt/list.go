@@ -96,7 +96,7 @@ func (l *recordLog) nextUnexpired(in keyRange, after []byte, last uint64) (key [
 			return nil, record{}, false, err
 		case errors.Is(err, errDamaged):
 			return bytes.Clone(key), record{damaged: true}, true, nil
-		case !l.expired(r):
+		case !l.expired(key, r):
 			return bytes.Clone(key), r, ok, err
 		}
 	}

@@ -157,7 +157,7 @@ func (m *Mailbox) Noted(_ context.Context, id string) (e storage.NotedEnvelope, 
 		err = m.store.view(func(tx *bbolt.Tx) error {
 			l, key := m.store.mailLog(tx, m.store.age.Age()), sequenceKey(sequence)
 			r, found, err := l.record(key)
-			if ok = found && !l.expired(r); ok {
+			if ok = found && !l.expired(key, r); ok {
 				e, ok = m.noted(&l, key, r)
 			}
 			return err
@@ -178,7 +178,7 @@ func (m *Mailbox) noted(l *recordLog, key []byte, r record) (e storage.NotedEnve
 		return e, false
 	}
 	msg := m.message(noteOwner, key, r)
-	return storage.NotedEnvelope{ID: msg.ID, Note: note, Received: msg.Received, Left: l.left(r), Size: msg.Size, Body: msg.Body}, true
+	return storage.NotedEnvelope{ID: msg.ID, Note: note, Received: msg.Received, Left: l.left(key, r), Size: msg.Size, Body: msg.Body}, true
 }
 
 // Settle changes the noted envelope, and returns the ids of the mail in s.Add as AddAll does. Once it
@@ -213,7 +213,7 @@ func (t *txn) settle(key []byte, s storage.Settlement, remove []owner, d *deposi
 	}
 	note, noted := l.note(key, r)
 	switch {
-	case !ok || !noted || l.expired(r):
+	case !ok || !noted || l.expired(key, r):
 		return storage.ErrGone
 	case s.From != nil && !bytes.Equal(s.From, note):
 		return storage.ErrChanged

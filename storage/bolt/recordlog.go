@@ -208,7 +208,7 @@ func (l *recordLog) acknowledge(key []byte, owners []owner) (bool, error) {
 		return false, err
 	}
 	copies, err := l.remove(key, r, owners)
-	return copies > 0 && !l.expired(r), err
+	return copies > 0 && !l.expired(key, r), err
 }
 
 // remove removes the copies that owners have of a record, or all copies if owners is
@@ -255,10 +255,8 @@ func (l *recordLog) removeRecord(key []byte, r record) error {
 			return err
 		}
 	}
-	if r.indexed {
-		if err := l.records.Delete(expiryKey(r.expires, key)); err != nil {
-			return err
-		}
+	if err := l.removeExpiry(key, r); err != nil {
+		return err
 	}
 	return l.records.Delete(key)
 }

@@ -140,8 +140,9 @@ func (l *salvagedLog) record(e pages.Element, apart pages.Tree) error {
 	if len(copies) == 0 {
 		return nil // an old version of a page has it, and it was removed since
 	}
-	if r.checkHead(e.Key) != nil {
-		l.lost(fmt.Sprintf("the times or the recipient of record %x of the %s: it is copied as it is", e.Key, kindOf(l.layout.records).name))
+	damagedHead := r.checkHead(e.Key) != nil
+	if damagedHead {
+		l.lost(fmt.Sprintf("the times or the recipient of record %x of the %s: it is copied with a new lifetime", e.Key, kindOf(l.layout.records).name))
 	}
 	note := l.note(e.Key, r)
 	r.checked, r.checksum = true, checksum(body)
@@ -149,6 +150,9 @@ func (l *salvagedLog) record(e pages.Element, apart pages.Tree) error {
 		log := &t.mail
 		if !l.layout.indexed() {
 			log = &t.hooks
+		}
+		if damagedHead {
+			r.expires, r.indexed = (log.age + log.ttl).Milliseconds(), true
 		}
 		return log.restore(e.Key, r, copies, body, note)
 	})

@@ -129,7 +129,7 @@ func (t *Transfer) copied(tx *bbolt.Tx, position, mark []byte) (storage.CopiedEn
 	}
 	l := t.store.mailLog(tx, t.store.age.Age())
 	r, ok, err := l.record(key)
-	if !ok || l.expired(r) {
+	if !ok || l.expired(key, r) {
 		return e, err
 	}
 	msg := t.store.Mailbox().message(noteOwner, key, r)

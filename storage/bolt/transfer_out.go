@@ -51,7 +51,7 @@ func (t *Transfer) Envelopes(ctx context.Context) iter.Seq2[storage.KeptEnvelope
 func (t *Transfer) kept(l *recordLog, key []byte, r record) (storage.KeptEnvelope, error) {
 	msg := t.store.Mailbox().message(noteOwner, key, r)
 	e := storage.KeptEnvelope{
-		Position: sequenceOf(key), Received: msg.Received, Left: l.left(r), Size: msg.Size, Body: msg.Body, NoteRoom: int(r.room),
+		Position: sequenceOf(key), Received: msg.Received, Left: l.left(key, r), Size: msg.Size, Body: msg.Body, NoteRoom: int(r.room),
 	}
 	e.Note, _ = l.note(key, r)
 	owners, err := l.copyOwners(key, r)
