@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/ids"
 )
@@ -22,7 +20,8 @@ type salvagedLog struct {
 	index    pages.Tree // missing for deliveries
 	notes    pages.Tree
 	oldTTL   int64
-	gaps     []gap // parts of records that cannot be read
+	gaps     []gap    // parts of records that cannot be read
+	unlisted [][]byte // keys of mail that has more copies than the index shows
 }
 
 // gap is the keys from from up to, but without, to. Nil means that there is no limit.
@@ -30,6 +29,10 @@ type gap struct{ from, to []byte }
 
 func (g gap) has(key []byte) bool {
 	return bytes.Compare(key, g.from) >= 0 && (g.to == nil || bytes.Compare(key, g.to) < 0)
+}
+
+func (l *salvagedLog) inGap(key []byte) bool {
+	return slices.ContainsFunc(l.gaps, func(g gap) bool { return g.has(key) })
 }
 
 func (s *salvager) mailLog(head pages.Tree, o Options) *salvagedLog {
@@ -66,7 +69,7 @@ func (l *salvagedLog) copy() error {
 		err = l.flush()
 	}
 	if err == nil && l.layout.indexed() {
-		err = cmp.Or(l.reportMissing(), l.walk(kindOf(noteBucket), l.notes, l.reportNote))
+		err = cmp.Or(l.compareIndex(), l.walk(kindOf(noteBucket), l.notes, l.reportNote))
 	}
 	return err
 }
@@ -88,7 +91,7 @@ func (l *salvagedLog) copyTree(k kind) error {
 			case e.Bucket != nil || len(e.Key) != l.keyBytes:
 				return l.damaged(e.Key, errDamaged)
 			}
-			return l.record(e, l.bucket(l.records, bodyKey(e.Key)))
+			return l.liveRecord(e)
 		},
 		Damaged: func(from, to []byte, err error) error {
 			l.lost(fmt.Sprintf("a part of the %s: %v", k.name, err))
@@ -100,11 +103,10 @@ func (l *salvagedLog) copyTree(k kind) error {
 
 // copyStray copies records of the gaps from leaves to which no branch leads any more.
 func (l *salvagedLog) copyStray() error {
-	inGap := func(key []byte) bool { return slices.ContainsFunc(l.gaps, func(g gap) bool { return g.has(key) }) }
 	bodies := map[string]pages.Tree{} // a body may be on the leaf behind its record
 	err := l.file.Scan(l.ctx, func(_ pages.ID, all []pages.Element) error {
 		for _, e := range all {
-			if e.Bucket != nil && len(e.Key) == l.keyBytes+1 && inGap(e.Key) {
+			if e.Bucket != nil && len(e.Key) == l.keyBytes+1 && l.inGap(e.Key) {
 				bodies[string(e.Key)] = *e.Bucket
 			}
 		}
@@ -115,10 +117,10 @@ func (l *salvagedLog) copyStray() error {
 	}
 	return l.file.Scan(l.ctx, func(_ pages.ID, all []pages.Element) error {
 		for _, e := range all {
-			if e.Bucket != nil || len(e.Key) != l.keyBytes || !inGap(e.Key) {
+			if e.Bucket != nil || len(e.Key) != l.keyBytes || !l.inGap(e.Key) {
 				continue
 			}
-			if err := l.record(e, bodies[string(bodyKey(e.Key))]); err != nil {
+			if err := l.strayRecord(e, bodies[string(bodyKey(e.Key))]); err != nil {
 				return err
 			}
 		}
@@ -126,27 +128,80 @@ func (l *salvagedLog) copyStray() error {
 	})
 }
 
-// record copies a record if it is whole and has a copy.
-func (l *salvagedLog) record(e pages.Element, apart pages.Tree) error {
-	r, err := decodeRecord(e.Value, l.oldTTL)
+// salvagedRecord is a record whose body is whole.
+type salvagedRecord struct {
+	record
+	key     []byte
+	content []byte     // the body
+	bucket  pages.Tree // of a body that is apart
+	mended  bool       // its flagShared was wrong
+}
+
+// read returns a record if its body is whole.
+func (l *salvagedLog) read(e pages.Element, apart pages.Tree) (r salvagedRecord, err error) {
+	r.key, r.bucket = e.Key, apart
+	if r.record, err = decodeRecord(e.Value, l.oldTTL); err != nil || r.checkHead(e.Key) != nil {
+		if other, ok := l.withOtherSharing(e); ok {
+			r.record, r.mended, err = other, true, nil
+		}
+	}
+	if err == nil {
+		r.content, err = l.body(r.record, apart)
+	}
+	return r, err
+}
+
+// withOtherSharing decodes a record with the opposite flagShared, which says where the owners are; ok is true if that
+// makes its head whole.
+func (l *salvagedLog) withOtherSharing(e pages.Element) (r record, ok bool) {
+	if len(e.Value) == 0 {
+		return r, false
+	}
+	value := bytes.Clone(e.Value)
+	value[0] ^= flagShared
+	r, err := decodeRecord(value, l.oldTTL)
+	return r, err == nil && (r.apart || r.summed) && r.checkHead(e.Key) == nil
+}
+
+// liveRecord copies a record of the tree. Nobody has removed it, so it has copies even if the index lacks them.
+func (l *salvagedLog) liveRecord(e pages.Element) error {
+	r, err := l.read(e, l.bucket(l.records, bodyKey(e.Key)))
 	if err != nil {
 		return l.damaged(e.Key, err)
 	}
-	body, err := l.body(r, apart)
+	copies := l.copies(e.Key, r.record, r.bucket)
+	switch {
+	case l.layout.indexed() && int64(len(copies)) < max(int64(r.copies), 1):
+		l.unlisted = append(l.unlisted, bytes.Clone(e.Key))
+		return nil
+	case len(copies) == 0:
+		return l.damaged(e.Key, fmt.Errorf("a record without its hook: %w", errDamaged))
+	}
+	return l.keep(r, copies)
+}
+
+// strayRecord copies a record of a leaf to which no branch leads, if it is whole and has a copy.
+func (l *salvagedLog) strayRecord(e pages.Element, apart pages.Tree) error {
+	r, err := l.read(e, apart)
 	if err != nil {
 		return l.damaged(e.Key, err)
 	}
-	copies := l.copies(e.Key, r, apart)
+	copies := l.copies(e.Key, r.record, apart)
 	if len(copies) == 0 {
 		return nil // an old version of a page has it, and it was removed since
 	}
-	damagedHead := r.checkHead(e.Key) != nil
+	return l.keep(r, copies)
+}
+
+// keep adds a record to the new store.
+func (l *salvagedLog) keep(r salvagedRecord, copies []salvagedCopy) error {
+	damagedHead := r.mended || r.checkHead(r.key) != nil
 	if damagedHead {
-		l.lost(fmt.Sprintf("the times or the recipient of record %x of the %s: it is copied with a new lifetime", e.Key, kindOf(l.layout.records).name))
+		l.lost(fmt.Sprintf("the times or the recipient of record %x of the %s: it is copied with a new lifetime", r.key, kindOf(l.layout.records).name))
 	}
-	note := l.note(e.Key, r)
-	r.checked, r.checksum = true, checksum(body)
-	return l.add(len(body)+len(note), func(t *txn) error {
+	note := l.note(r.key, r.record)
+	r.checked, r.checksum = true, checksum(r.content)
+	return l.add(len(r.content)+len(note), func(t *txn) error {
 		log := &t.mail
 		if !l.layout.indexed() {
 			log = &t.hooks
@@ -154,7 +209,7 @@ func (l *salvagedLog) record(e pages.Element, apart pages.Tree) error {
 		if damagedHead {
 			r.expires, r.indexed = (log.age + log.ttl).Milliseconds(), true
 		}
-		return log.restore(e.Key, r, copies, body, note)
+		return log.restore(r.key, r.record, copies, r.content, note)
 	})
 }
 
@@ -176,7 +231,7 @@ func (l *salvagedLog) reportNote(e pages.Element) error {
 	return nil
 }
 
-// damaged reports a record that cannot be copied, unless reportMissing will do that.
+// damaged reports a record that cannot be copied, unless compareIndex will do that.
 func (l *salvagedLog) damaged(key []byte, err error) error {
 	if !l.layout.indexed() {
 		l.lost(fmt.Sprintf("delivery %x: %v", key, err))
@@ -213,17 +268,8 @@ type salvagedCopy struct {
 // copies returns the copies of a record. If the index cannot be read, an owner may have removed its copy. The
 // copy then comes back, because otherwise one that was not removed could be lost.
 func (l *salvagedLog) copies(key []byte, r record, apart pages.Tree) (sure []salvagedCopy) {
-	owners := []owner{r.owner}
-	if r.shared {
-		owners = nil
-		for o := range slices.Chunk(l.value(apart, sharersKey), len(owner{})) {
-			if len(o) == len(owner{}) {
-				owners = append(owners, owner(o))
-			}
-		}
-	}
 	var unsure []salvagedCopy
-	for _, o := range owners {
+	for _, o := range l.ownersOf(r, apart) {
 		e, ok, _, err := l.file.Find(l.index, entryKey(o, key))
 		found, errEntry := decodeEntry(e.Value)
 		switch {
@@ -241,30 +287,17 @@ func (l *salvagedLog) copies(key []byte, r record, apart pages.Tree) (sure []sal
 	return sure
 }
 
-// reportMissing reports the messages that the old index has and the new store lacks.
-func (l *salvagedLog) reportMissing() error {
-	return l.file.Walk(l.ctx, l.index, pages.Visitor{
-		Element: func(e pages.Element) error {
-			if len(e.Key) != len(owner{})+l.keyBytes {
-				l.lost("an entry in the index of the mail, and perhaps its message")
-				return nil
-			}
-			if _, isTotals := l.layout.totalsOwner(e.Key); isTotals {
-				return nil
-			}
-			o, key := owner(e.Key), e.Key[len(owner{}):]
-			return l.to.view(func(tx *bbolt.Tx) error {
-				if tx.Bucket(l.layout.index).Get(e.Key) == nil {
-					l.lost("message " + l.to.names.ID(o, sequenceOf(key)))
-				}
-				return nil
-			})
-		},
-		Damaged: func(_, _ []byte, err error) error {
-			l.lost(fmt.Sprintf("a part of the index of the mail, so removed messages may come back: %v", err))
-			return nil
-		},
-	})
+// ownersOf returns the owners that a record names.
+func (l *salvagedLog) ownersOf(r record, apart pages.Tree) (owners []owner) {
+	if !r.shared {
+		return []owner{r.owner}
+	}
+	for o := range slices.Chunk(l.value(apart, sharersKey), len(owner{})) {
+		if len(o) == len(owner{}) {
+			owners = append(owners, owner(o))
+		}
+	}
+	return owners
 }
 
 // restore adds a record of another file, with the copies that are left there. It ignores one that it has.

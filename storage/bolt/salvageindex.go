@@ -1,0 +1,132 @@
+package bolt
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/pages"
+)
+
+// Both a record and the index say whose a message is. If they disagree, one of them is damaged, and the other may help.
+
+// place is the key of an entry in the index of the mail.
+type place struct {
+	owner    owner
+	sequence uint64
+}
+
+// compareIndex copies the unlisted mail, and reports the messages that the old index has and the new store lacks.
+func (l *salvagedLog) compareIndex() error {
+	missing, err := l.missingEntries()
+	if err != nil {
+		return err
+	}
+	inIndex := map[uint64][]owner{}
+	for _, p := range missing {
+		inIndex[p.sequence] = append(inIndex[p.sequence], p.owner)
+	}
+	var added []place // copies without an entry
+	for _, key := range l.unlisted {
+		more, err := l.copyUnlisted(key, inIndex[sequenceOf(key)])
+		if err != nil {
+			return err
+		}
+		added = append(added, more...)
+	}
+	if err := l.flush(); err != nil {
+		return err
+	}
+	return l.to.view(func(tx *bbolt.Tx) error {
+		l.reportMissing(tx, missing, added)
+		return nil
+	})
+}
+
+// missingEntries returns the entries that the old index has and the new one lacks.
+func (l *salvagedLog) missingEntries() (missing []place, err error) {
+	err = l.file.Walk(l.ctx, l.index, pages.Visitor{
+		Element: func(e pages.Element) error {
+			if len(e.Key) != len(owner{})+l.keyBytes {
+				l.lost("an entry in the index of the mail, and perhaps its message")
+				return nil
+			}
+			if _, isTotals := l.layout.totalsOwner(e.Key); isTotals {
+				return nil
+			}
+			return l.to.view(func(tx *bbolt.Tx) error {
+				if tx.Bucket(l.layout.index).Get(e.Key) == nil {
+					missing = append(missing, place{owner(e.Key), sequenceOf(e.Key[len(owner{}):])})
+				}
+				return nil
+			})
+		},
+		Damaged: func(_, _ []byte, err error) error {
+			l.lost(fmt.Sprintf("a part of the index of the mail, so removed messages may come back: %v", err))
+			return nil
+		},
+	})
+	return missing, err
+}
+
+// copyUnlisted copies a record for everyone who may have a copy of it. It returns the copies that the index lacks.
+func (l *salvagedLog) copyUnlisted(key []byte, inIndex []owner) (added []place, err error) {
+	e, _, _, errFind := l.file.Find(l.records, key)
+	r, errRead := l.read(e, l.bucket(l.records, bodyKey(key)))
+	owners := l.likelyOwners(r, inIndex)
+	if cmp.Or(errFind, errRead) != nil || len(owners) == 0 || sequenceOf(key) > l.records.Sequence {
+		l.lost(fmt.Sprintf("record %x of the messages, whose key or recipients are damaged", key))
+		return nil, nil
+	}
+	var copies []salvagedCopy
+	for _, o := range owners {
+		copies = append(copies, salvagedCopy{o, toNewOwner})
+		if !slices.Contains(inIndex, o) {
+			added = append(added, place{o, sequenceOf(key)})
+			l.lost("the entry of message " + l.to.names.ID(o, sequenceOf(key)) + " in the index of the mail: it is copied, even if it was removed")
+		}
+	}
+	return added, l.keep(r, copies)
+}
+
+// likelyOwners returns the owners of a record that the index disagrees with. Only a single owner has a checksum.
+func (l *salvagedLog) likelyOwners(r salvagedRecord, inIndex []owner) []owner {
+	owners := l.ownersOf(r.record, r.bucket)
+	if !r.shared && r.summed && r.checkHead(r.key) == nil {
+		return owners
+	}
+	if !r.shared && r.summed && len(inIndex) > 0 {
+		return inIndex
+	}
+	for _, o := range inIndex {
+		if !slices.Contains(owners, o) {
+			owners = append(owners, o)
+		}
+	}
+	return owners
+}
+
+// reportMissing reports the entries that the new store still lacks. It leaves out the damaged entry of an added copy,
+// which has half of its key, and an id that never existed.
+func (l *salvagedLog) reportMissing(tx *bbolt.Tx, missing, added []place) {
+	for _, p := range missing {
+		key := sequenceKey(p.sequence)
+		if tx.Bucket(l.layout.index).Get(entryKey(p.owner, key)) != nil {
+			continue
+		}
+		i := slices.IndexFunc(added, func(a place) bool { return a.owner == p.owner || a.sequence == p.sequence })
+		if i >= 0 && !l.isLost(tx, key) {
+			added = slices.Delete(added, i, i+1)
+			continue
+		}
+		l.lost("message " + l.to.names.ID(p.owner, p.sequence))
+	}
+}
+
+// isLost reports whether the old store may have a record that the new one lacks.
+func (l *salvagedLog) isLost(tx *bbolt.Tx, key []byte) bool {
+	_, ok, _, err := l.file.Find(l.records, key)
+	return (ok || err != nil || l.inGap(key)) && tx.Bucket(l.layout.records).Get(key) == nil
+}
