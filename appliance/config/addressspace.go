@@ -2,7 +2,7 @@ package config
 
 import "fmt"
 
-// smallMap is the largest file that bbolt can map in 2 GiB of address space, which many 32-bit boards have.
+// smallMap is the size at which a 32-bit program stops growing its file.
 const smallMap = 1 << 30
 
 // addressSpaceWarnings returns a warning if the database of a 32-bit program is likely to reach smallMap before its
@@ -12,7 +12,7 @@ func addressSpaceWarnings(c Config, maxMap int64) []string {
 	if c.Engine == "redis" || maxMap >= 2*smallMap || size <= smallMap {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s and the other caps allow a database of about %d MiB, but on many 32-bit systems it stops "+
+	return []string{fmt.Sprintf("%s and the other caps allow a database of about %d MiB, but on a 32-bit system it stops "+
 		"growing at %d MiB, and deposits then get a 503; lower the caps, or use a 64-bit system",
 		named("ARCHON_DIDCOMM_MAX_TOTAL_BYTES"), size>>20, smallMap>>20)}
 }

@@ -85,6 +85,19 @@ func checkFile(ctx context.Context, file string) (err error) {
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}
+	return trialBelowLimit(ctx, settings, bolt.CanGrow)
+}
+
+// trialBelowLimit leaves out the trial if its deposit may be refused for the size of the file, which is no damage.
+func trialBelowLimit(ctx context.Context, settings config.Config, canGrow func(size int64) error) error {
+	file, err := os.Stat(filepath.Join(settings.DataFolder, config.DatabaseName))
+	if err != nil {
+		return err
+	}
+	if err := canGrow(file.Size()); err != nil {
+		fmt.Printf("nothing is damaged; no deposit is tried, because %v\n", err)
+		return nil
+	}
 	return trial(ctx, settings)
 }
 

@@ -111,6 +111,8 @@ func explainMigration(err error) error {
 	switch {
 	case errors.Is(err, storage.ErrUnavailable):
 		return cli.Temporary(fmt.Errorf("%w; run this again to continue", err))
+	case errors.Is(err, bolt.ErrAddressSpace):
+		return fmt.Errorf("%w; this much mail needs a 64-bit machine", err)
 	case errors.Is(err, storage.ErrDiskFull):
 		return fmt.Errorf("%w; make space, and run this again to continue", err)
 	case errors.Is(err, records.ErrBusy):

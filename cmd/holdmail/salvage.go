@@ -32,11 +32,8 @@ func (s salvage) Run(ctx context.Context) error {
 		}
 		fmt.Println(" ", what)
 	})
-	if errors.Is(err, bolt.ErrInUse) {
-		return fmt.Errorf("%w: stop the relay first (systemctl stop holdmail)", err)
-	}
 	if err != nil {
-		return cli.Interrupted(ctx, err)
+		return cli.Interrupted(ctx, explainSalvage(err))
 	}
 	printSalvaged(done)
 	fmt.Printf("To use %s, run: holdmail restore %s\n", s.New, s.New)
@@ -44,6 +41,17 @@ func (s salvage) Run(ctx context.Context) error {
 		fmt.Fprintf(os.Stderr, "holdmail: warning: some of %s cannot be read, as listed above; a backup may have it\n", s.Old)
 	}
 	return nil
+}
+
+// explainSalvage says what to do after an error.
+func explainSalvage(err error) error {
+	switch {
+	case errors.Is(err, bolt.ErrInUse):
+		return fmt.Errorf("%w: stop the relay first (systemctl stop holdmail)", err)
+	case errors.Is(err, bolt.ErrAddressSpace):
+		return fmt.Errorf("%w: salvage this file on a 64-bit machine", err)
+	}
+	return err
 }
 
 // printSalvaged prints how many records of each kind were copied.

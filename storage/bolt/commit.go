@@ -133,7 +133,11 @@ func (w *writer) countFreedPages() {
 	}
 }
 
-func (w *writer) failNoSpace(tasks []*task) { w.fail(tasks, storage.ErrDiskFull) }
+func (w *writer) failNoSpace(tasks []*task) {
+	for _, t := range tasks {
+		t.answer(w.shortage(t))
+	}
+}
 
 // fail answers all tasks with the same error.
 func (w *writer) fail(tasks []*task, err error) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
@@ -56,7 +55,7 @@ func (w *writer) commitDespiteDamage(tasks []*task) {
 			w.store.damaged("a page that a change needs", err)
 			t.answer(err)
 		case isNoSpace(err):
-			t.answer(storage.ErrDiskFull)
+			t.answer(w.shortage(t))
 		default:
 			w.commitTogether([]*task{t}, w.failNoSpace)
 		}

@@ -82,6 +82,8 @@ type writer struct {
 	lastEnd   time.Time
 	lastTook  time.Duration
 
+	limitLogged bool // see shortage; used by the leader only
+
 	changes *changes.Set // what commits change while a compaction is running, or nil; used by the leader only
 
 	// Number of the last successful commit, or 0 if the file may be another one. Used by the leader only.

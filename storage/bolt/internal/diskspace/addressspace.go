@@ -2,24 +2,44 @@ package diskspace
 
 import (
 	"math"
+	"math/bits"
 
-	"golang.org/x/sys/unix"
+	"github.com/holdmail/holdmail/storage"
 )
 
-const (
-	// maxFileBytes is what a 32-bit process can map, less what bbolt rounds up.
-	maxFileBytes = math.MaxInt - 64<<20
+// maxFileBytes is what a 32-bit process can map, less what bbolt rounds up.
+const maxFileBytes = math.MaxInt - 64<<20
 
-	// mapStep is the size from which bbolt maps a file in steps of this size.
-	mapStep = 1 << 30
-)
+// ErrAddressSpace is the storage.ErrDiskFull of a file that must not grow, however much of the disk is free.
+var ErrAddressSpace error = addressSpaceError{}
 
-// canMap reports whether bbolt can map a file that grows from one size to another. A file that it cannot map would
-// never open again on this machine. Many 32-bit boards have 2 GiB of address space, which is too little for the second step.
-func canMap(from, to int64) bool {
-	if from > mapStep || to <= mapStep {
-		return to <= maxFileBytes
+type addressSpaceError struct{}
+
+func (addressSpaceError) Error() string {
+	return "the database has reached the size limit of a 32-bit program"
+}
+
+func (addressSpaceError) Unwrap() error { return storage.ErrDiskFull }
+
+// MapLimit returns the size that a file must not cross. bbolt maps a file above 1 GiB in 2 GiB of one piece, which a 32-bit
+// process hardly ever has. The file would then never open again on this machine.
+func MapLimit() int64 {
+	if bits.UintSize == 32 {
+		return 1 << 30
 	}
-	more, err := unix.Mmap(-1, 0, mapStep, unix.PROT_NONE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
-	return err == nil && unix.Munmap(more) == nil && to <= maxFileBytes
+	return math.MaxInt64
+}
+
+// CanMap reports whether bbolt can map a file that grows from one size to another. One that is above the limit already
+// has the larger map.
+func CanMap(from, to, limit int64) bool {
+	return to <= maxFileBytes && (to <= limit || from > limit)
+}
+
+// Shortage returns why a commit that needs so many bytes has found no space.
+func (d *Space) Shortage(need int64) error {
+	if size := d.size.Load(); !CanMap(size, size+max(need+reserveBytes, MaxGrowth), d.MapLimit) && d.CheckDisk(need) == nil {
+		return ErrAddressSpace
+	}
+	return storage.ErrDiskFull
 }

@@ -32,7 +32,8 @@ const (
 // extends the file without allocating disk blocks, so on a full disk even a removal can
 // fail (docs/storage.md).
 type Space struct {
-	Floor int64 // bytes of the disk's free space that deposits leave to others
+	Floor    int64 // bytes of the disk's free space that deposits leave to others
+	MapLimit int64 // see the function of this name
 
 	mu   sync.RWMutex // guards file against Open; the writer may read it without mu
 	file *os.File     // the store's file, opened a second time
@@ -46,7 +47,7 @@ type Space struct {
 
 // New opens the file at path. Deposits leave floor bytes of the disk free.
 func New(path string, floor int64) (*Space, error) {
-	d := &Space{Floor: floor}
+	d := &Space{Floor: floor, MapLimit: MapLimit()}
 	return d, d.Open(path)
 }
 
@@ -141,9 +142,12 @@ func (d *Space) Grow(need int64) error {
 	if least <= size {
 		return nil
 	}
+	if !CanMap(size, least, d.MapLimit) {
+		return ErrAddressSpace
+	}
 	step := min(max(size/8, MinGrowth), MaxGrowth)
 	for _, want := range []int64{max(least, size+step), least} {
-		if !canMap(size, want) || d.CheckDisk(want-size) != nil {
+		if !CanMap(size, want, d.MapLimit) || d.CheckDisk(want-size) != nil {
 			continue
 		}
 		err := d.allocate(size, want)
@@ -208,8 +212,8 @@ func (d *Space) Ready(need int64) error {
 	if short <= 0 || d.fitsInside(need) {
 		return nil
 	}
-	if size := d.size.Load(); !canMap(size, size+short) {
-		return storage.ErrDiskFull
+	if size := d.size.Load(); !CanMap(size, size+short, d.MapLimit) {
+		return ErrAddressSpace
 	}
 	return d.CheckDisk(short)
 }
