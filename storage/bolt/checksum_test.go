@@ -185,3 +185,24 @@ func TestOpenVersion8(t *testing.T) {
 		})
 	}
 }
+
+// withoutAWholeHead returns the path of a store in which both states have a changed bit in a value of the head.
+func withoutAWholeHead(t *testing.T, key []byte, at int) string {
+	raw, _ := flip(t, newEveryKind(t, 1), kindOf(headBucket), key, at)
+	return writeStore(t, changeStore(t, raw, func(*bbolt.Tx) error { return nil }))
+}
+
+func TestSalvageTrustsNoClockOrVersionOfADamagedHead(t *testing.T) {
+	for key, at := range map[string]int{string(clockKey): 3, string(schemaKey): 0} { // the version becomes 9
+		t.Run(key, func(t *testing.T) {
+			path := withoutAWholeHead(t, []byte(key), at)
+			var lost string
+			_, err := Salvage(t.Context(), path, path+".new", everyKindOptions(), func(what string) { lost += what })
+			must(t, err)
+			wantMail(t, mustOpen(t, path+".new", everyKindOptions()), "owner0", []byte("mail"))
+			if !strings.Contains(lost, "mail expires late") {
+				t.Errorf("Salvage has lost %q, want the age", lost)
+			}
+		})
+	}
+}

@@ -91,14 +91,15 @@ func giveFileToOwner(path, folder string) error {
 
 // salvager reads a damaged store, and writes another.
 type salvager struct {
-	ctx        context.Context
-	file       *pages.File
-	root, head pages.Tree // of the old store
-	version    int        // of the old store
-	to         *Store
-	lost       func(string)
-	done       Salvaged
-	clock      storage.Clock
+	ctx         context.Context
+	file        *pages.File
+	root, head  pages.Tree // of the old store
+	headDamaged bool       // no head is whole, so any of its values may be wrong
+	version     int        // of the old store
+	to          *Store
+	lost        func(string)
+	done        Salvaged
+	clock       storage.Clock
 
 	pending []func(*txn) error // additions for the next commit
 	bytes   int                // in them
@@ -144,6 +145,7 @@ func (s *salvager) findHead() {
 			return
 		}
 	}
+	s.headDamaged = true
 	s.lost("a part of the head of the store: messages may get other ids, or expire at another time")
 }
 
@@ -160,7 +162,7 @@ func (s *salvager) isWhole(head pages.Tree) bool {
 // or report.
 func (s *salvager) readVersion() (err error) {
 	s.version, err = parseVersion(string(s.value(s.head, schemaKey)))
-	if errors.Is(err, errDamaged) {
+	if errors.Is(err, errDamaged) || errors.Is(err, errNewer) && s.headDamaged {
 		s.version, err = schemaVersion, nil
 	}
 	return err
@@ -260,12 +262,12 @@ func (s *salvager) copyHead(path string, head pages.Tree) error {
 	return errors.Join(err, db.Close())
 }
 
-// copyClock copies the age of the store, unless it is damaged.
+// copyClock copies the age of the store, unless it may be damaged: one that is too high would expire all mail.
 func (s *salvager) copyClock(head *bbolt.Bucket, saved []byte) error {
 	if len(saved) == 0 {
 		return nil
 	}
-	if _, _, err := age.Restore(s.clock, saved); err != nil {
+	if _, _, err := age.Restore(s.clock, saved); err != nil || s.headDamaged {
 		s.lost("the age of the store, so mail expires late")
 		return nil
 	}

@@ -92,3 +92,12 @@ func TestAStreamedCompactionKeepsEverythingAndTheLock(t *testing.T) {
 	_, err = s.verifyWhole(t.Context())
 	must(t, err)
 }
+
+func TestAStreamedCopySurvivesTheLossOfItsRoot(t *testing.T) {
+	raw, err := os.ReadFile(copyOf(t, mustOpen(t, writeStore(t, newLargeAndSmall(t)), streaming())))
+	must(t, err)
+	want, _ := salvageFile(t, raw)
+	if got, lost := salvageFile(t, zeroRoot(t, raw, bucketPath{headBucket})); !slices.Equal(got, want) || len(lost) != 1 {
+		t.Errorf("Salvage has copied %v and lost %q; want %v, and one line", got, lost, want)
+	}
+}

@@ -12,6 +12,7 @@ type Bucket struct {
 	file   *file
 	leaf   page      // that is being filled
 	leaves []element // that are written
+	twin   *Bucket   // gets the same elements, on pages of its own; may be nil
 }
 
 // Put adds a key with a value.
@@ -46,6 +47,9 @@ func (b *Bucket) add(e element) error {
 		}
 	}
 	b.leaf.add(e)
+	if b.twin != nil {
+		return b.twin.add(e)
+	}
 	return nil
 }
 

@@ -21,12 +21,17 @@ type file struct {
 	pending []byte // whole pages
 }
 
-// Write writes a file whose buckets fill adds. It writes the first two pages last, and syncs nothing. The file has no
-// free pages, and no list of them.
+// Write writes a file whose buckets fill adds. It writes the first two pages last, and syncs nothing. Each of them has
+// a root of its own, so that one damaged page cannot hide all buckets. The older root is the only free space, and the
+// file has no list of free pages.
 func Write(to io.WriterAt, fill func(root *Bucket) error) error {
 	f := &file{to: to, written: 2 * pages.Size}
-	b := &Bucket{file: f}
+	b := &Bucket{file: f, twin: &Bucket{file: f}}
 	if err := fill(b); err != nil {
+		return err
+	}
+	older, err := b.twin.finish()
+	if err != nil {
 		return err
 	}
 	root, err := b.finish()
@@ -34,7 +39,7 @@ func Write(to io.WriterAt, fill func(root *Bucket) error) error {
 		err = f.flush()
 	}
 	if err == nil {
-		_, err = to.WriteAt(slices.Concat(metaPage(0, root, f.end()), metaPage(1, root, f.end())), 0)
+		_, err = to.WriteAt(slices.Concat(metaPage(0, older, f.end()), metaPage(1, root, f.end())), 0)
 	}
 	return err
 }
