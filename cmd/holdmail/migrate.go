@@ -84,9 +84,7 @@ func (m migrate) print(r migrated, from, to place) {
 	for _, kind := range r.counts {
 		fmt.Printf("%s: %d\n", kind.Name, kind.Records)
 	}
-	if r.Rows > 0 {
-		fmt.Printf("records of OpenPayload: %d\n", r.Rows)
-	}
+	fmt.Printf("records of OpenPayload: %d\n", r.Rows)
 	switch {
 	case r.Left > 0:
 		fmt.Printf("removed from %s, except for %d messages that are not in %s\n", from, r.Left, to)

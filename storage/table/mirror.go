@@ -30,7 +30,7 @@ const (
 )
 
 // CopyTo makes another table equal to t at one moment, and returns the number of rows. origin identifies the store
-// of t. If t is empty, or as it was at the last copy, nothing happens. CopyTo can be interrupted and called again. The
+// of t. If t is empty, or as it was at the last copy, nothing changes. CopyTo can be interrupted and called again. The
 // target must not be used before it has returned nil.
 func (t Table) CopyTo(ctx context.Context, origin storage.Origin, to Table) (rows int, err error) {
 	moved, errMoved := t.Get(ctx, movedKey)
@@ -44,8 +44,11 @@ func (t Table) CopyTo(ctx context.Context, origin storage.Origin, to Table) (row
 	}
 	for range maxPasses {
 		state, err := t.state(ctx, origin)
-		if err != nil || bytes.Equal(state, copied) {
+		switch same := bytes.Equal(state, copied); {
+		case err != nil, same && rows > 0:
 			return rows, err
+		case same:
+			return t.countRows(ctx)
 		}
 		if rows, err = t.copyRows(ctx, to); err != nil {
 			return 0, err
@@ -56,6 +59,17 @@ func (t Table) CopyTo(ctx context.Context, origin storage.Origin, to Table) (row
 		}
 	}
 	return 0, ErrBusy
+}
+
+// countRows returns how many rows copyRows would count.
+func (t Table) countRows(ctx context.Context) (n int, err error) {
+	for row, err := range t.Scan(ctx, "", firstKey, copyPage) {
+		if err != nil || row.Key >= endKey {
+			return n, err
+		}
+		n++
+	}
+	return n, nil
 }
 
 // state returns a value that changes whenever the table does.

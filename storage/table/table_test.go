@@ -95,6 +95,17 @@ func TestRefusalOnOutdatedReadsIsTriedAgain(t *testing.T) {
 	wantNumbers(t, records, 1, 1)
 }
 
+func TestASecondCopyCountsTheSameRows(t *testing.T) {
+	c := clock.NewFake(time.Now())
+	from, to := open(t, c), open(t, c)
+	fill(t, from, 0, 99)
+	first, err := from.CopyTo(t.Context(), storage.Origin{1}, to)
+	must(t, err)
+	if second, err := from.CopyTo(t.Context(), storage.Origin{1}, to); second != first || first == 0 || err != nil {
+		t.Errorf("the second copy has %d rows, %v; want %d", second, err, first)
+	}
+}
+
 func TestCopyFollowsTheSourceAndKeepsItsClock(t *testing.T) {
 	c := clock.NewFake(time.Now())
 	from := open(t, c)
