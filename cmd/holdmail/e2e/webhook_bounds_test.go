@@ -127,7 +127,6 @@ func TestUnknownHooksAreNotFound(t *testing.T) {
 		{unpaired, "GET", "/relay/v1/status", 404},
 		{unpaired, "PUT", "/relay/v1/hooks", 404},
 		{h.relay, "POST", path + "x", 404},
-		{h.relay, "POST", path + "/more", 404},
 		{h.relay, "PROPFIND", path, 405},
 		{h.relay, "GET", "/relay/v1/status", 401},
 		{h.relay, "GET", "/relay/v1/next", 401},
@@ -138,6 +137,9 @@ func TestUnknownHooksAreNotFound(t *testing.T) {
 		if err != nil || a.Status != tt.want {
 			t.Errorf("%s %s: %d, %v, want %d", tt.method, tt.path, a.Status, err, tt.want)
 		}
+	}
+	if a := h.ask(t, "POST", path+"/more", ""); a.Status != http.StatusNotFound { // only the home computer knows its paths
+		t.Errorf("a path below the hook: %d, want 404", a.Status)
 	}
 	if got := h.receiver.handled(t); len(got) > 0 {
 		t.Errorf("%d deliveries came", len(got))

@@ -94,7 +94,7 @@ func TestRecipeForN8n(t *testing.T) {
 	h.deliver(t, path+"/webhook/orders", "before the workflow is published")
 	program.set(true, "orders")
 	program.sees(t, h, "while it starts", "before the workflow is published")
-	if got := h.deliver(t, path+"/rest/login", "x"); got.Status != 404 {
+	if got := h.ask(t, "POST", path+"/rest/login", "x"); got.Status != 404 {
 		t.Errorf("n8n's own API: answered %d, want 404", got.Status)
 	}
 }
