@@ -3,6 +3,8 @@ package systemd
 import (
 	_ "embed"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 //go:embed holdmail-pull.service
@@ -12,8 +14,17 @@ var pullService string
 // otherwise like the service of a user, holdmail-pull.service.
 func PullService(user, program string) string {
 	return strings.NewReplacer(
-		"[Service]\n", "[Service]\nUser="+user+"\n",
-		"%h/.local/bin/holdmail", strings.ReplaceAll(program, "%", "%%"),
+		"[Service]\n", "[Service]\nUser="+strings.ReplaceAll(user, "%", "%%")+"\n",
+		"%h/.local/bin/holdmail", command(program),
 		"default.target", "multi-user.target",
 	).Replace(pullService)
+}
+
+// command returns the start of a command line that runs a program. systemd expands no variable in the name of a
+// program, and refuses quotes, backslashes and control characters in it. A shell starts such a program.
+func command(program string) string {
+	if strings.ContainsAny(program, `"'\`) || strings.ContainsFunc(program, unicode.IsControl) || !utf8.ValidString(program) {
+		return "/bin/sh -c " + Quote(`exec "$0" "$@"`) + " " + Quote(program)
+	}
+	return QuotePath(program)
 }
