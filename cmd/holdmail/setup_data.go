@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/systemd"
 )
 
 const (
@@ -43,7 +44,7 @@ func moveMail(ctx context.Context, folder, envFile string) (err error) {
 	if old == folder {
 		return fmt.Errorf("the mail is in %s already", folder)
 	}
-	disk, err := mountPoint(ctx, folder)
+	unit, err := dataUnit(ctx, folder)
 	if err != nil {
 		return err
 	}
@@ -58,7 +59,7 @@ func moveMail(ctx context.Context, folder, envFile string) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := useFolder(ctx, settings, folder, disk); err != nil {
+	if err := useFolder(ctx, settings, folder, unit); err != nil {
 		return err
 	}
 	fmt.Println("the relay keeps its mail in", folder)
@@ -68,13 +69,23 @@ func moveMail(ctx context.Context, folder, envFile string) (err error) {
 	return nil
 }
 
+// dataUnit returns the drop-in that lets the relay keep its mail in a folder. It returns an error if the disk is not
+// there: the folder may be missing, but not the one that it is in.
+func dataUnit(ctx context.Context, folder string) (dropInText string, err error) {
+	disk, err := mountPoint(ctx, folder)
+	if err != nil {
+		return "", err
+	}
+	return folderUnit(folder, disk), nil
+}
+
 // mountPoint returns where the disk of a folder is mounted. The folder may be missing, but not the one
 // that it is in.
 func mountPoint(ctx context.Context, folder string) (string, error) {
 	if !cli.Exists(folder) {
 		folder = filepath.Dir(folder)
 	}
-	out, err := exec.CommandContext(ctx, "findmnt", "--noheadings", "--first-only", "--output", "TARGET", "--target", folder).Output()
+	out, err := exec.CommandContext(ctx, "findmnt", "--noheadings", "--list", "--first-only", "--output", "TARGET", "--target", folder).Output()
 	if err != nil {
 		return "", fmt.Errorf("%s is not there: mount the disk first", folder)
 	}
@@ -123,7 +134,7 @@ func copyMail(ctx context.Context, old, folder string) (copied bool, err error) 
 
 // useFolder starts the relay with another data folder. If the relay does not start, useFolder undoes
 // the change.
-func useFolder(ctx context.Context, settings durable.TextFile, folder, disk string) error {
+func useFolder(ctx context.Context, settings durable.TextFile, folder, dropIn string) error {
 	ctx = context.WithoutCancel(ctx) // the relay may take mail from now on
 	unit := durable.TextFile{Path: dataDropIn}
 	oldSettings, errSettings := settings.Read()
@@ -132,7 +143,7 @@ func useFolder(ctx context.Context, settings durable.TextFile, folder, disk stri
 		return err
 	}
 	err := errors.Join(
-		unit.Replace(folderUnit(folder, disk)),
+		unit.Replace(dropIn),
 		settings.Replace(config.SetVariable(oldSettings, dataSetting, folder)),
 		cli.Run(ctx, "systemctl", "daemon-reload"),
 	)
@@ -166,9 +177,9 @@ func restoreUnit(unit durable.TextFile, old string) error {
 func folderUnit(folder, disk string) string {
 	text := "# By holdmail setup --data\n[Service]\n"
 	if disk != "/" {
-		text += "ExecStartPre=+mountpoint " + disk + "\n"
+		text += "ExecStartPre=+mountpoint " + systemd.Quote(disk) + "\n"
 	}
-	return text + "ExecStartPre=+chown --recursive --reference=" + serviceData + " " + folder + "\n" +
-		"BindPaths=" + folder + "\n" +
+	return text + "ExecStartPre=+chown --recursive --reference=" + serviceData + " " + systemd.Quote(folder) + "\n" +
+		"BindPaths=" + systemd.QuotePath(folder) + "\n" +
 		"ProtectHome=tmpfs\n"
 }

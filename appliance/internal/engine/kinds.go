@@ -14,6 +14,7 @@ import (
 // kind is what differs between the engines before one is open.
 type kind struct {
 	open      func(config.Config, bolt.Options) (Stores, error)
+	isEmpty   func(config.Config) (bool, error)
 	hasFolder bool   // the relay may keep files in its data folder
 	noFile    string // why there is no database to back up; "" if there is one
 }
@@ -22,11 +23,11 @@ type kind struct {
 func kindOf(c config.Config) kind {
 	switch c.Engine {
 	case "bolt":
-		return kind{open: openBolt, hasFolder: true}
+		return kind{open: openBolt, isEmpty: isEmptyFile, hasFolder: true}
 	case "redis":
-		return kind{open: openRedis, hasFolder: true, noFile: "this relay keeps mail in Redis: back up the Redis server instead"}
+		return kind{open: openRedis, isEmpty: isEmptyRedis, hasFolder: true, noFile: "this relay keeps mail in Redis: back up the Redis server instead"}
 	case "memory":
-		return kind{open: openMemory, noFile: "this relay keeps mail in memory only, and a backup could not be restored"}
+		return kind{open: openMemory, isEmpty: isEmptyMemory, noFile: "this relay keeps mail in memory only, and a backup could not be restored"}
 	}
 	return kind{noFile: fmt.Sprintf("unknown engine %q", c.Engine)}
 }

@@ -1,0 +1,46 @@
+package bolt
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+
+	"go.etcd.io/bbolt"
+)
+
+func TestIsEmptyReadsEveryVersionAndChangesNothing(t *testing.T) {
+	for version := 1; version <= schemaVersion; version++ {
+		for _, end := range []string{"closed", "crashed"} {
+			name := fmt.Sprintf("version%d-%s.db.gz", version, end)
+			path := unpack(t, name, t.TempDir())
+			before, errBefore := os.ReadFile(path)
+			if empty, err := IsEmpty(path); empty || err != nil {
+				t.Errorf("IsEmpty(%s) = %v, %v; want false", name, empty, err)
+			}
+			if after, err := os.ReadFile(path); errors.Join(errBefore, err) != nil || !bytes.Equal(before, after) {
+				t.Errorf("%s has changed (%v, %v)", name, errBefore, err)
+			}
+			forgetTotals(t, path)
+			hasPolicy := kindOf(policyBucket).isIn(version)
+			if empty, err := IsEmpty(path); empty == hasPolicy || err != nil {
+				t.Errorf("IsEmpty(%s without mail) = %v, %v; want %v", name, empty, err, !hasPolicy)
+			}
+		}
+	}
+}
+
+func forgetTotals(t *testing.T, path string) {
+	t.Helper()
+	db, err := bbolt.Open(path, 0o600, boltOptions())
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = updateHead(db, func(tx *bbolt.Tx) error {
+		return errors.Join(tx.Bucket(headBucket).Delete(totalsKey), tx.Bucket(headBucket).Delete(hookTotalsKey))
+	})
+	if err := errors.Join(err, db.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
