@@ -11,6 +11,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
+	"github.com/holdmail/holdmail/appliance/internal/lan"
+	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -54,6 +56,8 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Replaced:      replacedProgram(),
 		Address:       a.Addr().String(),
 		Endpoint:      c.Endpoint(),
+		Addresses:     addresses(c, a.certificates.Names(), a.Addr().(*net.TCPAddr).AddrPort(), lan.OwnAddresses()),
+		Access:        a.access(),
 		Store:         a.storeStatus(ctx),
 		Webhooks:      a.webhookStatus(ctx),
 		OpenPayload:   a.openPayload.status(ctx),
@@ -63,13 +67,20 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Resolvers:     c.Resolvers,
 		Gatekeeper:    a.gatekeeperStatus(),
 		Tor:           torStatus(ctx, c),
-		Certificates:  a.certificates.Status(c.HTTPS.Domains),
+		Certificates:  a.certificates.Status(),
 		History:       a.counters.traffic.History(),
 		Refusals:      a.counters.refusals.LastHour(),
 	}
 	routes, _ := a.dispatch.Report(ctx) // the status of the store says what is wrong
 	s.Targets, s.DeadLetters = routes.Targets, append([]status.DeadLetters{}, routes.DeadLetters...)
 	return s
+}
+
+func (a *Appliance) access() *status.Access {
+	if a.owners == nil {
+		return &status.Access{Open: true}
+	}
+	return &status.Access{Open: a.owners.Keeps(owners.Everyone), Owners: a.owners.Len()}
 }
 
 // storeStatus describes the mail and the file that it is in.

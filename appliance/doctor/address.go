@@ -1,12 +1,14 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -44,20 +46,69 @@ func Address(ctx context.Context, s status.Snapshot) []Finding {
 // reach explains the error of a call to the address for senders.
 func (f *findings) reach(s status.Snapshot, err error) {
 	answer, answered := errors.AsType[*client.Error](err)
+	if err == nil || answered && answer.Status == http.StatusServiceUnavailable && answer.Message != "" { // the relay says why it takes no mail
+		f.ok("the relay answers at %s", s.Endpoint)
+		return
+	}
+	f.wrong(reachAdvice(s, err), "the relay does not answer at %s: %v", s.Endpoint, err)
+}
+
+// reachAdvice says what to do about the error of a call to the address for senders.
+func reachAdvice(s status.Snapshot, err error) string {
+	_, answered := errors.AsType[*client.Error](err)
 	_, unknown := errors.AsType[*net.DNSError](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	do := "forward its port in your router to this machine, and open it in the firewall; some routers do not lead a machine to its own address, " +
-		"so also run holdmail selftest " + s.Endpoint + " in another network"
+	kind, https, ownTLS := status.KindOf(s.Endpoint), strings.HasPrefix(s.Endpoint, "https:"), len(s.Certificates) > 0
 	switch {
-	case err == nil, answered && answer.Status == http.StatusServiceUnavailable && answer.Message != "": // the relay says why it takes no mail
-		f.ok("the relay answers at that address")
-		return
+	case kind == status.Onion:
+		return "run sudo holdmail tor --test, which checks Tor and the onion service; after a start of Tor, the address may need some minutes"
+	case unknown && kind == status.Domain:
+		return "make a DNS record that leads from the domain to your public address, or correct HOLDMAIL_PUBLIC_URL"
 	case unknown:
-		do = "make a DNS record that leads from the domain to your public address, or correct HOLDMAIL_PUBLIC_URL"
-	case untrusted:
-		do = "get a certificate that browsers accept: HOLDMAIL_ACME_DOMAIN does it"
+		return "correct the name in HOLDMAIL_PUBLIC_URL, or use the IP address of this machine there"
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return "that port speaks plain HTTP: begin HOLDMAIL_PUBLIC_URL with http://, or serve HTTPS there"
+	case answered && ownTLS && !https:
+		return "the relay serves HTTPS: begin HOLDMAIL_PUBLIC_URL with https://"
+	case answered && ownTLS:
+		return "another program answers there: lead that address to " + s.Address + ", or correct HOLDMAIL_PUBLIC_URL"
 	case answered:
-		do = "make the proxy at that address pass requests on to " + s.Address
+		return "make the proxy at that address pass requests on to " + cmp.Or(s.AddressOf(status.UnixSocket), s.Address)
+	case untrusted:
+		return trustAdvice(s, kind)
 	}
-	f.wrong(do, "the relay does not answer at %s: %v", s.Endpoint, err)
+	return connectionAdvice(s, kind, https && !ownTLS)
+}
+
+// trustAdvice says what to do about a certificate that this machine does not accept.
+func trustAdvice(s status.Snapshot, kind status.AddressKind) string {
+	switch {
+	case len(s.Certificates) == 0:
+		return "give the proxy at that address a certificate for it that clients accept"
+	case s.Certificates[0].File == "":
+		return "check that HOLDMAIL_ACME_DOMAIN has the name in HOLDMAIL_PUBLIC_URL, and that HOLDMAIL_ACME_DIRECTORY is no test server"
+	case kind == status.Domain:
+		return "put a valid certificate for that name, with its chain, into " + s.Certificates[0].File + ", or let HOLDMAIL_ACME_DOMAIN get one"
+	}
+	return "check that " + s.Certificates[0].File + " names that address; if the authority is your own, name it in SSL_CERT_FILE here and for all clients"
+}
+
+// connectionAdvice says what to do if no connection can be made. proxied means that a proxy must serve the address.
+func connectionAdvice(s status.Snapshot, kind status.AddressKind, proxied bool) string {
+	onlyHere := status.KindOf("http://"+s.Address) == status.ThisMachine
+	do := "check that HOLDMAIL_PUBLIC_URL leads to the relay, which listens at " + s.Address
+	switch {
+	case proxied || s.AddressOf(status.UnixSocket) != "":
+		do = "start the proxy that serves that address"
+	case onlyHere && kind != status.ThisMachine:
+		do = "the relay listens at " + s.Address + " only: start the proxy in front of it, or set ARCHON_BIND_ADDRESS to 0.0.0.0"
+	}
+	switch kind {
+	case status.ThisMachine:
+		return do
+	case status.LocalNetwork:
+		return do + "; open the port in this machine's firewall"
+	}
+	return do + "; forward the port in your router to this machine, and open it in the firewall; some routers do not lead a machine to its own address, " +
+		"so also run holdmail selftest " + s.Endpoint + " in another network"
 }

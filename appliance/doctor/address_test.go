@@ -29,9 +29,9 @@ func TestAddressFindsOutWhySendersCannotReachTheRelay(t *testing.T) {
 	untrusted := httptest.NewTLSServer(answers(http.StatusOK, `{"ready":true}`))
 	defer untrusted.Close()
 	for _, tt := range []struct{ name, endpoint, want, do string }{
-		{"a closed port", closed.URL, "connection refused", "router"},
+		{"a closed port", closed.URL, "connection refused", "listens at 0.0.0.0:4236"},
 		{"a proxy that leads elsewhere", proxy.URL, "answered 502", "pass requests on to 0.0.0.0:4236"},
-		{"a certificate of its own", untrusted.URL, "certificate", "HOLDMAIL_ACME_DOMAIN"},
+		{"a certificate of its own", untrusted.URL, "certificate", "give the proxy"},
 		{"a domain without an address", "https://relay.invalid", "relay.invalid", "DNS record"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

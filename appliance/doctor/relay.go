@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"net/http"
 	"strings"
 	"time"
@@ -11,8 +10,6 @@ import (
 )
 
 const (
-	// renewalFailed is the time before the end of a certificate at which it should have been renewed.
-	renewalFailed = 7 * 24 * time.Hour
 	// pullStopped is the age of a webhook delivery at which the home computer should have fetched it.
 	pullStopped = 24 * time.Hour
 	// backupsStopped is the age of the last backup at which there should have been another.
@@ -24,7 +21,8 @@ func Relay(s status.Snapshot) []Finding {
 	var f findings
 	f.clock(s)
 	f.space(s.Store)
-	f.address(s)
+	f.access(s)
+	f.addresses(s)
 	f.certificates(s)
 	f.tor(s.Tor)
 	f.gatekeeper(s.Gatekeeper)
@@ -42,8 +40,12 @@ func (f *findings) clock(s status.Snapshot) {
 		f.ok("the clock is synchronised")
 		return
 	}
+	also := ""
+	if s.AddressOf(status.Onion) != "" || s.Tor != nil && s.Tor.Proxy != "" {
+		also = ", and Tor may not start"
+	}
 	f.wrong("run sudo timedatectl set-ntp true, and check that this machine can reach a time server",
-		"the clock is not synchronised, so mail may expire late, and Tor may not start")
+		"the clock is not synchronised, so mail may expire late%s", also)
 }
 
 func (f *findings) space(s status.Store) {
@@ -86,28 +88,25 @@ func (f *findings) space(s status.Store) {
 // percent returns used in percent of max, which must not be 0.
 func percent(used, max int64) int64 { return int64(100 * float64(used) / float64(max)) }
 
-func (f *findings) address(s status.Snapshot) {
-	if s.Endpoint != "" {
-		f.ok("the address for senders is %s", s.Endpoint)
-		return
+func (f *findings) access(s status.Snapshot) {
+	switch a := s.Access; {
+	case a == nil:
+	case a.Nobody() && s.Webhooks == nil: // a relay for webhooks alone needs no owners
+		f.wrong("add an owner with sudo holdmail mailbox allow DID", "the relay is %s", a.Summary())
+	default:
+		f.ok("the relay is %s", a.Summary())
 	}
-	f.wrong("run sudo holdmail tor --write for an address without a domain, or set HOLDMAIL_PUBLIC_URL to the address that others can reach",
-		"the relay does not know its own address, so it cannot tell wallets where mail should be sent")
 }
 
-func (f *findings) certificates(s status.Snapshot) {
-	for _, c := range s.Certificates {
-		domain := cmp.Or(c.Domain, "this relay")
-		const renew = "check that the domain leads to this machine and that port 443 is open; the log of the relay says why the last try failed"
-		switch {
-		case c.Expires == nil:
-			f.wrong(renew, "there is no certificate for %s yet", domain)
-		case !c.Expires.After(s.Time):
-			f.wrong(renew, "the certificate for %s has expired", domain)
-		case c.Expires.Sub(s.Time) < renewalFailed:
-			f.wrong(renew, "the certificate for %s expires on %s, and has not been renewed", domain, c.Expires.Format(time.DateOnly))
-		default:
-			f.ok("the certificate for %s is valid until %s", domain, c.Expires.Format(time.DateOnly))
+func (f *findings) addresses(s status.Snapshot) {
+	if s.Endpoint == "" {
+		f.wrong(s.EndpointAdvice(), "the relay does not know its own address, so it cannot tell wallets where mail should be sent")
+	} else {
+		f.ok("the address for senders is %s (%s)", s.Endpoint, status.KindOf(s.Endpoint))
+	}
+	for _, a := range s.Addresses {
+		if a.URL != s.Endpoint {
+			f.ok("the relay has the address %s (%s)", a.URL, a.Kind)
 		}
 	}
 }

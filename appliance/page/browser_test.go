@@ -31,6 +31,8 @@ func sample() status.Snapshot {
 	}
 	s := status.Snapshot{
 		Time: now, Version: "v1.4.0", UptimeSeconds: 12 * 24 * 3600, Endpoint: "https://mail.ann.example/didcomm", ClockSynced: true,
+		Access:    &status.Access{Owners: 6},
+		Addresses: []status.Address{{Kind: status.Domain, URL: "https://mail.ann.example/didcomm"}, {Kind: status.LocalNetwork, URL: "https://192.168.1.20:4236/didcomm"}},
 		Store: status.Store{
 			Mailboxes: 6, Messages: 214, MaxMessages: 500_000, Bytes: 91 << 20, MaxBytes: 256 << 20, Oldest: ago(5 * 24 * time.Hour),
 			File: "/var/lib/holdmail/holdmail.db", FileBytes: 120 << 20, FreeBytes: 22 << 20, Disk: &status.Disk{FreeBytes: 21 << 30, FloorBytes: 32 << 20},
@@ -81,6 +83,7 @@ func TestTheBrowserShowsTheFigures(t *testing.T) {
 		folder = "../../docs/images"
 	}
 	figures := []string{
+		">closed, 6 owners<", "<dt>local network</dt><dd>https://192.168.1.20:4236/didcomm<",
 		">All is well<", ">214<", "in 6 mailboxes, the oldest for 5 days", "91 MiB of 256 MiB", "https:/<wbr>/<wbr>mail.<wbr>ann.<wbr>example/<wbr>didcomm",
 		"v1.4.0, running for 12 days", "21 GiB free", ">14 hours ago<", "3 deliveries waiting", "valid for 61 days", "Rate limit exceeded", "<b>139</b>deposits",
 	}
@@ -97,8 +100,8 @@ func TestTheBrowserShowsTheFigures(t *testing.T) {
 		status              status.Snapshot
 		want                []string
 	}{
-		{"page.png", "1100,1060", light, sample(), figures},
-		{"page-dark.png", "1100,1060", dark, sample(), figures},
+		{"page.png", "1100,1260", light, sample(), figures},
+		{"page-dark.png", "1100,1260", dark, sample(), figures},
 		{"page-phone.png", "500,1000", light, wrong, problems},
 	} {
 		t.Run(tt.image, func(t *testing.T) {

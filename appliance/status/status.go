@@ -21,8 +21,10 @@ type Snapshot struct {
 	// relay started.
 	Replaced string `json:"replaced,omitempty"`
 
-	Address  string `json:"address"`            // where the relay listens
-	Endpoint string `json:"endpoint,omitempty"` // URL for DID documents
+	Address   string    `json:"address"`            // where the relay listens
+	Endpoint  string    `json:"endpoint,omitempty"` // URL for DID documents
+	Addresses []Address `json:"addresses"`          // every way to the relay, the endpoint first
+	Access    *Access   `json:"access,omitempty"`   // nil if the relay is too old to report it
 
 	Store       Store        `json:"store"`
 	Webhooks    *Webhooks    `json:"webhooks,omitempty"`
@@ -211,12 +213,6 @@ type Tor struct {
 	Proxy  string `json:"proxy,omitempty"`  // SOCKS5 port of Tor
 	// ProxyProblem says why the relay cannot connect to the proxy. It is empty if the relay can.
 	ProxyProblem string `json:"proxyProblem,omitempty"`
-}
-
-// Certificate is the relay's certificate for a domain.
-type Certificate struct {
-	Domain  string     `json:"domain"`
-	Expires *time.Time `json:"expires,omitempty"` // nil if there is no certificate yet
 }
 
 // Refusal is a reason for which the relay has refused requests, or failed to answer them.

@@ -14,6 +14,8 @@ func TestStatusText(t *testing.T) {
 	full := status.Snapshot{
 		Time: now, Version: "v1.4.0", UptimeSeconds: 3*24*3600 + 5, Replaced: "/usr/local/bin/holdmail",
 		Address: "0.0.0.0:4236", Endpoint: "https://relay.example/didcomm",
+		Addresses: []status.Address{{Kind: status.Domain, URL: "https://relay.example/didcomm"}, {Kind: status.Onion, URL: "http://abc.onion/didcomm"}},
+		Access:    &status.Access{Owners: 3},
 		Store: status.Store{
 			Mailboxes: 3, Messages: 12, MaxMessages: 500_000, Bytes: 348_160, MaxBytes: 256 << 20, Oldest: ago(50 * time.Hour),
 			File: "/var/lib/holdmail/holdmail.db", FileBytes: 34 << 20, FreeBytes: 12 << 20,
@@ -36,6 +38,8 @@ func TestStatusText(t *testing.T) {
 installed    v1.5.0 in /usr/local/bin/holdmail: restart the relay to run it
 address      0.0.0.0:4236
 endpoint     https://relay.example/didcomm
+also at      http://abc.onion/didcomm (onion)
+access       closed: it keeps mail for 3 owners
 PROBLEM      the disk is full
 mailboxes    3
 messages     12 of 500000

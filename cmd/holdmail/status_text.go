@@ -28,7 +28,15 @@ func statusText(s status.Snapshot, installed string) string {
 		t.row("installed", "%s in %s: restart the relay to run it", cmp.Or(installed, "another version"), s.Replaced)
 	}
 	t.row("address", "%s", s.Address)
-	t.row("endpoint", "%s", cmp.Or(s.Endpoint, "none: set HOLDMAIL_PUBLIC_URL, or run holdmail tor --write"))
+	t.row("endpoint", "%s", cmp.Or(s.Endpoint, "none: "+s.EndpointAdvice()))
+	for _, a := range s.Addresses {
+		if a.URL != s.Endpoint {
+			t.row("also at", "%s (%s)", a.URL, a.Kind)
+		}
+	}
+	if s.Access != nil {
+		t.row("access", "%s", s.Access.Summary())
+	}
 	t.store(s.Store, s.Time)
 	if s.Webhooks == nil {
 		t.row("webhooks", "off")
@@ -56,7 +64,7 @@ func statusText(s status.Snapshot, installed string) string {
 	t.gatekeeper(s.Gatekeeper, s.Time)
 	t.tor(s.Tor)
 	for _, c := range s.Certificates {
-		t.row("certificate", "%s, %s", cmp.Or(c.Domain, "without a domain"), timeLeft(c.Expires, s.Time))
+		t.certificate(c, s.Time)
 	}
 	t.targets(s.Targets, s.Time)
 	t.deadLetters(s.DeadLetters, s.Time)
@@ -138,6 +146,21 @@ func (t *table) tor(s *status.Tor) {
 	}
 	if s.Proxy != "" {
 		t.row("tor proxy", "%s, %s", s.Proxy, cmp.Or(s.ProxyProblem, "reachable"))
+	}
+}
+
+func (t *table) certificate(c status.Certificate, now time.Time) {
+	left := timeLeft(c.Expires, now)
+	if c.Overdue(now) && c.Expires.After(now) {
+		left += ", renewal is overdue"
+	}
+	t.row("certificate", "%s, %s", cmp.Or(c.Domain, "without a domain"), left)
+	switch {
+	case c.LastFailure != nil && c.NextTry != nil:
+		t.row("", "the last order failed %v ago: %s", cli.Age(now.Sub(*c.LastFailure)), c.Failure)
+		t.row("", "next try in %v, at %s", cli.Age(c.NextTry.Sub(now)), c.NextTry.Local().Format("2006-01-02 15:04"))
+	case c.Failure != "":
+		t.row("", "the new files cannot be used: %s", c.Failure)
 	}
 }
 

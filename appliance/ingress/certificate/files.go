@@ -59,6 +59,13 @@ func (f *Files) Certificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return f.pair, nil
 }
 
+// Problem says why the files could not be used at the last check. It is "" if they could.
+func (f *Files) Problem() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.problem
+}
+
 // warn logs why the new files cannot be used, unless it has just logged the same cause.
 func (f *Files) warn(cause string) {
 	if cause != f.problem {

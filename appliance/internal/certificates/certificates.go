@@ -15,7 +15,6 @@ import (
 	"net/url"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -24,15 +23,16 @@ import (
 	"github.com/holdmail/holdmail/appliance/ingress/certificate"
 	"github.com/holdmail/holdmail/appliance/ingress/connlimit"
 	"github.com/holdmail/holdmail/appliance/request"
-	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // Set answers TLS handshakes, and renews certificates by ACME. Nil is plain HTTP.
 type Set struct {
-	tls    *tls.Config
-	keeper *certificate.ACME // nil for certificates in files
-	http01 net.Listener      // for HTTP-01 challenges; nil if that port is off
-	log    *slog.Logger
+	settings config.HTTPS
+	tls      *tls.Config
+	files    *certificate.Files // nil for ACME
+	keeper   *certificate.ACME  // nil for certificates in files
+	http01   net.Listener       // for HTTP-01 challenges; nil if that port is off
+	log      *slog.Logger
 }
 
 // Open returns nil if c names no certificate.
@@ -43,7 +43,7 @@ func Open(c config.Config, log *slog.Logger) (*Set, error) {
 		if err != nil {
 			return nil, fmt.Errorf("reading the certificate: %w", err)
 		}
-		return &Set{tls: serverTLS(files.Certificate), log: log}, nil
+		return &Set{settings: c.HTTPS, tls: serverTLS(files.Certificate), files: files, log: log}, nil
 	case len(c.HTTPS.Domains) > 0:
 		return openACME(c, log)
 	}
@@ -68,7 +68,7 @@ func openACME(c config.Config, log *slog.Logger) (*Set, error) {
 		HTTP:      c.HTTPS.ChallengePort != 0,
 		Log:       log,
 	})
-	all := &Set{tls: serverTLS(keeper.Certificate, keeper.Protocols()...), keeper: keeper, log: log}
+	all := &Set{settings: c.HTTPS, tls: serverTLS(keeper.Certificate, keeper.Protocols()...), keeper: keeper, log: log}
 	if c.HTTPS.ChallengePort == 0 {
 		return all, nil
 	}
@@ -140,27 +140,4 @@ func (c *Set) Close() error {
 		return err
 	}
 	return nil
-}
-
-// Status returns the certificates for the domains, or the certificate from files if there are none.
-func (c *Set) Status(domains []string) (all []status.Certificate) {
-	if c == nil {
-		return nil
-	}
-	if len(domains) == 0 {
-		if pair, err := c.tls.GetCertificate(&tls.ClientHelloInfo{}); err == nil {
-			all = append(all, status.Certificate{Domain: strings.Join(pair.Leaf.DNSNames, ","), Expires: new(pair.Leaf.NotAfter)})
-		}
-		return all
-	}
-	for _, domain := range domains {
-		s := status.Certificate{Domain: domain}
-		pair, err := c.tls.GetCertificate(&tls.ClientHelloInfo{ServerName: domain})
-		// Until a domain has a certificate, the relay answers with that of another domain, or with none.
-		if err == nil && pair.Leaf.VerifyHostname(domain) == nil {
-			s.Expires = new(pair.Leaf.NotAfter)
-		}
-		all = append(all, s)
-	}
-	return all
 }

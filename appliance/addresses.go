@@ -1,0 +1,60 @@
+package appliance
+
+import (
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// addresses returns every way to a relay, the endpoint first. names are those of its certificates, listener is where
+// it listens, and own are the addresses of this machine.
+func addresses(c config.Config, names []string, listener netip.AddrPort, own []netip.Addr) (all []status.Address) {
+	add := func(address string) {
+		if a := (status.Address{Kind: status.KindOf(address), URL: address}); address != "" && !slices.Contains(all, a) {
+			all = append(all, a)
+		}
+	}
+	add(c.Endpoint())
+	port := strconv.Itoa(int(listener.Port()))
+	for _, name := range names {
+		if !strings.Contains(name, "*") {
+			add("https://" + strings.TrimSuffix(net.JoinHostPort(name, outerPort(c, names, port)), ":443") + c.BasePath)
+		}
+	}
+	add(config.Config{OnionName: c.OnionName, BasePath: c.BasePath}.Endpoint())
+	scheme := "http://"
+	if c.HTTPS.On() {
+		scheme = "https://"
+	}
+	if ip := listener.Addr().Unmap(); !ip.IsUnspecified() {
+		own = []netip.Addr{ip.WithZone("")}
+	} else if len(own) == 0 {
+		own = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}
+	}
+	for _, ip := range own {
+		add(scheme + net.JoinHostPort(ip.String(), port) + c.BasePath)
+	}
+	if c.UnixSocket != "" {
+		all = append(all, status.Address{Kind: status.UnixSocket, URL: c.UnixSocket})
+	}
+	return all
+}
+
+// outerPort returns the port at which clients reach the names of the certificates. A router may forward it to another.
+func outerPort(c config.Config, names []string, own string) string {
+	u, err := url.Parse(c.PublicURL)
+	named := err == nil && u.Scheme == "https" && slices.Contains(names, u.Hostname())
+	switch {
+	case named && u.Port() != "":
+		return u.Port()
+	case named, len(c.HTTPS.Domains) > 0:
+		return "443"
+	}
+	return own
+}

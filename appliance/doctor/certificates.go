@@ -1,0 +1,64 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// minute is the format of a time of day.
+const minute = "2006-01-02 15:04 MST"
+
+func (f *findings) certificates(s status.Snapshot) {
+	for _, c := range s.Certificates {
+		domain, do, why := cmp.Or(c.Domain, "this relay"), renewalAdvice(c), lastFailure(c)
+		switch {
+		case c.Expires == nil:
+			f.wrong(do, "there is no certificate for %s yet%s", domain, why)
+		case !c.Expires.After(s.Time):
+			f.wrong(do, "the certificate for %s has expired%s", domain, why)
+		case c.Starts != nil && c.Starts.Sub(s.Time) > time.Hour:
+			f.wrong("set the clock of this machine, or of the one that made the certificate",
+				"the certificate for %s is not valid before %s", domain, c.Starts.Format(minute))
+		case c.Overdue(s.Time):
+			f.wrong(do, "the certificate for %s expires on %s, and has not been renewed%s", domain, c.Expires.Format(time.DateOnly), why)
+		case c.Failure != "":
+			f.wrong(do, "the certificate for %s is valid until %s, but its renewal fails%s", domain, c.Expires.Format(time.DateOnly), why)
+		default:
+			f.ok("the certificate for %s is valid until %s", domain, c.Expires.Format(time.DateOnly))
+		}
+	}
+}
+
+// lastFailure returns the end of a sentence about a certificate, or "" if nothing has failed.
+func lastFailure(c status.Certificate) string {
+	switch {
+	case c.Failure == "":
+		return ""
+	case c.LastFailure == nil || c.NextTry == nil:
+		return ": " + c.Failure
+	}
+	return fmt.Sprintf("; the next try is at %s, and the last one failed at %s: %s",
+		c.NextTry.Local().Format(minute), c.LastFailure.Local().Format(minute), c.Failure)
+}
+
+func renewalAdvice(c status.Certificate) string {
+	const retry = "; then sudo holdmail status --renew tries again at once"
+	reach := "check that the domain leads to this machine and that port 443 is forwarded to the relay"
+	if status.KindOf("https://"+c.Domain) != status.Domain {
+		reach = "check that the ACME server can reach this machine by that name at port 443; a public one needs a public domain in HOLDMAIL_ACME_DOMAIN"
+	}
+	switch {
+	case c.File != "":
+		return "renew " + c.File + " and its key with the program that made them; the relay reads the new files by itself"
+	case c.Limited:
+		return "wait for the next try, as the ACME server demands; meanwhile " + reach
+	case c.Unreached:
+		return "check this machine's connection and clock, HOLDMAIL_ACME_DIRECTORY and HOLDMAIL_ACME_CA" + retry
+	case c.Failure != "":
+		return "do what the ACME server's message says, and " + reach + retry
+	}
+	return "give the order a minute, and " + reach
+}

@@ -1,0 +1,57 @@
+package certificates
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// Names returns the domains and IP addresses that the certificates are for, or will be.
+func (c *Set) Names() []string {
+	switch {
+	case c == nil:
+		return nil
+	case c.files == nil:
+		return c.settings.Domains
+	}
+	var names []string
+	leaf := c.fromFiles()
+	for _, name := range leaf.DNSNames {
+		names = append(names, strings.ToLower(name))
+	}
+	for _, ip := range leaf.IPAddresses {
+		names = append(names, ip.String())
+	}
+	return names
+}
+
+func (c *Set) fromFiles() *x509.Certificate {
+	pair, _ := c.files.Certificate(nil) // never fails
+	return pair.Leaf
+}
+
+// Status returns the certificate from files, or one for each domain.
+func (c *Set) Status() (all []status.Certificate) {
+	if c == nil {
+		return nil
+	}
+	if c.files != nil {
+		leaf := c.fromFiles()
+		return []status.Certificate{{
+			Domain: strings.Join(c.Names(), ","), File: c.settings.CertFile,
+			Starts: new(leaf.NotBefore), Expires: new(leaf.NotAfter), Failure: c.files.Problem(),
+		}}
+	}
+	for _, domain := range c.settings.Domains {
+		s := status.Certificate{Domain: domain}
+		pair, err := c.keeper.Certificate(&tls.ClientHelloInfo{ServerName: domain})
+		// Until a domain has a certificate, the relay answers with that of another domain, or with none.
+		if err == nil && pair.Leaf.VerifyHostname(domain) == nil {
+			s.Starts, s.Expires = new(pair.Leaf.NotBefore), new(pair.Leaf.NotAfter)
+		}
+		all = append(all, s)
+	}
+	return all
+}
