@@ -170,22 +170,23 @@ install_help() {
 	change cp -r "$files/share/." "$share/"
 }
 
-# check_settings asks the new version for the health of the relay, because it then reads the
-# relay's settings. If one is wrong, the exit code is 78.
+# check_settings lets the new version read the relay's settings. If one is wrong, the exit code is 78.
 check_settings() {
 	status=0
-	with_settings "$bin/holdmail.new" health 2>"$work/wrong" || status=$?
-	if [ $status -eq 78 ]; then
-		cat "$work/wrong" >&2
-		die "the new version cannot use this relay's settings, so the old version stays"
-	fi
+	with_settings "$bin/holdmail.new" config check >/dev/null || status=$?
+	[ $status -ne 78 ] || die "the new version cannot use this relay's settings, so the old version stays"
 }
 
 # try_on_database stops the relay, tests the new version on a copy of the database, and makes
 # a backup. If one of them fails, the old version starts again. The script never restores the
 # backup, because the relay may have taken mail since.
 try_on_database() {
-	data=$(data_folder)
+	if [ $dry = yes ]; then
+		data=$(data_folder)
+	else
+		data=$(setting "$bin/holdmail.new" HOLDMAIL_DATA) ||
+			die "the new version does not say where this relay's mail is, so the old version stays"
+	fi
 	[ -f "$data/holdmail.db" ] || return 0
 	say "testing the new version on a copy of the mail; the relay is stopped meanwhile"
 	[ $dry = yes ] || stopped=yes
@@ -210,17 +211,32 @@ in_data_folder() (
 	"$@"
 )
 
-# setting prints the value of a variable in the settings file, or a default.
-setting() { # setting NAME DEFAULT
-	value=$(sed -n "s/^$1=//p" "$settings/holdmail.env" 2>/dev/null | tail -n 1 | tr -d "\"'")
-	say "${value:-$2}"
+# setting asks a program for the value that a setting of the service has.
+setting() { # setting PROGRAM NAME
+	with_settings "$1" config get "$2"
 }
 
-data_folder() {
+# with_settings runs a command of holdmail for the relay that this script installs.
+with_settings() {
+	env HOLDMAIL_ENV_FILE="$settings/holdmail.env" "$@"
+}
+
+default_folder() {
 	if [ "$(id -u)" -eq 0 ]; then
-		setting HOLDMAIL_DATA /var/lib/private/holdmail
+		say /var/lib/holdmail
 	else
-		setting HOLDMAIL_DATA "${XDG_STATE_HOME:-$HOME/.local/state}/holdmail"
+		say "${XDG_STATE_HOME:-$HOME/.local/state}/holdmail"
+	fi
+}
+
+# data_folder asks the installed program, which may be gone or too old to answer.
+data_folder() {
+	if setting "$bin/holdmail" HOLDMAIL_DATA 2>/dev/null; then
+		return
+	elif grep -qs '^[^#]*HOLDMAIL_DATA' "$settings/holdmail.env"; then
+		say "the folder of HOLDMAIL_DATA"
+	else
+		default_folder
 	fi
 }
 
@@ -269,11 +285,13 @@ install_service() {
 	change manager restart holdmail ||
 		die "the relay does not start: $(start_failure); see $log"
 	change with_settings "$bin/holdmail" selftest || die "the relay runs, but its selftest fails; see $log"
+	[ $dry = no ] || return 0
 	address=$(hostname -I 2>/dev/null | cut -d ' ' -f 1) || address=
-	address=http://${address:-127.0.0.1}:$(setting ARCHON_DIDCOMM_PORT 4236)
+	address=http://${address:-127.0.0.1}:$(setting "$bin/holdmail" ARCHON_DIDCOMM_PORT)
+	public=$(setting "$bin/holdmail" HOLDMAIL_PUBLIC_URL)
 	say
-	say "address:   $(setting HOLDMAIL_PUBLIC_URL "$address")"
-	say "settings:  $settings/holdmail.env"
+	say "address:   ${public:-$address}"
+	say "settings:  $settings/holdmail.env; holdmail config shows and changes them"
 	say "log:       $log"
 	say
 	if [ "$(id -u)" -eq 0 ]; then
@@ -284,17 +302,6 @@ install_service() {
 	fi
 	say "make an identity that can receive mail:    $bin/holdmail identity new"
 }
-
-# with_settings runs a command with the variables in the settings file.
-with_settings() (
-	while IFS= read -r line; do
-		case ${line%%=*} in
-		'' | *[!A-Z0-9_]*) ;; # a comment
-		*) export "${line%%=*}=$(say "${line#*=}" | tr -d "\"'")" ;;
-		esac
-	done <"$settings/holdmail.env"
-	"$@"
-)
 
 # The user service needs settings, so this function does not start it.
 install_pull() {
@@ -399,7 +406,7 @@ remove_onion_service() {
 
 # purge removes the data folder only if it is the default one. Another may have other files.
 purge() {
-	if [ -z "$(setting HOLDMAIL_DATA '')" ]; then
+	if [ "$data" = "$(default_folder)" ]; then
 		change rm -rf "$data"
 	else
 		say "kept: $data, because it may contain other files; remove the mail there yourself"

@@ -24,11 +24,16 @@ func (a *Appliance) openControl() *control.Server {
 	if a.openPayload != nil {
 		dids, personas = a.openPayload.directory, a.openPayload.directory
 	}
+	settings := control.Settings{File: c.File}
+	for _, s := range c.Settings {
+		settings.Values = append(settings.Values, control.Setting(s))
+	}
 	server, err := control.Open(control.Options{
 		Socket:    c.ControlSocket,
 		Group:     c.ControlGroup,
 		Status:    a.figures,
 		Link:      a.pageLink,
+		Settings:  settings,
 		Backups:   a.stores.Backups(c),
 		Directory: dids,
 		Personas:  personas,

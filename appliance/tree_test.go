@@ -48,6 +48,7 @@ func layers() [][]string {
 		{"appliance/openpayload/relay", "appliance/internal/engine", "appliance/internal/certificates"},
 		{"appliance/api/payloads"},
 		{"appliance"},
+		{"cmd/holdmail/internal/installed"},
 		{"cmd/holdmail/internal/cli"},
 		{"cmd/holdmail/internal/homecmd", "cmd/holdmail/internal/walletcmd"},
 		{"cmd/holdmail", "cmd/holdmail/e2e"},

@@ -35,6 +35,9 @@ const DatabaseName = "holdmail.db"
 // together.
 type Config struct {
 	Version string // of the program; not a setting
+	// Settings and File say how the values were given, for the operator. Load leaves them empty.
+	Settings []Setting
+	File     string // path of the settings file
 
 	Port        uint16 // 0 takes any free port; Load does not allow it
 	BindAddress string // an IP address or a host name, without a port

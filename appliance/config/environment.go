@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -76,26 +75,20 @@ func credential(env map[string]string) ([]seal.Setup, error) {
 	if folder == "" {
 		return nil, nil
 	}
-	text, err := readStart(filepath.Join(folder, credentialName))
+	text, err := readSaved(filepath.Join(folder, credentialName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading the credential %s: %w", credentialName, err)
 	}
-	setups, err := parseSetups(string(text))
+	codes, err := durable.DecodeText(text)
+	if err != nil {
+		return nil, fmt.Errorf("the credential %s: %w", credentialName, err)
+	}
+	setups, err := parseSetups(codes)
 	if err != nil {
 		return nil, fmt.Errorf("the credential %s: want %s; %w", credentialName, setupCodes(new([]seal.Setup)).want, err)
 	}
 	return setups, nil
-}
-
-// readStart reads up to 64 KiB of a file. The longest setup codes have less than 2,000 bytes.
-func readStart(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	return io.ReadAll(io.LimitReader(file, 64<<10))
 }

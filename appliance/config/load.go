@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -19,35 +20,56 @@ var ErrInvalid = errors.New("wrong settings")
 // is changed, with a warning. The error is ErrInvalid, and names every invalid value and every
 // conflict between given settings.
 func Load(flags Flags, environ []string) (c Config, warnings []string, err error) {
-	env := parseEnviron(environ)
-	given, invalid, errs := c.parse(flags, env)
+	return loadFrom(flags, parseEnviron(environ), nil)
+}
+
+// loadFrom is like Load. Parameter places names the line of each variable that comes from a file.
+func loadFrom(flags Flags, env, places map[string]string) (c Config, warnings []string, err error) {
+	given, invalid, warnings, errs := c.parse(flags, env, places)
 	if len(c.Webhook.Setups) == 0 && !invalid["CONCH_RELAY_SETUP"] {
 		if c.Webhook.Setups, err = credential(env); err != nil {
 			errs = append(errs, err)
 		}
 	}
 	c.setDefaults(env)
-	warnings = c.fitDefaults(given, math.MaxInt)
-	errs = append(errs, conflicts(c, given, invalid, math.MaxInt)...)
+	warnings = append(warnings, c.fitDefaults(given, math.MaxInt)...)
+	for _, conflict := range conflicts(c, given, invalid, math.MaxInt) {
+		errs = append(errs, inPlaces(conflict, places))
+	}
 	if len(errs) > 0 {
 		return Config{}, nil, fmt.Errorf("%w:\n%w", ErrInvalid, errors.Join(errs...))
 	}
-	return c, append(warnings, c.warnings(env)...), nil
+	return c, slices.Concat(warnings, unknown(env, places), c.warnings()), nil
+}
+
+var variableName = regexp.MustCompile(`\b(?:ARCHON|CONCH|HOLDMAIL)_[A-Z0-9_]+`)
+
+// inPlaces puts the line of the first setting that an error names before it, if that comes from a file.
+func inPlaces(err error, places map[string]string) error {
+	for _, name := range variableName.FindAllString(err.Error(), -1) {
+		if place := places[name]; place != "" {
+			return fmt.Errorf("%s: %w", place, err)
+		}
+	}
+	return err
 }
 
 // ControlSocket returns Config.ControlSocket for an environment in which other settings may be wrong.
 func ControlSocket(environ []string) string {
-	var c Config
-	env := parseEnviron(environ)
-	c.parse(Flags{}, env)
+	return tolerant(Flags{}, parseEnviron(environ), nil).ControlSocket
+}
+
+// tolerant returns the values of the valid settings.
+func tolerant(flags Flags, env, places map[string]string) (c Config) {
+	c.parse(flags, env, places)
 	c.setDefaults(env)
-	return c.ControlSocket
+	return c
 }
 
 // parse sets the fields of c from the flags, the environment and the defaults in the table.
 // It returns the variables of the settings that the owner has given, and of those with an
 // invalid value, with an error for each.
-func (c *Config) parse(flags Flags, env map[string]string) (given, invalid map[string]bool, errs []error) {
+func (c *Config) parse(flags Flags, env, places map[string]string) (given, invalid map[string]bool, warnings []string, errs []error) {
 	given, invalid = map[string]bool{}, map[string]bool{}
 	for i, s := range settings(c) {
 		text, isFlag := flags.value(i)
@@ -55,6 +77,13 @@ func (c *Config) parse(flags Flags, env map[string]string) (given, invalid map[s
 			text = cmp.Or(env[s.env], s.defaultValue)
 		}
 		given[s.env] = isFlag || env[s.env] != ""
+		inFile := !isFlag && places[s.env] != ""
+		if given[s.env] && !inFile && IsPath(s.env) {
+			var warning string
+			if text, warning = environmentPath(s.String(), text, env["HOME"]); warning != "" {
+				warnings = append(warnings, warning)
+			}
+		}
 		if (isFlag || text != "") && !s.set(text) {
 			invalid[s.env] = true
 			err := fmt.Errorf("%s is %q: want %s", s, withoutPassword(text), s.want)
@@ -62,10 +91,13 @@ func (c *Config) parse(flags Flags, env map[string]string) (given, invalid map[s
 				_, cause := parseSetups(text)
 				err = fmt.Errorf("%w; %w", err, cause)
 			}
+			if inFile {
+				err = inPlaces(err, places)
+			}
 			errs = append(errs, err)
 		}
 	}
-	return given, invalid, errs
+	return given, invalid, warnings, errs
 }
 
 // withoutPassword removes the user and the password of a URL, also of a malformed one, for the log.
@@ -99,8 +131,8 @@ func (c *Config) setDefaults(env map[string]string) {
 }
 
 // warnings returns warnings about settings that are probably a mistake.
-func (c *Config) warnings(env map[string]string) []string {
-	all := append(unknown(env), addressSpaceWarnings(*c, math.MaxInt)...)
+func (c *Config) warnings() []string {
+	all := addressSpaceWarnings(*c, math.MaxInt)
 	if c.Onion.Listen != "" && !filepath.IsAbs(c.Onion.Listen) {
 		all = append(all, named("HOLDMAIL_ONION_LISTEN")+" is a port, so every user of this machine can pretend to be Tor; the permissions of a Unix socket prevent that")
 	}
@@ -113,17 +145,11 @@ func (c *Config) warnings(env map[string]string) []string {
 	return all
 }
 
-// unknown returns a warning for each variable that begins with HOLDMAIL_ and is not a setting,
-// because it may be a typing error. Variables that begin with ARCHON_ may belong to other
-// programs, and those that begin with HOLDMAIL_PULL_ belong to holdmail pull.
-func unknown(env map[string]string) (warnings []string) {
-	known := map[string]bool{}
-	for _, s := range settings(new(Config)) {
-		known[s.env] = true
-	}
+// unknown returns a warning for each variable of the environment that is probably a misspelt setting.
+func unknown(env, places map[string]string) (warnings []string) {
 	for name := range env {
-		if strings.HasPrefix(name, "HOLDMAIL_") && !strings.HasPrefix(name, "HOLDMAIL_PULL_") && !known[name] {
-			warnings = append(warnings, name+" is not a setting of this version")
+		if warning := misspelt(name, false); warning != "" && places[name] == "" {
+			warnings = append(warnings, warning)
 		}
 	}
 	slices.Sort(warnings)

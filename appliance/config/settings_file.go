@@ -1,42 +1,162 @@
 package config
 
-import "strings"
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"regexp"
+	"strings"
+	"unicode/utf8"
 
-// SetVariable sets a variable in the text of a settings file, which has lines of the form
-// NAME=value, as systemd reads them. It replaces the last line with that name, because the last one
-// counts, or adds a line. All other lines stay as they are.
-func SetVariable(text, name, value string) string {
-	lines, last := strings.SplitAfter(text, "\n"), -1
-	for i, line := range lines {
-		if key, _, ok := strings.Cut(line, "="); ok && strings.TrimSpace(key) == name {
-			last = i
-		}
-	}
-	assignment := name + "=" + value + "\n"
-	if last >= 0 {
-		lines[last] = assignment
-		return strings.Join(lines, "")
-	}
-	if text != "" && !strings.HasSuffix(text, "\n") {
-		text += "\n"
-	}
-	return text + assignment
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+// File is a file with lines of the form NAME=value, such as holdmail.env. Its syntax is that of systemd's
+// EnvironmentFile. It may also have export before a name and a comment after a value, in any encoding that
+// durable.DecodeText knows.
+type File struct {
+	Name     string    // its path
+	Entries  []Entry   // the last one with a name counts
+	Problems []Problem // of lines that probably do not do what is meant
+
+	literal []Entry // as systemd reads them
+	home    string  // what ~ means; "" if it means nothing
 }
 
-// Variables returns the assignments in the text of a settings file, in the form of os.Environ.
-// It removes quotes around a value.
+// Entry is an assignment in a File.
+type Entry struct {
+	Name, Value string
+	Line        int
+}
+
+// Problem is a line that has no effect, or another effect than it seems to have.
+type Problem struct {
+	Line  int
+	Text  string // of the line, which may contain a secret
+	Cause string
+}
+
+const (
+	maxFileBytes  = 1 << 20
+	maxEntryBytes = 64 << 10 // Linux passes a program at most twice as much in one variable
+)
+
+// ReadFile reads a file. A missing file is empty. The error is ErrInvalid if the file is not text.
+func ReadFile(path string) (File, error) {
+	saved, err := readSaved(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return File{Name: path}, err
+	}
+	return ParseFile(path, saved)
+}
+
+// readSaved reads a little more than ParseFile accepts.
+func readSaved(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, maxFileBytes+1))
+}
+
+// ParseFile is like ReadFile for a file with the given contents.
+func ParseFile(path string, saved []byte) (File, error) {
+	f := File{Name: path, home: homeOf(path), literal: literalEntries(string(saved))}
+	if len(saved) > maxFileBytes {
+		return f, fmt.Errorf("%w: %s is too long: want at most %d bytes", ErrInvalid, path, maxFileBytes)
+	}
+	text, err := durable.DecodeText(saved)
+	if err != nil {
+		return f, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
+	}
+	for _, s := range scan(text, false) {
+		if len(s.value) > maxEntryBytes {
+			return f, fmt.Errorf("%w: %s is too long: want at most %d bytes", ErrInvalid, f.Place(s.line), maxEntryBytes)
+		}
+		if cause := s.problem(text[s.start:s.end]); cause != "" {
+			f.Problems = append(f.Problems, Problem{s.line, text[s.start:s.end], cause})
+		}
+		if s.isEntry() {
+			f.Entries = append(f.Entries, s.entry())
+		}
+	}
+	return f, nil
+}
+
+// Place names a line of the file for a message.
+func (f File) Place(line int) string { return fmt.Sprintf("%s, line %d", f.Name, line) }
+
+// Lookup returns the entry that counts for a name.
+func (f File) Lookup(name string) (Entry, bool) { return lastEntry(f.Entries, name) }
+
+func lastEntry(all []Entry, name string) (last Entry, found bool) {
+	for _, e := range all {
+		if e.Name == name {
+			last, found = e, true
+		}
+	}
+	return last, found
+}
+
+// Variables returns the assignments in the text of a File, in the form of os.Environ.
 func Variables(text string) (environ []string) {
-	for line := range strings.Lines(text) {
-		line = strings.TrimSpace(line)
-		key, value, ok := strings.Cut(line, "=")
-		if !ok || strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
-			continue
-		}
-		value = strings.TrimSpace(value)
-		if n := len(value); n >= 2 && value[0] == value[n-1] && (value[0] == '"' || value[0] == '\'') {
-			value = value[1 : n-1]
-		}
-		environ = append(environ, strings.TrimSpace(key)+"="+value)
+	f, _ := ParseFile("", []byte(text)) // ReadFile reports what is not text
+	for _, e := range f.Entries {
+		environ = append(environ, e.Name+"="+e.Value)
 	}
 	return environ
+}
+
+// literalEntries returns what systemd passes to a service. It ignores a whole file for one byte that is not text.
+func literalEntries(saved string) (all []Entry) {
+	if strings.ContainsRune(saved, 0) {
+		return nil
+	}
+	for _, s := range scan(saved, true) {
+		if s.assigns && !utf8.ValidString(s.name+"="+s.value) {
+			return nil
+		}
+		if s.isEntry() {
+			all = append(all, Entry{s.name, s.value, s.line})
+		}
+	}
+	return all
+}
+
+var (
+	namePattern = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	// assignmentPattern matches the start of one of our assignments.
+	assignmentPattern = regexp.MustCompile(`((?:HOLDMAIL|ARCHON|CONCH)_[A-Z0-9_]+) *=`)
+	// gluedPattern matches a line without a line end, to which another was appended.
+	gluedPattern = regexp.MustCompile(`=\S*` + assignmentPattern.String())
+	// typographicPattern matches a value in the quotes of a word processor.
+	typographicPattern = regexp.MustCompile(`^[“”„‘’‚](.*)[“”‘’]$`)
+)
+
+func (s statement) isEntry() bool { return s.assigns && namePattern.MatchString(s.name) }
+
+func (s statement) entry() Entry {
+	return Entry{s.name, typographicPattern.ReplaceAllString(s.value, "$1"), s.line}
+}
+
+// problem returns what is wrong with a statement that has the given text, or "". It quotes no value.
+func (s statement) problem(text string) string {
+	switch inside := assignmentPattern.FindStringSubmatch(s.value); {
+	case s.name == "" && !s.assigns:
+		if glued := gluedPattern.FindStringSubmatch(text); glued != nil {
+			return glued[1] + " has no effect, because it is in a comment: put it on a line of its own"
+		}
+	case !s.isEntry():
+		return "the line has no effect: want NAME=value, or # before a comment"
+	case s.unclosed:
+		return "the value of " + s.name + " has a quote that does not end"
+	case inside != nil:
+		return inside[1] + " has no effect, because it is a part of the value of " + s.name + ": put it on a line of its own, and check the quotes"
+	case !utf8.ValidString(s.value):
+		return "the value of " + s.name + " is not UTF-8: save the file as UTF-8"
+	}
+	return ""
 }

@@ -23,6 +23,12 @@ func Status(ctx context.Context, socket string) (s status.Snapshot, err error) {
 	return s, err
 }
 
+// InForce asks the relay at a socket for its settings. Its errors are those of Status.
+func InForce(ctx context.Context, socket string) (s Settings, err error) {
+	err = call(ctx, socket, http.MethodGet, settingsPath, &s)
+	return s, err
+}
+
 // NewLink asks the relay at a socket for a link to its status page. Its errors are those of Status, and
 // the reason if the relay cannot open the page.
 func NewLink(ctx context.Context, socket string) (l Link, err error) {

@@ -8,6 +8,7 @@ package control
 
 const (
 	statusPath   = "/status"   // returns a status.Snapshot
+	settingsPath = "/settings" // returns the Settings
 	linkPath     = "/link"     // makes a Link
 	checkPath    = "/check"    // reads all mail, and returns a status.Check
 	backupPath   = "/backup"   // returns a copy of the mail; with POST, records that a backup is complete
@@ -20,4 +21,17 @@ const (
 type Link struct {
 	URL    string `json:"url"`    // works once
 	Listen string `json:"listen"` // address and port of the page, or the path of its Unix socket
+}
+
+// Settings are those with which a relay has started.
+type Settings struct {
+	File   string    `json:"file,omitempty"` // path of the settings file that it has read itself
+	Values []Setting `json:"values"`
+}
+
+// Setting is a value without secrets, and where it comes from.
+type Setting struct {
+	Name  string `json:"name"`
+	Value string `json:"value"`
+	From  string `json:"from"`
 }

@@ -20,6 +20,7 @@ type Options struct {
 	Group     string // whose members may open the socket, by name or number; "" for none
 	Status    func(context.Context) status.Snapshot
 	Link      func() (Link, error) // the error is for the operator
+	Settings  Settings
 	Backups   Backups
 	Directory Directory // nil if OpenPayload is off
 	Personas  Personas  // nil if OpenPayload is off
@@ -54,6 +55,7 @@ func (s *Server) Serve(ctx context.Context) {
 	}
 	calls := http.NewServeMux()
 	calls.HandleFunc("GET "+statusPath, s.answerStatus)
+	calls.HandleFunc("GET "+settingsPath, s.answerSettings)
 	calls.HandleFunc("POST "+linkPath, s.answerLink)
 	calls.HandleFunc("GET "+checkPath, forOwner(s.answerCheck))
 	calls.HandleFunc("GET "+backupPath, forOwner(s.answerBackup))
@@ -81,6 +83,11 @@ func (s *Server) Close() error {
 func (s *Server) answerStatus(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(s.options.Status(r.Context())) // fails if the client has gone
+}
+
+func (s *Server) answerSettings(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(s.options.Settings) // fails if the client has gone
 }
 
 func (s *Server) answerLink(w http.ResponseWriter, _ *http.Request) {

@@ -18,6 +18,7 @@ import (
 // commands is the command line.
 type commands struct {
 	Serve    serve                `cmd:"" group:"operator" help:"Run the relay until SIGTERM or SIGINT."`
+	Config   configCommands       `cmd:"" group:"operator" help:"Show the settings of the relay on this machine, or change them and restart it."`
 	Status   showStatus           `cmd:"" group:"operator" help:"Show what the relay on this machine holds, and what troubles it."`
 	Page     openPage             `cmd:"" group:"operator" help:"Open the status page of the relay on this machine, and print a link to it."`
 	Backup   backup               `cmd:"" group:"operator" help:"Save a copy of all mail of the relay on this machine, also while it is running."`
@@ -93,7 +94,7 @@ func fail(err error) int {
 // newParser returns the parser of the command line. The manual page and the completions in
 // packaging/share are made from its model.
 func newParser() *kong.Kong {
-	parser, err := kong.New(&commands{Serve: serve{config.NewFlags()}},
+	parser, err := kong.New(&commands{Serve: serve{Flags: config.NewFlags()}},
 		kong.Name("holdmail"),
 		kong.Description("Holds encrypted mail and webhook deliveries for people who are not online."),
 		kong.Vars{"torrc": systemTorrc},

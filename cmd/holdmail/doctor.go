@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,7 +35,7 @@ func (d findProblems) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if running || !home || cli.Exists(d.EnvFile) {
+		if running || !home || cli.Exists(d.installation().File) {
 			all = found
 		}
 	}
@@ -78,35 +77,27 @@ func (d findProblems) relay(ctx context.Context) (found []doctor.Finding, runnin
 		return control.Status(ctx, socket)
 	})
 	if err == nil {
-		found = append(doctor.Relay(snapshot), doctor.Address(ctx, snapshot)...)
-		return doctor.InFile(d.settingsFile(used), found), true, nil
+		relay, inFile := d.settingsOfRunning(ctx, used)
+		found = slices.Concat(inFile, doctor.Relay(snapshot), doctor.Address(ctx, snapshot))
+		return doctor.InFile(relay.File, found), true, nil
 	}
 	if !errors.Is(err, errNoRelay) {
 		return nil, false, cli.Interrupted(ctx, err)
 	}
-	environ, err := d.environ()
-	if err != nil {
-		return nil, false, cli.AsRoot(err)
+	relay := d.installation()
+	loaded, invalid := relay.Load()
+	if invalid != nil && !errors.Is(invalid, config.ErrInvalid) {
+		return nil, false, cli.AsRoot(invalid)
 	}
-	c, _, invalid := config.Load(config.Flags{}, environ)
+	c := loaded.Config
 	stopped := doctor.StoppedRelay{
-		File:    d.EnvFile,
+		File:    relay.File,
 		Invalid: invalid,
 		Address: net.JoinHostPort(c.BindAddress, strconv.Itoa(int(c.Port))),
-		Failure: serviceFailure(ctx),
+		Failure: relay.Failure(ctx),
 	}
-	if slices.ContainsFunc(environ, func(v string) bool { return strings.HasPrefix(v, dataSetting+"=") }) {
+	if slices.ContainsFunc(loaded.Environ, func(v string) bool { return strings.HasPrefix(v, "HOLDMAIL_DATA=") }) {
 		stopped.Folder = c.DataFolder
 	}
-	return doctor.InFile(d.EnvFile, doctor.Stopped(stopped)), false, nil
-}
-
-// settingsFile returns the settings file of the relay at a socket: that of the service, or of the user's own relay.
-func (d findProblems) settingsFile(socket string) string {
-	service, _ := d.environ() // a user who may not read the file needs it only if it moves the socket
-	own, err := cli.DefaultFile("", "holdmail.env")
-	if err == nil && socket == config.ControlSocket(os.Environ()) && socket != config.ControlSocket(service) {
-		return own
-	}
-	return d.EnvFile
+	return append(fileProblems(loaded), doctor.InFile(relay.File, doctor.Stopped(stopped))...), false, nil
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
@@ -30,16 +29,13 @@ func (f listFlags) path() (string, error) {
 	if f.File != "" {
 		return f.File, nil
 	}
-	environ, err := f.environ()
+	loaded, err := f.installation().Load()
 	if err != nil {
 		return "", cli.AsRoot(err)
 	}
-	c, _, err := config.Load(config.Flags{}, environ)
-	if err != nil {
-		return "", err
-	}
+	c := loaded.Config
 	if c.Mailboxes.File == "" {
-		return "", errors.New("HOLDMAIL_MAILBOXES does not name a file: set it to a path such as /var/lib/holdmail/owners, or use --file")
+		return "", errors.New("HOLDMAIL_MAILBOXES does not name a file: close the relay with holdmail setup --close DID, or use --file")
 	}
 	return c.Mailboxes.File, nil
 }

@@ -3,17 +3,24 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/systemd"
 )
 
 // serve runs the relay. Its flags are the settings of the relay.
-type serve struct{ config.Flags }
+type serve struct {
+	EnvFile string `env:"HOLDMAIL_ENV_FILE" placeholder:"FILE" help:"Settings file to read; flags and the environment override it."`
+	config.Flags
+}
 
 // Run serves until ctx ends. After an error, systemctl status shows the reason.
 func (s serve) Run(ctx context.Context) error {
@@ -25,10 +32,11 @@ func (s serve) Run(ctx context.Context) error {
 }
 
 func (s serve) serve(ctx context.Context) error {
-	config, warnings, err := config.Load(s.Flags, os.Environ())
+	loaded, err := s.load()
 	if err != nil {
 		return err
 	}
+	config, warnings := loaded.Config, append(loaded.Problems, loaded.Warnings...)
 	config.Version = linkedVersion()
 	log := cli.NewLog(config, os.Stderr, os.Getenv("JOURNAL_STREAM"))
 	// net/http logs broken answers of other servers to the default log. Log them at debug
@@ -48,4 +56,31 @@ func (s serve) serve(ctx context.Context) error {
 	}
 	err = relay.Serve(ctx)
 	return errors.Join(err, relay.Close())
+}
+
+// load reads the settings. A file that is named must be there, unless systemd runs the relay.
+func (s serve) load() (config.Loaded, error) {
+	sources := config.Sources{Flags: s.Flags, Environ: os.Environ(), IsEmpty: appliance.IsEmpty}
+	var unread error
+	if s.EnvFile != "" {
+		path, err := filepath.Abs(s.EnvFile)
+		if err != nil {
+			return config.Loaded{}, err
+		}
+		if _, err := os.Stat(path); err != nil && !systemd.Managed() {
+			return config.Loaded{}, fmt.Errorf("%w: %w", config.ErrInvalid, err)
+		}
+		// systemd before version 247 has no credentials, but passes on what it reads in the file.
+		if sources.File, unread = config.ReadServiceFile(path, sources.Environ); unread != nil && !(errors.Is(unread, fs.ErrPermission) && systemd.Managed()) {
+			return config.Loaded{}, unread
+		}
+	}
+	loaded, err := sources.Load()
+	if unread != nil {
+		loaded.Problems = append(loaded.Problems, fmt.Sprintf("only the variables that systemd has passed count: %v", unread))
+	}
+	if err != nil {
+		return loaded, installed.WithProblems(err, loaded)
+	}
+	return loaded, loaded.Export()
 }

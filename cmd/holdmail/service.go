@@ -1,62 +1,42 @@
 package main
 
 import (
-	"context"
+	"errors"
 	"os"
-	"os/exec"
-	"strings"
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 )
 
 // serviceSettings is part of each command that needs the settings of the relay service.
 type serviceSettings struct {
-	EnvFile string `default:"/etc/holdmail/holdmail.env" placeholder:"FILE" help:"Settings file of the service; the default is ${default}."`
+	EnvFile string `default:"/etc/holdmail/holdmail.env" env:"HOLDMAIL_ENV_FILE" placeholder:"FILE" help:"Settings file of the service; the default is that of your own service, else ${default}."`
 }
+
+// installation returns the relay that the settings file belongs to.
+func (s serviceSettings) installation() installed.Relay { return installed.Find(s.EnvFile) }
 
 // environ returns the environment of the service, according to its settings file. The file overrides the
-// environment of this command.
+// environment of this command. Wrong values are no error.
 func (s serviceSettings) environ() ([]string, error) {
-	text, err := durable.TextFile{Path: s.EnvFile}.Read()
-	environ := os.Environ()
-	if os.Getenv("RUNTIME_DIRECTORY") == "" && cli.Exists(cli.SystemdRuns) {
-		environ = append(environ, "RUNTIME_DIRECTORY=/run/holdmail", "STATE_DIRECTORY=/var/lib/holdmail") // as systemd sets them for the service
+	loaded, err := s.installation().Load()
+	if loaded.Config.Settings != nil && errors.Is(err, config.ErrInvalid) {
+		err = nil
 	}
-	return append(environ, config.Variables(text)...), err
+	return loaded.Environ, err
 }
 
-// stoppedRelay returns the settings of the relay on this machine that is not running. For root that is the
-// service, unless root has mail of its own.
+// stoppedRelay returns the settings of the relay on this machine that is not running. That is the service, unless the
+// environment of this command describes another relay.
 func (s serviceSettings) stoppedRelay() (config.Config, error) {
+	service := s.installation()
 	own, _, err := config.Load(config.Flags{}, os.Environ())
-	if err != nil || os.Geteuid() != 0 || appliance.HasMail(own) {
+	switch named := os.Getenv("HOLDMAIL_DATA") != "" || os.Getenv("ARCHON_DIDCOMM_DB") != ""; {
+	case service.Kind == installed.Other, service.Kind == installed.OfUser && !named:
+	case err != nil, os.Geteuid() != 0, appliance.HasMail(own):
 		return own, err
 	}
-	environ, err := s.environ()
-	if err != nil {
-		return own, err
-	}
-	service, _, err := config.Load(config.Flags{}, environ)
-	return service, err
-}
-
-// serviceFailure returns why the service of the relay failed, as systemctl status shows it. It returns ""
-// if the service did not fail, and without systemd.
-func serviceFailure(ctx context.Context) (reason string) {
-	out, err := exec.CommandContext(ctx, "systemctl", "show", "--property=Result,StatusText", "holdmail").Output()
-	if err != nil {
-		return ""
-	}
-	for line := range strings.Lines(string(out)) {
-		if line == "Result=success\n" {
-			return ""
-		}
-		if text, ok := strings.CutPrefix(line, "StatusText="); ok {
-			reason = strings.TrimSpace(text)
-		}
-	}
-	return reason
+	loaded, err := service.Load()
+	return loaded.Config, err
 }

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 )
 
 // relaySocket has the flags that say which relay on this machine a command talks to.
@@ -25,9 +23,7 @@ func (s relaySocket) sockets() []string {
 	if s.Socket != "" {
 		return []string{s.Socket}
 	}
-	service, _ := s.environ() // a user who may not read the file needs it only if it moves the socket
-	both := []string{config.ControlSocket(os.Environ()), config.ControlSocket(service)}
-	return slices.DeleteFunc(slices.Compact(both), func(path string) bool { return path == "" })
+	return installed.Sockets(s.EnvFile)
 }
 
 // errNoRelay means that no relay is running on this machine.

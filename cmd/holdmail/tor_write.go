@@ -95,14 +95,18 @@ func (s torSetup) awaitName(ctx context.Context) (name string, err error) {
 // writeSettings adds the onion name to the relay's settings. It also sets this Tor as
 // the relay's proxy for onion services, unless another one is set.
 func (s torSetup) writeSettings(name string) (changed bool, err error) {
-	f := durable.TextFile{Path: s.EnvFile}
+	f := durable.TextFile{Path: s.installation().File}
 	text, err := f.Read()
 	if err != nil {
 		return false, err
 	}
-	updated := config.SetVariable(text, "HOLDMAIL_ONION_NAME", name)
+	set := map[string]string{"HOLDMAIL_ONION_NAME": name}
 	if !hasVariable(text, torProxy) {
-		updated = config.SetVariable(updated, torProxy, s.Socks)
+		set[torProxy] = s.Socks
+	}
+	updated, err := s.installation().Edit(set)
+	if err != nil {
+		return false, err
 	}
 	return cli.Replace(f, text, updated)
 }

@@ -2,10 +2,9 @@ package cli
 
 import (
 	"errors"
-	"os"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 )
 
 // RelayFlags are the flags of all commands that call a relay.
@@ -14,24 +13,26 @@ type RelayFlags struct {
 	Socks string `placeholder:"HOST:PORT" help:"SOCKS5 proxy for calls to the relay, such as Tor's at 127.0.0.1:9050."`
 }
 
-// Address returns the URL of the relay. Without a URL argument, it is the relay that
-// this machine's settings describe.
+// Address returns the URL of the relay. Without a URL argument, it is the relay on this machine.
 func (f RelayFlags) Address() (string, error) {
 	if f.URL != "" {
 		return f.URL, nil
 	}
-	config, _, err := config.Load(config.Flags{}, os.Environ())
-	if err != nil {
-		return "", err
-	}
-	return config.LocalURL(), nil
+	local, err := installed.Listening()
+	return local.LocalURL(), err
 }
 
 // Client returns a client for the relay.
 func (f RelayFlags) Client() (*client.Client, error) {
-	address, err := f.Address()
-	if err != nil {
-		return nil, err
+	address := f.URL
+	if address == "" {
+		local, err := installed.Listening()
+		if err != nil {
+			return nil, err
+		}
+		if address = local.LocalURL(); f.Socks == "" {
+			return installed.Client(local)
+		}
 	}
 	c, err := client.New(address)
 	switch {

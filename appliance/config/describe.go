@@ -1,0 +1,86 @@
+package config
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdmail/holdmail/storage/redis"
+)
+
+// Setting is a value that is in force.
+type Setting struct {
+	Name  string // of the variable
+	Value string // as it was given, but without secrets
+	From  string // one of the following constants, or a line of the settings file
+}
+
+// The origins of a Setting besides a file.
+const (
+	FromDefault     = "default"
+	FromFlag        = "flag"
+	FromEnvironment = "environment"
+	FromCredential  = "credential " + credentialName
+)
+
+// describe returns all settings of c, which was made from the other parameters.
+func describe(c Config, flags Flags, env, places map[string]string) (all []Setting) {
+	derived := c.derived()
+	for i, s := range settings(new(Config)) {
+		text, isFlag := flags.value(i)
+		from := FromFlag
+		switch {
+		case isFlag:
+		case env[s.env] != "":
+			text, from = env[s.env], cmp.Or(places[s.env], FromEnvironment)
+		case s.env == "CONCH_RELAY_SETUP" && c.Webhook.On():
+			from = FromCredential
+		default:
+			text, from = cmp.Or(derived[s.env], s.defaultValue), FromDefault
+		}
+		all = append(all, Setting{s.env, c.withoutSecrets(s.env, text), from})
+	}
+	return all
+}
+
+// derived returns the defaults that depend on the environment or on other settings.
+func (c Config) derived() map[string]string {
+	all := map[string]string{
+		"HOLDMAIL_DATA":               c.DataFolder,
+		"HOLDMAIL_PUBLIC_URL":         c.PublicURL,
+		"ARCHON_GATEKEEPER_URL":       c.Gatekeeper,
+		"HOLDMAIL_ONION_LISTEN":       cmp.Or(c.Onion.Listen, "off"),
+		"HOLDMAIL_CONTROL":            cmp.Or(c.ControlSocket, "off"),
+		"HOLDMAIL_HOOK_ADDRESS_BYTES": strconv.FormatInt(c.Webhook.Caps.HookBytes, 10),
+	}
+	defaults := tolerant(Flags{}, nil, nil)
+	defaults.Webhook.Setups = c.Webhook.Setups
+	before := defaults.fitted()
+	for i, l := range c.fitted() {
+		if *l.value != *before[i].value {
+			all[l.env] = strconv.FormatInt(*l.value, 10)
+		}
+	}
+	return all
+}
+
+// withoutSecrets hides the password of Redis, and shows a setup code as the name of its key.
+func (c Config) withoutSecrets(name, text string) string {
+	switch {
+	case name == "ARCHON_REDIS_URL":
+		return cmp.Or(redis.Shown(text), "(not valid)")
+	case name == "CONCH_RELAY_SETUP" && c.Webhook.On():
+		var keys []string
+		for _, s := range c.Webhook.Setups {
+			keys = append(keys, "(code of key "+s.KeyID()+")")
+		}
+		return strings.Join(keys, ",")
+	}
+	return withoutPassword(text)
+}
+
+// fitted returns the limits that fitDefaults may change.
+func (c *Config) fitted() []limit {
+	return append(slices.Concat(c.orders()...), limit{"HOLDMAIL_MEMORY_BUDGET", &c.MemoryBudget}, limit{"HOLDMAIL_HOOK_MAX_BODY", &c.Webhook.MaxBody})
+}

@@ -1,0 +1,87 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// IsPath reports whether the value of the setting with the given variable may be the path of a file or a folder.
+func IsPath(name string) bool {
+	s, known := find(name)
+	return known && name != "HOLDMAIL_BASE_PATH" && s.set("/folder/file")
+}
+
+var (
+	homePattern = regexp.MustCompile(`^(~|\$HOME|\$\{HOME\})(/|$)`)
+	// variablePattern matches what a shell or a unit would replace at the start of a path.
+	variablePattern = regexp.MustCompile(`^[~$%]`)
+	commentPattern  = regexp.MustCompile(`\s#`)
+)
+
+// Path returns the value of an entry that is a path, with the home folder for ~ or $HOME at its start. That is the home
+// folder in which the file is, whoever reads it. The error says why another file cannot use them.
+func (f File) Path(e Entry) (string, error) {
+	path, err := expand(e.Value, f.home)
+	if err != nil {
+		return e.Value, fmt.Errorf("%s: %s %w", f.Place(e.Line), e.Name, err)
+	}
+	return path, nil
+}
+
+func expand(path, home string) (string, error) {
+	switch start := homePattern.FindString(path); {
+	case start != "" && home != "":
+		return filepath.Join(home, path[len(start):]), nil
+	case start != "":
+		return "", fmt.Errorf("begins with %s, but a service of the machine has no home folder: write the whole path", strings.TrimSuffix(start, "/"))
+	case variablePattern.MatchString(path):
+		return "", fmt.Errorf("is %q, but only ~/ and $HOME/ are replaced: write the whole path", path)
+	}
+	return path, nil
+}
+
+// homeOf returns the home folder of the user whose own file this is, or "" for a file of the machine.
+func homeOf(path string) string {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return ""
+	}
+	if home := os.Getenv("HOME"); isIn(path, home) || filepath.IsAbs(home) && isIn(path, os.Getenv("XDG_CONFIG_HOME")) && !isIn(path, "/etc") {
+		return home
+	}
+	if stat, err := os.Stat(path); err == nil {
+		owner, err := user.LookupId(strconv.FormatUint(uint64(stat.Sys().(*syscall.Stat_t).Uid), 10))
+		if err == nil && isIn(path, owner.HomeDir) {
+			return owner.HomeDir
+		}
+	}
+	return ""
+}
+
+// isIn reports whether a path is below a folder other than the root.
+func isIn(path, folder string) bool {
+	return filepath.IsAbs(folder) && strings.HasPrefix(path, filepath.Clean(folder)+"/")
+}
+
+// environmentPath returns the path that a flag or a variable means, and a warning if it is probably a mistake. A ~ stays
+// if an earlier version has made a folder of that name.
+func environmentPath(name, text, home string) (path, warning string) {
+	if _, err := os.Lstat(text); err != nil && filepath.IsAbs(home) && home != "/" && homePattern.MatchString(text) {
+		text, _ = expand(text, home)
+	}
+	switch {
+	case commentPattern.MatchString(text):
+		warning = fmt.Sprintf("%s is %q: the # and all after it are a part of the path, and no comment", name, text)
+	case variablePattern.MatchString(text):
+		warning = fmt.Sprintf("%s is %q: its %s is a part of the name, and is not replaced", name, text, text[:1])
+	case text != strings.TrimSpace(text):
+		warning = fmt.Sprintf("%s is %q: the white space around it is a part of the path", name, text)
+	}
+	return text, warning
+}

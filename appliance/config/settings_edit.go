@@ -1,0 +1,66 @@
+package config
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+// SetVariable sets a variable in the text of a File. It replaces the last assignment with that name, because the last
+// one counts, or adds a line. Comments and all other lines stay. The result is UTF-8, with lines that end in \n.
+func SetVariable(text, name, value string) string {
+	text, assignment := plainText(text), name+"="+quote(value)
+	all := scan(text, false)
+	for _, s := range slices.Backward(all) {
+		if s.assigns && s.name == name {
+			// systemd takes a comment after the value for a part of it.
+			return text[:s.start] + s.comment(text) + assignment + text[s.end:]
+		}
+	}
+	if n := len(all); n > 0 && all[n-1].end == len(text) {
+		text += "\n" // the last value ends in a backslash
+	}
+	return text + assignment + "\n"
+}
+
+// RemoveVariable removes every assignment with a name from the text of a File. It is otherwise like SetVariable.
+func RemoveVariable(text, name string) string {
+	text = plainText(text)
+	for _, s := range slices.Backward(scan(text, false)) {
+		if s.assigns && s.name == name {
+			text = text[:s.start] + s.comment(text) + text[min(s.end+1, len(text)):]
+		}
+	}
+	return text
+}
+
+// plainText decodes a text if possible, and ends its last line.
+func plainText(text string) string {
+	if decoded, err := durable.DecodeText([]byte(text)); err == nil {
+		text = decoded
+	}
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += "\n"
+	}
+	return text
+}
+
+// comment returns the comment after the value as a line of its own, or "".
+func (s statement) comment(text string) string {
+	if _, comment, ok := strings.Cut(text[s.valueEnd:s.end], "#"); ok {
+		return "#" + strings.TrimRight(comment, `\`) + "\n" // older versions of systemd continue a comment after a backslash
+	}
+	return ""
+}
+
+var plainPattern = regexp.MustCompile(`^[A-Za-z0-9_.,:/@%+=~*-]*$`)
+
+// quote returns a value in a form that this package, systemd and a shell read alike.
+func quote(value string) string {
+	if plainPattern.MatchString(value) {
+		return value
+	}
+	return `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`, "`", "\\`", "$", `\$`).Replace(value) + `"`
+}

@@ -1,0 +1,130 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+)
+
+// Sources are where the settings of a relay come from. A flag overrides the environment, and that overrides the file.
+// A variable that has the value which systemd reads in the file comes from the file, and does not override it.
+type Sources struct {
+	Flags   Flags
+	Environ []string // in the form of os.Environ
+	File    File
+	// IsEmpty reports whether the store that a Config names keeps nothing. If it is nil, Load does not look for mail in
+	// the store that systemd's reading of the file names.
+	IsEmpty func(Config) (bool, error)
+}
+
+// Loaded is what Sources say.
+type Loaded struct {
+	Config  Config
+	Environ []string // with the variables of the file
+	// Problems are the lines of the file that probably do not do what is meant, each with its place and cause.
+	Problems []string
+	Warnings []string // about the values
+	// Literal has the variables that are read as systemd reads the file, because there is mail in the store that they
+	// name then. An empty value is unset.
+	Literal map[string]string
+}
+
+// Load is like the function Load. With ErrInvalid it also returns the problems, and the settings that are valid.
+func (s Sources) Load() (Loaded, error) {
+	m := s.merge()
+	literal := s.keepMail(&m)
+	c, warnings, err := loadFrom(s.Flags, m.env, m.places)
+	for _, name := range Names() {
+		if refused := m.refused[name]; refused != nil {
+			err = fmt.Errorf("%w:\n%w", ErrInvalid, refused)
+			break
+		}
+	}
+	if err != nil {
+		c = tolerant(s.Flags, m.env, m.places)
+	}
+	l := Loaded{Config: c, Problems: m.problems, Warnings: warnings, Literal: literal}
+	l.Config.Settings, l.Config.File = describe(c, s.Flags, m.env, m.places), s.File.Name
+	for _, name := range slices.Sorted(maps.Keys(m.env)) {
+		l.Environ = append(l.Environ, name+"="+m.env[name])
+	}
+	return l, err
+}
+
+// merged is the environment together with the file.
+type merged struct {
+	env      map[string]string
+	places   map[string]string // the line of each variable that comes from the file
+	problems []string
+	refused  map[string]error // the paths that cannot be understood
+}
+
+var innerVariablePattern = regexp.MustCompile(`\$\{?[A-Z_]+`)
+
+func (s Sources) merge() merged {
+	f, outside := s.File, parseEnviron(s.Environ)
+	m := merged{env: maps.Clone(outside), places: map[string]string{}, refused: map[string]error{}}
+	problem := func(line int, cause string) { m.problems = append(m.problems, f.Place(line)+": "+cause) }
+	for _, p := range f.Problems {
+		problem(p.Line, p.Cause)
+	}
+	for _, e := range f.Entries {
+		if last, _ := f.Lookup(e.Name); last != e {
+			continue
+		}
+		if warning := misspelt(e.Name, true); warning != "" {
+			problem(e.Line, warning)
+		}
+		if literal, _ := lastEntry(f.literal, e.Name); !slices.Contains([]string{"", literal.Value, e.Value}, outside[e.Name]) {
+			problem(e.Line, e.Name+" has no effect, because the environment has another value")
+			continue
+		}
+		m.env[e.Name], m.places[e.Name] = e.Value, f.Place(e.Line)
+		if !IsPath(e.Name) {
+			continue
+		}
+		path, err := f.Path(e)
+		if m.env[e.Name] = path; err != nil {
+			m.refused[e.Name] = err
+		} else if inner := innerVariablePattern.FindString(path); inner != "" {
+			problem(e.Line, fmt.Sprintf("the %s in %s is a part of the name, and is not replaced: write the whole path", inner, e.Name))
+		}
+	}
+	return m
+}
+
+// fileCredential is the name of the systemd credential with a copy of the settings file.
+const fileCredential = "holdmail.env"
+
+// ReadServiceFile is like ReadFile. If the service cannot open the file, it reads the copy that systemd passes as a
+// credential.
+func ReadServiceFile(path string, environ []string) (File, error) {
+	saved, err := readSaved(path)
+	if folder := parseEnviron(environ)["CREDENTIALS_DIRECTORY"]; err != nil && folder != "" {
+		if copied, errCopy := readSaved(filepath.Join(folder, fileCredential)); errCopy == nil {
+			saved, err = copied, nil
+		}
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return File{Name: path}, err
+	}
+	return ParseFile(path, saved)
+}
+
+// Export puts the variables that the file has for Go and the libraries, such as SSL_CERT_FILE, into the environment of
+// this process.
+func (l Loaded) Export() error {
+	for name, value := range parseEnviron(l.Environ) {
+		if programPattern.MatchString(name) && os.Getenv(name) != value {
+			if err := os.Setenv(name, value); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,218 @@
+package installed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/holdmail/holdmail/appliance"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+// Change is a change of the settings and the drop-ins of a relay.
+type Change struct {
+	Set     map[string]string // by variable; "" removes it from the file
+	DropIns map[string]string // texts by name, such as data.conf; "" removes one
+	// Check, if it is not nil, may refuse the change before anything is written.
+	Check func(before, after config.Loaded) error
+	// Test, if it is not nil, is called once the service has started. An error undoes the change.
+	Test func(ctx context.Context, after config.Config) error
+}
+
+// ErrUndone means that a change has failed, and that the relay has its old files again.
+var ErrUndone = errors.New("the old settings are back")
+
+// Apply checks a change, replaces each file in one step, and restarts the service, if there is one. It returns the new
+// settings. Comments stay in the file, and a relay that keeps its mail where systemd reads the file stays there, unless
+// the change names another place.
+func (r Relay) Apply(ctx context.Context, c Change) (config.Loaded, error) {
+	if err := r.MayChange(); err != nil {
+		return config.Loaded{}, err
+	}
+	unlock, err := lock(filepath.Dir(r.File))
+	if err != nil {
+		return config.Loaded{}, err
+	}
+	defer unlock()
+	text, after, err := r.Alone().plan(c)
+	if err != nil {
+		return after, err
+	}
+	texts := map[string]string{r.File: text}
+	for name, text := range c.DropIns {
+		texts[r.DropIn(name)] = text
+	}
+	ctx = context.WithoutCancel(ctx) // Ctrl-C must not leave half a change
+	undo, err := r.write(texts, hasSecret(c.Set))
+	if err != nil {
+		return after, errors.Join(err, undo())
+	}
+	if !r.HasService() {
+		return after, nil
+	}
+	if err = r.reload(ctx); err != nil {
+		err = fmt.Errorf("the relay does not start: %w", err)
+	} else if c.Test != nil {
+		err = c.Test(ctx, after.Config)
+	}
+	if err == nil {
+		return after, nil
+	}
+	if failed := undo(); failed != nil {
+		return after, errors.Join(err, fmt.Errorf("putting the old settings back: %w", failed))
+	}
+	if failed := r.reload(ctx); failed != nil {
+		return after, fmt.Errorf("%w\n%w, but the relay does not start with them either: %w", err, ErrUndone, failed)
+	}
+	return after, fmt.Errorf("%w\n%w, and the relay runs with them", err, ErrUndone)
+}
+
+func (r Relay) reload(ctx context.Context) error {
+	if _, err := r.Systemctl(ctx, "daemon-reload"); err != nil {
+		return err
+	}
+	return r.restart(ctx)
+}
+
+// hasSecret reports whether the URL of Redis has a password, or parameters that may be one.
+func hasSecret(set map[string]string) bool { return strings.ContainsAny(set["ARCHON_REDIS_URL"], "@?") }
+
+// lock makes concurrent changes wait for each other.
+func lock(folder string) (unlock func() error, err error) {
+	if !exists(folder) {
+		if err := os.MkdirAll(folder, 0o755); err != nil {
+			return nil, err
+		}
+	}
+	open, err := os.Open(folder)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(open.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, errors.Join(fmt.Errorf("locking %s: %w", folder, err), open.Close())
+	}
+	return open.Close, nil
+}
+
+// plan returns the new text of the settings file, and what it says.
+func (r Relay) plan(c Change) (text string, after config.Loaded, err error) {
+	before, err := r.Load()
+	if before.Config.Settings == nil { // a wrong value may be what the change corrects
+		return "", after, err
+	}
+	if text, err = r.Edit(c.Set); err != nil {
+		return "", after, err
+	}
+	file, err := config.ParseFile(r.File, []byte(text))
+	if err != nil {
+		return "", after, err
+	}
+	if after, err = r.load(file, appliance.IsEmpty); err != nil {
+		return "", after, fmt.Errorf("%w\nnothing was changed", WithProblems(err, after))
+	}
+	if c.Check != nil {
+		err = c.Check(before, after)
+	}
+	return text, after, err
+}
+
+// Edit returns the text of the settings file with other values, as Change.Set has them. It writes nothing.
+func (r Relay) Edit(set map[string]string) (string, error) {
+	saved, err := os.ReadFile(r.File)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	if _, err := config.ParseFile(r.File, saved); err != nil {
+		return "", err
+	}
+	text := withValues(string(saved), set)
+	before, _ := r.Load() // has the store also if a value is wrong
+	if before.Literal == nil {
+		return text, nil
+	}
+	// In UTF-8, systemd may read lines that it has ignored. The file must then say where the mail is.
+	file, err := config.ParseFile(r.File, []byte(text))
+	after, _ := r.load(file, appliance.IsEmpty)
+	maps.DeleteFunc(before.Literal, func(name, _ string) bool {
+		_, changed := set[name]
+		_, stays := after.Literal[name]
+		return changed || stays
+	})
+	return withValues(text, before.Literal), err
+}
+
+func withValues(text string, set map[string]string) string {
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		if set[name] == "" {
+			text = config.RemoveVariable(text, name)
+		} else {
+			text = config.SetVariable(text, name, set[name])
+		}
+	}
+	return text
+}
+
+// write replaces files by path, the settings last, and removes drop-ins without text. If the settings have a secret, only
+// their owner can read them afterwards. undo puts back what was written, also after an error.
+func (r Relay) write(texts map[string]string, secret bool) (undo func() error, err error) {
+	var steps []func() error
+	undo = func() (err error) {
+		for _, step := range slices.Backward(steps) {
+			err = errors.Join(err, step())
+		}
+		return err
+	}
+	paths := slices.DeleteFunc(slices.Sorted(maps.Keys(texts)), func(path string) bool { return path == r.File })
+	for _, path := range append(paths, r.File) {
+		file := durable.TextFile{Path: path}
+		if path == r.File && secret {
+			file.Check = func(candidate string) error { return os.Chmod(candidate, 0o600) }
+		}
+		back, err := remember(path)
+		if err != nil {
+			return undo, err
+		}
+		if texts[path] == "" && path != r.File {
+			err = remove(path)
+		} else {
+			err = file.Replace(texts[path])
+		}
+		if err != nil {
+			return undo, err
+		}
+		steps = append(steps, back)
+	}
+	return undo, nil
+}
+
+// remember returns a function that puts a file back as it is now, or removes it if it is missing now.
+func remember(path string) (back func() error, err error) {
+	stat, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return func() error { return remove(path) }, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	saved, err := os.ReadFile(path)
+	old := durable.TextFile{Path: path, Check: func(candidate string) error { return os.Chmod(candidate, stat.Mode().Perm()) }}
+	return func() error { return old.Replace(string(saved)) }, err
+}
+
+func remove(path string) error {
+	if err := os.Remove(path); err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		return err
+	}
+	return durable.SyncNames(filepath.Dir(path))
+}

@@ -1,0 +1,148 @@
+// Package installed finds the relay of this machine: its settings file, its service, and where it listens. It changes the
+// settings of a service, and undoes a change with which the relay does not start.
+//
+// It does not know what a setting is for, apart from those that say where the relay and its mail are.
+package installed
+
+import (
+	"errors"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance"
+	"github.com/holdmail/holdmail/appliance/config"
+)
+
+const (
+	// SystemFile has the settings of the service of the machine.
+	SystemFile = "/etc/holdmail/holdmail.env"
+	// SystemdRuns exists if systemd runs.
+	SystemdRuns = "/run/systemd/system"
+)
+
+// Kind says how a relay was installed.
+type Kind int
+
+// The kinds of installation.
+const (
+	OfSystem Kind = iota // by root, with install.sh or the package
+	OfUser               // by install.sh, for this user
+	Other                // with a settings file in another place
+)
+
+// Relay is an installation of the relay. Its file may be missing.
+type Relay struct {
+	Kind Kind
+	File string // with its settings
+
+	environ []string // that the file adds to
+}
+
+// Find returns the installation with a settings file. For "" and SystemFile, that of this user comes before that of the
+// machine, if there is one.
+func Find(file string) Relay {
+	own := ownFile()
+	if path, err := filepath.Abs(file); err == nil && file != "" && path != SystemFile && path != own {
+		return Relay{Other, path, systemEnviron()}
+	} else if path == own || exists(own) && (os.Geteuid() != 0 || !exists(SystemFile)) {
+		return Relay{OfUser, own, os.Environ()}
+	}
+	return Relay{OfSystem, SystemFile, systemEnviron()}
+}
+
+// All returns the installations that a command which only asks a relay may mean, the most likely first.
+func All(file string) []Relay {
+	first := Find(file)
+	switch caller, err := user.Lookup(os.Getenv("SUDO_USER")); {
+	case first.Kind == OfUser:
+		return []Relay{first, {OfSystem, SystemFile, systemEnviron()}}
+	case first.Kind == OfSystem && err == nil && os.Geteuid() == 0:
+		theirs := Relay{OfUser, filepath.Join(caller.HomeDir, ".config/holdmail/holdmail.env"), []string{"HOME=" + caller.HomeDir}}
+		if stat, err := os.Lstat(theirs.File); err == nil && stat.Mode().IsRegular() {
+			return []Relay{first, theirs}
+		}
+	}
+	return []Relay{first}
+}
+
+func ownFile() string {
+	folder, err := os.UserConfigDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(folder, "holdmail", "holdmail.env")
+}
+
+func systemEnviron() []string {
+	if os.Getenv("RUNTIME_DIRECTORY") != "" || !exists(SystemdRuns) {
+		return os.Environ()
+	}
+	return append(os.Environ(), "RUNTIME_DIRECTORY=/run/holdmail", "STATE_DIRECTORY=/var/lib/holdmail") // as systemd sets them
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// Alone returns the installation without the settings in the environment of this command, which a service does not get.
+func (r Relay) Alone() Relay {
+	if r.HasService() {
+		r.environ = without(r.environ, func(name string) bool { return slices.Contains(config.Names(), name) })
+	}
+	return r
+}
+
+func without(environ []string, drop func(name string) bool) []string {
+	return slices.DeleteFunc(slices.Clone(environ), func(v string) bool {
+		name, _, _ := strings.Cut(v, "=")
+		return drop(name)
+	})
+}
+
+// Load returns the settings with which the relay would start now. Its file overrides the environment of this command.
+// With an error, the result has what is known.
+func (r Relay) Load() (config.Loaded, error) { return r.read(appliance.IsEmpty) }
+
+// read opens no store if isEmpty is nil.
+func (r Relay) read(isEmpty func(config.Config) (bool, error)) (config.Loaded, error) {
+	file, unread := config.ReadFile(r.File)
+	loaded, err := r.load(file, isEmpty)
+	if unread != nil {
+		loaded.Config.Settings = nil
+		return loaded, unread
+	}
+	return loaded, err
+}
+
+func (r Relay) load(file config.File, isEmpty func(config.Config) (bool, error)) (config.Loaded, error) {
+	environ := without(r.environ, func(name string) bool { _, inFile := file.Lookup(name); return inFile })
+	for i, e := range file.Entries {
+		if e.Name == "HOLDMAIL_DATA" || e.Name == "HOLDMAIL_TLS_CERT" || e.Name == "HOLDMAIL_TLS_KEY" || e.Name == "HOLDMAIL_ACME_CA" || e.Name == "HOLDMAIL_LISTEN_UNIX" {
+			file.Entries[i].Value = r.fromStart(file, e)
+		}
+	}
+	return config.Sources{Environ: environ, File: file, IsEmpty: isEmpty}.Load()
+}
+
+// fromStart returns a relative path as it is seen from the folder in which systemd starts the service.
+func (r Relay) fromStart(file config.File, e config.Entry) string {
+	if path, err := file.Path(e); err != nil || path == "" || filepath.IsAbs(path) || r.Kind == Other {
+		return e.Value
+	}
+	if home, err := file.Path(config.Entry{Value: "~"}); err == nil {
+		return filepath.Join(home, e.Value)
+	}
+	return filepath.Join("/", e.Value)
+}
+
+// WithProblems adds the problems of the file to an error of its settings, since one of them may be the cause.
+func WithProblems(err error, loaded config.Loaded) error {
+	for _, p := range loaded.Problems {
+		err = errors.Join(err, errors.New(p))
+	}
+	return err
+}
