@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/notify"
 	"github.com/holdmail/holdmail/appliance/notify/subscription"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 
@@ -19,17 +20,20 @@ import (
 // notifier each, so that slow URLs of clients cannot delay the others.
 type notifications struct {
 	notify.All
+	peers   *redis.Peers
 	clients *subscription.Service // nil if clients can set no URLs
 	changed chan struct{}         // has an element if another relay has changed the URLs; nil if there can be none
 }
 
 func openNotifications(c config.Config, list ownerList, s engine.Stores, log *slog.Logger) (notifications, error) {
-	n, peers := notifications{}, s.Peers
+	n, peers := notifications{peers: s.Peers}, s.Peers
 	if peers != nil {
 		n.changed = make(chan struct{}, 1)
+		peers.Hear(fetchedTopic, func(mailbox []byte) { n.All.Fetched(string(mailbox)) })
 	}
 	if c.Mailboxes.File != "" {
 		n.All = append(n.All, notify.New(notify.Options{
+			Of:       status.ListedURLs,
 			URL:      list.URL,
 			Client:   notify.LocalClient(),
 			Interval: c.NotifyInterval,
@@ -47,17 +51,39 @@ func openNotifications(c config.Config, list ownerList, s engine.Stores, log *sl
 	}
 	public := egress.Rules{Ports: []uint16{443}, Elsewhere: true, OwnHost: ownHost(c)}
 	notifier := notify.New(notify.Options{
-		URL:      clients.URL,
-		Allow:    clients.Allow,
-		Client:   notify.WithoutRedirects(public.Client(10 * time.Second)),
-		Interval: c.NotifyInterval,
-		TakeTurn: turns(c, peers, "client "),
-		Log:      log,
-		Level:    slog.LevelDebug,
+		Of:             status.ClientURLs,
+		MaxSharedPause: 5 * time.Minute,
+		URL:            clients.URL,
+		Allow:          clients.Allow,
+		Client:         notify.WithoutRedirects(public.Client(10 * time.Second)),
+		Interval:       c.NotifyInterval,
+		TakeTurn:       turns(c, peers, "client "),
+		Log:            log,
+		Level:          slog.LevelDebug,
 	})
 	clients.Send = notifier.Text
 	n.All, n.clients = append(n.All, notifier), clients
 	return n, nil
+}
+
+// fetchedTopic is the topic of the message that a mailbox with a URL has been fetched.
+const fetchedTopic = "notify fetched"
+
+// fetched ends the back-off for a mailbox, also at the other relays on the server.
+func (n notifications) fetched(mailbox string) {
+	if n.All.Fetched(mailbox) {
+		n.peers.Tell(fetchedTopic, []byte(mailbox))
+	}
+}
+
+// status returns the figures of each kind of URL that has been called.
+func (n notifications) status() (all []status.Notifications) {
+	for _, notifier := range n.All {
+		if s := notifier.Status(); s.Sent+s.Failed > 0 {
+			all = append(all, s)
+		}
+	}
+	return all
 }
 
 // turnTaker is the type of notify.Options.TakeTurn.

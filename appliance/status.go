@@ -68,6 +68,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Gatekeeper:    a.gatekeeperStatus(),
 		Tor:           torStatus(ctx, c),
 		Certificates:  a.certificates.Status(),
+		Notifications: a.notifications.status(),
 		History:       a.counters.traffic.History(),
 		Refusals:      a.counters.refusals.LastHour(),
 	}

@@ -27,6 +27,7 @@ func Relay(s status.Snapshot) []Finding {
 	f.tor(s.Tor)
 	f.gatekeeper(s.Gatekeeper)
 	f.webhooks(s)
+	f.notifications(s.Notifications)
 	f.copies(s.Targets)
 	f.deadLetters(s.DeadLetters)
 	f.internalErrors(s.Refusals)

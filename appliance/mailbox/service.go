@@ -34,7 +34,9 @@ type Service struct {
 	Charge func(ctx context.Context, bytes int64) error
 	// Arrived, if not nil, is called with the mailboxes that have new mail, once it is on the disk.
 	// It must not block.
-	Arrived  func(mailboxes []string)
+	Arrived func(mailboxes []string)
+	// Fetched, if not nil, is called with a mailbox before its mail is listed. It must not block.
+	Fetched  func(mailbox string)
 	Policies Policies      // nil delivers all mail to the mailboxes here
 	Followup Followup      // of Policies; nil refuses a deposit if any of its copies finds no room
 	Owners   Owners        // nil keeps mail for everyone
@@ -237,6 +239,9 @@ func (s *Service) charge(ctx context.Context, bytes int64) error {
 
 // Fetch yields the owner's messages, oldest first, as Store.List does.
 func (s *Service) Fetch(ctx context.Context, owner did.ID, after string) iter.Seq2[storage.Message, error] {
+	if s.Fetched != nil {
+		s.Fetched(string(owner))
+	}
 	if former := owner.Former(); former != "" {
 		return s.fetchBoth(ctx, former, owner, after)
 	}

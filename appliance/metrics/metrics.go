@@ -76,6 +76,7 @@ func format(s status.Snapshot) []byte {
 	}
 	t.traffic(s)
 	t.targets(s.Targets)
+	t.notifications(s.Notifications)
 	t.services(s)
 	return t.Bytes()
 }

@@ -20,16 +20,17 @@ func full() status.Snapshot {
 	now := time.Unix(1_800_000_000, 0)
 	return status.Snapshot{
 		Time: now, Version: "v1.4.0", UptimeSeconds: 60, Endpoint: "https://relay.example",
-		Store:        status.Store{File: "a", Messages: 12, Bytes: 3400, MaxBytes: 10_000, Oldest: &now, Disk: &status.Disk{FreeBytes: 99, FloorBytes: 32}},
-		Webhooks:     &status.Webhooks{Deliveries: 4},
-		Backup:       &status.Backup{Time: now},
-		Gatekeeper:   &status.Gatekeeper{},
-		Tor:          &status.Tor{Proxy: "127.0.0.1:9050", ProxyProblem: "refused"},
-		Certificates: []status.Certificate{{Domain: "a.example", Expires: &now}, {Domain: "b.example"}},
-		History:      status.History{TotalDeposits: 7, TotalRefusals: 9},
-		Refusals:     []status.Refusal{{Status: 429, Reason: "a \"quoted\"\nline \\ \xff", Count: 120}, {Reason: "other reasons", Count: 1}},
-		DeadLetters:  []status.DeadLetters{{Reason: "the endpoint answered 403", Count: 2}},
-		Targets:      []status.Target{{Name: "https://b.example", Waiting: 3, Since: &now, Failed: 2, Reason: "down", LastFailure: &now, Failing: true}},
+		Store:         status.Store{File: "a", Messages: 12, Bytes: 3400, MaxBytes: 10_000, Oldest: &now, Disk: &status.Disk{FreeBytes: 99, FloorBytes: 32}},
+		Webhooks:      &status.Webhooks{Deliveries: 4},
+		Backup:        &status.Backup{Time: now},
+		Gatekeeper:    &status.Gatekeeper{},
+		Tor:           &status.Tor{Proxy: "127.0.0.1:9050", ProxyProblem: "refused"},
+		Certificates:  []status.Certificate{{Domain: "a.example", Expires: &now}, {Domain: "b.example"}},
+		Notifications: []status.Notifications{{Of: status.ListedURLs, Sent: 5, Failed: 3, Failing: 1}, {Of: status.ClientURLs, Failed: 9, Failing: 4}},
+		History:       status.History{TotalDeposits: 7, TotalRefusals: 9},
+		Refusals:      []status.Refusal{{Status: 429, Reason: "a \"quoted\"\nline \\ \xff", Count: 120}, {Reason: "other reasons", Count: 1}},
+		DeadLetters:   []status.DeadLetters{{Reason: "the endpoint answered 403", Count: 2}},
+		Targets:       []status.Target{{Name: "https://b.example", Waiting: 3, Since: &now, Failed: 2, Reason: "down", LastFailure: &now, Failing: true}},
 	}
 }
 
@@ -51,7 +52,10 @@ func TestFormat(t *testing.T) {
 	for _, want := range []string{
 		`holdmail_info{version="v1.4.0"} 1`,
 		`holdmail_start_time_seconds 1799999940`,
-		`holdmail_problems 6`, // the clock, Tor, a certificate that is missing and one that expires now, a target, a dead letter
+		`holdmail_notifications_sent_total{of="owners"} 5`,
+		`holdmail_notifications_failed_total{of="clients"} 9`,
+		`holdmail_notifications_failing{of="owners"} 1`,
+		`holdmail_problems 7`, // the clock, the owners' notifications, Tor, a certificate that is missing and one that expires now, a target, a dead letter
 		`holdmail_target_waiting{target="https://b.example"} 3`,
 		`holdmail_target_waiting_since_seconds{target="https://b.example"} 1800000000`,
 		`holdmail_target_failed{target="https://b.example"} 2`,

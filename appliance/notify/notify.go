@@ -6,28 +6,19 @@
 package notify
 
 import (
+	"cmp"
 	"context"
-	"crypto/x509"
 	"errors"
-	"fmt"
-	"io"
 	"log/slog"
-	"net"
 	"net/http"
-	"net/url"
-	"strings"
 	"sync"
 	"time"
 )
 
 const (
-	maxTries   = 3
-	maxQueue   = 1024 // calls that are due
-	maxCalls   = 16   // at the same time
-	timeout    = 10 * time.Second
-	mailText   = "You have mail."
-	pushTTL    = "86400" // seconds for which a push server keeps a call for a phone that is off
-	textFormat = "text/plain; charset=utf-8"
+	maxQueue = 1024 // calls that are due
+	maxCalls = 16   // at the same time
+	mailText = "You have mail."
 )
 
 // Options configure a Notifier.
@@ -38,6 +29,11 @@ type Options struct {
 	Client *http.Client
 	// Interval is the minimum time between two calls for a mailbox.
 	Interval time.Duration
+	// MaxSharedPause, if not 0, limits how long the answer of one URL keeps the others at its host waiting. It is for
+	// URLs that strangers set.
+	MaxSharedPause time.Duration
+	// Of says in the figures who has set the URLs.
+	Of string
 	// Allow, if not nil, is called before each call and may refuse it.
 	Allow func(url string) error
 	// TakeTurn, if not nil, is called before each call that reports mail, which arrived so long ago. Another
@@ -52,16 +48,11 @@ type Options struct {
 type Notifier struct {
 	options Options
 	queue   chan call
+	hosts   hosts
+	figures figures
 
 	mu        sync.Mutex          // guards mailboxes
-	mailboxes map[string]*mailbox // with a call that is due, or was made within the interval
-}
-
-// mailbox is the state of a mailbox until the interval after its last call has passed.
-type mailbox struct {
-	due     bool      // a call must be made when the interval has passed
-	arrived time.Time // newest mail, or the last failure
-	tries   int       // that have failed in a row
+	mailboxes map[string]*mailbox // with a URL, and mail in the last day
 }
 
 // call is one request. Its mailbox is "" if it does not report mail.
@@ -69,23 +60,9 @@ type call struct{ mailbox, url, text string }
 
 // New returns a Notifier. Its method Run makes the calls.
 func New(o Options) *Notifier {
-	return &Notifier{options: o, queue: make(chan call, maxQueue), mailboxes: map[string]*mailbox{}}
-}
-
-// MailArrived calls the URLs of these mailboxes soon. It does not block. After a call for a
-// mailbox, the next one waits until the interval has passed.
-func (n *Notifier) MailArrived(mailboxes []string) {
-	for _, name := range mailboxes {
-		if n.options.URL(name) == "" {
-			continue
-		}
-		n.mu.Lock()
-		if m := n.mailboxes[name]; m != nil {
-			m.due, m.arrived = true, time.Now()
-		} else {
-			n.enqueue(name, &mailbox{arrived: time.Now()})
-		}
-		n.mu.Unlock()
+	return &Notifier{
+		options: o, queue: make(chan call, maxQueue), mailboxes: map[string]*mailbox{},
+		hosts: hosts{maxShared: cmp.Or(o.MaxSharedPause, maxRetryAfter), paused: map[string]pause{}},
 	}
 }
 
@@ -99,6 +76,17 @@ func (a All) MailArrived(mailboxes []string) {
 	}
 }
 
+// Fetched calls Fetched of each that has a URL for the mailbox, and reports whether any has.
+func (a All) Fetched(mailbox string) (hasURL bool) {
+	for _, n := range a {
+		if n.options.URL(mailbox) != "" {
+			n.Fetched(mailbox)
+			hasURL = true
+		}
+	}
+	return hasURL
+}
+
 // Run runs all until ctx ends.
 func (a All) Run(ctx context.Context) {
 	var g sync.WaitGroup
@@ -106,17 +94,6 @@ func (a All) Run(ctx context.Context) {
 		g.Go(func() { n.Run(ctx) })
 	}
 	g.Wait()
-}
-
-// enqueue makes a call for a mailbox due now. If too many are, it drops the call. The caller must
-// hold mu.
-func (n *Notifier) enqueue(name string, m *mailbox) {
-	if !n.send(call{mailbox: name}) {
-		delete(n.mailboxes, name)
-		return
-	}
-	m.due = false
-	n.mailboxes[name] = m
 }
 
 // Text sends a text to a URL soon, once. It does not block, and reports whether the queue had
@@ -151,93 +128,51 @@ func (n *Notifier) Run(ctx context.Context) {
 	}
 }
 
-// make makes one call. If it reports mail, the next call for the mailbox follows after the
-// interval, if mail has arrived since or the call has failed.
+// make makes one call.
 func (n *Notifier) make(ctx context.Context, c call) {
-	if c.mailbox != "" {
-		if !n.takeTurn(ctx, c.mailbox) {
-			return
-		}
-		c.url, c.text = n.options.URL(c.mailbox), mailText // the URL may have changed
-	}
-	var err error
-	if c.url != "" {
-		err = n.post(ctx, c)
-	}
 	if c.mailbox == "" {
+		_, err := n.post(ctx, c.url, c.text)
 		n.logDropped(ctx, err)
 		return
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	m := n.mailboxes[c.mailbox]
-	if err == nil {
-		m.tries = 0
-	} else if m.tries++; m.tries < maxTries {
-		m.due, m.arrived = true, time.Now()
-	} else {
-		m.tries = 0
+	if !n.takeTurn(ctx, c.mailbox) {
+		return
+	}
+	url := n.options.URL(c.mailbox) // it may have changed
+	if url == "" {
+		n.finish(c.mailbox, func(m *mailbox) { n.setFailing(m, false) })
+		return
+	}
+	wait, err := n.post(ctx, url, mailText)
+	n.finish(c.mailbox, func(m *mailbox) { n.record(ctx, m, wait, err) })
+}
+
+// record notes the results of post for a mailbox. The caller must hold mu.
+func (n *Notifier) record(ctx context.Context, m *mailbox, wait time.Duration, err error) {
+	n.figures.count(wait, err)
+	if errors.Is(err, errHeld) {
+		m.postpone(wait)
+		return
+	}
+	n.setFailing(m, err != nil)
+	switch {
+	case err == nil:
+		m.told(n.options.Interval)
+	case wait > 0:
+		n.options.Log.Log(ctx, n.options.Level, "notifications wait: their service is at its limit", "cause", err, "retry_in", wait)
+		m.arrived = time.Now()
+		m.postpone(max(wait, n.options.Interval))
+	case m.tries+1 < maxTries:
+		m.tries, m.arrived = m.tries+1, time.Now()
+		m.postpone(n.options.Interval)
+	default:
+		m.told(n.options.Interval)
 		n.logDropped(ctx, err)
 	}
-	time.AfterFunc(n.options.Interval, func() { n.intervalPassed(c.mailbox) })
 }
 
 func (n *Notifier) logDropped(ctx context.Context, err error) {
 	if err != nil {
 		n.options.Log.Log(ctx, n.options.Level, "notification dropped: its URL does not take it", "cause", err)
 	}
-}
-
-// intervalPassed makes the next call for a mailbox due, or forgets the mailbox.
-func (n *Notifier) intervalPassed(name string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if m := n.mailboxes[name]; m.due {
-		n.enqueue(name, m)
-	} else {
-		delete(n.mailboxes, name)
-	}
-}
-
-// post posts the text of a call to its URL. It reads at most 1 KiB of the answer.
-func (n *Notifier) post(ctx context.Context, c call) error {
-	if n.options.Allow != nil {
-		if err := n.options.Allow(c.url); err != nil {
-			return err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url, strings.NewReader(c.text))
-	if err != nil {
-		return errors.New("not a URL")
-	}
-	r.Header.Set("Content-Type", textFormat)
-	r.Header.Set("TTL", pushTTL) // RFC 8030 requires it
-	r.Header.Set("User-Agent", "holdmail")
-	res, err := n.options.Client.Do(r)
-	if err != nil {
-		return withoutNames(err)
-	}
-	defer res.Body.Close()
-	_, _ = io.CopyN(io.Discard, res.Body, 1<<10) // lets most servers finish their answer
-	if res.StatusCode/100 != 2 {
-		return fmt.Errorf("the URL answered %d", res.StatusCode)
-	}
-	return nil
-}
-
-// withoutNames removes the URL and the name of the host from an error of http.Client, because
-// they must not be logged.
-func withoutNames(err error) error {
-	if e, ok := errors.AsType[*net.DNSError](err); ok {
-		return errors.New("looking up the host: " + e.Err)
-	}
-	if _, ok := errors.AsType[x509.HostnameError](err); ok {
-		return errors.New("the certificate is for another name")
-	}
-	if e, ok := errors.AsType[*url.Error](err); ok {
-		return e.Err
-	}
-	return err
 }

@@ -24,6 +24,7 @@ type phone struct {
 	mu     sync.Mutex
 	start  time.Time
 	status int
+	header http.Header
 	calls  []time.Duration // since start
 	texts  []string
 }
@@ -40,19 +41,22 @@ func (p *phone) RoundTrip(r *http.Request) (*http.Response, error) {
 	if p.status == 0 {
 		return nil, errors.New("off")
 	}
-	return &http.Response{StatusCode: p.status, Body: http.NoBody}, nil
+	return &http.Response{StatusCode: p.status, Header: p.header, Body: http.NoBody}, nil
 }
 
 // notifier returns a running Notifier that calls p for the mailbox ann.
 func notifier(t *testing.T, p *phone) *notify.Notifier {
+	return notifierFor(t, p, map[string]string{"ann": "https://phone/ann", "bob": "https://phone/bob"}, 0)
+}
+
+func notifierFor(t *testing.T, p *phone, urls map[string]string, maxSharedPause time.Duration) *notify.Notifier {
 	p.start = time.Now()
 	n := notify.New(notify.Options{
-		URL: func(mailbox string) string {
-			return map[string]string{"ann": "https://phone/ann", "bob": "https://phone/bob"}[mailbox]
-		},
-		Client:   &http.Client{Transport: p},
-		Interval: time.Minute,
-		Log:      slog.New(slog.DiscardHandler),
+		URL:            func(mailbox string) string { return urls[mailbox] },
+		MaxSharedPause: maxSharedPause,
+		Client:         &http.Client{Transport: p},
+		Interval:       time.Minute,
+		Log:            slog.New(slog.DiscardHandler),
 	})
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan struct{})
@@ -72,7 +76,7 @@ func TestOneCallInAnInterval(t *testing.T) {
 		time.Sleep(time.Hour)
 		n.MailArrived([]string{"ann"})
 		synctest.Wait()
-		if want := []time.Duration{0, time.Minute, 2 * time.Minute, time.Hour + 100*time.Second}; !slices.Equal(p.calls, want) {
+		if want := []time.Duration{0, time.Minute, 3 * time.Minute, time.Hour + 100*time.Second}; !slices.Equal(p.calls, want) {
 			t.Errorf("calls after %v, want %v", p.calls, want)
 		}
 		if p.texts[0] != "POST https://phone/ann You have mail." {

@@ -17,13 +17,13 @@ func (n *Notifier) takeTurn(ctx context.Context, name string) bool {
 	if err != nil || wait == 0 && !done { // a call too many is better than none
 		return true
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if done {
-		wait = n.options.Interval
-	} else {
-		n.mailboxes[name].due = true
-	}
-	time.AfterFunc(wait, func() { n.intervalPassed(name) })
+	n.finish(name, func(m *mailbox) {
+		if done {
+			m.told(n.options.Interval)
+			n.setFailing(m, false) // the other relay knows
+		} else {
+			m.postpone(wait)
+		}
+	})
 	return false
 }

@@ -91,9 +91,12 @@ func TestTheBrowserShowsTheFigures(t *testing.T) {
 	wrong.ClockSynced, wrong.Certificates[0].Expires = false, nil
 	wrong.Refusals[0].Reason = "<img src=x onerror=alert(1)>"
 	wrong.Targets = []status.Target{{Name: "https://friend.example/<b>", Waiting: 3, Since: wrong.Webhooks.Oldest, Failed: 2, Reason: "the endpoint answered 429", LastFailure: wrong.Gatekeeper.Answered}}
+	wrong.Certificates[0].NextTry = new(wrong.Time.Add(2 * time.Hour))
+	wrong.Notifications = []status.Notifications{{Of: status.ListedURLs, Sent: 4, Failed: 1, Reason: "the URL answered 401"}}
 	problems := []string{
+		">4 sent, 1 failed: the URL answered 401<",
 		"https://friend.example/&lt;b&gt;", "3 waiting, the oldest for 2 hours; 2 failed", "last failure 3 minutes ago: the endpoint answered 429",
-		">2 things to do<", "<strong>the clock is not synchronised", "run sudo timedatectl", ">none yet<", "&lt;img src=x onerror",
+		">2 things to do<", "<strong>the clock is not synchronised", "run sudo timedatectl", ">none yet; next try in 2 hours<", "&lt;img src=x onerror",
 	}
 	for _, tt := range []struct {
 		image, size, scheme string

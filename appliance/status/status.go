@@ -32,11 +32,12 @@ type Snapshot struct {
 	Written     *Written     `json:"written,omitempty"`
 	Backup      *Backup      `json:"backup,omitempty"` // the last one; nil if there has been none
 
-	ClockSynced  bool          `json:"clockSynced"`
-	Resolvers    []string      `json:"resolvers"` // in the order in which they are asked
-	Gatekeeper   *Gatekeeper   `json:"gatekeeper,omitempty"`
-	Tor          *Tor          `json:"tor,omitempty"`
-	Certificates []Certificate `json:"certificates,omitempty"`
+	ClockSynced   bool            `json:"clockSynced"`
+	Resolvers     []string        `json:"resolvers"` // in the order in which they are asked
+	Gatekeeper    *Gatekeeper     `json:"gatekeeper,omitempty"`
+	Tor           *Tor            `json:"tor,omitempty"`
+	Certificates  []Certificate   `json:"certificates,omitempty"`
+	Notifications []Notifications `json:"notifications,omitempty"`
 
 	History     History       `json:"history"`           // of the last week
 	Refusals    []Refusal     `json:"refusals"`          // of the last hour, the most frequent first

@@ -18,6 +18,7 @@ type showStatus struct {
 	relaySocket
 	JSON  bool `name:"json" help:"Print one line of JSON."`
 	Watch bool `help:"Print the figures again every two seconds, until Ctrl-C."`
+	Renew bool `help:"First make the relay repeat a failed order of a certificate, and wait for the result."`
 }
 
 // watchInterval is the time between two snapshots.
@@ -26,13 +27,26 @@ const watchInterval = 2 * time.Second
 // Run asks the relay once, or until ctx ends.
 func (s showStatus) Run(ctx context.Context) error {
 	sockets := s.sockets()
-	snapshot, err := askRelay(ctx, sockets, control.Status)
+	first := control.Status
+	if s.Renew {
+		first = renewCertificates
+	}
+	snapshot, err := askRelay(ctx, sockets, first)
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}
-	if err := s.print(snapshot); err != nil || !s.Watch {
+	switch err := s.print(snapshot); {
+	case err == nil && s.Watch:
+		return s.watch(ctx, sockets)
+	case err == nil && s.Renew:
+		return renewalError(snapshot.Certificates)
+	default:
 		return err
 	}
+}
+
+// watch prints the figures again and again, until ctx ends.
+func (s showStatus) watch(ctx context.Context, sockets []string) error {
 	tick := time.NewTicker(watchInterval)
 	defer tick.Stop()
 	for {

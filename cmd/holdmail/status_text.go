@@ -66,6 +66,9 @@ func statusText(s status.Snapshot, installed string) string {
 	for _, c := range s.Certificates {
 		t.certificate(c, s.Time)
 	}
+	for _, n := range s.Notifications {
+		t.notifications(n, s.Time)
+	}
 	t.targets(s.Targets, s.Time)
 	t.deadLetters(s.DeadLetters, s.Time)
 	t.refusals(s.Refusals)
@@ -161,6 +164,16 @@ func (t *table) certificate(c status.Certificate, now time.Time) {
 		t.row("", "next try in %v, at %s", cli.Age(c.NextTry.Sub(now)), c.NextTry.Local().Format("2006-01-02 15:04"))
 	case c.Failure != "":
 		t.row("", "the new files cannot be used: %s", c.Failure)
+	}
+}
+
+func (t *table) notifications(n status.Notifications, now time.Time) {
+	t.row("notify", "%s", n.Summary())
+	if n.LastFailure != nil {
+		t.row("", "the last one failed %v ago: %s", cli.Age(now.Sub(*n.LastFailure)), n.Reason)
+	}
+	if n.HeldUntil != nil {
+		t.row("", "some wait for %v, because a service is at its limit", cli.Age(n.HeldUntil.Sub(now)))
 	}
 }
 

@@ -16,10 +16,8 @@ import (
 )
 
 const (
-	orderTimeout  = 5 * time.Minute
-	minRetryDelay = 2 * time.Minute // doubled after each failure
-	maxRetryDelay = time.Hour
-	checkDelay    = time.Minute // short, so that a correction of the clock is noticed
+	orderTimeout = 5 * time.Minute
+	checkDelay   = time.Minute // short, so that a correction of the clock is noticed
 )
 
 // ACMEOptions are the options of OpenACME.
@@ -30,6 +28,7 @@ type ACMEOptions struct {
 	CA        *x509.CertPool // trusted authorities for that server; nil means those of the system
 	Email     string         // contact address for the ACME server, or ""
 	HTTP      bool           // whether Challenges is served at port 80, which allows HTTP-01 challenges
+	Setup     string         // stands for all settings on which an order depends; if it changes, a failed order is repeated at once
 	Log       *slog.Logger
 }
 
@@ -41,22 +40,18 @@ type ACMEOptions struct {
 // it lets handshakes of untrusted clients wait for an order, and it cannot be stopped.
 type ACME struct {
 	domains    []string
+	setup      string
 	folder     folder
 	log        *slog.Logger
 	challenges *challenges
 	order      func(ctx context.Context, domain string) (pair []byte, err error) // see orderer.order
 	wallClock  func() time.Time                                                  // may jump; delays are measured with the monotonic clock
 
-	mu    sync.RWMutex // guards pairs
-	pairs map[string]*tls.Certificate
+	wake chan struct{} // has an element after TryNow
 
-	retries map[string]retry // by domain, after failures; used only by Run
-}
-
-// retry is the time of the next order after a failure.
-type retry struct {
-	at    time.Time
-	delay time.Duration // since the failure
+	mu      sync.RWMutex // guards the rest
+	pairs   map[string]*tls.Certificate
+	retries map[string]retry // by domain, from the start of an order until one succeeds
 }
 
 // OpenACME reads the stored certificates. It logs those that cannot be used and treats
@@ -64,6 +59,8 @@ type retry struct {
 func OpenACME(o ACMEOptions) *ACME {
 	a := &ACME{
 		domains:    o.Domains,
+		setup:      o.Setup,
+		wake:       make(chan struct{}, 1),
 		folder:     folder(o.Folder),
 		log:        o.Log,
 		challenges: newChallenges(),
@@ -74,6 +71,7 @@ func OpenACME(o ACMEOptions) *ACME {
 	a.order = (&orderer{o, a.folder, a.challenges, newTransport(o.CA)}).order
 	for _, domain := range a.domains {
 		a.load(domain)
+		a.loadRetry(domain)
 	}
 	return a
 }
@@ -131,6 +129,7 @@ func (a *ACME) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
+		case <-a.wake:
 		}
 		next := checkDelay
 		for _, domain := range a.domains {
@@ -144,27 +143,27 @@ func (a *ACME) Run(ctx context.Context) {
 // until the next check.
 func (a *ACME) renewIfDue(ctx context.Context, domain string) (next time.Duration) {
 	if delay := untilDue(a.pair(domain), a.wallClock()); delay > 0 {
+		if delay > checkDelay { // otherwise the clock may be wrong
+			a.forget(domain)
+		}
 		return delay
 	}
-	if delay := time.Until(a.retries[domain].at); delay > 0 {
+	if delay := a.retry(domain).left(a.wallClock()); delay > 0 {
 		return delay
 	}
+	a.begin(domain)
 	err := a.renew(ctx, domain)
 	delay := untilDue(a.pair(domain), a.wallClock())
 	switch {
 	case ctx.Err() != nil:
 		return checkDelay
 	case err == nil && delay > 0:
-		delete(a.retries, domain)
+		a.forget(domain)
 		return delay
 	case err == nil:
 		err = errors.New("the new certificate has already expired: the clock of this machine is wrong")
 	}
-	r := retry{delay: min(max(minRetryDelay, 2*a.retries[domain].delay), maxRetryDelay)}
-	r.at = time.Now().Add(r.delay)
-	a.retries[domain] = r
-	a.log.Warn("ordering a certificate failed", "domain", domain, "cause", err, "retry_in", r.delay)
-	return r.delay
+	return a.fail(domain, err)
 }
 
 // untilDue returns the time until pair must be renewed. A certificate that is not valid

@@ -8,11 +8,15 @@
 package certificate
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
+
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 // ErrNone means that the certificate for a handshake has not been obtained yet.
@@ -25,6 +29,9 @@ func Authorities(file string) (*x509.CertPool, error) {
 	if err != nil {
 		return nil, err
 	}
+	if text, err = cleanPEM(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
 		return nil, fmt.Errorf("%s does not contain a certificate in PEM form", file)
@@ -32,9 +39,29 @@ func Authorities(file string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
+// blockEdge matches the start of a line that begins or ends a block, with its indentation.
+var blockEdge = regexp.MustCompile(`\s*(-----(BEGIN|END) )`)
+
+// cleanPEM returns a file as package pem reads it. That package skips a block in silence if its first line follows a
+// byte order mark, white space, or the end of another block.
+func cleanPEM(saved []byte) ([]byte, error) {
+	if bytes.HasPrefix(saved, []byte{0x30, 0x82}) || bytes.HasPrefix(saved, []byte{0x30, 0x81}) {
+		return nil, errors.New("it is in DER or PKCS #12 form: convert it to PEM with openssl")
+	}
+	text, err := durable.DecodeText(saved)
+	return []byte(blockEdge.ReplaceAllString(text, "\n$1")), err
+}
+
 // parse parses a certificate chain and its private key, both in PEM form, and checks that
 // they belong together. The Leaf of the result is set.
 func parse(chain, key []byte) (*tls.Certificate, error) {
+	chain, err := cleanPEM(chain)
+	if err != nil {
+		return nil, fmt.Errorf("the certificate: %w", err)
+	}
+	if key, err = cleanPEM(key); err != nil {
+		return nil, fmt.Errorf("the key: %w", err)
+	}
 	pair, err := tls.X509KeyPair(chain, key)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -43,6 +44,28 @@ func (f folder) pair(domain string) (*tls.Certificate, error) {
 func (f folder) storePair(domain string, text []byte) error {
 	return f.write(domain+".pem", text)
 }
+
+// retry returns the record of the failed orders for domain, or an error that wraps fs.ErrNotExist.
+func (f folder) retry(domain string) (r retry, err error) {
+	text, err := os.ReadFile(f.file(domain + retrySuffix))
+	if err != nil {
+		return r, err
+	}
+	err = json.Unmarshal(text, &r)
+	return r, err
+}
+
+const retrySuffix = ".retry.json"
+
+func (f folder) storeRetry(domain string, r retry) error {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return f.write(domain+retrySuffix, text)
+}
+
+func (f folder) removeRetry(domain string) error { return os.Remove(f.file(domain + retrySuffix)) }
 
 // account returns the private key of the account. The first call generates and stores the
 // key.

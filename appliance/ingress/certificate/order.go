@@ -31,7 +31,7 @@ type orderer struct {
 func (o *orderer) order(ctx context.Context, domain string) ([]byte, error) {
 	client, err := o.register(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("registering with %s: %w", o.Directory, err)
+		return nil, fmt.Errorf("%w with %s: %w", errRegistering, o.Directory, err)
 	}
 	order, err := o.prove(ctx, client, domain)
 	if err != nil {
@@ -63,6 +63,7 @@ func (o *orderer) register(ctx context.Context) (*acme.Client, error) {
 		Key:          key,
 		DirectoryURL: o.Directory,
 		HTTPClient:   &http.Client{Transport: o.transport},
+		RetryBackoff: repeatRequest,
 		UserAgent:    "holdmail",
 	}
 	account := &acme.Account{}
@@ -101,7 +102,11 @@ func (o *orderer) prove(ctx context.Context, client *acme.Client, domain string)
 		if err == nil {
 			return order, nil
 		}
-		errs = append(errs, fmt.Errorf("proving control of %s by %s: %w", domain, challengeType, err))
+		// The newest error is first, where serverWait finds it.
+		errs = slices.Insert(errs, 0, fmt.Errorf("proving control of %s by %s: %w", domain, challengeType, err))
+		if isLimit(err) {
+			break
+		}
 	}
 	return nil, errors.Join(errs...)
 }

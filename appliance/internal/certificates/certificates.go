@@ -13,9 +13,12 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
+	"os/signal"
 	"path/filepath"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -66,6 +69,7 @@ func openACME(c config.Config, log *slog.Logger) (*Set, error) {
 		CA:        ca,
 		Email:     c.HTTPS.Email,
 		HTTP:      c.HTTPS.ChallengePort != 0,
+		Setup:     fmt.Sprintln(c.BindAddress, c.Port, c.ProxyProtocol, c.HTTPS.ChallengePort, c.HTTPS.Email, c.HTTPS.Directory),
 		Log:       log,
 	})
 	all := &Set{settings: c.HTTPS, tls: serverTLS(keeper.Certificate, keeper.Protocols()...), keeper: keeper, log: log}
@@ -107,7 +111,7 @@ func (c *Set) TLSConfig() *tls.Config {
 	return c.tls
 }
 
-// Renew renews certificates and answers HTTP-01 challenges until ctx ends.
+// Renew renews certificates and answers HTTP-01 challenges until ctx ends. SIGUSR1 repeats failed orders at once.
 func (c *Set) Renew(ctx context.Context) {
 	if c == nil || c.keeper == nil {
 		return
@@ -128,6 +132,15 @@ func (c *Set) Renew(ctx context.Context) {
 		g.Go(func() { _ = server.Serve(c.http01) }) // returns after Close
 		defer server.Close()
 	}
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGUSR1)
+	defer close(signals)
+	defer signal.Stop(signals)
+	g.Go(func() {
+		for range signals {
+			c.keeper.TryNow()
+		}
+	})
 	c.keeper.Run(ctx)
 }
 

@@ -51,6 +51,9 @@ func (c *Set) Status() (all []status.Certificate) {
 		if err == nil && pair.Leaf.VerifyHostname(domain) == nil {
 			s.Starts, s.Expires = new(pair.Leaf.NotBefore), new(pair.Leaf.NotAfter)
 		}
+		if f, failed := c.keeper.Failure(domain); failed {
+			s.Failure, s.LastFailure, s.NextTry, s.Limited, s.Unreached = f.Cause, &f.Time, &f.NextTry, f.Limited, f.Unreached
+		}
 		all = append(all, s)
 	}
 	return all

@@ -81,6 +81,51 @@ func homeAssistant(w http.ResponseWriter, r *http.Request, body string) bool {
 	return r.URL.Path == "/api/webhook/holdmail-wFx3"
 }
 
+// gotify takes a message for the token of an application. Its field "message" is required.
+func gotify(w http.ResponseWriter, r *http.Request, body string) bool {
+	var m struct{ Message string }
+	switch {
+	case r.URL.Path != "/message" || r.URL.Query().Get("token") != "AwFx3":
+		w.WriteHeader(http.StatusUnauthorized)
+	case r.Header.Get("Content-Type") != "application/json" || json.Unmarshal([]byte(body), &m) != nil || m.Message == "":
+		w.WriteHeader(http.StatusBadRequest)
+	default:
+		return true
+	}
+	return false
+}
+
+// A wrong token is reported without the URL. With the right one, each fetch lets the next call come after one interval.
+func TestNotificationsThroughGotify(t *testing.T) {
+	t.Parallel()
+	owner, pushes, file := newWallet(t), make(chan push, 20), filepath.Join(t.TempDir(), "owners")
+	server := httptest.NewServer(pushService(pushes, gotify))
+	t.Cleanup(server.Close)
+	allow := func(token string) {
+		mustRun(t, exec.Command(binary, "mailbox", "allow", owner.DID, "--notify", server.URL+"/message?token="+token, "--file", file))
+	}
+	allow("Awrong")
+	r := startRelay(t, "HOLDMAIL_NOTIFY_INTERVAL=1", "HOLDMAIL_MAILBOXES="+file, "HOLDMAIL_CONTROL="+filepath.Join(t.TempDir(), "s"))
+	mustDeposit(t, r, envelope(700, "first", owner))
+	r.logs(t, "notification dropped")
+	for _, args := range [][]string{{"status"}, {"status", "--json"}, {"doctor", "relay"}} {
+		out, _ := r.command(args...).CombinedOutput()
+		if !strings.Contains(string(out), "the URL answered 401") || strings.Contains(string(out), "Awrong") || strings.Contains(string(out), owner.DID) {
+			t.Errorf("%s must name the failure, and no secret:\n%s", args, out)
+		}
+	}
+	allow("AwFx3")
+	for i := range 7 { // without the fetches, the last call would wait longer than awaitPush
+		if _, err := r.fetch(owner); err != nil {
+			t.Fatal(err)
+		}
+		mustDeposit(t, r, envelope(700, fmt.Sprint(i), owner))
+		if p := awaitPush(t, r, pushes); p.text != `{"message":"You have mail."}` {
+			t.Errorf("the call is %s", p.all)
+		}
+	}
+}
+
 // The recipes of docs/notify.md.
 func TestNotificationsThroughPushServices(t *testing.T) {
 	t.Parallel()

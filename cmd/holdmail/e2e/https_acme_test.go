@@ -3,8 +3,11 @@
 package e2e
 
 import (
+	"io"
+	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -65,6 +68,52 @@ func TestACMECertificateSurvivesARestart(t *testing.T) {
 			r.stop(t)
 		})
 	}
+}
+
+// The router does not forward the port at first. A restart makes no new order, and the owner's command does.
+func TestAFailedOrderIsShownAndRepeatedOnDemand(t *testing.T) {
+	t.Parallel()
+	r, outside := newACMERelay(t, "HOLDMAIL_CONTROL="+filepath.Join(t.TempDir(), "s")), freePort(t)
+	r.useACMEServer(t, startACME(t, acmeOptions{tlsPort: outside, httpPort: freePort(t), life: time.Hour}))
+	r.spawn(t)
+	r.logs(t, "ordering a certificate failed")
+	r.stop(t)
+	r.spawn(t)
+	r.logs(t, "the next order of a certificate waits")
+	eventually(t, time.Minute, func() (bool, string) {
+		out, _ := r.command("status").CombinedOutput()
+		return strings.Contains(string(out), "the last order failed") && strings.Contains(string(out), "next try in"), string(out)
+	})
+	if out, err := r.command("status", "--renew").CombinedOutput(); err == nil || !strings.Contains(string(out), "has failed again") {
+		t.Errorf("with the port still closed: %v\n%s", err, out)
+	}
+	forwardPort(t, outside, portOf(t, r))
+	if out := mustRun(t, r.command("status", "--renew")); !strings.Contains(out, "m left") || strings.Contains(out, "failed") {
+		t.Errorf("with the port open:\n%s", out)
+	}
+	r.stop(t)
+}
+
+// forwardPort does the work of a router until the test ends.
+func forwardPort(t testing.TB, from, to string) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:"+from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	go func() {
+		for {
+			outer, err := l.Accept()
+			if err != nil {
+				return
+			}
+			if inner, err := net.Dial("tcp", "127.0.0.1:"+to); err == nil {
+				go func() { io.Copy(inner, outer); inner.Close() }()
+				go func() { io.Copy(outer, inner); outer.Close() }()
+			}
+		}
+	}()
 }
 
 // The certificate is renewed while the relay runs, and every handshake succeeds.

@@ -1,0 +1,32 @@
+package doctor
+
+import (
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// notifications finds only the operator's own URLs wrong: everyone can set a URL that fails.
+func (f *findings) notifications(all []status.Notifications) {
+	for _, n := range all {
+		held := ""
+		if n.HeldUntil != nil {
+			held = "; some wait until " + n.HeldUntil.Local().Format(minute) + " for the limit of a service"
+		}
+		switch {
+		case n.Failing > 0 && n.Of == status.ListedURLs:
+			f.wrong(notificationAdvice(n.Reason), "notifications fail for %d of the owners on the list: %s%s", n.Failing, n.Reason, held)
+		case n.Failed > 0:
+			f.ok("%s; the last failure: %s%s", n.Summary(), n.Reason, held)
+		default:
+			f.ok("%s%s", n.Summary(), held)
+		}
+	}
+}
+
+func notificationAdvice(reason string) string {
+	if strings.HasSuffix(reason, " 429") {
+		return "the service limits how many it takes, and the relay tries again by itself; raise HOLDMAIL_NOTIFY_INTERVAL, or use an account or a server of your own"
+	}
+	return "check that the service runs, or correct the URL and its token with sudo holdmail mailbox allow DID --notify URL; the next mail tests it"
+}

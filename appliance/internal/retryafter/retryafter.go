@@ -1,0 +1,29 @@
+// Package retryafter reads how long a server wants a client to wait (RFC 9110, section 10.2.3).
+//
+// It does not know which statuses call for that, nor how long the caller is willing to wait.
+package retryafter
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+// Of returns the wait in the header of an answer, given as seconds or as a date, or 0 if there is none. A date counts
+// from the server's own Date, because the clock of this machine may be wrong.
+func Of(h http.Header) time.Duration {
+	value := h.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(value, 10, 31); err == nil || errors.Is(err, strconv.ErrRange) {
+		return time.Duration(seconds) * time.Second
+	}
+	until, err := http.ParseTime(value)
+	if err != nil {
+		return 0
+	}
+	now, err := http.ParseTime(h.Get("Date"))
+	if err != nil {
+		now = time.Now()
+	}
+	return max(until.Sub(now), 0)
+}
