@@ -9,6 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/systemd"
 )
 
 const (
@@ -75,16 +76,11 @@ func (s torSetup) openSocket(ctx context.Context, target string) (changed bool, 
 		return false, err
 	}
 	changed, err = cli.Replace(f, text, "# By holdmail tor --write: Tor, whose group this is, may open the relay's socket.\n"+
-		"[Service]\nExecStartPost=-+chgrp --no-dereference "+owner.Group+" "+escapeUnit(target)+"\n")
+		"[Service]\nExecStartPost=-+chgrp --no-dereference "+systemd.Quote(owner.Group)+" "+systemd.Quote(target)+"\n")
 	if err != nil {
 		return false, err
 	}
 	return changed, s.allowInAppArmor(ctx, target)
-}
-
-// escapeUnit escapes the characters that systemd expands in the command line of a unit.
-func escapeUnit(word string) string {
-	return strings.NewReplacer("%", "%%", "$", "$$").Replace(word)
 }
 
 // allowInAppArmor adds the socket to the files that AppArmor lets Tor open, if this

@@ -115,7 +115,7 @@ func TestNotificationsThroughGotify(t *testing.T) {
 		}
 	}
 	allow("AwFx3")
-	for i := range 7 { // without the fetches, the last call would wait longer than awaitPush
+	for i := range 9 { // without the fetches, the last call would wait longer than awaitPush
 		if _, err := r.fetch(owner); err != nil {
 			t.Fatal(err)
 		}
