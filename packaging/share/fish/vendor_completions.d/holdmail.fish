@@ -148,6 +148,7 @@ complete -c holdmail -n '__holdmail_has status' -l socket -r -F -d 'Socket of th
 complete -c holdmail -n '__holdmail_has status' -l env-file -r -F -d 'Settings file of the service'
 complete -c holdmail -n '__holdmail_has status' -l json -d 'Print one line of JSON'
 complete -c holdmail -n '__holdmail_has status' -l watch -d 'Print the figures again every two seconds, until Ctrl-C'
+complete -c holdmail -n '__holdmail_has status' -l renew -d 'First make the relay repeat a failed order of a certificate, and wait for the result'
 complete -c holdmail -n '__holdmail_has page' -l socket -r -F -d 'Socket of the relay'
 complete -c holdmail -n '__holdmail_has page' -l env-file -r -F -d 'Settings file of the service'
 complete -c holdmail -n '__holdmail_has backup' -l keep -x -d 'Remove the oldest backups from the folder, so that this many are left'
