@@ -185,9 +185,10 @@ try_on_database() {
 		data=$(data_folder)
 	else
 		data=$(setting "$bin/holdmail.new" HOLDMAIL_DATA) ||
-			die "the new version does not say where this relay's mail is, so the old version stays"
+			die "the new version cannot use this relay's mail, so the old version stays"
 	fi
 	[ -f "$data/holdmail.db" ] || return 0
+	data=$(cd "$data" && pwd -P)
 	say "testing the new version on a copy of the mail; the relay is stopped meanwhile"
 	[ $dry = yes ] || stopped=yes
 	change manager stop holdmail
@@ -291,7 +292,7 @@ install_service() {
 	public=$(setting "$bin/holdmail" HOLDMAIL_PUBLIC_URL)
 	say
 	say "address:   ${public:-$address}"
-	say "settings:  $settings/holdmail.env; holdmail config shows and changes them"
+	say "settings:  $settings/holdmail.env"
 	say "log:       $log"
 	say
 	if [ "$(id -u)" -eq 0 ]; then
@@ -300,6 +301,7 @@ install_service() {
 	else
 		say "keep the relay running after you log out:  loginctl enable-linger"
 	fi
+	say "show or change a setting:                  $bin/holdmail config"
 	say "make an identity that can receive mail:    $bin/holdmail identity new"
 }
 
@@ -412,7 +414,8 @@ purge() {
 		say "kept: $data, because it may contain other files; remove the mail there yourself"
 	fi
 	if [ "$(id -u)" -eq 0 ]; then
-		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail "$onion_key" "$units/holdmail.service.d/data.conf"
+		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail "$onion_key" \
+			"$units/holdmail.service.d/data.conf" "$units/holdmail.service.d/ports.conf"
 		[ ! -d "$units/holdmail.service.d" ] || change rmdir "$units/holdmail.service.d" 2>/dev/null || true # has files of others
 		[ ! -d /var/lib/holdmail-backups ] || say "kept: the backups in /var/lib/holdmail-backups"
 	else

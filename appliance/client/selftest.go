@@ -16,6 +16,9 @@ const (
 	proxyStepTimeout = 2 * time.Minute // Tor may first have to build a circuit
 )
 
+// StepClosed is the name of the last Step at a closed relay.
+const StepClosed = "a closed relay refuses it"
+
 // Step is the result of one step of a self-test.
 type Step struct {
 	Name string
@@ -48,7 +51,7 @@ func (c *Client) Selftest(ctx context.Context, report func(Step)) error {
 	} {
 		step := c.runStep(ctx, s.name, s.do)
 		if refused, ok := errors.AsType[*Error](step.Err); ok && refused.Status == http.StatusForbidden {
-			report(Step{Name: "a closed relay refuses it", Took: step.Took})
+			report(Step{Name: StepClosed, Took: step.Took})
 			return nil
 		}
 		report(step)

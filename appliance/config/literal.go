@@ -41,7 +41,7 @@ func (s Sources) keepMail(m *merged) (changed map[string]string) {
 		return nil
 	}
 	if folder := changed["HOLDMAIL_DATA"]; folder != "" && !filepath.IsAbs(folder) {
-		folder = filepath.Join("/", s.File.home, folder) // where systemd starts a service
+		folder = filepath.Join(s.File.StartFolder(), folder)
 		env["HOLDMAIL_DATA"], changed["HOLDMAIL_DATA"] = folder, folder
 	}
 	meant, literal := tolerant(s.Flags, m.env, m.places), tolerant(s.Flags, env, m.places)

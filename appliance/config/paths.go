@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/user"
@@ -15,6 +16,12 @@ import (
 func IsPath(name string) bool {
 	s, known := find(name)
 	return known && name != "HOLDMAIL_BASE_PATH" && s.set("/folder/file")
+}
+
+// IsRelative reports whether the value of a setting is a path that depends on the current folder.
+func IsRelative(name, value string) bool {
+	s, _ := find(name)
+	return value != "" && !filepath.IsAbs(value) && !variablePattern.MatchString(value) && IsPath(name) && s.set("folder/file")
 }
 
 var (
@@ -33,6 +40,9 @@ func (f File) Path(e Entry) (string, error) {
 	}
 	return path, nil
 }
+
+// StartFolder returns the folder in which systemd starts the service of this file.
+func (f File) StartFolder() string { return cmp.Or(f.home, "/") }
 
 func expand(path, home string) (string, error) {
 	switch start := homePattern.FindString(path); {

@@ -1,8 +1,14 @@
 package config_test
 
 import (
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
+	"unicode/utf16"
 
 	"github.com/holdmail/holdmail/appliance/config"
 )
@@ -27,5 +33,147 @@ func TestVariables(t *testing.T) {
 	got := config.Variables("# A=1\nB=2\n C = \"3 4\" \n;D=5\nnothing\nE='6'\n")
 	if want := []string{"B=2", "C=3 4", "E=6"}; !slices.Equal(got, want) {
 		t.Errorf("Variables = %q, want %q", got, want)
+	}
+}
+
+func TestEditsKeepComments(t *testing.T) {
+	for text, want := range map[string][2]string{
+		"export A=0 # why\r\nB=2":  {"# why\nA=\"1 #\"\nB=2\n", "# why\nB=2\n"},
+		"\ufeffA='x\ny'\n# c\nA=3": {"A='x\ny'\n# c\nA=\"1 #\"\n", "# c\n"},
+		"B=2\\":                    {"B=2\\\n\nA=\"1 #\"\n", "B=2\\\n"},
+		"B='\nA=0'\n":              {"B='\nA=0'\nA=\"1 #\"\n", "B='\nA=0'\n"},
+	} {
+		if got := [2]string{config.SetVariable(text, "A", "1 #"), config.RemoveVariable(text, "A")}; got != want {
+			t.Errorf("%q with A and without it: %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestValuesAsPeopleTypeThem(t *testing.T) {
+	for text, want := range map[string]string{
+		"export A=1":                   "1",
+		"\texport\tA = 1 \t":           "1",
+		"A=/mnt/mail # my disk":        "/mnt/mail",
+		"A=/mnt/my mail\t# don't move": "/mnt/my mail",
+		"A= # nothing":                 "",
+		"A=#1":                         "#1",
+		"A=redis-sentinel://h/0#name":  "redis-sentinel://h/0#name",
+		`A="1 # 2" # it's 3`:           "1 # 2",
+		`A=1\ #2`:                      "1 #2",
+		`A='1'"2"3'4'`:                 "123'4'",
+		`A="\"\$\n"`:                   `"$\n`,
+		"A=1,\\\n2":                    "1,2",
+		"A=“1”":                        "1",
+		"\u00a0A=1\u00a0\u200b":        "1",
+		"# caf\xe9\nA=1":               "1",
+		"# the end \\\nA=1":            "1",
+	} {
+		f, err := config.ParseFile("f", []byte(text))
+		if e, found := f.Lookup("A"); err != nil || !found || e.Value != want || f.Problems != nil {
+			t.Errorf("%q: %+v, %v; want %q", text, f, err, want)
+		}
+	}
+}
+
+func TestALineThatMisleadsIsNamed(t *testing.T) {
+	for line, want := range map[string]string{
+		"HOLDMAIL_MAILBOXES /srv/owners":                "want NAME=value",
+		"HOLDMAIL_MAILBOXES: /srv/owners":               "want NAME=value",
+		"set HOLDMAIL_MAILBOXES=/srv/owners":            "want NAME=value",
+		"[Service]":                                     "want NAME=value",
+		`HOLDMAIL_DATA="/srv`:                           "quote that does not end",
+		"HOLDMAIL_DATA=/srvHOLDMAIL_MAILBOXES=/srv/o":   "HOLDMAIL_MAILBOXES has no effect",
+		"HOLDMAIL_DATA=/srv\\\nHOLDMAIL_MAILBOXES=/srv": "HOLDMAIL_MAILBOXES has no effect",
+		"#HOLDMAIL_HOOK_TTL=1HOLDMAIL_MAILBOXES=/srv/o": "HOLDMAIL_MAILBOXES has no effect",
+		"Environment=HOLDMAIL_MAILBOXES=/srv/o":         "HOLDMAIL_MAILBOXES has no effect",
+		"HOLDMAIL_DATA=/caf\xe9":                        "not UTF-8",
+		"HOLDMAIL_DATA=/home/$USER/mail":                "$USER",
+		"HOLDMAIL_MAILBOX=/srv/o":                       "did you mean HOLDMAIL_MAILBOXES?",
+		"holdmail_mailboxes=/srv/o":                     "did you mean HOLDMAIL_MAILBOXES?",
+		"HOLDMIAL_MAILBOXES=/srv/o":                     "did you mean HOLDMAIL_MAILBOXES?",
+		"HOLDMAIL_PORT=1":                               "did you mean ARCHON_DIDCOMM_PORT?",
+		"PORT=1":                                        "did you mean ARCHON_DIDCOMM_PORT?",
+		"HOLDMAIL_PULL_TO=http://h":                     "pull.env",
+		"ARCHON_DIDCOMM_PORT=x":                         `ARCHON_DIDCOMM_PORT (--port) is "x"`,
+		"HOLDMAIL_PROXY_PROTOCOL=on":                    "HOLDMAIL_TRUSTED_PROXIES",
+		"HOLDMAIL_DATA=~/mail":                          "no home folder",
+		"HOLDMAIL_DATA=$STATE_DIRECTORY/mail":           "write the whole path",
+		"A=" + strings.Repeat("1", 1<<17):               "too long",
+	} {
+		f, err := config.ParseFile("/etc/f", []byte("GOMAXPROCS=1\n"+line+"\nHTTPS_PROXY=http://h\n"))
+		said := fmt.Sprint(err)
+		if err == nil {
+			loaded, err := config.Sources{File: f, Environ: []string{"HOME=/root"}}.Load()
+			said = fmt.Sprint(loaded.Problems, err)
+		}
+		if !strings.Contains(said, "/etc/f, line 2") || !strings.Contains(said, want) || strings.Contains(said, "line 1") || strings.Contains(said, "line 3") {
+			t.Errorf("%.60q: %.300s; want line 2 and %q", line, said, want)
+		}
+	}
+}
+
+func randomValue(r *rand.Rand) (value string) {
+	parts := []string{"a", "1", "/", " ", "\t", "#", " #", ";", "=", `"`, "'", `\`, "$", "`", "\n", "é", "export "}
+	for range r.IntN(8) {
+		value += parts[r.IntN(len(parts))]
+	}
+	return value
+}
+
+// savedAnyhow writes assignments as a random person with a random editor may.
+func savedAnyhow(r *rand.Rand, environ []string) []byte {
+	pick := func(choices ...string) string { return choices[r.IntN(len(choices))] }
+	text := ""
+	for _, variable := range environ {
+		name, value, _ := strings.Cut(variable, "=")
+		forms := []string{strings.TrimSuffix(config.SetVariable("", "A", value)[2:], "\n")}
+		if !strings.Contains(value, "'") {
+			forms = append(forms, "'"+value+"'")
+		}
+		if !strings.Contains(value, "\n") {
+			forms = append(forms, regexp.MustCompile(`[ \t"'\\#]`).ReplaceAllString(value, `\$0`))
+		}
+		text += pick("", "\n", "# it's A=1\n", " ; B=\"\n") + pick("", " ", "\t") + pick("", "export ") + name + pick("=", " = ") +
+			pick(forms...) + pick("", " ", " # why", "\t#\"\\") + "\n"
+	}
+	text = strings.ReplaceAll(strings.TrimSuffix(text, pick("", "\n")), "\n", pick("\n", "\r\n", "\r"))
+	order := []binary.AppendByteOrder{nil, nil, binary.LittleEndian, binary.BigEndian}[r.IntN(4)]
+	if order == nil {
+		return []byte(pick("", "\ufeff") + text)
+	}
+	var saved []byte
+	for _, unit := range utf16.Encode([]rune("\ufeff" + text)) {
+		saved = order.AppendUint16(saved, unit)
+	}
+	return saved
+}
+
+func TestAFileMeansTheSameHoweverItIsSaved(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for range 3000 {
+		want := []string{"A=" + randomValue(r), "B=" + randomValue(r), "C=" + randomValue(r)}
+		saved := savedAnyhow(r, want)
+		if f, err := config.ParseFile("f", saved); err != nil || f.Problems != nil || !slices.Equal(config.Variables(string(saved)), want) {
+			t.Fatalf("%q: %+v, %v; want %q", saved, f, err, want)
+		}
+		value := randomValue(r)
+		if got := config.Variables(config.SetVariable(string(saved), "B", value)); !slices.Equal(got, []string{want[0], "B=" + value, want[2]}) {
+			t.Fatalf("%q with B=%q: %q", saved, value, got)
+		}
+		if got := config.Variables(config.RemoveVariable(string(saved), "B")); !slices.Equal(got, []string{want[0], want[2]}) {
+			t.Fatalf("%q without B: %q", saved, got)
+		}
+	}
+}
+
+// An edit of any text either takes effect, or leaves a file with a problem.
+func TestAnEditIsNeverLostInSilence(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	for range 3000 {
+		text := "B=" + randomValue(r) + randomValue(r)
+		f, err := config.ParseFile("f", []byte(config.SetVariable(text, "HOLDMAIL_DATA", "/my disk")))
+		if e, _ := f.Lookup("HOLDMAIL_DATA"); err != nil || e.Value != "/my disk" && f.Problems == nil {
+			t.Fatalf("%q: %+v, %v", text, f, err)
+		}
 	}
 }

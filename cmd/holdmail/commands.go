@@ -40,7 +40,7 @@ type commands struct {
 	Pull     homecmd.Pull         `cmd:"" group:"home" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
 	Payload  openPayloadCommands  `cmd:"" group:"operator" name:"openpayload" help:"List and remove the OpenPayload DIDs of the relay on this machine, and make tokens for live receive."`
 	Doctor   findProblems         `cmd:"" group:"any" help:"Find out what is wrong with the relay on this machine, or why webhook deliveries do not arrive, and what to do."`
-	Setup    setup                `cmd:"" group:"any" help:"Move the relay's mail to another disk, or run holdmail pull from the start of the machine. Needs root."`
+	Setup    setup                `cmd:"" group:"any" help:"Set up HTTPS, a list of owners, a home computer, nightly backups, another disk for the mail, or holdmail pull as a service of the machine."`
 	Tor      torSetup             `cmd:"" group:"operator" help:"Make this relay reachable through Tor, and print its address."`
 	Version  showVersion          `cmd:"" group:"any" help:"Print the version."`
 }

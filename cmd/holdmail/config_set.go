@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode"
@@ -39,17 +40,20 @@ func (c configSet) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if set[name], err = c.entered(name, strings.TrimSpace(value)); err != nil {
+		if set[name], err = entered(name, strings.TrimSpace(value)); err != nil {
 			return err
 		}
 	}
 	return c.change(ctx, set)
 }
 
-// entered checks a new value. It returns a path in a form that does not depend on who reads it, or where.
-func (c configSet) entered(name, value string) (string, error) {
+// entered checks a new value. It returns a path in a form that does not depend on the current folder.
+func entered(name, value string) (string, error) {
 	if strings.ContainsFunc(value, unicode.IsControl) {
 		return "", fmt.Errorf("the value of %s has a line break or another control character", name)
+	}
+	if config.IsRelative(name, value) {
+		return filepath.Abs(value)
 	}
 	return value, nil
 }

@@ -11,13 +11,27 @@ import (
 
 // setup changes how systemd runs holdmail on this machine.
 type setup struct {
-	Data string `xor:"what" required:"" placeholder:"FOLDER" help:"Move the relay's mail to this folder, which may be on another disk."`
-	Pull string `xor:"what" required:"" placeholder:"USER" help:"Run holdmail pull for this user from the start of the machine, not only while the user is logged in."`
+	Data  string   `xor:"what" required:"" placeholder:"FOLDER" help:"Move the relay's mail to this folder, which may be on another disk."`
+	Pull  string   `xor:"what" required:"" placeholder:"USER" help:"Run holdmail pull for this user from the start of the machine, not only while the user is logged in."`
+	HTTPS string   `xor:"what" required:"" name:"https" placeholder:"DOMAIN" help:"Serve HTTPS for this domain, with a certificate from Let's Encrypt."`
+	Close []string `xor:"what" required:"" placeholder:"DID" help:"Keep mail only for these owners, and for those who are on the list already."`
+	Home  string   `xor:"what" required:"" placeholder:"CODE" help:"Accept webhooks for the home computer with this setup code, which holdmail pair prints there."`
+	httpsFlags
 	serviceSettings
 }
 
 // Run makes the change, or returns an error and changes nothing.
 func (s setup) Run(ctx context.Context) error {
+	switch {
+	case s.HTTPS != "":
+		return s.serveHTTPS(ctx, s.installation(), s.HTTPS)
+	case s.httpsFlags != httpsFlags{}:
+		return errors.New("--accept-terms, --email and --port belong to --https")
+	case s.Close != nil:
+		return closeRelay(ctx, s.installation(), s.Close)
+	case s.Home != "":
+		return addHome(ctx, s.installation(), s.Home)
+	}
 	if !cli.Exists(cli.SystemdRuns) {
 		return errors.New("this machine does not run systemd: set HOLDMAIL_DATA for the relay, and start holdmail pull yourself")
 	}

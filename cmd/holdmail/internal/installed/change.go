@@ -47,10 +47,12 @@ func (r Relay) Apply(ctx context.Context, c Change) (config.Loaded, error) {
 		return after, err
 	}
 	texts := map[string]string{r.File: text}
+	if r.Kind == OfSystem && r.HasService() {
+		texts[r.DropIn("ports.conf")] = portsUnit(after.Config)
+	}
 	for name, text := range c.DropIns {
 		texts[r.DropIn(name)] = text
 	}
-	ctx = context.WithoutCancel(ctx) // Ctrl-C must not leave half a change
 	undo, err := r.write(texts, hasSecret(c.Set))
 	if err != nil {
 		return after, errors.Join(err, undo())
@@ -75,7 +77,18 @@ func (r Relay) Apply(ctx context.Context, c Change) (config.Loaded, error) {
 	return after, fmt.Errorf("%w\n%w, and the relay runs with them", err, ErrUndone)
 }
 
+// portsUnit returns a drop-in that lets the service open a port below 1024, or "" if it has none.
+func portsUnit(c config.Config) string {
+	if c.Port >= 1024 && (c.HTTPS.ChallengePort == 0 || c.HTTPS.ChallengePort >= 1024) {
+		return ""
+	}
+	return "# By holdmail config, for a port below 1024\n[Service]\n" +
+		"AmbientCapabilities=CAP_NET_BIND_SERVICE\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\nPrivateUsers=no\n"
+}
+
+// reload goes on after Ctrl-C, which must not leave half a change.
 func (r Relay) reload(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
 	if _, err := r.Systemctl(ctx, "daemon-reload"); err != nil {
 		return err
 	}

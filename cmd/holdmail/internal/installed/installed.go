@@ -121,22 +121,11 @@ func (r Relay) read(isEmpty func(config.Config) (bool, error)) (config.Loaded, e
 func (r Relay) load(file config.File, isEmpty func(config.Config) (bool, error)) (config.Loaded, error) {
 	environ := without(r.environ, func(name string) bool { _, inFile := file.Lookup(name); return inFile })
 	for i, e := range file.Entries {
-		if e.Name == "HOLDMAIL_DATA" || e.Name == "HOLDMAIL_TLS_CERT" || e.Name == "HOLDMAIL_TLS_KEY" || e.Name == "HOLDMAIL_ACME_CA" || e.Name == "HOLDMAIL_LISTEN_UNIX" {
-			file.Entries[i].Value = r.fromStart(file, e)
+		if r.Kind != Other && config.IsRelative(e.Name, e.Value) {
+			file.Entries[i].Value = filepath.Join(file.StartFolder(), e.Value)
 		}
 	}
 	return config.Sources{Environ: environ, File: file, IsEmpty: isEmpty}.Load()
-}
-
-// fromStart returns a relative path as it is seen from the folder in which systemd starts the service.
-func (r Relay) fromStart(file config.File, e config.Entry) string {
-	if path, err := file.Path(e); err != nil || path == "" || filepath.IsAbs(path) || r.Kind == Other {
-		return e.Value
-	}
-	if home, err := file.Path(config.Entry{Value: "~"}); err == nil {
-		return filepath.Join(home, e.Value)
-	}
-	return filepath.Join("/", e.Value)
 }
 
 // WithProblems adds the problems of the file to an error of its settings, since one of them may be the cause.

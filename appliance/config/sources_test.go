@@ -1,0 +1,135 @@
+package config_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/config"
+)
+
+// loadFile loads a settings file in a home folder. A store has mail if its folder has a database.
+func loadFile(t *testing.T, home, text string, environ ...string) config.Loaded {
+	t.Helper()
+	t.Setenv("HOME", home)
+	f, err := config.ParseFile(filepath.Join(home, ".config/holdmail/holdmail.env"), []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	loaded, err := config.Sources{File: f, Environ: append(environ, "HOME="+home), IsEmpty: func(c config.Config) (bool, error) {
+		_, err := os.Stat(filepath.Join(c.DataFolder, config.DatabaseName))
+		return c.Engine != "bolt" || err != nil, nil
+	}}.Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return loaded
+}
+
+func putMail(t *testing.T, folder string, age time.Duration) {
+	t.Helper()
+	file, written := filepath.Join(folder, config.DatabaseName), time.Now().Add(-age)
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chtimes(file, written, written); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestMailStaysWhereSystemdsReadingHasPutIt(t *testing.T) {
+	const standard = ".local/state/holdmail"
+	for text, literal := range map[string]string{
+		"HOLDMAIL_DATA=@/mail # my disk": "mail # my disk",
+		"HOLDMAIL_DATA=~/mail":           "~/mail",
+		"HOLDMAIL_DATA=$HOME/mail":       "$HOME/mail",
+		"export HOLDMAIL_DATA=@/mail":    standard,
+		"\ufeffHOLDMAIL_DATA=@/mail":     standard,
+		"X=\xe9\nHOLDMAIL_DATA=@/mail":   standard,
+	} {
+		home := t.TempDir()
+		text = strings.ReplaceAll(text, "@", home)
+		check := func(when, folder, problem string) {
+			t.Helper()
+			l := loadFile(t, home, text)
+			said := strings.Join(slices.DeleteFunc(l.Problems, func(p string) bool { return !strings.Contains(p, "HOLDMAIL_DATA") }), "")
+			if l.Config.DataFolder != filepath.Join(home, folder) || !strings.Contains(said, problem) || problem == "" && said != "" {
+				t.Errorf("%q %s: %q, %q; want %q, %q", text, when, l.Config.DataFolder, said, folder, problem)
+			}
+		}
+		check("without mail", "mail", "")
+		putMail(t, filepath.Join(home, literal), time.Hour)
+		check("with mail", literal, "so the relay stays there")
+		putMail(t, filepath.Join(home, "mail"), 2*time.Hour)
+		check("with older mail where it is meant", literal, "so the relay stays there")
+		putMail(t, filepath.Join(home, "mail"), 0)
+		check("with newer mail where it is meant", "mail", "which the relay does not use")
+	}
+}
+
+func TestMailStaysUnderAPathThatIsRefusedNow(t *testing.T) {
+	home := t.TempDir()
+	putMail(t, filepath.Join(home, "%h/mail"), 0)
+	if l := loadFile(t, home, "HOLDMAIL_DATA=%h/mail"); l.Config.DataFolder != filepath.Join(home, "%h/mail") || len(l.Problems) != 1 {
+		t.Errorf("folder %q, problems %q", l.Config.DataFolder, l.Problems)
+	}
+}
+
+func TestMailStaysInTheFileIfSystemdHasIgnoredTheEngine(t *testing.T) {
+	home := t.TempDir()
+	putMail(t, filepath.Join(home, ".local/state/holdmail"), 0)
+	if l := loadFile(t, home, "export ARCHON_DIDCOMM_DB=redis"); l.Config.Engine != "bolt" || !strings.Contains(fmt.Sprint(l.Problems), "holdmail migrate") {
+		t.Errorf("engine %q, problems %q", l.Config.Engine, l.Problems)
+	}
+}
+
+func TestTheEnvironmentOverridesTheFileUnlessItComesFromThere(t *testing.T) {
+	for variable, want := range map[string]struct {
+		port     uint16
+		problems int
+	}{
+		"ARCHON_DIDCOMM_PORT=":          {1, 0},
+		"ARCHON_DIDCOMM_PORT=1 # first": {1, 0},
+		"ARCHON_DIDCOMM_PORT=2":         {2, 1},
+	} {
+		if l := loadFile(t, t.TempDir(), "ARCHON_DIDCOMM_PORT=1 # first", variable); l.Config.Port != want.port || len(l.Problems) != want.problems {
+			t.Errorf("%q: port %d, problems %q; want %+v", variable, l.Config.Port, l.Problems, want)
+		}
+	}
+}
+
+func TestAPathOfTheEnvironmentThatLooksLikeAMistakeIsNamed(t *testing.T) {
+	for _, value := range []string{"/mail # my disk", "/mail ", "$STATE/mail", "~ann/mail"} {
+		_, warnings, err := config.Load(config.Flags{}, []string{"HOME=/home/ann", "HOLDMAIL_DATA=" + value})
+		if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "HOLDMAIL_DATA") {
+			t.Errorf("%q: warnings %q, %v", value, warnings, err)
+		}
+	}
+	if c, warnings, err := config.Load(config.Flags{}, []string{"HOME=/home/ann", "HOLDMAIL_DATA=~/mail"}); c.DataFolder != "/home/ann/mail" || warnings != nil {
+		t.Errorf("~/mail is %q, with %q, %v", c.DataFolder, warnings, err)
+	}
+}
+
+func TestSettingsShowTheirOriginAndNoSecret(t *testing.T) {
+	home := t.TempDir()
+	const redis = "ARCHON_REDIS_URL=redis-sentinel://:secret@h/0?sentinelPassword=secret#name # ours"
+	l := loadFile(t, home, "\n"+redis+"\nARCHON_DIDCOMM_MAX_TOTAL_BYTES=1000000", "HOLDMAIL_LOG_LEVEL=warn")
+	for _, want := range []config.Setting{
+		{Name: "ARCHON_REDIS_URL", Value: "redis-sentinel://h/0#name", From: l.Config.File + ", line 2"},
+		{Name: "HOLDMAIL_LOG_LEVEL", Value: "warn", From: config.FromEnvironment},
+		{Name: "HOLDMAIL_DATA", Value: home + "/.local/state/holdmail", From: config.FromDefault},
+		{Name: "ARCHON_DIDCOMM_UPLOAD_LIMIT", Value: "1000000", From: config.FromDefault},
+		{Name: "HOLDMAIL_DISK_FLOOR", Value: "32mb", From: config.FromDefault},
+	} {
+		if !slices.Contains(l.Config.Settings, want) {
+			t.Errorf("the settings lack %+v: %+v", want, l.Config.Settings)
+		}
+	}
+}
