@@ -170,14 +170,14 @@ func TestEverySettingHasAVariableAndAFlag(t *testing.T) {
 
 func TestErrorNamesAllWrongSettings(t *testing.T) {
 	_, _, err := load(t, []string{"--log-level=loud"}, []string{
-		"ARCHON_DIDCOMM_PORT=0", "ARCHON_DIDCOMM_DB=mongo", "ARCHON_REDIS_URL=http://:password@localhost", "ARCHON_DIDCOMM_UPLOAD_LIMIT=5m",
+		"ARCHON_DIDCOMM_PORT=0", "ARCHON_DIDCOMM_DB=mongo", "ARCHON_REDIS_URL=http://:password@localhost", "ARCHON_DIDCOMM_UPLOAD_LIMIT=5g",
 		"ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=1000", "ARCHON_DIDCOMM_MAX_TOTAL_BYTES=999",
 	})
 	want := `wrong settings:
 ARCHON_DIDCOMM_PORT (--port) is "0": want a whole number from 1 to 65535
 ARCHON_DIDCOMM_DB (--db) is "mongo": want bolt, memory or redis
 ARCHON_REDIS_URL (--redis-url) is "http://...@localhost": want a redis://, rediss:// or unix:/// URL, or redis-sentinel://HOST,HOST/0#MASTER, with %2F for / in a password
-ARCHON_DIDCOMM_UPLOAD_LIMIT (--upload-limit) is "5m": want a size such as 512kb, 1.5mb, 1gb or plain bytes, from 1 to 1073741824 bytes
+ARCHON_DIDCOMM_UPLOAD_LIMIT (--upload-limit) is "5g": want a size from 1 to 1gb, such as 64mb or a number of bytes
 HOLDMAIL_LOG_LEVEL (--log-level) is "loud": want debug, info, warn or error
 ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES (--max-recipient-bytes) is 1000 and ARCHON_DIDCOMM_MAX_TOTAL_BYTES (--max-total-bytes) is 999: want the first no larger than the second`
 	if fmt.Sprint(err) != want {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/spelling"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -15,40 +16,43 @@ import (
 type parser struct {
 	want string                 // says which texts are valid, as the end of "want ..."
 	set  func(text string) bool // sets the field, and reports whether text is valid
+	// check may be nil. For a text that set refuses, it returns the cause if it knows one. For a text that set
+	// accepts, it returns an error if that is probably a slip.
+	check func(text string) error
 }
 
-// oneOf accepts one of the words.
+// oneOf accepts one of the words, which are in lower case.
 func oneOf(field *string, words ...string) parser {
 	last := len(words) - 1
-	return parser{strings.Join(words[:last], ", ") + " or " + words[last], func(text string) bool {
-		*field = text
-		return slices.Contains(words, text)
+	return parser{want: strings.Join(words[:last], ", ") + " or " + words[last], set: func(text string) bool {
+		if *field = spelling.Word(text); spelling.IsOff(text) {
+			*field = "off"
+		}
+		return slices.Contains(words, *field)
 	}}
 }
 
-// onOff accepts on for true and off for false.
+// onOff accepts a switch.
 func onOff(field *bool) parser {
-	return parser{"on or off", func(text string) bool {
-		*field = text == "on"
-		return text == "on" || text == "off"
+	return parser{want: "on or off", set: func(text string) bool {
+		on, err := spelling.Switch(text)
+		*field = on
+		return err == nil
 	}}
 }
 
-// yes accepts only yes, for a consent that must be explicit.
+// yes accepts a switch that gives a consent.
 func yes(field *bool) parser {
-	return parser{"yes, or nothing", func(text string) bool {
-		*field = text == "yes"
-		return text == "yes"
-	}}
+	return parser{want: "yes or no", set: onOff(field).set}
 }
 
 // level accepts the name of a log level.
 func level(field *slog.Level) parser {
 	levels := map[string]slog.Level{
-		"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError,
+		"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "warning": slog.LevelWarn, "error": slog.LevelError,
 	}
-	return parser{"debug, info, warn or error", func(text string) (ok bool) {
-		*field, ok = levels[text]
+	return parser{want: "debug, info, warn or error", set: func(text string) (ok bool) {
+		*field, ok = levels[spelling.Word(text)]
 		return ok
 	}}
 }
@@ -59,10 +63,13 @@ const maxComputers = 16
 
 // setupCodes accepts the setup codes of home computers.
 func setupCodes(field *[]seal.Setup) parser {
-	return parser{"a setup code as holdmail pair prints it or Conch shows it, or several with spaces or commas between them", func(text string) bool {
+	return parser{want: "a setup code as holdmail pair prints it or Conch shows it, or several with spaces or commas between them", set: func(text string) bool {
 		setups, err := parseSetups(text)
 		*field = setups
 		return err == nil
+	}, check: func(text string) error {
+		_, err := parseSetups(text)
+		return err
 	}}
 }
 

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/spelling"
 	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/storage/redis"
 )
@@ -23,10 +24,10 @@ var (
 
 // host accepts an IP address or a host name.
 func host(field *string) parser {
-	return parser{"an IP address or a host name, without a port", func(text string) bool {
+	return parser{want: "an IP address or a host name, without a port", set: func(text string) bool {
 		*field = text
 		return isHost(text)
-	}}
+	}, check: spelling.CheckHost}
 }
 
 func isHost(text string) bool {
@@ -37,7 +38,7 @@ func isHost(text string) bool {
 // torProxy accepts an IP address or a host name, with a port. Without one, a host name gets
 // Tor's port, as the reference relay does.
 func torProxy(field *string) parser {
-	return parser{"an IP address or a host name with a port, such as 127.0.0.1:9050", func(text string) bool {
+	return parser{want: "an IP address or a host name with a port, such as 127.0.0.1:9050", set: func(text string) bool {
 		if hostPattern.MatchString(text) && strings.Trim(text, "0123456789") != "" {
 			text += ":9050"
 		}
@@ -50,17 +51,17 @@ func torProxy(field *string) parser {
 
 // webURL accepts an http or https URL, and removes slashes at its end.
 func webURL(field *string) parser {
-	return parser{"an http or https URL with a host, and without user, query or fragment", func(text string) bool {
+	return parser{want: "an http or https URL with a host, and without user, query or fragment", set: func(text string) bool {
 		*field = strings.TrimRight(text, "/")
 		u, err := url.Parse(text)
 		return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" &&
 			u.User == nil && !strings.ContainsAny(text, "?#")
-	}}
+	}, check: spelling.CheckURL}
 }
 
 // redisURL accepts the URL of a Redis server.
 func redisURL(field *string) parser {
-	return parser{redis.AddressForm, func(text string) bool {
+	return parser{want: redis.AddressForm, set: func(text string) bool {
 		*field = text
 		return redis.Shown(text) != ""
 	}}
@@ -68,7 +69,7 @@ func redisURL(field *string) parser {
 
 // basePath accepts a path that needs no escaping, and removes slashes at its end.
 func basePath(field *string) parser {
-	return parser{"a path such as /didcomm that is not the path of a call, or / for none", func(text string) bool {
+	return parser{want: "a path such as /didcomm that is not the path of a call, or / for none", set: func(text string) bool {
 		*field = strings.TrimRight(text, "/")
 		return text == "/" || basePathPattern.MatchString(strings.TrimSuffix(text, "/")) && !callPattern.MatchString(text)
 	}}
@@ -76,7 +77,7 @@ func basePath(field *string) parser {
 
 // email accepts a text that looks like an e-mail address.
 func email(field *string) parser {
-	return parser{"an e-mail address", func(text string) bool {
+	return parser{want: "an e-mail address", set: func(text string) bool {
 		*field = text
 		return emailPattern.MatchString(text)
 	}}
@@ -84,7 +85,7 @@ func email(field *string) parser {
 
 // onionName accepts the name of an onion service, and changes it to lower case.
 func onionName(field *string) parser {
-	return parser{"the whole name of an onion service of version 3, which is 56 characters and .onion", func(text string) bool {
+	return parser{want: "the whole name of an onion service of version 3, which is 56 characters and .onion", set: func(text string) bool {
 		*field = strings.ToLower(text)
 		return onion.Valid(text)
 	}}
@@ -96,9 +97,9 @@ const autoListen = "auto"
 // onionListen accepts what localListen accepts, and autoListen.
 func onionListen(field *string) parser {
 	local := localListen(field)
-	return parser{"auto, " + local.want, func(text string) bool {
-		if text == autoListen {
-			*field = text
+	return parser{want: "auto, " + local.want, set: func(text string) bool {
+		if spelling.Word(text) == autoListen {
+			*field = autoListen
 			return true
 		}
 		return local.set(text)
@@ -107,7 +108,7 @@ func onionListen(field *string) parser {
 
 // addressPort accepts an IP address with a port.
 func addressPort(field *string) parser {
-	return parser{"an IP address and port such as 127.0.0.1:4239", func(text string) bool {
+	return parser{want: "an IP address and port such as 127.0.0.1:4239", set: func(text string) bool {
 		*field = text
 		address, err := netip.ParseAddrPort(text)
 		return err == nil && address.Port() != 0
@@ -117,7 +118,7 @@ func addressPort(field *string) parser {
 // dnsServer accepts an IP address, and adds the port of DNS if it has none.
 func dnsServer(field *string) parser {
 	withPort := addressPort(field)
-	return parser{"an IP address, perhaps with a port, such as 127.0.0.1 or [::1]:5353", func(text string) bool {
+	return parser{want: "an IP address, perhaps with a port, such as 127.0.0.1 or [::1]:5353", set: func(text string) bool {
 		if address, err := netip.ParseAddr(text); err == nil {
 			text = netip.AddrPortFrom(address, 53).String()
 		}
@@ -129,10 +130,10 @@ func dnsServer(field *string) parser {
 func localListen(field *string) parser {
 	path := socketPath(field)
 	return parser{
-		fmt.Sprintf("off, an absolute path of at most %d bytes, or an address and port on loopback such as 127.0.0.1:4240", maxSocketPath),
-		func(text string) bool {
+		want: fmt.Sprintf("off, an absolute path of at most %d bytes, or an address and port on loopback such as 127.0.0.1:4240", maxSocketPath),
+		set: func(text string) bool {
 			switch {
-			case text == "off":
+			case spelling.IsOff(text):
 				*field = ""
 				return true
 			case filepath.IsAbs(text):

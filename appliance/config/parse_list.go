@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"math"
 	"net/netip"
 	"path/filepath"
@@ -9,13 +10,14 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/spelling"
 )
 
 var domainPattern = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
 // list accepts items that are separated by commas. Spaces around an item do not count.
 func list[T any](field *[]T, want string, parse func(item string) (T, bool)) parser {
-	return parser{want, func(text string) bool {
+	return parser{want: want, set: func(text string) bool {
 		var all []T
 		for item := range strings.SplitSeq(text, ",") {
 			value, ok := parse(strings.TrimSpace(item))
@@ -32,9 +34,9 @@ func list[T any](field *[]T, want string, parse func(item string) (T, bool)) par
 // someOf accepts a list of words in any order, each at most once.
 func someOf(field *[]string, words ...string) parser {
 	p := list(field, "some of "+strings.Join(words, ",")+", each once", func(item string) (string, bool) {
-		return item, slices.Contains(words, item)
+		return spelling.Word(item), slices.Contains(words, spelling.Word(item))
 	})
-	return parser{p.want, func(text string) bool {
+	return parser{want: p.want, set: func(text string) bool {
 		return p.set(text) && !hasDuplicates(*field)
 	}}
 }
@@ -65,16 +67,28 @@ func mailboxes(field *Mailboxes) parser {
 		id, err := did.Parse(item)
 		return id, err == nil
 	})
-	return parser{"open, DIDs with commas between them, or the absolute path of a file", func(text string) bool {
+	return parser{want: "open, DIDs with commas between them, or the absolute path of a file", set: func(text string) bool {
 		*field = Mailboxes{}
 		switch {
-		case text == "open":
+		case spelling.Word(text) == "open":
 			return true
 		case filepath.IsAbs(text):
 			return setPath(&field.File, text)
 		}
 		return listed.set(text)
-	}}
+	}, check: checkOwners}
+}
+
+// checkOwners returns an error if a DID in a list with commas is mistyped.
+func checkOwners(text string) error {
+	for i, item := range strings.Split(text, ",") {
+		if id, err := did.Parse(strings.TrimSpace(item)); err == nil {
+			if err := id.CheckForm(); err != nil {
+				return fmt.Errorf("owner %d: %w", i+1, err)
+			}
+		}
+	}
+	return nil
 }
 
 // prefixes accepts a list of IP addresses and CIDR prefixes.
@@ -86,12 +100,12 @@ func prefixes(field *[]netip.Prefix) parser {
 // versions knew only on and off.
 func privateNetworks(field *[]netip.Prefix) parser {
 	listed := prefixes(field)
-	return parser{"off, on for all of them, or prefixes such as 192.168.1.0/24,fd00::/8", func(text string) bool {
-		switch text {
-		case "off":
+	return parser{want: "off, on for all of them, or prefixes such as 192.168.1.0/24,fd00::/8", set: func(text string) bool {
+		switch on, _ := spelling.Switch(text); {
+		case spelling.IsOff(text):
 			*field = nil
 			return true
-		case "on":
+		case on:
 			text = "0.0.0.0/0,::/0"
 		}
 		return listed.set(text)

@@ -2,35 +2,24 @@ package config
 
 import (
 	"fmt"
-	"math/big"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
-)
 
-var sizePattern = regexp.MustCompile(`^([0-9]{1,19})(\.[0-9]{1,9})?([kmg]b)?$`)
+	"github.com/holdmail/holdmail/appliance/internal/spelling"
+)
 
 // number accepts a whole number from min to max. T can hold both.
 func number[T int | int64 | uint16](field *T, min, max int64) parser {
-	return parser{fmt.Sprintf("a whole number from %d to %d", min, max), func(text string) bool {
-		n, ok := parseDigits(text)
-		*field = T(n)
-		return ok && min <= n && n <= max
-	}}
-}
-
-// duration accepts a whole number of units above 0, up to max.
-func duration(field *time.Duration, unit, max time.Duration) parser {
-	var n int64
-	count := number(&n, 1, int64(max/unit))
-	return parser{count.want, func(text string) bool {
-		if !count.set(text) {
-			return false
-		}
-		*field = time.Duration(n) * unit
-		return true
-	}}
+	return parser{
+		want: fmt.Sprintf("a whole number from %d to %d", min, max),
+		set: func(text string) bool {
+			n, ok := parseDigits(strings.TrimSpace(text))
+			*field = T(n)
+			return ok && min <= n && n <= max
+		},
+		check: spelling.CheckSeparators,
+	}
 }
 
 // parseDigits parses a decimal number without a sign or spaces.
@@ -42,32 +31,50 @@ func parseDigits(text string) (n int64, ok bool) {
 	return n, err == nil
 }
 
-// size accepts a size in the form of parseSize, from min to max bytes.
+// duration accepts a whole number of units above 0, up to max, which is whole days. A number alone counts in that unit.
+func duration(field *time.Duration, unit, max time.Duration) parser {
+	return amount(
+		fmt.Sprintf("a duration above 0 and up to %dd, such as 12h or a number of %s", max/spelling.Day, spelling.UnitName(unit)),
+		func(text string) (int64, error) { return spelling.Whole(text, unit) },
+		func(n int64) bool {
+			*field = time.Duration(n) * unit
+			return 0 < *field && *field <= max
+		})
+}
+
+// size accepts a size from min to max bytes.
 func size(field *int64, min, max int64) parser {
-	return parser{
-		fmt.Sprintf("a size such as 512kb, 1.5mb, 1gb or plain bytes, from %d to %d bytes", min, max),
-		func(text string) bool {
-			n, ok := parseSize(text)
+	return amount(
+		fmt.Sprintf("a size from %s to %s, such as 64mb or a number of bytes", sizeText(min), sizeText(max)),
+		spelling.Size,
+		func(n int64) bool {
 			*field = n
-			return ok && min <= n && n <= max
+			return min <= n && n <= max
+		})
+}
+
+// amount accepts the texts that parse accepts, if keep accepts their value.
+func amount(want string, parse func(text string) (int64, error), keep func(n int64) bool) parser {
+	return parser{
+		want: want,
+		set: func(text string) bool {
+			n, err := parse(text)
+			return err == nil && keep(n)
+		},
+		check: func(text string) error {
+			if _, err := parse(text); err != nil {
+				return err
+			}
+			return spelling.CheckSeparators(text)
 		},
 	}
 }
 
-// parseSize parses a number of bytes, such as "1536" or "1.5kb". The units kb, mb and gb are
-// powers of 1024, in upper or lower case. Only a number with a unit may have a fraction, and
-// the result is rounded down to whole bytes.
-func parseSize(text string) (bytes int64, ok bool) {
-	m := sizePattern.FindStringSubmatch(strings.ToLower(text))
-	if m == nil || (m[2] != "" && m[3] == "") {
-		return 0, false
+// sizeText returns a size in the largest unit that divides it.
+func sizeText(bytes int64) string {
+	units := []string{"", "kb", "mb", "gb", "tb"}
+	for len(units) > 1 && bytes > 0 && bytes%1024 == 0 {
+		bytes, units = bytes/1024, units[1:]
 	}
-	exact, ok := new(big.Rat).SetString(m[1] + m[2])
-	if !ok {
-		return 0, false
-	}
-	unit := map[string]int64{"": 1, "kb": 1 << 10, "mb": 1 << 20, "gb": 1 << 30}[m[3]]
-	exact.Mul(exact, new(big.Rat).SetInt64(unit))
-	whole := new(big.Int).Quo(exact.Num(), exact.Denom())
-	return whole.Int64(), whole.IsInt64()
+	return fmt.Sprint(bytes, units[0])
 }

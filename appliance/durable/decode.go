@@ -3,10 +3,11 @@ package durable
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // DecodeText returns the text of a file as an editor may have saved it: in UTF-8 or UTF-16, with a byte order mark or
@@ -15,16 +16,12 @@ import (
 func DecodeText(saved []byte) (string, error) {
 	text := string(saved)
 	if order := utf16Order(saved); order != nil {
-		if len(saved)%2 != 0 {
-			return "", errors.New("it begins as UTF-16 and goes on as something else: save it as UTF-8")
+		text = decodeUTF16(saved, order)
+		if len(saved)%2 != 0 || endsInASCII(saved) {
+			return "", fmt.Errorf("line %d: the file begins as UTF-16 and goes on as something else: save it as UTF-8", strings.Count(text, "\n")+1)
 		}
-		units := make([]uint16, len(saved)/2)
-		for i := range units {
-			units[i] = order.Uint16(saved[2*i:])
-		}
-		text = string(utf16.Decode(units))
 	}
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	text = strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n").Replace(text)
 	// Files that were joined have a mark at the start of each part.
 	text = strings.ReplaceAll(strings.TrimLeft(text, byteOrderMark), "\n"+byteOrderMark, "\n")
 	if before, _, found := strings.Cut(text, "\x00"); found {
@@ -33,7 +30,38 @@ func DecodeText(saved []byte) (string, error) {
 	return text, nil
 }
 
+// ReadText reads and decodes a text of at most maxBytes. If it is longer, the error names the line at the limit.
+func ReadText(r io.Reader, maxBytes int64) (string, error) {
+	saved, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
+	if err != nil {
+		return "", err
+	}
+	if int64(len(saved)) > maxBytes {
+		return "", fmt.Errorf("line %d: the text is too long: want at most %d bytes in all", bytes.Count(saved[:maxBytes], []byte("\n"))+1, maxBytes)
+	}
+	return DecodeText(saved)
+}
+
+// IsMarked reports whether a file that begins with start has a byte order mark, or is in UTF-16. Three bytes are enough.
+func IsMarked(start []byte) bool {
+	return bytes.HasPrefix(start, []byte(byteOrderMark)) || utf16Order(start) != nil
+}
+
 const byteOrderMark = "\ufeff"
+
+func decodeUTF16(saved []byte, order binary.ByteOrder) string {
+	units := make([]uint16, len(saved)/2)
+	for i := range units {
+		units[i] = order.Uint16(saved[2*i:])
+	}
+	return string(utf16.Decode(units))
+}
+
+// endsInASCII reports whether a file ends with a line such as echo appends. As UTF-16, that would be other characters.
+func endsInASCII(saved []byte) bool {
+	end := saved[max(0, len(saved)-2):]
+	return len(end) == 2 && end[1] == '\n' && end[0] != 0 && end[0] < utf8.RuneSelf
+}
 
 // utf16Order returns the byte order of a file in UTF-16, or nil for any other file. Without a byte order mark, the first
 // character must be ASCII.

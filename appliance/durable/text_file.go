@@ -2,9 +2,11 @@ package durable
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // TextFile is a file that people and other programs change as well, such as a torrc or a unit of systemd.
@@ -24,6 +26,23 @@ func (f TextFile) Read() (string, error) {
 		return "", nil
 	}
 	return string(text), err
+}
+
+// Edit replaces the decoded text of the file with what change returns for it. The new file is in UTF-8, and its lines end
+// in \r\n if those of the old one do.
+func (f TextFile) Edit(change func(text string) string) error {
+	saved, err := f.Read()
+	if err != nil {
+		return err
+	}
+	text, err := DecodeText([]byte(saved))
+	if err != nil {
+		return fmt.Errorf("%s: %w", f.Path, err)
+	}
+	if text = change(text); strings.Contains(saved, "\r\n") {
+		text = strings.ReplaceAll(text, "\n", "\r\n")
+	}
+	return f.Replace(text)
 }
 
 // Replace atomically replaces the text of the file. The file keeps its owner and mode.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -18,36 +19,39 @@ var ErrNotListed = errors.New("not on the list")
 
 // Allow adds an owner to the file at path, which it creates if necessary. The owner is a DID, or
 // Everyone. If the owner is on the list already, Allow only changes its URL, unless url is "".
+// It refuses a URL or a new DID that is mistyped.
 func Allow(path, owner, url string) error {
 	line := strings.Join(strings.Fields(owner+" "+url), " ")
-	added, err := parseOwner(line)
+	added, err := parseEntry(line)
+	if err == nil {
+		err = entry{url: added.url}.checkForm()
+	}
 	if err != nil {
 		return err
 	}
 	return edit(path, func(lines []string) ([]string, error) {
-		for i := range lines {
-			if e, _ := parseLine(lines[i]); !e.sameOwner(added) {
-				continue
-			}
-			if url != "" {
-				lines[i] = line
-			}
-			return lines, nil
+		if !slices.ContainsFunc(lines, added.isOn) {
+			return append(lines, line), added.checkForm()
 		}
-		return append(lines, line), nil
+		for i := range lines {
+			if url != "" && added.isOn(lines[i]) {
+				lines[i] = durable.ReplaceEntry(lines[i], line)
+			}
+		}
+		return lines, nil
 	})
 }
 
 // Deny removes an owner from the file at path. It returns ErrNotListed if the file does not name
 // the owner.
 func Deny(path, owner string) error {
-	removed, err := parseOwner(owner)
+	removed, err := parseEntry(owner)
 	if err != nil {
 		return err
 	}
 	return edit(path, func(lines []string) (kept []string, err error) {
 		for _, line := range lines {
-			if e, _ := parseLine(line); !e.sameOwner(removed) {
+			if !removed.isOn(line) {
 				kept = append(kept, line)
 			}
 		}
@@ -57,18 +61,6 @@ func Deny(path, owner string) error {
 		return kept, nil
 	})
 }
-
-// parseOwner is like parseLine, but refuses a line that names no owner.
-func parseOwner(line string) (entry, error) {
-	e, err := parseLine(line)
-	if err == nil && e == (entry{}) {
-		err = errNoOwner
-	}
-	return e, err
-}
-
-// sameOwner reports whether both lines are for the same DID, or for everyone.
-func (e entry) sameOwner(other entry) bool { return e.everyone == other.everyone && e.id == other.id }
 
 // edit atomically replaces the lines of the file at path with those that change returns. Comments
 // are lines, too. It refuses to change a file that is not valid. Concurrent calls wait for each
@@ -89,7 +81,7 @@ func edit(path string, change func(lines []string) ([]string, error)) error {
 	}
 	var lines []string
 	for line := range strings.Lines(string(old)) {
-		lines = append(lines, strings.TrimRight(line, "\r\n"))
+		lines = append(lines, strings.TrimRight(line, "\n"))
 	}
 	lines, err = change(lines)
 	if err != nil {
@@ -127,7 +119,7 @@ func replace(path string, folder *os.File, text []byte) error {
 	})
 }
 
-// ReadFile returns the text of the list at path, once it has checked that the text is valid.
+// ReadFile returns the decoded text of the list at path, once it has checked that the text is valid.
 func ReadFile(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -2,7 +2,6 @@ package owners
 
 import (
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 // checkInterval is the minimum time between two checks for a changed file.
@@ -98,15 +98,18 @@ func (f *File) load() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.path, err)
 	}
+	for _, warning := range f.list.warnings(text) {
+		f.log.Warn("an entry of the list of owners is probably wrong", "file", f.path, "cause", warning)
+	}
 	f.list, f.read = list, stat
 	return nil
 }
 
-// readAll reads a file of at most maxFile bytes.
+// readAll reads and decodes a file of at most maxFile bytes.
 func readAll(file *os.File) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(file, maxFile+1))
-	if err == nil && len(text) > maxFile {
-		err = fmt.Errorf("%s is longer than %d bytes", file.Name(), maxFile)
+	text, err := durable.ReadText(file, maxFile)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file.Name(), err)
 	}
-	return text, err
+	return []byte(text), nil
 }

@@ -4,13 +4,10 @@
 package owners
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"net/url"
-	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 const (
@@ -19,9 +16,9 @@ const (
 
 	maxFile = 4 << 20 // bytes
 	maxURL  = 2048    // bytes
-)
 
-var errNoOwner = errors.New("want a DID such as did:key:z..., or * for everyone")
+	maxWarnings = 10
+)
 
 // List is a list of owners. The zero value is empty. It is never changed, so that it is safe
 // for concurrent use.
@@ -39,24 +36,52 @@ func New(ids []did.ID) List {
 	return l
 }
 
-// Parse parses the text of a file: a DID on each line, or * for everyone. After a DID may follow
-// the URL to call when mail arrives. Parse skips empty lines and those that begin with #.
+// Parse parses the text of a file, however it was saved: a DID on each line, or * for everyone. After a DID may follow
+// the URL to call when mail arrives. Parse skips empty lines and comments.
 func Parse(text []byte) (List, error) {
 	l := New(nil)
-	number := 0
-	for raw := range bytes.Lines(text) {
-		number++
-		e, err := parseLine(string(raw))
-		switch {
-		case err != nil:
-			return List{}, fmt.Errorf("line %d: %w", number, err)
-		case e.everyone:
+	err := eachEntry(text, func(_ int, e entry) {
+		if e.everyone {
 			l.everyone = true
-		case e.id != "":
+		} else {
 			l.urls[e.id] = e.url
 		}
+	})
+	if err != nil {
+		return List{}, err
 	}
 	return l, nil
+}
+
+// Warnings returns a warning with the number of the line for each of the first mistyped DIDs and URLs in the text of a
+// valid file. Allow refuses those, and Parse accepts them, so that they do not stop a relay.
+func Warnings(text []byte) []string { return List{}.warnings(text) }
+
+// warnings is like Warnings, and skips the entries that l has already.
+func (l List) warnings(text []byte) (all []string) {
+	_ = eachEntry(text, func(number int, e entry) { // Parse reports the error
+		if url, known := l.urls[e.id]; known && url == e.url || len(all) == maxWarnings {
+			return
+		}
+		if err := e.checkForm(); err != nil {
+			all = append(all, fmt.Sprintf("line %d: %v", number, err))
+		}
+	})
+	return all
+}
+
+func eachEntry(saved []byte, do func(number int, e entry)) error {
+	text, err := durable.DecodeText(saved)
+	if err != nil {
+		return err
+	}
+	return durable.EachEntry(text, func(number int, line string) error {
+		e, err := parseEntry(line)
+		if err == nil {
+			do(number, e)
+		}
+		return err
+	})
 }
 
 // Keeps reports whether the relay keeps mail for id.
@@ -73,42 +98,3 @@ func (l List) URL(mailbox string) string { return l.urls[did.ID(mailbox)] }
 
 // Len returns the number of DIDs on the list.
 func (l List) Len() int { return len(l.urls) }
-
-// entry is what a line says. It is zero for a comment.
-type entry struct {
-	everyone bool
-	id       did.ID // that names the mailbox
-	url      string
-}
-
-func parseLine(line string) (entry, error) {
-	fields := strings.Fields(line)
-	if len(fields) == 0 || strings.HasPrefix(fields[0], "#") {
-		return entry{}, nil
-	}
-	if len(fields) == 1 && fields[0] == Everyone {
-		return entry{everyone: true}, nil
-	}
-	id, err := did.Parse(fields[0])
-	if err != nil {
-		return entry{}, errNoOwner
-	}
-	e := entry{id: id.Canonical()}
-	if len(fields) > 2 {
-		return entry{}, errors.New("want at most a URL after the DID")
-	}
-	if len(fields) == 2 {
-		e.url = fields[1]
-		err = checkURL(e.url)
-	}
-	return e, err
-}
-
-// checkURL returns an error unless text is an http or https URL that can be called.
-func checkURL(text string) error {
-	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || len(text) > maxURL {
-		return fmt.Errorf("want an http or https URL of at most %d bytes", maxURL)
-	}
-	return nil
-}

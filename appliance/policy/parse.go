@@ -100,7 +100,10 @@ func checkSize(text []byte) *Error {
 			units++ // each item of a list is one
 		}
 		if units > maxUnits || depth > maxDepth || length > maxLength {
-			e := wrong(CodeComplex, "the policy is nested too deeply, or has more than %d rules, conditions, DIDs, steps, targets and transitions", maxUnits)
+			e := wrong(CodeComplex, "the policy has a list that is too long, or more than %d rules, conditions, DIDs, steps, targets and transitions", maxUnits)
+			if depth > maxDepth {
+				e = wrong(CodeComplex, "the policy is nested too deeply: want at most %d levels", maxDepth)
+			}
 			e.Offset = in.InputOffset()
 			return e
 		}

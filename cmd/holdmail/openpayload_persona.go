@@ -2,8 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
+	"time"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/appliance/did"
 )
 
 // personaCommands are the sub-commands of holdmail openpayload persona.
@@ -21,16 +25,27 @@ func (l listPersonas) Run(ctx context.Context) error { return l.print(ctx, contr
 
 // addPersona enters a DNS persona.
 type addPersona struct {
-	Name string `arg:"" name:"name" help:"The domain name, such as example.com."`
-	DID  string `arg:"" name:"did" help:"The DID that operates the persona."`
-	Days int    `default:"365" placeholder:"N" help:"Days until the persona expires. The default is ${default}."`
+	Name string      `arg:"" name:"name" help:"The domain name, such as example.com."`
+	DID  string      `arg:"" name:"did" help:"The DID that operates the persona."`
+	Days config.Days `default:"365" placeholder:"DAYS" help:"Days until the persona expires, or a duration such as 52w. The default is ${default}."`
 	relaySocket
+}
+
+// personaDay is the unit in which the directory counts the life of a persona.
+const personaDay = config.Days(24 * time.Hour)
+
+// Validate implements kong.Validatable.
+func (a addPersona) Validate() error {
+	if a.Days%personaDay != 0 {
+		return errors.New("--days: want a whole number of days")
+	}
+	return did.ID(a.DID).CheckForm()
 }
 
 // Run prints nothing.
 func (a addPersona) Run(ctx context.Context) error {
 	return a.print(ctx, func(ctx context.Context, socket string) (string, error) {
-		return "", control.EnterPersona(ctx, socket, a.Name, a.DID, a.Days)
+		return "", control.EnterPersona(ctx, socket, a.Name, a.DID, int(a.Days/personaDay))
 	})
 }
 

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -63,13 +62,17 @@ func read(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !stat.Mode().IsRegular() || stat.Size() > maxFile {
+	if !stat.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not an identity file", path)
 	}
 	if stat.Mode().Perm()&0o077 != 0 {
 		return nil, fmt.Errorf("%s: %w", path, ErrExposed)
 	}
-	return io.ReadAll(io.LimitReader(f, maxFile))
+	text, err := durable.ReadJSON(f, maxFile)
+	if err != nil {
+		return nil, fmt.Errorf("%s is not an identity file: %w", path, err)
+	}
+	return text, nil
 }
 
 // parse reads the contents of an identity file. Its errors never contain the key.

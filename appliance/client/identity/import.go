@@ -1,7 +1,6 @@
 package identity
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"crypto/x509"
 	"encoding/hex"
@@ -10,16 +9,24 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/durable"
 )
+
+// TextError is an error of Import that means that no key can be read from the secret.
+type TextError struct{ error }
+
+// Unwrap returns the cause.
+func (e TextError) Unwrap() error { return e.error }
 
 // Import returns the identity of an existing DID. name is the DID, or the id of the key that
 // senders encrypt for, which begins with the DID.
 //
 // secret is the signing key: a JWK, an Ed25519 key in PEM, 64 hex digits, or the recovery phrase of a
 // wallet, in which position tells the key. Hex digits are a secp256k1 key unless the DID contains a key
-// on another curve.
+// on another curve. The text may be saved in any way that durable.DecodeText reads. Except for a JWK, it may have comments.
 //
 // If the DID contains its public key, Import checks that both belong together. For other
 // DIDs, such as did:cid, only a relay can tell. Import's errors never contain the key.
@@ -28,9 +35,16 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: want one such as did:cid:..., or the id of one of its keys", err)
 	}
-	key, err := parseKey(id, bytes.TrimSpace(secret), position)
-	if err != nil {
+	if err := id.CheckForm(); err != nil {
 		return nil, err
+	}
+	text, err := durable.DecodeText(secret)
+	if err != nil {
+		return nil, TextError{err}
+	}
+	key, err := parseKey(id, text, position)
+	if err != nil {
+		return nil, TextError{err}
 	}
 	keyID := name
 	if _, fragment, _ := strings.Cut(name, "#"); fragment == "" {
@@ -39,33 +53,25 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 	return newIdentity(id, keyID, key)
 }
 
-func parseKey(id did.ID, secret []byte, position Position) (privateKey, error) {
-	if bytes.HasPrefix(secret, []byte("{")) {
-		var j jwk
-		if json.Unmarshal(secret, &j) != nil {
-			return privateKey{}, errors.New("the key is not a JWK")
-		}
-		return j.key()
+func parseKey(id did.ID, text string, position Position) (privateKey, error) {
+	if strings.HasPrefix(strings.TrimSpace(text), "{") {
+		return parseJWK([]byte(text))
 	}
-	if block, _ := pem.Decode(secret); block != nil {
-		parsed, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
-		if key, ok := parsed.(ed25519.PrivateKey); ok {
-			return newPrivateKey(did.Ed25519, key.Seed())
+	var lines []string
+	for line := range strings.Lines(text) {
+		if entry, _ := durable.CutComment(line); entry != "" {
+			lines = append(lines, entry)
 		}
-		return privateKey{}, errors.New("a key in PEM must be an Ed25519 key without a password")
 	}
-	if digits := bytes.TrimPrefix(secret, []byte("0x")); len(digits) == hex.EncodedLen(keyBytes) {
-		private, err := hex.AppendDecode(nil, digits)
-		if err != nil {
-			return privateKey{}, errors.New("the key is not in hex digits")
-		}
-		curve := did.Secp256k1
-		if public, ok, err := publicKey(id); ok && err == nil {
-			curve = public.Curve
-		}
-		return newPrivateKey(curve, private)
+	text = strings.Join(lines, "\n")
+	if block, _ := pem.Decode([]byte(text)); block != nil {
+		return parsePEM(block)
 	}
-	if words := strings.Fields(string(secret)); isPhrase(words) {
+	text = strings.ToLower(text)
+	if digits := strings.TrimPrefix(text, "0x"); len(digits) == hex.EncodedLen(keyBytes) && !strings.ContainsFunc(digits, unicode.IsSpace) {
+		return parseHex(id, digits)
+	}
+	if words := phraseWords(text); words != nil {
 		private, err := position.key(words)
 		if err != nil {
 			return privateKey{}, err
@@ -73,4 +79,35 @@ func parseKey(id did.ID, secret []byte, position Position) (privateKey, error) {
 		return newPrivateKey(did.Secp256k1, private)
 	}
 	return privateKey{}, errors.New("want the key as a JWK, as 64 hex digits, or as a recovery phrase of 12 to 24 words")
+}
+
+func parseJWK(text []byte) (privateKey, error) {
+	if err := durable.CheckJSON(text); err != nil {
+		return privateKey{}, fmt.Errorf("the key is not a JWK: %w", err)
+	}
+	var j jwk
+	if json.Unmarshal(text, &j) != nil {
+		return privateKey{}, errors.New("the key is not a JWK")
+	}
+	return j.key()
+}
+
+func parsePEM(block *pem.Block) (privateKey, error) {
+	parsed, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
+	if key, ok := parsed.(ed25519.PrivateKey); ok {
+		return newPrivateKey(did.Ed25519, key.Seed())
+	}
+	return privateKey{}, errors.New("a key in PEM must be an Ed25519 key without a password")
+}
+
+func parseHex(id did.ID, digits string) (privateKey, error) {
+	private, err := hex.DecodeString(digits)
+	if err != nil {
+		return privateKey{}, errors.New("the key is not in hex digits")
+	}
+	curve := did.Secp256k1
+	if public, ok, err := publicKey(id); ok && err == nil {
+		curve = public.Curve
+	}
+	return newPrivateKey(curve, private)
 }

@@ -22,22 +22,14 @@ type Position struct {
 // 32).
 const hardened = 1 << 31
 
-// isPhrase reports whether words have the form of a recovery phrase (BIP 39) in English. It
-// does not check the words themselves.
-func isPhrase(words []string) bool {
-	for _, word := range words {
-		if strings.Trim(word, "abcdefghijklmnopqrstuvwxyz") != "" {
-			return false
-		}
-	}
-	return len(words) >= 12 && len(words) <= 24 && len(words)%3 == 0
-}
-
 // key returns the private key at m/44'/0'/account'/0/index (BIP 32, BIP 39), the path that
 // Archon's wallets use.
 func (p Position) key(words []string) ([]byte, error) {
 	if max(p.Account, p.Index) >= hardened {
 		return nil, errors.New("account and index are numbers below 2147483648")
+	}
+	if err := checkPhrase(words); err != nil {
+		return nil, err
 	}
 	seed, err := pbkdf2.Key(sha512.New, strings.Join(words, " "), []byte("mnemonic"), 2048, 64)
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/durable"
@@ -68,11 +67,15 @@ func read(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !stat.Mode().IsRegular() || stat.Size() > maxFile {
+	if !stat.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a key file of holdmail pair", path)
 	}
 	if stat.Mode().Perm()&0o077 != 0 {
 		return nil, fmt.Errorf("%s: %w", path, ErrExposed)
 	}
-	return io.ReadAll(io.LimitReader(f, maxFile))
+	text, err := durable.ReadJSON(f, maxFile)
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a key file of holdmail pair: %w", path, err)
+	}
+	return text, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/holdmail/holdmail/appliance/internal/spelling"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
@@ -22,7 +23,8 @@ const maxTargets = 8
 // Set sets an option of the hook as its line in the file does: Set("deadline", "3s") for
 // deadline=3s. The options "paths" and "to" add to the values that the hook has.
 func (h *Hook) Set(option, value string) (err error) {
-	if value == "" || strings.ContainsFunc(value, unicode.IsSpace) {
+	option = spelling.Word(option)
+	if value == "" || option != "deadline" && strings.ContainsFunc(value, unicode.IsSpace) {
 		return errors.New("want a value without spaces")
 	}
 	switch option {
@@ -44,6 +46,21 @@ func (h *Hook) Set(option, value string) (err error) {
 		err = errors.New("unknown option; want deadline, paths, to, ready, verify or relay")
 	}
 	return err
+}
+
+// CheckURLs returns an error if a URL in the options is mistyped. Set accepts such a URL, so that it does not stop the
+// other hooks of a file.
+func (h Hook) CheckURLs() error {
+	for _, option := range h.options() {
+		name, value, _ := strings.Cut(option, "=")
+		if _, isCommand := target.Command(value); isCommand || name != "to" && name != "relay" {
+			continue
+		}
+		if err := spelling.CheckURL(value); err != nil {
+			return fmt.Errorf("the URL of %s= is mistyped: %w", name, err)
+		}
+	}
+	return nil
 }
 
 // options returns the options as they are in the line of the hook.
@@ -78,8 +95,11 @@ func parseRelay(text string) (string, error) {
 }
 
 func parseDeadline(text string) (time.Duration, error) {
-	deadline, err := time.ParseDuration(text)
-	if err != nil || deadline <= 0 || deadline > MaxDeadline {
+	deadline, err := spelling.Duration(text, 0)
+	if err != nil {
+		return 0, fmt.Errorf("want more than 0s and at most %v: %w", MaxDeadline, err)
+	}
+	if deadline <= 0 || deadline > MaxDeadline {
 		return 0, fmt.Errorf("want more than 0s and at most %v", MaxDeadline)
 	}
 	return deadline, nil

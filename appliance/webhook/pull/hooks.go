@@ -1,7 +1,6 @@
 package pull
 
 import (
-	"bufio"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
@@ -13,9 +12,14 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
-const maxHooks = 10_000
+const (
+	maxHooks      = 10_000
+	maxHooksBytes = 64 << 20 // of their file
+)
 
 // Hook accepts webhooks at a URL of the relay.
 type Hook struct {
@@ -72,28 +76,31 @@ func CheckHookName(name string) error {
 	return nil
 }
 
-// ParseHooks reads one hook from each line: an id, or a name and an id, and then options such as
-// deadline=3s, which Set explains. It skips empty lines and lines that start with #.
+// ParseHooks reads one hook from each line of a file, however it was saved: an id, or a name and an id, and then
+// options such as deadline=3s, which Set explains. It skips empty lines and comments.
 func ParseHooks(r io.Reader) (hooks []Hook, err error) {
-	lines, ids, names := bufio.NewScanner(r), map[string]bool{}, map[string]bool{}
-	for n := 1; lines.Scan(); n++ {
-		words := strings.Fields(lines.Text())
-		if len(words) == 0 || strings.HasPrefix(words[0], "#") {
-			continue
-		}
-		h, err := parseHook(words)
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", n, err)
-		}
-		if ids[h.ID] || names[h.Name] {
-			return nil, fmt.Errorf("line %d: a line above has the same name or id", n)
-		}
-		ids[h.ID], names[h.Name] = true, true
-		if hooks = append(hooks, h); len(hooks) > maxHooks {
-			return nil, fmt.Errorf("more than %d hooks", maxHooks)
-		}
+	text, err := durable.ReadText(r, maxHooksBytes)
+	if err != nil {
+		return nil, err
 	}
-	return hooks, lines.Err()
+	ids, names := map[string]bool{}, map[string]bool{}
+	err = durable.EachEntry(text, func(_ int, entry string) error {
+		h, err := parseHook(strings.Fields(entry))
+		switch {
+		case err != nil:
+			return err
+		case ids[h.ID] || names[h.Name]:
+			return errors.New("a line above has the same name or id")
+		case len(hooks) == maxHooks:
+			return fmt.Errorf("more than %d hooks", maxHooks)
+		}
+		ids[h.ID], names[h.Name], hooks = true, true, append(hooks, h)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return hooks, nil
 }
 
 func parseHook(words []string) (h Hook, err error) {

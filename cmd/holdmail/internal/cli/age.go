@@ -3,30 +3,23 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
 const day = 24 * time.Hour
 
-// Age is how long ago something happened, as a number with the unit s, m, h or d.
+// Age is how long ago something happened. As a flag, it is a duration above 0.
 type Age time.Duration
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (a *Age) UnmarshalText(text []byte) error {
-	want := errors.New("want a number above 0 with the unit s, m, h or d, such as 12h or 7d")
-	if len(text) == 0 {
-		return want
+	if err := (*config.Duration)(a).UnmarshalText(text); err != nil || *a > 0 {
+		return err
 	}
-	unit, ok := map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': day}[text[len(text)-1]]
-	n, err := strconv.ParseUint(string(text[:len(text)-1]), 10, 16)
-	if !ok || err != nil || n == 0 {
-		return want
-	}
-	*a = Age(time.Duration(n) * unit)
-	return nil
+	return errors.New("want a number above 0 with the unit s, m, h or d, such as 12h or 7d")
 }
 
 // String returns the age in the largest unit that fits, rounded down.

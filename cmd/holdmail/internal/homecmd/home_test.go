@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
@@ -65,7 +66,7 @@ func TestPullOnceHandsOverADelivery(t *testing.T) {
 	defer program.Close()
 
 	f.Relay, f.State = relay.URL, filepath.Join(f.State, "new", "state")
-	c := Pull{homeFlags: f, targetFlags: targetFlags{To: program.URL + "/in/{hook}"}, Timeout: time.Minute, LogMax: 1 << 20, LogDays: 7, LedgerMax: 1 << 20, Once: true}
+	c := Pull{homeFlags: f, targetFlags: targetFlags{To: program.URL + "/in/{hook}"}, Timeout: config.Duration(time.Minute), LogMax: 1 << 20, LogDays: 7, LedgerMax: 1 << 20, Once: true}
 	if err := c.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}

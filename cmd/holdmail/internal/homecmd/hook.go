@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/holdmail/holdmail/appliance/durable"
@@ -114,6 +113,9 @@ func (n hookNew) hook() (pull.Hook, error) {
 			return h, fmt.Errorf("--%s: %w", o[0], err)
 		}
 	}
+	if err := h.CheckURLs(); err != nil {
+		return h, err
+	}
 	return withRelay(h, n.Relay)
 }
 
@@ -145,59 +147,11 @@ func (l hookList) Run() error {
 	if err != nil {
 		return err
 	}
+	warnOfHooks(path, hooks)
 	for _, h := range hooks {
 		if _, err := fmt.Println(h.Name, h.URL(cmp.Or(h.Relay, l.Relay))); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// readHooks reads the file of hooks at path, and their secrets. A hook whose secrets cannot be read has none.
-func readHooks(path string) ([]pull.Hook, error) {
-	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: holdmail hook new makes it", err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	hooks, err := pull.ParseHooks(f)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	for i, h := range hooks {
-		if h.Verify != "" {
-			hooks[i].Secrets, _ = readSecrets(path, h) // pull sets its requests aside, and doctor says why
-		}
-	}
-	return hooks, nil
-}
-
-// appendLine appends a line to a file, and creates the file if necessary. Only the owner can
-// read a new file, since anyone with the id of a hook can send to it.
-func appendLine(path, line string) error {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	newline, err := missingNewline(f)
-	if err == nil {
-		_, err = f.WriteString(newline + line + "\n")
-	}
-	return errors.Join(err, f.Sync(), f.Close(), durable.SyncNames(filepath.Dir(path)))
-}
-
-// missingNewline returns a newline if the last line of the file does not end with one.
-func missingNewline(f *os.File) (string, error) {
-	stat, err := f.Stat()
-	if err != nil || stat.Size() == 0 {
-		return "", err
-	}
-	last := make([]byte, 1)
-	if _, err := f.ReadAt(last, stat.Size()-1); err != nil || last[0] == '\n' {
-		return "", err
-	}
-	return "\n", nil
 }

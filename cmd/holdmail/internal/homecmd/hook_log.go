@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
@@ -22,11 +23,11 @@ import (
 // hookLog prints what became of deliveries.
 type hookLog struct {
 	historyFlags
-	Name   string        `arg:"" optional:"" help:"Name of a hook; the default is all hooks."`
-	Failed bool          `help:"Only deliveries that a program refused, or that were set aside."`
-	Since  time.Duration `placeholder:"2h" help:"Only deliveries that the relay received in this time."`
-	Follow bool          `short:"f" help:"Print each new result as it comes, until Ctrl-C."`
-	JSON   bool          `name:"json" help:"Print a line of JSON for each delivery."`
+	Name   string          `arg:"" optional:"" help:"Name of a hook; the default is all hooks."`
+	Failed bool            `help:"Only deliveries that a program refused, or that were set aside."`
+	Since  config.Duration `placeholder:"2h" help:"Only deliveries that the relay received in this time."`
+	Follow bool            `short:"f" help:"Print each new result as it comes, until Ctrl-C."`
+	JSON   bool            `name:"json" help:"Print a line of JSON for each delivery."`
 }
 
 // Run prints the oldest delivery first.
@@ -121,9 +122,9 @@ func (l hookLog) printer(out io.Writer) func(journal.Entry) error {
 }
 
 // since returns the time before a duration, or zero for 0.
-func since(d time.Duration) time.Time {
+func since(d config.Duration) time.Time {
 	if d == 0 {
 		return time.Time{}
 	}
-	return time.Now().Add(-d)
+	return time.Now().Add(-time.Duration(d))
 }

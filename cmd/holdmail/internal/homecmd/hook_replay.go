@@ -12,6 +12,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -22,11 +23,11 @@ import (
 // hookReplay hands deliveries over again.
 type hookReplay struct {
 	historyFlags
-	IDs    []string      `arg:"" optional:"" name:"id" help:"Deliveries: their ids in the output of hook log, or their Holdmail-Delivery-Ids."`
-	Failed bool          `help:"All deliveries that a program refused, or that were set aside."`
-	Since  time.Duration `placeholder:"2h" help:"All deliveries that the relay received in this time; with --failed, those of them that failed."`
-	Hook   string        `placeholder:"NAME" help:"With --failed or --since: only deliveries of this hook."`
-	To     string        `placeholder:"URL" help:"URL of another program, instead of those of the hook."`
+	IDs    []string        `arg:"" optional:"" name:"id" help:"Deliveries: their ids in the output of hook log, or their Holdmail-Delivery-Ids."`
+	Failed bool            `help:"All deliveries that a program refused, or that were set aside."`
+	Since  config.Duration `placeholder:"2h" help:"All deliveries that the relay received in this time; with --failed, those of them that failed."`
+	Hook   string          `placeholder:"NAME" help:"With --failed or --since: only deliveries of this hook."`
+	To     string          `placeholder:"URL" help:"URL of another program, instead of those of the hook."`
 }
 
 // Validate checks the flags.

@@ -1,17 +1,17 @@
 package homecmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -82,51 +82,36 @@ func (s hookSecret) withSender(h pull.Hook) (pull.Hook, error) {
 	return withRelay(h, s.Relay)
 }
 
-// replaceHook replaces the line of a hook in the file at path.
-func replaceHook(path string, h pull.Hook) error {
-	file := durable.TextFile{Path: path}
-	text, err := file.Read()
-	if err != nil {
-		return err
-	}
-	lines := strings.SplitAfter(text, "\n")
-	for i, line := range lines {
-		if found, _ := pull.ParseHooks(strings.NewReader(line)); len(found) == 1 && found[0].ID == h.ID {
-			lines[i] = h.Line() + line[len(strings.TrimRight(line, "\r\n")):]
-		}
-	}
-	return file.Replace(strings.Join(lines, ""))
-}
-
 // asks reports whether a person types the secret.
 func (f secretFlags) asks() bool { return f.SecretFile == "" && cli.IsTerminal(os.Stdin) }
 
 // store reads a secret, and stores it in front of others.
 func (f secretFlags) store(ctx context.Context, hooksPath string, h pull.Hook, others []string) error {
-	text, err := f.read(ctx, h)
+	from, err := f.open(ctx, h)
 	if err != nil {
 		return err
 	}
-	secrets, err := parseSecrets(text, h)
+	defer from.Close()
+	name := cmp.Or(f.SecretFile, "standard input")
+	secrets, err := parseSecrets(from, h)
 	if err != nil {
-		return fmt.Errorf("%s: %w", cmp.Or(f.SecretFile, "standard input"), err)
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	if slices.ContainsFunc(secrets, looksCommented) {
+		cli.Warn("%s: # and the text after it count as a part of the secret, because a secret for %s may be any text", name, h.Verify)
 	}
 	return writeSecrets(hooksPath, h, append(secrets, slices.DeleteFunc(slices.Clone(others), func(s string) bool { return slices.Contains(secrets, s) })...))
 }
 
-func (f secretFlags) read(ctx context.Context, h pull.Hook) ([]byte, error) {
+func (f secretFlags) open(ctx context.Context, h pull.Hook) (io.ReadCloser, error) {
 	switch {
 	case f.asks():
-		return askHidden(ctx, "Signing secret of "+h.Verify+" (it is not shown): ")
+		line, err := askHidden(ctx, "Signing secret of "+h.Verify+" (it is not shown): ")
+		return io.NopCloser(bytes.NewReader(line)), err
 	case f.SecretFile == "" || f.SecretFile == "-":
-		return readSecretText(os.Stdin)
+		return io.NopCloser(os.Stdin), nil
 	}
-	file, err := os.Open(f.SecretFile)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	return readSecretText(file)
+	return os.Open(f.SecretFile)
 }
 
 // reloadTimeout is how long a command waits for pull to register the hooks.

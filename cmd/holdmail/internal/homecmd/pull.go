@@ -32,13 +32,13 @@ type homeFlags struct {
 type Pull struct {
 	homeFlags
 	targetFlags
-	Timeout   time.Duration `default:"60s" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request; the default is ${default}."`
-	TryFor    time.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long a delivery is tried again while its program fails or answers 404 or 429; the default is ${default}. It is set aside then, and kept."`
-	LogMax    int64         `placeholder:"BYTES" default:"268435456" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. The oldest leave it first, and those that wait for a program never do."`
-	LogDays   int           `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How many days a delivery stays in the log; the default is ${default}."`
-	LedgerMax int64         `placeholder:"BYTES" default:"33554432" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger. It needs about 120 bytes for each delivery of the last eight days; the default is ${default}."`
-	Once      bool          `help:"Exit when the relay has no more deliveries, and each was handed over or tried."`
-	Offline   bool          `hidden:"" help:"Only hand over what waits on this computer."`
+	Timeout   config.Duration `default:"60s" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request; the default is ${default}."`
+	TryFor    config.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long a delivery is tried again while its program fails or answers 404 or 429; the default is ${default}. It is set aside then, and kept. 0 means a single try."`
+	LogMax    config.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. The oldest leave it first, and those that wait for a program never do."`
+	LogDays   config.Days     `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
+	LedgerMax config.Size     `placeholder:"SIZE" default:"32mb" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger. It needs about 120 bytes for each delivery of the last eight days; the default is ${default}."`
+	Once      bool            `help:"Exit when the relay has no more deliveries, and each was handed over or tried."`
+	Offline   bool            `hidden:"" help:"Only hand over what waits on this computer."`
 }
 
 // Validate checks the flags.
@@ -50,12 +50,10 @@ func (c Pull) Validate() error {
 		return c.errUnset("HOLDMAIL_PULL_RELAY")
 	case c.Timeout <= 0:
 		return errors.New("--timeout: want a duration above 0, such as 60s")
-	case c.TryFor < 0:
-		return errors.New("--try-for: want a duration such as 1h, or 0 for a single try")
 	case c.LogMax < 1<<20:
 		return errors.New("--log-max: want at least 1048576 bytes")
-	case c.LogDays < 1 || c.LogDays > 3650:
-		return errors.New("--log-days: want 1 to 3650 days")
+	case c.LogDays <= 0 || c.LogDays > config.Days(3650*24*time.Hour):
+		return errors.New("--log-days: want a duration above 0 and up to 3650 days")
 	case c.LedgerMax < 64<<10:
 		return errors.New("--ledger-max: want at least 65536 bytes")
 	}
@@ -81,10 +79,13 @@ func (c Pull) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if hooks, err := readHooks(computer.hooks); err == nil { // Run reports the error
+		warnOfHooks(computer.hooks, hooks)
+	}
 	p := pull.New(computer.relay, computer.key, nil, j, log)
 	p.Targets = targets.handler
 	p.Hooks = func() ([]pull.Hook, error) { return readHooks(computer.hooks) }
-	p.Once, p.TryFor = c.Once, c.TryFor
+	p.Once, p.TryFor = c.Once, time.Duration(c.TryFor)
 	if c.Offline {
 		p.Relay = nil
 	}
@@ -105,6 +106,6 @@ func (c Pull) openJournal(computer homeComputer) (*journal.Journal, error) {
 		return nil, err
 	}
 	return journal.Open(filepath.Join(computer.state, journalName), computer.key, journal.Limits{
-		LedgerBytes: c.LedgerMax, LogBytes: c.LogMax, LogAge: time.Duration(c.LogDays) * 24 * time.Hour,
+		LedgerBytes: int64(c.LedgerMax), LogBytes: int64(c.LogMax), LogAge: time.Duration(c.LogDays),
 	})
 }

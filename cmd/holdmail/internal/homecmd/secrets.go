@@ -36,11 +36,7 @@ func readSecrets(hooksPath string, h pull.Hook) ([]string, error) {
 		return nil, err
 	}
 	defer file.Close()
-	text, err := readSecretText(file)
-	if err != nil {
-		return nil, err
-	}
-	secrets, err := parseSecrets(text, h)
+	secrets, err := parseSecrets(file, h)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file.Name(), err)
 	}
@@ -70,18 +66,23 @@ func writeSecrets(hooksPath string, h pull.Hook, secrets []string) error {
 	return durable.ReplaceFile(path, []byte(strings.Join(secrets[:min(len(secrets), maxSecrets)], "\n")+"\n"), 0o600)
 }
 
-func readSecretText(r io.Reader) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(r, maxSecretText+1))
-	if len(text) > maxSecretText {
-		return nil, fmt.Errorf("want a secret of at most %d bytes", maxSecretText)
-	}
-	return text, err
+// looksCommented reports whether a secret would have a comment if it were the line of a list.
+func looksCommented(secret string) bool {
+	_, comment := durable.CutComment(secret)
+	return comment != ""
 }
 
 // parseSecrets returns the secret on each line. Its errors do not contain them.
-func parseSecrets(text []byte, h pull.Hook) (secrets []string, err error) {
-	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
-		secret := strings.TrimSpace(line)
+func parseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
+	text, err := durable.ReadText(r, maxSecretText)
+	if err != nil {
+		return nil, err
+	}
+	for i, line := range strings.Split(text, "\n") {
+		secret, _ := durable.CutComment(line)
+		if h.Verify == "github" { // its users choose the secret, which may have a # anywhere
+			secret = strings.TrimSpace(line)
+		}
 		switch {
 		case secret == "":
 			continue

@@ -55,7 +55,7 @@ func (c Pull) newTargets() (*targets, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &targets{usual: usual, timeout: c.Timeout, settings: c.pullSettings, handlers: map[string]pull.Handler{}}
+	t := &targets{usual: usual, timeout: time.Duration(c.Timeout), settings: c.pullSettings, handlers: map[string]pull.Handler{}}
 	if usual != "" {
 		if _, err := t.handler(""); err != nil {
 			return nil, c.wrongSetting("--to", "HOLDMAIL_PULL_TO", c.To, err)

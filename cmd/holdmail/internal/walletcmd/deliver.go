@@ -37,13 +37,18 @@ func (d Deliver) Run(ctx context.Context) error {
 	if d.Audience != nil {
 		relay.Audience = *d.Audience
 	}
-	envelope, err := readEnvelope(d.File)
+	file, err := openEnvelope(d.File)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	envelope, err := file.readAll()
 	if err != nil {
 		return err
 	}
 	ids, err := relay.Deliver(ctx, sender, d.Endpoint, envelope)
 	if err != nil {
-		return cli.CallError(cli.Interrupted(ctx, err))
+		return cli.CallError(cli.Interrupted(ctx, file.explain(err)))
 	}
 	return printLines(ids)
 }

@@ -3,9 +3,11 @@ package walletcmd
 import (
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
@@ -21,9 +23,19 @@ type Deposit struct {
 // ttl is the time after which a message expires.
 type ttl time.Duration
 
-// UnmarshalText implements encoding.TextUnmarshaler.
+// UnmarshalText implements encoding.TextUnmarshaler. It accepts what a relay accepts, which has no upper limit, and the
+// other spellings of a duration.
 func (t *ttl) UnmarshalText(text []byte) error {
 	d, err := policy.ParseTTL(string(text))
+	if err != nil {
+		var s config.Seconds
+		if err := s.UnmarshalText(text); err != nil {
+			return err
+		}
+		if s > 0 && s <= math.MaxInt64/config.Seconds(time.Second) {
+			d, err = time.Duration(s)*time.Second, nil
+		}
+	}
 	*t = ttl(d)
 	return err
 }
@@ -42,14 +54,14 @@ func (d Deposit) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	envelope, size, err := openEnvelope(d.File)
+	envelope, err := openEnvelope(d.File)
 	if err != nil {
 		return err
 	}
 	defer envelope.Close()
-	ids, err := relay.DepositFrom(ctx, envelope, size, client.Labels{Tag: d.Tag, TTL: time.Duration(d.TTL)})
+	ids, err := relay.DepositFrom(ctx, envelope, envelope.size, client.Labels{Tag: d.Tag, TTL: time.Duration(d.TTL)})
 	if err != nil {
-		return cli.CallError(cli.Interrupted(ctx, err))
+		return cli.CallError(cli.Interrupted(ctx, envelope.explain(err)))
 	}
 	return printLines(ids)
 }

@@ -2,10 +2,15 @@ package walletcmd
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 const (
@@ -16,14 +21,74 @@ const (
 	pipeBytes = 16 << 20
 )
 
-// readEnvelope returns the envelope in a file, or from standard input if path is "".
-func readEnvelope(path string) ([]byte, error) {
-	f, _, err := openEnvelope(path)
+// envelopeFile reads an envelope from a file or from standard input. It changes no byte, unless the file has a byte order
+// mark or is in UTF-16, which no relay accepts.
+type envelopeFile struct {
+	io.Reader
+	io.Closer
+	name  string
+	size  int64       // -1 if it is unknown
+	start io.ReaderAt // reads the envelope again: all of it if size is known
+}
+
+// openEnvelope opens the file with an envelope, or standard input if path is "".
+func openEnvelope(path string) (e *envelopeFile, err error) {
+	f := os.Stdin
+	if path != "" {
+		if f, err = os.Open(path); err != nil {
+			return nil, err
+		}
+	}
+	e = &envelopeFile{Closer: f, name: cmp.Or(path, "standard input")}
+	stat, err := f.Stat()
+	switch {
+	case err != nil:
+	case stat.IsDir():
+		err = fmt.Errorf("%s is a folder", f.Name())
+	case stat.Mode()&os.ModeCharDevice != 0:
+		err = errors.New("there is no envelope: set --file, or send it to standard input")
+	case stat.Mode().IsRegular():
+		var offset int64
+		offset, err = f.Seek(0, io.SeekCurrent) // a shell may have read a part of standard input
+		e.Reader, e.size = f, max(0, stat.Size()-offset)
+		e.start = io.NewSectionReader(f, offset, e.size)
+	default:
+		err = e.readPipe(f)
+	}
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	envelope, err := io.ReadAll(io.LimitReader(f, maxEnvelope+1))
+	return e, e.decode()
+}
+
+// readPipe finds out the size of an envelope in a pipe, unless it is very large. If the relay knows the size,
+// it can refuse an envelope before it is sent, and the reason is not lost.
+func (e *envelopeFile) readPipe(f *os.File) error {
+	start, err := io.ReadAll(io.LimitReader(f, pipeBytes))
+	if e.size = int64(len(start)); e.size == pipeBytes {
+		e.size = -1
+	}
+	e.Reader, e.start = io.MultiReader(bytes.NewReader(start), f), bytes.NewReader(start)
+	return err
+}
+
+func (e *envelopeFile) decode() error {
+	mark := make([]byte, 3)
+	if n, _ := e.start.ReadAt(mark, 0); !durable.IsMarked(mark[:n]) { // a later read has the same error
+		return nil
+	}
+	text, err := durable.ReadText(e.Reader, maxEnvelope)
+	if err != nil {
+		return fmt.Errorf("%s: %w", e.name, err)
+	}
+	decoded := bytes.NewReader([]byte(text))
+	e.Reader, e.start, e.size = decoded, decoded, decoded.Size()
+	return nil
+}
+
+// readAll returns the whole envelope.
+func (e *envelopeFile) readAll() ([]byte, error) {
+	envelope, err := io.ReadAll(io.LimitReader(e, maxEnvelope+1))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("reading the envelope: %w", err)
@@ -33,43 +98,13 @@ func readEnvelope(path string) ([]byte, error) {
 	return envelope, nil
 }
 
-// openEnvelope opens the file with an envelope, or standard input if path is "". The
-// size is -1 if it is unknown.
-func openEnvelope(path string) (envelope io.ReadCloser, size int64, err error) {
-	f := os.Stdin
-	if path != "" {
-		if f, err = os.Open(path); err != nil {
-			return nil, 0, err
-		}
+// explain adds the file, the line and the cause to the error of a relay that has refused an envelope that is not JSON.
+func (e *envelopeFile) explain(err error) error {
+	if refused, ok := errors.AsType[*client.Error](err); !ok || refused.Status != http.StatusBadRequest || e.size < 0 {
+		return err
 	}
-	stat, err := f.Stat()
-	switch {
-	case err != nil:
-		return nil, 0, err
-	case stat.IsDir():
-		return nil, 0, fmt.Errorf("%s is a folder", f.Name())
-	case stat.Mode()&os.ModeCharDevice != 0:
-		return nil, 0, errors.New("there is no envelope: set --file, or send it to standard input")
-	case stat.Mode().IsRegular():
-		offset, err := f.Seek(0, io.SeekCurrent) // a shell may have read a part of standard input
-		return f, max(0, stat.Size()-offset), err
-	default:
-		return readPipe(f)
+	if _, cause := durable.ReadJSON(io.NewSectionReader(e.start, 0, e.size), maxEnvelope); cause != nil {
+		return fmt.Errorf("%w; %s: %w", err, e.name, cause)
 	}
-}
-
-// readPipe finds out the size of an envelope in a pipe, unless it is very large. If the relay knows the size,
-// it can refuse an envelope before it is sent, and the reason is not lost.
-func readPipe(f *os.File) (envelope io.ReadCloser, size int64, err error) {
-	start, err := io.ReadAll(io.LimitReader(f, pipeBytes))
-	if err != nil {
-		return nil, 0, err
-	}
-	if size = int64(len(start)); size == pipeBytes {
-		size = -1
-	}
-	return struct {
-		io.Reader
-		io.Closer
-	}{io.MultiReader(bytes.NewReader(start), f), f}, size, nil
+	return err
 }

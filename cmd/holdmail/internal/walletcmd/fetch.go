@@ -8,16 +8,17 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // Fetch fetches the mail of an identity.
 type Fetch struct {
 	ownerFlags
-	Relay []string `sep:"none" placeholder:"URL" help:"URL of a relay. Repeat the flag to fetch from several relays at once. The default is the list of \"holdmail identity relays\"."`
-	Out   string   `placeholder:"FOLDER" help:"Folder to save messages in, one file each, and print their paths. The default is to print each message as a line of JSON."`
-	Keep  bool     `help:"Leave the messages at the relay."`
-	Wait  int      `placeholder:"SECONDS" help:"How long to wait for a message if there is none, up to 60; the default is 0."`
+	Relay []string       `sep:"none" placeholder:"URL" help:"URL of a relay. Repeat the flag to fetch from several relays at once. The default is the list of \"holdmail identity relays\"."`
+	Out   string         `placeholder:"FOLDER" help:"Folder to save messages in, one file each, and print their paths. The default is to print each message as a line of JSON."`
+	Keep  bool           `help:"Leave the messages at the relay."`
+	Wait  config.Seconds `placeholder:"SECONDS" help:"How long to wait for a message if there is none, up to 60s; the default is 0."`
 }
 
 const maxWait = 60 // seconds
@@ -30,7 +31,7 @@ func (f Fetch) Validate() error {
 	if f.URL != "" && len(f.Relay) > 0 {
 		return errors.New("want either one URL, or --relay before each of several")
 	}
-	if err := validRelays(f.Relay); err != nil {
+	if err := enteredRelays(f.Relay); err != nil {
 		return err
 	}
 	return f.ownerFlags.Validate()

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
@@ -85,7 +86,22 @@ func openIdentity(path string) (*identity.Identity, error) {
 	if path == "" && errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%w: holdmail identity new makes it", err)
 	}
+	if err == nil {
+		warnOfSlips(file, opened)
+	}
 	return opened, err
+}
+
+// warnOfSlips prints a warning for each mistyped DID and URL in an identity file.
+func warnOfSlips(file string, i *identity.Identity) {
+	if err := i.DID().CheckForm(); err != nil {
+		cli.Warn("%s: %v", file, err)
+	}
+	for _, relay := range i.Relays() {
+		if err := config.CheckURL(relay); err != nil {
+			cli.Warn("%s: the relay %q is mistyped: %v", file, relay, err)
+		}
+	}
 }
 
 // identityFile returns path, or the default path if path is "".

@@ -1,12 +1,13 @@
 package walletcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 // maxKey is the size limit of a private key, in bytes of text.
@@ -28,6 +29,9 @@ func (i identityImport) Run() error {
 		return err
 	}
 	imported, err := identity.Import(i.DID, key, identity.Position{Account: i.Account, Index: i.Index})
+	if _, inText := errors.AsType[identity.TextError](err); inText {
+		return fmt.Errorf("%s: %w", cmp.Or(i.Key, "standard input"), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -52,9 +56,9 @@ func readKey(path string) ([]byte, error) {
 	if stat.Mode()&os.ModeCharDevice != 0 {
 		return nil, errors.New("there is no key: set --key, or send it to standard input")
 	}
-	key, err := io.ReadAll(io.LimitReader(f, maxKey))
+	key, err := durable.ReadText(f, maxKey)
 	if err != nil {
-		return nil, fmt.Errorf("reading the key: %w", err)
+		return nil, fmt.Errorf("reading the key from %s: %w", cmp.Or(path, "standard input"), err)
 	}
-	return key, nil
+	return []byte(key), nil
 }

@@ -18,7 +18,7 @@ func (r identityRelays) Validate() error {
 	if r.None && len(r.URLs) > 0 {
 		return errors.New("want either URLs or --none")
 	}
-	return validRelays(r.URLs)
+	return enteredRelays(r.URLs)
 }
 
 // Run prints the list that is in the file at the end.

@@ -8,18 +8,19 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // ownerFlags are the flags of all commands that read the mailbox of an identity.
 type ownerFlags struct {
 	cli.RelayFlags
-	Identity    string  `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
-	Audience    *string `placeholder:"URL" help:"Public URL of the relay. The command fails if another relay answers."`
-	Archive     bool    `help:"Use the archive at the relay instead of the mailbox."`
-	OlderThan   cli.Age `placeholder:"AGE" help:"Only messages that arrived longer ago than this, such as 12h or 7d."`
-	MaxAnswer   int64   `placeholder:"BYTES" default:"67108864" help:"Size limit of the relay's answer; the default is ${default}."`
-	MaxMessages int     `placeholder:"NUMBER" default:"10000" help:"How many messages to accept at once; the default is ${default}. It keeps a hostile relay from sending messages without end."`
+	Identity    string      `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
+	Audience    *string     `placeholder:"URL" help:"Public URL of the relay. The command fails if another relay answers."`
+	Archive     bool        `help:"Use the archive at the relay instead of the mailbox."`
+	OlderThan   cli.Age     `placeholder:"AGE" help:"Only messages that arrived longer ago than this, such as 12h or 7d."`
+	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of the relay's answer; the default is ${default}."`
+	MaxMessages int         `placeholder:"NUMBER" default:"10000" help:"How many messages to accept at once; the default is ${default}. It keeps a hostile relay from sending messages without end."`
 }
 
 // Validate implements kong.Validatable.
@@ -63,7 +64,7 @@ func (f ownerFlags) pickup(owner *identity.Identity) (p pickup.Pickup, err error
 	if p.Relay, err = f.Client(); err != nil {
 		return p, err
 	}
-	p.Relay.MaxAnswer, p.Relay.MaxMessages, p.Relay.Archive = f.MaxAnswer, f.MaxMessages, f.Archive
+	p.Relay.MaxAnswer, p.Relay.MaxMessages, p.Relay.Archive = int64(f.MaxAnswer), f.MaxMessages, f.Archive
 	if f.Audience != nil {
 		p.Relay.Audience = *f.Audience
 	}

@@ -1,6 +1,7 @@
 package walletcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/policy/simple"
@@ -149,12 +151,12 @@ func (a account) emptyPolicy() policy.Policy {
 
 // find returns the service of another relay for a type of step.
 func (f policyFlags) find(ctx context.Context, a account, name, step string) (policy.Target, error) {
-	address := name
+	address, slip := name, config.CheckURL(name)
 	if strings.HasPrefix(name, "did:") {
-		address = "https://relay.invalid" // not called: the DID says where its document is
+		address, slip = "https://relay.invalid", did.ID(name).CheckForm() // not called: the DID says where its document is
 	}
 	lookup, err := f.clientFor(address)
-	if err != nil {
+	if err := cmp.Or(err, slip); err != nil {
 		return policy.Target{}, fmt.Errorf("%s: %w", name, err)
 	}
 	found, err := lookup.Services(ctx, name)

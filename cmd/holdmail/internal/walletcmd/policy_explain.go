@@ -62,6 +62,8 @@ func recipient(owner *identity.Identity, name, persona string) (id did.ID, _ str
 		id = owner.DID()
 	} else if id, err = did.Parse(name); err != nil {
 		return "", "", fmt.Errorf("--to: %w", err)
+	} else if err := id.CheckForm(); err != nil {
+		return "", "", fmt.Errorf("--to: %w", err)
 	}
 	if persona != "" {
 		if persona, err = policy.ParsePersona(persona); err != nil {
@@ -79,9 +81,9 @@ func (e policyExplain) records(ctx context.Context, reader *identity.Identity, i
 			return nil, nil, err
 		}
 		if r.Policy != nil && r.Policy.Scope.Type == policy.PersonaScope {
-			return r, nil, nil
+			return r.Record, nil, nil
 		}
-		return nil, r, nil
+		return nil, r.Record, nil
 	}
 	relay, _, err := e.connect(ctx, reader)
 	if err != nil {

@@ -1,15 +1,15 @@
 package walletcmd
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 
@@ -27,8 +27,11 @@ func (c policyCheck) Run() error {
 	if err != nil {
 		return err
 	}
+	if err := r.checkDIDs(nil); err != nil {
+		return err
+	}
 	fmt.Println(c.File, "is valid.")
-	return printRecord(r, r.Policy != nil && r.Policy.Scope.Type == policy.PersonaScope)
+	return printRecord(r.Record, r.Policy != nil && r.Policy.Scope.Type == policy.PersonaScope)
 }
 
 // policySet sets a policy from a file.
@@ -58,7 +61,10 @@ func (s policySet) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	last.Record = *r
+	if err := r.checkDIDs(append(didsOf(last.Policy), string(a.owner.DID()))); err != nil {
+		return err
+	}
+	last.Record = *r.Record
 	return a.set(ctx, last)
 }
 
@@ -74,26 +80,32 @@ func (a account) checkScope(p *policy.Policy) error {
 	return nil
 }
 
+// policyFile is a valid file with a policy.
+type policyFile struct {
+	*policy.Record
+	path, text string
+}
+
 // readPolicyFile reads a policy, alone or with constraints. Its errors give the line.
-func readPolicyFile(path string) (*policy.Record, error) {
+func readPolicyFile(path string) (*policyFile, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxPolicy+1))
+	text, err := durable.ReadText(f, maxPolicy)
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a policy: %w", path, err)
+	}
+	r, err := parsePolicy([]byte(text))
+	if invalid, ok := errors.AsType[*policy.Error](err); ok {
+		line := 1 + strings.Count(text[:min(int(invalid.Offset), len(text))], "\n")
+		return nil, fmt.Errorf("%s:%d: %s: %s", path, line, invalid.Code, invalid.Message)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if len(text) > maxPolicy {
-		return nil, fmt.Errorf("%s is longer than %d bytes, so it is not a policy", path, maxPolicy)
-	}
-	r, err := parsePolicy(text)
-	if invalid, ok := errors.AsType[*policy.Error](err); ok {
-		line := 1 + bytes.Count(text[:min(int(invalid.Offset), len(text))], []byte("\n"))
-		return nil, fmt.Errorf("%s:%d: %s: %s", path, line, invalid.Code, invalid.Message)
-	}
-	return r, err
+	return &policyFile{r, path, text}, nil
 }
 
 // parsePolicy parses a record, or a policy alone.

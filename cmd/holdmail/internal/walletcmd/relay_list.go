@@ -9,6 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
@@ -28,6 +29,19 @@ func validRelays(relays []string) error {
 	for _, relay := range relays {
 		if _, err := client.New(relay); err != nil {
 			return fmt.Errorf("%q: %w", relay, err)
+		}
+	}
+	return nil
+}
+
+// enteredRelays is like validRelays for a list that a person enters now: it also refuses a mistyped URL.
+func enteredRelays(relays []string) error {
+	if err := validRelays(relays); err != nil {
+		return err
+	}
+	for _, relay := range relays {
+		if err := config.CheckURL(relay); err != nil {
+			return fmt.Errorf("%q is mistyped: %w", relay, err)
 		}
 	}
 	return nil
@@ -54,7 +68,7 @@ func (f ownerFlags) fromEach(owner *identity.Identity, relays []string) ([]picku
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", relay, err)
 		}
-		p.Relay.MaxEnvelope = f.MaxAnswer / int64(len(relays))
+		p.Relay.MaxEnvelope = int64(f.MaxAnswer) / int64(len(relays))
 		p.Relay.NamedOnly = len(relays) > 1 && !cli.IsThisMachine(host)
 		pickups[i] = p
 	}

@@ -1,0 +1,58 @@
+package identity
+
+import (
+	"crypto/sha256"
+	_ "embed"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// english has the 2,048 words of recovery phrases in alphabetical order. It is the list of BIP 39, unchanged, by Marek
+// Palatinus, Pavol Rusnak, Aaron Voisine and Sean Bowe, under the MIT license.
+//
+//go:embed english.txt
+var english string
+
+// bitsPerWord is how many bits a word stands for.
+const bitsPerWord = 11
+
+// phraseWords returns the words of a text in lower case that looks like a recovery phrase, and otherwise nil. Commas may
+// stand between them, and before each its number, as wallets show it.
+func phraseWords(text string) (words []string) {
+	for _, word := range strings.FieldsFunc(text, func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(",.)", c) }) {
+		if word != fmt.Sprint(len(words)+1) {
+			words = append(words, word)
+		}
+	}
+	if len(words) < 9 || slices.ContainsFunc(words, func(word string) bool { return !strings.ContainsFunc(word, unicode.IsLetter) }) {
+		return nil
+	}
+	return words
+}
+
+// checkPhrase returns an error unless words are a recovery phrase in English with the right checksum (BIP 39). Any
+// other words would give a key, too, but not that of the wallet. The error does not contain them.
+func checkPhrase(words []string) error {
+	if len(words) < 12 || len(words) > 24 || len(words)%3 != 0 {
+		return fmt.Errorf("want a recovery phrase of 12 to 24 words, in steps of three, not %d", len(words))
+	}
+	list, bits := strings.Fields(english), new(big.Int)
+	for i, word := range words {
+		n, found := slices.BinarySearch(list, word)
+		if !found {
+			return fmt.Errorf("word %d of the recovery phrase is mistyped: it is not in the English word list", i+1)
+		}
+		bits.Lsh(bits, bitsPerWord).Or(bits, big.NewInt(int64(n)))
+	}
+	sumBits := len(words) / 3 // one for each four bytes before them
+	sum := new(big.Int).And(bits, big.NewInt(1<<sumBits-1)).Uint64()
+	hash := sha256.Sum256(bits.Rsh(bits, uint(sumBits)).FillBytes(make([]byte, 4*sumBits)))
+	if uint64(hash[0]>>(8-sumBits)) != sum {
+		return errors.New("the checksum of the recovery phrase is wrong: a word is mistaken for another, or the order is wrong")
+	}
+	return nil
+}

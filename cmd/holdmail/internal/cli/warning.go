@@ -1,0 +1,13 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/holdmail/holdmail/appliance/terminal"
+)
+
+// Warn prints a warning about a slip that does not stop the command. Its text may come from anywhere.
+func Warn(format string, args ...any) {
+	fmt.Fprintln(os.Stderr, "holdmail: warning:", terminal.Text(fmt.Sprintf(format, args...)))
+}

@@ -1,0 +1,98 @@
+package homecmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// readHooks reads the file of hooks at path, and their secrets. A hook whose secrets cannot be read has none.
+func readHooks(path string) ([]pull.Hook, error) {
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: holdmail hook new makes it", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	hooks, err := pull.ParseHooks(f)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	for i, h := range hooks {
+		if h.Verify != "" {
+			hooks[i].Secrets, _ = readSecrets(path, h) // pull sets its requests aside, and doctor says why
+		}
+	}
+	return hooks, nil
+}
+
+// warnOfHooks prints a warning for each hook with a mistyped URL.
+func warnOfHooks(path string, hooks []pull.Hook) {
+	for _, h := range hooks {
+		if err := h.CheckURLs(); err != nil {
+			cli.Warn("%s: the hook %s: %v", path, h.Name, err)
+		}
+	}
+}
+
+// replaceHook replaces the line of a hook in the file at path. Its comment stays.
+func replaceHook(path string, h pull.Hook) error {
+	return durable.TextFile{Path: path}.Edit(func(text string) string {
+		lines := strings.SplitAfter(text, "\n")
+		for i, line := range lines {
+			if found, _ := pull.ParseHooks(strings.NewReader(line)); len(found) == 1 && found[0].ID == h.ID {
+				lines[i] = durable.ReplaceEntry(line, h.Line())
+			}
+		}
+		return strings.Join(lines, "")
+	})
+}
+
+// unmark saves a file in plain UTF-8 if it has a byte order mark or is in UTF-16.
+func unmark(path string) error {
+	file := durable.TextFile{Path: path}
+	saved, err := file.Read()
+	if err != nil || !durable.IsMarked([]byte(saved)) {
+		return err
+	}
+	return file.Edit(func(text string) string { return text })
+}
+
+// appendLine appends a line to a file, and creates the file if necessary. Only the owner can
+// read a new file, since anyone with the id of a hook can send to it.
+func appendLine(path, line string) error {
+	if err := unmark(path); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	newline, err := missingNewline(f)
+	if err == nil {
+		_, err = f.WriteString(newline + line + "\n")
+	}
+	return errors.Join(err, f.Sync(), f.Close(), durable.SyncNames(filepath.Dir(path)))
+}
+
+// missingNewline returns a newline if the last line of the file does not end with one.
+func missingNewline(f *os.File) (string, error) {
+	stat, err := f.Stat()
+	if err != nil || stat.Size() == 0 {
+		return "", err
+	}
+	last := make([]byte, 1)
+	if _, err := f.ReadAt(last, stat.Size()-1); err != nil || last[0] == '\n' {
+		return "", err
+	}
+	return "\n", nil
+}
