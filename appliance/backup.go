@@ -8,6 +8,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
+	"github.com/holdmail/holdmail/appliance/internal/backupstate"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
 )
 
@@ -29,6 +31,12 @@ func StoppedBackup(ctx context.Context, c config.Config, copied func(bytes int64
 // RecordBackup records for holdmail status that a backup is complete.
 func RecordBackup(c config.Config, bytes int64) error {
 	return engine.RecordBackup(c, bytes)
+}
+
+// RecordWholeBackup records for holdmail status and doctor that a whole backup is complete. The onion name is that whose
+// key is in it, or "".
+func RecordWholeBackup(c config.Config, b status.Backup, onionName string) error {
+	return backupstate.Record(c.DataFolder, b, onionName)
 }
 
 // PrepareRestore checks a backup that is to replace the mail of a relay. The relay must be stopped.

@@ -11,9 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
@@ -25,12 +23,17 @@ type File struct {
 	path     string   // of the complete backup
 	folder   *os.File // locked, so that one backup at a time is written there
 	numbered bool
+	series   string
 }
 
 // Create begins a backup at path, which must not exist. If path is a folder, the backup is a file in it
 // with the next number. The caller writes the backup, and calls Finish and Close.
-func Create(path string) (*File, error) {
-	b := &File{path: path}
+func Create(path string) (*File, error) { return CreateInSeries(path, Databases) }
+
+// CreateInSeries is like Create. In a folder, the name of the backup ends in series: Databases, or a hyphen, eight
+// hexadecimal digits, and .tar or .tar.age.
+func CreateInSeries(path, series string) (*File, error) {
+	b := &File{path: path, series: series}
 	folder := filepath.Dir(path)
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		folder, b.numbered = path, true
@@ -50,11 +53,9 @@ func (b *File) open(folder string) (err error) {
 		return fmt.Errorf("another backup is being written to %s", folder)
 	}
 	if b.numbered {
-		numbers, err := numbersIn(folder)
-		if err != nil {
+		if b.path, err = nextPath(folder, b.series); err != nil {
 			return err
 		}
-		b.path = fileName(folder, append(numbers, 0)[0]+1)
 	}
 	if err := b.checkNew(); err != nil {
 		return err
@@ -64,7 +65,7 @@ func (b *File) open(folder string) (err error) {
 	if err := os.Remove(b.path + incomplete); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	b.File, err = os.OpenFile(b.path+incomplete, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	b.File, err = os.OpenFile(b.path+incomplete, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	return err
 }
 
@@ -89,15 +90,15 @@ func (b *File) Finish() (path string, err error) {
 	return b.path, nil
 }
 
-// Keep removes the oldest numbered backups in the folder, so that the newest n are left.
+// Keep removes the oldest numbered backups of this one's series, so that the newest n are left.
 func (b *File) Keep(n int) error {
-	folder := filepath.Dir(b.path)
-	numbers, err := numbersIn(folder)
+	all, err := List(filepath.Dir(b.path))
 	if err != nil {
 		return err
 	}
-	for _, old := range numbers[min(n, len(numbers)):] {
-		if err := os.Remove(fileName(folder, old)); err != nil {
+	all = slices.DeleteFunc(all, func(other Numbered) bool { return other.Series != b.series })
+	for _, old := range all[min(n, len(all)):] {
+		if err := os.Remove(old.Path); err != nil {
 			return err
 		}
 	}
@@ -116,26 +117,4 @@ func (b *File) Close() (err error) {
 		err = errors.Join(err, b.folder.Close())
 	}
 	return err
-}
-
-func fileName(folder string, number int) string {
-	return filepath.Join(folder, fmt.Sprintf("holdmail-%04d.db", number))
-}
-
-var numbered = regexp.MustCompile(`^holdmail-([0-9]{4,9})\.db$`)
-
-// numbersIn returns the numbers of the backups in a folder, the newest first.
-func numbersIn(folder string) (numbers []int, err error) {
-	entries, err := os.ReadDir(folder)
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range entries {
-		if m := numbered.FindStringSubmatch(e.Name()); m != nil {
-			n, _ := strconv.Atoi(m[1]) // has at most nine digits
-			numbers = append(numbers, n)
-		}
-	}
-	slices.SortFunc(numbers, func(a, b int) int { return b - a })
-	return numbers, nil
 }

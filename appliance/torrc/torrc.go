@@ -114,6 +114,16 @@ func taken(text, dir string) bool {
 	return false
 }
 
+// ServiceDirs returns the folders of all onion services in a torrc.
+func ServiceDirs(text string) (dirs []string) {
+	for line := range strings.Lines(text) {
+		if v, ok := value(line, "HiddenServiceDir"); ok {
+			dirs = append(dirs, filepath.Clean(v))
+		}
+	}
+	return dirs
+}
+
 // User returns the system user that Tor runs as, or "" if the torrc does not set one.
 func User(text string) (user string) {
 	for line := range strings.Lines(text) {

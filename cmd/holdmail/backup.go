@@ -20,11 +20,20 @@ import (
 type backup struct {
 	File string `arg:"" optional:"" default:"." help:"New file, or - for standard output. In a folder, which is the present one by default, the backup gets the next number."`
 	Keep uint   `placeholder:"NUMBER" help:"Remove the oldest backups from the folder, so that this many are left."`
+	wholeFlags
 	relaySocket
 }
 
 // Run makes a backup, whether the relay is running or not.
-func (b backup) Run(ctx context.Context) error {
+func (b backup) Run(ctx context.Context) (err error) {
+	if b.Nightly {
+		if b, err = b.asNightly(); err != nil {
+			return err
+		}
+	}
+	if b.File == "-" && cli.IsTerminal(os.Stdout) {
+		return errors.New("a backup is not for a terminal: redirect the output, or name a file")
+	}
 	if info, err := os.Stat(b.File); b.Keep > 0 && (err != nil || !info.IsDir()) {
 		return fmt.Errorf("--keep is for a folder, and there is no folder %s", b.File) // its disk may be missing
 	}
@@ -32,11 +41,14 @@ func (b backup) Run(ctx context.Context) error {
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}
+	if b.File != "-" && (sameFile(relay.folder, b.File) || sameFile(relay.folder, filepath.Dir(b.File))) {
+		return fmt.Errorf("%s has the mail itself, and would be lost together with it: choose another folder, and best another disk", relay.folder)
+	}
+	if b.given() {
+		return b.saveWhole(ctx, relay)
+	}
 	if b.File == "-" {
 		return b.print(ctx, relay)
-	}
-	if sameFile(relay.folder, b.File) || sameFile(relay.folder, filepath.Dir(b.File)) {
-		return fmt.Errorf("%s has the mail itself, and would be lost together with it: choose another folder, and best another disk", relay.folder)
 	}
 	file, err := backups.Create(b.File)
 	if err != nil {
@@ -71,9 +83,6 @@ func (b backup) save(ctx context.Context, relay foundRelay, to *backups.File) er
 
 // print writes the backup to standard output.
 func (b backup) print(ctx context.Context, relay foundRelay) error {
-	if cli.IsTerminal(os.Stdout) {
-		return errors.New("a backup is not for a terminal: redirect the output, or name a file")
-	}
 	bytes, err := relay.copyTo(ctx, os.Stdout)
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ func printMissing(dataFolder, envFile string) {
 	add("settings", envFile)
 	entries, _ := os.ReadDir(dataFolder) // what this user cannot read is not this user's to back up
 	for _, e := range entries {
-		if name := e.Name(); !strings.HasPrefix(name, config.DatabaseName) && !slices.Contains(dispensable, name) {
+		if name := e.Name(); !strings.HasPrefix(name, config.DatabaseName) && !strings.HasPrefix(name, "backup.") && !strings.HasPrefix(name, ".") && !slices.Contains(dispensable, name) {
 			add("data of the relay", filepath.Join(dataFolder, name))
 		}
 	}
@@ -36,12 +36,12 @@ func printMissing(dataFolder, envFile string) {
 		add("identities and keys", folder)
 	}
 	if len(lines) > 0 {
-		fmt.Fprintf(os.Stderr, "Not in the backup:\n%s\n", strings.Join(lines, "\n"))
+		fmt.Fprintf(os.Stderr, "Not in the backup:\n%s\nholdmail backup --whole saves the relay's files as well.\n", strings.Join(lines, "\n"))
 	}
 }
 
 // dispensable are files of the relay that nobody needs on another machine.
-var dispensable = []string{"control.sock", "backup.json", "traffic.json"}
+var dispensable = []string{"control.sock", "traffic.json"}
 
 // keyFolders returns where the keys of this user are, and those of the user who called sudo.
 func keyFolders() (folders []string) {

@@ -11,22 +11,28 @@ import (
 
 // setup changes how systemd runs holdmail on this machine.
 type setup struct {
-	Data  string   `xor:"what" required:"" placeholder:"FOLDER" help:"Move the relay's mail to this folder, which may be on another disk."`
-	Pull  string   `xor:"what" required:"" placeholder:"USER" help:"Run holdmail pull for this user from the start of the machine, not only while the user is logged in."`
-	HTTPS string   `xor:"what" required:"" name:"https" placeholder:"DOMAIN" help:"Serve HTTPS for this domain, with a certificate from Let's Encrypt."`
-	Close []string `xor:"what" required:"" placeholder:"DID" help:"Keep mail only for these owners, and for those who are on the list already."`
-	Home  string   `xor:"what" required:"" placeholder:"CODE" help:"Accept webhooks for the home computer with this setup code, which holdmail pair prints there."`
+	Data    string   `xor:"what" required:"" placeholder:"FOLDER" help:"Move the relay's mail to this folder, which may be on another disk."`
+	Pull    string   `xor:"what" required:"" placeholder:"USER" help:"Run holdmail pull for this user from the start of the machine, not only while the user is logged in."`
+	HTTPS   string   `xor:"what" required:"" name:"https" placeholder:"DOMAIN" help:"Serve HTTPS for this domain, with a certificate from Let's Encrypt."`
+	Close   []string `xor:"what" required:"" placeholder:"DID" help:"Keep mail only for these owners, and for those who are on the list already."`
+	Home    string   `xor:"what" required:"" placeholder:"CODE" help:"Accept webhooks for the home computer with this setup code, which holdmail pair prints there."`
+	Backups string   `xor:"what" required:"" placeholder:"FOLDER" help:"Make an encrypted backup of the whole relay in this folder, now and every night."`
 	httpsFlags
+	nightlyFlags
 	serviceSettings
 }
 
 // Run makes the change, or returns an error and changes nothing.
 func (s setup) Run(ctx context.Context) error {
 	switch {
+	case s.Backups == "" && s.nightlyFlags.given():
+		return errors.New("--keep, --recipient, --new-key, --same-disk and --service-dir belong to --backups")
 	case s.HTTPS != "":
 		return s.serveHTTPS(ctx, s.installation(), s.HTTPS)
 	case s.httpsFlags != httpsFlags{}:
 		return errors.New("--accept-terms, --email and --port belong to --https")
+	case s.Backups != "":
+		return s.setUpBackups(ctx)
 	case s.Close != nil:
 		return closeRelay(ctx, s.installation(), s.Close)
 	case s.Home != "":

@@ -2,13 +2,17 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os/user"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/systemd"
 )
 
@@ -31,11 +35,28 @@ func (s torSetup) reloadTor(ctx context.Context, changed bool) error {
 		}
 		return nil
 	}
-	unit := "tor.service"
+	return cli.Run(ctx, "systemctl", "reload-or-restart", torUnit())
+}
+
+func torUnit() string {
 	if cli.Exists("/lib/systemd/system/tor@default.service") {
-		unit = "tor@default.service" // on Debian, tor.service only groups its instances
+		return "tor@default.service" // on Debian, tor.service only groups its instances
 	}
-	return cli.Run(ctx, "systemctl", "reload-or-restart", unit)
+	return "tor.service"
+}
+
+// adoptKey gives Tor the key that a restore has put in place, perhaps before Tor's user existed.
+func (s torSetup) adoptKey() error {
+	tor, err := user.Lookup(s.owner().Name)
+	if err != nil || !s.managed() {
+		return nil // openSocket reports that there is no user
+	}
+	uid, errUser := strconv.Atoi(tor.Uid)
+	gid, errGroup := strconv.Atoi(tor.Gid)
+	if err := errors.Join(errUser, errGroup); err != nil {
+		return err
+	}
+	return recovery.GiveOnion(s.ServiceDir, recovery.Owner{User: uid, Group: gid})
 }
 
 // restartRelay restarts the relay if its settings have changed since it was started, in

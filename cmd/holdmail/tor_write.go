@@ -24,20 +24,16 @@ func (s torSetup) write(ctx context.Context, config config.Config, service torrc
 	if _, err := exec.LookPath("tor"); err != nil {
 		return errors.New("there is no Tor on this machine: install it (apt install tor)")
 	}
-	changed, err := s.writeTorrc(ctx, service)
+	opened, err := s.connect(ctx, service)
 	if err != nil {
 		return cli.AsRoot(err)
-	}
-	opened, err := s.openSocket(ctx, service.Target)
-	if err != nil {
-		return cli.AsRoot(err)
-	}
-	if err := s.reloadTor(ctx, changed); err != nil {
-		return err
 	}
 	name, err := s.awaitName(ctx)
 	if err != nil {
 		return err
+	}
+	if old := config.OnionName; old != "" && old != name {
+		fmt.Printf("THE ADDRESS CHANGES: the key of %s is not in %s. holdmail restore brings it back from a whole backup.\n", old, s.ServiceDir)
 	}
 	named, err := s.writeSettings(name)
 	if err != nil {
@@ -47,6 +43,21 @@ func (s torSetup) write(ctx context.Context, config config.Config, service torrc
 		return err
 	}
 	return s.printAddress(name, config)
+}
+
+// connect makes Tor serve the service, and reports whether the relay's unit has changed.
+func (s torSetup) connect(ctx context.Context, service torrc.Service) (opened bool, err error) {
+	if err := s.adoptKey(); err != nil {
+		return false, err
+	}
+	changed, err := s.writeTorrc(ctx, service)
+	if err != nil {
+		return false, err
+	}
+	if opened, err = s.openSocket(ctx, service.Target); err != nil {
+		return false, err
+	}
+	return opened, s.reloadTor(ctx, changed)
 }
 
 // writeTorrc adds the service to the torrc, if Tor accepts the result.

@@ -1,0 +1,59 @@
+package backups
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+)
+
+// Databases is the series of the backups that Create makes.
+const Databases = ".db"
+
+// Numbered is a complete backup in a folder. All series in a folder draw from one sequence of numbers.
+type Numbered struct {
+	Path   string
+	Number int
+	Series string // the end of its name
+}
+
+var numbered = regexp.MustCompile(`^holdmail-([0-9]{4,9})(\.db|-[0-9a-f]{8}\.tar(?:\.age)?)$`)
+
+// List returns the numbered backups in a folder, the newest first.
+func List(folder string) (all []Numbered, err error) {
+	entries, err := os.ReadDir(folder)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if m := numbered.FindStringSubmatch(e.Name()); m != nil {
+			n, _ := strconv.Atoi(m[1]) // has at most nine digits
+			all = append(all, Numbered{filepath.Join(folder, e.Name()), n, m[2]})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Numbered) int { return cmp.Compare(b.Number, a.Number) })
+	return all, nil
+}
+
+// nextPath returns the path of the next backup of a series. It removes what killed backups of that series have left.
+func nextPath(folder, series string) (string, error) {
+	all, err := List(folder)
+	if err != nil {
+		return "", err
+	}
+	for _, old := range all {
+		_ = os.Remove(pathOf(folder, old.Number, series) + incomplete) // there is none, as a rule
+	}
+	path := pathOf(folder, append(all, Numbered{})[0].Number+1, series)
+	if !numbered.MatchString(filepath.Base(path)) {
+		return "", fmt.Errorf("%s is no name of a backup: use another folder", path)
+	}
+	return path, nil
+}
+
+func pathOf(folder string, number int, series string) string {
+	return filepath.Join(folder, fmt.Sprintf("holdmail-%04d%s", number, series))
+}

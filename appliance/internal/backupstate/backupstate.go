@@ -1,0 +1,34 @@
+// Package backupstate keeps what a relay knows about its backups, in files that the commands and the unit for backups
+// write. It makes no backup, and asks systemd nothing.
+package backupstate
+
+import (
+	"encoding/json"
+	"path/filepath"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+const (
+	lastFile  = "backup.json"  // in the data folder
+	onionFile = "backup.onion" // in the data folder: the last onion name whose key was saved
+)
+
+// Record records a backup in a data folder, and the onion name whose key it has, if any. The relay can read the files
+// even if root has written them.
+func Record(folder string, b status.Backup, onionName string) error {
+	text, err := json.Marshal(b)
+	if err != nil {
+		return err
+	}
+	if err := durable.MakeFolder(folder); err != nil {
+		return err
+	}
+	if onionName != "" {
+		if err := durable.ReplaceFile(filepath.Join(folder, onionFile), []byte(onionName+"\n"), 0o644); err != nil {
+			return err
+		}
+	}
+	return durable.ReplaceFile(filepath.Join(folder, lastFile), text, 0o644)
+}

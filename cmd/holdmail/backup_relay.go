@@ -1,0 +1,164 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/torrc"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
+)
+
+// wholeRelay is the relay on this machine with all of its files.
+type wholeRelay struct {
+	recovery.Relay
+	service installed.Relay
+	managed bool  // systemd runs it
+	invalid error // of its settings
+}
+
+// findWhole finds the files and the settings of the relay that listens at a socket, or for "" of the one that is stopped.
+func (s serviceSettings) findWhole(ctx context.Context, socket string) (r wholeRelay, err error) {
+	r.service = s.installation().Alone()
+	loaded, _ := r.service.Load() // Edit reports a file that cannot be read
+	if r.isMeant(loaded.Config, socket) {
+		r.managed, r.SettingsFile = r.service.HasService(), r.service.File
+		if r.Settings, err = r.service.Edit(resolvedPaths(r.service.File, loaded)); err != nil {
+			return r, cli.AsRoot(err)
+		}
+	}
+	r.System = r.managed && r.service.Kind == installed.OfSystem
+	environ := slices.DeleteFunc(os.Environ(), isSetting)
+	if r.managed {
+		environ = slices.DeleteFunc(loaded.Environ, isSetting)
+		if err := r.addUnit(ctx); err != nil {
+			return r, err
+		}
+	} else {
+		r.add(slices.DeleteFunc(os.Environ(), func(v string) bool { return !isSetting(v) }))
+	}
+	r.addRunning(ctx, socket)
+	file, err := config.ParseFile(r.SettingsFile, []byte(r.Settings))
+	if err != nil {
+		return r, err
+	}
+	loaded, r.invalid = config.Sources{Environ: environ, File: file}.Load()
+	r.Config = loaded.Config
+	if r.Config.DataFolder == "" {
+		return r, errors.New("the relay has no data folder: set HOLDMAIL_DATA")
+	}
+	r.SettingsFile = cmp.Or(r.SettingsFile, filepath.Join(r.Config.DataFolder, "holdmail.env"))
+	text, _ := durable.TextFile{Path: systemTorrc}.Read() // the default folder is tried anyway
+	r.OnionFolders = append([]string{recovery.OnionFolder}, slices.DeleteFunc(torrc.ServiceDirs(text), func(f string) bool { return f == recovery.OnionFolder })...)
+	return r, nil
+}
+
+// isMeant reports whether the command is about the installation, which has the settings c, and not about a relay that
+// somebody starts by hand.
+func (r wholeRelay) isMeant(c config.Config, socket string) bool {
+	switch named := os.Getenv("HOLDMAIL_DATA"); {
+	case r.service.Kind == installed.Other:
+		return true
+	case socket != "" && r.service.HasService():
+		return slices.Contains(r.service.Sockets(), socket)
+	case named != "" && !sameFile(named, c.DataFolder), r.service.Kind == installed.OfSystem && os.Geteuid() != 0:
+		return false
+	}
+	return r.service.HasService() || cli.Exists(r.service.File)
+}
+
+func isSetting(assignment string) bool {
+	name, _, _ := strings.Cut(assignment, "=")
+	return slices.Contains(config.Names(), name)
+}
+
+// resolvedPaths returns the whole paths for those that a settings file abbreviates.
+func resolvedPaths(path string, loaded config.Loaded) map[string]string {
+	file, _ := config.ReadFile(path) // the caller reads it as well
+	paths := map[string]string{}
+	for _, s := range loaded.Config.Settings {
+		if e, ok := file.Lookup(s.Name); ok && config.IsPath(s.Name) && filepath.IsAbs(s.Value) && !filepath.IsAbs(e.Value) && e.Value != "" && e.Value != "auto" {
+			paths[s.Name] = s.Value
+		}
+	}
+	return paths
+}
+
+// add adds the assignments for variables that have no value yet.
+func (r *wholeRelay) add(environ []string) {
+	for _, assignment := range environ {
+		if name, value, _ := strings.Cut(assignment, "="); value != "" && !hasVariable(r.Settings, name) {
+			r.Settings = config.SetVariable(r.Settings, name, value)
+		}
+	}
+}
+
+var (
+	// shownWord matches a word of a list that systemctl shows.
+	shownWord = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"|(\S+)`)
+	escaped   = regexp.MustCompile(`\\(.)`)
+)
+
+func shownWords(list string) (words []string) {
+	for _, m := range shownWord.FindAllStringSubmatch(list, -1) {
+		words = append(words, escaped.ReplaceAllString(m[1], "$1")+m[2])
+	}
+	return words
+}
+
+// addUnit adds the drop-ins of the service, and the settings that it gets from systemd.
+func (r *wholeRelay) addUnit(ctx context.Context) error {
+	out, err := r.service.Systemctl(ctx, "show", "--property=Environment,EnvironmentFiles,DropInPaths", "holdmail")
+	if err != nil && !r.System { // cron gives a user no connection to systemd
+		r.DropIns, _ = filepath.Glob(r.service.DropIn("*.conf"))
+		return nil
+	}
+	var environ []string
+	for line := range strings.Lines(out) {
+		switch name, value, _ := strings.Cut(strings.TrimSpace(line), "="); name {
+		case "DropInPaths":
+			r.DropIns = shownWords(value)
+		case "Environment":
+			environ = append(shownWords(value), environ...)
+		case "EnvironmentFiles":
+			if path, _, _ := strings.Cut(value, " (ignore_errors"); path != r.SettingsFile {
+				text, errRead := durable.TextFile{Path: path}.Read()
+				err = errors.Join(err, errRead)
+				for _, assignment := range config.Variables(text) { // a later file overrides the settings file
+					name, value, _ := strings.Cut(assignment, "=")
+					r.Settings = config.SetVariable(r.Settings, name, value)
+				}
+			}
+		}
+	}
+	r.add(slices.DeleteFunc(environ, func(v string) bool { return strings.HasPrefix(v, config.FileVariable+"=") }))
+	return err
+}
+
+// addRunning adds the settings that only the running relay knows, such as its flags. It tells nobody its secrets.
+func (r *wholeRelay) addRunning(ctx context.Context, socket string) {
+	if socket == "" {
+		return
+	}
+	running, _ := control.InForce(ctx, socket) // an earlier version has no answer
+	for _, s := range running.Values {
+		hidden := s.Name == "CONCH_RELAY_SETUP" || strings.Contains(s.Value, "...@") || s.Name == "ARCHON_REDIS_URL"
+		switch {
+		case s.From == config.FromDefault && (r.managed || s.Name != "HOLDMAIL_DATA"), r.managed && s.From != config.FromFlag:
+		case !hidden:
+			r.Settings = config.SetVariable(r.Settings, s.Name, s.Value)
+		case !hasVariable(r.Settings, s.Name):
+			r.Unknown = append(r.Unknown, s.Name)
+		}
+	}
+}

@@ -1,0 +1,178 @@
+package recovery
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+)
+
+// Content is all of a whole backup but the database.
+type Content struct {
+	Manifest whole.Manifest
+	Files    whole.Files
+}
+
+// gatherer collects the files of a relay.
+type gatherer struct {
+	Content
+	relay   Relay
+	secrets bool
+	errs    []error
+}
+
+// Gather reads the files of the relay, with its secrets or without. The manifest says what is missing. After an error
+// the content is still worth keeping, but lacks a file that the relay needs.
+func (r Relay) Gather(secrets bool) (Content, error) {
+	g := gatherer{relay: r, secrets: secrets}
+	g.Files = whole.Files{}
+	g.Manifest = whole.Manifest{DataFolder: r.Config.DataFolder, DataDisk: MountPoint(r.Config.DataFolder), Paths: map[string]string{}}
+	g.settings()
+	g.pointed()
+	g.data()
+	g.credential()
+	g.dropIns()
+	g.onion()
+	return g.Content, errors.Join(g.errs...)
+}
+
+// secret is why a part is missing without encryption.
+const secret = "secret, and the backup is not encrypted"
+
+func (g *gatherer) miss(what, why string) {
+	g.Manifest.Missing = append(g.Manifest.Missing, whole.Missing{What: what, Why: why})
+}
+
+func (g *gatherer) fail(what string, err error) {
+	g.miss(what, err.Error())
+	g.errs = append(g.errs, fmt.Errorf("%s: %w", what, err))
+}
+
+func (g *gatherer) settings() {
+	text := g.relay.Settings
+	if !g.secrets {
+		text, g.Manifest.Omitted = settingsWithoutSecrets(text)
+		for _, name := range g.Manifest.Omitted {
+			g.miss("the setting "+name, secret)
+		}
+	}
+	for _, name := range g.relay.Unknown {
+		g.Manifest.Omitted = append(g.Manifest.Omitted, name)
+		g.miss("the setting "+name, "the relay does not tell it: give this command the same variable, or --env-file")
+	}
+	g.Files[settingsEntry] = []byte(text)
+	if file, err := os.Stat(g.relay.SettingsFile); err == nil {
+		g.Manifest.PrivateSettings = file.Mode()&0o004 == 0
+	}
+	if !g.relay.System {
+		return
+	}
+	if text, err := os.ReadFile(NightlyFile); err == nil {
+		g.Files[nightlyEntry] = text
+	}
+}
+
+// pointed adds the files that settings name.
+func (g *gatherer) pointed() {
+	for _, p := range pointers() {
+		path := g.relay.path(p)
+		if path == "" {
+			continue
+		}
+		g.Manifest.Paths[p.variable] = path
+		text, err := g.relay.read(path)
+		switch {
+		case !g.secrets && (p.secret || bytes.Contains(text, []byte("PRIVATE KEY"))):
+			g.miss(p.what, secret)
+		case err != nil:
+			g.fail(p.what, err)
+		case !g.secrets && p.variable == ownersVariable:
+			var urls bool
+			if g.Files[p.entry()], urls = ownersWithoutURLs(text); urls {
+				g.miss("the notification URLs of the owners", secret)
+			}
+		default:
+			g.Files[p.entry()] = text
+		}
+	}
+}
+
+// read reads a file that a setting names.
+func (r Relay) read(path string) ([]byte, error) {
+	if folder, name, ok := r.ownFolder(path); ok {
+		return readIn(folder, name)
+	}
+	if name, ok := below(credentialFolder, path); ok {
+		return r.credential(name)
+	}
+	return readAnywhere(path)
+}
+
+// data adds the files that the relay keeps in its data folder.
+func (g *gatherer) data() {
+	folder := g.relay.Config.DataFolder
+	if text, err := readIn(folder, trafficFile); err == nil { // without it, only the charts begin again
+		g.Files[dataEntries+trafficFile] = text
+	}
+	g.addSecrets("the notification URLs", dataEntries, folder, notifyFile)
+	g.addSecrets("the certificates and the ACME account", dataEntries, folder, acmeFolder)
+}
+
+// addSecrets adds a file of a folder, or all below it. It reports whether they are all in the backup.
+func (g *gatherer) addSecrets(what, entries, folder, name string) bool {
+	if _, err := os.Lstat(filepath.Join(folder, name)); errors.Is(err, fs.ErrNotExist) || folder == "" {
+		return false
+	}
+	if !g.secrets {
+		g.miss(what, secret)
+		return false
+	}
+	files, err := readTree(folder, name)
+	for name, text := range files {
+		g.Files[entries+name] = text
+	}
+	if err != nil {
+		g.fail(what, err)
+	}
+	return err == nil
+}
+
+func (g *gatherer) credential() {
+	const what = "the setup codes for webhooks"
+	switch text, err := g.relay.credential(credentialName); {
+	case errors.Is(err, errNoCredential):
+	case !g.secrets:
+		g.miss(what, secret)
+	case err != nil:
+		g.fail(what, err)
+	default:
+		g.Files[credentialEntry] = text
+	}
+}
+
+// dropIns adds the drop-ins that somebody has written by hand. Without secrets, it adds the lines that a restore uses.
+func (g *gatherer) dropIns() {
+	for _, path := range g.relay.DropIns {
+		name := filepath.Base(path)
+		if madeAnew(name) || !strings.HasSuffix(filepath.Dir(path), "holdmail.service.d") {
+			continue
+		}
+		text, err := readAnywhere(path)
+		if err != nil {
+			g.fail("the drop-in "+name, err)
+			continue
+		}
+		if !g.secrets {
+			if !allMadeAnew(string(text)) {
+				g.miss("the drop-in "+name, "it may be "+secret)
+			}
+			text = []byte(limitsIn(string(text)))
+		}
+		g.Files[dropInEntries+name] = text
+	}
+}

@@ -1,0 +1,97 @@
+package recovery
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/backups"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+)
+
+// NightlyFile has the Nightly of the service of the machine. It has no secret.
+const NightlyFile = "/etc/holdmail/backup.json"
+
+// Nightly says how the nightly backups are made.
+type Nightly struct {
+	Keys   []whole.PublicKey `json:"recipients"`
+	Folder string            `json:"folder"` // "" if none is chosen yet
+	Disk   string            `json:"disk"`   // where the disk of Folder must be mounted
+	Keep   uint              `json:"keep"`
+	Onion  string            `json:"serviceDir,omitempty"` // folder of the onion key, if the torrc does not name it
+}
+
+// ReadNightly reads NightlyFile. The error is fs.ErrNotExist if nightly backups are not set up.
+func ReadNightly() (n Nightly, err error) {
+	saved, err := os.ReadFile(NightlyFile)
+	if err != nil {
+		return n, err
+	}
+	text, err := durable.DecodeText(saved)
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &n)
+	}
+	if err == nil && len(n.Keys) == 0 {
+		err = errors.New("it has no public key")
+	}
+	if err != nil {
+		return Nightly{}, fmt.Errorf("%s: %w; run holdmail setup --backups with --recipient or --new-key", NightlyFile, err)
+	}
+	return n, nil
+}
+
+// Save writes NightlyFile.
+func (n Nightly) Save() error {
+	text, err := json.MarshalIndent(n, "", "  ")
+	if err != nil {
+		return err
+	}
+	return durable.TextFile{Path: NightlyFile}.Replace(string(text) + "\n")
+}
+
+// CheckDisk returns an error unless the folder is there, on its disk.
+func (n Nightly) CheckDisk() error {
+	if MountPoint(n.Folder) != n.Disk {
+		return fmt.Errorf("the disk for backups is not mounted at %s, so nothing is written to %s", n.Disk, n.Folder)
+	}
+	if folder, err := os.Stat(n.Folder); err != nil || !folder.IsDir() {
+		return fmt.Errorf("there is no folder %s: mount the right disk, or run holdmail setup --backups again", n.Folder)
+	}
+	return nil
+}
+
+// Nightly returns how the backups of a restored relay go on, and false if it had none. The backup was read from a file
+// with the given keys. No other key is taken over, because a forged backup would name that of its maker.
+func (c Content) Nightly(file string, keys []whole.RecoveryKey) (n Nightly, dropped []whole.PublicKey, ok bool) {
+	var old Nightly
+	if json.Unmarshal(c.Files[nightlyEntry], &old) != nil {
+		return n, nil, false
+	}
+	for _, public := range old.Keys {
+		if slices.ContainsFunc(keys, func(k whole.RecoveryKey) bool { return k.Public() == public }) {
+			n.Keys = append(n.Keys, public)
+		} else {
+			dropped = append(dropped, public)
+		}
+	}
+	n.Keep = max(old.Keep, 2)
+	source, _ := resolve(filepath.Dir(file))
+	switch {
+	case old.CheckDisk() == nil && hasBackupsOf(old.Folder, c.Manifest.Installation):
+		n.Folder, n.Disk = old.Folder, old.Disk
+	case forData(source) && MountPoint(source) != "/" && hasBackupsOf(source, c.Manifest.Installation): // mounted elsewhere
+		n.Folder, n.Disk = source, MountPoint(source)
+	case diskPath.MatchString(filepath.Clean(old.Folder)) && old.Disk != "/": // fails until its disk is back
+		n.Folder, n.Disk = filepath.Clean(old.Folder), old.Disk
+	}
+	return n, dropped, true
+}
+
+func hasBackupsOf(folder, installation string) bool {
+	all, _ := backups.List(folder) // none if it cannot be read
+	return slices.ContainsFunc(all, func(b backups.Numbered) bool { return b.Series == Series(installation, true) })
+}

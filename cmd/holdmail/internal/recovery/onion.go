@@ -1,0 +1,125 @@
+package recovery
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+)
+
+// The files of an onion service. Without those of its clients, it would be open to all.
+const (
+	onionKey     = "hs_ed25519_secret_key"
+	onionName    = "hostname"
+	onionClients = "authorized_clients"
+)
+
+// OnionName returns the name whose key is in a folder of Tor, or "".
+func OnionName(folder string) string {
+	name, _ := readIn(folder, onionName)
+	key, _ := readIn(folder, onionKey)
+	return nameOf(whole.Files{onionName: name, onionKey: key})
+}
+
+func nameOf(service whole.Files) string {
+	name := strings.TrimSpace(string(service[onionName]))
+	if !onion.Valid(name) || len(service[onionKey]) == 0 {
+		return ""
+	}
+	return name
+}
+
+// HasOnion reports whether a folder of Tor has all files of a service.
+func HasOnion(folder string, service whole.Files) bool {
+	for name, text := range service {
+		if present, err := readIn(folder, name); err != nil || !bytes.Equal(present, text) {
+			return false
+		}
+	}
+	return true
+}
+
+// UseOnionFolder makes Gather look for the key of the onion address in a folder, and fail without it. It ignores "".
+func (r *Relay) UseOnionFolder(folder string) {
+	if folder != "" {
+		r.OnionFolders, r.onionNamed = append([]string{folder}, r.OnionFolders...), true
+	}
+}
+
+func (g *gatherer) onion() {
+	want := g.relay.Config.OnionName
+	for i, folder := range g.relay.OnionFolders {
+		if name := OnionName(folder); name != "" && (name == want || want == "" && i == 0 && (g.relay.System || g.relay.onionNamed)) {
+			if g.addSecrets("the key of "+name, onionEntries, folder, ".") {
+				g.Manifest.Onion = name
+			}
+			return
+		}
+	}
+	if g.relay.onionNamed {
+		g.fail("the key of the onion address", fmt.Errorf("it cannot be read in %s, or is that of another address", g.relay.OnionFolders[0]))
+	} else if want != "" {
+		g.miss("the key of "+want, "it cannot be read in "+strings.Join(g.relay.OnionFolders, " or ")+"; --service-dir names another folder")
+	}
+}
+
+// PutOnion makes a folder of Tor have the files of a service, for root. Tor finds the whole service there, or nothing.
+// PutOnion returns where it has kept another service that was there.
+func PutOnion(folder string, service whole.Files) (kept string, err error) {
+	if err := os.MkdirAll(filepath.Dir(folder), 0o700); err != nil {
+		return "", err
+	}
+	root, err := os.OpenRoot(filepath.Dir(folder))
+	if err != nil {
+		return "", err
+	}
+	defer root.Close()
+	name := filepath.Base(folder)
+	incomplete := name + ".incomplete"
+	if err := root.RemoveAll(incomplete); err != nil {
+		return "", err
+	}
+	for file, text := range service {
+		if _, err := (Folder{root: root}).put(filepath.Join(incomplete, file), text, 0o600); err != nil {
+			return "", err
+		}
+	}
+	if _, err := root.Lstat(name); err == nil {
+		kept = freeName(root, name)
+		if err := root.Rename(name, kept); err != nil {
+			return "", err
+		}
+		kept = filepath.Join(root.Name(), kept)
+	}
+	if err := root.Rename(incomplete, name); err != nil {
+		return kept, err
+	}
+	return kept, durable.SyncNames(root.Name())
+}
+
+// GiveOnion gives a service that PutOnion has written to Tor's user. It leaves any other folder alone.
+func GiveOnion(folder string, to Owner) error {
+	root, err := os.OpenRoot(filepath.Dir(folder))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	name := filepath.Base(folder)
+	if file, err := root.Lstat(name); err != nil || ownerOf(file).User != 0 {
+		return nil // torhost.ServiceName explains what Tor rejects
+	}
+	if _, err := give(root, name, to); err != nil {
+		return fmt.Errorf("giving %s to Tor: %w", folder, err)
+	}
+	return nil
+}

@@ -1,0 +1,195 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+)
+
+// Plan is what a restore writes. All its paths are places of the relay on this machine.
+type Plan struct {
+	Settings string        // text of the settings file
+	Config   config.Config // according to Settings
+	Data     whole.Files   // by their names in Config.DataFolder
+	// Surviving reports whether that folder is the one of the backup, and has outlived its installation.
+	Surviving bool
+
+	DropIn     string      // for the service; "" for none
+	Credential []byte      // for CredentialFile; nil for none
+	Onion      whole.Files // for OnionFolder; empty if the backup has no key
+	ForReading whole.Files // for Relay.ReadingFolder: what a restore does not put into effect
+
+	Moved   []string // sentences about files that get another place
+	NotBack []string // what the owner has to see to
+}
+
+type planner struct {
+	Plan
+	relay   Relay
+	backup  Content
+	folder  string            // for data
+	old     map[string]string // variables of the backup
+	present map[string]string // variables on this machine
+}
+
+// Plan decides where the content of a backup goes. It changes nothing.
+func (r Relay) Plan(backup Content) (Plan, error) {
+	text, ok := backup.Files[settingsEntry]
+	if !ok {
+		return Plan{}, errors.New("the backup has no settings")
+	}
+	if _, err := config.ParseFile(settingsEntry, text); err != nil {
+		return Plan{}, fmt.Errorf("the backup cannot be used: %w", err)
+	}
+	p := planner{relay: r, backup: backup, old: variables(string(text)), present: variables(r.Settings)}
+	p.Data, p.ForReading = whole.Files{}, whole.Files{}
+	for _, m := range backup.Manifest.Missing {
+		p.note("%s (%s)", m.What, m.Why)
+	}
+	p.settings(text)
+	p.dataFolder()
+	p.data()
+	p.pointed()
+	p.credential()
+	p.onion()
+	if err := p.load(); err != nil {
+		return Plan{}, fmt.Errorf("the backup cannot be used here: %w", err)
+	}
+	p.unit()
+	return p.Plan, nil
+}
+
+func (p *planner) note(format string, values ...any) {
+	p.NotBack = append(p.NotBack, fmt.Sprintf(format, values...))
+}
+
+// ReadingFolder returns where a restore puts the files that only people read.
+func (r Relay) ReadingFolder() string {
+	return filepath.Join(filepath.Dir(r.SettingsFile), "not-restored")
+}
+
+// forReading adds a file for the owner to read, and returns its path.
+func (p *planner) forReading(name string, text []byte) string {
+	p.ForReading[name] = text
+	return filepath.Join(p.relay.ReadingFolder(), name)
+}
+
+func (p *planner) load() (err error) {
+	environ := []string{"STATE_DIRECTORY=" + p.folder}
+	if p.relay.System {
+		environ = append(environ, "RUNTIME_DIRECTORY="+runtimeFolder)
+	}
+	environ = append(environ, config.Variables(p.Settings)...)
+	if p.Credential != nil {
+		environ = append(environ, setupVariable+"="+string(p.Credential))
+	}
+	p.Config, _, err = config.Load(config.Flags{}, environ)
+	return err
+}
+
+// entries returns the files in a folder of the backup.
+func (p *planner) entries(folder string) whole.Files {
+	files := whole.Files{}
+	for entry, text := range p.backup.Files {
+		if name, ok := strings.CutPrefix(entry, folder); ok {
+			files[name] = text
+		}
+	}
+	return files
+}
+
+func (p *planner) data() {
+	p.Data = p.entries(dataEntries)
+	maps.DeleteFunc(p.Data, func(name string, _ []byte) bool {
+		return name != notifyFile && name != trafficFile && !strings.HasPrefix(name, acmeFolder+"/")
+	})
+}
+
+// pointed puts the files that settings name into the data folder, and points the settings there.
+func (p *planner) pointed() {
+	for _, f := range pointers() {
+		was := p.backup.Manifest.Paths[f.variable]
+		text, saved := p.backup.Files[f.entry()]
+		if was == "" && (f.variable != ownersVariable || !strings.ContainsAny(p.old[f.variable], "/~$") || strings.HasPrefix(p.old[f.variable], "did:")) {
+			if f.variable != ownersVariable {
+				p.remove(f.variable)
+			}
+			continue
+		}
+		switch name, wasOwn := p.nameFor(f, was); {
+		case p.stays(f, was, text, saved):
+			p.set(f.variable, was)
+		case saved || f.variable == ownersVariable: // without its list, a closed relay takes mail for nobody
+			path := filepath.Join(p.folder, name)
+			p.Data[name] = text
+			p.set(f.variable, path)
+			if !wasOwn {
+				p.Moved = append(p.Moved, fmt.Sprintf("%s: %s is now %s; a program that renews it must write there", f.variable, was, path))
+			}
+		default:
+			p.remove(f.variable)
+			p.note("the setting %s=%s, because its file is not in the backup", f.variable, was)
+		}
+	}
+}
+
+// stays reports whether this machine has a file of the backup in use already. A certificate here may be newer.
+func (p *planner) stays(f pointer, was string, text []byte, saved bool) bool {
+	if was == "" || p.relay.path(f) != was {
+		return false
+	}
+	present, err := p.relay.read(was)
+	_, _, own := p.relay.ownFolder(was)
+	return err == nil && (!saved || !own && (f.variable != ownersVariable || slices.Equal(present, text)))
+}
+
+var (
+	plainName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.+@-]{0,99}$`)
+	takenName = regexp.MustCompile(`^(holdmail\.|backup\.|notify\.json|traffic\.json|acme$|lost\+found$)|\.sock$`)
+)
+
+// nameFor returns the name of a file in the data folder, which is its old one if it was there.
+func (p *planner) nameFor(f pointer, was string) (name string, wasOwn bool) {
+	for _, folder := range []string{p.backup.Manifest.DataFolder, StateFolder, privateFolder} {
+		name, ok := below(folder, was)
+		_, used := p.Data[name]
+		ofOther := slices.ContainsFunc(pointers(), func(other pointer) bool { return other != f && other.name == name })
+		if ok && plainName.MatchString(name) && !takenName.MatchString(name) && !used && !ofOther {
+			return name, true
+		}
+	}
+	return f.name, false
+}
+
+func (p *planner) credential() {
+	text, ok := p.backup.Files[credentialEntry]
+	switch {
+	case !ok || p.old[setupVariable] != "":
+	case p.relay.System:
+		p.Credential = text
+	default:
+		p.set(setupVariable, strings.TrimSpace(string(text)))
+	}
+}
+
+func (p *planner) onion() {
+	const variable = "HOLDMAIL_ONION_NAME"
+	service := p.entries(onionEntries)
+	maps.DeleteFunc(service, func(name string, _ []byte) bool {
+		return filepath.Dir(name) != "." && filepath.Dir(name) != onionClients
+	})
+	switch name := nameOf(service); {
+	case name != "":
+		p.Onion = service
+		p.set(variable, name)
+	case p.present[variable] != "" && p.present[variable] == OnionName(OnionFolder):
+		p.set(variable, p.present[variable]) // the address that works
+	}
+}

@@ -1,0 +1,70 @@
+package recovery
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+)
+
+const dataVariable = "HOLDMAIL_DATA"
+
+// IsStateFolder reports whether a data folder is the one that systemd makes for the service.
+func IsStateFolder(folder string) bool { return folder == StateFolder || folder == privateFolder }
+
+// dataFolder chooses the data folder: the one that is set on this machine, else that of the backup, else the default.
+func (p *planner) dataFolder() {
+	m, present := p.backup.Manifest, p.relay.Config.DataFolder
+	p.folder = present
+	if p.relay.System {
+		p.folder = p.serviceFolder()
+	}
+	if p.relay.System && IsStateFolder(p.folder) {
+		p.remove(dataVariable)
+	} else {
+		p.set(dataVariable, p.folder)
+	}
+	dataID, installation, err := identity(p.folder)
+	p.Surviving = err == nil && dataID == m.DataID && (p.folder != present || installation != m.Installation)
+}
+
+func (p *planner) serviceFolder() string {
+	present, old := p.relay.Config.DataFolder, p.backup.Manifest.DataFolder
+	if _, err := os.Stat(present); err == nil && !IsStateFolder(present) {
+		return present
+	}
+	if IsStateFolder(old) || old == "" {
+		return StateFolder
+	}
+	folder, err := usableFolder(old, p.backup.Manifest.DataDisk)
+	if err != nil {
+		p.note("the data folder %s, because %v: the mail is in %s, and holdmail setup --data moves it", old, err, StateFolder)
+		return StateFolder
+	}
+	return folder
+}
+
+var plainPath = regexp.MustCompile(`^/[A-Za-z0-9/._+ -]+$`)
+
+// usableFolder returns the data folder of a backup without links. The relay's user gets that folder and all in it, so it
+// must be a relay's already, or a new one in a place for data.
+func usableFolder(path, disk string) (string, error) {
+	existing, rest := resolve(path)
+	folder := filepath.Join(existing, rest)
+	if !plainPath.MatchString(path) || !plainPath.MatchString(folder) || sharedPath.MatchString(folder) {
+		return "", errors.New("it is no place for mail")
+	}
+	if _, _, err := identity(folder); err == nil {
+		return folder, nil
+	}
+	entries, _ := os.ReadDir(folder) // none if it is missing
+	switch {
+	case MountPoint(folder) != disk || filepath.Dir(rest) != ".":
+		return "", errors.New("its disk is not mounted")
+	case !forData(folder):
+		return "", errors.New("a backup may choose a new folder only below /mnt, /media and /srv, or on a disk for data")
+	case len(entries) > 1 || len(entries) == 1 && entries[0].Name() != "lost+found":
+		return "", errors.New("it has other files")
+	}
+	return folder, nil
+}

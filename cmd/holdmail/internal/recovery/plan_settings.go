@@ -1,0 +1,88 @@
+package recovery
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/config"
+)
+
+var (
+	// harmless matches the variables that cannot make a program run other code. The commands that the service runs as
+	// root get all of its variables.
+	harmless = regexp.MustCompile(`^((HOLDMAIL|ARCHON|CONCH)_[A-Z0-9_]+|GO(GC|MAXPROCS|MEMLIMIT)|TZ|SSL_CERT_FILE|(?i:(https?|all|no)_proxy))$`)
+	// plainText matches a settings file that systemd, a shell and config.Variables cannot read differently.
+	plainText = regexp.MustCompile(`^((#([^\pC]*[^\pC\\])?|[A-Za-z_]\w*=([\w.,:/@%+=*\[\]-]*|"[^\pC"\\$` + "`" + `]*"))?\n)*$`)
+)
+
+// settings takes over the settings that are safe, and that mean the same on this machine.
+func (p *planner) settings(text []byte) {
+	if p.Settings = string(text); !plainText.Match(text) {
+		p.Settings = ""
+		for _, name := range slices.Sorted(maps.Keys(p.old)) {
+			p.Settings = config.SetVariable(p.Settings, name, p.old[name])
+		}
+		p.Moved = append(p.Moved, "the settings are written anew; their old text, with its comments, is in "+p.forReading(settingsEntry, text))
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.old)) {
+		value := p.old[name]
+		if why := p.objection(name, value); why != "" && value != p.present[name] {
+			p.keepPresent(name)
+			p.note("the setting %s, because %s: see %s", name, why, p.forReading(settingsEntry, text))
+		} else if value == "" && !harmless.MatchString(name) {
+			p.remove(name)
+		}
+	}
+	for _, name := range p.backup.Manifest.Omitted {
+		if p.present[name] != "" {
+			p.keepPresent(name)
+		}
+	}
+}
+
+// objection returns why a setting of a backup must not be used, or "".
+func (p *planner) objection(name, value string) string {
+	switch {
+	case !harmless.MatchString(name) || name == config.FileVariable:
+		return "it could change which code runs"
+	case value == "":
+		return ""
+	case name == "HOLDMAIL_CONTROL_GROUP" || name == "HOLDMAIL_ONION_GROUP":
+		return "groups differ between machines"
+	case slices.Contains([]string{"HOLDMAIL_CONTROL", "HOLDMAIL_ONION_LISTEN", "HOLDMAIL_LISTEN_UNIX", "HOLDMAIL_PAGE"}, name):
+		if (strings.Contains(value, "/") || name == "HOLDMAIL_LISTEN_UNIX") && !p.mayListenAt(value) {
+			return "its socket is outside the relay's folders"
+		}
+	}
+	return ""
+}
+
+// mayListenAt reports whether the relay can make a socket at a path, and root may give that to Tor.
+func (p *planner) mayListenAt(path string) bool {
+	if os.Geteuid() == 0 {
+		name, ok := strings.CutPrefix(path, runtimeFolder+"/")
+		return ok && plainName.MatchString(name)
+	}
+	_, err := os.Stat(filepath.Dir(path))
+	return err == nil && filepath.Dir(path) != runtimeFolder
+}
+
+// keepPresent leaves a setting as it is on this machine.
+func (p *planner) keepPresent(name string) {
+	p.remove(name)
+	if value := p.present[name]; value != "" {
+		p.set(name, value)
+	}
+}
+
+func (p *planner) set(name, value string) {
+	if variables(p.Settings)[name] != value {
+		p.Settings = config.SetVariable(p.Settings, name, value)
+	}
+}
+
+func (p *planner) remove(name string) { p.Settings = config.RemoveVariable(p.Settings, name) }

@@ -1,0 +1,123 @@
+package recovery
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+)
+
+// plan plans a restore for a fresh service of the machine.
+func plan(t *testing.T, m whole.Manifest, files map[string]string) Plan {
+	t.Helper()
+	backup := Content{m, whole.Files{}}
+	for name, text := range files {
+		backup.Files[name] = []byte(text)
+	}
+	p, err := Relay{System: true, SettingsFile: "/etc/holdmail/holdmail.env", Config: config.Config{DataFolder: StateFolder}}.Plan(backup)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func TestPlainSettingsComeBackWithTheirComments(t *testing.T) {
+	shipped, err := os.ReadFile("../../../../systemd/holdmail.env")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := string(shipped) + "# für Anna\nARCHON_DIDCOMM_PORT=4300\nHOLDMAIL_PUBLIC_URL=\"https://relay.example\"\nTZ=Europe/Berlin\n"
+	if p := plan(t, whole.Manifest{}, map[string]string{settingsEntry: text}); p.Settings != text || p.NotBack != nil || p.Moved != nil || p.DropIn != "" {
+		t.Errorf("the plan is %+v, want the same settings and no remarks", p)
+	}
+}
+
+func TestSettingsCannotRunCodeOrReachOtherFiles(t *testing.T) {
+	for _, line := range []string{
+		"LD_PRELOAD=/var/lib/holdmail/acme/x", "export PATH=/var/lib/holdmail/acme", "BASH_ENV=x", "STATE_DIRECTORY=/etc/x",
+		"HOLDMAIL_ENV_FILE=/etc/x", "HOLDMAIL_ONION_LISTEN=/etc/x", "HOLDMAIL_ONION_LISTEN=/run/holdmail/../../etc/x",
+		"HOLDMAIL_CONTROL_GROUP=disk", "HOLDMAIL_DATA=/etc/x", "HOLDMAIL_ACME_CA=/etc/x",
+		"# a comment \\\nLD_PRELOAD=x", "TZ=\"a\"\rLD_PRELOAD=x",
+	} {
+		p := plan(t, whole.Manifest{}, map[string]string{settingsEntry: line + "\n"})
+		if got := strings.TrimPrefix(p.Settings, "TZ=a\n"); got != "" {
+			t.Errorf("%q becomes %q, want nothing", line, p.Settings)
+		}
+	}
+}
+
+func TestABackupCannotGiveTheRelayAFolderOfTheSystem(t *testing.T) {
+	for _, folder := range []string{"/", "/etc", "/etc/holdmail-new.d", "/mnt/../etc/new", "/root/.new", "/usr/local/new", "/var/spool/new", "/srv/a\nb", "relative", t.TempDir()} {
+		p := plan(t, whole.Manifest{DataFolder: folder, DataDisk: MountPoint(folder)}, map[string]string{settingsEntry: ""})
+		if p.Config.DataFolder != StateFolder || len(p.NotBack) != 1 {
+			t.Errorf("%q becomes %q with the remarks %q, want the default and one remark", folder, p.Config.DataFolder, p.NotBack)
+		}
+	}
+}
+
+func TestFilesGoOnlyIntoTheDataFolder(t *testing.T) {
+	for was, want := range map[string]string{
+		"/etc/cron.d/owners": "owners", "/mnt/absent/mail/family.txt": "family.txt", StateFolder + "/family": "family",
+		StateFolder + "/holdmail.db": "owners", StateFolder + "/../../../etc/passwd": "owners", StateFolder + "/backup.id": "owners",
+	} {
+		m := whole.Manifest{DataFolder: "/mnt/absent/mail", DataDisk: "/mnt/absent", Paths: map[string]string{ownersVariable: was}}
+		p := plan(t, m, map[string]string{settingsEntry: ownersVariable + "=" + was + "\n", "files/owners": "", "data/holdmail.db": "", "data/backup.id": ""})
+		if names := slices.Collect(maps.Keys(p.Data)); p.Config.Mailboxes.File != filepath.Join(StateFolder, want) || !slices.Equal(names, []string{want}) {
+			t.Errorf("%s becomes %s, with the files %q; want only %s", was, p.Config.Mailboxes.File, names, want)
+		}
+	}
+}
+
+func TestARelayWhoseListIsLostStaysClosed(t *testing.T) {
+	p := plan(t, whole.Manifest{}, map[string]string{settingsEntry: ownersVariable + "=/etc/lost\n"})
+	if list, ok := p.Data["owners"]; !ok || len(list) > 0 || p.Config.Mailboxes.File != StateFolder+"/owners" {
+		t.Errorf("the owners are %+v with the files %q, want an empty list", p.Config.Mailboxes, p.Data)
+	}
+}
+
+func TestDropInsAreMadeAnew(t *testing.T) {
+	p := plan(t, whole.Manifest{}, map[string]string{
+		settingsEntry:            "ARCHON_DIDCOMM_PORT=443\n",
+		"drop-ins/override.conf": "[Service]\nMemoryMax=1G\nExecStartPre=+/bin/true\nMemoryHigh=1G \\\n",
+	})
+	const want = "# By holdmail restore\n[Service]\nMemoryMax=1G\nAmbientCapabilities=CAP_NET_BIND_SERVICE\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\nPrivateUsers=no\n"
+	if p.DropIn != want || len(p.NotBack) != 1 || p.ForReading["override.conf"] == nil {
+		t.Errorf("the drop-in is %q with the remarks %q, want %q and one remark", p.DropIn, p.NotBack, want)
+	}
+}
+
+func TestOnlyTheKeyThatOpenedABackupGetsLaterOnes(t *testing.T) {
+	own, errOwn := whole.NewRecoveryKey()
+	other, errOther := whole.NewRecoveryKey()
+	if errOwn != nil || errOther != nil {
+		t.Fatal(errOwn, errOther)
+	}
+	c := Content{Files: whole.Files{nightlyEntry: []byte(`{"recipients":["` + other.Public() + `","` + own.Public() + `"],"folder":"/etc/cron.d","disk":"/"}`)}}
+	n, dropped, _ := c.Nightly("/root/backup.age", []whole.RecoveryKey{own})
+	if !slices.Equal(n.Keys, []whole.PublicKey{own.Public()}) || len(dropped) != 1 || n.Folder != "" {
+		t.Errorf("Nightly = %+v, %v; want only the own key, and no folder", n, dropped)
+	}
+}
+
+func TestPutWritesThroughNoLink(t *testing.T) {
+	folder, outside := t.TempDir(), t.TempDir()
+	for name, target := range map[string]string{"owners": filepath.Join(outside, "file"), ".owners.incomplete": filepath.Join(outside, "file"), "acme": outside} {
+		if err := os.Symlink(target, filepath.Join(folder, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if kept, err := Put(folder, "owners", []byte("new"), 0o600); err != nil || kept != filepath.Join(folder, "owners.replaced-1") {
+		t.Errorf("Put = %q, %v; want the link kept", kept, err)
+	}
+	if _, err := Put(folder, "acme/key", []byte("new"), 0o600); err == nil {
+		t.Error("Put follows a link to a folder outside")
+	}
+	if written, _ := os.ReadDir(outside); len(written) > 0 {
+		t.Errorf("outside the folder are %v", written)
+	}
+}

@@ -1,0 +1,147 @@
+package recovery
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/holdmail/holdmail/appliance"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+const scratchPrefix = ".holdmail-scratch-"
+
+// Scratch is a database in a temporary folder. It is written, then checked, and then read.
+type Scratch struct {
+	parent *os.Root
+	name   string
+	folder *os.File // locked while it is in use
+	file   *os.File
+	floor  int64
+}
+
+// NewScratch makes an empty database on the disk of a folder, which may be missing, and leaves floor bytes of that disk
+// free. It removes those that killed commands have left. The caller closes it.
+func NewScratch(near string, floor int64) (_ *Scratch, err error) {
+	existing, _ := resolve(near)
+	s := &Scratch{name: scratchPrefix + rand.Text(), floor: floor}
+	if s.parent, err = os.OpenRoot(existing); err != nil {
+		return nil, err
+	}
+	s.removeAbandoned()
+	if err := s.create(); err != nil {
+		return nil, errors.Join(fmt.Errorf("making a temporary folder in %s: %w", existing, err), s.Close())
+	}
+	return s, nil
+}
+
+func (s *Scratch) create() (err error) {
+	if err := s.parent.Mkdir(s.name, 0o700); err != nil {
+		return err
+	}
+	if s.folder, err = s.lock(s.name); err != nil {
+		return err
+	}
+	if s.file, err = os.OpenFile(s.Path(), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
+		return err
+	}
+	// The relay may have exchanged the folder for one that it can change.
+	folder, errFolder := s.folder.Stat()
+	file, errFile := s.file.Stat()
+	if errFolder != nil || errFile != nil || ownerOf(folder).User != ownerOf(file).User {
+		return errors.Join(errFolder, errFile, errors.New("another user has replaced it"))
+	}
+	return nil
+}
+
+func (s *Scratch) lock(name string) (*os.File, error) {
+	folder, err := s.parent.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return nil, err
+	}
+	// Some network file systems cannot lock a folder.
+	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+		return nil, errors.Join(err, folder.Close())
+	}
+	return folder, nil
+}
+
+func (s *Scratch) removeAbandoned() {
+	entries, _ := fs.ReadDir(s.parent.FS(), ".") // create reports what is wrong with the folder
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), scratchPrefix) {
+			continue
+		}
+		if folder, err := s.lock(e.Name()); err == nil {
+			_ = errors.Join(s.parent.RemoveAll(e.Name()), folder.Close()) // it only takes space
+		}
+	}
+}
+
+// inFolder returns a path of the folder that leads there whatever is renamed.
+func (s *Scratch) inFolder() string { return fmt.Sprint("/proc/self/fd/", s.folder.Fd()) }
+
+// Path returns a path of the database for this process.
+func (s *Scratch) Path() string { return s.inFolder() + "/" + config.DatabaseName }
+
+// Write implements io.Writer.
+func (s *Scratch) Write(p []byte) (int, error) {
+	var disk syscall.Statfs_t
+	if syscall.Fstatfs(int(s.folder.Fd()), &disk) == nil && disk.Blocks > 0 && disk.Bavail*uint64(disk.Bsize) < uint64(s.floor)+uint64(len(p)) {
+		return 0, &fs.PathError{Op: "copying the mail to", Path: s.parent.Name(), Err: syscall.ENOSPC}
+	}
+	return s.file.Write(p)
+}
+
+// Check reads everything in the database, as a relay with the settings c would. Damage is an error.
+func (s *Scratch) Check(ctx context.Context, c config.Config) (status.Check, error) {
+	c.Engine, c.DataFolder, c.DiskFloor = "bolt", s.inFolder(), 0
+	if file, err := s.file.Stat(); err != nil || file.Size() == 0 {
+		return status.Check{}, errors.Join(err, errors.New("the database is empty"))
+	}
+	found, err := appliance.Check(ctx, c)
+	if err == nil && len(found.Damaged) > 0 {
+		err = fmt.Errorf("some of the mail is damaged, such as %s", found.Damaged[0])
+	}
+	return found, err
+}
+
+// CheckDatabase is like Scratch.Check for a copy of the database of a relay that is stopped.
+func CheckDatabase(ctx context.Context, c config.Config) (err error) {
+	database, err := os.OpenFile(filepath.Join(c.DataFolder, config.DatabaseName), openFlags|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	defer database.Close()
+	s, err := NewScratch(c.DataFolder, 0)
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(s, database); err == nil {
+		_, err = s.Check(ctx, c)
+	}
+	return errors.Join(err, s.Close())
+}
+
+// Open opens the database for reading.
+func (s *Scratch) Open() (*os.File, error) {
+	return os.OpenFile(s.Path(), openFlags|syscall.O_NOFOLLOW, 0)
+}
+
+// Close removes the database.
+func (s *Scratch) Close() error {
+	for _, f := range []*os.File{s.file, s.folder} {
+		if f != nil {
+			f.Close() // nothing in them is kept
+		}
+	}
+	return errors.Join(s.parent.RemoveAll(s.name), s.parent.Close())
+}

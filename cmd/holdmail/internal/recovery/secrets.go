@@ -1,0 +1,45 @@
+package recovery
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+const setupVariable = "CONCH_RELAY_SETUP"
+
+// secretValue matches a URL with a user or a query, and a value to which another line is joined.
+var secretValue = regexp.MustCompile(`://.*[@?]|=`)
+
+// settingsWithoutSecrets returns the settings that are certain to be no secret, and the names of the others. Comments
+// and unknown variables may have old or misspelt secrets.
+func settingsWithoutSecrets(text string) (public string, omitted []string) {
+	all := variables(text)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		switch value := all[name]; {
+		case value == "":
+		case name == setupVariable || !slices.Contains(config.Names(), name) || secretValue.MatchString(value) && name != ownersVariable:
+			omitted = append(omitted, name)
+		default:
+			public = config.SetVariable(public, name, value)
+		}
+	}
+	return public, omitted
+}
+
+// ownersWithoutURLs returns a list of owners without its comments and URLs, and reports whether it had URLs.
+func ownersWithoutURLs(saved []byte) (list []byte, urls bool) {
+	text, _ := durable.DecodeText(saved) // what is not text names nobody
+	for line := range strings.Lines(text) {
+		fields := strings.Fields(line)
+		if len(fields) > 0 && (fields[0] == "*" || strings.HasPrefix(fields[0], "did:")) {
+			list = append(list, fields[0]+"\n"...)
+			urls = urls || len(fields) > 1 && !strings.HasPrefix(fields[1], "#")
+		}
+	}
+	return list, urls
+}

@@ -1,0 +1,116 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	credentialName   = "relay-setup"
+	credentialFolder = "/run/credentials/holdmail.service"
+	// CredentialFile is where a restore puts the setup codes that were a credential.
+	CredentialFile = "/etc/holdmail/relay-setup"
+)
+
+var errNoCredential = errors.New("the service has no such credential")
+
+// credential returns a credential of the service. systemd shows those of a running service to no other service, so it is
+// read from where the unit takes it.
+func (r Relay) credential(name string) ([]byte, error) {
+	line := regexp.MustCompile(`(?m)^\s*(Load|Set)Credential(Encrypted)?\s*=\s*` + regexp.QuoteMeta(name) + `(?::(.*?))?\s*$`)
+	var last []string
+	for _, path := range r.DropIns {
+		text, _ := readAnywhere(path) // gatherer.dropIns reports the error
+		if all := line.FindAllStringSubmatch(string(text), -1); all != nil {
+			last = all[len(all)-1]
+		}
+	}
+	if last == nil {
+		return nil, errNoCredential
+	}
+	switch how, encrypted, from := last[1], last[2] != "", last[3]; {
+	case encrypted || strings.Contains(from, "%"):
+		text, err := readAnywhere(filepath.Join(credentialFolder, name))
+		if err != nil {
+			return nil, fmt.Errorf("only systemd can read the credential %s: use LoadCredential with a plain path", name)
+		}
+		return text, nil
+	case how == "Set":
+		return []byte(from), nil
+	case filepath.IsAbs(from):
+		return r.read(from)
+	case from != "":
+		name = from
+	}
+	return readAnywhere(filepath.Join("/etc/credstore", name))
+}
+
+// madeAnew reports whether the installer or a restore writes a drop-in from the settings.
+func madeAnew(name string) bool {
+	return slices.Contains([]string{"data.conf", "tor.conf", "operator.conf", "retries.conf"}, name)
+}
+
+var (
+	limitLine = regexp.MustCompile(`(?m)^[ \t]*(LimitDATA|LimitNOFILE|MemoryHigh|MemoryMax)[ \t]*=[ \t]*([0-9]{1,15}[KMGT%]?|infinity)[ \t\r]*$`)
+	// knownLine matches the other lines of a drop-in whose effect a restore brings back.
+	knownLine = regexp.MustCompile(`^([#;].*|\[Service\]|Environment(File)?=.*|(Load|Set)Credential=relay-setup\b.*|` +
+		`(AmbientCapabilities|CapabilityBoundingSet)=CAP_NET_BIND_SERVICE|PrivateUsers=no|)$`)
+)
+
+// allMadeAnew reports whether a restore brings back the effect of every line of a drop-in.
+func allMadeAnew(text string) bool {
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); !knownLine.MatchString(line) && !limitLine.MatchString(line) {
+			return false
+		}
+	}
+	return true
+}
+
+// limitsIn returns the lines of drop-ins that limit memory and open files.
+func limitsIn(text string) (lines string) {
+	limits := map[string]string{}
+	for _, m := range limitLine.FindAllStringSubmatch(text, -1) {
+		limits[m[1]] = m[2]
+	}
+	for _, name := range slices.Sorted(maps.Keys(limits)) {
+		lines += name + "=" + limits[name] + "\n"
+	}
+	return lines
+}
+
+// unit makes a drop-in for what the old ones did, as far as that is safe. It copies no text of theirs, because a unit
+// can run programs as root.
+func (p *planner) unit() {
+	all := ""
+	for _, entry := range slices.Sorted(maps.Keys(p.backup.Files)) {
+		name, ok := strings.CutPrefix(entry, dropInEntries)
+		if !ok || !plainName.MatchString(name) {
+			continue
+		}
+		text := p.backup.Files[entry]
+		if all += string(text) + "\n"; !allMadeAnew(string(text)) && !p.hasDropIn(name, text) {
+			p.note("the drop-in %s, because it could run programs: read %s, and add what you need with systemctl edit holdmail", name, p.forReading(name, text))
+		}
+	}
+	lines := limitsIn(all)
+	if c := p.Config; p.relay.System && (c.Port < 1024 || c.HTTPS.ChallengePort > 0 && c.HTTPS.ChallengePort < 1024) {
+		lines += "AmbientCapabilities=CAP_NET_BIND_SERVICE\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\nPrivateUsers=no\n"
+	}
+	if p.Credential != nil {
+		lines += "LoadCredential=" + credentialName + ":" + CredentialFile + "\n"
+	}
+	if lines != "" {
+		p.DropIn = "# By holdmail restore\n[Service]\n" + lines
+	}
+}
+
+// hasDropIn reports whether the service on this machine has a drop-in already.
+func (p *planner) hasDropIn(name string, text []byte) bool {
+	return slices.ContainsFunc(p.relay.DropIns, func(path string) bool { return filepath.Base(path) == name && sameContent(path, text) })
+}

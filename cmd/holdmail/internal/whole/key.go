@@ -1,0 +1,64 @@
+package whole
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+
+	"filippo.io/age"
+)
+
+// PublicKey is a recipient of age, such as age1ql3z7h… It suffices to make backups.
+type PublicKey string
+
+// UnmarshalText implements encoding.TextUnmarshaler. Its error does not repeat the text, which may be a secret.
+func (k *PublicKey) UnmarshalText(text []byte) error {
+	if recoveryKey.Match(text) {
+		return errors.New("this is a recovery key, which is secret: want its public key, which age-keygen -y prints")
+	}
+	r, err := age.ParseX25519Recipient(strings.ToLower(strings.TrimSpace(string(text))))
+	if err != nil {
+		return errors.New("want a public key of age: age1 and 58 more letters and digits")
+	}
+	*k = PublicKey(r.String())
+	return nil
+}
+
+// RecoveryKey is an identity of age. It opens the backups that were made for its public key.
+type RecoveryKey struct{ identity *age.X25519Identity }
+
+// NewRecoveryKey returns a random key.
+func NewRecoveryKey() (RecoveryKey, error) {
+	identity, err := age.GenerateX25519Identity()
+	return RecoveryKey{identity}, err
+}
+
+// Secret returns the key in the form that age and FindRecoveryKeys read.
+func (k RecoveryKey) Secret() string { return k.identity.String() }
+
+// Public returns the public key.
+func (k RecoveryKey) Public() PublicKey { return PublicKey(k.identity.Recipient().String()) }
+
+// recoveryKey allows what happens to a key that is copied by hand: lower case, and spaces or line breaks in it.
+var recoveryKey = regexp.MustCompile(`(?i)AGE-SECRET-KEY-(\s*[A-Z0-9]){0,59}`)
+
+// HasRecoveryKey reports whether a text contains a recovery key, or the start of one.
+func HasRecoveryKey(text string) bool { return recoveryKey.MatchString(text) }
+
+// FindRecoveryKeys returns the keys in a text, such as a file of age-keygen or a note. It returns an error if there is none.
+func FindRecoveryKeys(text string) (keys []RecoveryKey, err error) {
+	for _, found := range recoveryKey.FindAllString(text, -1) {
+		if identity, err := age.ParseX25519Identity(strings.ToUpper(strings.Join(strings.Fields(found), ""))); err == nil {
+			keys = append(keys, RecoveryKey{identity})
+		}
+	}
+	switch {
+	case len(keys) > 0:
+		return keys, nil
+	case HasRecoveryKey(text):
+		return nil, errors.New("the recovery key has a typing error: want AGE-SECRET-KEY-1 and 58 more letters and digits, without B, I, O and 1")
+	case strings.Contains(text, "age1"):
+		return nil, errors.New("this is a public key, which opens no backup: want the recovery key, which begins with AGE-SECRET-KEY-1")
+	}
+	return nil, errors.New("there is no recovery key: want the line that begins with AGE-SECRET-KEY-1")
+}

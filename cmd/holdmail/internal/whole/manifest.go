@@ -1,0 +1,100 @@
+// Package whole writes and reads whole backups: a tar file, encrypted in the age format as a rule. The first entry is a
+// manifest with the size and the SHA-256 of all others, and the database is the last.
+//
+// Encryption does not prove who made a backup, because the public key suffices for that. The package checks that a
+// backup is complete and that its names are harmless. It does not know what the entries mean.
+package whole
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+	"time"
+	"unicode"
+)
+
+const (
+	// Database is the name of the only entry that may be large.
+	Database = "holdmail.db"
+
+	manifestName = "manifest.json"
+	format       = 1
+
+	// MaxBytes limits the size of all other entries together, because they are kept in memory.
+	MaxBytes = 64 << 20
+	// maxManifest limits the size of the manifest, and with it the number of entries.
+	maxManifest = 1 << 20
+)
+
+// Manifest describes a backup.
+type Manifest struct {
+	Format       int       `json:"format"`
+	Installation string    `json:"installation"` // id of the relay on its machine
+	Host         string    `json:"host"`         // name of that machine
+	Time         time.Time `json:"time"`         // according to its clock, which may be wrong
+	Version      string    `json:"version"`      // of holdmail
+	Messages     int64     `json:"messages"`
+	Onion        string    `json:"onion,omitempty"` // onion name whose key is in the backup
+
+	DataFolder string `json:"dataFolder"`
+	DataDisk   string `json:"dataDisk"` // where the disk of DataFolder was mounted
+	DataID     string `json:"dataId"`   // recognises that folder on another machine
+
+	Paths           map[string]string `json:"paths,omitempty"`   // of the files that settings name, by variable
+	Omitted         []string          `json:"omitted,omitempty"` // variables that are left out as secrets
+	PrivateSettings bool              `json:"privateSettings"`   // not every user could read the settings file
+
+	Entries []Entry   `json:"entries"`
+	Missing []Missing `json:"missing"`
+}
+
+// Entry describes a file in a backup.
+type Entry struct {
+	Name   string `json:"name"`
+	Bytes  int64  `json:"bytes"`
+	SHA256 string `json:"sha256"`
+}
+
+// Missing is a part of a relay that a backup lacks.
+type Missing struct {
+	What string `json:"what"`
+	Why  string `json:"why"`
+}
+
+// Files are the contents of the small entries, by name.
+type Files map[string][]byte
+
+// HasDatabase reports whether the backup has mail.
+func (m Manifest) HasDatabase() bool {
+	return len(m.Entries) > 0 && m.Entries[len(m.Entries)-1].Name == Database
+}
+
+// validate returns an error if the entries cannot be read safely.
+func (m Manifest) validate() error {
+	if m.Format > format {
+		return fmt.Errorf("a later version of holdmail has made it (%s): install that version", m.Version)
+	}
+	if m.Format != format {
+		return errors.New("its manifest is not one of holdmail")
+	}
+	seen, left := map[string]bool{manifestName: true}, int64(MaxBytes)
+	for i, e := range m.Entries {
+		if !ValidName(e.Name) || seen[e.Name] || e.Bytes < 0 || e.Name == Database && i < len(m.Entries)-1 {
+			return fmt.Errorf("it has an entry that holdmail never writes: %q", e.Name)
+		}
+		seen[e.Name] = true
+		if e.Name == Database {
+			break
+		}
+		if left -= e.Bytes; left < 0 {
+			return fmt.Errorf("its files have more than %d MiB, apart from the database", MaxBytes>>20)
+		}
+	}
+	return nil
+}
+
+// ValidName reports whether an entry may have a name: a relative path that leaves no folder.
+func ValidName(name string) bool {
+	return fs.ValidPath(name) && name != "." && len(name) <= 1024 && !strings.ContainsFunc(name, unicode.IsControl)
+}

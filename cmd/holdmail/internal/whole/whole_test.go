@@ -1,0 +1,128 @@
+package whole
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func newKey(t *testing.T) RecoveryKey {
+	t.Helper()
+	key, err := NewRecoveryKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return key
+}
+
+func sample(t *testing.T, database string, keys ...PublicKey) []byte {
+	t.Helper()
+	var b bytes.Buffer
+	if err := Write(&b, Manifest{Host: "pi"}, Files{"a/b": []byte("secret"), "c": []byte("more")}, strings.NewReader(database), keys); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+func read(backup []byte, database io.Writer, keys ...RecoveryKey) (*Reader, error) {
+	r, err := Open(bytes.NewReader(backup), keys)
+	if err != nil {
+		return nil, err
+	}
+	return r, r.Finish(database)
+}
+
+func TestEachKeyOpensWhatWasWritten(t *testing.T) {
+	ann, bob, mail := newKey(t), newKey(t), strings.Repeat("mail", 50_000)
+	backup := sample(t, mail, ann.Public(), bob.Public())
+	if bytes.Contains(backup, []byte("secret")) || KindOf(backup) != Encrypted {
+		t.Error("the backup is not encrypted")
+	}
+	for _, key := range []RecoveryKey{ann, bob} {
+		var database strings.Builder
+		r, err := read(backup, &database, key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff(Files{"a/b": []byte("secret"), "c": []byte("more")}, r.Files); diff != "" || database.String() != mail || r.Manifest.Host != "pi" {
+			t.Errorf("got %d bytes of mail and %+v; files: %s", database.Len(), r.Manifest, diff)
+		}
+	}
+	if _, err := read(backup, io.Discard, newKey(t)); !errors.Is(err, ErrWrongKey) {
+		t.Errorf("with another key: %v, want ErrWrongKey", err)
+	}
+}
+
+func TestEveryCutAndEveryChangeIsNoticed(t *testing.T) {
+	key := newKey(t)
+	backup := sample(t, strings.Repeat("mail", 20_000), key.Public())
+	for at := 1; at < len(backup); at += 1 + at/20 {
+		if _, err := read(backup[:at], io.Discard, key); !errors.Is(err, ErrDamaged) {
+			t.Errorf("cut at %d: %v, want ErrDamaged", at, err)
+		}
+		changed := bytes.Clone(backup)
+		changed[len(backup)-at] ^= 1
+		if _, err := read(changed, io.Discard, key); err == nil {
+			t.Errorf("a change %d bytes before the end is not noticed", at)
+		}
+	}
+}
+
+func TestChecksumsProtectABackupWithoutEncryption(t *testing.T) {
+	backup := sample(t, "the mail")
+	for _, content := range []string{"secret", "the mail"} {
+		if _, err := read(bytes.Replace(backup, []byte(content), []byte(strings.ToUpper(content)), 1), io.Discard); !errors.Is(err, ErrDamaged) {
+			t.Errorf("%q changed: %v, want ErrDamaged", content, err)
+		}
+	}
+	for at := 0; at <= bytes.Index(backup, []byte("the mail")); at += 256 {
+		if _, err := read(backup[:at], io.Discard); !errors.Is(err, ErrDamaged) {
+			t.Errorf("cut at %d: %v, want ErrDamaged", at, err)
+		}
+	}
+}
+
+func TestManifestsThatAreRefused(t *testing.T) {
+	for want, all := range map[string][]Manifest{
+		"a later version": {{Format: 2}},
+		"not one of":      {{}},
+		"more than 64":    {{Format: 1, Entries: []Entry{{Name: "a", Bytes: 40 << 20}, {Name: "b", Bytes: 40 << 20}}}},
+		"never writes": {
+			{Format: 1, Entries: []Entry{{Name: "../a"}}},
+			{Format: 1, Entries: []Entry{{Name: "data/../../a"}}},
+			{Format: 1, Entries: []Entry{{Name: "/etc/a"}}},
+			{Format: 1, Entries: []Entry{{Name: "a\nb"}}},
+			{Format: 1, Entries: []Entry{{Name: "a"}, {Name: "a"}}},
+			{Format: 1, Entries: []Entry{{Name: "a", Bytes: -1}}},
+			{Format: 1, Entries: []Entry{{Name: Database}, {Name: "a"}}},
+		},
+	} {
+		for _, m := range all {
+			if err := m.validate(); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%+v: %v, want %q", m, err, want)
+			}
+		}
+	}
+}
+
+func TestARecoveryKeyIsFoundAsPeopleKeepIt(t *testing.T) {
+	key := newKey(t)
+	s := key.Secret()
+	for _, text := range []string{s, strings.ToLower(s), "# public key: " + string(key.Public()) + "\n" + s + "\n", `key: "` + s + `" for the Pi`, s[:30] + "\n  " + s[30:50] + " " + s[50:] + "\nmore"} {
+		if keys, err := FindRecoveryKeys(text); err != nil || len(keys) != 1 || keys[0].Secret() != s {
+			t.Errorf("%q: %v, want the key", text, err)
+		}
+	}
+	for text, want := range map[string]string{"": "no recovery key", s[:60]: "typing error", s[:20] + "B" + s[21:]: "typing error", string(key.Public()): "public key"} {
+		if _, err := FindRecoveryKeys(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
+	if err := new(PublicKey).UnmarshalText([]byte(s)); err == nil || strings.Contains(err.Error(), s) {
+		t.Errorf("a recovery key as a public key: %v, want an error without it", err)
+	}
+}

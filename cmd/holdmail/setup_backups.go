@@ -1,0 +1,206 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/backups"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+)
+
+const (
+	backupUnit = "holdmail-backup"
+	// nightlyDropIn sorts after override.conf, which may have an older command.
+	nightlyDropIn = "/etc/systemd/system/holdmail-backup.service.d/whole.conf"
+	// nightlyUnit names the program without a folder, so that it works with install.sh and with the package.
+	nightlyUnit = "# By holdmail setup --backups; see " + recovery.NightlyFile + "\n[Service]\nExecStart=\nExecStart=holdmail backup --nightly\nProtectHome=no\n"
+)
+
+// nightlyFlags are the flags of holdmail setup that go with --backups.
+type nightlyFlags struct {
+	Keep       uint              `placeholder:"NUMBER" help:"With --backups: how many backups of this relay the folder keeps; the default is 7."`
+	Recipient  []whole.PublicKey `xor:"key" placeholder:"KEY" help:"With --backups: encrypt for this public key of age, and make no recovery key."`
+	NewKey     bool              `xor:"key" help:"With --backups: make another recovery key. Earlier backups still need the old one."`
+	SameDisk   bool              `help:"With --backups: accept a folder on the disk of the system."`
+	ServiceDir string            `placeholder:"FOLDER" help:"With --backups: folder with the key of the onion address, if /etc/tor/torrc does not name it."`
+}
+
+func (f nightlyFlags) given() bool {
+	return f.Keep > 0 || f.Recipient != nil || f.NewKey || f.SameDisk || f.ServiceDir != ""
+}
+
+// setUpBackups makes the timer write whole backups to a folder, and has it make the first.
+func (s setup) setUpBackups(ctx context.Context) error {
+	relay, err := s.findWhole(ctx, "")
+	if err != nil {
+		return err
+	}
+	if !relay.System {
+		if s.installation().HasService() && s.installation().MayChange() != nil {
+			return s.installation().MayChange()
+		}
+		return errors.New("this sets up backups for the service of the machine, and this relay is not that: make a key with age-keygen, " +
+			"and let cron run holdmail backup --whole --recipient PUBLIC-KEY --keep 7 FOLDER")
+	}
+	old, err := recovery.ReadNightly()
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && s.Recipient == nil && !s.NewKey {
+		return err
+	}
+	n := recovery.Nightly{Keep: cmp.Or(s.Keep, old.Keep, 7), Onion: old.Onion}
+	if s.ServiceDir != "" {
+		if n.Onion, _ = filepath.Abs(s.ServiceDir); recovery.OnionName(n.Onion) == "" {
+			return fmt.Errorf("%s has no key of an onion address", s.ServiceDir)
+		}
+	}
+	if n.Folder, n.Disk, err = s.backupFolder(relay); err != nil {
+		return err
+	}
+	var made []whole.RecoveryKey
+	if n.Keys, made, err = s.chooseKeys(old.Keys); err != nil {
+		return err
+	}
+	if err = enableNightly(ctx, n); err == nil {
+		err = firstBackup(ctx, n, made)
+	}
+	if err != nil && old.Folder != "" && old.Folder != n.Folder {
+		n.Folder, n.Disk = old.Folder, old.Disk
+		err = errors.Join(err, n.Save(), fmt.Errorf("the nightly backups still go to %s", old.Folder))
+	}
+	if err != nil {
+		return fmt.Errorf("%w\ncorrect that and run this again: the key stays", cli.Interrupted(ctx, err))
+	}
+	fmt.Printf("A backup is made every night, and the newest %d stay. On a new machine, install holdmail and run:\n\n    sudo holdmail restore %s\n", n.Keep, n.Folder)
+	return nil
+}
+
+// hiddenPath matches the folders that the unit cannot write to, or that do not outlast a restart.
+var hiddenPath = regexp.MustCompile(`^/(boot|dev|efi|etc|proc|sys|tmp|usr|var/tmp)(/|$)`)
+
+// backupFolder makes the folder for backups, and returns it with the mount point of its disk.
+func (s setup) backupFolder(relay wholeRelay) (folder, disk string, err error) {
+	folder = recovery.Resolved(s.Backups)
+	data := recovery.Resolved(relay.Config.DataFolder)
+	switch disk = recovery.MountPoint(folder); {
+	case hiddenPath.MatchString(folder):
+		return "", "", fmt.Errorf("the timer cannot write to %s: name a folder on another disk, such as /mnt/usb/backups", folder)
+	case strings.HasPrefix(folder+"/", data+"/"):
+		return "", "", fmt.Errorf("%s has the mail itself, and would be lost together with it: choose another folder, and best another disk", data)
+	case disk == "/" && !s.SameDisk:
+		return "", "", fmt.Errorf("%s is on the disk of the system, and would be lost with it: mount another disk first, or add --same-disk if you copy the backups elsewhere", folder)
+	}
+	if disk != "/" && sameDisk(disk, data) {
+		fmt.Println("The backups are on the same disk as the mail, so keep a copy elsewhere.")
+	}
+	return folder, disk, durable.MakeFolder(folder)
+}
+
+// chooseKeys returns the public keys for the backups, and the recovery key if it has made one. It shows that key before
+// anything is encrypted for it.
+func (f nightlyFlags) chooseKeys(old []whole.PublicKey) (keys []whole.PublicKey, made []whole.RecoveryKey, err error) {
+	if f.Recipient == nil && !f.NewKey && old != nil {
+		fmt.Printf("The recovery key stays: its public key is %s. If you have lost it, run this with --new-key.\n", old[0])
+		return old, nil, nil
+	}
+	if old != nil && !slices.Equal(old, f.Recipient) {
+		fmt.Println("The key changes. Keep the old one as long as there are backups from before today.")
+	}
+	if f.Recipient != nil {
+		return f.Recipient, nil, nil
+	}
+	if out, err := os.Stdout.Stat(); err == nil && sameAs(out, os.DevNull) {
+		return nil, nil, errors.New("the recovery key is shown only once, and the output is thrown away: keep the output, or use --recipient")
+	}
+	key, err := whole.NewRecoveryKey()
+	if err != nil {
+		return nil, nil, err
+	}
+	_, err = fmt.Printf("This is the recovery key. It is shown only now, and no backup opens without it.\n"+
+		"Keep it away from this machine, such as in a password manager:\n\n    %s\n\n", key.Secret())
+	return []whole.PublicKey{key.Public()}, []whole.RecoveryKey{key}, err
+}
+
+func sameAs(file fs.FileInfo, path string) bool {
+	other, err := os.Stat(path)
+	return err == nil && os.SameFile(file, other)
+}
+
+// enableNightly writes the files for nightly backups, and starts the timer.
+func enableNightly(ctx context.Context, n recovery.Nightly) error {
+	if err := n.Save(); err != nil {
+		return err
+	}
+	if err := (durable.TextFile{Path: nightlyDropIn}).Replace(nightlyUnit); err != nil {
+		return err
+	}
+	if err := cli.Run(ctx, "systemctl", "daemon-reload"); err != nil {
+		return err
+	}
+	return cli.Run(ctx, "systemctl", "enable", "--now", backupUnit+".timer")
+}
+
+// firstBackup has the unit make a backup, as it will at night, and opens that with the recovery key if there is one.
+func firstBackup(ctx context.Context, n recovery.Nightly, keys []whole.RecoveryKey) error {
+	before, err := backups.List(n.Folder)
+	if err != nil {
+		return err
+	}
+	fmt.Println("making the first backup ...")
+	_ = cli.Run(ctx, "systemctl", "reset-failed", backupUnit) // forgets how often it was started; fails if it never was
+	err = cli.Run(ctx, "systemctl", "restart", backupUnit)
+	said := backupLog(ctx)
+	if err != nil {
+		return fmt.Errorf("the first backup has failed:\n%s", cmp.Or(said, err.Error()))
+	}
+	after, err := backups.List(n.Folder)
+	if err != nil || len(after) == 0 || slices.Contains(before, after[0]) || !strings.HasSuffix(after[0].Path, ".age") {
+		return errors.Join(err, fmt.Errorf("the unit has written no whole backup to %s: look for another command in systemctl cat %s", n.Folder, backupUnit))
+	}
+	if _, missing, ok := strings.Cut(said, "Not in the backup:"); ok {
+		fmt.Println("Not in the backup:" + missing)
+	}
+	if keys == nil {
+		fmt.Printf("%s is verified: its content was checked before it was encrypted, and the disk has it as it was written.\n", after[0].Path)
+		return nil
+	}
+	return openFirst(after[0].Path, keys)
+}
+
+// backupLog returns what the last run of the unit has printed, or "".
+func backupLog(ctx context.Context) string {
+	id, _ := exec.CommandContext(ctx, "systemctl", "show", "--value", "--property=InvocationID", backupUnit).Output()
+	_ = cli.Run(ctx, "journalctl", "--sync") // otherwise the last lines may be missing
+	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=cat", "--lines=30", "_SYSTEMD_INVOCATION_ID="+strings.TrimSpace(string(id))).Output()
+	return strings.TrimSpace(string(out))
+}
+
+func openFirst(path string, keys []whole.RecoveryKey) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	var size int64
+	r, err := whole.Open(io.TeeReader(file, &cli.Counter{Tell: func(n int64) { size = n }}), keys)
+	if err == nil {
+		err = r.Finish(io.Discard)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	fmt.Printf("%s (%s) is verified: the recovery key opens it, and it has %s.\n", path, status.Size(size), recovery.Content{Manifest: r.Manifest, Files: r.Files}.Summary())
+	return nil
+}
