@@ -102,7 +102,9 @@ func isOwnPublic(address netip.Addr) bool {
 // address, so a failure there is only a warning.
 func testHTTPS(ctx context.Context, relay installed.Relay, c config.Config, since time.Time) error {
 	fmt.Println("waiting for the certificate; Ctrl-C returns to the old settings")
-	s, err := awaitCertificates(ctx, relay, since)
+	s, err := askRelay(ctx, relay.Alone().Sockets(), func(ctx context.Context, socket string) (status.Snapshot, error) {
+		return awaitCertificates(ctx, socket, since)
+	})
 	if err != nil {
 		return fmt.Errorf("%w\nthe ACME server connects to port 443 of the domain, which must lead to port %d of this machine", err, c.Port)
 	}
@@ -123,38 +125,23 @@ func testHTTPS(ctx context.Context, relay installed.Relay, c config.Config, sinc
 	return nil
 }
 
-// certificateTimeout is longer than the relay lets an order take.
-const certificateTimeout = 10 * time.Minute
-
-// awaitCertificates returns the figures of a relay once it has all certificates, or the first failure after a time. A relay
-// that waits after an earlier failure is told to try again, unless the ACME server has forbidden that.
-func awaitCertificates(ctx context.Context, relay installed.Relay, since time.Time) (status.Snapshot, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, certificateTimeout, errors.New("the relay has got no certificate in time"))
+// awaitCertificates returns the figures of a relay once it has all certificates. It returns an error after a failed order.
+// If that was before since, the relay first tries again.
+func awaitCertificates(ctx context.Context, socket string, since time.Time) (s status.Snapshot, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, 2*orderPatience, errors.New("the relay has got no certificate in time"))
 	defer cancel()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for sockets, told := relay.Alone().Sockets(), false; ; {
-		select {
-		case <-ctx.Done():
-			return status.Snapshot{}, context.Cause(ctx)
-		case <-tick.C:
-		}
-		s, err := askRelay(ctx, sockets, control.Status)
-		missing := slices.DeleteFunc(slices.Clone(s.Certificates), func(c status.Certificate) bool { return c.Expires != nil && c.Expires.After(s.Time) })
-		if err != nil || len(missing) == 0 {
+	for ask := control.Status; ; time.Sleep(time.Second) {
+		if s, err = ask(ctx, socket); err != nil {
 			return s, cli.Interrupted(ctx, err)
 		}
-		for _, c := range missing {
-			switch {
-			case c.LastFailure == nil:
-			case c.Limited || c.LastFailure.After(since):
-				return s, fmt.Errorf("there is no certificate for %s: %s", c.Domain, c.Failure)
-			case !told:
-				if _, err := relay.Systemctl(ctx, "kill", "--signal=USR1", "holdmail"); err != nil {
-					return s, err
-				}
-				told = true
-			}
+		i := slices.IndexFunc(s.Certificates, func(c status.Certificate) bool { return c.Expires == nil || c.Expires.Before(s.Time) })
+		if i < 0 {
+			return s, nil
+		}
+		if c := s.Certificates[i]; c.LastFailure != nil && (c.Limited || c.LastFailure.After(since)) {
+			return s, fmt.Errorf("there is no certificate for %s: %s", c.Domain, c.Failure)
+		} else if c.LastFailure != nil {
+			ask = renewCertificates
 		}
 	}
 }
