@@ -19,9 +19,9 @@ const module = "github.com/holdmail/holdmail"
 // lower layers.
 func layers() [][]string {
 	return [][]string{
-		{"ratelimit/quota", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/internal/retryafter", "cmd/holdmail/e2e/internal/poll"},
+		{"ratelimit/quota", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/onion", "appliance/internal/retryafter", "cmd/holdmail/e2e/internal/poll"},
 		{
-			"appliance/client/idle", "appliance/did", "appliance/onion", "appliance/torrc",
+			"appliance/client/idle", "appliance/did", "appliance/internal/spelling", "appliance/torrc",
 			"appliance/webhook", "appliance/webhook/seal", "appliance/webhook/pull/target",
 			"appliance/ingress/source", "appliance/ingress/certificate",
 			"ratelimit", "ratelimit/membudget",

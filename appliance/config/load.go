@@ -86,15 +86,15 @@ func (c *Config) parse(flags Flags, env, places map[string]string) (given, inval
 		}
 		if (isFlag || text != "") && !s.set(text) {
 			invalid[s.env] = true
-			err := fmt.Errorf("%s is %q: want %s", s, withoutPassword(text), s.want)
-			if s.env == "CONCH_RELAY_SETUP" {
-				_, cause := parseSetups(text)
-				err = fmt.Errorf("%w; %w", err, cause)
-			}
+			err := s.refusal(text)
 			if inFile {
 				err = inPlaces(err, places)
 			}
 			errs = append(errs, err)
+		} else if given[s.env] && !inFile {
+			if doubt := s.doubt(text); doubt != nil {
+				warnings = append(warnings, doubt.Error())
+			}
 		}
 	}
 	return given, invalid, warnings, errs

@@ -94,6 +94,7 @@ func TestALineThatMisleadsIsNamed(t *testing.T) {
 		"HOLDMAIL_PORT=1":                               "did you mean ARCHON_DIDCOMM_PORT?",
 		"PORT=1":                                        "did you mean ARCHON_DIDCOMM_PORT?",
 		"HOLDMAIL_PULL_TO=http://h":                     "pull.env",
+		"HOLDMAIL_MAILBOXES=did:key:z6Mk":               "did:key",
 		"ARCHON_DIDCOMM_PORT=x":                         `ARCHON_DIDCOMM_PORT (--port) is "x"`,
 		"HOLDMAIL_PROXY_PROTOCOL=on":                    "HOLDMAIL_TRUSTED_PROXIES",
 		"HOLDMAIL_DATA=~/mail":                          "no home folder",

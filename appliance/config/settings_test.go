@@ -1,6 +1,7 @@
 package config
 
 import (
+	"crypto/sha256"
 	"flag"
 	"fmt"
 	"os"
@@ -22,7 +23,7 @@ func TestNamesOfSettingsAreUnique(t *testing.T) {
 	}
 }
 
-var update = flag.Bool("update", false, "write the settings to docs/settings.md and systemd/holdmail.env")
+var update = flag.Bool("update", false, "write the settings to docs/settings.md")
 
 // docs/settings.md contains the settings between two marks. The test keeps them equal to the
 // program's.
@@ -47,23 +48,18 @@ func TestDocs(t *testing.T) {
 	}
 }
 
-// systemd/holdmail.env is installed as the settings file of the service. It has the basic settings,
-// each behind a #.
-func TestDocsInTheSettingsFile(t *testing.T) {
-	const file = "../../systemd/holdmail.env"
-	want := `# Settings of the service holdmail. To change one, remove the # in front of it, and then
-# run: systemctl restart holdmail
-# All other settings: holdmail serve --help
-`
-	for _, s := range groups(new(Config))[0].settings {
-		want += fmt.Sprintf("\n# %s\n#%s=%s\n", s.help, s.env, s.defaultValue)
+// systemd/holdmail.env is installed as the settings file of the service. If it changed, dpkg would stop each upgrade of a
+// relay with settings of its own, and offer to replace them. Its lines behind a # must stay true.
+func TestTheInstalledSettingsFileStaysAsItWasReleased(t *testing.T) {
+	text, err := os.ReadFile("../../systemd/holdmail.env")
+	if sum := fmt.Sprintf("%x", sha256.Sum256(text)); err != nil || sum != "a03f2897e642f97161e7e91b282aaf0a942ee761de138f8d73ed5981031c534a" {
+		t.Errorf("the file has the SHA-256 %s (%v), not that of d9ae65e", sum, err)
 	}
-	if *update {
-		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
+	for _, variable := range Variables(strings.ReplaceAll(string(text), "\n#ARCHON", "\nARCHON")) {
+		name, value, _ := strings.Cut(variable, "=")
+		if s, _ := find(name); s.defaultValue != value {
+			t.Errorf("the file has %s, but the default is %q", variable, s.defaultValue)
 		}
-	} else if got, err := os.ReadFile(file); err != nil || string(got) != want {
-		t.Errorf("%s differs from the program's settings (%v). To update it, run\n\tgo test ./appliance/config -run TestDocs -update\nIt must be\n%s", file, err, want)
 	}
 }
 

@@ -55,7 +55,10 @@ func entered(name, value string) (string, error) {
 	if config.IsRelative(name, value) {
 		return filepath.Abs(value)
 	}
-	return value, nil
+	if config.IsPath(name) && (strings.HasPrefix(value, "~") || strings.HasPrefix(value, "$")) {
+		return value, nil // the file decides what that means
+	}
+	return value, config.CheckEntered(name, value)
 }
 
 // configUnset removes settings from the file.

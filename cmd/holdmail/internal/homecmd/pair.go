@@ -87,10 +87,10 @@ func (p Pair) Run() error {
 	}
 	fmt.Fprintf(os.Stderr, `
 This is the setup code for %[1]s, %[4]s. It is not a secret. Give it to the relay:
+    sudo holdmail setup --home <the code>
+or, for a relay without a service:
     CONCH_RELAY_SETUP=<the code> holdmail serve
-or add CONCH_RELAY_SETUP=<the code> to /etc/holdmail/holdmail.env there, and restart it. If that has the
-code of another computer, add this one behind it, with a comma between them. Then, on this computer,
-set HOLDMAIL_PULL_RELAY and HOLDMAIL_PULL_TO in %[2]s, and run
+Then, on this computer, set HOLDMAIL_PULL_RELAY and HOLDMAIL_PULL_TO in %[2]s, and run
     %[3]s hook new github
     %[3]s pull
 `, path, settings, cli.ProgramName(), k)

@@ -80,6 +80,9 @@ func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*cl
 		return nil, "", err
 	}
 	relay, err := f.clientFor(address)
+	if flags.URL == "" && f.Socks == "" {
+		relay, err = flags.Client() // knows the way to the relay of this machine
+	}
 	if err != nil {
 		return nil, "", err
 	}
