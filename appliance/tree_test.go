@@ -19,7 +19,7 @@ const module = "github.com/holdmail/holdmail"
 // lower layers.
 func layers() [][]string {
 	return [][]string{
-		{"ratelimit/quota", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/onion", "appliance/internal/retryafter", "cmd/holdmail/e2e/internal/poll"},
+		{"ratelimit/quota", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/onion", "cmd/holdmail/internal/whole", "appliance/internal/retryafter", "cmd/holdmail/e2e/internal/poll"},
 		{
 			"appliance/client/idle", "appliance/did", "appliance/internal/spelling", "appliance/torrc",
 			"appliance/webhook", "appliance/webhook/seal", "appliance/webhook/pull/target",
@@ -29,7 +29,7 @@ func layers() [][]string {
 			"appliance/backups", "appliance/status", "appliance/unixsocket",
 			"cmd/holdmail/e2e/internal/faultdisk", "cmd/holdmail/e2e/internal/tornet",
 		},
-		{"appliance/webhook/pull/internal/signature", "storage/bolt/pages", "storage/table", "appliance/operator", "appliance/request", "appliance/owners", "appliance/policy", "appliance/notify", "appliance/notify/subscription"},
+		{"appliance/webhook/pull/internal/signature", "storage/bolt/pages", "appliance/internal/backupstate", "storage/table", "appliance/operator", "appliance/request", "appliance/owners", "appliance/policy", "appliance/notify", "appliance/notify/subscription"},
 		{"storage/bolt/internal/changes", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "storage/bolt/internal/pagecache", "storage/bolt/internal/stream"},
 		{"storage/bolt/boltfile"},
 		{
@@ -48,7 +48,7 @@ func layers() [][]string {
 		{"appliance/openpayload/relay", "appliance/internal/engine", "appliance/internal/certificates"},
 		{"appliance/api/payloads"},
 		{"appliance"},
-		{"cmd/holdmail/internal/installed"},
+		{"cmd/holdmail/internal/installed", "cmd/holdmail/internal/recovery"},
 		{"cmd/holdmail/internal/cli"},
 		{"cmd/holdmail/internal/homecmd", "cmd/holdmail/internal/walletcmd"},
 		{"cmd/holdmail", "cmd/holdmail/e2e"},
@@ -62,6 +62,7 @@ func layers() [][]string {
 // it. An empty list allows all of them.
 func importers() map[string][]string {
 	return map[string][]string{
+		"filippo.io/age":                            {"cmd/holdmail/internal/whole"},
 		"filippo.io/edwards25519":                   {"appliance/did"},
 		"github.com/alecthomas/kong":                {"appliance/config/flags.go", "cmd/holdmail", "cmd/holdmail/internal/homecmd"},
 		"github.com/coder/websocket":                {"appliance/openpayload/live"},
