@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // Check is the part of holdmail doctor that is about a home computer.
@@ -19,8 +22,33 @@ type Check struct {
 // BeforeReset makes root check the service that the machine runs for another user.
 func (d *Check) BeforeReset() error { return d.becomePullUser() }
 
-// Findings checks this home computer.
+// BeforeResolve reads the settings, and leaves their problems to Findings.
+func (d *Check) BeforeResolve(command *kong.Context) error { return d.load(command) }
+
+// HasSettings reports whether this computer is meant to fetch webhooks.
+func (d Check) HasSettings() bool {
+	return d.Relay != "" || len(d.file.problems) > 0 && cli.Exists(d.file.Name)
+}
+
+// Findings checks this home computer. It makes no connection if it could miss its proxy.
 func (d Check) Findings(ctx context.Context) ([]doctor.Finding, error) {
+	var found []doctor.Finding
+	stops := false
+	for _, p := range d.file.problems {
+		found = append(found, doctor.Finding{Text: p.Error(), Do: "correct or remove that, and run " + restartPull()})
+		stops = stops || p.stops || p.variable != ""
+	}
+	if stops {
+		return found, nil
+	}
+	others, err := d.check(ctx)
+	if err != nil && len(found) > 0 {
+		return append(found, doctor.Finding{Text: err.Error(), Do: "run holdmail doctor home again after the steps above"}), nil
+	}
+	return append(found, others...), err
+}
+
+func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 	if d.Relay == "" {
 		return nil, fmt.Errorf("this computer does not fetch webhooks: %w", d.errUnset("HOLDMAIL_PULL_RELAY"))
 	}
@@ -28,10 +56,7 @@ func (d Check) Findings(ctx context.Context) ([]doctor.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	settings, err := d.settings()
-	if err != nil {
-		return nil, err
-	}
+	settings := d.settings()
 	target, err := d.target(d.pullSettings)
 	if err != nil {
 		return nil, err
@@ -53,19 +78,15 @@ func (d Check) Findings(ctx context.Context) ([]doctor.Finding, error) {
 }
 
 // settings returns the path of the settings file, and which variables have another value than there.
-func (d Check) settings() (f doctor.HomeFiles, err error) {
-	path, inFile, err := d.readFile()
-	if err != nil {
-		return f, err
-	}
-	f.Settings = path
+func (d Check) settings() (f doctor.HomeFiles) {
+	f.Settings = d.file.Name
 	for _, v := range []struct{ name, value string }{
 		{"HOLDMAIL_PULL_RELAY", d.Relay}, {"HOLDMAIL_PULL_KEY", d.Key}, {"HOLDMAIL_PULL_HOOKS", d.Hooks},
 		{"HOLDMAIL_PULL_STATE", d.State}, {"HOLDMAIL_PULL_SOCKS", d.Socks}, {"HOLDMAIL_PULL_TO", d.To}, {"HOLDMAIL_PULL_EXEC", d.Exec},
 	} {
-		if v.value != inFile[v.name] {
+		if e, _ := d.file.Lookup(v.name); v.value != e.Value && !d.file.gives(v.name, v.value) {
 			f.Overridden = append(f.Overridden, v.name)
 		}
 	}
-	return f, nil
+	return f
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net"
 	"os"
@@ -37,6 +38,11 @@ func (f homeFlags) open() (h homeComputer, err error) {
 	}
 	if h.key, err = openKey(h.keyFile); err != nil {
 		return h, err
+	}
+	if f.Socks != "" {
+		if err := checkSocks(f.Socks); err != nil {
+			return h, fmt.Errorf("--socks: %w", err)
+		}
 	}
 	if h.relay, err = pull.NewRelay(f.Relay, h.key.Token(), f.Socks); err != nil {
 		return h, f.wrongSetting("--relay", "HOLDMAIL_PULL_RELAY", f.Relay, err)

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
@@ -39,6 +41,9 @@ type hookNew struct {
 func (n hookNew) Validate() error {
 	if n.SecretFile != "" && n.Verify == "" {
 		return errors.New("--secret-file needs --verify and the name of the sender")
+	}
+	if err := config.CheckURL(n.Relay); err != nil && n.Relay != "" && n.Relay != os.Getenv("HOLDMAIL_PULL_RELAY") && !n.file.gives("HOLDMAIL_PULL_RELAY", n.Relay) {
+		return fmt.Errorf("--relay: want a URL such as https://relay.example: %w", err) // a setting has got a warning
 	}
 	return nil
 }

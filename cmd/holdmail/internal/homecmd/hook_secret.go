@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -56,7 +58,9 @@ func (s hookSecret) Run(ctx context.Context) error {
 	}
 	var old []string
 	if s.KeepOld && h.Verify == hooks[i].Verify {
-		old = h.Secrets
+		if old, err = readSecrets(path, h); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("--keep-old: %w", err)
+		}
 	}
 	if err := s.store(ctx, path, h, old); err != nil {
 		return err
@@ -78,6 +82,9 @@ func (s hookSecret) withSender(h pull.Hook) (pull.Hook, error) {
 	}
 	if err := h.Set("verify", sender); err != nil {
 		return h, fmt.Errorf("--verify: %w", err)
+	}
+	if err := config.CheckURL(s.Relay); err != nil && s.Relay != "" {
+		return h, fmt.Errorf("--relay: want a URL such as https://relay.example: %w", err)
 	}
 	return withRelay(h, s.Relay)
 }

@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"reflect"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/holdmail/holdmail/appliance/config"
+)
+
+// Spellings gives the switches and the choices of all commands the spellings of the settings.
+func Spellings() kong.Option {
+	return kong.OptionFunc(func(k *kong.Kong) error {
+		if err := kong.KindMapper(reflect.Bool, switchMapper{}).Apply(k); err != nil {
+			return err
+		}
+		return kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)).Apply(k)
+	})
+}
+
+// switchMapper decodes a flag that is on if it has no value.
+type switchMapper struct{}
+
+// IsBool implements kong.BoolMapper.
+func (switchMapper) IsBool() bool { return true }
+
+// Decode implements kong.Mapper.
+func (switchMapper) Decode(from *kong.DecodeContext, target reflect.Value) error {
+	on := config.Switch(true)
+	if from.Scan.Peek().Type == kong.FlagValueToken {
+		if err := on.UnmarshalText([]byte(from.Scan.Pop().String())); err != nil {
+			return err
+		}
+	}
+	target.SetBool(bool(on))
+	return nil
+}
+
+// decodeString changes the name of a choice to the case in which the command has it.
+func decodeString(from *kong.DecodeContext, target reflect.Value) error {
+	if err := from.Scan.PopValueInto("string", target.Addr().Interface()); err != nil || from.Value.Enum == "" {
+		return err
+	}
+	for _, choice := range from.Value.EnumSlice() {
+		if strings.EqualFold(choice, target.String()) {
+			target.SetString(choice)
+		}
+	}
+	return nil
+}
