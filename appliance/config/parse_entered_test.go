@@ -63,7 +63,7 @@ func TestEnteredValuesAreCheckedMoreStrictlyThanStoredOnes(t *testing.T) {
 		if err := CheckEntered(tt.name, tt.value); !strings.Contains(fmt.Sprint(err), tt.cause) {
 			t.Errorf("%s=%s: error is %v, want %q", tt.name, tt.value, err, tt.cause)
 		}
-		if _, _, err := Load(Flags{}, []string{tt.name + "=" + tt.value}); (err == nil) != tt.starts {
+		if _, _, err := Load(Flags{}, []string{"HOME=/home/ann", tt.name + "=" + tt.value}); (err == nil) != tt.starts {
 			t.Errorf("%s=%s: Load returns %v", tt.name, tt.value, err)
 		}
 	}

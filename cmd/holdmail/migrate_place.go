@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/redis"
 )
@@ -23,7 +24,7 @@ func placeIn(folder string) place {
 
 func parsePlace(text string, c config.Config) (place, error) {
 	switch {
-	case text == "redis":
+	case text == "redis", strings.EqualFold(text, "redis") && !cli.Exists(text):
 		return place{appliance.Mail{Redis: c.RedisURL}}, nil
 	case redis.Shown(text) != "":
 		return place{appliance.Mail{Redis: text}}, nil

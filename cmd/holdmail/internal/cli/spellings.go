@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"reflect"
 	"strings"
 
@@ -9,13 +10,17 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 )
 
-// Spellings gives the switches and the choices of all commands the spellings of the settings.
+// Spellings gives the switches and the choices of all commands the spellings of the settings, and shows all spellings in
+// the help.
 func Spellings() kong.Option {
 	return kong.OptionFunc(func(k *kong.Kong) error {
-		if err := kong.KindMapper(reflect.Bool, switchMapper{}).Apply(k); err != nil {
-			return err
-		}
-		return kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)).Apply(k)
+		return errors.Join(
+			kong.KindMapper(reflect.Bool, switchMapper{}).Apply(k),
+			kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)).Apply(k),
+			kong.PostBuild(func(k *kong.Kong) error {
+				k.Model.Detail = config.Spellings
+				return nil
+			}).Apply(k))
 	})
 }
 
