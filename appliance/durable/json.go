@@ -21,8 +21,8 @@ func ReadJSON(r io.Reader, maxBytes int64) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// CheckJSON returns an error with the line and the cause unless a decoded text is JSON. The error quotes nothing, because
-// the text may have a key.
+// CheckJSON returns an error with the line and the cause unless a decoded text is JSON. The error omits the text, because
+// it may have a key.
 func CheckJSON(text []byte) error {
 	wrong, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage)))
 	if !ok {
