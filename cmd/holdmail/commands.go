@@ -98,7 +98,7 @@ func newParser() *kong.Kong {
 		kong.Name("holdmail"),
 		kong.Description("Holds encrypted mail and webhook deliveries for people who are not online."),
 		kong.Vars{"torrc": systemTorrc},
-		config.HelpGroups(), commandGroups(),
+		cli.Spellings(), config.HelpGroups(), commandGroups(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}))
 	if err != nil {
 		panic(err) // a bug in commands

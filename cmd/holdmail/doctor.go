@@ -28,7 +28,7 @@ type findProblems struct {
 // Run prints the findings in the order in which to act on them. It returns an error if anything is wrong.
 func (d findProblems) Run(ctx context.Context) error {
 	// A home computer has no relay of its own, as a rule.
-	home := d.What == "home" || d.What == "all" && d.Relay != ""
+	home := d.What == "home" || d.What == "all" && d.HasSettings()
 	var all []doctor.Finding
 	if d.What != "home" {
 		found, running, err := d.relay(ctx)

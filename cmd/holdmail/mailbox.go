@@ -88,6 +88,9 @@ func (l mailboxList) Run() error {
 	if err != nil {
 		return cli.AsRoot(err)
 	}
+	for _, warning := range owners.Warnings(text) {
+		cli.Warn("%s: %s", path, warning)
+	}
 	_, err = os.Stdout.Write(text)
 	return err
 }

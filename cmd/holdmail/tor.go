@@ -26,8 +26,8 @@ type torSetup struct {
 	Torrc      string `default:"${torrc}" placeholder:"FILE" help:"Configuration file of Tor; the default is ${default}."`
 	ServiceDir string `default:"/var/lib/tor/holdmail" placeholder:"FOLDER" help:"Folder for the key of the address; the default is ${default}."`
 	serviceSettings
-	Socks string `default:"127.0.0.1:9050" placeholder:"HOST:PORT" help:"SOCKS port of Tor; the default is ${default}."`
-	Wait  int    `default:"180" placeholder:"SECONDS" help:"How long to wait for Tor to make the address, and again to publish it; the default is ${default}."`
+	Socks string         `default:"127.0.0.1:9050" placeholder:"HOST:PORT" help:"SOCKS port of Tor; the default is ${default}."`
+	Wait  config.Seconds `default:"180" placeholder:"SECONDS" help:"How long to wait for Tor to make the address, and again to publish it; the default is ${default}."`
 }
 
 // Validate implements kong.Validatable.
