@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/backupstate"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/lan"
 	"github.com/holdmail/holdmail/appliance/owners"
@@ -72,6 +73,8 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		History:       a.counters.traffic.History(),
 		Refusals:      a.counters.refusals.LastHour(),
 	}
+	s.BackupUnit = backupstate.Unit(os.Getenv("STATE_DIRECTORY"), s.Backup)
+	s.UnsavedOnion = backupstate.UnsavedOnion(c.DataFolder, c.OnionName)
 	routes, _ := a.dispatch.Report(ctx) // the status of the store says what is wrong
 	s.Targets, s.DeadLetters = routes.Targets, append([]status.DeadLetters{}, routes.DeadLetters...)
 	return s

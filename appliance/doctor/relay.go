@@ -12,8 +12,6 @@ import (
 const (
 	// pullStopped is the age of a webhook delivery at which the home computer should have fetched it.
 	pullStopped = 24 * time.Hour
-	// backupsStopped is the age of the last backup at which there should have been another.
-	backupsStopped = 7 * 24 * time.Hour
 )
 
 // Relay checks a running relay by its figures.
@@ -180,19 +178,6 @@ func (f *findings) internalErrors(all []status.Refusal) {
 		if r.Status == http.StatusInternalServerError {
 			f.wrong("see the log of the relay, and report what it says as a bug", "requests that failed within the last hour through an error of the relay: %d", r.Count)
 		}
-	}
-}
-
-// backup checks that backups go on, if there have been any.
-func (f *findings) backup(s status.Snapshot) {
-	switch b := s.Backup; {
-	case b == nil:
-	case b.Time.Sub(s.Time) > time.Hour:
-		f.wrong("run sudo holdmail backup", "the last backup is from %s, which is in the future: the clock was or is wrong, so nothing shows whether backups go on", b.Time.Format(time.DateOnly))
-	case s.Time.Sub(b.Time) > backupsStopped:
-		f.wrong("run sudo holdmail backup; systemctl status holdmail-backup shows why it was not done by itself", "the last backup is from %s", b.Time.Format(time.DateOnly))
-	default:
-		f.ok("the last backup is from %s", b.Time.Format(time.DateOnly))
 	}
 }
 

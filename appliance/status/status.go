@@ -30,7 +30,10 @@ type Snapshot struct {
 	Webhooks    *Webhooks    `json:"webhooks,omitempty"`
 	OpenPayload *OpenPayload `json:"openPayload,omitempty"` // nil if it is off
 	Written     *Written     `json:"written,omitempty"`
-	Backup      *Backup      `json:"backup,omitempty"` // the last one; nil if there has been none
+	Backup      *Backup      `json:"backup,omitempty"`     // the last one; nil if there has been none
+	BackupUnit  *BackupUnit  `json:"backupUnit,omitempty"` // nil if it is not in use
+	// UnsavedOnion is the relay's onion name if its key is in no backup.
+	UnsavedOnion string `json:"unsavedOnion,omitempty"`
 
 	ClockSynced   bool            `json:"clockSynced"`
 	Resolvers     []string        `json:"resolvers"` // in the order in which they are asked

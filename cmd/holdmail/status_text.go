@@ -55,6 +55,9 @@ func statusText(s status.Snapshot, installed string) string {
 	} else if s.Store.Disk != nil {
 		t.row("last backup", "none: see holdmail backup --help")
 	}
+	if s.BackupUnit.Failed() {
+		t.row("nightly", "the last backup has failed: see holdmail doctor")
+	}
 	if s.ClockSynced {
 		t.row("clock", "synchronised")
 	} else {

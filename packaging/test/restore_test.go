@@ -16,6 +16,8 @@ const (
 	restore = again + "holdmail restore /mnt/usb/backups </root/key"
 	// stranger prints the status of a deposit for somebody who is not on the list.
 	stranger = `curl -so /dev/null -w '%{http_code}' 127.0.0.1:$port/api/v1/messages -d '{"protected":"e30","ciphertext":"c2VhbGVk","recipients":[{"header":{"kid":"did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK#k"}}]}'`
+	// backupsAreWell fails if doctor finds anything wrong with the backups.
+	backupsAreWell = "holdmail doctor relay >/root/found || true; grep '^ok.*last backup' /root/found; ! grep 'WRONG.*backup' /root/found"
 	// home is the start of a script for the owner's computer.
 	home = "export HOME=/root port=443 HOLDMAIL_PULL_RELAY=http://127.0.0.1:443; "
 )
@@ -48,10 +50,12 @@ func TestOneBackupBringsTheWholeRelayBack(t *testing.T) {
 	fresh.run(t, home+plug+"dpkg -i $DIST/holdmail_amd64.deb; holdmail pair --adopt") // the box plays the home computer too
 	fresh.says(t, restore, "PASS", "the onion address is "+onion, "only for the owners on its list", "the drop-in override.conf", "nightly backups go on in /mnt/usb/backups")
 	isFamilyRelay(t, fresh, onion)
+	fresh.run(t, backupsAreWell)
 	fresh.says(t, "systemctl show -p MemoryMax -p Nice holdmail", "MemoryMax=1073741824", "Nice=0")
 
 	// The new machine's backups push out none of the old one's.
 	fresh.run(t, "systemctl is-active holdmail-backup.timer; for i in 1 2 3; do "+again+"systemctl start holdmail-backup; done")
+	fresh.fails(t, "umount /mnt/usb; "+again+"systemctl start holdmail-backup || { "+plug+"holdmail doctor relay; }", "the last nightly backup has failed")
 	fresh.says(t, "ls /mnt/usb/backups | cut -c 10-13 | xargs", "0002 0003 0005 0006\n")
 	fresh.fails(t, restore, "backups of 2 installations")
 	fresh.run(t, "rm /mnt/usb/backups/holdmail-000[56]*")
@@ -85,7 +89,11 @@ curl -fsS -d 'the waiting webhook' "$(cat /root/.config/hook)"`)
 
 func setUpBackups(t *testing.T, b box) {
 	t.Helper()
-	b.run(t, "mkdir /mnt/usb")
+	b.fails(t, "mkdir /mnt/usb; holdmail doctor relay", "is in no backup")
+	b.fails(t, "systemctl enable holdmail-backup.timer; holdmail doctor relay", "none has ever succeeded")
+	// A drop-in for the other kind of installation keeps the program from running. The new one overrides it.
+	b.write(t, "etc/systemd/system/holdmail-backup.service.d/override.conf", "[Service]\nExecStart=\nExecStart=/usr/bin/holdmail backup /mnt/usb\n")
+	b.fails(t, "systemctl daemon-reload; systemctl start holdmail-backup || holdmail doctor relay", "names a program that is not there")
 	b.fails(t, "holdmail setup --backups /mnt/usb/backups", "mount another disk first")
 	b.says(t, plug+"holdmail setup --backups /mnt/usb/backups --keep 2 | tee /root/key", "AGE-SECRET-KEY-1", "the recovery key opens it", ".onion")
 	if out := b.says(t, "holdmail setup --backups /mnt/usb/backups", "The recovery key stays", "is verified"); strings.Contains(out, "AGE-SECRET") {
@@ -95,7 +103,8 @@ func setUpBackups(t *testing.T, b box) {
 
 	// Without its disk the backup fails, even if the folder is there.
 	b.fails(t, "umount /mnt/usb; mkdir /mnt/usb/backups; "+again+"systemctl start holdmail-backup", "failed")
-	b.run(t, "rmdir /mnt/usb/backups; "+plug+"systemctl start holdmail-backup")
+	b.fails(t, "holdmail doctor relay", "the last nightly backup has failed")
+	b.run(t, "rmdir /mnt/usb/backups; "+plug+"systemctl start holdmail-backup; "+backupsAreWell)
 }
 
 // isFamilyRelay checks all that setUpFamilyRelay has made.
