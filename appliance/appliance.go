@@ -84,7 +84,7 @@ func New(ctx context.Context, c config.Config, log *slog.Logger) (*Appliance, er
 	opened, err := engine.Open(ctx, c, log)
 	if err != nil {
 		sockets.Close()
-		return nil, err
+		return nil, ownAccess(c).explain(err)
 	}
 	a := &Appliance{
 		config:          c,
@@ -98,9 +98,10 @@ func New(ctx context.Context, c config.Config, log *slog.Logger) (*Appliance, er
 	}
 	if err := a.open(); err != nil {
 		sockets.Close()
-		return nil, errors.Join(err, a.Close())
+		return nil, errors.Join(ownAccess(c).explain(err), a.Close())
 	}
 	sockets.CloseLeft()
+	ownAccess(c).warn(log)
 	return a, nil
 }
 

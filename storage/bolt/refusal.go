@@ -13,10 +13,16 @@ import (
 )
 
 // Refusal is an error of Open that another try cannot help: somebody has to do something. The text says what.
-type Refusal struct{ cause error }
+type Refusal struct {
+	cause  error
+	advice string
+}
 
 // Error implements error.
-func (r *Refusal) Error() string { return r.cause.Error() }
+func (r *Refusal) Error() string { return r.cause.Error() + r.advice }
+
+// Advice returns the end of the text, which says what to do. A caller that knows more about the machine may replace it.
+func (r *Refusal) Advice() string { return r.advice }
 
 // Unwrap returns the underlying error.
 func (r *Refusal) Unwrap() error { return r.cause }
@@ -37,5 +43,5 @@ func explainRefusal(path string, err error) error {
 	default:
 		return err
 	}
-	return &Refusal{fmt.Errorf("%w%s", err, advice)}
+	return &Refusal{err, advice}
 }
