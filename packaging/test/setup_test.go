@@ -33,6 +33,9 @@ func TestMailMovesToAnotherDisk(t *testing.T) {
 		b.run(t, "cd /root/holdmail; sh install.sh --uninstall; sh install.sh")
 		fetch(t, b, "")
 		b.run(t, "cd /root/holdmail; sh install.sh --uninstall --purge; test -s /mnt/usb/holdmail/holdmail.db; test ! -e /etc/systemd/system/holdmail.service.d; test ! -e /var/lib/private/holdmail")
+
+		checkMoves(t, b)
+		checkRemedies(t, b)
 	})
 }
 
