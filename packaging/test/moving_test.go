@@ -9,12 +9,9 @@ import (
 )
 
 const (
-	settingsFile = "/etc/holdmail/holdmail.env"
-	dataDropIn   = "/etc/systemd/system/holdmail.service.d/data.conf"
-	// isClosed succeeds if the relay refuses a stranger's mail.
-	isClosed = "holdmail selftest | grep 'a closed relay refuses it'"
-	// hasMail succeeds if the envelope of deposit is there.
-	hasMail = "HOME=/root holdmail mailbox show | grep did:key"
+	dataDropIn = "/etc/systemd/system/holdmail.service.d/data.conf"
+	// hasMail succeeds if the relay lists a message for the key of root.
+	hasMail = "HOME=/root holdmail mailbox show | grep '#z'"
 )
 
 // says runs a script that must succeed with each of want in its output.
