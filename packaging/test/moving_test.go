@@ -14,17 +14,6 @@ const (
 	hasMail = "HOME=/root holdmail mailbox show | grep '#z'"
 )
 
-// says runs a script that must succeed with each of want in its output.
-func (b box) says(t *testing.T, script string, want ...string) {
-	t.Helper()
-	out := b.run(t, script)
-	for _, text := range want {
-		if !strings.Contains(out, text) {
-			t.Errorf("%s: %s does not print %q:\n%s", b.release, script, text, out)
-		}
-	}
-}
-
 // followsAdvice makes a fault with which the relay does not start, and runs the command that its error gives.
 func (b box) followsAdvice(t *testing.T, fault, want string) {
 	t.Helper()
