@@ -62,7 +62,7 @@ func (m move) variables() map[string]string {
 	return all
 }
 
-// movedSettings returns new values for the variables that lead into the old folder. So it does for those that lead to
+// movedSettings returns new values for the variables that lead into the old folder, and for those that lead to
 // files in systemd's folder which have been removed there after an earlier move.
 func (m move) movedSettings() map[string]string {
 	set := map[string]string{}
