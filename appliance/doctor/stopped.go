@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"syscall"
 )
 
@@ -23,6 +24,10 @@ type StoppedRelay struct {
 // Stopped checks why a relay is not running.
 func Stopped(r StoppedRelay) []Finding {
 	var f findings
+	if restoreIsUnfinished(r.File) {
+		f.wrong("run holdmail restore again, with the same backup", "a restore is not finished, so the relay does not start")
+		return f
+	}
 	if r.Invalid != nil {
 		f.wrong("correct "+r.File+", or the flags and variables of your own relay", "%v", r.Invalid)
 	} else if _, err := os.Stat(r.Folder); r.Folder != "" && errors.Is(err, fs.ErrNotExist) {
@@ -35,6 +40,19 @@ func Stopped(r StoppedRelay) []Finding {
 	f.wrong("run sudo systemctl start holdmail, or holdmail serve for a relay of your own; journalctl -u holdmail shows why the service stopped",
 		"no relay is running on this machine")
 	return f
+}
+
+// UnfinishedRestore is the name of a drop-in that the service has from the first change of a restore to the last.
+const UnfinishedRestore = "restore-is-unfinished.conf"
+
+// restoreIsUnfinished looks at the service that has a settings file in /etc or in a user's .config.
+func restoreIsUnfinished(file string) bool {
+	for _, manager := range []string{"system", "user"} {
+		if _, err := os.Stat(filepath.Join(file, "../../systemd", manager, "holdmail.service.d", UnfinishedRestore)); err == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // listen returns an error if no program could listen at an address now.

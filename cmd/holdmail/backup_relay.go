@@ -60,7 +60,15 @@ func (s serviceSettings) findWhole(ctx context.Context, socket string) (r wholeR
 	r.SettingsFile = cmp.Or(r.SettingsFile, filepath.Join(r.Config.DataFolder, "holdmail.env"))
 	text, _ := durable.TextFile{Path: systemTorrc}.Read() // the default folder is tried anyway
 	r.OnionFolders = append([]string{recovery.OnionFolder}, slices.DeleteFunc(torrc.ServiceDirs(text), func(f string) bool { return f == recovery.OnionFolder })...)
+	if !r.System {
+		r.OnionFolders = append(r.OnionFolders, r.ownOnionFolder())
+	}
 	return r, nil
+}
+
+// ownOnionFolder returns where a restore puts the onion key of a relay that is not the service of the machine.
+func (r wholeRelay) ownOnionFolder() string {
+	return filepath.Join(filepath.Dir(r.SettingsFile), "onion")
 }
 
 // isMeant reports whether the command is about the installation, which has the settings c, and not about a relay that

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/storage/bolt"
 )
@@ -117,7 +118,7 @@ func (s *restoration) writeSettings(context.Context) error {
 		path = recovery.Resolved(path) // root may have made it a link
 	}
 	mode := fs.FileMode(0o600)
-	if present, err := os.Stat(path); err == nil && !s.backup.Manifest.PrivateSettings {
+	if present, err := os.Stat(path); err == nil && !s.Private {
 		mode = present.Mode().Perm()
 	}
 	return s.put(filepath.Dir(path), filepath.Base(path), []byte(s.Settings), mode)
@@ -125,11 +126,6 @@ func (s *restoration) writeSettings(context.Context) error {
 
 // writeUnit writes the drop-ins that the settings need.
 func (s *restoration) writeUnit(ctx context.Context) (err error) {
-	if s.Credential != nil {
-		if err := s.put(filepath.Dir(recovery.CredentialFile), filepath.Base(recovery.CredentialFile), s.Credential, 0o600); err != nil {
-			return err
-		}
-	}
 	if s.relay.managed && s.DropIn != "" {
 		if err := s.putDropIn("restored.conf", s.DropIn); err != nil {
 			return err
@@ -137,6 +133,9 @@ func (s *restoration) writeUnit(ctx context.Context) (err error) {
 	}
 	if !s.relay.System {
 		return nil
+	}
+	if err := s.putDropIn(installed.PortsDropIn(s.Config)); err != nil {
+		return err
 	}
 	text := ""
 	if folder := s.Config.DataFolder; !recovery.IsStateFolder(folder) {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
@@ -16,7 +17,7 @@ import (
 )
 
 // unfinishedDropIn keeps the service from starting while it has only a part of a backup, also after a power cut.
-const unfinishedDropIn = "restore-is-unfinished.conf"
+const unfinishedDropIn = doctor.UnfinishedRestore
 
 // apply carries out the plan. The relay does not run between the first change and the last.
 func (s *restoration) apply(ctx context.Context) error {
@@ -73,8 +74,8 @@ func (s *restoration) stop(ctx context.Context) (undo func() error, err error) {
 		return undo, nil
 	}
 	service := s.relay.service
-	guard := durable.TextFile{Path: service.DropIn(unfinishedDropIn)}
-	if _, stopped := service.Systemctl(ctx, "is-active", "holdmail"); !cli.Exists(guard.Path) {
+	guard := service.DropIn(unfinishedDropIn)
+	if _, stopped := service.Systemctl(ctx, "is-active", "holdmail"); !cli.Exists(guard) {
 		undo = func() error {
 			if err := s.allowStart(context.WithoutCancel(ctx)); err != nil || stopped != nil {
 				return err
@@ -83,7 +84,7 @@ func (s *restoration) stop(ctx context.Context) (undo func() error, err error) {
 		}
 	}
 	fmt.Println("stopping the relay ...")
-	if err := guard.Replace("# holdmail restore removes this file when it has finished. Run it again.\n[Unit]\nAssertPathExists=!/\n"); err != nil {
+	if err := writeDropIn(guard, "# holdmail restore removes this file when it has finished. Run it again.\n[Unit]\nAssertPathExists=!/\n"); err != nil {
 		return undo, err
 	}
 	if _, err := service.Systemctl(ctx, "daemon-reload"); err != nil {
@@ -91,6 +92,14 @@ func (s *restoration) stop(ctx context.Context) (undo func() error, err error) {
 	}
 	_, err = service.Systemctl(ctx, "stop", "holdmail")
 	return undo, err
+}
+
+// writeDropIn writes a drop-in that systemctl cat can show to every user.
+func writeDropIn(path, text string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return durable.TextFile{Path: path}.Replace(text)
 }
 
 func (s *restoration) allowStart(ctx context.Context) error {

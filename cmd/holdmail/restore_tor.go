@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"path/filepath"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/torrc"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -16,9 +16,9 @@ import (
 func (s *restoration) onionFolder() (folder string, restored bool) {
 	folder = recovery.OnionFolder
 	if !s.relay.System {
-		folder = filepath.Join(filepath.Dir(s.relay.SettingsFile), "onion")
+		folder = s.relay.ownOnionFolder()
 	}
-	for _, present := range append(s.relay.OnionFolders, folder) {
+	for _, present := range s.relay.OnionFolders {
 		if recovery.HasOnion(present, s.Onion) {
 			return present, true
 		}
@@ -50,7 +50,7 @@ func (s *restoration) connectTor(ctx context.Context) error {
 	_, noTor := exec.LookPath("tor")
 	switch {
 	case len(s.Onion) == 0:
-		if name != "" && name != recovery.OnionName(recovery.OnionFolder) {
+		if name != "" && !slices.ContainsFunc(s.relay.OnionFolders, func(f string) bool { return recovery.OnionName(f) == name }) {
 			s.note("the onion address %s: put its key in %s before you run holdmail tor --write, or you get another", name, recovery.OnionFolder)
 		}
 		return nil

@@ -143,7 +143,7 @@ func enableNightly(ctx context.Context, n recovery.Nightly) error {
 	if err := n.Save(); err != nil {
 		return err
 	}
-	if err := (durable.TextFile{Path: nightlyDropIn}).Replace(nightlyUnit); err != nil {
+	if err := writeDropIn(nightlyDropIn, nightlyUnit); err != nil {
 		return err
 	}
 	if err := cli.Run(ctx, "systemctl", "daemon-reload"); err != nil {

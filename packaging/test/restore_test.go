@@ -131,6 +131,7 @@ mkdir /root/tor; mv /usr/bin/tor /root/tor; sh install.sh`)
 	b.write(t, "root/fatal/systemctl", "#!/bin/sh\n[ $1 != daemon-reload ] || mkdir /root/once 2>/dev/null || exec kill -KILL $PPID\nexec /bin/systemctl \"$@\"\n")
 	b.fails(t, "chmod +x /root/fatal/systemctl; PATH=/root/fatal:$PATH; "+restore, "writing the files")
 	b.fails(t, "systemctl start holdmail", "Assertion failed")
+	b.fails(t, "holdmail doctor relay", "a restore is not finished")
 	b.says(t, restore, "PASS", "Tor is not installed", "sudo apt install tor && sudo holdmail tor --write")
 	b.says(t, "cat /etc/holdmail/holdmail.env.replaced-1; ls -A /var/lib/holdmail/", "holdmail.db.replaced-1")
 

@@ -10,19 +10,21 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
 )
 
 // Plan is what a restore writes. All its paths are places of the relay on this machine.
 type Plan struct {
 	Settings string        // text of the settings file
+	Private  bool          // only its owner may read that file
 	Config   config.Config // according to Settings
 	Data     whole.Files   // by their names in Config.DataFolder
 	// Surviving reports whether that folder is the one of the backup, and has outlived its installation.
 	Surviving bool
 
-	DropIn     string      // for the service; "" for none
-	Credential []byte      // for CredentialFile; nil for none
+	DropIn     string      // with limits for the service; "" for none
 	Onion      whole.Files // for OnionFolder; empty if the backup has no key
 	ForReading whole.Files // for Relay.ReadingFolder: what a restore does not put into effect
 
@@ -49,6 +51,7 @@ func (r Relay) Plan(backup Content) (Plan, error) {
 		return Plan{}, fmt.Errorf("the backup cannot be used: %w", err)
 	}
 	p := planner{relay: r, backup: backup, old: variables(string(text)), present: variables(r.Settings)}
+	p.Private = backup.Manifest.PrivateSettings
 	p.Data, p.ForReading = whole.Files{}, whole.Files{}
 	for _, m := range backup.Manifest.Missing {
 		p.note("%s (%s)", m.What, m.Why)
@@ -87,9 +90,6 @@ func (p *planner) load() (err error) {
 		environ = append(environ, "RUNTIME_DIRECTORY="+runtimeFolder)
 	}
 	environ = append(environ, config.Variables(p.Settings)...)
-	if p.Credential != nil {
-		environ = append(environ, setupVariable+"="+string(p.Credential))
-	}
 	p.Config, _, err = config.Load(config.Flags{}, environ)
 	return err
 }
@@ -168,15 +168,24 @@ func (p *planner) nameFor(f pointer, was string) (name string, wasOwn bool) {
 	return f.name, false
 }
 
+// credential makes the setup codes of a credential a setting, which needs no drop-in.
 func (p *planner) credential() {
-	text, ok := p.backup.Files[credentialEntry]
-	switch {
-	case !ok || p.old[setupVariable] != "":
-	case p.relay.System:
-		p.Credential = text
-	default:
-		p.set(setupVariable, strings.TrimSpace(string(text)))
+	saved, ok := p.backup.Files[credentialEntry]
+	if !ok || p.old[setupVariable] != "" {
+		return
 	}
+	text, _ := durable.DecodeText(saved) // what is not text has no code
+	setups, err := seal.ParseSetups(text)
+	if err != nil || len(setups) == 0 {
+		p.note("the setup codes for webhooks, because the credential has none that is valid: see %s", p.forReading(credentialName, saved))
+		return
+	}
+	var codes []string
+	for _, s := range setups {
+		codes = append(codes, s.Code())
+	}
+	p.set(setupVariable, strings.Join(codes, ","))
+	p.Private = true
 }
 
 func (p *planner) onion() {

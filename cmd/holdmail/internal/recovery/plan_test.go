@@ -82,10 +82,10 @@ func TestARelayWhoseListIsLostStaysClosed(t *testing.T) {
 
 func TestDropInsAreMadeAnew(t *testing.T) {
 	p := plan(t, whole.Manifest{}, map[string]string{
-		settingsEntry:            "ARCHON_DIDCOMM_PORT=443\n",
+		settingsEntry:            "",
 		"drop-ins/override.conf": "[Service]\nMemoryMax=1G\nExecStartPre=+/bin/true\nMemoryHigh=1G \\\n",
 	})
-	const want = "# By holdmail restore\n[Service]\nMemoryMax=1G\nAmbientCapabilities=CAP_NET_BIND_SERVICE\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\nPrivateUsers=no\n"
+	const want = "# By holdmail restore\n[Service]\nMemoryMax=1G\n"
 	if p.DropIn != want || len(p.NotBack) != 1 || p.ForReading["override.conf"] == nil {
 		t.Errorf("the drop-in is %q with the remarks %q, want %q and one remark", p.DropIn, p.NotBack, want)
 	}

@@ -13,8 +13,6 @@ import (
 const (
 	credentialName   = "relay-setup"
 	credentialFolder = "/run/credentials/holdmail.service"
-	// CredentialFile is where a restore puts the setup codes that were a credential.
-	CredentialFile = "/etc/holdmail/relay-setup"
 )
 
 var errNoCredential = errors.New("the service has no such credential")
@@ -52,7 +50,7 @@ func (r Relay) credential(name string) ([]byte, error) {
 
 // madeAnew reports whether the installer or a restore writes a drop-in from the settings.
 func madeAnew(name string) bool {
-	return slices.Contains([]string{"data.conf", "tor.conf", "operator.conf", "retries.conf"}, name)
+	return slices.Contains([]string{"data.conf", "ports.conf", "tor.conf", "operator.conf", "retries.conf"}, name)
 }
 
 var (
@@ -84,7 +82,7 @@ func limitsIn(text string) (lines string) {
 	return lines
 }
 
-// unit makes a drop-in for what the old ones did, as far as that is safe. It copies no text of theirs, because a unit
+// unit makes a drop-in with the limits of the old ones. It copies no text of theirs, because a unit
 // can run programs as root.
 func (p *planner) unit() {
 	all := ""
@@ -98,14 +96,7 @@ func (p *planner) unit() {
 			p.note("the drop-in %s, because it could run programs: read %s, and add what you need with systemctl edit holdmail", name, p.forReading(name, text))
 		}
 	}
-	lines := limitsIn(all)
-	if c := p.Config; p.relay.System && (c.Port < 1024 || c.HTTPS.ChallengePort > 0 && c.HTTPS.ChallengePort < 1024) {
-		lines += "AmbientCapabilities=CAP_NET_BIND_SERVICE\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\nPrivateUsers=no\n"
-	}
-	if p.Credential != nil {
-		lines += "LoadCredential=" + credentialName + ":" + CredentialFile + "\n"
-	}
-	if lines != "" {
+	if lines := limitsIn(all); lines != "" {
 		p.DropIn = "# By holdmail restore\n[Service]\n" + lines
 	}
 }
