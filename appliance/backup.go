@@ -33,8 +33,8 @@ func RecordBackup(c config.Config, bytes int64) error {
 	return engine.RecordBackup(c, bytes)
 }
 
-// RecordWholeBackup records for holdmail status and doctor that a whole backup is complete. The onion name is that whose
-// key is in it, or "".
+// RecordWholeBackup records for holdmail status and doctor that a whole backup is complete. onionName is "" unless the
+// backup has the key of that name.
 func RecordWholeBackup(c config.Config, b status.Backup, onionName string) error {
 	return backupstate.Record(c.DataFolder, b, onionName)
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 )
 
 // unfinishedDropIn keeps the service from starting while it has only a part of a backup, also after a power cut.
@@ -131,7 +131,7 @@ func (s *restoration) putDropIn(name, text string) error {
 // start starts the restored relay, and tests it.
 func (s *restoration) start(ctx context.Context) error {
 	if !s.relay.managed {
-		fmt.Printf("restored. Start the relay with its settings, without which it is open to everybody:\n\n    holdmail serve --env-file %s\n\n", s.relay.SettingsFile)
+		fmt.Printf("restored. Start the relay with its settings, without which it is open to everybody:\n\n    holdmail serve --env-file %s\n\n", terminal.ShellWord(s.relay.SettingsFile))
 		return nil
 	}
 	if err := s.allowStart(ctx); err != nil {
@@ -153,35 +153,4 @@ func (s *restoration) start(ctx context.Context) error {
 	}
 	fmt.Println("restored and running.", access(s.Config))
 	return nil
-}
-
-// resumeBackups makes the nightly backups go on, unless this machine has its own.
-func (s *restoration) resumeBackups(ctx context.Context) error {
-	n, dropped, had := s.backup.Nightly(s.source.path, s.source.keys)
-	present, err := recovery.ReadNightly()
-	switch {
-	case !had:
-		return nil
-	case !s.relay.System:
-		s.note("the nightly backups, which only the service of the machine makes")
-		return nil
-	case err == nil && present.Folder != "":
-		return enableNightly(ctx, present)
-	}
-	for _, key := range dropped {
-		s.note("the public key %s for backups, because its recovery key was not given: holdmail setup --backups takes it with --recipient", key)
-	}
-	if n.Folder == "" || n.Keys == nil {
-		s.note("the nightly backups: run sudo holdmail setup --backups FOLDER")
-		if n.Folder = ""; n.Keys == nil {
-			return nil
-		}
-		return n.Save()
-	}
-	if err := n.CheckDisk(); err != nil {
-		s.note("the nightly backups fail for now: %v", err)
-	} else {
-		fmt.Printf("The nightly backups go on in %s, with the same key. Those of the old machine stay until you remove them.\n", n.Folder)
-	}
-	return enableNightly(ctx, n)
 }

@@ -18,6 +18,8 @@ const (
 	stranger = `curl -so /dev/null -w '%{http_code}' 127.0.0.1:$port/api/v1/messages -d '{"protected":"e30","ciphertext":"c2VhbGVk","recipients":[{"header":{"kid":"did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK#k"}}]}'`
 	// backupsAreWell fails if doctor finds anything wrong with the backups.
 	backupsAreWell = "holdmail doctor relay >/root/found || true; grep '^ok.*last backup' /root/found; ! grep 'WRONG.*backup' /root/found"
+	// stopTor keeps doctor from waiting for the onion address, which has no network.
+	stopTor = "systemctl stop tor@default; "
 	// home is the start of a script for the owner's computer.
 	home = "export HOME=/root port=443 HOLDMAIL_PULL_RELAY=http://127.0.0.1:443; "
 )
@@ -50,7 +52,7 @@ func TestOneBackupBringsTheWholeRelayBack(t *testing.T) {
 	fresh.run(t, home+plug+"dpkg -i $DIST/holdmail_amd64.deb; holdmail pair --adopt") // the box plays the home computer too
 	fresh.says(t, restore, "PASS", "the onion address is "+onion, "only for the owners on its list", "the drop-in override.conf", "nightly backups go on in /mnt/usb/backups")
 	isFamilyRelay(t, fresh, onion)
-	fresh.run(t, backupsAreWell)
+	fresh.run(t, stopTor+backupsAreWell)
 	fresh.says(t, "systemctl show -p MemoryMax -p Nice holdmail", "MemoryMax=1073741824", "Nice=0")
 
 	// The new machine's backups push out none of the old one's.
@@ -89,6 +91,7 @@ curl -fsS -d 'the waiting webhook' "$(cat /root/.config/hook)"`)
 
 func setUpBackups(t *testing.T, b box) {
 	t.Helper()
+	b.run(t, stopTor)
 	b.fails(t, "mkdir /mnt/usb; holdmail doctor relay", "is in no backup")
 	b.fails(t, "systemctl enable holdmail-backup.timer; holdmail doctor relay", "none has ever succeeded")
 	// A drop-in for the other kind of installation keeps the program from running. The new one overrides it.

@@ -1,5 +1,5 @@
 // Package backupstate keeps what a relay knows about its backups, in files that the commands and the unit for backups
-// write. It makes no backup, and asks systemd nothing.
+// write. It neither makes backups nor calls systemd.
 package backupstate
 
 import (

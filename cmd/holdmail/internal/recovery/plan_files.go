@@ -1,0 +1,123 @@
+package recovery
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+)
+
+// entries returns the files in a folder of the backup.
+func (p *planner) entries(folder string) whole.Files {
+	files := whole.Files{}
+	for entry, text := range p.backup.Files {
+		if name, ok := strings.CutPrefix(entry, folder); ok {
+			files[name] = text
+		}
+	}
+	return files
+}
+
+func (p *planner) data() {
+	p.Data = p.entries(dataEntries)
+	maps.DeleteFunc(p.Data, func(name string, _ []byte) bool {
+		return name != notifyFile && name != trafficFile && !strings.HasPrefix(name, acmeFolder+"/")
+	})
+}
+
+// pointed puts the files that settings name into the data folder, and points the settings there.
+func (p *planner) pointed() {
+	for _, f := range pointers() {
+		was := p.backup.Manifest.Paths[f.variable]
+		text, saved := p.backup.Files[f.entry()]
+		if was == "" && (f.variable != ownersVariable || !strings.ContainsAny(p.old[f.variable], "/~$") || strings.HasPrefix(p.old[f.variable], "did:")) {
+			if f.variable != ownersVariable {
+				p.remove(f.variable)
+			}
+			continue
+		}
+		switch name, wasOwn := p.nameFor(f, was); {
+		case p.stays(f, was, text, saved):
+			p.set(f.variable, was)
+		case saved || f.variable == ownersVariable: // without its list, a closed relay takes mail for nobody
+			path := filepath.Join(p.folder, name)
+			p.Data[name] = text
+			p.set(f.variable, path)
+			if !wasOwn {
+				p.Moved = append(p.Moved, fmt.Sprintf("%s: %s is now %s; a program that renews it must write there", f.variable, was, path))
+			}
+		default:
+			p.remove(f.variable)
+			p.note("the setting %s=%s, because its file is not in the backup", f.variable, was)
+		}
+	}
+}
+
+// stays reports whether this machine has a file of the backup in use already. A certificate here may be newer.
+func (p *planner) stays(f pointer, was string, text []byte, saved bool) bool {
+	if was == "" || p.relay.path(f) != was {
+		return false
+	}
+	present, err := p.relay.read(was)
+	_, _, own := p.relay.ownFolder(was)
+	return err == nil && (!saved || !own && (f.variable != ownersVariable || slices.Equal(present, text)))
+}
+
+var (
+	plainName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.+@-]{0,99}$`)
+	takenName = regexp.MustCompile(`^(holdmail\.|backup\.|notify\.json|traffic\.json|acme$|lost\+found$)|\.sock$`)
+)
+
+// nameFor returns the name of a file in the data folder, which is its old one if it was there.
+func (p *planner) nameFor(f pointer, was string) (name string, wasOwn bool) {
+	for _, folder := range []string{p.backup.Manifest.DataFolder, StateFolder, privateFolder} {
+		name, ok := below(folder, was)
+		_, used := p.Data[name]
+		ofOther := slices.ContainsFunc(pointers(), func(other pointer) bool { return other != f && other.name == name })
+		if ok && plainName.MatchString(name) && !takenName.MatchString(name) && !used && !ofOther {
+			return name, true
+		}
+	}
+	return f.name, false
+}
+
+// credential makes the setup codes of a credential a setting, which needs no drop-in.
+func (p *planner) credential() {
+	saved, ok := p.backup.Files[credentialEntry]
+	if !ok || p.old[setupVariable] != "" {
+		return
+	}
+	text, _ := durable.DecodeText(saved) // what is not text has no code
+	setups, err := seal.ParseSetups(text)
+	if err != nil || len(setups) == 0 {
+		p.note("the setup codes for webhooks, because the credential has none that is valid: see %s", p.forReading(credentialName, saved))
+		return
+	}
+	var codes []string
+	for _, s := range setups {
+		codes = append(codes, s.Code())
+	}
+	p.set(setupVariable, strings.Join(codes, ","))
+	p.Private = true
+}
+
+func (p *planner) onion() {
+	const variable = "HOLDMAIL_ONION_NAME"
+	service := p.entries(onionEntries)
+	maps.DeleteFunc(service, func(name string, _ []byte) bool {
+		return filepath.Dir(name) != "." && filepath.Dir(name) != onionClients
+	})
+	switch name := nameOf(service); {
+	case name != "":
+		p.Onion = service
+		p.set(variable, name)
+	case p.present[variable] != "" && p.present[variable] == OnionName(OnionFolder):
+		p.set(variable, p.present[variable]) // the address that works
+	}
+}
