@@ -283,6 +283,8 @@ install_service() {
 	change manager daemon-reload
 	change manager enable --quiet holdmail
 	stopped=no
+	[ ! -e "$units/holdmail.service.d/restore-is-unfinished.conf" ] ||
+		die "holdmail is installed, but a restore was interrupted: run holdmail restore again"
 	change manager restart holdmail ||
 		die "the relay does not start: $(start_failure); see $log"
 	change with_settings "$bin/holdmail" selftest || die "the relay runs, but its selftest fails; see $log"
@@ -297,7 +299,7 @@ install_service() {
 	say
 	if [ "$(id -u)" -eq 0 ]; then
 		say "make the relay reachable from everywhere, through Tor:  sudo $bin/holdmail tor --write"
-		say "keep daily backups of the mail:            sudo systemctl enable --now holdmail-backup.timer"
+		say "back up the relay to a disk every night:   sudo $bin/holdmail setup --backups FOLDER"
 	else
 		say "keep the relay running after you log out:  loginctl enable-linger"
 	fi
@@ -414,9 +416,11 @@ purge() {
 		say "kept: $data, because it may contain other files; remove the mail there yourself"
 	fi
 	if [ "$(id -u)" -eq 0 ]; then
-		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail "$onion_key" \
-			"$units/holdmail.service.d/data.conf" "$units/holdmail.service.d/ports.conf"
-		[ ! -d "$units/holdmail.service.d" ] || change rmdir "$units/holdmail.service.d" 2>/dev/null || true # has files of others
+		drop_ins=$units/holdmail.service.d
+		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail "$onion_key" /var/lib/tor/holdmail.replaced-* \
+			"$drop_ins/data.conf" "$drop_ins/ports.conf" "$drop_ins/restored.conf" "$drop_ins/restore-is-unfinished.conf" \
+			"$drop_ins"/*.conf.replaced* "$units/holdmail-backup.service.d/whole.conf"
+		change rmdir "$drop_ins" "$units/holdmail-backup.service.d" 2>/dev/null || true # missing, or with files of others
 		[ ! -d /var/lib/holdmail-backups ] || say "kept: the backups in /var/lib/holdmail-backups"
 	else
 		change rm -f "$settings/holdmail.env" "$settings/pull.env"

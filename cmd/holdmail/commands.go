@@ -21,8 +21,8 @@ type commands struct {
 	Config   configCommands       `cmd:"" group:"operator" help:"Show the settings of the relay on this machine, or change them and restart it."`
 	Status   showStatus           `cmd:"" group:"operator" help:"Show what the relay on this machine holds, and what troubles it."`
 	Page     openPage             `cmd:"" group:"operator" help:"Open the status page of the relay on this machine, and print a link to it."`
-	Backup   backup               `cmd:"" group:"operator" help:"Save a copy of all mail of the relay on this machine, also while it is running."`
-	Restore  restore              `cmd:"" group:"operator" help:"Put a backup in the place of the mail of the relay on this machine."`
+	Backup   backup               `cmd:"" group:"operator" help:"Save all mail of the relay on this machine, or the whole relay, also while it is running."`
+	Restore  restore              `cmd:"" group:"operator" help:"Bring back the mail, or the whole relay, from a backup."`
 	Salvage  salvage              `cmd:"" group:"operator" help:"Copy what can be read of a damaged database into a new one."`
 	Migrate  migrate              `cmd:"" group:"operator" help:"Copy everything that a relay keeps from Redis to a file, or back, also while the relay is running."`
 	Selftest selftest             `cmd:"" group:"operator" help:"Test a relay: deposit, fetch and remove an envelope."`
