@@ -64,7 +64,7 @@ func importers() map[string][]string {
 	return map[string][]string{
 		"filippo.io/age":                            {"cmd/holdmail/internal/whole"},
 		"filippo.io/edwards25519":                   {"appliance/did"},
-		"github.com/alecthomas/kong":                {"appliance/config/flags.go", "cmd/holdmail", "cmd/holdmail/internal/homecmd"},
+		"github.com/alecthomas/kong":                {"appliance/config/flags.go", "cmd/holdmail", "cmd/holdmail/internal/cli", "cmd/holdmail/internal/homecmd"},
 		"github.com/coder/websocket":                {"appliance/openpayload/live"},
 		"github.com/coreos/go-systemd/v22":          {"systemd"},
 		"github.com/decred/dcrd/dcrec/secp256k1/v4": {"appliance/did", "appliance/auth", "appliance/client/identity"},
