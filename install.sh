@@ -290,7 +290,8 @@ install_service() {
 	change with_settings "$bin/holdmail" selftest || die "the relay runs, but its selftest fails; see $log"
 	[ $dry = no ] || return 0
 	address=$(hostname -I 2>/dev/null | cut -d ' ' -f 1) || address=
-	address=http://${address:-127.0.0.1}:$(setting "$bin/holdmail" ARCHON_DIDCOMM_PORT)
+	certificate=$(setting "$bin/holdmail" HOLDMAIL_TLS_CERT)
+	address=http${certificate:+s}://${address:-127.0.0.1}:$(setting "$bin/holdmail" ARCHON_DIDCOMM_PORT)
 	public=$(setting "$bin/holdmail" HOLDMAIL_PUBLIC_URL)
 	say
 	say "address:   ${public:-$address}"

@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +39,9 @@ func describe(c Config, flags Flags, env, places map[string]string) (all []Setti
 			from = FromCredential
 		default:
 			text, from = cmp.Or(derived[s.env], s.defaultValue), FromDefault
+		}
+		if IsRelative(s.env, text) {
+			text, _ = filepath.Abs(text) // as the setting has done
 		}
 		all = append(all, Setting{s.env, c.withoutSecrets(s.env, text), from})
 	}

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 )
 
 // ErrInvalid means that the relay cannot start until someone corrects a setting.
@@ -100,14 +99,14 @@ func (c *Config) parse(flags Flags, env, places map[string]string) (given, inval
 	return given, invalid, warnings, errs
 }
 
-// withoutPassword removes the user and the password of a URL, also of a malformed one, for the log.
+var (
+	userPattern     = regexp.MustCompile(`^([^:]*://)(?s:.*)@|^[^@]*:(?s:.*)@`)
+	passwordPattern = regexp.MustCompile(`(?is)(pass(?:word)?=).*|^([^:]*://[^:/@\[]*:)[^0-9@][^@]*$`)
+)
+
+// withoutPassword removes the user and the passwords of a URL, also of a malformed one, for the log.
 func withoutPassword(text string) string {
-	scheme, rest, isURL := strings.Cut(text, "://")
-	at := strings.LastIndexByte(rest, '@')
-	if !isURL || at < 0 {
-		return text
-	}
-	return scheme + "://..." + rest[at:]
+	return userPattern.ReplaceAllString(passwordPattern.ReplaceAllString(text, "$1$2..."), "$1...@")
 }
 
 // setDefaults sets the defaults that depend on the environment or on other settings.

@@ -12,7 +12,7 @@ import (
 // one counts, or adds a line. Comments and all other lines stay. The result is UTF-8, with lines that end in \n.
 func SetVariable(text, name, value string) string {
 	text, assignment := plainText(text), name+"="+quote(value)
-	all := scan(text, false)
+	all := scan(text, typed)
 	for _, s := range slices.Backward(all) {
 		if s.assigns && s.name == name {
 			// systemd takes a comment after the value for a part of it.
@@ -28,7 +28,7 @@ func SetVariable(text, name, value string) string {
 // RemoveVariable removes every assignment with a name from the text of a File. It is otherwise like SetVariable.
 func RemoveVariable(text, name string) string {
 	text = plainText(text)
-	for _, s := range slices.Backward(scan(text, false)) {
+	for _, s := range slices.Backward(scan(text, typed)) {
 		if s.assigns && s.name == name {
 			text = text[:s.start] + s.comment(text) + text[min(s.end+1, len(text)):]
 		}

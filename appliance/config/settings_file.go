@@ -21,8 +21,8 @@ type File struct {
 	Entries  []Entry   // the last one with a name counts
 	Problems []Problem // of lines that probably do not do what is meant
 
-	literal []Entry // as systemd reads them
-	home    string  // what ~ means; "" if it means nothing
+	literal [2][]Entry // as the versions of systemd read them
+	home    string     // what ~ means; "" if it means nothing
 }
 
 // Entry is an assignment in a File.
@@ -64,7 +64,7 @@ func readSaved(path string) ([]byte, error) {
 
 // ParseFile is like ReadFile for a file with the given contents.
 func ParseFile(path string, saved []byte) (File, error) {
-	f := File{Name: path, home: homeOf(path), literal: literalEntries(string(saved))}
+	f := File{Name: path, home: homeOf(path), literal: [2][]Entry{literalEntries(string(saved), newSystemd), literalEntries(string(saved), oldSystemd)}}
 	if len(saved) > maxFileBytes {
 		return f, fmt.Errorf("%w: %s is too long: want at most %d bytes", ErrInvalid, path, maxFileBytes)
 	}
@@ -72,7 +72,7 @@ func ParseFile(path string, saved []byte) (File, error) {
 	if err != nil {
 		return f, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 	}
-	for _, s := range scan(text, false) {
+	for _, s := range scan(text, typed) {
 		if len(s.value) > maxEntryBytes {
 			return f, fmt.Errorf("%w: %s is too long: want at most %d bytes", ErrInvalid, f.Place(s.line), maxEntryBytes)
 		}
@@ -111,11 +111,11 @@ func Variables(text string) (environ []string) {
 }
 
 // literalEntries returns what systemd passes to a service. It ignores a whole file for one byte that is not text.
-func literalEntries(saved string) (all []Entry) {
+func literalEntries(saved string, d dialect) (all []Entry) {
 	if strings.ContainsRune(saved, 0) {
 		return nil
 	}
-	for _, s := range scan(saved, true) {
+	for _, s := range scan(saved, d) {
 		if s.assigns && !utf8.ValidString(s.name+"="+s.value) {
 			return nil
 		}

@@ -88,6 +88,8 @@ func TestALineThatMisleadsIsNamed(t *testing.T) {
 		"Environment=HOLDMAIL_MAILBOXES=/srv/o":         "HOLDMAIL_MAILBOXES has no effect",
 		"HOLDMAIL_DATA=/caf\xe9":                        "not UTF-8",
 		"HOLDMAIL_DATA=/home/$USER/mail":                "$USER",
+		"HOLDMAIL_DATA=/mnt/mail ; my disk":             "a part of the name",
+		`HOLDMAIL_DATA=/mnt/mail"`:                      "a part of the name",
 		"HOLDMAIL_MAILBOX=/srv/o":                       "did you mean HOLDMAIL_MAILBOXES?",
 		"holdmail_mailboxes=/srv/o":                     "did you mean HOLDMAIL_MAILBOXES?",
 		"HOLDMIAL_MAILBOXES=/srv/o":                     "did you mean HOLDMAIL_MAILBOXES?",

@@ -18,16 +18,25 @@ type statement struct {
 	start, valueEnd, end int
 }
 
-// scanner splits a settings file by the rules of systemd's EnvironmentFile. Unless it is literal, it also knows export,
-// comments after a value, and the blanks of Unicode.
+// dialect is a way to read a settings file.
+type dialect int
+
+const (
+	typed      dialect = iota // also knows export, comments after a value, and the blanks of Unicode
+	newSystemd                // from version 254
+	oldSystemd                // continues a comment after a backslash
+)
+
+// scanner splits a settings file by the rules of systemd's EnvironmentFile.
 type scanner struct {
 	text    string
-	literal bool
+	dialect dialect
+	literal bool // the dialect is one of systemd
 	at      int
 }
 
-func scan(text string, literal bool) (all []statement) {
-	s := scanner{text: text, literal: literal}
+func scan(text string, d dialect) (all []statement) {
+	s := scanner{text: text, dialect: d, literal: d != typed}
 	for line := 1; s.at < len(text); s.at++ {
 		next := statement{line: line, start: s.at}
 		s.statement(&next)
@@ -44,7 +53,7 @@ func (s *scanner) statement(st *statement) {
 	st.valueEnd = st.start
 	line := s.restOfLine()
 	if strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
-		s.at += len(line)
+		s.comment()
 		return
 	}
 	name, _, assigns := strings.Cut(line, "=")
@@ -56,6 +65,14 @@ func (s *scanner) statement(st *statement) {
 	if assigns {
 		s.at++
 		s.value(st)
+	}
+}
+
+func (s *scanner) comment() {
+	for ; s.at < len(s.text) && !s.isLineEnd(rune(s.text[s.at])); s.at++ {
+		if s.dialect == oldSystemd && s.text[s.at] == '\\' && s.at+1 < len(s.text) {
+			s.at++
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // Sources are where the settings of a relay come from. A flag overrides the environment, and that overrides the file.
@@ -17,8 +18,8 @@ type Sources struct {
 	Flags   Flags
 	Environ []string // in the form of os.Environ
 	File    File
-	// IsEmpty reports whether the store that a Config names keeps nothing. If it is nil, Load does not look for mail in
-	// the store that systemd's reading of the file names.
+	// IsEmpty reports whether the store that a Config names keeps nothing. If it is nil, Load never takes
+	// systemd's reading of the file.
 	IsEmpty func(Config) (bool, error)
 }
 
@@ -29,8 +30,8 @@ type Loaded struct {
 	// Problems are the lines of the file that probably do not do what is meant, each with its place and cause.
 	Problems []string
 	Warnings []string // about the values
-	// Literal has the variables that are read as systemd reads the file, because there is mail in the store that they
-	// name then. An empty value is unset.
+	// Literal has the variables that are read as systemd reads the file, because the relay has used the store that
+	// they name then. An empty value is unset.
 	Literal map[string]string
 }
 
@@ -64,7 +65,8 @@ type merged struct {
 	refused  map[string]error // the paths that cannot be understood
 }
 
-var innerVariablePattern = regexp.MustCompile(`\$\{?[A-Z_]+`)
+// slipPattern matches what is seldom meant as a part of a path: a variable, a comment of another language, and a stray quote.
+var slipPattern = regexp.MustCompile(`\$\{?[A-Z_]+|\s(;|//)|["';]$`)
 
 func (s Sources) merge() merged {
 	f, outside := s.File, parseEnviron(s.Environ)
@@ -80,7 +82,9 @@ func (s Sources) merge() merged {
 		if warning := misspelt(e.Name, true); warning != "" {
 			problem(e.Line, warning)
 		}
-		if literal, _ := lastEntry(f.literal, e.Name); !slices.Contains([]string{"", literal.Value, e.Value}, outside[e.Name]) {
+		newer, _ := lastEntry(f.literal[0], e.Name)
+		older, _ := lastEntry(f.literal[1], e.Name)
+		if !slices.Contains([]string{"", newer.Value, older.Value, e.Value}, outside[e.Name]) {
 			problem(e.Line, e.Name+" has no effect, because the environment has another value")
 			continue
 		}
@@ -96,8 +100,8 @@ func (s Sources) merge() merged {
 		path, err := f.Path(e)
 		if m.env[e.Name] = path; err != nil {
 			m.refused[e.Name] = err
-		} else if inner := innerVariablePattern.FindString(path); inner != "" {
-			problem(e.Line, fmt.Sprintf("the %s in %s is a part of the name, and is not replaced: write the whole path", inner, e.Name))
+		} else if slip := slipPattern.FindString(path); slip != "" {
+			problem(e.Line, fmt.Sprintf("the %s in %s is a part of the name: write the whole path, and # before a comment", strings.TrimSpace(slip), e.Name))
 		}
 	}
 	return m

@@ -1,6 +1,7 @@
 package config_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 )
 
-// loadFile loads a settings file in a home folder. A store has mail if its folder has a database.
+// loadFile loads a settings file in a home folder. A store has mail if its database has a byte, and Redis is down.
 func loadFile(t *testing.T, home, text string, environ ...string) config.Loaded {
 	t.Helper()
 	t.Setenv("HOME", home)
@@ -21,8 +22,11 @@ func loadFile(t *testing.T, home, text string, environ ...string) config.Loaded 
 		t.Fatal(err)
 	}
 	loaded, err := config.Sources{File: f, Environ: append(environ, "HOME="+home), IsEmpty: func(c config.Config) (bool, error) {
-		_, err := os.Stat(filepath.Join(c.DataFolder, config.DatabaseName))
-		return c.Engine != "bolt" || err != nil, nil
+		if c.Engine == "redis" {
+			return false, errors.New("unreachable")
+		}
+		mail, _ := os.ReadFile(filepath.Join(c.DataFolder, config.DatabaseName))
+		return len(mail) == 0, nil
 	}}.Load()
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +40,7 @@ func putMail(t *testing.T, folder string, age time.Duration) {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("mail"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Chtimes(file, written, written); err != nil {
@@ -53,6 +57,7 @@ func TestMailStaysWhereSystemdsReadingHasPutIt(t *testing.T) {
 		"export HOLDMAIL_DATA=@/mail":    standard,
 		"\ufeffHOLDMAIL_DATA=@/mail":     standard,
 		"X=\xe9\nHOLDMAIL_DATA=@/mail":   standard,
+		"# D:\\\nHOLDMAIL_DATA=@/mail":   standard,
 	} {
 		home := t.TempDir()
 		text = strings.ReplaceAll(text, "@", home)
@@ -66,11 +71,61 @@ func TestMailStaysWhereSystemdsReadingHasPutIt(t *testing.T) {
 		}
 		check("without mail", "mail", "")
 		putMail(t, filepath.Join(home, literal), time.Hour)
-		check("with mail", literal, "so the relay stays there")
+		check("with mail", literal, "so it stays there")
 		putMail(t, filepath.Join(home, "mail"), 2*time.Hour)
-		check("with older mail where it is meant", literal, "so the relay stays there")
+		check("with older mail where it is meant", literal, "so it stays there")
 		putMail(t, filepath.Join(home, "mail"), 0)
 		check("with newer mail where it is meant", "mail", "which the relay does not use")
+	}
+}
+
+// starts returns the store of each start with one of the texts, after a relay has left an empty database.
+func starts(t *testing.T, texts ...string) (stores []string) {
+	home := t.TempDir()
+	folder := filepath.Join(home, ".local/state/holdmail")
+	putMail(t, folder, time.Hour)
+	if err := os.Truncate(filepath.Join(folder, config.DatabaseName), 0); err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range texts {
+		l := loadFile(t, home, text)
+		if err := l.Remember(); err != nil {
+			t.Fatal(err)
+		}
+		stores = append(stores, strings.TrimPrefix(l.Config.Store(), home))
+	}
+	return stores
+}
+
+func TestTheStoreChangesOnlyWithTheFile(t *testing.T) {
+	const (
+		standard, local = "/.local/state/holdmail", "redis://localhost:6379"
+		folder, engine  = "export HOLDMAIL_DATA=~/mail", "export ARCHON_DIDCOMM_DB=redis"
+		server          = "ARCHON_DIDCOMM_DB=redis\nexport ARCHON_REDIS_URL=redis://other"
+	)
+	for _, tt := range [][2][]string{
+		{{folder, folder}, {standard, standard}}, // an earlier version has run with this line
+		{{engine, engine}, {standard, standard}},
+		{{server, server}, {local, local}},
+		{{"", folder, folder}, {standard, "/mail", "/mail"}},
+		{{"", engine, engine}, {standard, local, local}},
+		{{"", server, server}, {standard, "redis://other", "redis://other"}},
+		{{strings.Replace(server, "export ", "", 1), server}, {"redis://other", "redis://other"}},
+	} {
+		if got := starts(t, tt[0]...); !slices.Equal(got, tt[1]) {
+			t.Errorf("%q: %q, want %q", tt[0], got, tt[1])
+		}
+	}
+}
+
+func TestAMalformedURLShowsNoPassword(t *testing.T) {
+	for _, url := range []string{
+		":secret@localhost:6379", "redis://:secret", "redis://:secret/1@localhost", "redis://user:secret", "http://secret@localhost",
+		"redis-sentinel://a:1,b/3?sentinelPassword=secret", "redis-sentinel://a/3?sentinelPassword=x@secret",
+	} {
+		if _, _, err := config.Load(config.Flags{}, []string{"HOME=/", "ARCHON_REDIS_URL=" + url}); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%s: %v", url, err)
+		}
 	}
 }
 

@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
@@ -108,7 +111,10 @@ func (c configGet) Run() error {
 	if name == "HOLDMAIL_DATA" {
 		value = loaded.Config.DataFolder
 	}
-	_, err = fmt.Println(terminal.Text(value))
+	if cli.IsTerminal(os.Stdout) {
+		value = terminal.Text(value)
+	}
+	_, err = fmt.Println(value)
 	return err
 }
 
@@ -122,6 +128,9 @@ func (c configCheck) Run() error {
 		return err
 	}
 	loaded, err := relay.Load()
+	if err == nil {
+		err = checkNamedFiles(loaded.Config)
+	}
 	warn(loaded.Problems...)
 	warn(loaded.Warnings...)
 	switch {
@@ -131,5 +140,23 @@ func (c configCheck) Run() error {
 		return fmt.Errorf("the relay can start, but %s has problems: %d", relay.File, len(loaded.Problems))
 	}
 	fmt.Println("ok", relay.File)
+	return nil
+}
+
+// checkNamedFiles returns an error if a file that the relay needs for its start is missing or wrong. Only the service may
+// be able to read it, or to see it below /run.
+func checkNamedFiles(c config.Config) error {
+	for _, path := range []string{c.Mailboxes.File, c.HTTPS.CertFile, c.HTTPS.KeyFile, c.HTTPS.CAFile} {
+		if path == "" || strings.HasPrefix(path, "/run/") {
+			continue
+		}
+		_, err := os.Stat(path)
+		if path == c.Mailboxes.File {
+			_, err = owners.ReadFile(path)
+		}
+		if err != nil && !errors.Is(err, fs.ErrPermission) {
+			return fmt.Errorf("%w: %s names a file that the relay cannot use: %w", config.ErrInvalid, c.File, err)
+		}
+	}
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 
 // changeFlags are the flags of the commands that change single settings.
 type changeFlags struct {
-	Force bool `help:"Change where the mail is kept, although the mail stays behind."`
+	Force bool `help:"Make the change although mail stays behind, or is lost from memory."`
 	serviceSettings
 }
 
@@ -97,41 +97,19 @@ func (f changeFlags) change(ctx context.Context, set map[string]string) error {
 	return err
 }
 
-// applyChange makes a change, and says what has happened.
-func applyChange(ctx context.Context, relay installed.Relay, c installed.Change) (config.Config, error) {
-	after, err := relay.Apply(ctx, c)
-	if err != nil {
-		return after.Config, cli.AsRoot(err)
-	}
-	warn(after.Problems...)
-	warn(after.Warnings...)
-	fmt.Println("wrote", relay.File)
-	if relay.HasService() {
-		fmt.Println("the relay runs with the new settings")
-	} else {
-		fmt.Println("no service of holdmail has this file:", relay.RestartCommand())
-	}
-	return after.Config, nil
-}
-
-// checkInForce returns an error if the service overrides one of the settings. A relay without a socket cannot tell.
-func checkInForce(ctx context.Context, relay installed.Relay, set map[string]string) error {
-	running, _ := askRelay(ctx, relay.Alone().Sockets(), control.InForce)
-	for _, s := range running.Values {
-		overridden := s.From == config.FromFlag || s.From == config.FromEnvironment && running.File != ""
-		if _, changed := set[s.Name]; changed && overridden {
-			return fmt.Errorf("the unit of the service sets %s to %q (%s), which overrides the file: see systemctl cat holdmail", s.Name, s.Value, s.From)
+// checkMailStays refuses a change with which the relay would lose its mail, or leave it behind. Mail in a store of another
+// engine counts as migrated.
+func checkMailStays(ctx context.Context, relay installed.Relay, before, after config.Config) error {
+	if before.Engine == "memory" && relay.HasService() {
+		if s, err := askRelay(ctx, relay.Alone().Sockets(), control.Status); err == nil && s.Store.Messages > 0 {
+			return fmt.Errorf("the relay keeps its mail in memory, and a restart would lose it (messages: %d): add --force; nothing was changed", s.Store.Messages)
 		}
 	}
-	return nil
-}
-
-// checkMailStays refuses a change with which the relay would leave its mail behind and begin an empty store.
-func checkMailStays(ctx context.Context, relay installed.Relay, before, after config.Config) error {
 	if before.Store() == after.Store() || isEmpty(ctx, relay, before) {
 		return nil
 	}
-	if empty, err := appliance.IsEmpty(after); err == nil && !empty {
+	if empty, err := appliance.IsEmpty(after); err == nil && !empty && (before.Engine != "bolt" || after.Engine != "bolt") {
+		warn("the mail in " + before.Store() + " stays there: what holdmail migrate has not copied is no longer served")
 		return nil
 	}
 	do := "copy it with holdmail migrate first"

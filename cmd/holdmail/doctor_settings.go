@@ -44,7 +44,7 @@ func (s relaySocket) settingsOfRunning(ctx context.Context, socket string) (inst
 func (s relaySocket) installationAt(socket string, running control.Settings) (installed.Relay, bool) {
 	all := installed.All(s.EnvFile)
 	for _, r := range all {
-		if r.Kind == installed.Other || r.File == running.File || running.File == "" && r.HasService() && slices.Contains(r.Alone().Sockets(), socket) {
+		if r.Kind == installed.Other || r.File == running.File || running.File == "" && (r.HasService() || cli.Exists(r.File)) && slices.Contains(r.Alone().Sockets(), socket) {
 			return r, true
 		}
 	}

@@ -18,7 +18,7 @@ import (
 
 // serve runs the relay. Its flags are the settings of the relay.
 type serve struct {
-	EnvFile string `env:"HOLDMAIL_ENV_FILE" placeholder:"FILE" help:"Settings file to read; flags and the environment override it."`
+	EnvFile string `env:"HOLDMAIL_ENV_FILE" placeholder:"FILE" help:"Settings file, which flags and the environment override; the default is that of holdmail config, if no service has it."`
 	config.Flags
 }
 
@@ -54,6 +54,9 @@ func (s serve) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := loaded.Remember(); err != nil {
+		log.Warn("the name of the store cannot be saved", "cause", err)
+	}
 	err = relay.Serve(ctx)
 	return errors.Join(err, relay.Close())
 }
@@ -62,6 +65,9 @@ func (s serve) serve(ctx context.Context) error {
 func (s serve) load() (config.Loaded, error) {
 	sources := config.Sources{Flags: s.Flags, Environ: os.Environ(), IsEmpty: appliance.IsEmpty}
 	var unread error
+	if s.EnvFile == "" && !systemd.Managed() {
+		s.EnvFile = installed.WithoutService()
+	}
 	if s.EnvFile != "" {
 		path, err := filepath.Abs(s.EnvFile)
 		if err != nil {

@@ -26,7 +26,7 @@ func closeRelay(ctx context.Context, relay installed.Relay, added []string) erro
 	if _, err := entered("HOLDMAIL_MAILBOXES", strings.Join(added, ",")); err != nil {
 		return err
 	}
-	before, err := changeable(relay)
+	before, err := changeable(ctx, relay, "HOLDMAIL_MAILBOXES")
 	if err != nil {
 		return err
 	}
@@ -46,15 +46,6 @@ func closeRelay(ctx context.Context, relay installed.Relay, added []string) erro
 		fmt.Printf("the list is %s: holdmail mailbox list shows it, and mailbox allow and deny change it\n", list)
 	}
 	return err
-}
-
-// changeable returns the settings of a relay that this user may change.
-func changeable(relay installed.Relay) (config.Config, error) {
-	if err := relay.MayChange(); err != nil {
-		return config.Config{}, err
-	}
-	loaded, err := relay.Alone().Load()
-	return loaded.Config, cli.AsRoot(err)
 }
 
 func writeOwners(list string, added []string) error {

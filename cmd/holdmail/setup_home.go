@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -17,23 +16,15 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 )
 
-// setupCredential matches the line of a unit that gives the relay its setup codes.
-var setupCredential = regexp.MustCompile(`(?m)^\s*(Load|Set|Import)Credential(Encrypted)?=relay-setup\b.*`)
-
 // addHome makes a relay accept webhooks for one more home computer.
 func addHome(ctx context.Context, relay installed.Relay, code string) error {
 	home, err := seal.ParseSetup(code)
 	if err != nil {
 		return fmt.Errorf("--home: %w", err)
 	}
-	before, err := changeable(relay)
+	before, err := changeable(ctx, relay, "CONCH_RELAY_SETUP")
 	if err != nil {
 		return err
-	}
-	if !before.Webhook.On() && relay.HasService() {
-		if unit, _ := relay.Systemctl(ctx, "cat", "holdmail"); setupCredential.MatchString(unit) {
-			return fmt.Errorf("the service gets its setup codes by %s: add this one to them there, and %s", strings.TrimSpace(setupCredential.FindString(unit)), relay.RestartCommand())
-		}
 	}
 	var codes []string
 	for _, s := range before.Webhook.Setups {

@@ -41,7 +41,7 @@ func (f httpsFlags) serveHTTPS(ctx context.Context, relay installed.Relay, domai
 			return err
 		}
 	}
-	before, err := changeable(relay)
+	before, err := changeable(ctx, relay, "HOLDMAIL_ACME_DOMAIN")
 	if err != nil {
 		return err
 	}

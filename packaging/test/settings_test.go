@@ -66,7 +66,7 @@ func compareWithSystemd(t *testing.T, b box) {
 		}
 		// What systemd makes of a line must not pass for a variable that overrides the file.
 		service := environWith(t, f, passed)
-		if !regexp.MustCompile("[#;].*\\\\\r?\n").MatchString(text) && slices.ContainsFunc(alone, func(v string) bool { return !slices.Contains(service, v) }) {
+		if slices.ContainsFunc(alone, func(v string) bool { return !slices.Contains(service, v) }) {
 			t.Errorf("%q is %q for a command, and %q for the service", text, alone, service)
 		}
 	}

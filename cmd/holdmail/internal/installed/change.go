@@ -31,8 +31,7 @@ type Change struct {
 var ErrUndone = errors.New("the old settings are back")
 
 // Apply checks a change, replaces each file in one step, and restarts the service, if there is one. It returns the new
-// settings. Comments stay in the file, and a relay that keeps its mail where systemd reads the file stays there, unless
-// the change names another place.
+// settings. Comments stay in the file.
 func (r Relay) Apply(ctx context.Context, c Change) (config.Loaded, error) {
 	if err := r.MayChange(); err != nil {
 		return config.Loaded{}, err
@@ -151,15 +150,15 @@ func (r Relay) Edit(set map[string]string) (string, error) {
 	if before.Literal == nil {
 		return text, nil
 	}
-	// In UTF-8, systemd may read lines that it has ignored. The file must then say where the mail is.
+	// In UTF-8, systemd may read lines that it has ignored, and the relay would then leave its mail behind.
 	file, err := config.ParseFile(r.File, []byte(text))
 	after, _ := r.load(file, appliance.IsEmpty)
-	maps.DeleteFunc(before.Literal, func(name, _ string) bool {
-		_, changed := set[name]
-		_, stays := after.Literal[name]
-		return changed || stays
-	})
-	return withValues(text, before.Literal), err
+	for name := range before.Literal {
+		if _, changed := set[name]; !changed && after.Config.Store() != before.Config.Store() {
+			return "", WithProblems(errors.New("nothing was changed: first decide where the mail is kept"), before)
+		}
+	}
+	return text, err
 }
 
 func withValues(text string, set map[string]string) string {

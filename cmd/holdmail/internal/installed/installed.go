@@ -41,16 +41,32 @@ type Relay struct {
 	environ []string // that the file adds to
 }
 
-// Find returns the installation with a settings file. For "" and SystemFile, that of this user comes before that of the
-// machine, if there is one.
+// Find returns the installation with a settings file. For "" and SystemFile, root gets that of the machine, and another
+// user their own, unless only the other one is there.
 func Find(file string) Relay {
-	own := ownFile()
-	if path, err := filepath.Abs(file); err == nil && file != "" && path != SystemFile && path != own {
-		return Relay{Other, path, systemEnviron()}
-	} else if path == own || exists(own) && (os.Geteuid() != 0 || !exists(SystemFile)) {
-		return Relay{OfUser, own, os.Environ()}
+	own, system := Relay{OfUser, ownFile(), os.Environ()}, Relay{OfSystem, SystemFile, systemEnviron()}
+	path, err := filepath.Abs(file)
+	switch root := os.Geteuid() == 0; {
+	case file != "" && path == own.File:
+		return own
+	case file != "" && path != SystemFile && err == nil:
+		return Relay{Other, path, system.environ}
+	case exists(SystemFile) || system.HasService():
+		if !root && exists(own.File) {
+			return own
+		}
+	case exists(own.File), !root && own.File != "":
+		return own
 	}
-	return Relay{OfSystem, SystemFile, systemEnviron()}
+	return system
+}
+
+// WithoutService returns the settings file of this user's relay if no service has that file, or "".
+func WithoutService() string {
+	if r := Find(""); exists(r.File) && !r.HasService() && (r.Kind == OfUser || os.Geteuid() == 0) {
+		return r.File
+	}
+	return ""
 }
 
 // All returns the installations that a command which only asks a relay may mean, the most likely first.

@@ -3,6 +3,7 @@ package installed
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
 	"os"
@@ -19,9 +20,7 @@ import (
 func (r Relay) Sockets() []string {
 	loaded, _ := r.read(nil) // a user who may not read the file needs it only if it moves the socket
 	// The socket may be in a data folder as systemd reads its name.
-	literal, _ := r.read(func(c config.Config) (bool, error) {
-		return c.Engine != "bolt" || c.DataFolder == loaded.Config.DataFolder, nil
-	})
+	literal, _ := r.read(func(config.Config) (bool, error) { return false, errors.ErrUnsupported })
 	return distinct([]string{loaded.Config.ControlSocket, literal.Config.ControlSocket})
 }
 

@@ -48,8 +48,10 @@ func (r Relay) Systemctl(ctx context.Context, args ...string) (string, error) {
 // RestartCommand returns how the operator restarts the relay.
 func (r Relay) RestartCommand() string {
 	switch {
-	case !r.HasService():
+	case r.Kind == Other:
 		return "restart the relay with --env-file " + r.File
+	case !r.HasService():
+		return "restart holdmail serve"
 	case r.Kind == OfUser:
 		return "run systemctl --user restart holdmail"
 	}
