@@ -39,6 +39,11 @@ func RecordWholeBackup(c config.Config, b status.Backup, onionName string) error
 	return backupstate.Record(c.DataFolder, b, onionName)
 }
 
+// OnionWasSaved reports whether a whole backup has had the key of the relay's onion name.
+func OnionWasSaved(c config.Config) bool {
+	return c.OnionName != "" && backupstate.UnsavedOnion(c.DataFolder, c.OnionName) == ""
+}
+
 // PrepareRestore checks a backup that is to replace the mail of a relay. The relay must be stopped.
 func PrepareRestore(ctx context.Context, c config.Config, backup string) (*bolt.Restoration, error) {
 	if err := engine.NoBackup(c); err != nil {

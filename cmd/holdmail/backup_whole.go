@@ -101,8 +101,8 @@ func (b backup) gather(relay wholeRelay) (w *wholeBackup, err error) {
 		return nil, fmt.Errorf("a backup with these settings could not be restored: %w", relay.invalid)
 	case relay.managed && cli.Exists(relay.service.DropIn(unfinishedDropIn)):
 		return nil, errors.New("a restore is not finished: run holdmail restore again")
-	case !cli.Exists(relay.Config.DataFolder) && relay.Config.Engine == "bolt":
-		return nil, fmt.Errorf("the folder with the mail, %s, is missing", relay.Config.DataFolder)
+	case relay.Config.Engine == "bolt" && !appliance.HasMail(relay.Config):
+		return nil, fmt.Errorf("there is no mail in %s: mount its disk, or start the relay once", relay.Config.DataFolder)
 	}
 	w = &wholeBackup{keys: b.Recipient}
 	if relay.System {
@@ -117,6 +117,10 @@ func (b backup) gather(relay wholeRelay) (w *wholeBackup, err error) {
 	relay.UseOnionFolder(b.ServiceDir)
 	w.Content, w.lacks = relay.Gather(w.keys != nil)
 	m := &w.Manifest
+	if b.Keep > 0 && w.keys != nil && m.Onion == "" && appliance.OnionWasSaved(relay.Config) {
+		w.lacks = errors.Join(w.lacks, fmt.Errorf("earlier backups have the key of %s, so they stay: put the key back, "+
+			"or remove HOLDMAIL_ONION_NAME from the settings to give up the address", relay.Config.OnionName))
+	}
 	m.Time, m.Version = time.Now().Truncate(time.Second), linkedVersion()
 	m.Host, _ = os.Hostname() // only helps to tell backups apart
 	m.DataID, m.Installation, err = recovery.Identify(relay.Config.DataFolder)
