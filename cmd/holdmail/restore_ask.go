@@ -15,8 +15,8 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
 )
 
-// readKeys reads the recovery key from its file, the terminal or standard input.
-func (r restore) readKeys(ctx context.Context) ([]whole.RecoveryKey, error) {
+// readKeys reads the recovery key from its file, the terminal or standard input, unless that has the backup.
+func (r restore) readKeys(ctx context.Context, backup *os.File) ([]whole.RecoveryKey, error) {
 	from, name := os.Stdin, "standard input"
 	switch {
 	case r.Key != "" && r.Key != "-":
@@ -26,6 +26,8 @@ func (r restore) readKeys(ctx context.Context) ([]whole.RecoveryKey, error) {
 		}
 		defer file.Close()
 		from, name = file, r.Key
+	case sameOpenFile(backup, os.Stdin):
+		return nil, errors.New("the backup is encrypted, and standard input has the backup: name a file with the recovery key with --key")
 	case cli.IsTerminal(os.Stdin):
 		line, err := askSecret(ctx, "Recovery key (it is not shown): ")
 		if err != nil {
@@ -46,6 +48,12 @@ func (r restore) readKeys(ctx context.Context) ([]whole.RecoveryKey, error) {
 		return nil, fmt.Errorf("the backup is encrypted; %s: %w; --key names a file with it", name, err)
 	}
 	return keys, nil
+}
+
+func sameOpenFile(a, b *os.File) bool {
+	infoA, errA := a.Stat()
+	infoB, errB := b.Stat()
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 // ask returns a line from the terminal.

@@ -56,29 +56,13 @@ func (r restore) restoreWhole(ctx context.Context, from source) (err error) {
 	return s.apply(ctx)
 }
 
-// advice says what may help against an error of the backup.
-func (s source) advice(err error) string {
-	switch {
-	case errors.Is(err, whole.ErrWrongKey):
-		return ". Use the key that holdmail setup --backups showed on the old machine"
-	case errors.Is(err, whole.ErrDamaged) && s.older != "":
-		return ". The backup before it is " + s.older
-	}
-	return ""
-}
-
 // verify reads all of the backup and of the database in it, and makes the plan.
 func (s *restoration) verify(ctx context.Context) error {
-	file, err := os.Open(s.source.path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
 	fmt.Println("verifying the backup ...")
 	show := cli.NewProgress()
 	defer show.Clear()
 	count := &cli.Counter{Tell: func(n int64) { s.size = n; show.Line("reading the backup: %s", status.Size(n)) }}
-	reader, err := whole.Open(io.TeeReader(file, io.MultiWriter(untilDone{ctx}, count)), s.source.keys)
+	reader, err := whole.Open(io.TeeReader(s.source.content, io.MultiWriter(untilDone{ctx}, count)), s.source.keys)
 	if err != nil {
 		return err
 	}
