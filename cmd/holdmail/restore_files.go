@@ -20,7 +20,10 @@ import (
 )
 
 // preparedMail is the database of a backup beside the present one. The zero value leaves the present one in place.
-type preparedMail struct{ *bolt.Restoration }
+type preparedMail struct {
+	*bolt.Restoration
+	had bool // the present one is not empty
+}
 
 func (m preparedMail) close() error {
 	if m.Restoration == nil {
@@ -36,12 +39,13 @@ func (s *restoration) prepareMail(ctx context.Context) (preparedMail, error) {
 		return preparedMail{}, nil
 	}
 	fmt.Println("copying the mail ...")
+	had := hasOwnMail(s.Config)
 	prepared, err := appliance.PrepareRestore(ctx, s.Config, s.database.Path())
 	if errors.Is(err, bolt.ErrInUse) {
 		return preparedMail{}, fmt.Errorf("%w: stop the relay first", err)
 	}
 	if s.Surviving = s.Surviving && err == nil && prepared.Known; !s.Surviving {
-		return preparedMail{prepared}, err
+		return preparedMail{prepared, had}, err
 	}
 	if err := prepared.Close(); err != nil {
 		return preparedMail{}, err
@@ -87,17 +91,21 @@ func (s *restoration) write(ctx context.Context, mail preparedMail) error {
 		s.kept(filepath.Join(s.Config.DataFolder, config.DatabaseName), kept)
 		if mail.Known {
 			printReturning(mail.Restoration)
+		} else if mail.had {
+			fmt.Println(undelivered(kept))
 		}
 	}
-	if old := s.relay.Config; !sameFile(old.DataFolder, s.Config.DataFolder) {
-		if empty, err := appliance.IsEmpty(old); err == nil && !empty {
-			fmt.Printf("The mail that this machine had before stays in %s. It is no longer delivered.\n", old.Store())
-		}
+	if old := s.relay.Config; !sameStore(old, s.Config) && hasOwnMail(old) {
+		fmt.Printf("The mail that this machine had before stays in %s. It is no longer delivered.\n", old.Store())
 	}
 	if _, err := (recovery.Relay{Config: s.Config, Settings: s.Settings}).GiveFiles(); err != nil {
 		return err
 	}
 	return appliance.RecordWholeBackup(s.Config, status.Backup{Time: s.backup.Manifest.Time, Bytes: s.size}, s.backup.Manifest.Onion)
+}
+
+func sameStore(a, b config.Config) bool {
+	return a.Store() == b.Store() || a.Engine == "bolt" && b.Engine == "bolt" && sameFile(a.DataFolder, b.DataFolder)
 }
 
 func (s *restoration) put(folder, name string, text []byte, mode fs.FileMode) error {

@@ -22,6 +22,7 @@ func (r restore) restoreMail(ctx context.Context, from source) (err error) {
 	if err != nil {
 		return err
 	}
+	had := hasOwnMail(c)
 	prepared, err := from.prepareDatabase(ctx, c)
 	if errors.Is(err, bolt.ErrInUse) {
 		return fmt.Errorf("%w: stop the relay first (systemctl stop holdmail)", err)
@@ -42,6 +43,9 @@ func (r restore) restoreMail(ctx context.Context, from source) (err error) {
 	fmt.Printf("restored in %s; start the relay now\n", c.DataFolder)
 	if kept != "" {
 		fmt.Printf("The mail that was there is in %s. Remove that file when you no longer need it.\n", kept)
+	}
+	if had && !prepared.Known {
+		fmt.Println(undelivered(kept))
 	}
 	given, err := recovery.Relay{Config: c}.GiveFiles()
 	for _, path := range given {
@@ -65,6 +69,18 @@ func (s source) prepareDatabase(ctx context.Context, c config.Config) (*bolt.Res
 		return nil, fmt.Errorf("copying the backup: %w", err)
 	}
 	return appliance.PrepareRestore(ctx, c, scratch.Path())
+}
+
+// hasOwnMail reports whether a relay that is stopped has something in its database.
+func hasOwnMail(c config.Config) bool {
+	empty, err := appliance.IsEmpty(c)
+	return err == nil && !empty
+}
+
+// undelivered returns the warning about mail that a new relay has taken before the restore.
+func undelivered(kept string) string {
+	return "This relay had mail or policies of its own, which are no longer in use. They are in " + kept +
+		": stop the relay and restore that file to get at them."
 }
 
 // printNotBack lists what a database lacks, and how the relay with the settings c is without that.
