@@ -59,6 +59,7 @@ func (r Relay) Plan(backup Content) (Plan, error) {
 	if err := p.load(); err != nil {
 		return Plan{}, fmt.Errorf("the backup cannot be used here: %w", err)
 	}
+	p.Private = p.Private || hasPassword(p.Settings) // it may have been in another file
 	p.unit()
 	return p.Plan, nil
 }

@@ -37,6 +37,17 @@ func TestPlainSettingsComeBackWithTheirComments(t *testing.T) {
 	}
 }
 
+func TestOnlyRootReadsSettingsWithAPassword(t *testing.T) {
+	for line, want := range map[string]bool{
+		"ARCHON_REDIS_URL=redis://:word@nas": true, "https_proxy=ann:word@proxy:3128": true,
+		"ARCHON_REDIS_URL=redis://nas": false, "HOLDMAIL_ACME_EMAIL=ann@example.org": false,
+	} {
+		if p := plan(t, whole.Manifest{}, map[string]string{settingsEntry: line + "\n"}); p.Private != want {
+			t.Errorf("%s: Private = %v, want %v", line, p.Private, want)
+		}
+	}
+}
+
 func TestSettingsCannotRunCodeOrReachOtherFiles(t *testing.T) {
 	for _, line := range []string{
 		"LD_PRELOAD=/var/lib/holdmail/acme/x", "export PATH=/var/lib/holdmail/acme", "BASH_ENV=x", "STATE_DIRECTORY=/etc/x",

@@ -31,6 +31,16 @@ func settingsWithoutSecrets(text string) (public string, omitted []string) {
 	return public, omitted
 }
 
+// hasPassword reports whether settings have a URL or a proxy with a user or a query.
+func hasPassword(settings string) bool {
+	for name, value := range variables(settings) {
+		if (strings.Contains(value, "://") || strings.HasSuffix(strings.ToUpper(name), "_PROXY")) && strings.ContainsAny(value, "@?") {
+			return true
+		}
+	}
+	return false
+}
+
 // ownersWithoutURLs returns a list of owners without its comments and URLs, and reports whether it had URLs.
 func ownersWithoutURLs(saved []byte) (list []byte, urls bool) {
 	text, _ := durable.DecodeText(saved) // what is not text names nobody
