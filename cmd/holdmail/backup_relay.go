@@ -21,8 +21,9 @@ import (
 type wholeRelay struct {
 	recovery.Relay
 	service installed.Relay
-	managed bool  // systemd runs it
-	invalid error // of its settings
+	managed bool              // systemd runs it
+	invalid error             // of its settings
+	flags   map[string]string // in the command of its service, by variable
 }
 
 // findWhole finds the files and the settings of the relay that listens at a socket, or for "" of the one that is stopped.

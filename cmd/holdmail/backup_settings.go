@@ -2,15 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
-	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 // resolvedPaths returns the whole paths for those that a settings file abbreviates.
@@ -34,62 +30,27 @@ func (r *wholeRelay) add(environ []string) {
 	}
 }
 
-var (
-	// shownWord matches a word of a list that systemctl shows.
-	shownWord = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"|(\S+)`)
-	escaped   = regexp.MustCompile(`\\(.)`)
-)
-
-func shownWords(list string) (words []string) {
-	for _, m := range shownWord.FindAllStringSubmatch(list, -1) {
-		words = append(words, escaped.ReplaceAllString(m[1], "$1")+m[2])
-	}
-	return words
-}
-
-// addUnit adds the drop-ins of the service, and the settings that it gets from systemd.
-func (r *wholeRelay) addUnit(ctx context.Context) error {
-	out, err := r.service.Systemctl(ctx, "show", "--property=Environment,EnvironmentFiles,DropInPaths", "holdmail")
-	if err != nil && !r.System { // cron gives a user no connection to systemd
-		r.DropIns, _ = filepath.Glob(r.service.DropIn("*.conf"))
-		return nil
-	}
-	var environ []string
-	for line := range strings.Lines(out) {
-		switch name, value, _ := strings.Cut(strings.TrimSpace(line), "="); name {
-		case "DropInPaths":
-			r.DropIns = shownWords(value)
-		case "Environment":
-			environ = append(shownWords(value), environ...)
-		case "EnvironmentFiles":
-			if path, _, _ := strings.Cut(value, " (ignore_errors"); path != r.SettingsFile {
-				text, errRead := durable.TextFile{Path: path}.Read()
-				err = errors.Join(err, errRead)
-				for _, assignment := range config.Variables(text) { // a later file overrides the settings file
-					name, value, _ := strings.Cut(assignment, "=")
-					r.Settings = config.SetVariable(r.Settings, name, value)
-				}
-			}
-		}
-	}
-	r.add(slices.DeleteFunc(environ, func(v string) bool { return strings.HasPrefix(v, config.FileVariable+"=") }))
-	return err
-}
-
-// addRunning adds the settings that only the running relay knows, such as its flags. It tells nobody its secrets.
+// addRunning adds the settings that only the running relay knows, such as the flags that a script gives it.
 func (r *wholeRelay) addRunning(ctx context.Context, socket string) {
-	if socket == "" {
-		return
+	if socket != "" {
+		running, _ := control.InForce(ctx, socket) // an earlier version has no answer
+		r.addInForce(running.Values)
 	}
-	running, _ := control.InForce(ctx, socket) // an earlier version has no answer
-	for _, s := range running.Values {
+}
+
+// addInForce adds what a relay says of its settings. It tells nobody its secrets. The service may name no file, because
+// root would read it.
+func (r *wholeRelay) addInForce(values []control.Setting) {
+	for _, s := range values {
 		hidden := s.Name == "CONCH_RELAY_SETUP" || strings.Contains(s.Value, "...@") || s.Name == "ARCHON_REDIS_URL"
-		switch {
+		isFile := config.IsPath(s.Name) && (strings.Contains(s.Value, "/") || config.IsRelative(s.Name, s.Value))
+		switch _, inUnit := r.flags[s.Name]; {
+		case inUnit, !isSetting(s.Name):
 		case s.From == config.FromDefault && (r.managed || s.Name != "HOLDMAIL_DATA"), r.managed && s.From != config.FromFlag:
+		case r.System && isFile, hidden && !hasVariable(r.Settings, s.Name):
+			r.Unknown = append(r.Unknown, s.Name)
 		case !hidden:
 			r.Settings = config.SetVariable(r.Settings, s.Name, s.Value)
-		case !hasVariable(r.Settings, s.Name):
-			r.Unknown = append(r.Unknown, s.Name)
 		}
 	}
 }

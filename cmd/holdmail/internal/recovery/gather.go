@@ -63,7 +63,7 @@ func (g *gatherer) settings() {
 	}
 	for _, name := range g.relay.Unknown {
 		g.Manifest.Omitted = append(g.Manifest.Omitted, name)
-		g.miss("the setting "+name, "the relay does not tell it: give this command the same variable, or --env-file")
+		g.miss("the setting "+name, "only the running relay has it: put it into a settings file")
 	}
 	g.Files[settingsEntry] = []byte(text)
 	if file, err := os.Stat(g.relay.SettingsFile); err == nil {

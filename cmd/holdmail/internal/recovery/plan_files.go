@@ -36,7 +36,7 @@ func (p *planner) pointed() {
 	for _, f := range pointers() {
 		was := p.backup.Manifest.Paths[f.variable]
 		text, saved := p.backup.Files[f.entry()]
-		if was == "" && (f.variable != ownersVariable || !strings.ContainsAny(p.old[f.variable], "/~$") || strings.HasPrefix(p.old[f.variable], "did:")) {
+		if was == "" && (f.variable != ownersVariable || !p.lostOwners()) {
 			if f.variable != ownersVariable {
 				p.remove(f.variable)
 			}
@@ -49,7 +49,7 @@ func (p *planner) pointed() {
 			path := filepath.Join(p.folder, name)
 			p.Data[name] = text
 			p.set(f.variable, path)
-			if !wasOwn {
+			if !wasOwn && was != "" {
 				p.Moved = append(p.Moved, fmt.Sprintf("%s: %s is now %s; a program that renews it must write there", f.variable, was, path))
 			}
 		default:
@@ -57,6 +57,14 @@ func (p *planner) pointed() {
 			p.note("the setting %s=%s, because its file is not in the backup", f.variable, was)
 		}
 	}
+}
+
+// lostOwners reports whether a relay had a list of owners, although the backup does not say where.
+func (p *planner) lostOwners() bool {
+	if value := p.old[ownersVariable]; value != "" {
+		return strings.ContainsAny(value, "/~$") && !strings.HasPrefix(value, "did:")
+	}
+	return slices.Contains(p.backup.Manifest.Omitted, ownersVariable) && p.present[ownersVariable] == ""
 }
 
 // stays reports whether this machine has a file of the backup in use already. A certificate here may be newer.

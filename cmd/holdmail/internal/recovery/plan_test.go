@@ -85,9 +85,11 @@ func TestFilesGoOnlyIntoTheDataFolder(t *testing.T) {
 }
 
 func TestARelayWhoseListIsLostStaysClosed(t *testing.T) {
-	p := plan(t, whole.Manifest{}, map[string]string{settingsEntry: ownersVariable + "=/etc/lost\n"})
-	if list, ok := p.Data["owners"]; !ok || len(list) > 0 || p.Config.Mailboxes.File != StateFolder+"/owners" {
-		t.Errorf("the owners are %+v with the files %q, want an empty list", p.Config.Mailboxes, p.Data)
+	for settings, omitted := range map[string][]string{ownersVariable + "=/etc/lost\n": nil, "": {ownersVariable}} {
+		p := plan(t, whole.Manifest{Omitted: omitted}, map[string]string{settingsEntry: settings})
+		if list, ok := p.Data["owners"]; !ok || len(list) > 0 || p.Config.Mailboxes.File != StateFolder+"/owners" {
+			t.Errorf("%q: the owners are %+v with the files %q, want an empty list", settings, p.Config.Mailboxes, p.Data)
+		}
 	}
 }
 

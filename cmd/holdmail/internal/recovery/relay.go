@@ -28,7 +28,7 @@ type Relay struct {
 	Config       config.Config
 	DropIns      []string // paths of those of its service
 	OnionFolders []string // where Tor may have the key of its onion name
-	Unknown      []string // secret settings of the running relay that Settings lacks
+	Unknown      []string // settings of the running relay that Settings lacks
 
 	onionNamed bool // the owner has named the first of OnionFolders
 }
