@@ -14,7 +14,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/storage/bolt"
 )
@@ -130,29 +129,4 @@ func (s *restoration) writeSettings(context.Context) error {
 		mode = present.Mode().Perm()
 	}
 	return s.put(filepath.Dir(path), filepath.Base(path), []byte(s.Settings), mode)
-}
-
-// writeUnit writes the drop-ins that the settings need.
-func (s *restoration) writeUnit(ctx context.Context) (err error) {
-	if s.relay.managed && s.DropIn != "" {
-		if err := s.putDropIn("restored.conf", s.DropIn); err != nil {
-			return err
-		}
-	}
-	if !s.relay.System {
-		return nil
-	}
-	if err := s.putDropIn(installed.PortsDropIn(s.Config)); err != nil {
-		return err
-	}
-	text := ""
-	if folder := s.Config.DataFolder; !recovery.IsStateFolder(folder) {
-		if err := os.MkdirAll(folder, 0o700); err != nil {
-			return err
-		}
-		if text, err = dataUnit(ctx, folder); err != nil {
-			return err
-		}
-	}
-	return s.putDropIn("data.conf", text)
 }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
@@ -47,21 +45,12 @@ func (s *restoration) apply(ctx context.Context) error {
 
 // lock keeps other commands from changing the settings.
 func (s *restoration) lock() (unlock func() error, err error) {
-	folder := filepath.Dir(s.relay.SettingsFile)
-	if s.relay.System {
-		err = os.MkdirAll(folder, 0o755)
+	if !s.relay.System { // the folder may be the one for the mail, which is private
+		if err := durable.MakeFolder(filepath.Dir(s.relay.SettingsFile)); err != nil {
+			return nil, err
+		}
 	}
-	if err := errors.Join(err, durable.MakeFolder(folder)); err != nil {
-		return nil, err
-	}
-	open, err := os.Open(folder)
-	if err != nil {
-		return nil, err
-	}
-	if errors.Is(syscall.Flock(int(open.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
-		return nil, errors.Join(errors.New("another command is changing this relay"), open.Close())
-	}
-	return open.Close, nil
+	return installed.Lock(s.relay.SettingsFile)
 }
 
 // stop stops the relay until start is called, or undo.
@@ -94,38 +83,12 @@ func (s *restoration) stop(ctx context.Context) (undo func() error, err error) {
 	return undo, err
 }
 
-// writeDropIn writes a drop-in that systemctl cat can show to every user.
-func writeDropIn(path, text string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	return durable.TextFile{Path: path}.Replace(text)
-}
-
 func (s *restoration) allowStart(ctx context.Context) error {
 	if err := s.putDropIn(unfinishedDropIn, ""); err != nil {
 		return err
 	}
 	_, err := s.relay.service.Systemctl(ctx, "daemon-reload")
 	return err
-}
-
-// putDropIn writes a drop-in of the service. For "" it removes the drop-in, and keeps one that is still of use.
-func (s *restoration) putDropIn(name, text string) error {
-	path := s.relay.service.DropIn(name)
-	if text != "" {
-		return s.put(filepath.Dir(path), name, []byte(text), 0o644)
-	}
-	old, err := durable.TextFile{Path: path}.Read()
-	if err != nil || !cli.Exists(path) {
-		return err
-	}
-	if name != unfinishedDropIn {
-		if err := s.put(filepath.Dir(path), name+".replaced", []byte(old), 0o644); err != nil {
-			return err
-		}
-	}
-	return errors.Join(os.Remove(path), durable.SyncNames(filepath.Dir(path)))
 }
 
 // start starts the restored relay, and tests it.
