@@ -23,7 +23,12 @@ func enableNightly(ctx context.Context, n recovery.Nightly) error {
 	if err := n.Save(); err != nil {
 		return err
 	}
-	if err := writeDropIn(nightlyDropIn, nightlyUnit); err != nil {
+	text := nightlyUnit
+	// At the start of the machine, nothing else waits for a disk with the option nofail.
+	if mount, err := exec.CommandContext(ctx, "systemd-escape", "--path", "--suffix=mount", "--", n.Disk).Output(); err == nil && n.Disk != "/" {
+		text += "[Unit]\nAfter=" + string(mount)
+	}
+	if err := writeDropIn(nightlyDropIn, text); err != nil {
 		return err
 	}
 	if err := cli.Run(ctx, "systemctl", "daemon-reload"); err != nil {

@@ -44,7 +44,7 @@ func TestOneBackupBringsTheWholeRelayBack(t *testing.T) {
 	onion := setUpFamilyRelay(t, old)
 	setUpBackups(t, old)
 	// The disk, the recovery key and the home computer are all that is left.
-	old.run(t, "systemctl stop holdmail tor@default")
+	old.run(t, "systemctl stop holdmail tor@default; "+again+"systemctl start holdmail-backup")
 	if out, err := exec.Command("cp", "-a", old.path("root/usb"), old.path("root/key"), old.path("root/.config"), fresh.path("root")).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -52,15 +52,15 @@ func TestOneBackupBringsTheWholeRelayBack(t *testing.T) {
 	fresh.run(t, home+plug+"dpkg -i $DIST/holdmail_amd64.deb; holdmail pair --adopt") // the box plays the home computer too
 	fresh.says(t, restore, "PASS", "the onion address is "+onion, "only for the owners on its list", "the drop-in override.conf", "nightly backups go on in /mnt/usb/backups")
 	isFamilyRelay(t, fresh, onion)
-	fresh.run(t, stopTor+backupsAreWell)
+	fresh.run(t, "grep -x HOLDMAIL_LOG_LEVEL=debug /etc/holdmail/holdmail.env; "+stopTor+backupsAreWell)
 	fresh.says(t, "systemctl show -p MemoryMax -p Nice holdmail", "MemoryMax=1073741824", "Nice=0")
 
 	// The new machine's backups push out none of the old one's.
 	fresh.run(t, "systemctl is-active holdmail-backup.timer; for i in 1 2 3; do "+again+"systemctl start holdmail-backup; done")
 	fresh.fails(t, "umount /mnt/usb; "+again+"systemctl start holdmail-backup || { "+plug+"holdmail doctor relay; }", "the last nightly backup has failed")
-	fresh.says(t, "ls /mnt/usb/backups | cut -c 10-13 | xargs", "0002 0003 0005 0006\n")
+	fresh.says(t, "ls /mnt/usb/backups | cut -c 10-13 | xargs", "0003 0004 0006 0007\n")
 	fresh.fails(t, restore, "backups of 2 installations")
-	fresh.run(t, "rm /mnt/usb/backups/holdmail-000[56]*")
+	fresh.run(t, "rm /mnt/usb/backups/holdmail-000[67]*")
 
 	restoreWithoutTor(t, old, onion)
 	restoreWithDataDisk(t, fresh)
@@ -72,11 +72,13 @@ func setUpFamilyRelay(t *testing.T, b box) (onion string) {
 	install(t, b)
 	deposit(t, b)
 	b.write(t, "etc/systemd/system/holdmail.service.d/override.conf", `[Service]
-Environment=HOLDMAIL_MAILBOXES=/etc/family
+ExecStart=
+ExecStart=holdmail serve --mailboxes /etc/family
 LoadCredential=relay-setup:/root/setup
 AmbientCapabilities=CAP_NET_BIND_SERVICE
 CapabilityBoundingSet=CAP_NET_BIND_SERVICE
 PrivateUsers=no
+Environment=HOLDMAIL_LOG_LEVEL=debug
 MemoryMax=1G
 Nice=1
 `)
@@ -103,6 +105,8 @@ func setUpBackups(t *testing.T, b box) {
 		t.Errorf("the second run shows a key:\n%s", out)
 	}
 	b.run(t, "grep -o 'AGE-.*' /root/key >/root/secret; ! grep -r -D skip -f /root/secret /etc /var/lib/private /var/log || exit 1")
+
+	b.says(t, "systemctl show -p After holdmail-backup", "holdmail.service", "mnt-usb.mount")
 
 	// Without its disk the backup fails, even if the folder is there.
 	b.fails(t, "umount /mnt/usb; mkdir /mnt/usb/backups; "+again+"systemctl start holdmail-backup", "failed")
