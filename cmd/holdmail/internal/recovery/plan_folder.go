@@ -30,7 +30,9 @@ func (p *planner) dataFolder() {
 
 func (p *planner) serviceFolder() string {
 	present, old := p.relay.Config.DataFolder, p.backup.Manifest.DataFolder
-	if _, err := os.Stat(present); err == nil && !IsStateFolder(present) {
+	entries, err := os.ReadDir(present)
+	unmounted := len(entries) == 0 && present == old && MountPoint(present) != p.backup.Manifest.DataDisk
+	if err == nil && !unmounted && !IsStateFolder(present) {
 		return present
 	}
 	if IsStateFolder(old) || old == "" {

@@ -71,6 +71,17 @@ func TestABackupCannotGiveTheRelayAFolderOfTheSystem(t *testing.T) {
 	}
 }
 
+func TestMailIsNotRestoredBelowTheMountPointOfItsDisk(t *testing.T) {
+	point := t.TempDir()
+	relay := Relay{System: true, SettingsFile: "/etc/holdmail/holdmail.env", Config: config.Config{DataFolder: point}}
+	for disk, want := range map[string]string{point: StateFolder, MountPoint(point): point} {
+		p, err := relay.Plan(Content{whole.Manifest{DataFolder: point, DataDisk: disk}, whole.Files{settingsEntry: nil}})
+		if err != nil || p.Config.DataFolder != want {
+			t.Errorf("with the disk at %s, the data folder is %q, %v; want %q", disk, p.Config.DataFolder, err, want)
+		}
+	}
+}
+
 func TestFilesGoOnlyIntoTheDataFolder(t *testing.T) {
 	for was, want := range map[string]string{
 		"/etc/cron.d/owners": "owners", "/mnt/absent/mail/family.txt": "family.txt", StateFolder + "/family": "family",
