@@ -118,6 +118,7 @@ func (b backup) gather(relay wholeRelay) (w *wholeBackup, err error) {
 	w.Content, w.lacks = relay.Gather(w.keys != nil)
 	m := &w.Manifest
 	if b.Keep > 0 && w.keys != nil && m.Onion == "" && appliance.OnionWasSaved(relay.Config) {
+		m.Missing = append(m.Missing, whole.Missing{What: "the onion address", Why: "restore an earlier backup first, which has its key"})
 		w.lacks = errors.Join(w.lacks, fmt.Errorf("earlier backups have the key of %s, so they stay: put the key back, "+
 			"or remove HOLDMAIL_ONION_NAME from the settings to give up the address", relay.Config.OnionName))
 	}

@@ -41,11 +41,10 @@ func (r restore) restoreMail(ctx context.Context, from source) (err error) {
 		return err
 	}
 	fmt.Printf("restored in %s; start the relay now\n", c.DataFolder)
-	if kept != "" {
-		fmt.Printf("The mail that was there is in %s. Remove that file when you no longer need it.\n", kept)
-	}
 	if had && !prepared.Known {
 		fmt.Println(undelivered(kept))
+	} else if kept != "" {
+		fmt.Printf("The mail that was there is in %s. Remove that file when you no longer need it.\n", kept)
 	}
 	given, err := recovery.Relay{Config: c}.GiveFiles()
 	for _, path := range given {
