@@ -36,7 +36,7 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 		Recent:        a.newRecent(),
 		Charge:        budgets.ChargeRest,
 		Arrived:       a.notifications.MailArrived,
-		Fetched:       a.notifications.fetched,
+		Fetched:       a.notifications.onFetch(),
 		Policies:      a.dispatch,
 		Followup:      a.dispatch,
 		Owners:        a.owners,

@@ -69,11 +69,9 @@ func openNotifications(c config.Config, list ownerList, s engine.Stores, log *sl
 // fetchedTopic is the topic of the message that a mailbox with a URL has been fetched.
 const fetchedTopic = "notify fetched"
 
-// fetched ends the back-off for a mailbox, also at the other relays on the server.
-func (n notifications) fetched(mailbox string) {
-	if n.All.Fetched(mailbox) {
-		n.peers.Tell(fetchedTopic, []byte(mailbox))
-	}
+// onFetch returns a function that ends the back-off for a mailbox, also at the other relays on the server.
+func (n notifications) onFetch() func(mailbox string) {
+	return n.All.OnFetch(n.peers.Tell, fetchedTopic)
 }
 
 // status returns the figures of each kind of URL that has been called.

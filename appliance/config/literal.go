@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 
@@ -53,7 +53,11 @@ func (s Sources) keepMailOf(entries []Entry, m *merged) (changed map[string]stri
 	env := maps.Clone(m.env)
 	maps.Copy(env, changed)
 	meant, literal, refused := tolerant(s.Flags, m.env, m.places), tolerant(s.Flags, env, m.places), m.refused["HOLDMAIL_DATA"]
-	if len(changed) == 0 || meant.Store() == literal.Store() && refused == nil || !s.hasUsed(literal, meant) {
+	from, to := literal.Store(), meant.Store()
+	if from == to { // with Redis, the data folder has certificates and the owners
+		from, to = literal.DataFolder, meant.DataFolder
+	}
+	if len(changed) == 0 || from == to && refused == nil || !s.hasUsed(literal, meant) {
 		return nil
 	}
 	names := slices.Sorted(maps.Keys(changed))
@@ -61,46 +65,17 @@ func (s Sources) keepMailOf(entries []Entry, m *merged) (changed map[string]stri
 	switch {
 	case refused != nil:
 		delete(m.refused, "HOLDMAIL_DATA")
-		m.problems = append(m.problems, fmt.Sprintf("%v. The relay has kept its mail in %q, so it stays there", refused, literal.Store()))
+		m.problems = append(m.problems, fmt.Sprintf("%v. The relay has kept its mail in %q, so it stays there. %s", refused, from, wayOut(changed)))
 	case lastStore(meant) == meant.Store(), writtenLater(meant, literal):
-		if !s.isEmpty(literal) {
+		if literal.Store() != meant.Store() && !s.isEmpty(literal) {
 			m.problems = append(m.problems, fmt.Sprintf("%s, and there is mail in %q, which the relay does not use: it uses %q", start, literal.Store(), meant.Store()))
 		}
 		return nil
 	default:
-		m.problems = append(m.problems, fmt.Sprintf("%s, and the relay has kept its mail in %q, so it stays there and does not use %q. %s", start, literal.Store(), meant.Store(), wayOut(literal, meant)))
+		m.problems = append(m.problems, fmt.Sprintf("%s, and the relay has used %q, so it stays there and does not use %q. %s", start, from, to, wayOut(changed)))
 	}
 	m.env = env
 	return changed
-}
-
-// StoreNote is the file in the data folder that names the store of the last start, if the relay has then read its settings
-// file as it is meant.
-const StoreNote = "store.txt"
-
-// Remember tells the next start which store the relay has used. Call it once the data folder is there.
-func (l Loaded) Remember() error {
-	path := filepath.Join(l.Config.DataFolder, StoreNote)
-	switch last := lastStore(l.Config); {
-	case l.Literal != nil && last != "":
-		return os.Remove(path)
-	case l.Literal != nil, l.Config.File == "", l.Config.Engine == "memory", last == l.Config.Store():
-		return nil
-	}
-	if err := durable.MakeFolder(l.Config.DataFolder); err != nil {
-		return err
-	}
-	return durable.ReplaceFile(path, []byte(l.Config.Store()+"\n"), 0o600)
-}
-
-// lastStore returns "" if there is no note. Root may be reading, so it opens nothing but a plain file.
-func lastStore(c Config) string {
-	path := filepath.Join(c.DataFolder, StoreNote)
-	if stat, err := os.Lstat(path); err != nil || !stat.Mode().IsRegular() {
-		return ""
-	}
-	text, _ := readSaved(path)
-	return strings.TrimSpace(string(text))
 }
 
 // hasUsed reports whether the relay has run with the literal store. Once it stays there, it does so also without mail: the
@@ -133,9 +108,15 @@ func writtenLater(a, b Config) bool {
 	return a.Engine == "bolt" && b.Engine == "bolt" && errFirst == nil && errSecond == nil && first.ModTime().After(second.ModTime())
 }
 
-func wayOut(literal, meant Config) string {
-	if literal.Engine == "bolt" && meant.Engine == "bolt" {
-		return "To move the mail, run sudo holdmail setup --data with that folder; for the relay of a user, stop it and move the files"
+// wayOut returns how to make the file say what is in force. From there the usual commands move the mail.
+func wayOut(literal map[string]string) string {
+	command := "holdmail config set"
+	for _, name := range slices.Sorted(maps.Keys(literal)) {
+		value := literal[name]
+		if name == "ARCHON_REDIS_URL" {
+			value = withoutPassword(value)
+		}
+		command += " " + terminal.ShellWord(name+"="+value)
 	}
-	return "To change over, run holdmail migrate if there is mail, and then holdmail config set with the same values"
+	return "Before you move the mail with holdmail setup --data or holdmail migrate, make the file say where it is: " + command
 }

@@ -86,8 +86,13 @@ func ParseFile(path string, saved []byte) (File, error) {
 	return f, nil
 }
 
-// Place names a line of the file for a message.
-func (f File) Place(line int) string { return fmt.Sprintf("%s, line %d", f.Name, line) }
+// Place names a line of the file for a message. Line 0 is the whole file.
+func (f File) Place(line int) string {
+	if line == 0 {
+		return f.Name
+	}
+	return fmt.Sprintf("%s, line %d", f.Name, line)
+}
 
 // Lookup returns the entry that counts for a name.
 func (f File) Lookup(name string) (Entry, bool) { return lastEntry(f.Entries, name) }

@@ -49,7 +49,7 @@ func (s Sources) Load() (Loaded, error) {
 	if err != nil {
 		c = tolerant(s.Flags, m.env, m.places)
 	}
-	l := Loaded{Config: c, Problems: m.problems, Warnings: warnings, Literal: literal}
+	l := Loaded{Config: c, Problems: append(m.problems, s.leftBehind(c, m.env)...), Warnings: warnings, Literal: literal}
 	l.Config.Settings, l.Config.File = describe(c, s.Flags, m.env, m.places), s.File.Name
 	for _, name := range slices.Sorted(maps.Keys(m.env)) {
 		l.Environ = append(l.Environ, name+"="+m.env[name])

@@ -118,6 +118,30 @@ func TestTheStoreChangesOnlyWithTheFile(t *testing.T) {
 	}
 }
 
+func TestAnEditThatLeadsAwayFromKeptMailIsNamed(t *testing.T) {
+	home := t.TempDir()
+	literal := filepath.Join(home, "mail # my disk")
+	putMail(t, literal, time.Hour)
+	if err := loadFile(t, home, "HOLDMAIL_DATA="+literal).Remember(); err != nil {
+		t.Fatal(err)
+	}
+	if l := loadFile(t, home, "HOLDMAIL_DATA="+home+"/mail"); len(l.Problems) != 1 || !strings.Contains(l.Problems[0], literal) {
+		t.Errorf("without the comment, the problems are %q", l.Problems)
+	}
+	if l := loadFile(t, home, "HOLDMAIL_DATA='"+literal+"'"); l.Problems != nil {
+		t.Errorf("with quotes, the problems are %q", l.Problems)
+	}
+}
+
+func TestARelayWithRedisKeepsItsDataFolder(t *testing.T) {
+	home := t.TempDir()
+	standard := filepath.Join(home, ".local/state/holdmail")
+	putMail(t, standard, 0)
+	if l := loadFile(t, home, "ARCHON_DIDCOMM_DB=redis\nexport HOLDMAIL_DATA=/srv/mail"); l.Config.DataFolder != standard || len(l.Problems) != 1 {
+		t.Errorf("folder %q, problems %q", l.Config.DataFolder, l.Problems)
+	}
+}
+
 func TestAMalformedURLShowsNoPassword(t *testing.T) {
 	for _, url := range []string{
 		":secret@localhost:6379", "redis://:secret", "redis://:secret/1@localhost", "redis://user:secret", "http://secret@localhost",

@@ -87,6 +87,15 @@ func (a All) Fetched(mailbox string) (hasURL bool) {
 	return hasURL
 }
 
+// OnFetch returns a function that calls Fetched, and tells other relays under a topic if the mailbox has a URL.
+func (a All) OnFetch(tell func(topic string, message []byte), topic string) func(mailbox string) {
+	return func(mailbox string) {
+		if a.Fetched(mailbox) {
+			tell(topic, []byte(mailbox))
+		}
+	}
+}
+
 // Run runs all until ctx ends.
 func (a All) Run(ctx context.Context) {
 	var g sync.WaitGroup

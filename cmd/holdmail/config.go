@@ -154,6 +154,9 @@ func checkNamedFiles(c config.Config) error {
 		if path == c.Mailboxes.File {
 			_, err = owners.ReadFile(path)
 		}
+		if errors.Is(err, fs.ErrNotExist) && isServiceData(path) && !isServiceData(c.DataFolder) {
+			err = fmt.Errorf("%w; to use its copy in the data folder, run sudo holdmail setup --data %s, or name that copy in the file", err, terminal.ShellWord(c.DataFolder))
+		}
 		if err != nil && !errors.Is(err, fs.ErrPermission) {
 			return fmt.Errorf("%w: %s names a file that the relay cannot use: %w", config.ErrInvalid, c.File, err)
 		}

@@ -40,11 +40,23 @@ func (c configSet) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if set[name], err = entered(name, strings.TrimSpace(value)); err != nil {
+		if value, err = c.withHome(name, strings.TrimSpace(value)); err != nil {
+			return err
+		}
+		if set[name], err = entered(name, value); err != nil {
 			return err
 		}
 	}
 	return c.change(ctx, set)
+}
+
+// withHome replaces the ~ of a path, so that systemd reads the line alike.
+func (c configSet) withHome(name, value string) (string, error) {
+	if !config.IsPath(name) {
+		return value, nil
+	}
+	file, _ := config.ParseFile(c.installation().File, nil) // an empty file is valid
+	return file.Path(config.Entry{Name: name, Value: value})
 }
 
 // entered checks a new value. It returns a path in a form that does not depend on the current folder.
@@ -54,9 +66,6 @@ func entered(name, value string) (string, error) {
 	}
 	if config.IsRelative(name, value) {
 		return filepath.Abs(value)
-	}
-	if config.IsPath(name) && (strings.HasPrefix(value, "~") || strings.HasPrefix(value, "$")) {
-		return value, nil // the file decides what that means
 	}
 	return value, config.CheckEntered(name, value)
 }
@@ -117,7 +126,7 @@ func checkMailStays(ctx context.Context, relay installed.Relay, before, after co
 	case files && relay.Kind == installed.OfSystem:
 		do = "move it with sudo holdmail setup --data FOLDER"
 	case files:
-		do = "stop the relay and move its files first"
+		do = "stop the relay, move its files, and then set each setting that names the old folder"
 	}
 	return fmt.Errorf("the mail in %s would stay behind: %s, or add --force; nothing was changed", before.Store(), do)
 }

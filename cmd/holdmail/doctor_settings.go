@@ -29,6 +29,9 @@ func (s relaySocket) settingsOfRunning(ctx context.Context, socket string) (inst
 	if errors.Is(err, fs.ErrPermission) {
 		return relay, []doctor.Finding{{Text: relay.File + " is not checked, because only root can read it"}}
 	}
+	if err == nil {
+		err = checkNamedFiles(loaded.Config)
+	}
 	all := fileProblems(loaded)
 	if err != nil {
 		return relay, append(all, doctor.Finding{Text: "the relay will not start again: " + err.Error(), Do: "correct " + relay.File})
@@ -53,7 +56,11 @@ func (s relaySocket) installationAt(socket string, running control.Settings) (in
 
 func fileProblems(loaded config.Loaded) (all []doctor.Finding) {
 	for _, p := range loaded.Problems {
-		all = append(all, doctor.Finding{Text: p, Do: "correct that line with holdmail config set or an editor, and run holdmail config check"})
+		do := "correct that line with holdmail config set or an editor, and run holdmail config check"
+		if strings.Contains(p, "holdmail config set") {
+			do = "do as this says; another change of the file may leave the mail behind"
+		}
+		all = append(all, doctor.Finding{Text: p, Do: do})
 	}
 	return all
 }

@@ -43,7 +43,11 @@ func moveMail(ctx context.Context, folder, envFile string) error {
 	if _, err := m.relay.Systemctl(ctx, "stop", "holdmail"); err != nil {
 		return m.resume(ctx, err)
 	}
+	var live []string
 	copied, err := m.fill(ctx)
+	if err == nil {
+		live, err = m.bringLiveFiles()
+	}
 	if err != nil {
 		return m.resume(ctx, errors.Join(cli.Interrupted(ctx, err), copied.remove()))
 	}
@@ -57,7 +61,7 @@ func moveMail(ctx context.Context, folder, envFile string) error {
 	case err != nil:
 		return m.resume(ctx, err)
 	}
-	m.report(context.WithoutCancel(ctx), copied, notes)
+	m.report(context.WithoutCancel(ctx), copied, append(notes, live...))
 	return nil
 }
 

@@ -31,12 +31,22 @@ func (m move) changes(takenOver bool) (set map[string]string, notes []string) {
 	case list == "" || m.settings.Config.Mailboxes.Closed():
 	case takenOver && list == ownersName && m.variables()[ownersSetting] == "":
 		set[ownersSetting] = m.newPath(list)
-		notes = append(notes, fmt.Sprintf("The folder has a list of owners, so the relay is closed: %s is now %s", ownersSetting, set[ownersSetting]))
+		state := "so the relay is closed"
+		if hasEveryone(filepath.Join(m.to, list)) {
+			state = "but its * leaves the relay OPEN to everybody"
+		}
+		notes = append(notes, fmt.Sprintf("The folder has a list of owners, %s: %s is now %s", state, ownersSetting, set[ownersSetting]))
 	default:
 		notes = append(notes, fmt.Sprintf("The relay is OPEN to everybody, although the folder has a list of owners. To close it: sudo holdmail config set %s",
 			terminal.ShellWord(ownersSetting+"="+m.newPath(list))))
 	}
 	return set, notes
+}
+
+func hasEveryone(list string) bool {
+	text, _ := owners.ReadFile(list) // the relay reports a list that cannot be read
+	all, _ := owners.Parse(text)
+	return all.Keeps("did:example:stranger")
 }
 
 func socketNote(variable string) string {
@@ -63,7 +73,7 @@ func (m move) variables() map[string]string {
 }
 
 // movedSettings returns new values for the variables that lead into the old folder, and for those that lead to
-// files in systemd's folder which have been removed there after an earlier move.
+// files in systemd's folder, where an earlier move has left them.
 func (m move) movedSettings() map[string]string {
 	set := map[string]string{}
 	for name, path := range m.variables() {
@@ -76,7 +86,7 @@ func (m move) movedSettings() map[string]string {
 		}
 		if moved = moved && m.from != m.to; !moved {
 			rest, moved = restBelow(path, serviceData)
-			moved = moved && !cli.Exists(path) && cli.Exists(filepath.Join(m.to, rest))
+			moved = moved && !isServiceData(m.to) && (cli.Exists(path) || cli.Exists(filepath.Join(m.to, rest)))
 		}
 		if moved {
 			set[name] = m.newPath(rest)

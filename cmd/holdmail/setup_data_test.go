@@ -48,6 +48,7 @@ func TestAMoveReplacesNothingThatSomebodyWouldMiss(t *testing.T) {
 		{"up onto itself", "new/old", "new/old/holdmail.db new/old/old", "new/old/holdmail.db new/old/old", "would take the place"},
 		{"mail in both", "old", "old/holdmail.db new/holdmail.db", "new/holdmail.db", "cannot be merged"},
 		{"other owners", "old", "old/holdmail.db old/owners new/owners", "new/owners", "is not empty"},
+		{"traces of backups", "old", "old/holdmail.db new/backup.result", "new/backup.result old/holdmail.db", ""},
 		{"files of others", "old", "new/photo", "new/photo", "is not empty"},
 		{"files of others, by hand", "new", "new/photo", "new/photo", "is not empty"},
 	} {
@@ -107,5 +108,28 @@ func TestSettingsFollowTheDataFolder(t *testing.T) {
 				t.Errorf("changes = %v, %q; want %v, %q", got, notes, tt.want, tt.note)
 			}
 		})
+	}
+}
+
+func TestTheListOfOwnersInForceOutlastsAMove(t *testing.T) {
+	root := withoutLinks(t.TempDir())
+	makeFiles(t, root, "old/owners new/owners")
+	file := filepath.Join(root, "holdmail.env")
+	if err := os.WriteFile(file, []byte(ownersSetting+"="+root+"/old/owners\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	m := move{relay: installed.Find(file), from: root + "/old", to: root + "/new"}
+	m.settings, _ = m.relay.Load()
+	notes, err := m.bringLiveFiles()
+	if got := textsIn(m.to); err != nil || got != "old/owners new/owners" || len(notes) != 1 || !strings.Contains(notes[0], "owners.replaced-1") {
+		t.Errorf("the new folder has %q; notes %q, %v", got, notes, err)
+	}
+
+	if err := os.WriteFile(m.to+"/owners", []byte("*\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	m.settings.Config.Mailboxes.File, m.settings.Environ = "", nil
+	if _, notes := m.changes(true); len(notes) != 1 || !strings.Contains(notes[0], "OPEN") {
+		t.Errorf("with * on the list, the notes are %q", notes)
 	}
 }

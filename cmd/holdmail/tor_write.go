@@ -111,13 +111,12 @@ func (s torSetup) writeSettings(name string) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	set := map[string]string{"HOLDMAIL_ONION_NAME": name}
-	if !hasVariable(text, torProxy) {
-		set[torProxy] = s.Socks
-	}
-	updated, err := s.installation().Edit(set)
+	updated, err := s.installation().Edit(map[string]string{"HOLDMAIL_ONION_NAME": name})
 	if err != nil {
 		return false, err
+	}
+	if !hasVariable(text, torProxy) {
+		updated = config.SetVariable(updated, torProxy, s.Socks)
 	}
 	return cli.Replace(f, text, updated)
 }

@@ -64,6 +64,12 @@ holdmail config set HOLDMAIL_LISTEN_UNIX=/var/lib/private/holdmail/http.sock`)
 	b.followsAdvice(t, "rm "+dataDropIn, "the sandbox of the service hides")
 	b.run(t, isClosed+"; "+hasMail)
 
+	// An earlier release has left the list in force in the folder of systemd, and an outdated copy in the new one.
+	b.run(t, `install -m 0644 '/mnt/my disk/list' /var/lib/holdmail/live; echo did:web:stale.example >'/mnt/my disk/live'
+holdmail config set HOLDMAIL_MAILBOXES=/var/lib/holdmail/live`)
+	b.says(t, "holdmail setup --data '/mnt/my disk'; rm /var/lib/holdmail/live; systemctl restart holdmail; holdmail mailbox list", "live.replaced-1", "did:key:")
+	b.run(t, "holdmail config set 'HOLDMAIL_MAILBOXES=/mnt/my disk/owners'")
+
 	// The mail is where systemd's reading of a line with a comment has put it.
 	b.run(t, `holdmail setup --data '/srv/mail # my disk'
 sed -i 's,^HOLDMAIL_DATA=.*,HOLDMAIL_DATA=/srv/mail # my disk,' `+settingsFile+"; systemctl restart holdmail; "+hasMail)

@@ -136,42 +136,6 @@ func (r Relay) plan(c Change) (text string, after config.Loaded, err error) {
 	return text, after, err
 }
 
-// Edit returns the text of the settings file with other values, as Change.Set has them. It writes nothing.
-func (r Relay) Edit(set map[string]string) (string, error) {
-	saved, err := os.ReadFile(r.File)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", err
-	}
-	if _, err := config.ParseFile(r.File, saved); err != nil {
-		return "", err
-	}
-	text := withValues(string(saved), set)
-	before, _ := r.Load() // has the store also if a value is wrong
-	if before.Literal == nil {
-		return text, nil
-	}
-	// In UTF-8, systemd may read lines that it has ignored, and the relay would then leave its mail behind.
-	file, err := config.ParseFile(r.File, []byte(text))
-	after, _ := r.load(file, appliance.IsEmpty)
-	for name := range before.Literal {
-		if _, changed := set[name]; !changed && after.Config.Store() != before.Config.Store() {
-			return "", WithProblems(errors.New("nothing was changed: first decide where the mail is kept"), before)
-		}
-	}
-	return text, err
-}
-
-func withValues(text string, set map[string]string) string {
-	for _, name := range slices.Sorted(maps.Keys(set)) {
-		if set[name] == "" {
-			text = config.RemoveVariable(text, name)
-		} else {
-			text = config.SetVariable(text, name, set[name])
-		}
-	}
-	return text
-}
-
 // write replaces files by path, the settings last, and removes drop-ins without text. If the settings have a secret, only
 // their owner can read them afterwards. undo puts back what was written, also after an error.
 func (r Relay) write(texts map[string]string, secret bool) (undo func() error, err error) {

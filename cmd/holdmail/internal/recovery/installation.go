@@ -16,7 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 )
 
-// idFile is in the data folder, and in no backup. So a relay with an empty data folder has another id, and so has one that
+// idFile is in the data folder, and in no backup. A relay with an empty data folder has another id, as has one that
 // is restored while the old one may still run.
 const idFile = "backup.id"
 
