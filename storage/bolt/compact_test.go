@@ -79,7 +79,8 @@ func TestCompactLosesNothingThatArrivesMeanwhile(t *testing.T) {
 	for i := range kept {
 		name := fmt.Sprint("ann", i)
 		g.Go(func() {
-			for n := 0; ctx.Err() == nil; n++ {
+			// Beside a slow compaction, more deposits would reach the caps.
+			for n := 0; ctx.Err() == nil && n < 2000; n++ {
 				ids := s.mustAdd(t, make([]byte, n%50*1000), name, "dan")
 				if kept[i] = append(kept[i], ids[0]); n%3 > 0 {
 					s.mustRemove(t, name, kept[i][:1])

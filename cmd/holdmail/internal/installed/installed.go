@@ -49,8 +49,10 @@ func Find(file string) Relay {
 	switch root := os.Geteuid() == 0; {
 	case file != "" && path == own.File:
 		return own
-	case file != "" && path != SystemFile && err == nil:
+	case file != "" && path != SystemFile && err == nil && root:
 		return Relay{Other, path, system.environ}
+	case file != "" && path != SystemFile && err == nil:
+		return Relay{Other, path, own.environ}
 	case exists(SystemFile) || system.HasService():
 		if !root && exists(own.File) {
 			return own
@@ -63,8 +65,10 @@ func Find(file string) Relay {
 
 // WithoutService returns the settings file of this user's relay if no service has that file, or "".
 func WithoutService() string {
-	if r := Find(""); exists(r.File) && !r.HasService() && (r.Kind == OfUser || os.Geteuid() == 0) {
-		return r.File
+	for _, r := range []Relay{Find(ownFile()), Find("")} {
+		if exists(r.File) && !r.HasService() && (r.Kind == OfUser || os.Geteuid() == 0) {
+			return r.File
+		}
 	}
 	return ""
 }

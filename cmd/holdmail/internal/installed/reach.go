@@ -18,6 +18,14 @@ import (
 
 // Sockets returns where the operator's socket of this installation may be.
 func (r Relay) Sockets() []string {
+	if r.Kind != Other {
+		return r.sockets()
+	}
+	// Such a file may be that of a service, or of a relay that was started by hand.
+	return distinct(append(Relay{Other, r.File, os.Environ()}.sockets(), Relay{Other, r.File, systemEnviron()}.sockets()...))
+}
+
+func (r Relay) sockets() []string {
 	loaded, _ := r.read(nil) // a user who may not read the file needs it only if it moves the socket
 	// The socket may be in a data folder as systemd reads its name.
 	literal, _ := r.read(func(config.Config) (bool, error) { return false, errors.ErrUnsupported })
@@ -74,7 +82,7 @@ func Listening() (config.Config, error) {
 		sockets = Find(file).Sockets()
 	}
 	for _, socket := range sockets {
-		if c, ok := listeningAt(socket); ok {
+		if c, ok := listeningAt(socket); ok && (file == "" || c.File == "" || c.File == Find(file).File) {
 			return c, nil
 		}
 	}
@@ -97,6 +105,7 @@ func listeningAt(socket string) (c config.Config, ok bool) {
 		}
 	}
 	loaded, _ := config.Sources{Environ: environ}.Load() // conflicts with the settings that are left out
+	loaded.Config.File = running.File
 	return loaded.Config, err == nil && environ != nil
 }
 

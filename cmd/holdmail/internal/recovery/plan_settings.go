@@ -63,7 +63,7 @@ func (p *planner) objection(name, value string) string {
 
 // mayListenAt reports whether the relay can make a socket at a path, and root may give that to Tor.
 func (p *planner) mayListenAt(path string) bool {
-	if os.Geteuid() == 0 {
+	if p.relay.System || os.Geteuid() == 0 {
 		name, ok := strings.CutPrefix(path, runtimeFolder+"/")
 		return ok && plainName.MatchString(name)
 	}
