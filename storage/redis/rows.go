@@ -66,9 +66,9 @@ func (r *Rows) Age(ctx context.Context, forNew bool) (time.Duration, error) {
 		return 0, err
 	}
 	if forNew {
-		return r.store.clock.Load().AgeForNew(), nil
+		return r.store.clock.own.Load().AgeForNew(), nil
 	}
-	return r.store.clock.Load().Age(), nil
+	return r.store.clock.own.Load().Age(), nil
 }
 
 // SourceName implements storage.Rows.

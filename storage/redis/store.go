@@ -9,13 +9,10 @@ package redis
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,7 +20,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/challenge"
 	"github.com/holdmail/holdmail/storage/ids"
 	"github.com/holdmail/holdmail/storage/policyroom"
@@ -61,9 +57,7 @@ type Store struct {
 	opened     time.Time
 	inspected  atomic.Int64 // when server was read, in nanoseconds since opened
 	suspected  atomic.Int64 // when a call has failed last, in the same way
-
-	mu    sync.Mutex // guards setting age
-	clock atomic.Pointer[age.Clock]
+	clock      relayClock
 }
 
 const (
@@ -111,71 +105,6 @@ func (s *Store) Close() error {
 	return s.pool.Close()
 }
 
-// begin prepares the store for a new connection.
-func (s *Store) begin(c redis.Conn) error {
-	server, err := s.inspect(c)
-	if err != nil {
-		return err
-	}
-	r, err := run(c, "begin", 0, nil, server.run, rand.Text())
-	if err != nil {
-		return err
-	}
-	return s.restore(c, r.bytes(0), r.text(1), r.number(2) == 1)
-}
-
-// restore continues the clock and the ids of the deliveries, once. oldPolicies means that the use of the policies is
-// not recorded yet.
-func (s *Store) restore(c redis.Conn, clock []byte, delivery string, oldPolicies bool) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.clock.Load() != nil {
-		return nil
-	}
-	a, known, err := age.Restore(s.opts.Clock, clock)
-	if err == nil && !known {
-		_, err = run(c, "end_challenges", 0, nil)
-	}
-	if err == nil && oldPolicies {
-		now, _ := a.Now()
-		_, err = run(c, "adopt_policies", now, a.Save())
-	}
-	if err != nil {
-		return err
-	}
-	if last, ok := ids.ParseDelivery(delivery); ok {
-		s.deliveries.Begin(last.Sequence())
-	}
-	s.clock.Store(a)
-	return nil
-}
-
-// now returns the best known wall-clock time, in UTC, to the millisecond.
-func (s *Store) now(ctx context.Context) (time.Time, error) {
-	if s.closed.Load() {
-		return time.Time{}, storage.ErrClosed
-	}
-	if s.clock.Load() == nil {
-		c, err := s.connect(ctx)
-		if err != nil {
-			return time.Time{}, err
-		}
-		s.release(c)
-	}
-	_, now := s.clock.Load().Now()
-	return now.UTC().Truncate(time.Millisecond), nil
-}
-
-// Now returns the best known wall-clock time. Before the first connection that is the time of the machine.
-func (s *Store) Now() time.Time {
-	clock := s.clock.Load()
-	if clock == nil {
-		return s.opts.Clock.Now()
-	}
-	_, now := clock.Now()
-	return now
-}
-
 // connect returns a connection, on which everything ends with ctx or after callTimeout.
 func (s *Store) connect(ctx context.Context) (redis.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
@@ -209,21 +138,6 @@ func (s *Store) call(ctx context.Context, name string, args ...any) (reply, erro
 		}
 		s.suspect() // the server has become a replica, and has changed nothing
 	}
-}
-
-func (s *Store) callOn(c redis.Conn, name string, args ...any) (reply, error) {
-	clock := s.clock.Load()
-	now, _ := clock.Now()
-	if slices.Contains([]string{"add", "settle", "copy", "add_delivery"}, name) {
-		now = clock.AgeForNew()
-	}
-	r, err := run(c, name, now, clock.Save(), args...)
-	if errors.Is(err, errLost) { // somebody has deleted all keys
-		if err = s.begin(c); err == nil {
-			r, err = run(c, name, now, clock.Save(), args...)
-		}
-	}
-	return r, err
 }
 
 // explain returns the storage error for an error of the client library, and logs when the server goes and
