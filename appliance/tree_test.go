@@ -48,7 +48,7 @@ func layers() [][]string {
 		{"appliance/openpayload/relay", "appliance/internal/engine", "appliance/internal/certificates"},
 		{"appliance/api/payloads"},
 		{"appliance"},
-		{"cmd/holdmail/internal/installed", "cmd/holdmail/internal/recovery"},
+		{"cmd/holdmail/internal/installed", "cmd/holdmail/internal/recovery", "cmd/holdmail/internal/cmdline"},
 		{"cmd/holdmail/internal/cli"},
 		{"cmd/holdmail/internal/homecmd", "cmd/holdmail/internal/walletcmd"},
 		{"cmd/holdmail", "cmd/holdmail/e2e"},
@@ -64,7 +64,7 @@ func importers() map[string][]string {
 	return map[string][]string{
 		"filippo.io/age":                            {"cmd/holdmail/internal/whole"},
 		"filippo.io/edwards25519":                   {"appliance/did"},
-		"github.com/alecthomas/kong":                {"appliance/config/flags.go", "cmd/holdmail", "cmd/holdmail/internal/cli", "cmd/holdmail/internal/homecmd"},
+		"github.com/alecthomas/kong":                {"appliance/config/flags.go", "cmd/holdmail", "cmd/holdmail/internal/cli", "cmd/holdmail/internal/cmdline", "cmd/holdmail/internal/homecmd"},
 		"github.com/coder/websocket":                {"appliance/openpayload/live"},
 		"github.com/coreos/go-systemd/v22":          {"systemd"},
 		"github.com/decred/dcrd/dcrec/secp256k1/v4": {"appliance/did", "appliance/auth", "appliance/client/identity"},

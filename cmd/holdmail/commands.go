@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cmdline"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
 )
@@ -61,28 +61,14 @@ func run(ctx context.Context, args []string) int {
 	if len(args) == 0 {
 		args = []string{"--help"}
 	}
-	command, err := newParser().Parse(args)
+	line, err := cmdline.Parse(newParser(), args)
 	if err != nil {
-		return fail(fmt.Errorf("%w; see %s --help", err, namedCommand(err)))
+		return fail(fmt.Errorf("%w; see %s --help", err, cmdline.Command(line).FullPath()))
 	}
-	command.BindTo(ctx, (*context.Context)(nil))
-	if err := command.Run(); err != nil {
+	if err := cmdline.Run(ctx, line); err != nil {
 		return fail(err)
 	}
 	return 0
-}
-
-// namedCommand returns the command that the rejected command line names, as far as it could be parsed.
-func namedCommand(err error) string {
-	name := "holdmail"
-	if rejected, ok := errors.AsType[*kong.ParseError](err); ok {
-		for _, part := range rejected.Context.Path {
-			if part.Command != nil {
-				name = part.Command.FullPath()
-			}
-		}
-	}
-	return name
 }
 
 // fail prints err and returns the exit code. The text of an error may come from anywhere.

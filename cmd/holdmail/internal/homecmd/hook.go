@@ -37,8 +37,8 @@ type hookNew struct {
 	secretFlags
 }
 
-// Validate checks the flags.
-func (n hookNew) Validate() error {
+// CheckFlags checks the flags.
+func (n hookNew) CheckFlags() error {
 	if n.SecretFile != "" && n.Verify == "" {
 		return errors.New("--secret-file needs --verify and the name of the sender")
 	}

@@ -53,8 +53,8 @@ func (f computerFlag) claim(path string, log *slog.Logger) error {
 	return nil
 }
 
-// Validate checks the flags.
-func (p Pair) Validate() error {
+// CheckFlags checks the flags.
+func (p Pair) CheckFlags() error {
 	if p.Show && p.PostQuantum {
 		return errors.New("--show prints the code of an existing key; leave --post-quantum out")
 	}

@@ -41,8 +41,8 @@ type Pull struct {
 	Offline   bool            `hidden:"" help:"Only hand over what waits on this computer."`
 }
 
-// Validate checks the flags.
-func (c Pull) Validate() error {
+// CheckFlags checks the flags.
+func (c Pull) CheckFlags() error {
 	switch {
 	case c.Relay == "" && c.To+c.Exec == "":
 		return c.errUnset("HOLDMAIL_PULL_RELAY", "HOLDMAIL_PULL_TO")

@@ -20,8 +20,8 @@ type Deliver struct {
 // deliverTimeout is longer than a relay's own timeout for an onion service.
 const deliverTimeout = 150 * time.Second
 
-// Validate implements kong.Validatable.
-func (d Deliver) Validate() error { return validAudience(d.Audience) }
+// CheckFlags checks the flags.
+func (d Deliver) CheckFlags() error { return validAudience(d.Audience) }
 
 // Run prints the message ids from the other relay.
 func (d Deliver) Run(ctx context.Context) error {

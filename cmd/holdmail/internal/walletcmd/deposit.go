@@ -40,8 +40,8 @@ func (t *ttl) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Validate implements kong.Validatable.
-func (d Deposit) Validate() error {
+// CheckFlags checks the flags.
+func (d Deposit) CheckFlags() error {
 	if d.Tag == "" {
 		return nil
 	}

@@ -23,8 +23,8 @@ type Fetch struct {
 
 const maxWait = 60 // seconds
 
-// Validate implements kong.Validatable.
-func (f Fetch) Validate() error {
+// CheckFlags checks the flags.
+func (f Fetch) CheckFlags() error {
 	if f.Wait < 0 || f.Wait > maxWait {
 		return errors.New("--wait: want seconds from 0 to 60")
 	}
@@ -34,7 +34,7 @@ func (f Fetch) Validate() error {
 	if err := enteredRelays(f.Relay); err != nil {
 		return err
 	}
-	return f.ownerFlags.Validate()
+	return f.ownerFlags.CheckFlags()
 }
 
 // Run fetches and saves all waiting mail.

@@ -13,8 +13,8 @@ type identityRelays struct {
 	File string   `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
 }
 
-// Validate implements kong.Validatable.
-func (r identityRelays) Validate() error {
+// CheckFlags checks the flags.
+func (r identityRelays) CheckFlags() error {
 	if r.None && len(r.URLs) > 0 {
 		return errors.New("want either URLs or --none")
 	}

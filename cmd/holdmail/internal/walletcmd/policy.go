@@ -36,8 +36,8 @@ type policyFlags struct {
 	Persona  string  `placeholder:"NAME" help:"Use the policy of one of your personas, such as work, instead of your own."`
 }
 
-// Validate implements kong.Validatable.
-func (f policyFlags) Validate() error {
+// CheckFlags checks the flags.
+func (f policyFlags) CheckFlags() error {
 	if f.Persona != "" {
 		if _, err := policy.ParsePersona(f.Persona); err != nil {
 			return fmt.Errorf("--persona: %w", err)

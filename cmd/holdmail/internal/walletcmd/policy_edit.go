@@ -75,15 +75,15 @@ type policyRefuse struct {
 	Tag string `placeholder:"TAG" help:"The tag, exactly as the sender writes it."`
 }
 
-// Validate implements kong.Validatable.
-func (r policyRefuse) Validate() error {
+// CheckFlags checks the flags.
+func (r policyRefuse) CheckFlags() error {
 	if r.Tag == "" {
 		return errors.New("want the tag of the messages to refuse, such as --tag ads")
 	}
 	if err := policy.CheckTag(r.Tag); err != nil {
 		return fmt.Errorf("--tag: %w", err)
 	}
-	return r.policyFlags.Validate()
+	return r.policyFlags.CheckFlags()
 }
 
 // Run returns once the relay has the new policy.

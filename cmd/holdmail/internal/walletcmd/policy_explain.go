@@ -23,8 +23,8 @@ type policyExplain struct {
 	File string `placeholder:"FILE" help:"Explain the policy in this file, instead of the one at the relay."`
 }
 
-// Validate implements kong.Validatable.
-func (e policyExplain) Validate() error {
+// CheckFlags checks the flags.
+func (e policyExplain) CheckFlags() error {
 	if e.Persona != "" && strings.Contains(e.To, "@") {
 		return errors.New("--to names a persona already: leave out --persona")
 	}
@@ -33,7 +33,7 @@ func (e policyExplain) Validate() error {
 			return fmt.Errorf("--tag: %w", err)
 		}
 	}
-	return e.policyFlags.Validate()
+	return e.policyFlags.CheckFlags()
 }
 
 // Run prints the rule that applies, why the others do not, and the limits.

@@ -27,8 +27,8 @@ func (r Remove) ids() []string {
 	return r.IDs
 }
 
-// Validate implements kong.Validatable.
-func (r Remove) Validate() error {
+// CheckFlags checks the flags.
+func (r Remove) CheckFlags() error {
 	ways := 0
 	for _, chosen := range []bool{len(r.ids()) > 0, r.All, r.OlderThan > 0} {
 		if chosen {
@@ -38,7 +38,7 @@ func (r Remove) Validate() error {
 	if ways != 1 {
 		return errors.New("want either the ids of messages, --older-than or --all")
 	}
-	return r.ownerFlags.Validate()
+	return r.ownerFlags.CheckFlags()
 }
 
 // Run prints how many messages it has removed.
