@@ -3,6 +3,8 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -131,8 +133,12 @@ func TestAKilledBackupLeavesNothing(t *testing.T) {
 		}
 	}
 	folder := t.TempDir()
+	socket := stallingSocket(t, filepath.Join(r.Dir, "control.sock"), 1<<20)
 	for range 5 {
-		cmd := r.command("backup", folder)
+		if err := os.Truncate(filepath.Join(folder, "holdmail-0001.db.incomplete"), 0); err != nil && !os.IsNotExist(err) {
+			t.Fatal(err)
+		}
+		cmd := r.command("backup", "--socket", socket, folder)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
@@ -156,4 +162,38 @@ func TestAKilledBackupLeavesNothing(t *testing.T) {
 		}
 	}
 	mustRun(t, r.command("backup", folder))
+}
+
+// stallingSocket returns a socket that leads to another one, and passes on only the first bytes of what that sends.
+func stallingSocket(t *testing.T, to string, bytes int64) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "s")
+	listener, err := net.Listen("unix", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go func() {
+				defer client.Close()
+				server, err := net.Dial("unix", to)
+				if err != nil {
+					return
+				}
+				defer server.Close()
+				go func() {
+					if _, err := io.CopyN(client, server, bytes); err != nil {
+						client.Close()
+					}
+				}()
+				_, _ = io.Copy(server, client)
+			}()
+		}
+	}()
+	return path
 }
