@@ -1,4 +1,4 @@
-// Package did parses decentralized identifiers (DIDs) and finds the signing key in a DID
+// Package did parses decentralized identifiers (DIDs) and finds the keys and services in a DID
 // document.
 //
 // It derives the documents of did:key, did:jwk and did:peer from the DID itself. It does

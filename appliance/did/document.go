@@ -12,27 +12,9 @@ type Document struct {
 	SigningKey Key    // signatures with this key prove control of the DID
 }
 
-// verificationMethod is one key of a document.
-type verificationMethod struct {
-	ID       string `json:"id"`
-	JWK      *JWK   `json:"publicKeyJwk"`
-	Multikey string `json:"publicKeyMultibase"`
-}
-
-// key returns the key of the method. If there is a JWK and a multikey, the JWK is used.
-func (m verificationMethod) key() (Key, error) {
-	switch {
-	case m.JWK != nil:
-		return m.JWK.Key()
-	case m.Multikey != "":
-		return multibaseKey(m.Multikey)
-	}
-	return Key{}, fmt.Errorf("%w: the method has neither publicKeyJwk nor publicKeyMultibase", ErrNoKey)
-}
-
 // ParseFirstMethod parses a document in which verificationMethod[0] has the signing key, as an Archon
-// Gatekeeper's do. It returns ErrNoKey if that key is not a valid JWK on secp256k1, or if text is not
-// a DID document. With ErrNoKey, the ID of the returned document is set if the document has one.
+// Gatekeeper's do. It returns ErrNoKey if that key is not on secp256k1, as a JWK or in base58, or if text
+// is not a DID document. With ErrNoKey, the ID of the returned document is set if the document has one.
 func ParseFirstMethod(text []byte) (Document, error) {
 	var doc struct {
 		ID      string            `json:"id"`
@@ -46,17 +28,16 @@ func ParseFirstMethod(text []byte) (Document, error) {
 		return found, fmt.Errorf("%w: the document has no verification method", ErrNoKey)
 	}
 	// The other methods are not decoded, since their form may be unknown.
-	var first struct {
-		JWK *JWK `json:"publicKeyJwk"`
-	}
+	var first verificationMethod
 	if err := json.Unmarshal(doc.Methods[0], &first); err != nil {
 		return found, fmt.Errorf("%w: unreadable first verification method", ErrNoKey)
 	}
-	if first.JWK == nil || first.JWK.Curve != string(Secp256k1) {
-		return found, fmt.Errorf("%w: the first verification method is not a secp256k1 JWK", ErrNoKey)
+	first.Multikey = "" // a Gatekeeper's documents have none
+	if curve, _ := first.point(); curve != Secp256k1 {
+		return found, fmt.Errorf("%w: the first verification method is not a secp256k1 key, as JWK or in base58", ErrNoKey)
 	}
 	var err error
-	found.SigningKey, err = first.JWK.Key()
+	found.SigningKey, err = first.key()
 	return found, err
 }
 

@@ -14,7 +14,8 @@ const didCommType = "DIDCommMessaging"
 // kind 4 can contain any.
 func PeerServices(id ID) []Service {
 	if elements, ok := strings.CutPrefix(string(id), peerPrefix+"2."); ok {
-		return peer2Services(elements)
+		_, services := ParseServices(encode(map[string]any{"service": peer2Services(elements)}))
+		return services
 	}
 	document, err := peer4Document(id)
 	if err != nil {
@@ -26,8 +27,7 @@ func PeerServices(id ID) []Service {
 
 // peer2Services returns the services in the elements of a did:peer:2. Those without an id are called
 // "#service", "#service-1" and so on (Peer DID Method Specification, "Resolving a did:peer:2").
-func peer2Services(elements string) []Service {
-	var services []map[string]any
+func peer2Services(elements string) (services []map[string]any) {
 	for element := range strings.SplitSeq(elements, ".") {
 		if text, ok := strings.CutPrefix(element, "S"); ok {
 			services = append(services, decodePeer2(text)...)
@@ -45,8 +45,7 @@ func peer2Services(elements string) []Service {
 		}
 		unnamed++
 	}
-	_, found := ParseServices(encode(map[string]any{"service": services}))
-	return found
+	return services
 }
 
 // decodePeer2 decodes an element with a service. Until 2023 an element could have a list of them.
@@ -73,7 +72,7 @@ func lengthen(value any) {
 			lengthen(item)
 		}
 	case map[string]any:
-		for short, name := range map[string]string{"t": "type", "s": "serviceEndpoint", "r": "routingKeys"} {
+		for short, name := range map[string]string{"t": "type", "s": "serviceEndpoint", "r": "routingKeys", "a": "accept"} {
 			if _, ok := value[name]; !ok && value[short] != nil {
 				value[name] = value[short]
 			}

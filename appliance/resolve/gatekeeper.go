@@ -72,17 +72,16 @@ func (g *Gatekeeper) Resolve(ctx context.Context, id did.ID) (did.Document, erro
 	return doc, err
 }
 
-// services returns the services of id.
-func (g *Gatekeeper) services(ctx context.Context, id did.ID) ([]did.Service, error) {
+// ownDocument is like document, and refuses the document of another DID.
+func (g *Gatekeeper) ownDocument(ctx context.Context, id did.ID) ([]byte, error) {
 	text, err := g.document(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	stated, found := did.ParseServices(text)
-	if !matches(stated, id) {
+	if stated, _ := did.ParseServices(text); !matches(stated, id) {
 		return nil, errOtherDID
 	}
-	return found, nil
+	return text, nil
 }
 
 // document returns the text of the document of id.

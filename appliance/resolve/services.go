@@ -1,6 +1,7 @@
 package resolve
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -84,17 +85,16 @@ func (s *Services) Services(ctx context.Context, id did.ID) ([]did.Service, erro
 }
 
 func (s *Services) lookUp(ctx context.Context, id did.ID) ([]did.Service, error) {
-	switch {
-	case id.Method() == "web":
-		return s.ofWeb(ctx, id)
-	case s.gatekeeper != nil:
-		return s.gatekeeper.services(ctx, id)
+	document, err := Parties{s.web, s.gatekeeper}.document(ctx, id)
+	if errors.Is(err, ErrNotAsked) {
+		return nil, fmt.Errorf("%w: its method has no resolver", ErrNotFound)
 	}
-	return nil, fmt.Errorf("%w: its method has no resolver", ErrNotFound)
+	_, found := did.ParseServices(document)
+	return found, err
 }
 
-// ofWeb returns the services of a did:web.
-func (s *Services) ofWeb(ctx context.Context, id did.ID) ([]did.Service, error) {
+// webDocument returns the text of the document of a did:web.
+func webDocument(ctx context.Context, web Getter, id did.ID) ([]byte, error) {
 	u, err := did.WebURL(id)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotFound, err)
@@ -103,12 +103,12 @@ func (s *Services) ofWeb(ctx context.Context, id did.ID) ([]did.Service, error) 
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotFound, err)
 	}
-	var found []did.Service
-	err = s.web.Get(ctx, from, webMediaTypes, func(document []byte) error {
-		var stated string
-		if stated, found = did.ParseServices(document); stated != string(id) {
+	var found []byte
+	err = web.Get(ctx, from, webMediaTypes, func(document []byte) error {
+		if stated, _ := did.ParseServices(document); stated != string(id) {
 			return &egress.Failure{Party: egress.Relay, Status: http.StatusNotFound, Message: "the answer is not the document of this DID"}
 		}
+		found = bytes.Clone(document)
 		return nil
 	})
 	if err != nil {

@@ -1,0 +1,76 @@
+package did
+
+import (
+	"crypto/ecdh"
+	"crypto/elliptic"
+
+	"filippo.io/edwards25519"
+)
+
+// The curves that serve only to agree on a secret. P256 serves for that too.
+const (
+	X25519 Curve = "X25519" // RFC 8037
+	P384   Curve = "P-384"  // RFC 7518
+	P521   Curve = "P-521"  // RFC 7518
+)
+
+// AgreementKey is a public key that senders encrypt for.
+type AgreementKey struct {
+	ID    string          // with the DID
+	Curve Curve           // as the document names it; "" if it does not
+	Key   *ecdh.PublicKey // nil if the curve is not supported, or the point is not valid
+}
+
+// AgreementKey returns k as a key on X25519, P-256, P-384 or P-521. It returns nil for any other curve, for a
+// point that is not on its curve, and for one of low order.
+func (k JWK) AgreementKey() *ecdh.PublicKey { return ecdhKey(Curve(k.Curve), k.point()) }
+
+// agreementKey returns the key of a method. An Ed25519 key stands for the X25519 key that belongs to it.
+func (m verificationMethod) agreementKey(id string) AgreementKey {
+	curve, point := m.point()
+	if curve == Ed25519 && isEd25519(point) {
+		p, _ := new(edwards25519.Point).SetBytes(point) // isEd25519 has checked it
+		curve, point = X25519, p.BytesMontgomery()
+	}
+	return AgreementKey{ID: id, Curve: curve, Key: ecdhKey(curve, point)}
+}
+
+// ecdhKey returns nil unless point is a usable key on a curve of package ecdh.
+func ecdhKey(curve Curve, point []byte) (key *ecdh.PublicKey) {
+	switch curve {
+	case X25519:
+		if key, _ = ecdh.X25519().NewPublicKey(point); key != nil && hasLowOrder(key) {
+			return nil
+		}
+	case P256:
+		key, _ = ecdh.P256().NewPublicKey(uncompress(elliptic.P256(), point))
+	case P384:
+		key, _ = ecdh.P384().NewPublicKey(uncompress(elliptic.P384(), point))
+	case P521:
+		key, _ = ecdh.P521().NewPublicKey(uncompress(elliptic.P521(), point))
+	}
+	return key
+}
+
+// hasLowOrder reports whether every agreement with an X25519 key gives zero. Any secret shows that.
+func hasLowOrder(key *ecdh.PublicKey) bool {
+	secret, err := ecdh.X25519().NewPrivateKey(make([]byte, 32))
+	if err == nil {
+		_, err = secret.ECDH(key)
+	}
+	return err != nil
+}
+
+// uncompress returns the uncompressed form of a compressed point, and anything else unchanged.
+func uncompress(curve elliptic.Curve, point []byte) []byte {
+	x, y := elliptic.UnmarshalCompressed(curve, point)
+	if x == nil {
+		return point
+	}
+	size := len(point) - 1
+	full := make([]byte, 1+2*size)
+	full[0] = uncompressed
+	x.FillBytes(full[1 : 1+size])
+	y.FillBytes(full[1+size:])
+	return full
+}

@@ -1,0 +1,71 @@
+package did
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
+const (
+	maxRoutes = 16
+	// didCommProfile is what an endpoint accepts if it speaks DIDComm v2.
+	didCommProfile = "didcomm/v2"
+)
+
+// Route is one way to reach a DID with DIDComm v2 (DIDComm Messaging v2.1, "Service Endpoint").
+type Route struct {
+	URI         string   // a URL of any scheme, or the DID of a mediator
+	RoutingKeys []string // key ids or DIDs of the mediators that an envelope passes, in that order
+}
+
+// endpointObject is an endpoint, or a service in the older form that has these members itself.
+type endpointObject struct {
+	URI         string   `json:"uri"`
+	RoutingKeys []string `json:"routingKeys"`
+	Accept      []string `json:"accept"`
+}
+
+// parseRoutes returns the routes in the services of id.
+func parseRoutes(services []json.RawMessage, id ID) (found []Route) {
+	for _, text := range services {
+		var s struct {
+			endpointObject
+			Type     json.RawMessage `json:"type"`
+			Endpoint json.RawMessage `json:"serviceEndpoint"`
+		}
+		if json.Unmarshal(text, &s) != nil || !slices.Contains(texts(s.Type), didCommType) {
+			continue
+		}
+		for _, endpoint := range values(s.Endpoint) {
+			if r, ok := parseRoute(endpoint, s.endpointObject, id); ok && len(found) < maxRoutes {
+				found = append(found, r)
+			}
+		}
+	}
+	return found
+}
+
+// parseRoute returns false unless text is an endpoint for DIDComm v2. What it does not state is taken
+// from its service.
+func parseRoute(text json.RawMessage, service endpointObject, id ID) (r Route, ok bool) {
+	var e endpointObject
+	if json.Unmarshal(text, &e.URI) != nil && json.Unmarshal(text, &e) != nil {
+		return r, false
+	}
+	if len(e.RoutingKeys) == 0 {
+		e.RoutingKeys = service.RoutingKeys
+	}
+	if len(e.Accept) == 0 {
+		e.Accept = service.Accept
+	}
+	r.URI = e.URI
+	for _, key := range e.RoutingKeys {
+		r.RoutingKeys = append(r.RoutingKeys, absolute(key, id))
+	}
+	return r, r.URI != "" && len(r.URI) <= MaxLength && (len(e.Accept) == 0 || slices.ContainsFunc(e.Accept, isVersion2))
+}
+
+// isVersion2 reports whether an entry of accept stands for DIDComm v2. Some documents list media types there.
+func isVersion2(accept string) bool {
+	return strings.HasPrefix(accept, didCommProfile) || accept == "application/didcomm-encrypted+json"
+}

@@ -1,0 +1,50 @@
+package resolve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/holdmail/holdmail/appliance/did"
+)
+
+// ErrNotAsked means that the document of a DID is on the network, and that Parties may not ask for it.
+var ErrNotAsked = errors.New("the DID was not looked up")
+
+// Parties looks up the keys and routes of DIDs, for those who write to them. It remembers nothing. The zero
+// Parties makes no requests, and knows only the DIDs that contain their documents.
+type Parties struct {
+	Web        Getter      // for did:web, or nil
+	Gatekeeper *Gatekeeper // for the remaining methods, or nil
+}
+
+// Party returns the keys and routes of id. Its errors are ErrNotAsked, ErrNotFound, ErrUnreachable, and
+// those of did.ID.Party for a damaged DID.
+func (p Parties) Party(ctx context.Context, id did.ID) (did.Party, error) {
+	party, err := id.Party()
+	if !errors.Is(err, did.ErrElsewhere) {
+		return party, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, serviceTimeout)
+	defer cancel()
+	document, err := p.document(ctx, id)
+	if err != nil {
+		return did.Party{}, err
+	}
+	if party, err = did.ParseParty(document, id); err != nil {
+		return did.Party{}, fmt.Errorf("%w: %w", ErrNotFound, err)
+	}
+	return party, nil
+}
+
+func (p Parties) document(ctx context.Context, id did.ID) ([]byte, error) {
+	switch {
+	case isStatic(id):
+		return nil, fmt.Errorf("%w: this did:peer is only a hash, and its long form is needed", ErrNotFound)
+	case id.Method() == "web" && p.Web != nil:
+		return webDocument(ctx, p.Web, id)
+	case id.Method() != "web" && p.Gatekeeper != nil:
+		return p.Gatekeeper.ownDocument(ctx, id)
+	}
+	return nil, ErrNotAsked
+}
