@@ -9,6 +9,7 @@ type Figures struct {
 	Totals              // of the mail
 	Mailboxes int       // that are not empty
 	Oldest    time.Time // arrival of the oldest message; zero if there is none
+	Partial   bool      // changes that another program has made are still being counted
 
 	Policies PolicyFigures
 

@@ -82,8 +82,7 @@ func millis(b []byte) time.Duration {
 // count adds the time that has passed since the last call. It reports whether the wall
 // clock is synchronised. The caller holds mu or is the only user.
 func (a *Clock) count() (synced bool) {
-	elapsed := a.clock.Elapsed()
-	a.counted, a.at = a.counted+elapsed-a.at, elapsed
+	a.advance()
 	if synced = a.clock.Synced(); !synced {
 		return false
 	}
@@ -94,6 +93,12 @@ func (a *Clock) count() (synced bool) {
 	}
 	a.anchor, a.exact, a.skipped = anchor{wall, a.counted}, true, false
 	return true
+}
+
+// advance adds the time that has passed in this boot.
+func (a *Clock) advance() {
+	elapsed := a.clock.Elapsed()
+	a.counted, a.at = a.counted+elapsed-a.at, elapsed
 }
 
 // Now returns the store's age and the best known wall-clock time. After the wall clock was
@@ -134,7 +139,7 @@ func (a *Clock) Age() time.Duration {
 	return a.counted + a.clock.Elapsed() - a.at
 }
 
-// Save returns what Restore needs after a restart, as of the last call of Now.
+// Save returns what Restore needs after a restart, as of the last call of Now, Raise or Set.
 func (a *Clock) Save() []byte {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -154,6 +159,47 @@ func (a *Clock) Save() []byte {
 		b = append(b, "\n"+skippedNote...)
 	}
 	return b
+}
+
+// Raise makes the age at least d, which another process has measured.
+func (a *Clock) Raise(d time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.advance()
+	a.move(max(d, a.counted))
+}
+
+// Set makes the age d, which may be lower. Time that is not counted by now is never counted.
+func (a *Clock) Set(d time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.advance()
+	a.move(d)
+	a.pending, a.skipped = false, !a.exact
+}
+
+// move changes the age, but not a wall-clock time that is exact. The caller holds mu.
+func (a *Clock) move(to time.Duration) {
+	if a.exact {
+		a.anchor.age += to - a.counted
+	}
+	a.counted = to
+}
+
+// Pending reports whether the age may still grow by the time between two boots.
+func (a *Clock) Pending() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.pending
+}
+
+// SameBoot reports whether Save returned saved in this boot, so that Restore continues it exactly.
+func SameBoot(clock storage.Clock, saved []byte) bool {
+	if len(saved) < 32 {
+		return false
+	}
+	boot, _, _ := strings.Cut(string(saved[32:]), "\n")
+	return boot != "" && boot == clock.Boot() && clock.Elapsed() >= millis(saved[8:])
 }
 
 // WallTime returns the wall-clock time at which Save returned saved. It is zero if the wall clock was

@@ -18,10 +18,13 @@ func (s *Store) Challenges() *Challenges { return &Challenges{s} }
 // Issue makes text live. It returns storage.ErrTooManyChallenges if the cap is reached, which counts the
 // challenges of all relays on the server, or if one of limits is, which counts those of this relay.
 func (c *Challenges) Issue(ctx context.Context, text string, limits ...quota.Limit) error {
-	if err := c.store.issued.Issue(ctx, text, limits...); err != nil {
+	if err := c.count(ctx, text, limits); err != nil {
 		return err
 	}
-	_, err := c.store.call(ctx, "issue", text, c.store.opts.ChallengeTTL.Milliseconds(), c.store.opts.Caps.Challenges)
+	err := c.store.withFreshCounts(ctx, func() error {
+		_, err := c.store.call(ctx, "issue", text, c.store.opts.ChallengeTTL.Milliseconds(), c.store.opts.Caps.Challenges)
+		return err
+	})
 	if err == nil {
 		return nil
 	}
@@ -30,6 +33,18 @@ func (c *Challenges) Issue(ctx context.Context, text string, limits ...quota.Lim
 	}
 	_, errForget := c.store.issued.Consume(ctx, text)
 	return fmt.Errorf("issuing a challenge: %w", errors.Join(err, errForget))
+}
+
+// count counts a challenge towards the limits of this relay. Those that the reference service has consumed count until
+// a comparison finds them.
+func (c *Challenges) count(ctx context.Context, text string, limits []quota.Limit) (refused error) {
+	_ = c.store.withFreshCounts(ctx, func() error { // the limit holds if the server cannot be asked
+		if refused = c.store.issued.Issue(ctx, text, limits...); errors.Is(refused, storage.ErrTooManyChallenges) {
+			return refusal{index: challengeIndex}.status()
+		}
+		return nil
+	})
+	return refused
 }
 
 // Consume removes text and reports whether it was live. If several calls consume the same text at the same

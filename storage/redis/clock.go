@@ -18,8 +18,12 @@ import (
 
 // relayClock is what this relay knows about the time.
 type relayClock struct {
-	mu  sync.Mutex // guards setting own
-	own atomic.Pointer[age.Clock]
+	own    atomic.Pointer[age.Clock] // nil before the first connection
+	line   atomic.Pointer[string]    // that own is on; it is stored after own is changed, and loaded before own is read
+	jumped atomic.Bool               // the server's clock has jumped forward, and the mail is not prolonged yet
+
+	mu   sync.Mutex // guards last, and setting own and line; held during calls
+	last reading
 }
 
 // begin prepares the store for a new connection.
@@ -32,24 +36,24 @@ func (s *Store) begin(c redis.Conn) error {
 	if err != nil {
 		return err
 	}
-	return s.restore(c, r.bytes(0), r.text(1), r.number(2) == 1)
+	return s.restore(c, r.text(0), r.number(1) == 1)
 }
 
 // restore continues the clock and the ids of the deliveries, once. oldPolicies means that the use of the policies is
 // not recorded yet.
-func (s *Store) restore(c redis.Conn, clock []byte, delivery string, oldPolicies bool) error {
+func (s *Store) restore(c redis.Conn, delivery string, oldPolicies bool) error {
+	if s.clock.own.Load() != nil {
+		return nil
+	}
 	s.clock.mu.Lock()
 	defer s.clock.mu.Unlock()
 	if s.clock.own.Load() != nil {
 		return nil
 	}
-	a, known, err := age.Restore(s.opts.Clock, clock)
-	if err == nil && !known {
-		_, err = run(c, "end_challenges", 0, nil)
-	}
+	own, err := s.joinLine(c)
 	if err == nil && oldPolicies {
-		now, _ := a.Now()
-		_, err = run(c, "adopt_policies", now, a.Save())
+		now, _ := own.Now()
+		_, err = run(c, "adopt_policies", now, onLine(*s.clock.line.Load(), own))
 	}
 	if err != nil {
 		return err
@@ -57,7 +61,7 @@ func (s *Store) restore(c redis.Conn, clock []byte, delivery string, oldPolicies
 	if last, ok := ids.ParseDelivery(delivery); ok {
 		s.deliveries.Begin(last.Sequence())
 	}
-	s.clock.own.Store(a)
+	s.clock.own.Store(own)
 	return nil
 }
 
@@ -87,18 +91,32 @@ func (s *Store) Now() time.Time {
 	return now
 }
 
+// maxTries limits how often a call is made if other relays begin new lines meanwhile.
+const maxTries = 10
+
 // callOn runs a call on a connection, with the clock of this relay.
-func (s *Store) callOn(c redis.Conn, name string, args ...any) (reply, error) {
-	clock := s.clock.own.Load()
-	now, _ := clock.Now()
-	if slices.Contains([]string{"add", "settle", "copy", "add_delivery"}, name) {
-		now = clock.AgeForNew()
-	}
-	r, err := run(c, name, now, clock.Save(), args...)
-	if errors.Is(err, errLost) { // somebody has deleted all keys
-		if err = s.begin(c); err == nil {
-			r, err = run(c, name, now, clock.Save(), args...)
+func (s *Store) callOn(c redis.Conn, name string, args ...any) (r reply, err error) {
+	for range maxTries {
+		line, own := *s.clock.line.Load(), s.clock.own.Load()
+		now, _ := own.Now()
+		if slices.Contains([]string{"add", "settle", "copy", "add_delivery"}, name) {
+			now = own.AgeForNew()
+		}
+		r, err = run(c, name, now, onLine(line, own), args...)
+		switch {
+		case errors.Is(err, errLost): // somebody has deleted all keys
+			err = s.begin(c)
+		case errors.Is(err, errOtherLine):
+			err = s.followLine(c, line)
+		default:
+			return r, err
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
-	return r, err
+	return nil, errors.New("the clock of the store changes all the time")
 }
+
+// onLine returns what a call needs to know about the clock of its caller.
+func onLine(line string, own *age.Clock) []byte { return append([]byte(line), own.Save()...) }

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/holdmail/holdmail/storage"
@@ -27,8 +28,13 @@ func (s *Store) totals(ctx context.Context) (t totals, expired bool, err error) 
 }
 
 // Figures returns the totals, the number of mailboxes, when the message arrived that expires first, and how
-// full the room for policies is.
+// full the room for policies is. It first looks for what the reference service has changed. If that takes long, the
+// figures are partial.
 func (s *Store) Figures(ctx context.Context) (storage.Figures, error) {
+	whole, err := s.surveyNow(ctx)
+	if err != nil {
+		return storage.Figures{}, fmt.Errorf("counting mail: %w", err)
+	}
 	r, err := s.call(ctx, "figures")
 	if err != nil {
 		return storage.Figures{}, fmt.Errorf("counting mail: %w", err)
@@ -39,7 +45,7 @@ func (s *Store) Figures(ctx context.Context) (storage.Figures, error) {
 	}
 	return storage.Figures{
 		Totals: storage.Totals{Bytes: r.number(0), Messages: r.number(1)}, Mailboxes: int(r.number(2)), Oldest: r.time(3),
-		Policies: policies,
+		Policies: policies, Partial: !whole,
 	}, nil
 }
 
@@ -63,7 +69,22 @@ const smallDeposit = 4 << 10
 
 // Ready returns nil if a small deposit could be kept now, or else the reason. The reason is
 // storage.ErrFullForNewOwners if only mail for known owners could be kept.
-func (m *Mailbox) Ready(ctx context.Context) error {
+func (m *Mailbox) Ready(ctx context.Context) (reason error) {
+	err := m.store.withFreshCounts(ctx, func() error {
+		if reason = m.readyAsCounted(ctx); !errors.Is(reason, storage.ErrFull) && !errors.Is(reason, storage.ErrFullForNewOwners) {
+			return nil
+		}
+		_, err := m.store.call(ctx, "refusal")
+		return err
+	})
+	if err != nil && !errors.Is(err, storage.ErrFull) {
+		return err
+	}
+	return reason
+}
+
+// readyAsCounted does what Ready does, with the totals as they are.
+func (m *Mailbox) readyAsCounted(ctx context.Context) error {
 	t, expired, err := m.store.totals(ctx)
 	if err == nil {
 		err = m.store.keepsMail(ctx)

@@ -71,7 +71,11 @@ func (s *Store) reserveCopies(ctx context.Context, envelopes []storage.Envelope)
 
 // add makes a call that adds mail, and returns the ids for each envelope, which has so many recipients.
 func (m *Mailbox) add(ctx context.Context, recipients []int, call string, args ...any) (ids [][]string, err error) {
-	r, err := m.store.callWithSpace(ctx, "expire", call, args...)
+	var r reply
+	err = m.store.withFreshCounts(ctx, func() (err error) {
+		r, err = m.store.callWithSpace(ctx, "expire", call, args...)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -109,11 +109,15 @@ func (p *Peers) States(ctx context.Context, mailboxes []string) ([]string, error
 	return states, nil
 }
 
-// Run sends and receives messages until ctx ends. While the server cannot be reached, messages are lost.
+// Run sends and receives messages until ctx ends. While the server cannot be reached, messages are lost. Run also
+// keeps the clock and the totals in agreement with the other writers.
 func (p *Peers) Run(ctx context.Context) {
 	if p == nil {
 		return
 	}
+	var g sync.WaitGroup
+	defer g.Wait()
+	g.Go(func() { p.store.keepUp(ctx) })
 	for ctx.Err() == nil {
 		if err := p.converse(ctx); ctx.Err() == nil {
 			p.store.log.Debug("the connection to the other relays has ended", "cause", err)

@@ -36,10 +36,18 @@ const timeFormat = "2006-01-02T15:04:05.000Z"
 // asked for.
 type statusError string
 
-func (e statusError) Error() string { return "the answer is " + string(e) }
+func (e statusError) Error() string {
+	if _, ok := refusalIn(e); ok {
+		e = "full" // the rest may name a mailbox
+	}
+	return "the answer is " + string(e)
+}
 
 // Unwrap returns the error of package storage that means the same.
 func (e statusError) Unwrap() error {
+	if _, ok := refusalIn(e); ok {
+		return storage.ErrFull
+	}
 	switch e {
 	case "full":
 		return storage.ErrFull
@@ -56,9 +64,10 @@ func (e statusError) Unwrap() error {
 }
 
 const (
-	errExpired statusError = "expired" // expired records must be removed first
-	errLong    statusError = "long"    // a note is too long
-	errChanged statusError = "changed" // something else has changed since it was read
-	errLost    statusError = "lost"    // the store has no secret
-	errExists  statusError = "exists"  // a delivery with this id exists already
+	errExpired   statusError = "expired"    // expired records must be removed first
+	errLong      statusError = "long"       // a note is too long
+	errChanged   statusError = "changed"    // something else has changed since it was read
+	errLost      statusError = "lost"       // the store has no secret
+	errOtherLine statusError = "other line" // another relay has begun a new line
+	errExists    statusError = "exists"     // a delivery with this id exists already
 )

@@ -19,19 +19,21 @@ var scriptFiles embed.FS
 // scripts has the script for each call.
 var scripts = joinFiles([][]string{
 	{"begin"},
-	{"totals", "challenges"},
-	{"totals", "ids", "owners", "mail", "deposit", "add"},
-	{"totals", "ids", "owners", "mail", "deposit", "note", "settle"},
+	{"clock"},
+	{"totals", "stale", "challenges"},
+	{"totals", "mail", "stale", "reconcile"},
+	{"totals", "ids", "owners", "mail", "stale", "deposit", "add"},
+	{"totals", "ids", "owners", "mail", "stale", "deposit", "note", "settle"},
 	{"totals", "ids", "mail", "pages", "list"},
 	{"totals", "owners", "mail", "remove"},
 	{"totals", "ids", "mail", "note", "pages", "notes"},
-	{"totals", "mail", "figures"},
+	{"totals", "mail", "stale", "figures"},
 	{"pages", "policies"},
 	{"totals", "ids", "owners", "pages", "policies", "setpolicy"},
 	{"totals", "pages", "deliveries", "hooks"},
 	{"deliveries", "leases"},
 	{"totals", "mail", "kept"},
-	{"totals", "ids", "owners", "mail", "deposit", "kept", "copied"},
+	{"totals", "ids", "owners", "mail", "stale", "deposit", "kept", "copied"},
 	{"ids", "rows"},
 	{"scopes"},
 	{"peers"},
@@ -46,7 +48,7 @@ func joinFiles(lists [][]string) map[string]*redis.Script {
 	for _, names := range lists {
 		last := fileText(names[len(names)-1])
 		var text strings.Builder
-		text.WriteString(fileText("start"))
+		text.WriteString(fileText("start") + fileText("age"))
 		for _, name := range names {
 			text.WriteString(fileText(name))
 		}

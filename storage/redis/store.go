@@ -58,6 +58,8 @@ type Store struct {
 	inspected  atomic.Int64 // when server was read, in nanoseconds since opened
 	suspected  atomic.Int64 // when a call has failed last, in the same way
 	clock      relayClock
+	searches   searches
+	survey     survey
 }
 
 const (
@@ -102,6 +104,7 @@ func (s *Store) Close() error {
 		return nil
 	}
 	s.issued.Close()
+	s.leaveLine()
 	return s.pool.Close()
 }
 

@@ -18,5 +18,5 @@ function calls.begin()
     call('HSET', 'holdmail:store', 'run', run)
   end
   local old_policies = call('EXISTS', 'holdmail:policies') * (1 - call('HEXISTS', 'holdmail:store', 'policies since'))
-  return {'ok', call('HGET', 'holdmail:store', 'clock') or '', call('HGET', 'holdmail:store', 'delivery') or '', old_policies}
+  return {'ok', call('HGET', 'holdmail:store', 'delivery') or '', old_policies}
 end

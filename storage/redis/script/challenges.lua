@@ -7,9 +7,9 @@ function calls.issue()
     call('DEL', challenge_key(old))
     call('ZREM', 'holdmail:challenges', old)
   end
-  if call('ZCARD', 'holdmail:challenges') >= max then return {'full'} end
+  if call('ZCARD', 'holdmail:challenges') >= max then return refuse('holdmail:challenges') end
   call('SET', challenge_key(challenge), '1', 'PX', ttl)
-  call('ZADD', 'holdmail:challenges', now + ttl, challenge)
+  call('ZADD', 'holdmail:challenges', now + lead + ttl, challenge)
   save()
   return {'ok'}
 end

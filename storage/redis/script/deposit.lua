@@ -13,7 +13,7 @@ local function read_envelopes()
   return all
 end
 
--- admit counts an envelope, or returns false if it would exceed a limit.
+-- admit counts an envelope. If that would exceed a limit, it returns the index of the mail that the limit is for.
 local function admit(e, limits)
   for _, r in ipairs(e.to) do read_totals(r.name, e.from) end
   local n, new = #e.to, 0
@@ -21,17 +21,16 @@ local function admit(e, limits)
     r.new = not knows(person_of(r.name))
     if r.new then new = new + 1 end
   end
-  if not within('holdmail:totals', '', n * e.size, n, limits.all) then return false end
-  if new > 0 and not within('holdmail:totals', 'new ', new * e.size, new, limits.new) then return false end
+  if not within('holdmail:totals', '', n * e.size, n, limits.all) then return 'holdmail:expiry' end
+  if new > 0 and not within('holdmail:totals', 'new ', new * e.size, new, limits.new) then return 'holdmail:expiry' end
   local source, mailbox = limits.source, limits.source_mailbox
   if e.from == 'onion' then source, mailbox = limits.onion, limits.onion_mailbox end
-  if e.from ~= '' and not within('holdmail:totals', e.from .. ' ', n * e.size, n, source) then return false end
+  if e.from ~= '' and not within('holdmail:totals', e.from .. ' ', n * e.size, n, source) then return 'holdmail:expiry' end
   for _, r in ipairs(e.to) do
-    if not within(totals_key(r.name), '', e.size, 1, limits.mailbox) then return false end
-    if e.from ~= '' and not within(totals_key(r.name), e.from .. ' ', e.size, 1, mailbox) then return false end
+    if not within(totals_key(r.name), '', e.size, 1, limits.mailbox) then return order_key(r.name) end
+    if e.from ~= '' and not within(totals_key(r.name), e.from .. ' ', e.size, 1, mailbox) then return order_key(r.name) end
   end
   for _, r in ipairs(e.to) do tally(r.name, {size = e.size, from = e.from, new = r.new}, 1) end
-  return true
 end
 
 -- keep stores an envelope that was admitted, and appends the ids of its copies to ids. Mail of another store has
@@ -43,14 +42,14 @@ local function keep(e, ids, slack)
   for _, r in ipairs(e.to) do
     local id = r.id or id_of(r.name, sequence)
     call('SET', message_key(r.name, id), '{"id":"' .. id .. '","recipient":' .. r.json .. e.rest, 'EX', seconds)
-    index(r.name, id, {sequence = sequence, size = e.size, expires = now + e.ttl, received = e.received, from = e.from, new = r.new, room = e.room})
+    index(r.name, id, {sequence = sequence, size = e.size, expires = now + lead + e.ttl, received = e.received, from = e.from, new = r.new, room = e.room})
     if call('TTL', inbox_key(r.name)) < seconds then call('EXPIRE', inbox_key(r.name), seconds) end
     if noted then call('HSET', note_key(sequence) .. ':copies', r.name, id) end
     ids[#ids + 1] = id
   end
   if noted then
     call('HSET', note_key(sequence), 'note', e.note, 'room', e.room, 'size', e.size - e.room, 'received', e.received,
-      'expires', now + e.ttl, 'from', e.from)
+      'expires', now + lead + e.ttl, 'from', e.from)
     call('ZADD', 'holdmail:notes', sequence, sequence)
   end
 end
@@ -58,9 +57,10 @@ end
 -- deposit keeps all envelopes, or none if one of them exceeds a limit.
 local function deposit(envelopes, limits)
   for _, e in ipairs(envelopes) do
-    if not admit(e, limits) then
+    local full = admit(e, limits)
+    if full then
       -- Expired mail must never be the reason. The caller removes it and tries again.
-      return {is_expired('holdmail:expiry') and 'expired' or 'full'}
+      return is_expired('holdmail:expiry') and {'expired'} or refuse(full)
     end
   end
   local ids = {'ok'}

@@ -4,6 +4,9 @@ function calls.totals()
   return {'ok', t[1] or 0, t[2] or 0, t[3] or 0, t[4] or 0, is_expired('holdmail:expiry') and 1 or 0}
 end
 
+-- refusal returns what a deposit gets when all mail together is at a limit.
+function calls.refusal() return refuse('holdmail:expiry') end
+
 -- check_memory changes nothing. Redis refuses it if it would refuse new mail.
 function calls.check_memory()
   call('SETRANGE', 'holdmail:none', 0, '')

@@ -40,7 +40,7 @@ function calls.change_rows()
   end
   for _ = 1, number() do changed[#changed + 1] = {text(), text()} end
   if #changed == 0 then return {'ok'} end
-  call('HSET', 'holdmail:store', 'clock', clock) -- the first write decides whether the server has the memory
+  save_clock() -- the first write decides whether the server has the memory
   for _, row in ipairs(changed) do set_row(row[1], row[2]) end
   return {'ok'}
 end

@@ -1,15 +1,17 @@
 -- The files in this folder are the scripts of the engine: see script.go. Redis runs a script without
 -- interruption, so each call happens completely or, if it is refused, not at all. ARGV has the name of the
--- call, the age of the store in milliseconds, what the next process needs to know about the clock, and the
+-- call, the age of the store in milliseconds, the caller's line followed by the record of its clock, and the
 -- arguments. A reply begins with "ok", or with the reason of a refusal.
 --
 -- Keys beginning with didcomm: are those of the reference service. Keys beginning with holdmail: are an
 -- index of them, and everything else that the engine keeps. See docs/redis.md.
 
-local call, now, clock = redis.call, tonumber(ARGV[2]), ARGV[3]
+local call = redis.call
 local position = 3
 local calls = {} -- by name
-local secret = call('HGET', 'holdmail:store', 'secret')
+local secret, head = nil, {}
+secret, head.line, head.age, head.clock, head.lead_until, head.lead_clock =
+  unpack(call('HMGET', 'holdmail:store', 'secret', 'line', 'age', 'clock', 'lead until', 'lead clock'))
 
 local function text()
   position = position + 1

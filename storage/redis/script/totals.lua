@@ -41,7 +41,7 @@ local function save()
     if #zero > 0 then call('HDEL', key, unpack(zero)) end
     if #others > 0 then call('HSET', key, unpack(others)) end
   end
-  call('HSET', 'holdmail:store', 'clock', clock)
+  save_clock()
 end
 
 -- within reports whether n more records of size bytes in all are below a limit. Without numbers there is

@@ -1,0 +1,23 @@
+-- The age of the store is that of the caller, or the highest one that a relay has saved, so it never goes back. Relays
+-- of older versions read and write only the field clock, which begins with their age.
+local no_line = '----------------'
+local line, clock = ARGV[3]:sub(1, #no_line), ARGV[3]:sub(#no_line + 1)
+local own_age, saved_age = tonumber(ARGV[2]), tonumber(head.age) or 0
+local clock_age = head.clock and #head.clock >= 8 and struct.unpack('>I8', head.clock) or 0
+local now = math.max(own_age, saved_age, clock_age)
+
+-- A relay of an older version saves its age every hour. Until it has done so, it may be ahead by that much, and
+-- new records get that time in addition. The field "lead clock" tells our own writes from those of that relay.
+local max_lead = 60 * 60 * 1000
+local lead = head.lead_until and head.clock == head.lead_clock and now < tonumber(head.lead_until) and max_lead or 0
+
+-- save_clock saves the age, and what the next process needs to know about the clock.
+local function save_clock()
+  if own_age == now then
+    call('HSET', 'holdmail:store', 'age', ARGV[2], 'clock', clock)
+    if lead > 0 then call('HSET', 'holdmail:store', 'lead clock', clock) end
+  else
+    call('HSET', 'holdmail:store', 'age', string.format('%.0f', now))
+  end
+  if head.lead_until and lead == 0 then call('HDEL', 'holdmail:store', 'lead until', 'lead clock') end
+end

@@ -1,0 +1,33 @@
+-- A mark says which age the store had at a time of the server's clock. See line.go.
+
+local function server_time()
+  local t = call('TIME')
+  return t[1] * 1000 + math.floor(t[2] / 1000)
+end
+
+-- read_clock returns the line, the highest age that was saved, the record of the relay that saved last, the time of the
+-- server, and the mark. The last number is 1 if the server has not changed since the mark.
+function calls.read_clock()
+  local m = call('HMGET', 'holdmail:store', 'mark age', 'mark time', 'mark wall', 'mark state', 'mark run', 'run')
+  return {'ok', head.line or no_line, now, head.clock or '', server_time(), m[1] or 0, m[2] or 0, m[3] or 0, m[4] or '', m[5] == m[6] and 1 or 0}
+end
+
+-- has_subscriber reports whether a relay listens to the others.
+local function has_subscriber()
+  local found = redis.pcall('PUBSUB', 'NUMSUB', 'holdmail:' .. redis.sha1hex(secret .. 'channel'):sub(1, 16))
+  return found.err ~= nil or found[2] > 0
+end
+
+-- mark_clock makes a mark, and may begin a new line. If the age is a guess and the store has no line yet, a relay of
+-- an older version may be ahead by the time since its last write.
+function calls.mark_clock()
+  use_reserve()
+  local line, wall, state, guessed = text(), text(), text(), text() == '1'
+  save_clock()
+  call('HSET', 'holdmail:store', 'line', line, 'mark age', ARGV[2], 'mark time', string.format('%.0f', server_time()),
+    'mark wall', wall, 'mark state', state, 'mark run', call('HGET', 'holdmail:store', 'run') or '')
+  if guessed and not head.line and has_subscriber() then
+    call('HSET', 'holdmail:store', 'lead until', string.format('%.0f', now + max_lead), 'lead clock', call('HGET', 'holdmail:store', 'clock') or '')
+  end
+  return {'ok'}
+end
