@@ -20,6 +20,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/lan"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
@@ -31,6 +32,7 @@ const (
 	maxHeader          = 64 << 10         // bytes of an answer's header
 	maxError           = 64 << 10         // bytes of an answer that is not a 200
 	torRoundTrip       = 30 * time.Second // at most, through six relays of Tor
+	neighbourTimeout   = 30 * time.Second // to find a .local name and connect
 )
 
 // Client calls one relay. It is safe for concurrent use.
@@ -79,8 +81,12 @@ func New(base string) (*Client, error) {
 		return nil, errors.New("a relay's address is an http or https URL without query, such as https://relay.example")
 	}
 	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	transport := newTransport()
+	if strings.HasSuffix(strings.ToLower(u.Hostname()), ".local") {
+		transport.DialContext = (&lan.Dialer{Timeout: neighbourTimeout}).DialContext
+	}
 	return &Client{
-		HTTP:        &http.Client{Transport: newTransport(), CheckRedirect: noRedirects},
+		HTTP:        &http.Client{Transport: transport, CheckRedirect: noRedirects},
 		MaxAnswer:   defaultMaxAnswer,
 		MaxMessages: defaultMaxMessages,
 		IdleTimeout: defaultIdleTimeout,
@@ -88,6 +94,9 @@ func New(base string) (*Client, error) {
 		base:        strings.TrimRight(base, "/"),
 	}, nil
 }
+
+// URL returns the address that the client calls.
+func (c *Client) URL() string { return c.base }
 
 func newTransport() *http.Transport {
 	t := http.DefaultTransport.(*http.Transport).Clone()

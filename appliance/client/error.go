@@ -8,9 +8,9 @@ import (
 	"io"
 	"net/http"
 	"regexp"
-	"strconv"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/retryafter"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
@@ -79,10 +79,7 @@ func Temporary(err error) bool {
 // readError reads an answer with a status other than 200. Its body is {"error": "…"},
 // or {"ready": false, "reason": "…"} from /health.
 func readError(res *http.Response) *Error {
-	e := &Error{Status: res.StatusCode}
-	if seconds, err := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 31); err == nil {
-		e.RetryAfter = time.Duration(seconds) * time.Second
-	}
+	e := &Error{Status: res.StatusCode, RetryAfter: retryafter.Of(res.Header)}
 	var body struct {
 		Error, Reason, Code string
 		Revision            uint64

@@ -15,6 +15,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 )
 
+// envelopeType is the media type of an encrypted envelope.
+const envelopeType = "application/didcomm-encrypted+json"
+
 // Health returns nil if the relay is ready.
 func (c *Client) Health(ctx context.Context) error {
 	var answer struct {
@@ -63,7 +66,7 @@ func (c *Client) DepositFrom(ctx context.Context, envelope io.Reader, size int64
 		method:    http.MethodPost,
 		path:      "/api/v1/messages",
 		header:    labels.header(),
-		mediaType: "application/didcomm-encrypted+json",
+		mediaType: envelopeType,
 		body:      envelope,
 		size:      size,
 	}, &answer)

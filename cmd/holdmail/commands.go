@@ -29,6 +29,9 @@ type commands struct {
 	Health   health               `cmd:"" group:"operator" help:"Report by the exit code whether a relay can take mail."`
 	Check    check                `cmd:"" group:"operator" help:"Read all mail of the relay on this machine, or of a database, and say what is damaged. Nothing is changed."`
 	Identity walletcmd.Identities `cmd:"" group:"owner" help:"Make or import an identity that can receive mail, or show its DID."`
+	Send     walletcmd.Send       `cmd:"" group:"owner" help:"Encrypt a message for a DID or a contact, and send it to their relay."`
+	Read     walletcmd.Read       `cmd:"" group:"owner" help:"Fetch your messages, keep them on this computer, and print them."`
+	Contact  walletcmd.Contacts   `cmd:"" group:"owner" help:"Give names to the DIDs of your friends."`
 	Deposit  walletcmd.Deposit    `cmd:"" group:"owner" help:"Deposit an encrypted envelope at a relay."`
 	Deliver  walletcmd.Deliver    `cmd:"" group:"owner" help:"Ask a relay to deliver an encrypted envelope to another relay."`
 	Fetch    walletcmd.Fetch      `cmd:"" group:"owner" help:"Fetch the mail of an identity, and remove it from the relay once it is saved."`

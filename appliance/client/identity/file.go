@@ -26,12 +26,14 @@ type file struct {
 	KeyID  string   `json:"kid,omitempty"` // of the key that senders encrypt for
 	Key    jwk      `json:"privateKeyJwk"`
 	Relays []string `json:"relays,omitempty"`
+
+	Agreement *jwk `json:"agreementKeyJwk,omitempty"` // the key of KeyID
 }
 
 // Save saves the identity in a new file, with mode 0600. It returns fs.ErrExist, wrapped, if
 // path exists. Once it returns nil the file survives a crash.
 func (i *Identity) Save(path string) error {
-	b, err := json.MarshalIndent(file{i.id, i.keyID, i.key.jwk(), i.relays}, "", "  ")
+	b, err := json.MarshalIndent(file{i.id, i.keyID, i.key.jwk(), i.relays, agreementJWK(i.agreement)}, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -97,6 +99,11 @@ func parse(b []byte) (*Identity, error) {
 	i, err := newIdentity(id, f.KeyID, key)
 	if err != nil {
 		return nil, err
+	}
+	if f.Agreement != nil {
+		if i.agreement, err = f.Agreement.agreementKey(id, f.KeyID); err != nil {
+			return nil, err
+		}
 	}
 	i.relays = f.Relays
 	return i, nil

@@ -5,6 +5,7 @@
 package identity
 
 import (
+	"crypto/ecdh"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -19,6 +20,8 @@ type Identity struct {
 	id    did.ID
 	keyID string // "" if it follows from id, or is unknown
 	key   privateKey
+
+	agreement *ecdh.PrivateKey // may be nil
 
 	relays []string // in the order of the file
 }

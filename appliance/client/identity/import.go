@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/x509"
 	"encoding/hex"
@@ -27,6 +28,7 @@ func (e TextError) Unwrap() error { return e.error }
 // secret is the signing key: a JWK, an Ed25519 key in PEM, 64 hex digits, or the recovery phrase of a
 // wallet, in which position tells the key. Hex digits are a secp256k1 key unless the DID contains a key
 // on another curve. The text may be saved in any way that durable.DecodeText reads. Except for a JWK, it may have comments.
+// A phrase also gives the AgreementKey, unless the DID contains its keys.
 //
 // If the DID contains its public key, Import checks that both belong together. For other
 // DIDs, such as did:cid, only a relay can tell. Import's errors never contain the key.
@@ -42,7 +44,7 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 	if err != nil {
 		return nil, TextError{err}
 	}
-	key, err := parseKey(id, text, position)
+	key, words, err := parseKey(id, text, position)
 	if err != nil {
 		return nil, TextError{err}
 	}
@@ -50,12 +52,20 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 	if _, fragment, _ := strings.Cut(name, "#"); fragment == "" {
 		keyID = ""
 	}
-	return newIdentity(id, keyID, key)
+	i, err := newIdentity(id, keyID, key)
+	if _, inDID, _ := publicKey(id); err != nil || inDID || words == nil {
+		return i, err
+	}
+	i.keyID = cmp.Or(keyID, string(id)+archonAgreementKey)
+	i.agreement, err = position.agreementKey(words)
+	return i, err
 }
 
-func parseKey(id did.ID, text string, position Position) (privateKey, error) {
+// parseKey also returns the words, if text is a recovery phrase.
+func parseKey(id did.ID, text string, position Position) (key privateKey, words []string, err error) {
 	if strings.HasPrefix(strings.TrimSpace(text), "{") {
-		return parseJWK([]byte(text))
+		key, err = parseJWK([]byte(text))
+		return key, nil, err
 	}
 	var lines []string
 	for line := range strings.Lines(text) {
@@ -65,20 +75,23 @@ func parseKey(id did.ID, text string, position Position) (privateKey, error) {
 	}
 	text = strings.Join(lines, "\n")
 	if block, _ := pem.Decode([]byte(text)); block != nil {
-		return parsePEM(block)
+		key, err = parsePEM(block)
+		return key, nil, err
 	}
 	text = strings.ToLower(text)
 	if digits := strings.TrimPrefix(text, "0x"); len(digits) == hex.EncodedLen(keyBytes) && !strings.ContainsFunc(digits, unicode.IsSpace) {
-		return parseHex(id, digits)
+		key, err = parseHex(id, digits)
+		return key, nil, err
 	}
 	if words := phraseWords(text); words != nil {
 		private, err := position.key(words)
 		if err != nil {
-			return privateKey{}, err
+			return privateKey{}, nil, err
 		}
-		return newPrivateKey(did.Secp256k1, private)
+		key, err = newPrivateKey(did.Secp256k1, private)
+		return key, words, err
 	}
-	return privateKey{}, errors.New("want the key as a JWK, as 64 hex digits, or as a recovery phrase of 12 to 24 words")
+	return privateKey{}, nil, errors.New("want the key as a JWK, as 64 hex digits, or as a recovery phrase of 12 to 24 words")
 }
 
 func parseJWK(text []byte) (privateKey, error) {

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"crypto/ecdh"
 	"crypto/hmac"
 	"crypto/pbkdf2"
 	"crypto/sha512"
@@ -22,9 +23,20 @@ type Position struct {
 // 32).
 const hardened = 1 << 31
 
-// key returns the private key at m/44'/0'/account'/0/index (BIP 32, BIP 39), the path that
-// Archon's wallets use.
-func (p Position) key(words []string) ([]byte, error) {
+// key returns the key that signs, at the path m/44'/0'/account'/0/index that Archon's wallets use.
+func (p Position) key(words []string) ([]byte, error) { return p.derive(words, 0, p.Index) }
+
+// agreementKey returns the X25519 key, at m/44'/0'/account'/1/0. It stays when the other key is changed.
+func (p Position) agreementKey(words []string) (*ecdh.PrivateKey, error) {
+	private, err := p.derive(words, 1, 0)
+	if err != nil {
+		return nil, err
+	}
+	return ecdh.X25519().NewPrivateKey(private)
+}
+
+// derive returns the private key at m/44'/0'/account'/change/index (BIP 32, BIP 39).
+func (p Position) derive(words []string, change, index uint32) ([]byte, error) {
 	if max(p.Account, p.Index) >= hardened {
 		return nil, errors.New("account and index are numbers below 2147483648")
 	}
@@ -36,7 +48,7 @@ func (p Position) key(words []string) ([]byte, error) {
 		return nil, err
 	}
 	n, err := newNode([]byte("Bitcoin seed"), seed, new(secp256k1.ModNScalar))
-	for _, child := range []uint32{hardened + 44, hardened, hardened + p.Account, 0, p.Index} {
+	for _, child := range []uint32{hardened + 44, hardened, hardened + p.Account, change, index} {
 		if err != nil {
 			return nil, err
 		}

@@ -2,8 +2,8 @@ package walletcmd
 
 import (
 	"context"
-	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
@@ -16,9 +16,6 @@ type Deliver struct {
 	Identity string  `placeholder:"FILE" help:"Identity file of the sender; the default is ~/.config/holdmail/identity.json."`
 	Audience *string `placeholder:"URL" help:"Public URL of the delivering relay. The command fails if another relay answers."`
 }
-
-// deliverTimeout is longer than a relay's own timeout for an onion service.
-const deliverTimeout = 150 * time.Second
 
 // CheckFlags checks the flags.
 func (d Deliver) CheckFlags() error { return validAudience(d.Audience) }
@@ -33,7 +30,7 @@ func (d Deliver) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	relay.IdleTimeout = deliverTimeout
+	relay.IdleTimeout = carrier.DeliverTimeout
 	if d.Audience != nil {
 		relay.Audience = *d.Audience
 	}

@@ -39,7 +39,7 @@ func (f Fetch) CheckFlags() error {
 
 // Run fetches and saves all waiting mail.
 func (f Fetch) Run(ctx context.Context) error {
-	relays, pickups, err := f.pickups()
+	relays, pickups, err := f.pickups(ctx)
 	if err != nil {
 		return err
 	}
@@ -63,20 +63,20 @@ func (f Fetch) Run(ctx context.Context) error {
 
 // pickups returns a Pickup for each relay of a list: the one of --relay, or else that of the
 // identity. With neither, or with a URL, it returns a Pickup for one relay and no list.
-func (f Fetch) pickups() (relays []string, pickups []pickup.Pickup, err error) {
+func (f Fetch) pickups(ctx context.Context) (relays []string, pickups []pickup.Pickup, err error) {
 	owner, err := openIdentity(f.Identity)
 	if err != nil {
 		return nil, nil, err
 	}
 	relays = f.Relay
 	if len(relays) == 0 && f.URL == "" {
-		relays = owner.Relays()
+		relays = relaysOf(owner)
 	}
 	if len(relays) > 0 {
-		pickups, err = f.fromEach(owner, relays)
+		pickups, err = f.fromEach(ctx, owner, relays)
 	} else {
 		pickups = make([]pickup.Pickup, 1)
-		pickups[0], err = f.pickup(owner)
+		pickups[0], err = f.pickup(ctx, owner)
 	}
 	for i := range pickups {
 		pickups[i].Wait, pickups[i].Leave = time.Duration(f.Wait)*time.Second, f.Keep
@@ -102,5 +102,5 @@ func (f Fetch) run(ctx context.Context, relays []string, pickups []pickup.Pickup
 	for i, err := range errs {
 		errs[i] = explain(err, again)
 	}
-	return cli.Interrupted(ctx, joinErrors(relays, errs))
+	return cli.Interrupted(ctx, joinErrors(relays, errs, "fetch"))
 }

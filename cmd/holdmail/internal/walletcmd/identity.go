@@ -1,6 +1,7 @@
 package walletcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,21 +18,39 @@ type Identities struct {
 	New    identityNew    `cmd:"" help:"Make an identity, save its key in a new file, and print its DID."`
 	Import identityImport `cmd:"" help:"Save the key of an existing DID in a new file, so that the other commands can use it."`
 	Show   identityShow   `cmd:"" help:"Print the DID of an identity."`
-	Relays identityRelays `cmd:"" help:"Set or print the relays that \"holdmail fetch\" calls for an identity."`
+	Relays identityRelays `cmd:"" help:"Set or print the relays that \"holdmail read\" and \"holdmail fetch\" call for an identity."`
 }
 
 // identityNew makes an identity.
 type identityNew struct {
-	File string `placeholder:"FILE" help:"New identity file; the default is ~/.config/holdmail/identity.json."`
+	Relay *string `placeholder:"URL" help:"URL or onion name by which your friends reach your relay. The DID is then an address for \"holdmail send\" and other DIDComm programs."`
+	Socks string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for the check of that relay; the default for an onion name is Tor's."`
+	QR    bool    `name:"qr" help:"Also print the DID as a QR code."`
+	File  string  `placeholder:"FILE" help:"New identity file; the default is ~/.config/holdmail/identity.json."`
 }
 
 // Run prints the DID once the identity is saved.
-func (n identityNew) Run() error {
+func (n identityNew) Run(ctx context.Context) error {
+	if n.Relay != nil {
+		return n.makeAddress(ctx)
+	}
 	created, err := identity.New()
 	if err != nil {
 		return err
 	}
-	return saveIdentity(created, n.File)
+	if err := saveIdentity(created, n.File); err != nil || !n.QR {
+		return err
+	}
+	return printQR(string(created.DID()))
+}
+
+func printQR(text string) error {
+	code, err := cli.DrawQR(text)
+	if err != nil {
+		return fmt.Errorf("making the QR code: %w", err)
+	}
+	_, err = fmt.Print(code)
+	return err
 }
 
 // saveIdentity saves an identity in a new file at path, or in the default file if path is
@@ -57,9 +76,10 @@ func saveIdentity(i *identity.Identity, path string) error {
 type identityShow struct {
 	File string `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
 	Kid  bool   `help:"Print the key id that senders write into an envelope, instead of the DID."`
+	QR   bool   `name:"qr" help:"Also print it as a QR code."`
 }
 
-// Run prints one line.
+// Run prints one line, and perhaps its QR code.
 func (s identityShow) Run() error {
 	owner, err := openIdentity(s.File)
 	if err != nil {
@@ -72,8 +92,10 @@ func (s identityShow) Run() error {
 	if line == "" {
 		return errors.New("the key id is in the document of the DID; to save it, import the identity by that id")
 	}
-	_, err = fmt.Println(line)
-	return err
+	if _, err := fmt.Println(line); err != nil || !s.QR {
+		return err
+	}
+	return printQR(line)
 }
 
 // openIdentity opens the identity file at path, or the default file if path is "".

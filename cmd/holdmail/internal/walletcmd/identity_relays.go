@@ -2,8 +2,11 @@ package walletcmd
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // identityRelays sets or prints the relays of an identity.
@@ -36,5 +39,11 @@ func (r identityRelays) Run() error {
 	if err != nil {
 		return err
 	}
-	return printLines(owner.Relays())
+	relays := relaysOf(owner)
+	for _, named := range addressRelays(owner) {
+		if !slices.ContainsFunc(relays, func(listed string) bool { return carrier.SameRelay(listed, named) }) {
+			cli.Warn("senders write to %s, which is in the DID and not in this list: mail that stays there is not fetched", named)
+		}
+	}
+	return printLines(relays)
 }

@@ -20,7 +20,7 @@ type MailboxShow struct{ ownerFlags }
 
 // Run prints one line for each message, and leaves them at the relay.
 func (s MailboxShow) Run(ctx context.Context) error {
-	p, err := s.open()
+	p, err := s.open(ctx)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package walletcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -46,22 +47,22 @@ func validAudience(audience *string) error {
 
 // open returns a Pickup for the mailbox of the identity at the relay of f.URL. Without a URL it
 // is the identity's first relay, or else the one on this machine. The caller sets the Store.
-func (f ownerFlags) open() (pickup.Pickup, error) {
+func (f ownerFlags) open(ctx context.Context) (pickup.Pickup, error) {
 	owner, err := openIdentity(f.Identity)
 	if err != nil {
 		return pickup.Pickup{}, err
 	}
-	if relays := owner.Relays(); f.URL == "" && len(relays) > 0 {
+	if relays := relaysOf(owner); f.URL == "" && len(relays) > 0 {
 		f.URL = relays[0]
 	}
-	return f.pickup(owner)
+	return f.pickup(ctx, owner)
 }
 
 // pickup returns a Pickup for the mailbox of owner at the relay of f.URL. The caller sets the
 // Store.
-func (f ownerFlags) pickup(owner *identity.Identity) (p pickup.Pickup, err error) {
+func (f ownerFlags) pickup(ctx context.Context, owner *identity.Identity) (p pickup.Pickup, err error) {
 	p.Owner = owner
-	if p.Relay, err = f.Client(); err != nil {
+	if p.Relay, err = clientOf(ctx, owner, f.RelayFlags); err != nil {
 		return p, err
 	}
 	p.Relay.MaxAnswer, p.Relay.MaxMessages, p.Relay.Archive = int64(f.MaxAnswer), f.MaxMessages, f.Archive

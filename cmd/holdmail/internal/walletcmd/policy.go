@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
@@ -72,8 +73,8 @@ func (f policyFlags) open(ctx context.Context) (a account, err error) {
 // nil.
 func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*client.Client, string, error) {
 	flags := cli.RelayFlags{URL: f.Relay}
-	if flags.URL == "" && owner != nil && len(owner.Relays()) > 0 {
-		flags.URL = owner.Relays()[0]
+	if flags.URL == "" && owner != nil && len(relaysOf(owner)) > 0 {
+		flags.URL = relaysOf(owner)[0]
 	}
 	address, err := flags.Address()
 	if err != nil {
@@ -82,6 +83,8 @@ func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*cl
 	relay, err := f.clientFor(address)
 	if flags.URL == "" && f.Socks == "" {
 		relay, err = flags.Client() // knows the way to the relay of this machine
+	} else if owner != nil && isOwnRelay(owner, flags.URL) {
+		relay, err = carrier.NewNetwork(f.Socks).Relay(ctx, address)
 	}
 	if err != nil {
 		return nil, "", err

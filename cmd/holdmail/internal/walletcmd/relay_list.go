@@ -1,6 +1,7 @@
 package walletcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -49,7 +50,7 @@ func enteredRelays(relays []string) error {
 
 // fromEach returns a Pickup for each relay. The relays may belong to different owners, so no
 // proof for one of them is valid at another, and they share the memory that one relay may use.
-func (f ownerFlags) fromEach(owner *identity.Identity, relays []string) ([]pickup.Pickup, error) {
+func (f ownerFlags) fromEach(ctx context.Context, owner *identity.Identity, relays []string) ([]pickup.Pickup, error) {
 	if err := validRelays(relays); err != nil {
 		return nil, err
 	}
@@ -60,24 +61,28 @@ func (f ownerFlags) fromEach(owner *identity.Identity, relays []string) ([]picku
 	for i, relay := range relays {
 		one := f
 		one.URL = relay
-		host := cli.HostOf(relay)
-		if len(relays) > 1 && cli.IsNear(host) {
+		if len(relays) > 1 && cli.IsNear(cli.HostOf(relay)) {
 			one.Socks = "" // Tor does not reach it
 		}
-		p, err := one.pickup(owner)
+		p, err := one.pickup(ctx, owner)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", relay, err)
 		}
-		p.Relay.MaxEnvelope = int64(f.MaxAnswer) / int64(len(relays))
-		p.Relay.NamedOnly = len(relays) > 1 && !cli.IsThisMachine(host)
+		oneOf(len(relays), p.Relay, relay)
 		pickups[i] = p
 	}
 	return pickups, nil
 }
 
+// oneOf restricts the client for the relay at address, which is one of count relays.
+func oneOf(count int, relay *client.Client, address string) {
+	relay.MaxEnvelope = relay.MaxAnswer / int64(count)
+	relay.NamedOnly = count > 1 && !cli.IsThisMachine(cli.HostOf(address))
+}
+
 // joinErrors returns one error for those of several relays, or nil if there is none. It is
-// temporary if all of them are.
-func joinErrors(relays []string, errs []error) error {
+// temporary if all of them are. The verb names the command.
+func joinErrors(relays []string, errs []error, verb string) error {
 	var failed []string
 	later := true
 	for i, err := range errs {
@@ -96,6 +101,6 @@ func joinErrors(relays []string, errs []error) error {
 	case !later:
 		return fmt.Errorf("%d of %d relays failed: %s", len(failed), len(relays), strings.Join(failed, "; "))
 	default:
-		return cli.Temporary(fmt.Errorf("%d of %d relays failed, fetch again later: %s", len(failed), len(relays), strings.Join(failed, "; ")))
+		return cli.Temporary(fmt.Errorf("%d of %d relays failed, %s again later: %s", len(failed), len(relays), verb, strings.Join(failed, "; ")))
 	}
 }

@@ -47,7 +47,7 @@ func (r Remove) Run(ctx context.Context) error {
 	if len(ids) > len(r.IDs) {
 		r.URL = ""
 	}
-	p, err := r.open()
+	p, err := r.open(ctx)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,99 @@
+package carrier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+const (
+	// usualPath is the base path of a relay whose owner has set no other.
+	usualPath = "/didcomm"
+	// surveyTimeout is how long a relay may take to answer the questions before an address is made.
+	surveyTimeout = 30 * time.Second
+)
+
+// ParseRelay parses the address of a relay as a person types it. Without a scheme it is http for an onion name and in the
+// user's own network, and otherwise https.
+func ParseRelay(typed string) (egress.Endpoint, error) {
+	typed = strings.TrimSpace(typed)
+	if host := cli.HostOf("http://" + typed); !strings.Contains(typed, "://") && (onion.Is(host) || cli.IsNear(host)) {
+		typed = "http://" + typed
+	} else if !strings.Contains(typed, "://") && strings.Contains(host, ".") {
+		typed = "https://" + typed
+	}
+	if err := config.CheckURL(typed); err != nil {
+		return egress.Endpoint{}, fmt.Errorf("want a URL such as https://relay.example, or an onion name: %w", err)
+	}
+	e, err := egress.ParseEndpoint(typed)
+	if a, notIP := netip.ParseAddr(e.Host); notIP == nil && a.IsUnspecified() {
+		return e, errors.New("that is an address to listen at: want one that others can call")
+	}
+	if err == nil && e.Onion() && !onion.ValidHost(e.Host) {
+		return e, errors.New("the onion name is mistyped: want 56 characters and .onion, with the right checksum")
+	}
+	return e, err
+}
+
+// Survey is what a relay says before an address with it is made.
+type Survey struct {
+	Endpoint string // to put into the DID
+	Name     string // the endpoint that the relay publishes; may be ""
+	Err      error  // why the relay gave no answer
+
+	relay *client.Client
+}
+
+// Survey asks the relay at an address for its endpoint. If it does not answer, an address without a path gets the usual one.
+func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
+	ctx, cancel := context.WithTimeoutCause(ctx, surveyTimeout, errors.New("it took too long"))
+	defer cancel()
+	candidates := []egress.Endpoint{at}
+	if at.Path == "" {
+		candidates = []egress.Endpoint{at.Below(usualPath), at}
+	}
+	var s Survey
+	for _, candidate := range candidates {
+		if s.relay, s.Err = n.Relay(ctx, candidate.String()); s.Err == nil {
+			s.Name, s.Err = s.relay.Endpoint(ctx)
+		}
+		if s.Err == nil {
+			s.Endpoint = candidate.String()
+			break
+		}
+		if client.Temporary(s.Err) {
+			break
+		}
+	}
+	if s.Err != nil {
+		return Survey{Endpoint: candidates[0].String(), Err: cli.Interrupted(ctx, s.Err)}
+	}
+	// The relay of this machine is asked at its root, so only its name tells its base path.
+	if named, err := egress.ParseEndpoint(s.Name); err == nil && at.Path == "" && named.Authority() == at.Authority() && named.Scheme == at.Scheme {
+		s.Endpoint = named.String()
+	}
+	return s
+}
+
+// IsClosed reports whether the relay keeps mail only for a list of owners, on which a new DID cannot be.
+func (s Survey) IsClosed(ctx context.Context, id did.ID) bool {
+	if s.relay == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	_, err := s.relay.Policy(ctx, id, "", nil) // only a closed relay wants a proof for this
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && (refused.Status == http.StatusBadRequest || refused.Status == http.StatusForbidden)
+}

@@ -1,0 +1,105 @@
+package carrier
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+const (
+	dialTimeout = 15 * time.Second
+	// continueTimeout is how long a large envelope waits for the relay to say that it is not too large.
+	continueTimeout = 10 * time.Second
+)
+
+// forbidden means that an address from a document is one that the sender does not call.
+type forbidden string
+
+// Error returns the reason.
+func (f forbidden) Error() string { return string(f) }
+
+const (
+	errPrivate   forbidden = "its address is in your own network or on this machine: if you trust this DID, add --private"
+	errSpecial   forbidden = "its address is a special one, at which no relay can be"
+	errPlainHTTP forbidden = "it is on the Internet and does not use https"
+)
+
+// Foreign returns a client for a URL from a DID document. It follows the rules of egress, so that a DID cannot make
+// this machine call its own network. With private it may, also without TLS.
+func (n Network) Foreign(address string, private bool) (*client.Client, error) {
+	to, err := egress.ParseEndpoint(address)
+	if err != nil {
+		return nil, err
+	}
+	relay, err := n.remote(to.String())
+	if err != nil || to.Onion() {
+		return relay, err
+	}
+	transport := relay.HTTP.Transport.(*http.Transport)
+	transport.ExpectContinueTimeout = max(transport.ExpectContinueTimeout, continueTimeout)
+	if !cli.IsNear(to.Host) && (n.socks != "" || proxyFor(to.String()) != nil) {
+		if to.Deliverable() != nil { // only the proxy knows the address
+			return nil, errPlainHTTP
+		}
+		return relay, nil
+	}
+	transport.Proxy = nil
+	if strings.HasSuffix(to.Host, ".local") && private {
+		return relay, nil // its own dialer asks the neighbours for the name
+	}
+	if strings.HasSuffix(to.Host, ".local") && len(n.settings.DeliverPrivate) == 0 {
+		return nil, errPrivate
+	}
+	transport.DialContext = n.guard(to, private)
+	relay.HTTP.Transport = plainErrors{transport}
+	return relay, nil
+}
+
+// guard returns a function that connects to the addresses of to that are allowed.
+func (n Network) guard(to egress.Endpoint, private bool) func(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer := egress.Rules{Ports: []uint16{to.Port}, Elsewhere: true}.Dialer()
+	onInternet := dialer.ControlContext
+	dialer.Timeout = dialTimeout
+	dialer.ControlContext = func(ctx context.Context, network, address string, conn syscall.RawConn) error {
+		at, err := netip.ParseAddrPort(address)
+		if err != nil {
+			return err
+		}
+		a := ipaddr.Unwrap(at.Addr())
+		switch elsewhere := onInternet(ctx, network, address, conn) == nil; {
+		case elsewhere && to.Deliverable() != nil:
+			return errPlainHTTP
+		case elsewhere:
+			return nil
+		case !isHome(a):
+			return errSpecial
+		case private || slices.ContainsFunc(n.settings.DeliverPrivate, func(p netip.Prefix) bool { return p.Contains(a) }):
+			return nil
+		}
+		return errPrivate
+	}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dialer.DialContext(ctx, network, address)
+		if reason, ok := errors.AsType[forbidden](err); ok {
+			err = plainError{reason}
+		}
+		return conn, err
+	}
+}
+
+// isHome reports whether a relay in a home network or on this machine may have the address a. Link-local addresses, where
+// cloud machines have their credentials, are not among them.
+func isHome(a netip.Addr) bool {
+	return a.IsLoopback() || a.IsPrivate() || ipaddr.Public(a) || netip.MustParsePrefix("100.64.0.0/10").Contains(a)
+}

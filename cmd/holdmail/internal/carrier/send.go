@@ -1,0 +1,154 @@
+package carrier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// DeliverTimeout is longer than a relay's own timeout for an onion service.
+const DeliverTimeout = 150 * time.Second
+
+// passedOn matches the error with which a relay passes on the status of the relay that it has delivered to.
+var passedOn = regexp.MustCompile(`^delivery to \S+ failed: (\d{3})$`)
+
+// Sender posts envelopes to endpoints from DID documents.
+type Sender struct {
+	Network
+	Identity *identity.Identity // proves itself to Via and Fallback; may be nil without them
+	Own      []string           // the sender's relays, which may be at private addresses
+	Via      string             // the relay that delivers all envelopes, or ""
+	Fallback string             // the relay that delivers to onion addresses if this machine has no Tor, or ""
+	Private  bool               // allows endpoints in the sender's network
+	Patience time.Duration      // the sum of the pauses between tries
+	// Pause waits between two tries. It returns early, with the cause, if ctx ends.
+	Pause func(ctx context.Context, d time.Duration, why error) error
+}
+
+// Send posts an envelope, with the same bytes at each try. Its error is one sentence, and is marked as temporary if a
+// later call may succeed. The envelope may then have arrived all the same.
+func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) error {
+	left := s.Patience
+	for backoff := time.Second; ; backoff = min(2*backoff, time.Minute) {
+		wait, err := s.try(ctx, endpoint, envelope)
+		if err == nil || ctx.Err() != nil {
+			return cli.Interrupted(ctx, err)
+		}
+		wait = max(wait, backoff)
+		if cli.ExitCode(err) != cli.ExitLater || errors.Is(err, ErrNoTor) || wait > left {
+			return err
+		}
+		if err := s.Pause(ctx, wait, err); err != nil {
+			return err
+		}
+		left -= wait
+	}
+}
+
+// try posts the envelope once. wait is how long the other side asks to wait before the next try.
+func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) (wait time.Duration, err error) {
+	theirs := "the recipient's relay at " + terminal.Line(endpoint)
+	via := s.Via
+	if via == "" {
+		err = s.post(ctx, endpoint, envelope)
+		if !errors.Is(err, ErrNoTor) || s.Fallback == "" {
+			return explain(theirs, len(envelope), err)
+		}
+		via = s.Fallback
+	}
+	noTor := err
+	err = s.deliver(ctx, via, endpoint, envelope)
+	refused, answered := errors.AsType[*client.Error](err)
+	if answered && refused.Status == http.StatusBadGateway {
+		if status := passedOn.FindStringSubmatch(refused.Message); status != nil {
+			n, _ := strconv.Atoi(status[1])
+			return explain(theirs, len(envelope), &client.Error{Status: n, RetryAfter: refused.RetryAfter})
+		}
+		if noTor == nil {
+			return refused.RetryAfter, cli.Temporary(fmt.Errorf("%s cannot be reached by your relay: %s", theirs, terminal.Line(refused.Message)))
+		}
+	}
+	if err != nil && noTor != nil && answered && refused.Status != http.StatusRequestEntityTooLarge {
+		return 0, cli.Temporary(fmt.Errorf("%s cannot be reached: %w (your relay did not deliver either: %s)", theirs, noTor, terminal.Line(refused.Message)))
+	}
+	if err != nil && noTor != nil && !answered {
+		return explain(theirs, len(envelope), noTor)
+	}
+	return explain("your relay at "+via, len(envelope), err)
+}
+
+func (s Sender) post(ctx context.Context, endpoint string, envelope []byte) (err error) {
+	var relay *client.Client
+	if own := slices.IndexFunc(s.Own, func(own string) bool { return SameRelay(own, endpoint) }); own >= 0 {
+		relay, err = s.Relay(ctx, s.Own[own])
+	} else if relay = s.here(ctx, endpoint); relay == nil {
+		relay, err = s.Foreign(endpoint, s.Private)
+	}
+	if err != nil {
+		return err
+	}
+	defer relay.HTTP.CloseIdleConnections()
+	return relay.Post(ctx, envelope)
+}
+
+func (s Sender) deliver(ctx context.Context, via, endpoint string, envelope []byte) error {
+	relay, err := s.Relay(ctx, via)
+	if err != nil {
+		return err
+	}
+	defer relay.HTTP.CloseIdleConnections()
+	relay.IdleTimeout = DeliverTimeout
+	_, err = relay.Deliver(ctx, s.Identity, endpoint, envelope)
+	return err
+}
+
+// explain returns the error of a call to a relay as a sentence for the sender.
+func explain(relay string, size int, err error) (wait time.Duration, _ error) {
+	refused, answered := errors.AsType[*client.Error](err)
+	reason, isForbidden := errors.AsType[forbidden](err)
+	switch {
+	case err == nil:
+		return 0, nil
+	case isForbidden:
+		return 0, fmt.Errorf("%s was not called, because %w", relay, reason)
+	case !answered && client.Temporary(err):
+		return 0, cli.Temporary(fmt.Errorf("%s cannot be reached: %w", relay, err))
+	case !answered:
+		return 0, fmt.Errorf("%s did not take the message: %w", relay, err)
+	case refused.Status == http.StatusRequestEntityTooLarge:
+		return 0, fmt.Errorf("the message is too large for %s: encrypted, it has %d bytes", relay, size)
+	case !client.Temporary(err):
+		return 0, fmt.Errorf("%s has refused the message (%s)", relay, answer(refused))
+	case refused.RetryAfter > 0:
+		return refused.RetryAfter, cli.Temporary(fmt.Errorf("%s cannot take the message now (%s), and asks to wait %v", relay, answer(refused), refused.RetryAfter))
+	}
+	return 0, cli.Temporary(fmt.Errorf("%s cannot take the message now (%s)", relay, answer(refused)))
+}
+
+// answer returns the status of a refusal and its reason.
+func answer(refused *client.Error) string {
+	if refused.Message == "" {
+		return fmt.Sprint(refused.Status, " ", http.StatusText(refused.Status))
+	}
+	return fmt.Sprintf("%d: %s", refused.Status, terminal.Line(refused.Message))
+}
+
+// Sleep returns nil after d, or the cause of ctx if that ends earlier.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d):
+		return nil
+	}
+}

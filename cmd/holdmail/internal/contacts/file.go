@@ -1,0 +1,124 @@
+package contacts
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+// maxFile is the size limit of the file, in bytes.
+const maxFile = 8 << 20
+
+// Read returns the contacts in the file at path. A missing file has none.
+func Read(path string) (List, error) {
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	var list List
+	text, err := durable.ReadText(f, maxFile)
+	if err == nil {
+		err = durable.EachEntry(text, func(_ int, entry string) error { return list.add(entry) })
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return list, nil
+}
+
+func (l *List) add(entry string) error {
+	c, err := parse(entry)
+	if err != nil {
+		return err
+	}
+	switch earlier, ok := l.Named(c.Name); {
+	case !ok:
+		*l = append(*l, c)
+	case earlier.DID != c.DID || earlier.Private != c.Private:
+		return fmt.Errorf("an earlier line has the name %s too", c.Name)
+	}
+	return nil
+}
+
+// Add adds a contact to the file at path. It never gives a name another DID. All other lines stay as they are.
+func Add(path string, c Contact) error {
+	return edit(path, func(list List) (func(string) string, error) {
+		old, known := list.Named(c.Name)
+		switch {
+		case known && old.DID != c.DID:
+			return nil, fmt.Errorf("%s has another DID already: remove that contact first, or choose another name", old.Name)
+		case known:
+			return func(text string) string {
+				return changeLines(text, c.Name, func(line string) string { return durable.ReplaceEntry(line, c.String()) })
+			}, nil
+		}
+		return func(text string) string {
+			if text != "" && !strings.HasSuffix(text, "\n") {
+				text += "\n"
+			}
+			return text + c.String() + "\n"
+		}, nil
+	})
+}
+
+// Remove removes the contact with a name from the file at path.
+func Remove(path, name string) error {
+	return edit(path, func(list List) (func(string) string, error) {
+		c, ok := list.Named(name)
+		if !ok {
+			return nil, fmt.Errorf("no contact has the name %.70q", name)
+		}
+		return func(text string) string { return changeLines(text, c.Name, func(string) string { return "" }) }, nil
+	})
+}
+
+// changeLines replaces the lines of the contact with a name.
+func changeLines(text, name string, change func(line string) string) string {
+	var changed strings.Builder
+	for line := range strings.Lines(text) {
+		entry, _ := durable.CutComment(line)
+		if c, err := parse(entry); err == nil && strings.EqualFold(c.Name, name) {
+			line = change(line)
+		}
+		changed.WriteString(line)
+	}
+	return changed.String()
+}
+
+// edit makes the change that plan returns for the present contacts. It locks the folder, so that no change of another
+// command is lost. A new file is for its owner alone.
+func edit(path string, plan func(List) (change func(text string) string, err error)) error {
+	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+		return err
+	}
+	folder, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX); err != nil {
+		return fmt.Errorf("locking %s: %w", folder.Name(), err)
+	}
+	list, err := Read(path)
+	if err != nil {
+		return err
+	}
+	change, err := plan(list)
+	if err != nil {
+		return err
+	}
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+		return durable.CreateFile(path, []byte(change("")), 0o600)
+	}
+	return durable.TextFile{Path: path}.Edit(change)
+}

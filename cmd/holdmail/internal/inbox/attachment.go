@@ -1,0 +1,78 @@
+package inbox
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+const (
+	maxStem      = 150 // bytes of a file's name before its extension
+	maxExtension = 16  // bytes
+	maxNamesakes = 1000
+)
+
+// FilesOf returns the default folder for the attachments of an entry.
+func (in Inbox) FilesOf(e Entry) string { return in.path("files", strconv.Itoa(e.Number)) }
+
+// SaveAttachment writes content to a file in folder, and returns its path. The name is a harmless form of the one that
+// the sender wants. It replaces no file and follows no link: if the name is in use for other content, it gets a number.
+func SaveAttachment(folder, wanted string, content []byte) (string, error) {
+	if err := durable.MakeFolder(folder); err != nil {
+		return "", err
+	}
+	stem, extension := harmless(wanted)
+	for n := 1; n <= maxNamesakes; n++ {
+		path := filepath.Join(folder, stem+extension)
+		if n > 1 {
+			path = filepath.Join(folder, fmt.Sprintf("%s-%d%s", stem, n, extension))
+		}
+		stat, err := os.Lstat(path)
+		if err == nil && holds(path, stat, content) {
+			return path, nil
+		}
+		if err == nil {
+			continue
+		}
+		if err := durable.CreateFile(path, content, 0o600); !errors.Is(err, fs.ErrExist) {
+			return path, err
+		}
+	}
+	return "", fmt.Errorf("%s has too many files named like %s", folder, stem+extension)
+}
+
+func holds(path string, stat fs.FileInfo, content []byte) bool {
+	if !stat.Mode().IsRegular() || stat.Size() != int64(len(content)) {
+		return false
+	}
+	held, err := os.ReadFile(path)
+	return err == nil && bytes.Equal(held, content)
+}
+
+// harmless returns a name without folders, which is not hidden, is no flag, and has nothing that a terminal or a shell
+// would act on.
+func harmless(wanted string) (stem, extension string) {
+	name := strings.Map(func(c rune) rune {
+		if unicode.In(c, unicode.L, unicode.M, unicode.N) || strings.ContainsRune(".-+,", c) {
+			return c
+		}
+		return '_'
+	}, wanted[strings.LastIndexAny(wanted, `/\`)+1:])
+	name = strings.TrimRight(strings.TrimLeft(name, ".-+"), ".")
+	if extension = filepath.Ext(name); len(extension) > maxExtension {
+		extension = ""
+	}
+	stem = strings.TrimSuffix(name, extension)
+	if stem = strings.ToValidUTF8(stem[:min(len(stem), maxStem)], ""); stem == "" {
+		stem = "attachment"
+	}
+	return stem, extension
+}

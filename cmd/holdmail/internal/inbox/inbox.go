@@ -1,0 +1,148 @@
+// Package inbox keeps the envelopes of one identity in a folder, and remembers which of them were shown.
+//
+// An envelope arrives in new/, under a name that is derived from its bytes. Once it has been shown it moves to seen/,
+// and its name gets a number. The time of its file is when it arrived at the relay. The package opens no envelope, so
+// nothing that a sender writes into one can hide another.
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+const (
+	newFolder  = "new"
+	seenFolder = "seen"
+
+	lockTimeout = 30 * time.Second
+	lockPause   = 20 * time.Millisecond
+)
+
+// Inbox is the path of a folder with mail. Several processes may use it at the same time.
+type Inbox string
+
+// Entry is one envelope of an Inbox.
+type Entry struct {
+	Number  int    // from 1, in the order in which the entries were first shown
+	ID      string // derived from the bytes of the envelope
+	Path    string // of its file
+	SeenAt  string // the path that its file has once it was shown
+	Arrived time.Time
+}
+
+// IsNew reports whether the entry has not been shown before.
+func (e Entry) IsNew() bool { return e.Path != e.SeenAt }
+
+// Seen returns the entries that were shown, by their numbers. It writes nothing.
+func (in Inbox) Seen() ([]Entry, error) {
+	entries, err := in.list(seenFolder, func(name string) (Entry, bool) {
+		digits, id, _ := strings.Cut(name, "-")
+		number, err := strconv.Atoi(digits)
+		return Entry{Number: number, ID: id, SeenAt: in.path(seenFolder, name)}, err == nil
+	})
+	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Number, b.Number) })
+	return entries, err
+}
+
+// ShowNew calls show for each new entry, oldest first. An entry stays new until show has returned nil for it. It stops
+// at the first error. It returns pickup.ErrBusy, wrapped, if another process holds the folder for long.
+func (in Inbox) ShowNew(ctx context.Context, show func(Entry) error) error {
+	if waiting, err := in.waiting(); err != nil || len(waiting) == 0 {
+		return err
+	}
+	folder, err := in.lock(ctx)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(in.showNew(ctx, show), folder.Close())
+}
+
+func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
+	waiting, err := in.waiting()
+	seen, seenErr := in.Seen()
+	if err := cmp.Or(err, seenErr); err != nil {
+		return err
+	}
+	last, known := 0, map[string]bool{}
+	for _, e := range seen {
+		last, known[e.ID] = e.Number, true
+	}
+	for _, e := range waiting {
+		if known[e.ID] { // it was saved again, because a crash came before its acknowledgement
+			err = os.Remove(e.Path)
+		} else {
+			last++
+			e.Number, e.SeenAt = last, in.path(seenFolder, fmt.Sprintf("%06d-%s", last, e.ID))
+			if err = show(e); err == nil {
+				err = os.Rename(e.Path, e.SeenAt)
+			}
+		}
+		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(durable.SyncNames(in.path(seenFolder)), durable.SyncNames(in.path(newFolder)))
+}
+
+// waiting returns the new entries, oldest first and without numbers.
+func (in Inbox) waiting() ([]Entry, error) {
+	entries, err := in.list(newFolder, func(name string) (Entry, bool) { return Entry{ID: name}, true })
+	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Arrived.Compare(b.Arrived) })
+	return entries, err
+}
+
+// list returns the entries of a folder, which may be missing. It ignores files with other names.
+func (in Inbox) list(folder string, parse func(name string) (Entry, bool)) (entries []Entry, err error) {
+	files, err := os.ReadDir(in.path(folder))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, f := range files {
+		e, ok := parse(f.Name())
+		if !ok || uuid.Validate(e.ID) != nil || !f.Type().IsRegular() {
+			continue
+		}
+		if stat, err := f.Info(); err == nil { // another process may have moved it
+			e.Path, e.Arrived = in.path(folder, f.Name()), stat.ModTime()
+			entries = append(entries, e)
+		}
+	}
+	return entries, err
+}
+
+// lock waits until no other process saves or shows new mail.
+func (in Inbox) lock(ctx context.Context) (*pickup.Folder, error) {
+	if err := durable.MakeFolder(in.path(seenFolder)); err != nil {
+		return nil, err
+	}
+	for start := time.Now(); ; {
+		folder, err := pickup.OpenFolder(in.path(newFolder), io.Discard)
+		if !errors.Is(err, pickup.ErrBusy) || time.Since(start) > lockTimeout {
+			return folder, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-time.After(lockPause):
+		}
+	}
+}
+
+func (in Inbox) path(names ...string) string {
+	return filepath.Join(append([]string{string(in)}, names...)...)
+}

@@ -1,0 +1,50 @@
+package inbox
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+// unsentTTL is how long an envelope waits for another try. After that, the same text is a new message.
+const unsentTTL = 24 * time.Hour
+
+// Unsent is the file for an envelope that may or may not have reached its recipient. Another try with the same bytes
+// cannot show the message twice.
+type Unsent string
+
+// Unsent returns the file for the message with this digest. It deletes the files that have expired.
+func (in Inbox) Unsent(digest [sha256.Size]byte) Unsent {
+	folder := in.path("unsent")
+	files, _ := os.ReadDir(folder) // what cannot be read is packed anew
+	for _, f := range files {
+		if stat, err := f.Info(); err == nil && time.Since(stat.ModTime()) > unsentTTL {
+			os.Remove(filepath.Join(folder, f.Name()))
+		}
+	}
+	return Unsent(filepath.Join(folder, hex.EncodeToString(digest[:])))
+}
+
+// Envelope returns the envelope that was kept, or nil.
+func (u Unsent) Envelope() []byte {
+	envelope, err := os.ReadFile(string(u))
+	if err != nil {
+		return nil
+	}
+	return envelope
+}
+
+// Keep saves the envelope.
+func (u Unsent) Keep(envelope []byte) error {
+	if err := durable.MakeFolder(filepath.Dir(string(u))); err != nil {
+		return err
+	}
+	return durable.ReplaceFile(string(u), envelope, 0o600)
+}
+
+// Forget deletes the envelope that was kept.
+func (u Unsent) Forget() error { return os.Remove(string(u)) }

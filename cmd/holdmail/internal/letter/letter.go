@@ -1,0 +1,55 @@
+// Package letter opens the envelopes of an inbox, and prints them for a person or for a script.
+//
+// All that a message says is a stranger's text. The package makes no requests: its caller looks up senders.
+package letter
+
+import (
+	"encoding/json"
+	"io"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/terminal"
+)
+
+// Letter is what the reader learns about one envelope.
+type Letter struct {
+	Number   int       `json:"number"`
+	New      bool      `json:"new"`
+	Arrived  time.Time `json:"arrived"`
+	Envelope string    `json:"envelope"`        // the path of its file
+	Error    string    `json:"error,omitempty"` // why it does not open
+
+	Proved  bool   `json:"proved"`
+	From    did.ID `json:"from,omitempty"`    // only if Proved
+	Contact string `json:"contact,omitempty"` // the name of From
+	Claimed string `json:"claimed,omitempty"` // the sender that is not proved
+	Weak    bool   `json:"weak,omitempty"`    // it is from Claimed, or from somebody whom Claimed has written to
+
+	ID      string          `json:"id,omitempty"`
+	Type    string          `json:"type,omitempty"`
+	Thread  string          `json:"thread,omitempty"`
+	Created time.Time       `json:"created,omitzero"`
+	Text    *string         `json:"text,omitempty"`
+	Body    json.RawMessage `json:"body,omitempty"` // of a message without Text
+
+	Attachments []Attachment `json:"attachments,omitempty"`
+	Omitted     int          `json:"omitted,omitempty"` // the number of further attachments
+}
+
+// Attachment is a file of a Letter.
+type Attachment struct {
+	Name      string   `json:"name"` // as the sender has written it
+	MediaType string   `json:"mediaType,omitempty"`
+	Bytes     int      `json:"bytes"`
+	Path      string   `json:"path,omitempty"`  // where it is saved
+	Links     []string `json:"links,omitempty"` // which are not fetched
+	Error     string   `json:"error,omitempty"` // why it is not saved
+}
+
+// WriteJSON writes the letter as one line of JSON in ASCII.
+func (l Letter) WriteJSON(w io.Writer) error {
+	encoder := json.NewEncoder(terminal.JSON(w))
+	encoder.SetEscapeHTML(false)
+	return encoder.Encode(l)
+}

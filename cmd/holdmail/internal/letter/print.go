@@ -1,0 +1,143 @@
+package letter
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/terminal"
+)
+
+const (
+	// margin begins each line of a sender's text, so that none can pass for a line of the program.
+	margin     = "  | "
+	timeLayout = "2006-01-02 15:04:05 MST"
+	// lateAfter is how far the sender's time may be from that of the relay before both are shown.
+	lateAfter = 10 * time.Minute
+	tabWidth  = 4
+)
+
+// Print writes the letter for a person, with times in a zone. With columns above 0 it breaks longer lines itself, because
+// a terminal would continue them without the margin.
+func (l Letter) Print(w io.Writer, zone *time.Location, columns int) error {
+	out := bufio.NewWriter(w)
+	fmt.Fprintf(out, "Message %d\n", l.Number)
+	if l.Error == "" || l.Claimed != "" {
+		fmt.Fprintf(out, "From: %s\n", l.sender())
+	}
+	fmt.Fprintf(out, "Date: %s\n", l.date(zone))
+	if l.Error != "" {
+		fmt.Fprintf(out, "Not opened: %s\nKept in: %s\n", oneLine(l.Error), oneLine(l.Envelope))
+	}
+	for _, a := range l.Attachments {
+		fmt.Fprintf(out, "File: %s\n", a.describe())
+	}
+	if l.Omitted > 0 {
+		fmt.Fprintf(out, "File: %d more, which \"holdmail read %d\" saves\n", l.Omitted, l.Number)
+	}
+	if l.Text != nil {
+		printText(out, *l.Text, columns)
+	} else if l.Error == "" {
+		fmt.Fprintf(out, "Type: %s\n", word(l.Type))
+		printText(out, string(l.Body), columns)
+	}
+	out.WriteByte('\n')
+	return out.Flush()
+}
+
+// sender begins with the verdict if a stranger has chosen the rest.
+func (l Letter) sender() string {
+	claimed := word(l.Claimed)
+	if id, err := did.Parse(l.Claimed); err == nil {
+		claimed = string(id)
+	}
+	switch {
+	case l.Proved && l.Contact != "":
+		return l.Contact + " (proved)"
+	case l.Proved:
+		return oneLine(string(l.From)) + " (proved)"
+	case l.Weak:
+		return "(not proved: another recipient of this sender could have made it) claims to be " + claimed
+	case l.Claimed != "":
+		return "(not proved) claims to be " + claimed
+	}
+	return "(not proved) anonymous"
+}
+
+func (l Letter) date(zone *time.Location) string {
+	arrived := l.Arrived.In(zone).Format(timeLayout)
+	switch created := l.Created.In(zone).Format(timeLayout); {
+	case l.Created.IsZero():
+		return arrived
+	case l.Created.Sub(l.Arrived).Abs() > lateAfter:
+		return created + " by the sender's clock, arrived " + arrived
+	default:
+		return created
+	}
+}
+
+func (a Attachment) describe() string {
+	switch {
+	case a.Path != "":
+		return fmt.Sprintf("%s (%d bytes)", oneLine(a.Path), a.Bytes)
+	case a.Error != "":
+		return fmt.Sprintf("%s is not saved: %s", word(a.Name), oneLine(a.Error))
+	}
+	return fmt.Sprintf("%s is a link, which is not fetched: %s", word(a.Name), word(a.Links[0]))
+}
+
+// word returns a stranger's text in quotes, short and without spaces that could push it to the start of a line.
+func word(text string) string {
+	return `"` + strings.NewReplacer(" ", `\x20`, `"`, `\"`).Replace(terminal.Line(text)) + `"`
+}
+
+func oneLine(text string) string { return strings.Join(strings.Fields(terminal.Text(text)), " ") }
+
+func printText(out *bufio.Writer, text string, columns int) {
+	for line := range strings.Lines(text) {
+		out.WriteString(margin)
+		column := len(margin)
+		for _, c := range visible(strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r")) {
+			if columns > 0 && c == '\t' {
+				out.WriteString(strings.Repeat(" ", max(0, min(tabWidth, columns-column))))
+				column += tabWidth
+				continue
+			}
+			if column += width(c); columns > 2*len(margin) && column > columns {
+				out.WriteString("\n" + margin)
+				column = len(margin) + width(c)
+			}
+			out.WriteRune(c)
+		}
+		out.WriteByte('\n')
+	}
+}
+
+// visible escapes what terminal.Text does, apart from the spaces and joiners that other scripts and emoji need.
+func visible(line string) string {
+	const nonJoiner, joiner = '\u200c', '\u200d'
+	var b strings.Builder
+	start, last := 0, ' '
+	for i, c := range line {
+		if c != ' ' && unicode.Is(unicode.Zs, c) || (c == joiner || c == nonJoiner) && last > unicode.MaxASCII && unicode.IsPrint(last) {
+			b.WriteString(terminal.Text(line[start:i]))
+			b.WriteRune(c)
+			start = i + len(string(c))
+		}
+		last = c
+	}
+	b.WriteString(terminal.Text(line[start:]))
+	return b.String()
+}
+
+// width returns how many columns a character may take at most. Wide ones begin with Hangul.
+func width(c rune) int {
+	if c >= 0x1100 {
+		return 2
+	}
+	return 1
+}

@@ -1,0 +1,115 @@
+package walletcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// makeAddress makes an identity whose DID names a relay. It warns of all that keeps mail from arriving there.
+func (n identityNew) makeAddress(ctx context.Context) error {
+	at, err := carrier.ParseRelay(*n.Relay)
+	if err != nil {
+		return fmt.Errorf("--relay: %w", err)
+	}
+	file, err := identityFile(n.File)
+	if err != nil {
+		return err
+	}
+	if _, err := os.Lstat(file); err == nil {
+		return fmt.Errorf("%s: file exists, and a key is never overwritten: move it away, or name another with --file", file)
+	}
+	survey := carrier.NewNetwork(n.Socks).Survey(ctx, at)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	created, err := identity.NewAddress(survey.Endpoint)
+	if err != nil {
+		return err
+	}
+	if err := saveIdentity(created, n.File); err != nil {
+		return err
+	}
+	warnOfReach(at, survey)
+	if survey.IsClosed(ctx, created.DID()) {
+		cli.Warn("this relay keeps mail only for a list of owners; its operator must run: sudo holdmail mailbox allow %s", created.DID())
+	}
+	if n.QR {
+		return printQR(string(created.DID()))
+	}
+	return nil
+}
+
+// warnOfReach says who cannot write to an address with this relay.
+func warnOfReach(at egress.Endpoint, s carrier.Survey) {
+	better := "give the relay an onion address or HTTPS, and make an identity with that"
+	if s.Name != "" && !cli.IsNear(cli.HostOf(s.Name)) && !carrier.SameRelay(s.Name, s.Endpoint) {
+		better = "make an identity with --relay " + s.Name
+	}
+	switch {
+	case cli.IsThisMachine(at.Host):
+		cli.Warn("only this machine can reach %s; for friends, %s", s.Endpoint, better)
+	case cli.IsNear(at.Host):
+		cli.Warn("only your own network can reach %s, with \"send --private\"; for friends elsewhere, %s", s.Endpoint, better)
+	case at.Deliverable() != nil:
+		cli.Warn("senders use plain http only in their own network, with \"send --private\"; for friends elsewhere, %s", better)
+	}
+	if s.Err != nil {
+		cli.Warn("no relay has answered at %s, so check that address before you give the DID to anybody: %v", s.Endpoint, s.Err)
+	}
+}
+
+// addressRelays returns the relays in the DID of an identity that can open its mail.
+func addressRelays(owner *identity.Identity) []string {
+	if owner.AgreementKey() == nil {
+		return nil
+	}
+	return endpointsIn(owner.DID())
+}
+
+// relaysOf returns the relays that have mail for an identity: those of its file, or else those of its DID.
+func relaysOf(owner *identity.Identity) []string {
+	if listed := owner.Relays(); len(listed) > 0 {
+		return listed
+	}
+	return addressRelays(owner)
+}
+
+// isOwnRelay reports whether owner has an address, and mail at this relay. All commands reach such a relay as read does.
+func isOwnRelay(owner *identity.Identity, address string) bool {
+	return len(addressRelays(owner)) > 0 && slices.Contains(relaysOf(owner), address)
+}
+
+// clientOf returns a client for the relay at which owner has mail.
+func clientOf(ctx context.Context, owner *identity.Identity, relay cli.RelayFlags) (*client.Client, error) {
+	if isOwnRelay(owner, relay.URL) {
+		return carrier.NewNetwork(relay.Socks).Relay(ctx, relay.URL)
+	}
+	return relay.Client()
+}
+
+// openAddress is like openIdentity for the commands that need a key for encryption.
+func openAddress(path string) (*identity.Identity, error) {
+	file, err := identityFile(path)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s does not exist: \"holdmail identity new --relay URL\" makes an identity", file)
+	}
+	owner, err := openIdentity(file)
+	if err == nil && owner.AgreementKey() == nil {
+		return nil, fmt.Errorf("the identity in %s has no key for encryption, so it can only fetch envelopes: "+
+			"make another with \"holdmail identity new --relay URL --file FILE\" and name it with --identity, or import an Archon phrase again", file)
+	}
+	return owner, err
+}

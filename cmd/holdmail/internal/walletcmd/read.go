@@ -1,0 +1,113 @@
+package walletcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/inbox"
+)
+
+// Read fetches, keeps and prints the messages of an identity.
+type Read struct {
+	Numbers     []int       `arg:"" optional:"" name:"number" help:"Print only the earlier messages with these numbers, and fetch nothing."`
+	All         bool        `help:"First print all earlier messages."`
+	Last        int         `placeholder:"COUNT" help:"First print this many of the earlier messages."`
+	Offline     bool        `help:"Call nobody, and print only what is on this computer."`
+	Follow      bool        `help:"Wait for further messages until Ctrl-C."`
+	JSON        bool        `name:"json" help:"Print each message as a line of JSON."`
+	Attachments string      `placeholder:"FOLDER" help:"Folder to save attachments in; the default is one for each message in the folder of --mail."`
+	LookUp      bool        `help:"Ask the host of a did:web sender for the key that opens the message. That host learns your IP address."`
+	Relay       []string    `sep:"none" placeholder:"URL" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
+	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of a relay's answer; the default is ${default}."`
+	correspondentFlags
+}
+
+// CheckFlags checks the flags.
+func (r Read) CheckFlags() error {
+	switch {
+	case r.Last < 0:
+		return errors.New("--last: want a number above 0")
+	case r.MaxAnswer <= 0:
+		return errors.New("--max-answer: want a number of bytes above 0")
+	case r.All && r.Last > 0:
+		return errors.New("want either --all or --last")
+	case len(r.Numbers) > 0 && (r.All || r.Last > 0 || r.Follow):
+		return errors.New("want either numbers, or --all, --last and --follow")
+	case r.Offline && (r.Follow || r.LookUp):
+		return errors.New("--follow and --look-up need the network: leave out --offline")
+	}
+	return cmp.Or(enteredRelays(r.Relay), r.correspondentFlags.CheckFlags())
+}
+
+// Run prints the earlier messages that the flags ask for, and then the new ones.
+func (r Read) Run(ctx context.Context) error {
+	owner, err := openAddress(r.Identity)
+	if err != nil {
+		return err
+	}
+	folder, err := r.inbox()
+	if err != nil {
+		return err
+	}
+	seen, err := folder.Seen()
+	if err != nil {
+		return err
+	}
+	earlier, err := r.choose(seen)
+	if err != nil {
+		return err
+	}
+	c := collector{Network: carrier.NewNetwork(r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer)}
+	if len(c.relays) == 0 {
+		c.relays = relaysOf(owner)
+	}
+	d := r.newDisplay(ctx, c)
+	for _, e := range earlier {
+		if err := cmp.Or(context.Cause(ctx), d.show(e)); err != nil {
+			return err
+		}
+	}
+	showNew := func() error { return cli.CallError(folder.ShowNew(ctx, d.show)) }
+	switch {
+	case len(r.Numbers) > 0:
+	case r.Offline:
+		err = showNew()
+	case r.Follow:
+		return c.follow(ctx, func() error { d.refresh(); return showNew() })
+	default:
+		err = c.collect(ctx, showNew)
+	}
+	if err == nil && d.shown == 0 && !r.JSON {
+		fmt.Fprintln(os.Stderr, nothingNew(len(seen)))
+	}
+	return cmp.Or(err, d.unsaved)
+}
+
+// choose returns the earlier messages that the flags ask for.
+func (r Read) choose(seen []inbox.Entry) (chosen []inbox.Entry, err error) {
+	if r.All {
+		return seen, nil
+	}
+	for _, number := range r.Numbers {
+		i := slices.IndexFunc(seen, func(e inbox.Entry) bool { return e.Number == number })
+		if i < 0 {
+			return nil, fmt.Errorf("no message has the number %d", number)
+		}
+		chosen = append(chosen, seen[i])
+	}
+	return append(chosen, seen[max(0, len(seen)-r.Last):]...), nil
+}
+
+func nothingNew(earlier int) string {
+	if earlier == 0 {
+		return "no new messages"
+	}
+	return fmt.Sprintf("no new messages; \"holdmail read --all\" prints the earlier ones (%d)", earlier)
+}

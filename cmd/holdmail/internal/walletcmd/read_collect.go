@@ -1,0 +1,85 @@
+package walletcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/inbox"
+)
+
+// collector fetches the mail of an identity from all its relays into its inbox.
+type collector struct {
+	carrier.Network
+	owner     *identity.Identity
+	inbox     inbox.Inbox
+	relays    []string // none means the relay of this machine
+	maxAnswer int64
+}
+
+// addresses returns the URL of each relay. That of the relay of this machine is "".
+func (c collector) addresses() ([]string, error) {
+	if len(c.relays) == 0 {
+		return []string{""}, nil
+	}
+	return c.relays, validRelays(c.relays)
+}
+
+func (c collector) connect(ctx context.Context, address string) (relay *client.Client, err error) {
+	if address == "" {
+		relay, err = cli.RelayFlags{}.Client()
+	} else {
+		relay, err = c.Relay(ctx, address)
+	}
+	if err == nil {
+		relay.MaxAnswer = c.maxAnswer
+		oneOf(max(1, len(c.relays)), relay, address)
+	}
+	return relay, err
+}
+
+// fetch saves and acknowledges the mail at one relay.
+func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox.Store, wait time.Duration) error {
+	p := pickup.Pickup{Relay: relay, Owner: c.owner, Store: store, Wait: wait}
+	return explain(pickup.RunAll(ctx, []pickup.Pickup{p}, relayTimeout)[0], "read")
+}
+
+// collect fetches from all relays at once. It calls show after each, so a relay that is slow holds up no other mail.
+func (c collector) collect(ctx context.Context, show func() error) error {
+	addresses, err := c.addresses()
+	if err != nil {
+		return err
+	}
+	errs, done := make([]error, len(addresses)), make(chan struct{})
+	for i, address := range addresses {
+		go func() {
+			relay, err := c.connect(ctx, address)
+			if errs[i] = err; err == nil {
+				errs[i] = c.fetch(ctx, relay, c.inbox.Store(ctx), 0)
+			}
+			done <- struct{}{}
+		}()
+	}
+	for range addresses {
+		if <-done; err == nil && ctx.Err() == nil {
+			err = show()
+		}
+	}
+	switch {
+	case err != nil || ctx.Err() != nil:
+		return cmp.Or(context.Cause(ctx), err)
+	case len(addresses) > 1:
+		return joinErrors(addresses, errs, "read")
+	case errs[0] != nil:
+		return fmt.Errorf("fetching from %s: %w", relayName(addresses[0]), errs[0])
+	}
+	return nil
+}
+
+func relayName(address string) string { return cmp.Or(address, "the relay of this machine") }

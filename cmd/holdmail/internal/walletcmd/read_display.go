@@ -1,0 +1,92 @@
+package walletcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/letter"
+)
+
+const (
+	// maxAttachments is how many files of one message are saved, unless the reader names that message.
+	maxAttachments = 100
+	// lookupTime is how long failed lookups may take in all, so that strangers cannot hold up other mail.
+	lookupTime = 20 * time.Second
+)
+
+// display prints messages.
+type display struct {
+	flags   Read
+	opener  letter.Opener
+	wasted  time.Duration // by lookups that have failed
+	shown   int
+	unsaved error // the first error of saving a part of a message
+}
+
+func (r Read) newDisplay(ctx context.Context, c collector) *display {
+	d := &display{flags: r, opener: letter.Opener{Inbox: c.inbox, Secret: secretOf(c.owner), Folder: r.Attachments, MaxBytes: c.maxAnswer}}
+	if len(r.Numbers) == 0 {
+		d.opener.MaxAttachments = maxAttachments
+	}
+	directory := carrier.Directory{Network: c.Network, Gatekeeper: r.Gatekeeper, Own: c.relays, Private: r.Private}
+	d.opener.Lookup = func(id did.ID) (did.Party, error) {
+		if r.Offline || id.Method() == "web" && !r.LookUp || d.wasted > lookupTime {
+			return did.Party{}, letter.ErrNotLookedUp
+		}
+		start := time.Now()
+		party, err := directory.Party(ctx, id)
+		if err != nil {
+			d.wasted += time.Since(start)
+		}
+		return party, err
+	}
+	d.readContacts()
+	return d
+}
+
+// readContacts reads the names of senders. Mail is shown without them, too.
+func (d *display) readContacts() {
+	var err error
+	if d.opener.Contacts, err = d.flags.readContacts(); err != nil {
+		cli.Warn("senders have no names: %v", err)
+	}
+}
+
+// refresh prepares for mail that has come much later than the last.
+func (d *display) refresh() {
+	d.wasted = 0
+	if list, err := d.flags.readContacts(); err == nil {
+		d.opener.Contacts = list
+	}
+}
+
+// show prints one message. It fails only if it cannot print.
+func (d *display) show(e inbox.Entry) error {
+	l, err := d.opener.Open(e)
+	if err != nil {
+		d.unsaved = cmp.Or(d.unsaved, fmt.Errorf("a part of message %d is not saved, and \"holdmail read %[1]d\" tries again: %w", e.Number, err))
+	}
+	d.shown++
+	if d.flags.JSON {
+		return l.WriteJSON(os.Stdout)
+	}
+	return l.Print(os.Stdout, time.Local, columnsOf(os.Stdout))
+}
+
+// columnsOf returns the width of a terminal, or 0 for another file.
+func columnsOf(f *os.File) int {
+	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
+	if err != nil {
+		return 0
+	}
+	return int(size.Col)
+}

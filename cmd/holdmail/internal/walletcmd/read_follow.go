@@ -1,0 +1,103 @@
+package walletcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+const (
+	// followWait is how long a call waits for mail. Many proxies end one after a minute.
+	followWait = 50 * time.Second
+	// The pause between two calls grows from minPause to maxPause while a relay fails or does not wait.
+	minPause = 500 * time.Millisecond
+	maxPause = 15 * time.Second
+)
+
+// follow fetches mail and calls show until ctx ends, which is no error. Only a failure of show ends it earlier.
+func (c collector) follow(ctx context.Context, show func() error) error {
+	addresses, err := c.addresses()
+	if err != nil {
+		return err
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	fetched := make(chan struct{}, 1)
+	for _, address := range addresses {
+		running.Go(func() { c.watch(ctx, address, fetched) })
+	}
+	for {
+		if err := show(); err != nil && ctx.Err() == nil && !errors.Is(err, pickup.ErrBusy) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-fetched:
+		}
+	}
+}
+
+// watch fetches from one relay until ctx ends, and signals the end of each call.
+func (c collector) watch(ctx context.Context, address string, fetched chan<- struct{}) {
+	var relay *client.Client
+	var err error // of the last call
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
+		start, store, wait, before := time.Now(), c.inbox.Store(ctx), followWait, err
+		if err != nil {
+			wait = 0 // to learn at once that it works again
+		}
+		if relay == nil || err != nil { // the way to it may be another after a restart
+			relay, err = c.connect(ctx, address)
+		}
+		if err == nil {
+			err = c.fetch(ctx, relay, store, wait)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		select {
+		case fetched <- struct{}{}:
+		default:
+		}
+		if errors.Is(err, client.ErrTooMany) {
+			err = nil
+		}
+		report(relayName(address), before, err)
+		if err == nil && (store.Used() || before != nil) || time.Since(start) > maxPause {
+			pause = minPause
+		}
+		if carrier.Sleep(ctx, max(pause, retryAfter(err))) != nil {
+			return
+		}
+	}
+}
+
+// retryAfter returns how long the relay has asked to wait, up to ten minutes.
+func retryAfter(err error) time.Duration {
+	if refused, ok := errors.AsType[*client.Error](err); ok {
+		return min(refused.RetryAfter, 10*time.Minute)
+	}
+	return 0
+}
+
+// report says when a relay begins to fail, when it fails for another lasting reason, and when it works again.
+func report(relay string, before, err error) {
+	switch {
+	case err == nil && before != nil:
+		fmt.Fprintf(os.Stderr, "holdmail: fetching from %s works again\n", terminal.Text(relay))
+	case err != nil && (before == nil || cli.ExitCode(err) != cli.ExitLater && before.Error() != err.Error()):
+		cli.Warn("fetching from %s fails, and is tried again: %v", relay, err)
+	}
+}
