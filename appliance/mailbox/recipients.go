@@ -34,6 +34,14 @@ func Recipients(packed []byte, max int) ([]did.ID, error) {
 // recipientsOf is like Recipients, and reserves the memory that it needs. It also returns
 // the errors of the reservation.
 func recipientsOf(packed []byte, max int, memory *membudget.Reservation) ([]did.ID, error) {
+	owners, err := parseRecipients(packed, max, memory)
+	if errors.Is(err, ErrNotEnvelope) && isVersion1(packed) {
+		return nil, errVersion1
+	}
+	return owners, err
+}
+
+func parseRecipients(packed []byte, max int, memory *membudget.Reservation) ([]did.ID, error) {
 	p := parser{in: newDecoder(packed), memory: memory, max: max, known: map[did.ID]bool{}}
 	if p.in.PeekKind() != jsontext.KindBeginObject {
 		if isCompact(packed) {
