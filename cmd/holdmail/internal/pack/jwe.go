@@ -22,7 +22,7 @@ const (
 type jwe struct {
 	Protected  string          `json:"protected"`
 	Recipients list[recipient] `json:"recipients"`
-	Flattened  recipient       `json:",inline"`
+	recipient                  // of the flattened form
 	AAD        string          `json:"aad,omitzero"`
 	IV         octets          `json:"iv"`
 	Ciphertext octets          `json:"ciphertext"`
@@ -35,8 +35,7 @@ type recipient struct {
 }
 
 type recipientHeader struct {
-	KeyID     string `json:"kid"`
-	Algorithm string `json:"alg,omitzero"` // read only to name it in an error
+	KeyID string `json:"kid"`
 }
 
 // header is the protected header of an envelope.
@@ -79,14 +78,16 @@ func (e *jwe) parseHeader() (header, error) {
 	if h.Type == "JWM/1.0" || h.Algorithm == "Authcrypt" || h.Algorithm == "Anoncrypt" {
 		return h, ErrVersion1
 	}
-	if flattened := e.Flattened.Header.KeyID != ""; flattened == (len(e.Recipients) > 0) {
+	flattened := e.Header.KeyID != ""
+	if flattened == (len(e.Recipients) > 0) {
 		return h, because(ErrMalformed, "the envelope needs either recipients or a header")
-	} else if flattened {
-		e.Recipients = list[recipient]{e.Flattened}
+	}
+	if flattened {
+		e.Recipients = list[recipient]{e.recipient}
 	}
 	switch {
 	case h.Algorithm == "":
-		return h, unsupported("alg is not protected, and a recipient's alg", e.Recipients[0].Header.Algorithm)
+		return h, because(ErrUnsupported, "its protected header has no alg, as with XC20PKW")
 	case h.Algorithm != anoncrypt && h.Algorithm != authcrypt:
 		return h, unsupported("alg", h.Algorithm)
 	case h.Compression != "":

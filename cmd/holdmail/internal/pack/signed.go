@@ -19,7 +19,7 @@ import (
 type jws struct {
 	Payload    string          `json:"payload"`
 	Signatures list[signature] `json:"signatures"`
-	Flattened  signature       `json:",inline"`
+	signature                  // of the flattened form
 }
 
 type signature struct {
@@ -40,7 +40,7 @@ func (o *opener) verify(signed []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := append(m.Signatures, m.Flattened)[0]
+	s := append(m.Signatures, m.signature)[0]
 	h, err := decodeHeader[signatureHeader](s.Protected)
 	if err != nil {
 		return nil, err

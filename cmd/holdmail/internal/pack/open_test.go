@@ -1,0 +1,85 @@
+package pack
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/did"
+)
+
+func TestOpenSaysWhatIsProved(t *testing.T) {
+	ann, bob, eve := newPerson(t, "ann"), newPerson(t, "bob"), newPerson(t, "eve")
+	plain, unaddressed := letter(t, ann.ID, bob.ID), letter(t, ann.ID, "")
+	as := func(h header) []byte { return sealed(t, plain, h, ann.secret.Key, bob) }
+	veramo := func(content []byte, cipher string) []byte {
+		envelope, _ := ann.draft3(t, content, cipher, eve, bob)
+		return envelope
+	}
+	oldKeyID := string(ann.ID) + "#" + strings.Split(string(ann.ID), ".")[1][len("Ez"):]
+	for name, tt := range map[string]struct {
+		envelope []byte
+		want     Proof
+		signed   bool
+	}{
+		"anoncrypt that claims a sender": {envelope: anonymous(t, plain, bob)},
+		"anoncrypt with a skid":          {envelope: sealed(t, plain, header{Algorithm: anoncrypt, Cipher: cbcHMAC, SenderKeyID: ann.secret.KeyID}, nil, bob)},
+		"authcrypt":                      {envelope: as(ann.header()), want: Proved},
+		"without from and to":            {envelope: ann.authcrypt(t, letter(t, "", ""), bob), want: Proved},
+		"sender in apu alone":            {envelope: as(header{Algorithm: authcrypt, Cipher: cbcHMAC, PartyU: octets(ann.secret.KeyID)}), want: Proved},
+		"the key as its own id":          {envelope: as(header{Algorithm: authcrypt, Cipher: cbcHMAC, SenderKeyID: oldKeyID}), want: Proved},
+		"flattened": {envelope: edited(t, as(ann.header()), func(e *jwe) {
+			e.recipient, e.Recipients = e.Recipients[0], nil
+		}), want: Proved},
+		"hidden sender":              {envelope: anonymous(t, as(ann.header()), bob), want: Proved},
+		"a tag that can be forged":   {envelope: as(header{Algorithm: authcrypt, Cipher: gcm, SenderKeyID: ann.secret.KeyID}), want: Weak},
+		"draft 3 with A256GCM":       {envelope: veramo(plain, gcm), want: Weak},
+		"draft 3 with XC20P":         {envelope: veramo(plain, xChaCha), want: Weak},
+		"draft 3 with A256CBC-HS512": {envelope: veramo(plain, cbcHMAC), want: Weak},
+		"signed in draft 3":          {veramo(ann.sign(plain, edDSA), gcm), Proved, true},
+		"signed":                     {anonymous(t, ann.sign(plain, edDSA), bob), Proved, true},
+		"signed without to":          {anonymous(t, ann.sign(unaddressed, edDSA), bob), Weak, true},
+		"all three layers":           {anonymous(t, ann.authcrypt(t, ann.sign(unaddressed, edDSA), bob), bob), Proved, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			lookups := 0
+			o, err := Open(tt.envelope, []Secret{bob.secret}, func(id did.ID) (did.Party, error) { lookups++; return id.Party() })
+			check(t, err)
+			sender, wantLookups := ann.ID, 1
+			if tt.want == Unproved {
+				sender, wantLookups = "", 0
+			}
+			if text, _ := o.Message.Text(); text != "hello" || o.Proof != tt.want || o.Signed != tt.signed || o.Sender != sender || lookups != wantLookups {
+				t.Errorf("got %+v after %d lookups; want proof %d, signed %t, sender %q", o, lookups, tt.want, tt.signed, sender)
+			}
+		})
+	}
+}
+
+// Eve is one of two recipients. She replaces the content, and removes herself from the list.
+func TestForgeryOfDraft3IsNotProved(t *testing.T) {
+	ann, bob, eve := newPerson(t, "ann"), newPerson(t, "bob"), newPerson(t, "eve")
+	envelope, key := ann.draft3(t, letter(t, ann.ID, eve.ID), gcm, eve, bob)
+	c, err := cipherNamed(gcm)
+	check(t, err)
+	o, err := bob.open(edited(t, envelope, func(e *jwe) {
+		e.Recipients = e.Recipients[1:]
+		check(t, c.seal(e, key, letter(t, ann.ID, bob.ID)))
+	}))
+	if err != nil || o.Proof != Weak {
+		t.Errorf("proof %d, %v; want Weak", o.Proof, err)
+	}
+}
+
+func TestDeclinedLookupNamesTheSender(t *testing.T) {
+	ann, bob, eve := newPerson(t, "ann"), newPerson(t, "bob"), newPerson(t, "eve")
+	ann.secret.KeyID = "did:web:ann.example#key"
+	envelope := ann.authcrypt(t, letter(t, "", bob.ID), bob)
+	_, err := bob.open(envelope)
+	if e, ok := errors.AsType[*SenderError](err); !ok || e.Sender != "did:web:ann.example" || !errors.Is(err, did.ErrElsewhere) {
+		t.Errorf("got %v, want a SenderError with the DID and the cause", err)
+	}
+	if _, err := eve.open(envelope); !errors.Is(err, ErrNotForUs) {
+		t.Errorf("for another identity: %v, want ErrNotForUs without a lookup", err)
+	}
+}
