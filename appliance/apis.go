@@ -43,6 +43,9 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 		StoreTTL:      a.config.MessageTTL,
 		OwnerTTL:      a.config.OwnerTTL,
 	}
+	if server := a.stores.Server; server != nil {
+		mail.Confirm = server.Confirm
+	}
 	endpoint := a.config.Endpoint()
 	calls := &didcomm.API{
 		Mailbox:         mail,

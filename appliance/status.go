@@ -117,6 +117,7 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 	s.Policies.Ignored = a.dispatch.IgnoredPolicies()
 	if server := a.stores.Server; server != nil {
 		s.Server, s.Durability = redis.Shown(c.RedisURL), server.Durability()
+		s.Redis = &status.Redis{Replicas: server.Replicas(), Shortfall: errors.Is(err, storage.ErrNotReplicated), Warnings: server.Warnings()}
 	}
 	if s.File != "" {
 		s.Disk = &status.Disk{FreeBytes: found.DiskFree, FloorBytes: c.DiskFloor}

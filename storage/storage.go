@@ -133,6 +133,8 @@ var (
 	// ErrUnavailable means that the engine cannot use the server that has the data. Whether
 	// a write has happened is then unknown. The engine tries again with each call.
 	ErrUnavailable = errors.New("the database cannot be used now")
+	// ErrNotReplicated means that a failover of the server could lose a write. It wraps ErrUnavailable.
+	ErrNotReplicated error = notReplicated{}
 	// ErrInvalidID means that a text is not an id of this mailbox or of a delivery, and
 	// never was.
 	ErrInvalidID = errors.New("not a valid id")
@@ -154,3 +156,8 @@ var (
 	// minutes. A restart may help earlier.
 	ErrBroken = errors.New("storage is read-only after several failed writes")
 )
+
+type notReplicated struct{}
+
+func (notReplicated) Error() string { return "too few replicas of the database confirm new data" }
+func (notReplicated) Unwrap() error { return ErrUnavailable }

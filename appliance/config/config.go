@@ -65,6 +65,7 @@ type Config struct {
 	Engine     string // "bolt", "memory" or "redis"
 	RedisURL   string // may contain a password
 	Eviction   string // "refuse" or "accept" a Redis server that deletes mail when its memory is full
+	Replicas   int    // that must have a write to Redis; 0 is "auto", and -1 none
 	DataFolder string // folder of the database and of ACME certificates
 	DiskFloor  int64  // free disk space that deposits leave, in bytes
 

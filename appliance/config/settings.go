@@ -151,6 +151,8 @@ func groups(c *Config) []group {
 				"URL of the Redis server or its Sentinels, with any password"},
 			{"HOLDMAIL_REDIS_EVICTION", "redis-eviction", "refuse", oneOf(&c.Eviction, "refuse", "accept"),
 				"whether a full Redis server may delete mail"},
+			{"HOLDMAIL_REDIS_REPLICAS", "redis-replicas", "auto", replicas(&c.Replicas),
+				"how many Redis replicas must have new mail before it is accepted; auto is all healthy ones with Sentinel, and otherwise none"},
 			{"HOLDMAIL_DISK_FLOOR", "disk-floor", "32mb", size(&c.DiskFloor, 0, maxBytes),
 				"disk space that deposits must leave to other programs"},
 			{"ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES", "max-recipient-bytes", "16mb", size(&c.Caps.RecipientBytes, 1, maxBytes),

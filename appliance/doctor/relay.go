@@ -19,6 +19,7 @@ func Relay(s status.Snapshot) []Finding {
 	var f findings
 	f.clock(s)
 	f.space(s.Store)
+	f.failover(s.Store)
 	f.access(s)
 	f.addresses(s)
 	f.certificates(s)
@@ -54,6 +55,8 @@ func (f *findings) space(s status.Store) {
 	case s.Disk != nil && s.Disk.FreeBytes <= s.Disk.FloorBytes:
 		f.wrong("delete files that you do not need, or move the mail to a larger disk with HOLDMAIL_DATA",
 			"the disk with %s is full, so new mail is refused", s.File)
+	case s.Redis != nil && s.Redis.Shortfall:
+		f.wrong(status.ShortfallAdvice, "new mail is refused: %s", s.Problem)
 	case s.Server != "" && s.Problem != "" && !strings.Contains(s.Problem, storage.ErrFull.Error()):
 		f.wrong("check that the Redis server runs and is configured as docs/redis.md says", "new mail is refused: %s", s.Problem)
 	case s.Problem != "":

@@ -32,6 +32,9 @@ type Service struct {
 	// has cost until then. A later call for the same deposit includes the earlier ones. An error
 	// of Charge refuses the deposit.
 	Charge func(ctx context.Context, bytes int64) error
+	// Confirm, if not nil, is called before a repeated envelope is answered without being stored. It returns an
+	// error unless the mail that is stored already is as safe as new mail would be.
+	Confirm func(ctx context.Context) error
 	// Arrived, if not nil, is called with the mailboxes that have new mail, once it is on the disk.
 	// It must not block.
 	Arrived func(mailboxes []string)
@@ -62,7 +65,7 @@ type Service struct {
 // The error is
 // ErrNotEnvelope if packed is not a valid envelope, ErrNoOwner if it could never be fetched,
 // ErrNotKept if this relay keeps mail for none of the DIDs, membudget.ErrBusy if the request's
-// reservation cannot grow enough to parse it, or an error of Charge, Policies.Decide or Store.AddAll.
+// reservation cannot grow enough to parse it, or an error of Charge, Confirm, Policies.Decide or Store.AddAll.
 func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (ids []string, err error) {
 	owners, err := recipientsOf(packed, s.MaxRecipients, request.FromContext(ctx).Memory)
 	if err != nil {
@@ -94,6 +97,9 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 		fresh = missing
 		return s.store(ctx, packed, missing)
 	})
+	if err == nil && len(fresh) == 0 && len(accepted) > 0 && s.Confirm != nil {
+		err = s.Confirm(ctx)
+	}
 	if err == nil && len(fresh) < len(accepted) {
 		err = s.takeBack(ctx, packed, accepted, fresh)
 	}

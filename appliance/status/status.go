@@ -59,7 +59,8 @@ type Store struct {
 	Oldest      *time.Time `json:"oldest,omitempty"` // arrival of the oldest message
 
 	Server     string `json:"server,omitempty"`     // URL of the Redis server; empty for other engines
-	Durability string `json:"durability,omitempty"` // what a crash of the Redis server loses, in words
+	Durability string `json:"durability,omitempty"` // what a crash or a failover of the Redis server loses, in words
+	Redis      *Redis `json:"redis,omitempty"`      // nil for other engines
 	File       string `json:"file,omitempty"`       // path; empty if there is none
 	FileBytes  int64  `json:"fileBytes"`            // size of the file, or the memory that the store takes
 	FreeBytes  int64  `json:"freeBytes"`            // of fileBytes, for new mail

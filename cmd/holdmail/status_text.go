@@ -82,6 +82,9 @@ func (t *table) store(s status.Store, now time.Time) {
 	if s.Problem != "" {
 		t.row("PROBLEM", "%s", s.Problem)
 	}
+	if s.Redis != nil && s.Redis.Shortfall {
+		t.row("", "new mail is refused: %s", status.ShortfallAdvice)
+	}
 	if s.Damaged > 0 {
 		t.row("DAMAGED", "%d messages or parts of the file cannot be read; holdmail check finds all, and holdmail salvage copies the rest", s.Damaged)
 	}
@@ -102,6 +105,11 @@ func (t *table) store(s status.Store, now time.Time) {
 	if s.Server != "" {
 		t.row("redis", "%s", s.Server)
 		t.row("durability", "%s", s.Durability)
+		if s.Redis != nil {
+			for _, warning := range s.Redis.Warnings {
+				t.row("WARNING", "%s", warning)
+			}
+		}
 		return
 	}
 	file := fmt.Sprintf("%s, of which %s are free", status.Size(s.FileBytes), status.Size(s.FreeBytes))

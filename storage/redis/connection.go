@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -11,7 +12,7 @@ import (
 
 // dial connects to the server, checks its configuration, and prepares the store.
 func (s *Store) dial(ctx context.Context) (redis.Conn, error) {
-	c, err := s.address.dial(ctx)
+	c, err := s.dialMaster(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -21,9 +22,41 @@ func (s *Store) dial(ctx context.Context) (redis.Conn, error) {
 	return c, nil
 }
 
+// dialMaster returns a connection that is closed when the Sentinels replace the master, also while it is in use.
+func (s *Store) dialMaster(ctx context.Context) (redis.Conn, error) {
+	t, err := s.masters.current(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.address.dialServer(ctx, t.host)
+	if err != nil {
+		return nil, err
+	}
+	return inTerm{c.(redis.ConnWithTimeout), t, context.AfterFunc(t.ctx, func() { _ = c.Close() })}, nil
+}
+
+// inTerm is a connection that ends with the term of its master.
+type inTerm struct {
+	redis.ConnWithTimeout
+	term   *term
+	detach func() bool
+}
+
+// Err returns errReplaced from the moment when the term ends.
+func (c inTerm) Err() error { return cmp.Or(context.Cause(c.term.ctx), c.ConnWithTimeout.Err()) }
+
+// Close closes the connection.
+func (c inTerm) Close() error {
+	c.detach()
+	return c.ConnWithTimeout.Close()
+}
+
 // test returns an error if a connection must not be used again. The server may have been restarted, or may
 // have become a replica.
 func (s *Store) test(ctx context.Context, c redis.Conn, used time.Time) error {
+	if err := c.Err(); err != nil {
+		return err
+	}
 	if time.Since(used) < time.Second && s.since(&s.suspected) > time.Second && s.since(&s.inspected) < inspectEvery {
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"time"
 
@@ -18,49 +17,49 @@ const (
 	sentinelTimeout = time.Second
 )
 
+var errNoMaster = errors.New("no Sentinel names the master")
+
 // dial connects to the server. Behind Sentinels, that is the one that they name now.
 func (a address) dial(ctx context.Context) (redis.Conn, error) {
-	u := a.url
+	host := a.url.Host
 	if a.master != "" {
-		host, err := a.askSentinels(ctx)
-		if err != nil {
+		var err error
+		if host, err = a.askSentinels(ctx); err != nil {
 			return nil, err
 		}
-		u.Host = host
 	}
+	return a.dialServer(ctx, host)
+}
+
+// dialServer connects to the server at a host and port.
+func (a address) dialServer(ctx context.Context, host string) (redis.Conn, error) {
+	u := a.url
+	u.Host = host
 	return dialURL(ctx, u, dialTimeout)
+}
+
+func (a address) dialSentinel(ctx context.Context, sentinel url.URL) (redis.Conn, error) {
+	return dialURL(ctx, sentinel, sentinelTimeout)
 }
 
 // askSentinels returns the address of the server from the first Sentinel that knows it.
 func (a address) askSentinels(ctx context.Context) (string, error) {
-	failed := errors.New("no Sentinel names the master")
+	failed := errNoMaster
 	for _, sentinel := range a.sentinels {
-		host, err := askSentinel(ctx, sentinel, a.master)
+		r, err := a.askOnce(ctx, sentinel)
 		if err == nil {
-			return host, nil
+			return r.master, nil
 		}
 		failed = fmt.Errorf("%w; %s: %w", failed, sentinel.Host, err)
 	}
 	return "", failed
 }
 
-func askSentinel(ctx context.Context, sentinel url.URL, master string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, sentinelTimeout)
-	defer cancel()
-	c, err := dialURL(ctx, sentinel, sentinelTimeout)
+func (a address) askOnce(ctx context.Context, sentinel url.URL) (report, error) {
+	c, err := a.dialSentinel(ctx, sentinel)
 	if err != nil {
-		return "", err
+		return report{}, err
 	}
 	defer c.Close()
-	host, err := redis.Strings(redis.DoContext(c, ctx, "SENTINEL", "get-master-addr-by-name", master))
-	if errors.Is(err, redis.ErrNil) {
-		return "", fmt.Errorf("it does not know a master with the name %s", master)
-	}
-	if err != nil {
-		return "", err
-	}
-	if len(host) != 2 {
-		return "", fmt.Errorf("it answers %q", host)
-	}
-	return net.JoinHostPort(host[0], host[1]), nil
+	return askSentinel(ctx, c, a.master)
 }

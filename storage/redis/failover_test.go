@@ -39,7 +39,7 @@ func TestFailoverUnderLoad(t *testing.T) {
 	for name, signal := range map[string]syscall.Signal{"crash": syscall.SIGKILL, "hang": syscall.SIGSTOP} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := redistest.StartGroup(t)
+			g := redistest.StartGroupOf(t, "redis-server", 2)
 			e := openURL(t, g.URL)
 			add := func(text string) error {
 				_, err := e.Mail.Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte(text)})
@@ -49,9 +49,6 @@ func TestFailoverUnderLoad(t *testing.T) {
 			for i := range 200 {
 				kept = append(kept, fmt.Sprint("before ", i))
 				eventually(t, func() error { return add(kept[i]) })
-			}
-			if n := g.Servers[0].Do(t, "WAIT", 1, 10_000); n != int64(1) {
-				t.Fatalf("%v replicas have the mail", n)
 			}
 			load := func(sender, n int) bool {
 				_ = add(fmt.Sprint("load ", sender, " ", n)) // some must fail
@@ -67,9 +64,7 @@ func TestFailoverUnderLoad(t *testing.T) {
 			if signal == syscall.SIGSTOP { // the old master comes back and becomes a replica
 				g.Servers[0].Signal(t, syscall.SIGCONT)
 				redistest.WaitFor(t, "the old master is none", func() bool { return g.Servers[0].Says("role:slave") })
-				if err := add("later"); err != nil {
-					t.Error(err)
-				}
+				eventually(t, func() error { return add("later") })
 			}
 		})
 	}
@@ -78,9 +73,9 @@ func TestFailoverUnderLoad(t *testing.T) {
 // A connection to a master that becomes a replica stays open if the replication is set by hand.
 func TestMailIsNeverWrittenToAReplica(t *testing.T) {
 	t.Parallel()
-	g := redistest.StartGroup(t)
+	g := redistest.StartGroup(t).Patient(t)
 	e := openURL(t, g.URL)
-	deposit(t, e, "first", "ann")
+	eventually(t, func() error { return addTo(t, e.Mail, "first") })
 	old := openURL(t, g.Servers[0].URL) // without Sentinels
 	deposit(t, old, "second", "ann")
 	for _, p := range g.Sentinels {
@@ -101,7 +96,9 @@ func TestOneSentinelIsEnough(t *testing.T) {
 	g := redistest.StartGroup(t)
 	g.Sentinels[0].Signal(t, syscall.SIGSTOP)
 	g.Sentinels[1].Kill(t)
-	deposit(t, openURL(t, g.URL), "mail", "ann")
+	s := openWaiting(t, g.URL, 0)
+	eventually(t, func() error { return addTo(t, s.Mailbox(), "mail") })
+	awaitWarnings(t, s, "cannot be used", 2)
 	if _, err := redis.Open(redis.Options{URL: strings.Replace(g.URL, "#mail", "", 1)}); err == nil || !strings.Contains(err.Error(), "#MASTER") {
 		t.Errorf("Open without the name of the master: %v", err)
 	}

@@ -92,6 +92,9 @@ func (m *Mailbox) readyAsCounted(ctx context.Context) error {
 	if err == nil {
 		_, err = m.store.call(ctx, "check_memory")
 	}
+	if err == nil {
+		err = m.store.Confirm(ctx)
+	}
 	caps := m.store.opts.Caps
 	switch {
 	case err != nil:

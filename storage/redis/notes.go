@@ -51,7 +51,7 @@ func (m *Mailbox) Settle(ctx context.Context, id string, s storage.Settlement) (
 	added, recipients, err := m.deposit(ctx, s.Add)
 	if err == nil {
 		args := append([]any{id, s.From != nil, s.From, s.Note != nil, s.Note, len(s.Remove)}, anys(s.Remove)...)
-		ids, err = m.add(ctx, recipients, "settle", append(args, added...)...)
+		ids, err = m.add(acknowledging(ctx, len(s.Add) == 0), recipients, "settle", append(args, added...)...)
 	}
 	if errors.Is(err, errLong) {
 		err = fmt.Errorf("a note of %d bytes is longer than the space for it", len(s.Note))

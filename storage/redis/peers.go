@@ -119,15 +119,17 @@ func (p *Peers) Run(ctx context.Context) {
 	defer g.Wait()
 	g.Go(func() { p.store.keepUp(ctx) })
 	for ctx.Err() == nil {
-		if err := p.converse(ctx); ctx.Err() == nil {
+		if err := p.converse(ctx); isDenied(err) {
+			p.store.warnings.set(channelDenied, err)
+		} else if ctx.Err() == nil {
 			p.store.log.Debug("the connection to the other relays has ended", "cause", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryInterval):
-		}
+		pause(ctx, retryInterval, nil)
 	}
 }
+
+const channelDenied = "Redis denies the channel of the relays, so they notice each other's mail late and may store a repeated envelope twice: " +
+	"allow &holdmail:* +subscribe +publish"
 
 // converse sends and receives messages until the connection fails.
 func (p *Peers) converse(ctx context.Context) error {
@@ -141,7 +143,7 @@ func (p *Peers) converse(ctx context.Context) error {
 		return err
 	}
 	subscription := redis.PubSubConn{Conn: c}
-	if err := subscription.Subscribe(channel); err != nil {
+	if err := p.join(ctx, subscription, channel); err != nil {
 		return errors.Join(err, c.Close())
 	}
 	ctx, end := context.WithCancelCause(ctx)
@@ -151,6 +153,21 @@ func (p *Peers) converse(ctx context.Context) error {
 	_ = c.Close() // ends receive
 	g.Wait()
 	return err
+}
+
+// join subscribes to the channel, and makes sure that this relay may send to it.
+func (p *Peers) join(ctx context.Context, subscription redis.PubSubConn, channel string) error {
+	if err := subscription.Subscribe(channel); err != nil {
+		return err
+	}
+	if err, failed := subscription.ReceiveWithTimeout(callTimeout).(error); failed {
+		return err
+	}
+	if err := p.publish(ctx, channel, []byte(p.name)); err != nil { // a batch without messages
+		return err
+	}
+	p.store.warnings.set(channelDenied, nil)
+	return nil
 }
 
 // receive passes messages on until the connection ends.

@@ -19,6 +19,7 @@ type server struct {
 	run        string // differs after each restart and each failover
 	evicts     string // the maxmemory-policy if it would delete mail, or ""
 	durability string
+	replicas   int           // that are live
 	time       time.Time     // of its clock; zero if it is unknown
 	behind     time.Duration // its clock, compared with that of the relay
 }
@@ -33,19 +34,21 @@ var (
 	errReplica = errors.New("this Redis server is a replica, which accepts no mail")
 )
 
-// inspect returns errUnsuitable for a cluster, and errReplica for a replica. An old master becomes one after
+// inspect returns errUnsuitable for a cluster or an old server, and errReplica for a replica. An old master becomes one after
 // a failover.
 func inspect(c redis.Conn) (server, error) {
 	info, err := readInfo(c)
 	switch {
 	case err != nil:
 		return server{}, err
+	case isTooOld(info["redis_version"]):
+		return server{}, fmt.Errorf("%w: its version is %.20q, and the relay needs Redis 6.2 or newer, or Valkey", errUnsuitable, info["redis_version"])
 	case info["cluster_enabled"] == "1":
 		return server{}, fmt.Errorf("%w: it is a cluster, which would spread the keys of one mailbox over several machines", errUnsuitable)
 	case info["role"] != "master":
 		return server{}, errReplica
 	}
-	s := server{run: info["run_id"] + " " + info["master_replid"], durability: durability(c, info)}
+	s := server{run: info["run_id"] + " " + info["master_replid"], durability: durability(c, info), replicas: liveReplicas(info)}
 	if micros, err := strconv.ParseInt(info["server_time_usec"], 10, 64); err == nil {
 		s.time = time.UnixMicro(micros)
 	}
@@ -55,8 +58,16 @@ func inspect(c redis.Conn) (server, error) {
 	return s, nil
 }
 
-func readInfo(c redis.Conn) (map[string]string, error) {
-	text, err := redis.String(c.Do("INFO"))
+// isTooOld reports whether a version is below 6.2. A version that is hidden is not.
+func isTooOld(version string) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
+	return err == nil && (major < 6 || major == 6 && minor < 2)
+}
+
+// readInfo returns the fields of some sections of INFO, or of the usual ones.
+func readInfo(c redis.Conn, sections ...string) (map[string]string, error) {
+	text, err := redis.String(c.Do("INFO", anys(sections)...))
 	info := map[string]string{}
 	for line := range strings.Lines(text) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
@@ -118,6 +129,7 @@ func (s *Store) inspect(c redis.Conn) (server, error) {
 	if err != nil {
 		return now, err
 	}
+	s.noteReplicas(c, now.replicas)
 	if !now.time.IsZero() {
 		now.behind = s.opts.Clock.Now().Sub(now.time)
 	}
@@ -157,15 +169,15 @@ func (s *Store) keepsMail(ctx context.Context) error {
 	return nil
 }
 
-// Durability says in words what a crash of the server loses.
+// Durability says in words what a crash of the server or a failover loses.
 func (s *Store) Durability() string {
 	found := s.server.Load()
 	if found == nil {
 		return "unknown until Redis can be reached"
 	}
 	text := found.durability
-	if s.address.master != "" {
-		text += "; a failover can lose mail that no replica has yet"
+	if promise := s.promise(); promise != "" {
+		text += "; " + promise
 	}
 	if found.evicts != "" {
 		text += "; Redis deletes mail when its memory is full"

@@ -287,7 +287,7 @@ func TestUserWithFewPermissions(t *testing.T) {
 	t.Parallel()
 	s := redistest.New(t)
 	s.Start(t)
-	s.Do(t, "ACL", "SETUSER", "holdmail", "on", ">secret", "~didcomm:*", "~holdmail:*", "&holdmail:*", "+@all", "-@admin", "-@dangerous", "+info")
+	s.Do(t, "ACL", "SETUSER", "holdmail", "on", ">secret", "~didcomm:*", "~holdmail:*", "resetchannels", "&holdmail:*", "+@all", "-@admin", "-@dangerous", "+info")
 	url := strings.Replace(s.URL, "//", "//holdmail:secret@", 1)
 	e := openURL(t, url)
 	deposit(t, e, "mail", "ann")

@@ -37,6 +37,9 @@ func (d *Document) Write(ctx context.Context, text []byte, version string) error
 	return nil
 }
 
+// Confirm returns nil once enough replicas have the present text.
+func (d *Document) Confirm(ctx context.Context) error { return d.store.Confirm(ctx) }
+
 // TakeTurn lets the relays do something at most once in an interval, for events such as the arrival of mail. It
 // returns zero if this relay is to do it now, and otherwise how long to wait. done means that a relay has done it
 // since the event, which was so long ago.

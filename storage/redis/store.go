@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,6 +38,11 @@ type Options struct {
 	// CopyBytes limits how many bytes of envelopes are copied at the same time. An envelope that needs more is
 	// copied alone. It must be above zero.
 	CopyBytes int64
+
+	// Replicas is how many replicas must have a write before it succeeds, or NoReplicas. Zero means none without
+	// Sentinels. With Sentinels it means all healthy replicas, and at least one while they list any. Challenges,
+	// reads and removals never wait.
+	Replicas int
 }
 
 // Store is an open engine. It is safe for concurrent use.
@@ -51,6 +57,11 @@ type Store struct {
 	policies   chan struct{} // has an element while a policy is changed
 	evictions  policyroom.Evictions
 	peers      *Peers
+	masters    *masters
+	replicas   replicas
+	warnings   warnings
+	stop       context.CancelFunc // ends background
+	background sync.WaitGroup
 	closed     atomic.Bool
 	down       atomic.Bool // the last call could not reach the server
 	server     atomic.Pointer[server]
@@ -87,6 +98,7 @@ func Open(o Options) (*Store, error) {
 	}
 	s.peers = newPeers(s)
 	s.peers.Hear(consumedTopic, s.hearConsumed)
+	s.start()
 	c, err := s.connect(context.Background())
 	if err == nil {
 		s.release(c)
@@ -98,6 +110,17 @@ func Open(o Options) (*Store, error) {
 	return s, nil
 }
 
+// start begins to follow the Sentinels and the replicas, until Close.
+func (s *Store) start() {
+	ctx, stop := context.WithCancel(context.Background())
+	s.stop, s.warnings.log = stop, s.log
+	s.replicas.slots, s.replicas.probes = make(chan struct{}, maxWaiting), make(chan chan<- error)
+	s.masters = s.followMasters(ctx)
+	if s.mayWait() {
+		s.background.Go(func() { s.watchReplicas(ctx) })
+	}
+}
+
 // Close closes the connections. Everything stays on the server, including live challenges.
 func (s *Store) Close() error {
 	if s.closed.Swap(true) {
@@ -105,6 +128,8 @@ func (s *Store) Close() error {
 	}
 	s.issued.Close()
 	s.leaveLine()
+	s.stop()
+	defer s.background.Wait()
 	return s.pool.Close()
 }
 
@@ -119,7 +144,7 @@ func (s *Store) connect(ctx context.Context) (redis.Conn, error) {
 // release returns a connection to the pool, which closes it if it has failed.
 func (s *Store) release(c redis.Conn) { _ = c.Close() }
 
-// call runs one of the calls of the script.
+// call runs one of the calls of the script. A write that a client relies on then waits for the replicas.
 func (s *Store) call(ctx context.Context, name string, args ...any) (reply, error) {
 	if s.closed.Load() {
 		return reply{}, storage.ErrClosed
@@ -129,12 +154,28 @@ func (s *Store) call(ctx context.Context, name string, args ...any) (reply, erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
+	waiting := s.mayWait() && waits(ctx, name)
+	if waiting {
+		leave, err := s.admit(ctx)
+		if err != nil {
+			return reply{}, err
+		}
+		defer leave()
+	}
 	for {
 		c, err := s.connect(ctx)
 		if err != nil {
 			return reply{}, err
 		}
-		r, err := s.callOn(c, name, args...)
+		var r reply
+		if waiting {
+			r, err = s.write(ctx, c, name, args...)
+		} else {
+			r, err = s.callOn(c, name, args...)
+		}
+		if err != nil && c.Err() == errReplaced {
+			err = errReplaced
+		}
 		s.release(c)
 		if !isReadOnly(err) {
 			return r, s.explain(err)
@@ -148,7 +189,7 @@ func (s *Store) call(ctx context.Context, name string, args ...any) (reply, erro
 func (s *Store) explain(err error) error {
 	_, known := errors.AsType[statusError](err)
 	_, taken := errors.AsType[storage.TakenError](err)
-	if err == nil || known || taken {
+	if err == nil || known || taken || errors.Is(err, storage.ErrNotReplicated) {
 		if s.down.Swap(false) {
 			s.log.Info("Redis can be reached again", "address", s.address.shown)
 		}

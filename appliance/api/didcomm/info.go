@@ -38,7 +38,7 @@ func (a *API) health(w http.ResponseWriter, r *http.Request) error {
 
 // publicReason returns a description of err without details such as file names.
 func publicReason(err error) string {
-	for _, known := range []error{storage.ErrDiskFull, storage.ErrMemoryFull, storage.ErrReopening, storage.ErrBroken, storage.ErrUnavailable, storage.ErrClosed, storage.ErrFull, storage.ErrDamaged} {
+	for _, known := range []error{storage.ErrDiskFull, storage.ErrMemoryFull, storage.ErrReopening, storage.ErrBroken, storage.ErrNotReplicated, storage.ErrUnavailable, storage.ErrClosed, storage.ErrFull, storage.ErrDamaged} {
 		if errors.Is(err, known) {
 			return known.Error()
 		}

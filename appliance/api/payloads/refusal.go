@@ -52,7 +52,7 @@ func troubleOf(err error) *openpayload.Refusal {
 		}
 	}
 	for _, trouble := range []error{
-		storage.ErrReopening, storage.ErrBroken, storage.ErrDamaged, storage.ErrUnavailable, storage.ErrClosed, storage.ErrGone,
+		storage.ErrReopening, storage.ErrBroken, storage.ErrDamaged, storage.ErrNotReplicated, storage.ErrUnavailable, storage.ErrClosed, storage.ErrGone,
 		membudget.ErrBusy, membudget.ErrPreempted,
 	} {
 		if errors.Is(err, trouble) {

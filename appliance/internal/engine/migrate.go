@@ -36,7 +36,7 @@ func OpenSide(c config.Config, file, redisURL string) (Side, error) {
 	options := Options(c, slog.New(slog.DiscardHandler))
 	if redisURL != "" {
 		s, err := redis.Open(redis.Options{
-			Options: options.Options, URL: redisURL, AcceptEviction: c.Eviction == "accept", CopyBytes: config.CommitBytes(c),
+			Options: options.Options, URL: redisURL, AcceptEviction: c.Eviction == "accept", Replicas: c.Replicas, CopyBytes: config.CommitBytes(c),
 		})
 		if err != nil {
 			return Side{}, errors.New(err.Error()) // storage.ErrUnavailable would mean that it may work later

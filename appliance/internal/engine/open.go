@@ -52,7 +52,7 @@ func openRedis(c config.Config, options bolt.Options) (Stores, error) {
 		return Stores{}, err
 	}
 	s, err := redis.Open(redis.Options{
-		Options: options.Options, URL: c.RedisURL, AcceptEviction: c.Eviction == "accept", CopyBytes: config.CommitBytes(c), Log: options.Log,
+		Options: options.Options, URL: c.RedisURL, AcceptEviction: c.Eviction == "accept", Replicas: c.Replicas, CopyBytes: config.CommitBytes(c), Log: options.Log,
 	})
 	if errors.Is(err, redis.ErrEviction) {
 		err = fmt.Errorf("%w, or set HOLDMAIL_REDIS_EVICTION to accept", err)

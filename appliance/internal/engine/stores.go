@@ -76,8 +76,14 @@ type Reporter interface {
 
 // Server is an engine that keeps its store in another program.
 type Server interface {
-	// Durability says in words what a crash of the server loses.
+	// Durability says in words what a crash of the server or a failover loses.
 	Durability() string
+	// Replicas returns how many replicas must have a write now.
+	Replicas() int
+	// Confirm returns nil once they have all that was stored before.
+	Confirm(context.Context) error
+	// Warnings returns the faults with which the engine still works, each in the form "fault: remedy".
+	Warnings() []string
 }
 
 // LogPlace logs where mail is kept and how much there is.

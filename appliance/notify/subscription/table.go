@@ -21,6 +21,12 @@ type Document interface {
 	Write(ctx context.Context, text []byte, version string) error
 }
 
+// replicated is a Document whose text can be read before it is safe.
+type replicated interface {
+	// Confirm returns nil once the present text is as safe as Write makes it.
+	Confirm(ctx context.Context) error
+}
+
 // table is a map that is kept in a document, by the hash of a mailbox's name. It is safe for concurrent use.
 type table[T interface{ end() time.Time }] struct {
 	document Document
@@ -107,6 +113,9 @@ func (t *table[T]) change(ctx context.Context, f func(map[string]T) error) error
 func (t *table[T]) remove(ctx context.Context, key string) error {
 	known, err := t.read(ctx)
 	if _, exists := known.all[key]; err != nil || !exists {
+		if d, ok := t.document.(replicated); ok && err == nil {
+			return d.Confirm(ctx) // this may be the repeat of a removal that was not confirmed
+		}
 		return err
 	}
 	return t.change(ctx, func(all map[string]T) error {

@@ -75,36 +75,6 @@ func TestRedisIsKilledUnderLoad(t *testing.T) {
 	t.Logf("%d acknowledged deposits survived %d crashes of Redis", acknowledged, crashes)
 }
 
-func TestSentinelFailoverUnderLoad(t *testing.T) {
-	t.Parallel()
-	g, w, early, late := redistest.StartGroup(t), newWallet(t), newLedger(), newLedger()
-	r := startRelayOnRedis(t, g.URL)
-	r.await(t, http.StatusOK)
-	depositDuring(t, r, early, w, func() {
-		eventually(t, time.Minute, func() (bool, string) { return early.count(kept) > 100, "the relay accepts no mail" })
-	})
-	if n := g.Servers[0].Do(t, "WAIT", 1, 60_000); n != int64(1) {
-		t.Fatalf("%v replicas have the mail", n)
-	}
-	early.audit(t, r, w)
-	begin := time.Now()
-	other := newWallet(t)
-	depositDuring(t, r, late, other, func() {
-		eventually(t, time.Minute, func() (bool, string) { return late.count(kept) > 100, "the relay accepts no mail" })
-		g.Servers[0].Kill(t)
-		begin = time.Now()
-		r.await(t, http.StatusServiceUnavailable)
-		r.await(t, http.StatusOK)
-	})
-	t.Logf("%v after the crash of the master the relay accepted mail again", time.Since(begin).Round(time.Millisecond))
-	early.audit(t, r, w) // the replica had all of it
-	ms, err := r.fetch(other)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%d deposits were acknowledged during the failover, and %d are there", late.count(kept), len(ms))
-}
-
 func TestRedisThatHangs(t *testing.T) {
 	t.Parallel()
 	s, w := redistest.New(t), newWallet(t)

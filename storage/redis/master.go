@@ -1,0 +1,150 @@
+package redis
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+)
+
+// errReplaced ends all connections to a server that was the master.
+var errReplaced = errors.New("the Sentinels have replaced this master")
+
+// term is the time in which one server is the master.
+type term struct {
+	host string
+	ctx  context.Context // ends with the term
+	end  context.CancelCauseFunc
+}
+
+func newTerm(host string) *term {
+	ctx, end := context.WithCancelCause(context.Background())
+	return &term{host, ctx, end}
+}
+
+// masters follows all Sentinels, and knows which server is the master. It is safe for concurrent use.
+type masters struct {
+	store *Store
+	known chan struct{} // closed once a Sentinel has named the master, or all have failed
+	once  sync.Once
+
+	mu       sync.Mutex // guards the rest
+	answers  []answer   // the last one of each Sentinel
+	switches int        // that Sentinels have reported
+	term     *term      // nil before the first report
+	last     report     // of all Sentinels together; it stays while none answers
+}
+
+// answer is a report or the reason for its absence.
+type answer struct {
+	report
+	err      error
+	switched int // the value of masters.switches when this Sentinel last changed its master
+}
+
+var errNotAsked = errors.New("it has not answered yet")
+
+// followMasters starts to follow the Sentinels of the store until ctx ends. Without Sentinels there is one term.
+func (s *Store) followMasters(ctx context.Context) *masters {
+	m := &masters{store: s, known: make(chan struct{}), answers: slices.Repeat([]answer{{err: errNotAsked}}, len(s.address.sentinels))}
+	if s.address.master == "" {
+		m.term = newTerm(s.address.url.Host)
+		close(m.known)
+	}
+	for i, sentinel := range s.address.sentinels {
+		events := make(chan struct{}, 1)
+		s.background.Go(func() { s.address.pollSentinel(ctx, sentinel, events, func(r report, err error) { m.hear(i, r, err) }) })
+		s.background.Go(func() {
+			denied := "the Sentinel " + sentinel.Host + " does not tell the relay of a failover, so it notices one up to a second later: allow +subscribe &+switch-master"
+			for ; ctx.Err() == nil; pause(ctx, retryInterval, nil) {
+				if err := s.address.hearSwitches(ctx, sentinel, events, func() { s.warnings.set(denied, nil) }); isDenied(err) {
+					s.warnings.set(denied, err)
+				}
+			}
+		})
+	}
+	return m
+}
+
+// hear takes the answer of a Sentinel.
+func (m *masters) hear(i int, r report, err error) {
+	sentinel := "the Sentinel " + m.store.address.sentinels[i].Host
+	m.store.warnings.set(sentinel+" cannot be used: check that it runs, and its password", err)
+	m.store.warnings.set(sentinel+" does not list the replicas, so the relay relies on the master: allow +sentinel|replicas", r.unlisted)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	a := &m.answers[i]
+	if a.err = err; err == nil {
+		if a.master != "" && a.master != r.master {
+			m.switches++
+			a.switched = m.switches
+		}
+		a.report = r
+	}
+	m.decide()
+	if m.term != nil || !slices.ContainsFunc(m.answers, func(a answer) bool { return a.err == errNotAsked }) {
+		m.once.Do(func() { close(m.known) })
+	}
+}
+
+// decide begins a term if the master has changed. The caller holds m.mu.
+func (m *masters) decide() {
+	m.last = combine(m.answers, m.last)
+	if old, r := m.term, m.last; r.master != "" && (old == nil || old.host != r.master) {
+		m.term = newTerm(r.master)
+		if old != nil {
+			old.end(errReplaced)
+			m.store.log.Warn("the Sentinels have replaced the Redis master", "old", old.host, "new", r.master)
+		}
+	}
+}
+
+// combine returns the master of the Sentinel that knows the latest failover, because others may be cut off. Of its
+// replicas it returns the most that a Sentinel reports, because each Sentinel may lead the next failover. A
+// minority takes nothing back from the last result: it may be cut off together with this relay.
+func combine(all []answer, last report) report {
+	answers := slices.DeleteFunc(slices.Clone(all), func(a answer) bool { return a.err != nil })
+	if len(answers) == 0 {
+		return last
+	}
+	r := slices.MaxFunc(answers, func(a, b answer) int { return cmp.Or(cmp.Compare(a.epoch, b.epoch), a.switched-b.switched) }).report
+	for _, a := range answers {
+		if a.master == r.master && a.unlisted == nil {
+			r.listed, r.healthy, r.unlisted = max(r.listed, a.listed), max(r.healthy, a.healthy), nil
+		}
+	}
+	switch minority := 2*len(answers) < len(all); {
+	case minority && r.epoch < last.epoch:
+		return last
+	case minority && r.master == last.master:
+		r.healthy = max(r.healthy, last.healthy)
+	}
+	return r
+}
+
+// current returns the present term. While no Sentinel answers, that is the last one.
+func (m *masters) current(ctx context.Context) (*term, error) {
+	select {
+	case <-m.known:
+	case <-ctx.Done():
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.term != nil {
+		return m.term, nil
+	}
+	failed := errNoMaster
+	for i, a := range m.answers {
+		failed = fmt.Errorf("%w; %s: %w", failed, m.store.address.sentinels[i].Host, a.err)
+	}
+	return nil, failed
+}
+
+// state returns the present term, which may be nil, and what the Sentinels have reported last.
+func (m *masters) state() (*term, report) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.term, m.last
+}

@@ -1,0 +1,134 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+)
+
+// report is what a Sentinel says about a master.
+type report struct {
+	master string // host and port
+	epoch  int64  // rises with each failover; zero if the Sentinel does not tell it
+
+	listed, healthy int   // replicas
+	unlisted        error // why the Sentinel does not list them
+}
+
+// askSentinel returns the report of a Sentinel, which may allow nothing but the question for the address.
+func askSentinel(ctx context.Context, c redis.Conn, name string) (r report, err error) {
+	ctx, cancel := context.WithTimeout(ctx, sentinelTimeout)
+	defer cancel()
+	// The epoch comes first, so that a new epoch is never paired with an old address.
+	if master, err := redis.StringMap(redis.DoContext(c, ctx, "SENTINEL", "master", name)); err == nil {
+		r.epoch, _ = strconv.ParseInt(master["config-epoch"], 10, 64)
+	} else if !isRefusal(err) {
+		return r, err
+	}
+	host, err := redis.Strings(redis.DoContext(c, ctx, "SENTINEL", "get-master-addr-by-name", name))
+	switch {
+	case errors.Is(err, redis.ErrNil):
+		return r, fmt.Errorf("it does not know a master with the name %s", name)
+	case err != nil:
+		return r, err
+	case len(host) != 2:
+		return r, fmt.Errorf("it answers %q", host)
+	}
+	r.master = net.JoinHostPort(host[0], host[1])
+	replicas, err := redis.Values(redis.DoContext(c, ctx, "SENTINEL", "replicas", name))
+	if isRefusal(err) {
+		r.unlisted, err = err, nil
+	}
+	for _, fields := range replicas {
+		replica, _ := redis.StringMap(fields, nil)
+		if r.listed++; isHealthy(replica) && net.JoinHostPort(replica["ip"], replica["port"]) != r.master {
+			r.healthy++
+		}
+	}
+	return r, err
+}
+
+// isHealthy reports whether a replica answers Sentinel, and had a link to its master when it was last a replica. It
+// must stay healthy while it is promoted, when it has the role of a master and the flag "disconnected": the old master
+// then has too few replicas, and confirms nothing.
+func isHealthy(replica map[string]string) bool {
+	return replica["master-link-status"] == "ok" && !slices.Contains(strings.Split(replica["flags"], ","), "s_down")
+}
+
+// isRefusal reports whether err is an answer of a server, after which the connection still works.
+func isRefusal(err error) bool {
+	_, ok := errors.AsType[redis.Error](err)
+	return ok
+}
+
+const (
+	// askInterval is how often each Sentinel is asked. Its events only make that happen earlier, because they can be lost.
+	askInterval = time.Second
+	// subscriptionLife limits how long a subscription stays silent, because its connection may be dead.
+	subscriptionLife = time.Minute
+)
+
+// pollSentinel passes the reports of a Sentinel to tell, regularly and after each event, until ctx ends.
+func (a address) pollSentinel(ctx context.Context, sentinel url.URL, events <-chan struct{}, tell func(report, error)) {
+	for ctx.Err() == nil {
+		c, err := a.dialSentinel(ctx, sentinel)
+		for err == nil {
+			var r report
+			if r, err = askSentinel(ctx, c, a.master); err != nil {
+				_ = c.Close()
+				break
+			}
+			tell(r, nil)
+			pause(ctx, askInterval, events)
+		}
+		if ctx.Err() == nil {
+			tell(report{}, err)
+		}
+		pause(ctx, askInterval, events)
+	}
+}
+
+// hearSwitches sends an event for each +switch-master of a Sentinel, until the connection or ctx ends. It calls
+// subscribed once the Sentinel has allowed that.
+func (a address) hearSwitches(ctx context.Context, sentinel url.URL, events chan<- struct{}, subscribed func()) error {
+	c, err := a.dialSentinel(ctx, sentinel)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+	subscription := redis.PubSubConn{Conn: c}
+	if err := subscription.Subscribe("+switch-master"); err != nil {
+		return err
+	}
+	for {
+		switch v := subscription.ReceiveWithTimeout(subscriptionLife).(type) {
+		case error:
+			return v
+		case redis.Subscription:
+			subscribed()
+		case redis.Message:
+			select {
+			case events <- struct{}{}:
+			default:
+			}
+		}
+	}
+}
+
+// pause returns after d, after an event, or when ctx ends.
+func pause(ctx context.Context, d time.Duration, events <-chan struct{}) {
+	select {
+	case <-ctx.Done():
+	case <-events:
+	case <-time.After(d):
+	}
+}

@@ -1,0 +1,142 @@
+//go:build slow
+
+package redis_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/redis"
+	"github.com/holdmail/holdmail/storage/redis/redistest"
+)
+
+// awaitPromise waits until a store accepts mail, and its durability has a text.
+func awaitPromise(t testing.TB, s *redis.Store, want string) {
+	t.Helper()
+	eventually(t, func() error {
+		if got := s.Durability(); !strings.HasSuffix(got, want) {
+			return fmt.Errorf("the durability is %q; want %q", got, want)
+		}
+		return addTo(t, s.Mailbox(), "mail")
+	})
+}
+
+func TestAllConnectionsFollowAPlannedFailover(t *testing.T) {
+	t.Parallel()
+	g := redistest.StartGroup(t).Patient(t)
+	a, b, heard := openWaiting(t, g.URL, redis.NoReplicas), openWaiting(t, g.URL, redis.NoReplicas), make(chan string, 10_000)
+	b.Peers().Hear("topic", func(text []byte) { heard <- string(text) })
+	run(t, a.Peers())
+	run(t, b.Peers())
+	tellUntilHeard(t, a.Peers(), "before", heard)
+	awaitPromise(t, a, "a failover can lose mail that no replica has yet")
+	for _, s := range g.Sentinels {
+		redistest.WaitFor(t, "the relays do not listen to a Sentinel", func() bool { return strings.Count(s.Text(t, "CLIENT", "LIST"), " sub=1 ") == 2 })
+	}
+	g.Servers[0].Do(t, "ACL", "SETUSER", "default", "-slaveof", "-replicaof") // it stays a master, and keeps its clients
+	g.FailOver(t)
+	master := g.NewMaster(t)
+	before := master.Do(t, "SCARD", "didcomm:inbox:ann")
+	redistest.WaitFor(t, "no mail reaches the new master", func() bool {
+		return addTo(t, a.Mailbox(), "mail") == nil && master.Do(t, "SCARD", "didcomm:inbox:ann") != before
+	})
+	redistest.WaitFor(t, "the relays do not meet on the new master", func() bool { return hasChannel(t, master) })
+	tellUntilHeard(t, a.Peers(), "after", heard)
+}
+
+func hasChannel(t testing.TB, s *redistest.Server) bool {
+	return len(s.Do(t, "PUBSUB", "CHANNELS", "holdmail:*").([]any)) > 0
+}
+
+func TestReplicasThatFailOneAfterTheOther(t *testing.T) {
+	t.Parallel()
+	g := redistest.StartGroupOf(t, "redis-server", 2).Patient(t)
+	s := openWaiting(t, g.URL, 0)
+	awaitPromise(t, s, "once 2 replicas have it")
+	awaitPromise(t, openWaiting(t, g.URL, 1), "once 1 replica has it, so a failover to another replica can lose the last mail")
+
+	g.All[1].Signal(t, syscall.SIGSTOP) // Sentinel may still promote it
+	if err := addTo(t, s.Mailbox(), "mail"); !errors.Is(err, storage.ErrNotReplicated) || !strings.Contains(err.Error(), "1 of 2") {
+		t.Errorf("a deposit that one replica lacks: %v", err)
+	}
+	g.Set(t, "quorum", 4, "down-after-milliseconds", 1000) // they give up replicas, and never the master
+	awaitPromise(t, s, "once 1 replica has it")
+
+	g.All[1].Kill(t)
+	g.All[2].Kill(t)
+	for _, sentinel := range g.Sentinels {
+		redistest.WaitFor(t, "a Sentinel does not miss the replicas", func() bool {
+			return strings.Count(fmt.Sprintf("%s", sentinel.Do(t, "SENTINEL", "REPLICAS", "mail")), "s_down") == 2
+		})
+	}
+	if err := addTo(t, openWaiting(t, g.URL, 0).Mailbox(), "mail"); !errors.Is(err, storage.ErrNotReplicated) {
+		t.Errorf("a deposit while the Sentinels list replicas that are down: %v", err)
+	}
+	for _, sentinel := range g.Sentinels {
+		sentinel.Do(t, "SENTINEL", "RESET", "mail")
+	}
+	awaitPromise(t, s, "the master has no replica, so the mail is on one server only")
+}
+
+func TestSentinelsThatOnlyNameTheMaster(t *testing.T) {
+	t.Parallel()
+	g := redistest.StartGroupOf(t, "redis-server", 2).Patient(t)
+	for _, s := range g.Sentinels {
+		s.Do(t, "ACL", "SETUSER", "relay", "on", ">sentinel secret", "+sentinel|get-master-addr-by-name")
+	}
+	s := openWaiting(t, strings.Replace(g.URL, "?", "?sentinelUsername=relay&", 1), 0)
+	awaitWarnings(t, s, "allow +", 6)
+	awaitPromise(t, s, "once 2 replicas have it")
+	accepted := make([][]string, 4)
+	redistest.Load(len(accepted), func(sender, _ int) bool {
+		ids, _ := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("mail")}) // some must fail
+		accepted[sender] = append(accepted[sender], ids...)
+		return true
+	}, func() {
+		g.FailOver(t)
+		g.NewMaster(t)
+		awaitPromise(t, s, "it")
+	})
+	kept := map[string]bool{}
+	for _, id := range g.NewMaster(t).Do(t, "SMEMBERS", "didcomm:inbox:ann").([]any) {
+		kept[string(id.([]byte))] = true
+	}
+	if lost := slices.DeleteFunc(slices.Concat(accepted...), func(id string) bool { return kept[id] }); len(lost) > 0 {
+		t.Errorf("%d messages were accepted, and are lost", len(lost))
+	}
+	for _, sentinel := range g.Sentinels {
+		sentinel.Do(t, "ACL", "SETUSER", "relay", "+sentinel|master", "+sentinel|replicas", "+subscribe", "resetchannels", "&+switch-master")
+	}
+	awaitWarnings(t, s, "allow +", 0)
+}
+
+// The replica confirms the write, but the master that the Sentinels have named meanwhile does not have it.
+func TestWriteOnAReplacedMasterFails(t *testing.T) {
+	t.Parallel()
+	g, port := redistest.StartGroup(t).Patient(t), redistest.FreePort(t)
+	next := redistest.New(t, "--port", port, "--bind", "127.0.0.1")
+	next.Start(t)
+	s := openWaiting(t, g.URL, 1)
+	awaitPromise(t, s, "once 1 replica has it")
+	g.Servers[1].Signal(t, syscall.SIGSTOP)
+	result := make(chan error, 1)
+	go func() { result <- addTo(t, s.Mailbox(), "mail") }()
+	redistest.WaitFor(t, "the deposit does not wait", func() bool { return len(result) > 0 || !g.Servers[0].Says("blocked_clients:0") })
+	for _, sentinel := range g.Sentinels {
+		sentinel.Do(t, "SENTINEL", "REMOVE", "mail")
+		sentinel.Do(t, "SENTINEL", "MONITOR", "mail", "127.0.0.1", port, 2)
+	}
+	redistest.WaitFor(t, "the relay stays with the old master", func() bool {
+		_, err := s.Totals(t.Context())
+		return err == nil && next.Do(t, "DBSIZE") != int64(0)
+	})
+	g.Servers[1].Signal(t, syscall.SIGCONT)
+	if err := <-result; !errors.Is(err, storage.ErrUnavailable) {
+		t.Errorf("the deposit: %v; want %v", err, storage.ErrUnavailable)
+	}
+}

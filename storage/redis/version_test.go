@@ -1,0 +1,48 @@
+package redis_test
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/redis"
+	"github.com/holdmail/holdmail/storage/storagetest"
+)
+
+// serveVersion returns the URL of a server that answers INFO, and hangs up after the first command.
+func serveVersion(t *testing.T, version string) string {
+	path := filepath.Join(t.TempDir(), "socket")
+	l, err := net.Listen("unix", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var g sync.WaitGroup
+	t.Cleanup(func() { l.Close(); g.Wait() })
+	info := "redis_version:" + version + "\r\nrole:master\r\nmaxmemory:0\r\n"
+	g.Go(func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			for lines := bufio.NewScanner(c); lines.Scan() && lines.Text() != "INFO"; {
+			}
+			fmt.Fprintf(c, "$%d\r\n%s\r\n", len(info), info)
+			c.Close()
+		}
+	})
+	return "unix://" + path
+}
+
+func TestOldServerIsRefused(t *testing.T) {
+	for version, old := range map[string]bool{"5.0.14": true, "6.0.16": true, "6.1.241": true, "6.2.0": false, "7.0.15": false, "10.0.0": false, "": false} {
+		s, err := redis.Open(redis.Options{Options: storagetest.Options(clock.System{}), URL: serveVersion(t, version), CopyBytes: 1})
+		if err == nil {
+			s.Close()
+		}
+		if (err != nil) != old || old && !strings.Contains(err.Error(), `its version is "`+version+`", and the relay needs Redis 6.2 or newer`) {
+			t.Errorf("version %q: %v; want a refusal: %v", version, err, old)
+		}
+	}
+}
