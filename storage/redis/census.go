@@ -12,16 +12,20 @@ import (
 // census is what the master says about its replicas. It knows of a new one ten seconds before Sentinel does.
 type census struct {
 	term *term
-	peak int       // the most live replicas in the last censusMemory
+	peak int       // the most live replicas in the last seconds
 	at   time.Time // when there were last so many
 	ever bool      // a master has had a replica since the start
 }
 
-// censusMemory is longer than the time from the promotion of a replica until the Sentinels name it.
-const censusMemory = 3 * time.Second
+// A replica that has left is missed for longer than it takes from its promotion until the Sentinels name it. The
+// margin is wide if they do not list the replicas, because the count is then the only guard.
+const (
+	censusMemory   = 4 * time.Second
+	unlistedMemory = 30 * time.Second
+)
 
-func (c *census) count(t *term, live int, now time.Time) {
-	if t != c.term || live >= c.peak || now.Sub(c.at) > censusMemory {
+func (c *census) count(t *term, live int, now time.Time, memory time.Duration) {
+	if t != c.term || live >= c.peak || now.Sub(c.at) > memory {
 		c.peak, c.at = live, now
 	}
 	c.term, c.ever = t, c.ever || live > 0
@@ -63,9 +67,14 @@ func (s *Store) countReplicas(ctx context.Context) (live int, err error) {
 
 // noteReplicas enters what the server on c has said, unless it has been replaced.
 func (s *Store) noteReplicas(c redis.Conn, live int) {
-	if t, _ := s.masters.state(); c.Err() == nil {
+	t, r := s.masters.state()
+	memory := censusMemory
+	if r.unlisted != nil {
+		memory = unlistedMemory
+	}
+	if c.Err() == nil {
 		s.replicas.mu.Lock()
 		defer s.replicas.mu.Unlock()
-		s.replicas.census.count(t, live, time.Now())
+		s.replicas.census.count(t, live, time.Now(), memory)
 	}
 }

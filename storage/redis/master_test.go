@@ -41,7 +41,7 @@ func TestReplicaThatLeavesIsMissedUntilTheSentinelsCanNameIt(t *testing.T) {
 		{a, 0, 2, 2}, {a, time.Hour, 2, 2}, {a, time.Hour + censusMemory, 1, 2}, {a, time.Hour + censusMemory + 1, 1, 1},
 		{b, time.Hour + censusMemory + 2, 0, 0},
 	} {
-		if c.count(step.term, step.live, time.Unix(0, 0).Add(step.at)); c.peak != step.want || !c.ever {
+		if c.count(step.term, step.live, time.Unix(0, 0).Add(step.at), censusMemory); c.peak != step.want || !c.ever {
 			t.Errorf("after %v: %+v; want a peak of %d", step.at, c, step.want)
 		}
 	}

@@ -129,7 +129,7 @@ func (s *Store) Close() error {
 	s.issued.Close()
 	s.leaveLine()
 	s.stop()
-	defer s.background.Wait()
+	s.background.Wait() // a closed pool panics if it is asked with a context that has ended
 	return s.pool.Close()
 }
 

@@ -80,9 +80,9 @@ func (s *Store) write(ctx context.Context, c redis.Conn, name string, args ...an
 	return r, err
 }
 
-// mark is a write that leaves nothing, and works when the server has no memory. WAIT covers what was written up to the
+// emptyWrite is a write that leaves nothing, and works when the server has no memory. WAIT covers what was written up to the
 // last write of its connection, so after a call that has found its work done it would confirm nothing.
-const mark = `redis.call('DEL', 'holdmail:none') redis.call('SET', 'holdmail:none', '') return redis.call('DEL', 'holdmail:none')`
+const emptyWrite = `redis.call('DEL', 'holdmail:none') redis.call('SET', 'holdmail:none', '') return redis.call('DEL', 'holdmail:none')`
 
 // wait returns nil once enough replicas have all that the master has, and it is still the master. wrote means that the
 // last call on c has certainly changed something.
@@ -92,7 +92,7 @@ func (s *Store) wait(ctx context.Context, c redis.Conn, wrote bool) error {
 		return s.record(c.Err())
 	}
 	if !wrote {
-		if _, err := c.Do("EVAL", mark, 0); err != nil {
+		if _, err := c.Do("EVAL", emptyWrite, 0); err != nil {
 			return err
 		}
 	}

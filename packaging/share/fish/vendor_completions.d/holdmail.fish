@@ -90,6 +90,7 @@ complete -c holdmail -n '__holdmail_has serve' -l max-notify-urls -x -d 'how man
 complete -c holdmail -n '__holdmail_has serve' -l db -x -d 'where mail is kept'
 complete -c holdmail -n '__holdmail_has serve' -l redis-url -x -d 'URL of the Redis server or its Sentinels, with any password'
 complete -c holdmail -n '__holdmail_has serve' -l redis-eviction -x -d 'whether a full Redis server may delete mail'
+complete -c holdmail -n '__holdmail_has serve' -l redis-replicas -x -d 'how many Redis replicas must have new mail before it is accepted'
 complete -c holdmail -n '__holdmail_has serve' -l disk-floor -x -d 'disk space that deposits must leave to other programs'
 complete -c holdmail -n '__holdmail_has serve' -l max-recipient-bytes -x -d 'maximum size of one mailbox'
 complete -c holdmail -n '__holdmail_has serve' -l max-recipient-messages -x -d 'maximum number of messages in one mailbox'
