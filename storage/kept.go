@@ -59,3 +59,17 @@ type KeptPolicy struct {
 	Persona, Recipient Name // of its PolicyScope
 	PolicyRecord
 }
+
+// DamagedPolicyError means that one policy record cannot be read, unlike those around it. It wraps ErrDamaged.
+type DamagedPolicyError struct {
+	Entry     string // as a check of the store names it
+	Recipient Name   // zero if that is damaged too
+}
+
+// Error implements error.
+func (e DamagedPolicyError) Error() string {
+	return e.Entry + ", for the DID with the SHA-256 " + e.Recipient.String() + ": " + ErrDamaged.Error()
+}
+
+// Unwrap returns ErrDamaged.
+func (DamagedPolicyError) Unwrap() error { return ErrDamaged }

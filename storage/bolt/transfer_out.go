@@ -2,6 +2,7 @@ package bolt
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -77,26 +78,37 @@ func (l *recordLog) copyOwners(key []byte, r record) (left []owner, err error) {
 	return left, err
 }
 
-// Policies yields all policy records, including those without a document. It ends with storage.ErrDamaged at a damaged one.
+// Policies yields all policy records, including those without a document. It yields a storage.DamagedPolicyError for a
+// damaged one, and ends after any other error.
 func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, error] {
 	return func(yield func(storage.KeptPolicy, error) bool) {
 		var key []byte
-		list(ctx, t.store, yield, func(tx *bbolt.Tx) (storage.KeptPolicy, bool, error) {
+		var damage error // of the record with that key
+		pass := func(p storage.KeptPolicy, err error) bool { return yield(p, cmp.Or(err, damage)) }
+		list(ctx, t.store, pass, func(tx *bbolt.Tx) (p storage.KeptPolicy, ok bool, err error) {
 			c := policiesOf(tx).Cursor()
 			for k, v := c.Seek(key); k != nil; k, v = c.Next() {
-				if bytes.Equal(k, key) {
-					continue
+				if !bytes.Equal(k, key) {
+					key = bytes.Clone(k)
+					p, damage = t.policy(key, v)
+					return p, true, nil
 				}
-				p, err := t.store.readPolicy(k, v)
-				if err != nil {
-					return storage.KeptPolicy{}, false, err
-				}
-				key = bytes.Clone(k)
-				return storage.KeptPolicy{Persona: storage.Name(key), Recipient: storage.Name(policyOwner(key)), PolicyRecord: p.record()}, true, nil
 			}
-			return storage.KeptPolicy{}, false, nil
+			return p, false, nil
 		})
 	}
+}
+
+func (t *Transfer) policy(key, value []byte) (p storage.KeptPolicy, damage error) {
+	if len(key) == len(p.Persona)+len(p.Recipient) {
+		p.Persona, p.Recipient = storage.Name(key), storage.Name(policyOwner(key))
+	}
+	entry, err := t.store.readPolicy(key, value)
+	if err != nil {
+		return p, storage.DamagedPolicyError{Entry: kindOf(policyBucket).entryName(key), Recipient: p.Recipient}
+	}
+	p.PolicyRecord = entry.record()
+	return p, nil
 }
 
 // SetPolicy keeps a policy record of another store, unless this one has the same revision or a newer one. It
@@ -122,6 +134,7 @@ func (t *Transfer) AddDelivery(ctx context.Context, d storage.Delivery, left tim
 	if !ok {
 		return fmt.Errorf("copying a delivery: %w", storage.ErrInvalidID)
 	}
+	t.store.deliveries.Pass(id.Sequence()) // a list ends at the last id
 	a := addition{owners: []owner{owner(d.Hook)}, computer: d.Computer, received: d.Received, ttl: left, body: d.Sealed, checksum: checksum(d.Sealed)}
 	err := t.store.add(ctx, &task{bytes: len(d.Sealed), pages: depositPages(len(d.Sealed), 1), work: func(t *txn) error {
 		if err := t.hooks.add(id[:], a); !errors.Is(err, errExists) {

@@ -20,6 +20,8 @@ type copier struct {
 	from   storage.Origin
 	result *Result
 
+	recorded bool // the target has the row of recordKey
+
 	last  uint64 // position of the newest envelope that it has seen
 	seen  storage.Totals
 	new   []storage.ReadEnvelope // not written yet
@@ -110,12 +112,24 @@ func (c *copier) named(copies []storage.KeptCopy, body []byte) (named []storage.
 	return named
 }
 
+// checkSource must be called before anything is removed at the target. A server that has lost everything must not empty that.
+func (c *copier) checkSource(ctx context.Context) error {
+	if now, err := c.From.Mail.Origin(ctx); err != nil || now != c.from {
+		return errors.Join(err, errChanged)
+	}
+	return nil
+}
+
 // flush writes what has been read.
 func (c *copier) flush(ctx context.Context) error {
 	if c.lost {
-		// A server that has lost everything must not empty the target.
-		if now, err := c.From.Mail.Origin(ctx); err != nil || now != c.from {
-			return errors.Join(err, errChanged)
+		if err := c.checkSource(ctx); err != nil {
+			return err
+		}
+	}
+	if len(c.old)+len(c.new) > 0 {
+		if err := c.record(ctx); err != nil {
+			return err
 		}
 	}
 	if len(c.old) > 0 {

@@ -20,7 +20,7 @@ import (
 type Mail interface {
 	Origin(ctx context.Context) (storage.Origin, error)
 
-	// Envelopes and Policies yield what is copied.
+	// Envelopes and Policies yield what is copied. Policies goes on after a storage.DamagedPolicyError.
 	Envelopes(ctx context.Context) iter.Seq2[storage.KeptEnvelope, error]
 	Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, error]
 
@@ -65,6 +65,8 @@ type Migration struct {
 	Progress func(doing string, done storage.Totals)
 	// Counted, if not nil, is called once for each kind of record that has no number in Result.
 	Counted func(storage.Tally)
+	// Skipped, if not nil, is called for each policy and each delivery that is damaged at the source.
+	Skipped func(error)
 }
 
 // Result is what the target has after a migration.
@@ -76,9 +78,11 @@ type Result struct {
 	Rows       int // of the table
 	Damaged    int // envelopes that the source cannot read
 	Nameless   int // messages whose mailbox has no known name
+	Skipped    int // policies and deliveries that the source cannot read
 }
 
-// Run copies what is new, and compares the result with the source. After an error it can be run again.
+// Run copies what is new, and compares the result with the source. After an error it can be run again. It returns
+// ErrReturning, and copies nothing, if the mail has come from the target and was not removed there.
 func (m *Migration) Run(ctx context.Context) (r Result, err error) {
 	from, err := m.From.Mail.Origin(ctx)
 	if err != nil {
@@ -88,6 +92,9 @@ func (m *Migration) Run(ctx context.Context) (r Result, err error) {
 	if err == nil && to == from {
 		err = errSame
 	}
+	if err == nil {
+		err = m.checkDirection(ctx, from, to)
+	}
 	if err != nil {
 		return r, err
 	}
@@ -95,10 +102,11 @@ func (m *Migration) Run(ctx context.Context) (r Result, err error) {
 	if err := c.mail(ctx); err != nil {
 		return r, err
 	}
-	if r.Policies, err = m.copyPolicies(ctx); err != nil {
+	if r.Policies, err = c.copyPolicies(ctx); err != nil {
 		return r, err
 	}
-	if r.Deliveries, err = m.copyHooks(ctx); err != nil {
+	deliveries, err := c.copyHooks(ctx)
+	if r.Deliveries = len(deliveries); err != nil {
 		return r, err
 	}
 	if r.Mail, err = c.verify(ctx); err != nil {
@@ -110,10 +118,14 @@ func (m *Migration) Run(ctx context.Context) (r Result, err error) {
 	return r, m.countRows(ctx)
 }
 
-func (m *Migration) copyPolicies(ctx context.Context) (n int, err error) {
-	for p, err := range m.From.Mail.Policies(ctx) {
+func (c *copier) copyPolicies(ctx context.Context) (n int, err error) {
+	for p, err := range c.From.Mail.Policies(ctx) {
+		if damaged, ok := errors.AsType[storage.DamagedPolicyError](err); ok {
+			c.skip(damaged)
+			continue
+		}
 		if err == nil {
-			err = m.To.Mail.SetPolicy(ctx, p)
+			err = c.To.Mail.SetPolicy(ctx, p)
 		}
 		if err != nil {
 			return n, err
@@ -121,6 +133,12 @@ func (m *Migration) copyPolicies(ctx context.Context) (n int, err error) {
 		n++
 	}
 	return n, nil
+}
+
+func (c *copier) skip(why error) {
+	if c.result.Skipped++; c.Skipped != nil {
+		c.Skipped(why)
+	}
 }
 
 // add adds an envelope to totals, which count each copy.

@@ -319,7 +319,7 @@ func TestWhatCannotBeCopiedIsCounted(t *testing.T) {
 		server := redistest.New(t, "--appendonly", "no")
 		server.Start(t)
 		from, to := openRedis(t, server.URL), newSide(t, "bolt")
-		server.Do(t, "SET", "didcomm:msg:ann:1", `{"id":"1","recipient":"ann","envelope":"\ud800","received":"2026-01-02T03:04:05.678Z"}`)
+		server.Do(t, "SET", "didcomm:msg:ann:1", `{"id":"1","recipient":"ann","envelope":"\q","received":"2026-01-02T03:04:05.678Z"}`)
 		server.Do(t, "SADD", "didcomm:inbox:ann", "1")
 		from.deposit(t, storage.Envelope{Recipients: []string{"ann"}}, "whole")
 		for range 2 {

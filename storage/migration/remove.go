@@ -2,6 +2,8 @@ package migration
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"github.com/holdmail/holdmail/storage"
 )
@@ -14,8 +16,16 @@ type Remover interface {
 	Clear(ctx context.Context) error
 }
 
-// RemoveSource removes everything at the source that the target has, and returns how many messages are left: those
-// that arrived after Run, and those that could not be copied. Call it after Run. It can be interrupted, and run again.
+// guardedRemover is a Remover that relays may use while it is cleared.
+type guardedRemover interface {
+	// ClearAfter calls save, and then is like Clear. It returns how many messages and deliveries have prevented that.
+	// It returns storage.ErrChanged if it would remove something that is newer than the call of save.
+	ClearAfter(ctx context.Context, save func() error) (left int64, err error)
+}
+
+// RemoveSource removes everything at the source that the target has, and returns how many messages and deliveries are
+// left: those that arrived after Run, and those that could not be copied. Call it after Run. It can be interrupted, and
+// run again. It returns storage.ErrChanged if policies or rows keep changing.
 func (m *Migration) RemoveSource(ctx context.Context, source Remover) (left int64, err error) {
 	from, err := m.From.Mail.Origin(ctx)
 	if err != nil {
@@ -27,16 +37,49 @@ func (m *Migration) RemoveSource(ctx context.Context, source Remover) (left int6
 	if left, err = m.discard(ctx, from, source); err != nil {
 		return left, err
 	}
-	if err := m.removeDeliveries(ctx); err != nil {
+	quiet := *m // Run has reported everything
+	quiet.Counted, quiet.Skipped = nil, nil
+	c := copier{Migration: &quiet, from: from, result: &Result{}}
+	if err := c.removeDeliveries(ctx); err != nil {
 		return left, err
 	}
-	if err := m.From.Table.MoveTo(ctx, from, m.To.Table); err != nil {
+	late, err := c.clear(ctx, source)
+	if err != nil {
 		return left, err
 	}
-	if err := source.Clear(ctx); err != nil {
+	if err := m.To.Mail.EndRemoval(ctx, from); err != nil {
 		return left, err
 	}
-	return left, m.To.Mail.EndRemoval(ctx, from)
+	return max(left, late), m.To.Table.Change(ctx, storage.RowChange{Set: []storage.Row{{Key: recordKey(from)}}, Frees: true})
+}
+
+// maxClears is how often clear tries while the source changes.
+const maxClears = 3
+
+// clear moves the rest, and removes the index if nothing is left.
+func (c *copier) clear(ctx context.Context, source Remover) (left int64, err error) {
+	save := func() error {
+		if _, err := c.copyPolicies(ctx); err != nil {
+			return err
+		}
+		if err := c.register(ctx); err != nil {
+			return err
+		}
+		return c.From.Table.MoveTo(ctx, c.from, c.To.Table)
+	}
+	guarded, ok := source.(guardedRemover)
+	if !ok {
+		if err := save(); err != nil {
+			return 0, err
+		}
+		return 0, source.Clear(ctx)
+	}
+	for range maxClears {
+		if left, err = guarded.ClearAfter(ctx, save); !errors.Is(err, storage.ErrChanged) {
+			break
+		}
+	}
+	return left, err
 }
 
 // discard removes the envelopes that were copied, and returns how many messages are left.
@@ -66,16 +109,20 @@ func (m *Migration) discard(ctx context.Context, from storage.Origin, source Rem
 	return left, source.Discard(ctx, batch)
 }
 
-// removeDeliveries removes the deliveries at the source. It copies each again before, in case it is new.
-func (m *Migration) removeDeliveries(ctx context.Context) error {
-	for d, err := range m.From.Hooks.List(ctx, "") {
-		if err != nil {
+// removeDeliveries removes the deliveries at the source. It first copies those that are new.
+func (c *copier) removeDeliveries(ctx context.Context) error {
+	ids, err := c.copyHooks(ctx)
+	if err != nil {
+		return err
+	}
+	for some := range slices.Chunk(ids, batchDeliveries) {
+		if err := c.mark(ctx, some, []byte(movedMark)); err != nil {
 			return err
 		}
-		if _, err := m.copyDelivery(ctx, d); err != nil {
+		if _, err := c.From.Hooks.Remove(ctx, some); err != nil {
 			return err
 		}
-		if _, err := m.From.Hooks.Remove(ctx, []string{d.ID}); err != nil {
+		if err := c.mark(ctx, some, nil); err != nil {
 			return err
 		}
 	}

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 
 	"github.com/holdmail/holdmail/storage"
 )
 
 // verify reads all copied mail at the target, and compares it with the source. It returns how much there is.
 func (c *copier) verify(ctx context.Context) (same storage.Totals, err error) {
-	missing, notes := -c.result.Damaged, 0
+	missing, notes, mailboxes := -c.result.Damaged, 0, map[storage.Name]bool{}
 	for p, err := range c.pairs(ctx, c.from) {
 		switch {
 		case err != nil:
@@ -30,24 +29,27 @@ func (c *copier) verify(ctx context.Context) (same storage.Totals, err error) {
 		if p.kept.Note != nil {
 			notes++
 		}
+		for _, copy := range p.kept.Copies {
+			mailboxes[copy.Owner] = true
+		}
 		add(&same, p.copied.Copies, p.copied.Size)
 		c.progress("comparing", same)
 	}
 	if missing > c.result.Nameless {
 		return same, fmt.Errorf("the target lacks %d envelopes of the source: run the migration again", missing)
 	}
+	c.count("mailboxes", len(mailboxes))
 	c.count("notes on mail to send on", notes)
 	return same, nil
 }
 
 // check returns an error if the target does not have the body that was copied.
 func check(kept storage.KeptEnvelope, copied storage.CopiedEnvelope) error {
-	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
-	_, err := copied.Body.WriteTo(sum)
+	sum, err := checksum(copied.Body)
 	if errors.Is(err, storage.ErrGone) {
 		return nil
 	}
-	if err == nil && (sum.Sum32() != copied.Checksum || copied.Size != kept.Size) {
+	if err == nil && (sum != copied.Checksum || copied.Size != kept.Size) {
 		err = storage.ErrDamaged
 	}
 	if err != nil {

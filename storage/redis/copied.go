@@ -161,21 +161,3 @@ func (t *Transfer) Discard(ctx context.Context, envelopes []storage.KeptEnvelope
 	}
 	return nil
 }
-
-// Clear removes everything but mail and deliveries, if there are none. The relays on the server must be stopped.
-func (t *Transfer) Clear(ctx context.Context) error {
-	mail, errMail := t.store.Totals(ctx)
-	deliveries, err := t.store.Hooks().Totals(ctx)
-	if err := errors.Join(errMail, err); err != nil || mail.Messages > 0 || deliveries.Deliveries > 0 {
-		return err
-	}
-	return t.store.eachKey(ctx, "holdmail:*", func(key string) error {
-		c, err := t.store.connect(ctx)
-		if err != nil {
-			return err
-		}
-		defer t.store.release(c)
-		_, err = c.Do("UNLINK", key)
-		return t.store.explain(err)
-	})
-}

@@ -74,10 +74,7 @@ const maxPositions = 50_000
 // reference service to the index. It ends after an error.
 func (t *Transfer) Envelopes(ctx context.Context) iter.Seq2[storage.KeptEnvelope, error] {
 	return func(yield func(storage.KeptEnvelope, error) bool) {
-		err := t.store.eachKey(ctx, "didcomm:inbox:*", func(key string) error {
-			_, err := t.store.call(ctx, "index_mailbox", strings.TrimPrefix(key, "didcomm:inbox:"))
-			return err
-		})
+		err := t.indexAll(ctx)
 		for after, more := uint64(0), true; more && err == nil; {
 			var next []position
 			if next, more, err = t.positions(ctx, after); err != nil || len(next) == 0 {

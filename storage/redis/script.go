@@ -24,7 +24,7 @@ var scripts = joinFiles([][]string{
 	{"totals", "mail", "stale", "reconcile"},
 	{"totals", "ids", "owners", "mail", "stale", "deposit", "add"},
 	{"totals", "ids", "owners", "mail", "stale", "deposit", "note", "settle"},
-	{"totals", "ids", "mail", "pages", "list"},
+	{"totals", "ids", "mail", "pages", "remeasure", "list"},
 	{"totals", "owners", "mail", "remove"},
 	{"totals", "ids", "mail", "note", "pages", "notes"},
 	{"totals", "mail", "stale", "figures"},
@@ -39,6 +39,7 @@ var scripts = joinFiles([][]string{
 	{"peers"},
 	{"shared"},
 	{"budgets"},
+	{"moved"},
 })
 
 // joinFiles makes a script of each list of files. The last file has the calls, and the others what they use.

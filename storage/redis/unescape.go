@@ -58,7 +58,8 @@ func escaped(piece []byte) (char rune, n int) {
 	return rune("\"\\/\b\f\n\r\t"[at]), 2
 }
 
-// escapedUnicode is escaped for \u and four digits. A character may have two of these.
+// escapedUnicode is escaped for \u and four digits. A character may have two of these. One of
+// the two alone stands for U+FFFD.
 func escapedUnicode(piece []byte) (char rune, n int) {
 	first, ok := codeUnit(piece)
 	if !ok {
@@ -71,10 +72,10 @@ func escapedUnicode(piece []byte) (char rune, n int) {
 		return 0, 0
 	}
 	second, ok := codeUnit(piece[6:])
-	if !ok {
+	if char = utf16.DecodeRune(first, second); !ok || char == utf8.RuneError {
 		return utf8.RuneError, 6
 	}
-	return utf16.DecodeRune(first, second), 12
+	return char, 12
 }
 
 func codeUnit(piece []byte) (unit rune, ok bool) {

@@ -51,6 +51,7 @@ function calls.list()
       break
     end
     if message then
+      remeasure(recipient, id, copy, message)
       for _, v in ipairs({id, copy.size - copy.room, copy.received, message}) do reply[#reply + 1] = v end
       max = message == '' and 0 or max - #message
     end
@@ -60,9 +61,12 @@ function calls.list()
   return reply
 end
 
--- index_mailbox gives each message in a mailbox a position, also when the server has no memory.
+-- index_mailbox makes the index of a mailbox exact, however large that is, also when the server has no memory.
 function calls.index_mailbox()
   use_reserve()
-  begin(text(), '')
+  local recipient = text()
+  adopt(recipient)
+  save()
+  for _, id in ipairs(call('HKEYS', copies_key(recipient))) do remeasure(recipient, id, copy_of(recipient, id), '') end
   return {'ok'}
 end

@@ -81,6 +81,18 @@ end
 
 local function next_sequence() return call('HINCRBY', 'holdmail:store', 'sequence', 1) end
 
+-- envelope_size returns the length of the envelope in the JSON of a message. One that cannot be read has the length of
+-- all its JSON, and is listed as damaged, so that its owner can remove it.
+local function envelope_size(raw)
+  local ok, message = pcall(cjson.decode, raw)
+  if not ok then
+    -- JavaScript writes half of a surrogate pair, which cjson refuses. It is served as U+FFFD, in three bytes.
+    local same_size = raw:gsub('\\\\', '_'):gsub('\\u[dD][89abAB]%x%x\\u[dD][c-fC-F]%x%x', '____'):gsub('\\u[dD][89a-fA-F]%x%x', '___')
+    ok, message = pcall(cjson.decode, same_size)
+  end
+  return ok and type(message) == 'table' and type(message.envelope) == 'string' and #message.envelope or #raw
+end
+
 -- adopt makes the index of a mailbox agree with what the reference service has added and removed.
 local function adopt(recipient)
   local foreign = {}
@@ -88,13 +100,10 @@ local function adopt(recipient)
     if call('HEXISTS', copies_key(recipient), id) == 0 then
       local raw = call('GET', message_key(recipient, id))
       if raw then
-        local ok, message = pcall(cjson.decode, raw)
-        -- A message that cannot be read is listed as damaged, so that its owner can remove it.
-        local envelope = ok and type(message) == 'table' and type(message.envelope) == 'string' and message.envelope or raw
         local ttl = call('PTTL', message_key(recipient, id))
         if ttl < 0 then ttl = 7 * 24 * 60 * 60 * 1000 end
         foreign[#foreign + 1] = {id = id, copy = {
-          size = #envelope, expires = now + ttl, received = raw:match('"received":"([^"]*)"}$') or '', from = '', new = false, room = 0,
+          size = envelope_size(raw), expires = now + ttl, received = raw:match('"received":"([^"]*)"}$') or '', from = '', new = false, room = 0,
         }}
       else
         call('SREM', inbox_key(recipient), id) -- the message has expired
