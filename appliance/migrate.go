@@ -17,6 +17,7 @@ type Migration struct {
 	RemoveSource bool // once everything is copied and compared; only from Redis
 	Progress     func(doing string, done storage.Totals)
 	Counted      func(storage.Tally) // as in migration.Migration
+	Skipped      func(error)         // as in migration.Migration
 }
 
 // Mail is where a relay keeps its mail.
@@ -29,7 +30,7 @@ type Mail struct {
 type MigrationResult struct {
 	migration.Result
 	Held storage.Totals // all mail at the target, including what was there before
-	Left int64          // messages that RemoveSource has left at the source
+	Left int64          // messages and webhook deliveries that RemoveSource has left at the source
 }
 
 // Migrate copies everything that a relay keeps to another place. It can be interrupted and called again, and then
@@ -49,7 +50,7 @@ func Migrate(ctx context.Context, c config.Config, m Migration) (r MigrationResu
 	defer func() { err = errors.Join(err, to.Close()) }()
 	run := migration.Migration{
 		From: from.Store, To: to.Store, Recipients: engine.PossibleMailboxes, NeedsNames: m.To.Redis != "",
-		Progress: m.Progress, Counted: m.Counted,
+		Progress: m.Progress, Counted: m.Counted, Skipped: m.Skipped,
 	}
 	if r.Result, err = run.Run(ctx); err != nil {
 		return r, err
@@ -61,4 +62,10 @@ func Migrate(ctx context.Context, c config.Config, m Migration) (r MigrationResu
 	}
 	r.Held, err = to.Figures.Totals(ctx)
 	return r, err
+}
+
+// RedisInUse returns the URL, with its password, of the database in which a relay with these settings keeps its mail.
+// That is database 0 while mail of a version that has ignored the parameter db is there. RedisInUse changes nothing.
+func RedisInUse(ctx context.Context, c config.Config) (string, error) {
+	return engine.RedisInUse(ctx, c)
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
-	"github.com/holdmail/holdmail/storage/redis"
 )
 
 // counters count what a relay reports about itself and no other part of it counts.
@@ -116,8 +115,12 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 	}
 	s.Policies.Ignored = a.dispatch.IgnoredPolicies()
 	if server := a.stores.Server; server != nil {
-		s.Server, s.Durability = redis.Shown(c.RedisURL), server.Durability()
+		shown, advice := server.Place(ctx)
+		s.Server, s.Durability = shown, server.Durability()
 		s.Redis = &status.Redis{Replicas: server.Replicas(), Shortfall: errors.Is(err, storage.ErrNotReplicated), Warnings: server.Warnings()}
+		if advice.Problem != "" {
+			s.Redis.Warnings = append(s.Redis.Warnings, advice.Problem+": "+advice.Remedy)
+		}
 	}
 	if s.File != "" {
 		s.Disk = &status.Disk{FreeBytes: found.DiskFree, FloorBytes: c.DiskFloor}

@@ -114,9 +114,36 @@ func wayOut(literal map[string]string) string {
 	for _, name := range slices.Sorted(maps.Keys(literal)) {
 		value := literal[name]
 		if name == "ARCHON_REDIS_URL" {
-			value = withoutPassword(value)
+			value = withoutLogin(value)
 		}
 		command += " " + terminal.ShellWord(name+"="+value)
 	}
 	return "Before you move the mail with holdmail setup --data or holdmail migrate, make the file say where it is: " + command
+}
+
+// withoutLogin is like withoutPassword for the URL of a Redis server. It keeps the parameters that say where the mail is, and
+// hides the others, because one that is misspelt may be a password.
+func withoutLogin(url string) string {
+	if redis.Shown(url) == "" {
+		return withoutPassword(url)
+	}
+	start, query, has := strings.Cut(url, "?")
+	if at := strings.LastIndex(start, "@"); at >= 0 && !strings.Contains(start, "://") {
+		start = "..." + start[at:]
+	}
+	if !has {
+		return withoutPassword(start)
+	}
+	query, master, _ := strings.Cut(query, "#")
+	pairs := strings.Split(query, "&")
+	for i, pair := range pairs {
+		name, _, named := strings.Cut(pair, "=")
+		switch {
+		case !named:
+			pairs[i] = "..."
+		case !slices.Contains([]string{"db", "host", "port", "path", "family", "tls", "caFile", "serverName"}, name):
+			pairs[i] = name + "=..."
+		}
+	}
+	return strings.TrimSuffix(withoutPassword(start)+"?"+strings.Join(pairs, "&")+"#"+master, "#")
 }

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+
+	"github.com/holdmail/holdmail/storage/redis"
 )
 
 // ErrInvalid means that the relay cannot start until someone corrects a setting.
@@ -132,6 +134,11 @@ func (c *Config) setDefaults(env map[string]string) {
 // warnings returns warnings about settings that are probably a mistake.
 func (c *Config) warnings() []string {
 	all := addressSpaceWarnings(*c, math.MaxInt)
+	if c.Engine == "redis" {
+		for _, text := range redis.Warnings(c.RedisURL) {
+			all = append(all, named("ARCHON_REDIS_URL")+": "+text)
+		}
+	}
 	if c.Onion.Listen != "" && !filepath.IsAbs(c.Onion.Listen) {
 		all = append(all, named("HOLDMAIL_ONION_LISTEN")+" is a port, so every user of this machine can pretend to be Tor; the permissions of a Unix socket prevent that")
 	}

@@ -144,7 +144,7 @@ func TestARelayWithRedisKeepsItsDataFolder(t *testing.T) {
 
 func TestAMalformedURLShowsNoPassword(t *testing.T) {
 	for _, url := range []string{
-		":secret@localhost:6379", "redis://:secret", "redis://:secret/1@localhost", "redis://user:secret", "http://secret@localhost",
+		":secret@localhost:6379/2", "redis://:secret", "redis://:secret/1@localhost", "redis://user:secret", "http://secret@localhost",
 		"redis-sentinel://a:1,b/3?sentinelPassword=secret", "redis-sentinel://a/3?sentinelPassword=x@secret",
 	} {
 		if _, _, err := config.Load(config.Flags{}, []string{"HOME=/", "ARCHON_REDIS_URL=" + url}); err == nil || strings.Contains(err.Error(), "secret") {

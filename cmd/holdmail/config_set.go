@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+	"github.com/holdmail/holdmail/storage/redis"
 )
 
 // changeFlags are the flags of the commands that change single settings.
@@ -114,7 +115,7 @@ func checkMailStays(ctx context.Context, relay installed.Relay, before, after co
 			return fmt.Errorf("the relay keeps its mail in memory, and a restart would lose it (messages: %d): add --force; nothing was changed", s.Store.Messages)
 		}
 	}
-	if before.Store() == after.Store() || isEmpty(ctx, relay, before) {
+	if before.Store() == after.Store() || sameDatabase(ctx, before, after) || isEmpty(ctx, relay, before) {
 		return nil
 	}
 	if empty, err := appliance.IsEmpty(after); err == nil && !empty && (before.Engine != "bolt" || after.Engine != "bolt") {
@@ -129,6 +130,16 @@ func checkMailStays(ctx context.Context, relay installed.Relay, before, after co
 		do = "stop the relay, move its files, and then set each setting that names the old folder"
 	}
 	return fmt.Errorf("the mail in %s would stay behind: %s, or add --force; nothing was changed", before.Store(), do)
+}
+
+// sameDatabase reports whether two URLs lead a relay to the same database of a Redis server.
+func sameDatabase(ctx context.Context, a, b config.Config) bool {
+	if a.Engine != "redis" || b.Engine != "redis" {
+		return false
+	}
+	first, errFirst := appliance.RedisInUse(ctx, a)
+	second, errSecond := appliance.RedisInUse(ctx, b)
+	return errFirst == nil && errSecond == nil && redis.Shown(first) == redis.Shown(second)
 }
 
 // isEmpty reports whether a store is known to keep nothing. It asks the relay if that has the store open.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
@@ -12,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/migration"
 	records "github.com/holdmail/holdmail/storage/table"
 )
 
@@ -29,30 +31,46 @@ func (m migrate) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	from, errFrom := parsePlace(m.From, c)
-	to, errTo := parsePlace(m.To, c)
-	if err := errors.Join(errFrom, errTo); err != nil {
-		return err
+	from, to, err := m.places(ctx, c)
+	if err != nil {
+		return cli.Interrupted(ctx, err)
 	}
 	if m.RemoveSource && !from.isRedis() {
 		return fmt.Errorf("--remove-source is for a Redis server: delete %s yourself when you no longer need it", from.File)
 	}
 	r, err := m.copy(ctx, c, from, to)
+	if errors.Is(err, migration.ErrReturning) {
+		return fmt.Errorf("%w. They would be doubled, or come back after their removal, so nothing was copied. %s", err, m.wayBack(to))
+	}
 	if err != nil {
 		return cli.Interrupted(ctx, explainMigration(err))
 	}
 	m.print(r, from, to)
 	warnAboveCaps(r.Held, c)
+	failures := r.skipped
 	if failed := r.Damaged + r.Nameless; failed > 0 {
-		return fmt.Errorf("%d envelopes were not copied, because they are damaged at the source or name no recipient; all others were", failed)
+		failures = append(failures, fmt.Errorf("%d envelopes were not copied, because they are damaged at the source or name no recipient; all others were", failed))
 	}
-	return nil
+	if len(r.skipped) > 0 {
+		failures = append(failures, errors.New("everything else was copied; the owner of a damaged policy must set it again"))
+	}
+	return errors.Join(failures...)
+}
+
+// wayBack says how mail can return to the place that it was copied from.
+func (m migrate) wayBack(to place) string {
+	if !to.isRedis() {
+		return fmt.Sprintf("Name an empty folder with --to, or move %s elsewhere and run this again. Keep that file if a relay has used it since it was copied", to.File)
+	}
+	command := "holdmail migrate --from " + shownPlace(m.To) + " --to " + shownPlace(m.From) + " --remove-source"
+	return "Name an empty database with --to. Or stop the relays, and remove the originals with this command before you try again: " + command
 }
 
 // migrated is what a migration has done.
 type migrated struct {
 	appliance.MigrationResult
-	counts []storage.Tally // of the kinds that have no number in the result
+	counts  []storage.Tally // of the kinds that have no number in the result
+	skipped []error         // one for each damaged policy and delivery
 }
 
 // copy migrates. It reads a copy of a database, because a relay may be using the original.
@@ -73,6 +91,7 @@ func (m migrate) copy(ctx context.Context, c config.Config, from, to place) (r m
 			show.Line("%s: %d messages, %s", doing, done.Messages, status.Size(done.Bytes))
 		},
 		Counted: func(kind storage.Tally) { r.counts = append(r.counts, kind) },
+		Skipped: func(why error) { r.skipped = append(r.skipped, fmt.Errorf("not copied: %w", why)) },
 	})
 	return r, err
 }
@@ -87,8 +106,8 @@ func (m migrate) print(r migrated, from, to place) {
 	fmt.Printf("records of OpenPayload: %d\n", r.Rows)
 	switch {
 	case r.Left > 0:
-		fmt.Printf("removed from %s, except for %d messages that are not in %s\n", from, r.Left, to)
-	case r.Damaged+r.Nameless > 0: // Run says so
+		fmt.Printf("removed from %s, except for %d messages that are not in %s; run this again to move those that have arrived meanwhile\n", from, r.Left, to)
+	case r.Damaged+r.Nameless+r.Skipped > 0: // Run says so
 	case m.RemoveSource:
 		fmt.Printf("everything is in %s, and removed from %s\n", to, from)
 	default:
@@ -107,6 +126,8 @@ func warnAboveCaps(held storage.Totals, c config.Config) {
 // explainMigration says what to do after an error.
 func explainMigration(err error) error {
 	switch {
+	case strings.Contains(err.Error(), "NOAUTH "):
+		return fmt.Errorf("%w; put the password into the URL, or set ARCHON_REDIS_URL as the relay has it", err)
 	case errors.Is(err, storage.ErrUnavailable):
 		return cli.Temporary(fmt.Errorf("%w; run this again to continue", err))
 	case errors.Is(err, bolt.ErrAddressSpace):
@@ -115,6 +136,8 @@ func explainMigration(err error) error {
 		return fmt.Errorf("%w; make space, and run this again to continue", err)
 	case errors.Is(err, records.ErrBusy):
 		return cli.Temporary(fmt.Errorf("the mail is copied, but OpenPayload is not: %w; stop the relays there, and run this again", err))
+	case errors.Is(err, storage.ErrChanged):
+		return cli.Temporary(errors.New("the mail is moved, but other records keep changing at the source; stop the relays there, and run this again"))
 	case errors.Is(err, records.ErrInUse):
 		return fmt.Errorf("the mail is copied, but OpenPayload is not: %w, and two directories cannot be merged", err)
 	case errors.Is(err, bolt.ErrInUse):

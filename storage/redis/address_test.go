@@ -24,7 +24,7 @@ func TestShownAddressHasNoPassword(t *testing.T) {
 		"redis:localhost":                                          "",
 		"redis://localhost/mail":                                   "",
 		"unix://run/redis.sock":                                    "",
-		"localhost:6379":                                           "",
+		"localhost:6379":                                           "redis://localhost:6379",
 		"":                                                         "",
 	} {
 		if got := redis.Shown(url); got != want {

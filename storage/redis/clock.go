@@ -29,6 +29,9 @@ type relayClock struct {
 // begin prepares the store for a new connection.
 func (s *Store) begin(c redis.Conn) error {
 	server, err := s.inspect(c)
+	if err == nil {
+		err = s.place(c)
+	}
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // IsEmpty reports whether the server at url has no mail, no webhook delivery, no policy and no record of OpenPayload.
-// It only reads, and takes at most five seconds.
+// It looks where a relay with that URL would. It only reads, and takes at most five seconds.
 func IsEmpty(ctx context.Context, url string) (bool, error) {
 	address, err := parseAddress(url)
 	if err != nil {
@@ -24,6 +24,9 @@ func IsEmpty(ctx context.Context, url string) (bool, error) {
 		return false, fmt.Errorf("connecting to Redis at %s: %w", address.shown, err)
 	}
 	defer c.Close()
+	if _, err := address.locate(withDeadline(ctx, c), false, false); err != nil {
+		return false, fmt.Errorf("reading from Redis at %s: %w", address.shown, err)
+	}
 	for _, has := range []func(redis.Conn) (bool, error){hasDeliveries, hasOpenPayload, hasPolicies, hasMail} {
 		if found, err := has(withDeadline(ctx, c)); err != nil {
 			return false, fmt.Errorf("reading from Redis at %s: %w", address.shown, err)

@@ -43,6 +43,14 @@ type Options struct {
 	// Sentinels. With Sentinels it means all healthy replicas, and at least one while they list any. Challenges,
 	// reads and removals never wait.
 	Replicas int
+
+	// ExactDatabase is for a store that serves no relay. It uses the database of the URL, even if the relays with that
+	// URL stay in database 0, where older versions have kept their mail.
+	ExactDatabase bool
+	// RanBefore means that this relay has used Redis before, so mail in database 0 may be its own.
+	RanBefore bool
+	// MoveCommand, if not nil, returns the command that moves everything from one URL to another.
+	MoveCommand func(from, to string) string
 }
 
 // Store is an open engine. It is safe for concurrent use.
@@ -65,6 +73,7 @@ type Store struct {
 	closed     atomic.Bool
 	down       atomic.Bool // the last call could not reach the server
 	server     atomic.Pointer[server]
+	location   atomic.Pointer[location]
 	opened     time.Time
 	inspected  atomic.Int64 // when server was read, in nanoseconds since opened
 	suspected  atomic.Int64 // when a call has failed last, in the same way

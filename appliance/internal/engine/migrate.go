@@ -37,6 +37,7 @@ func OpenSide(c config.Config, file, redisURL string) (Side, error) {
 	if redisURL != "" {
 		s, err := redis.Open(redis.Options{
 			Options: options.Options, URL: redisURL, AcceptEviction: c.Eviction == "accept", Replicas: c.Replicas, CopyBytes: config.CommitBytes(c),
+			ExactDatabase: true,
 		})
 		if err != nil {
 			return Side{}, errors.New(err.Error()) // storage.ErrUnavailable would mean that it may work later

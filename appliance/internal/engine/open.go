@@ -53,6 +53,7 @@ func openRedis(c config.Config, options bolt.Options) (Stores, error) {
 	}
 	s, err := redis.Open(redis.Options{
 		Options: options.Options, URL: c.RedisURL, AcceptEviction: c.Eviction == "accept", Replicas: c.Replicas, CopyBytes: config.CommitBytes(c), Log: options.Log,
+		RanBefore: ranOnRedis(c), MoveCommand: moveCommand(c),
 	})
 	if errors.Is(err, redis.ErrEviction) {
 		err = fmt.Errorf("%w, or set HOLDMAIL_REDIS_EVICTION to accept", err)

@@ -84,6 +84,8 @@ type Server interface {
 	Confirm(context.Context) error
 	// Warnings returns the faults with which the engine still works, each in the form "fault: remedy".
 	Warnings() []string
+	// Place returns the URL of the database in use, without secrets, and advice if not all mail is where the settings say.
+	Place(context.Context) (shown string, advice redis.Advice)
 }
 
 // LogPlace logs where mail is kept and how much there is.

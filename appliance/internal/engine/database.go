@@ -1,0 +1,41 @@
+package engine
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/storage/redis"
+)
+
+// RedisInUse returns the URL, with its password, of the database in which a relay with these settings keeps its mail.
+// That is database 0 while mail of a version that has ignored the parameter db is there.
+func RedisInUse(ctx context.Context, c config.Config) (string, error) {
+	url, err := redis.Locate(ctx, c.RedisURL, ranOnRedis(c))
+	return redis.WithLogin(url, c.RedisURL), err
+}
+
+// ranOnRedis reports whether a relay has served clients from the data folder, and has kept no mail in it.
+func ranOnRedis(c config.Config) bool {
+	has := func(name string) bool {
+		_, err := os.Lstat(filepath.Join(c.DataFolder, name))
+		return err == nil
+	}
+	return has("traffic.json") && !has(config.DatabaseName)
+}
+
+// moveCommand returns a function for redis.Options.MoveCommand. The command takes the password from the settings.
+func moveCommand(c config.Config) func(from, to string) string {
+	return func(from, to string) string {
+		command := "holdmail migrate --from " + terminal.ShellWord(from) + " --to " + terminal.ShellWord(to) + " --remove-source"
+		if c.File != "" {
+			command += " --env-file " + terminal.ShellWord(c.File)
+		}
+		if filepath.Dir(c.File) == "/etc/holdmail" {
+			command = "sudo " + command
+		}
+		return command
+	}
+}

@@ -1,0 +1,116 @@
+package redis
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+)
+
+// Advice says that the URL does not lead to all of the mail, and what to do. It is empty if all is well.
+type Advice struct{ Problem, Remedy string }
+
+// Place returns the URL of the database that the store uses, without secrets, and advice about it. It asks the server
+// if the URL leaves a doubt.
+func (s *Store) Place(ctx context.Context) (shown string, advice Advice) {
+	if s.address.movable && !s.down.Load() {
+		if c, err := s.connect(ctx); err == nil {
+			_ = s.explain(s.place(c)) // after an error, the last result holds
+			s.release(c)
+		}
+	}
+	at := s.location.Load()
+	switch {
+	case at != nil && at.database != s.address.database:
+		return Shown(s.address.in(at.database)), s.advice(*at)
+	case at != nil && at.behind:
+		return s.address.shown, s.advice(*at)
+	case s.address.prefixed:
+		advice = Advice{prefixProblem, "let the owners fetch that mail from the reference service, and then remove keyPrefix from ARCHON_REDIS_URL"}
+	}
+	return s.address.shown, advice
+}
+
+func (s *Store) advice(at location) (a Advice) {
+	n := s.address.database
+	a.Problem = fmt.Sprintf("the relay stays in database 0 of Redis, where an older version has kept its mail although the URL says db=%d", n)
+	if at.database == n {
+		a.Problem = fmt.Sprintf("the relay uses database %d of Redis, and does not serve what an older version has kept in database 0", n)
+	}
+	own := fmt.Sprintf("name the database with the path /%d in the relay's URL of Redis", n)
+	if s.address.url.Scheme == "unix" {
+		own = fmt.Sprintf("leave unix:// out of the relay's URL of Redis, and keep db=%d", n)
+	}
+	a.Remedy = "if database 0 belongs to another installation, " + own
+	if at.shared {
+		a.Remedy = "a relay whose URL names database 0 has used it too; if that one still needs it, leave out --remove-source below, and then " + own
+	}
+	if s.opts.MoveCommand != nil {
+		a.Remedy += ". Otherwise move the mail, best while the relays are stopped: " + s.opts.MoveCommand(s.address.in(0), s.address.in(n))
+	}
+	return a
+}
+
+// in returns a URL of a database on the same server, without the user and the password.
+func (a address) in(database int) string { return a.text(inDatabase(a.url, database)) }
+
+// Locate returns the URL of the database that a relay with this URL uses, without the user and the password. It only
+// reads, and asks the server only if a parameter names the database. ranBefore is as in Options.
+func Locate(ctx context.Context, url string, ranBefore bool) (string, error) {
+	a, err := parseAddress(url)
+	if err != nil || !a.movable {
+		return a.in(a.database), err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	c, err := a.dial(ctx)
+	if err != nil {
+		return "", fmt.Errorf("connecting to Redis at %s: %w", a.shown, err)
+	}
+	defer c.Close()
+	at, err := a.locate(withDeadline(ctx, c), ranBefore, false)
+	if err != nil {
+		return "", fmt.Errorf("reading from Redis at %s: %w", a.shown, err)
+	}
+	return a.in(at.database), nil
+}
+
+// HasKeyPrefix reports whether a URL makes the reference service use keys that this package does not read.
+func HasKeyPrefix(url string) bool {
+	a, err := parseAddress(url)
+	return err == nil && a.prefixed
+}
+
+// WithoutLogin returns a URL of the same database without users and passwords, or "" if url is not valid.
+func WithoutLogin(url string) string {
+	a, err := parseAddress(url)
+	if err != nil {
+		return ""
+	}
+	return a.in(a.database)
+}
+
+// WithLogin returns a URL with the users and passwords of another, if it has none and both name the same server in
+// the same way. A command can therefore name a database without a secret.
+func WithLogin(text, other string) string {
+	a, errA := parseAddress(text)
+	b, errB := parseAddress(other)
+	if errA != nil || errB != nil || a.url.User != nil || a.in(0) != b.in(0) {
+		return text
+	}
+	u := inDatabase(a.url, a.database)
+	options := u.Query()
+	addLogin(options, "username", "password", b.url.User)
+	if a.master != "" {
+		addLogin(options, "sentinelUsername", "sentinelPassword", b.sentinels[0].User)
+		addLogin(options, "sentinelUsername", "sentinelPassword", a.sentinels[0].User) // its own wins
+	}
+	u.RawQuery = options.Encode()
+	return a.text(u)
+}
+
+func addLogin(options url.Values, userName, passwordName string, login *url.Userinfo) {
+	if password, _ := login.Password(); login.Username()+password != "" {
+		options.Set(userName, login.Username())
+		options.Set(passwordName, password)
+	}
+}

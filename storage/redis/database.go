@@ -1,0 +1,139 @@
+package redis
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+
+	"github.com/gomodule/redigo/redis"
+)
+
+// Older versions have ignored the parameter db, and kept everything in database 0. A relay stays there until that is moved.
+// What the relays decide is in fields of storeKey, so all of them agree, and the decision ends when the store is removed.
+const (
+	storeKey = "holdmail:store"
+	// namedField says that a relay whose URL names this database has used it.
+	namedField = "named"
+	// choiceField and the number of a database are a field in database 0. Its value is the database that the relays
+	// with this parameter use.
+	choiceField = "instead of "
+)
+
+// location is the database with the mail.
+type location struct {
+	database int
+	// behind means that database 0 has records that may belong into the database of the URL.
+	behind bool
+	// shared means that a relay whose URL names database 0 has used that too.
+	shared bool
+}
+
+// locate selects the database with the mail on a connection. ranBefore is as in Options. With decide, the result
+// binds all other relays; otherwise locate only reads.
+func (a address) locate(c redis.Conn, ranBefore, decide bool) (at location, err error) {
+	if at.database = a.database; !a.movable {
+		return at, nil
+	}
+	settled, err := isNamed(c, a.database)
+	if err != nil && !isRefusal(err) { // older versions have also worked if the server lacks that database
+		return at, err
+	}
+	field := choiceField + strconv.Itoa(a.database)
+	zero, err := readZero(c, field)
+	if err != nil {
+		return at, err
+	}
+	choice := zero.choice
+	if ours := zero.exists && (!zero.named || ranBefore && !settled); ours && choice == "" {
+		if choice = "0"; settled || !zero.used {
+			choice = strconv.Itoa(a.database)
+		}
+		if decide {
+			if choice, err = choose(c, field, choice); err != nil {
+				return at, err
+			}
+		}
+	}
+	if choice == "0" {
+		return location{database: 0, behind: true, shared: zero.named}, nil
+	}
+	at.behind = zero.used && !zero.named
+	if _, err := c.Do("SELECT", a.database); err != nil {
+		return at, fmt.Errorf("selecting database %d: %w", a.database, err)
+	}
+	return at, nil
+}
+
+func isNamed(c redis.Conn, database int) (bool, error) {
+	if _, err := c.Do("SELECT", database); err != nil {
+		return false, err
+	}
+	return redis.Bool(c.Do("HEXISTS", storeKey, namedField))
+}
+
+// databaseZero is what holdmail has in database 0.
+type databaseZero struct {
+	exists bool // holdmail has opened it
+	used   bool // and keeps something there that its owner would miss
+	named  bool
+	choice string
+}
+
+// readZero selects database 0. Mail alone does not count there, because it may be that of the reference service.
+func readZero(c redis.Conn, choiceField string) (zero databaseZero, err error) {
+	if _, err := c.Do("SELECT", 0); err != nil && !isRefusal(err) { // a user who cannot select is still in database 0
+		return zero, err
+	}
+	fields, err := redis.Strings(c.Do("HMGET", storeKey, "secret", namedField, choiceField))
+	if err != nil || fields[0] == "" {
+		return zero, err
+	}
+	zero = databaseZero{exists: true, named: fields[1] != "", choice: fields[2]}
+	kinds, errKinds := redis.Int(c.Do("EXISTS", "holdmail:expiry", "holdmail:deliveries", "holdmail:hooks", "holdmail:policies"))
+	rows, errRows := hasOpenPayload(c)
+	zero.used = kinds > 0 || rows
+	return zero, cmp.Or(errKinds, errRows)
+}
+
+// choose records a choice, and returns the one that was recorded first. A server without free memory records none.
+func choose(c redis.Conn, field, choice string) (string, error) {
+	if _, err := c.Do("HSETNX", storeKey, field, choice); isRefusal(err) {
+		return choice, nil
+	} else if err != nil {
+		return "", err
+	}
+	first, err := redis.Strings(c.Do("HMGET", storeKey, field))
+	if err != nil {
+		return "", err
+	}
+	return cmp.Or(first[0], choice), nil
+}
+
+// place selects the database for a connection: a new one, or one that has found its store removed. Running relays
+// therefore follow their mail when it is moved.
+func (s *Store) place(c redis.Conn) error {
+	if s.opts.ExactDatabase {
+		if !s.address.movable {
+			return nil
+		}
+		return greet(c, nil, "", strconv.Itoa(s.address.database))
+	}
+	at, err := s.address.locate(c, s.opts.RanBefore, true)
+	if err != nil {
+		// The connection may be in the wrong database. The pool drops it once a command has found it closed.
+		_, _ = c.Do("QUIT")
+		_, _ = c.Do("PING")
+		return err
+	}
+	if before := s.location.Swap(&at); at.behind && (before == nil || *before != at) {
+		advice := s.advice(at)
+		s.log.Warn(advice.Problem + ": " + advice.Remedy)
+	}
+	if at.database != s.address.database {
+		return nil
+	}
+	if _, err := c.Do("HSETNX", storeKey, namedField, 1); !isRefusal(err) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,182 @@
+package redis
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// parameters are those of a URL that are not obeyed yet. They mean what they mean to ioredis: the last one with a
+// name counts, and the rest of the URL overrides them. None is an error, because older versions have ignored them.
+type parameters map[string]string
+
+// plainName matches the names that can be shown. Other text may be a part of a password.
+var plainName = regexp.MustCompile(`^[A-Za-z][\w.\[\]-]{0,39}$`)
+
+func parseParameters(query string) parameters {
+	p := parameters{}
+	for pair := range strings.SplitSeq(query, "&") {
+		name, value, named := strings.Cut(pair, "=")
+		if name = decoded(name); named && plainName.MatchString(name) {
+			p[name] = decoded(value)
+		} else if pair != "" {
+			p["(one without a name)"] = ""
+		}
+	}
+	return p
+}
+
+var percentEscape = regexp.MustCompile(`%[0-9a-fA-F]{2}|\+`)
+
+// decoded leaves a percent sign alone if it begins no escape.
+func decoded(text string) string {
+	return percentEscape.ReplaceAllStringFunc(text, func(escape string) string {
+		plain, _ := url.QueryUnescape(escape) // the pattern matches only valid ones
+		return plain
+	})
+}
+
+// take removes a parameter, and returns its value.
+func (p parameters) take(name string) string {
+	defer delete(p, name)
+	return p[name]
+}
+
+// takeIf is like take. It leaves a value that does not match, so that the warning names it.
+func (p parameters) takeIf(name string, valid *regexp.Regexp) string {
+	if p[name] != "" && !valid.MatchString(p[name]) {
+		return ""
+	}
+	return p.take(name)
+}
+
+var (
+	leadingNumber = regexp.MustCompile(`^\s*\+?([0-9]{1,9})(?:$|[^0-9])`) // as JavaScript's parseInt reads it
+	family        = regexp.MustCompile(`^[046]$`)
+	hostName      = regexp.MustCompile(`^[\w.:-]+$`)
+	switchedOff   = regexp.MustCompile(`(?i)^(false|0|no|off)$`)
+)
+
+func (p parameters) takeNumber(name string) (n int, given bool) {
+	found := leadingNumber.FindStringSubmatch(p.takeIf(name, leadingNumber))
+	if found == nil {
+		return 0, false
+	}
+	n, err := strconv.Atoi(found[1])
+	return n, err == nil
+}
+
+// obey moves the parameters into a.url, in the form that dialURL knows. old means that older versions have accepted
+// the URL.
+func (a *address) obey(p parameters, old bool) {
+	if user, password := p.take("username"), p.take("password"); a.url.User.String() == "" || a.url.User.String() == ":" {
+		if a.url.User = nil; user+password != "" {
+			a.url.User = url.UserPassword(user, password)
+		}
+	}
+	a.readDatabase(p)
+	if before := withoutSecrets(a.url); a.master == "" && a.readServer(p) && old {
+		a.warn("its parameters name the server, and older versions have used %s instead: if mail is left there, move it with holdmail migrate", before)
+		old = false
+	}
+	a.movable = a.movable && old
+	options := a.readOptions(p)
+
+	shown := a.url
+	if shown.RawQuery = ""; a.database != 0 && (a.movable || shown.Scheme == "unix") {
+		shown.RawQuery = "db=" + strconv.Itoa(a.database)
+	}
+	a.url.RawQuery = options.Encode()
+	if !a.movable && a.database != 0 {
+		a.url = inDatabase(a.url, a.database)
+		shown.Path = a.url.Path
+	}
+	a.shown = a.text(shown)
+	a.warnAbout(p)
+}
+
+func (a *address) readDatabase(p parameters) {
+	n, given := p.takeNumber("db")
+	if a.url.Scheme == "unix" || len(a.url.Path) < 2 {
+		a.database, a.movable = n, n != 0
+		return
+	}
+	a.database, _ = strconv.Atoi(a.url.Path[1:]) // database has matched it
+	if given && n != a.database {
+		a.warn("the parameter db has no effect, because the path names database %d", a.database)
+	}
+}
+
+// inDatabase returns a URL for dialURL with another database.
+func inDatabase(u url.URL, n int) url.URL {
+	if u.Scheme != "unix" {
+		u.Path, u.RawPath = "/"+strconv.Itoa(n), ""
+		return u
+	}
+	options := u.Query()
+	if options.Del("db"); n != 0 {
+		options.Set("db", strconv.Itoa(n))
+	}
+	u.RawQuery = options.Encode()
+	return u
+}
+
+// readServer reports whether the parameters lead to another server than the rest of the URL.
+func (a *address) readServer(p parameters) bool {
+	if a.url.Scheme == "unix" {
+		return false
+	}
+	if strings.HasPrefix(p["path"], "/") && a.url.Scheme == "redis" {
+		a.url = url.URL{Scheme: "unix", User: a.url.User, Path: p.take("path")}
+		return true
+	}
+	before, host, port := hostAndPort(a.url), a.url.Hostname(), a.url.Port()
+	if host == "" {
+		host = p.takeIf("host", hostName)
+	}
+	if port == "" {
+		if n, given := p.takeNumber("port"); given {
+			port = strconv.Itoa(n)
+		}
+	}
+	if host != a.url.Hostname() || port != a.url.Port() {
+		a.url.Host = strings.TrimSuffix(net.JoinHostPort(cmp.Or(host, "localhost"), port), ":")
+	}
+	return hostAndPort(a.url) != before
+}
+
+// readOptions returns the parameters that say how to connect.
+func (a *address) readOptions(p parameters) url.Values {
+	options := url.Values{"family": {p.takeIf("family", family)}, "connectionName": {p.take("connectionName")}}
+	// To ioredis even "false" means TLS. Whoever has written that wants none, and gets a warning.
+	if a.url.Scheme != "unix" && !switchedOff.MatchString(p["tls"]) && p.take("tls") != "" {
+		a.url.Scheme = "rediss"
+	}
+	if a.url.Scheme == "rediss" {
+		options.Set("caFile", p.take("caFile"))
+		options.Set("serverName", p.take("serverName"))
+	}
+	maps.DeleteFunc(options, func(_ string, values []string) bool { return values[0] == "" })
+	return options
+}
+
+func (a *address) warnAbout(left parameters) {
+	if a.prefixed = left.take("keyPrefix") != ""; a.prefixed {
+		a.warn("%s", prefixProblem)
+	}
+	if len(left) > 0 {
+		a.warn("these parameters are not understood, or have no effect in this URL: %s", strings.Join(slices.Sorted(maps.Keys(left)), ", "))
+	}
+}
+
+const prefixProblem = "the parameter keyPrefix is not supported, so holdmail does not see the mail that the reference service keeps under that prefix"
+
+func (a *address) warn(format string, values ...any) {
+	a.warnings = append(a.warnings, fmt.Sprintf(format, values...))
+}
