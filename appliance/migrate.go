@@ -65,7 +65,7 @@ func Migrate(ctx context.Context, c config.Config, m Migration) (r MigrationResu
 }
 
 // RedisInUse returns the URL, with its password, of the database in which a relay with these settings keeps its mail.
-// That is database 0 while mail of a version that has ignored the parameter db is there. RedisInUse changes nothing.
+// Older versions ignored the parameter db, and the result is database 0 until their mail is moved. RedisInUse changes nothing.
 func RedisInUse(ctx context.Context, c config.Config) (string, error) {
 	return engine.RedisInUse(ctx, c)
 }

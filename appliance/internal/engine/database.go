@@ -11,7 +11,7 @@ import (
 )
 
 // RedisInUse returns the URL, with its password, of the database in which a relay with these settings keeps its mail.
-// That is database 0 while mail of a version that has ignored the parameter db is there.
+// Older versions ignored the parameter db, and the result is database 0 until their mail is moved.
 func RedisInUse(ctx context.Context, c config.Config) (string, error) {
 	url, err := redis.Locate(ctx, c.RedisURL, ranOnRedis(c))
 	return redis.WithLogin(url, c.RedisURL), err
