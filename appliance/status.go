@@ -104,6 +104,7 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 		Bytes:       found.Bytes,
 		MaxBytes:    c.Caps.TotalBytes,
 		Oldest:      moment(found.Oldest),
+		Partial:     found.Partial,
 		FileBytes:   found.FileBytes,
 		FreeBytes:   found.FreeBytes,
 		Policies:    status.PolicyRoom{Records: found.Policies.Records, Bytes: found.Policies.Bytes, MaxBytes: found.Policies.MaxBytes, Evicted: found.Policies.Evicted},

@@ -56,7 +56,8 @@ type Store struct {
 	MaxMessages int64      `json:"maxMessages"`
 	Bytes       int64      `json:"bytes"`
 	MaxBytes    int64      `json:"maxBytes"`
-	Oldest      *time.Time `json:"oldest,omitempty"` // arrival of the oldest message
+	Oldest      *time.Time `json:"oldest,omitempty"`  // arrival of the oldest message
+	Partial     bool       `json:"partial,omitempty"` // what the reference service has changed is not all counted yet
 
 	Server     string `json:"server,omitempty"`     // URL of the Redis server; empty for other engines
 	Durability string `json:"durability,omitempty"` // what a crash or a failover of the Redis server loses, in words

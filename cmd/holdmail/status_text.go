@@ -93,6 +93,9 @@ func (t *table) store(s status.Store, now time.Time) {
 		t.row("messages", "%d of %d", s.Messages, s.MaxMessages)
 		t.row("mail", "%s of %s", status.Size(s.Bytes), status.Size(s.MaxBytes))
 	}
+	if s.Partial {
+		t.row("", "these figures are partial: the relay is still counting the mail in Redis")
+	}
 	if s.Oldest != nil {
 		t.row("oldest", "%v", cli.Age(now.Sub(*s.Oldest)))
 	}

@@ -237,3 +237,25 @@ func TestARunningRelayRenewsTheMarkAndProlongsMail(t *testing.T) {
 		return s.server.Do(t, "TTL", key).(int64) > 600 && s.server.Do(t, "TTL", "didcomm:inbox:"+ann).(int64) > 600
 	})
 }
+
+func TestTheSharedClockCostsNoCall(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	relays := []storagetest.Engine{s.relay(s.machine(false, 0)), s.relay(s.machine(false, time.Hour))}
+	use := func() (scripts int) {
+		before := calls(t, s.server.Reference(t), "evalsha")
+		for i, e := range relays {
+			s.pass(time.Minute)
+			deposit(t, e, "mail", ann)
+			ids, _ := mail(t, relays[1-i], ann)
+			if n, err := e.Mail.Remove(t.Context(), ann, ids); n != 1 || err != nil {
+				t.Fatal(n, err)
+			}
+		}
+		return calls(t, s.server.Reference(t), "evalsha") - before
+	}
+	use() // the first relay follows the second
+	if got := use(); got != 6 {
+		t.Errorf("two deposits, lists and removals take %d calls", got)
+	}
+}

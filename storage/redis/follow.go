@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -76,15 +77,20 @@ func (s *Store) watchClock(c redis.Conn) error {
 	defer s.clock.mu.Unlock()
 	r, err := s.follow(c)
 	own, line := s.clock.own.Load(), *s.clock.line.Load()
-	if err != nil || r.isRecent() && r.sinceMark() < markEvery && r.mark.state == stateOf(own) && agree(own.Age(), r.estimate()) {
+	if err != nil || r.isRecent() && r.sinceMark() < s.markInterval() && r.mark.state == stateOf(own) && agree(own.Age(), r.estimate()) {
 		return err
 	}
 	return s.markClock(c, own, line, line, stateOf(own), false)
 }
 
+// markInterval is a small part of the life of mail. A relay of an older version that starts is behind by up to that time.
+func (s *Store) markInterval() time.Duration {
+	return min(markEvery, cmp.Or(s.opts.MessageTTL/20, markEvery))
+}
+
 // quietly runs f on a connection for up to a second. It logs no failure; the next call that needs the server does.
-func (s *Store) quietly(ctx context.Context, f func(redis.Conn) error) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+func (s *Store) quietly(f func(redis.Conn) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	c, err := s.pool.GetContext(ctx)
 	if err != nil {
@@ -104,7 +110,7 @@ func (s *Store) keepUp(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		err := s.quietly(ctx, s.watchClock)
+		err := s.quietly(s.watchClock)
 		if err == nil && s.clock.jumped.Swap(false) {
 			if err = s.prolong(ctx); err != nil {
 				s.clock.jumped.Store(true)

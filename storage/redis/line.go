@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
 	"time"
@@ -22,7 +21,7 @@ const (
 	// noLine is the line of a store that no relay of this version has used. All names of lines have its length.
 	noLine = "----------------"
 
-	// markEvery is how often a running relay renews a mark that is right.
+	// markEvery is how often a running relay renews a mark that is right, at least.
 	markEvery = time.Minute
 	// maxMarkAge is how much time the server's clock alone can add to the age.
 	maxMarkAge = markEvery + 15*time.Second
@@ -152,7 +151,7 @@ func (s *Store) leaveLine() {
 		return
 	}
 	// After a failure the store is as after a crash.
-	_ = s.quietly(context.Background(), func(c redis.Conn) error {
+	_ = s.quietly(func(c redis.Conn) error {
 		line := *s.clock.line.Load()
 		return s.markClock(c, own, line, line, stopped, false)
 	})

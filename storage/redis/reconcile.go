@@ -22,7 +22,7 @@ const (
 	firstPage = "0"
 
 	// maxSearched is how many members one search compares.
-	maxSearched = 250_000
+	maxSearched = 500_000
 	// comparisonTime is the time after which one more member may be compared in vain, and maxSaved how much of that
 	// time can be saved up.
 	comparisonTime = 100 * time.Microsecond
