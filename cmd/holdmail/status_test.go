@@ -80,6 +80,14 @@ func TestStatusTextNamesEachOfSeveralHomeComputers(t *testing.T) {
 	}
 }
 
+func TestStatusTextMarksPartialFigures(t *testing.T) {
+	for _, partial := range []bool{true, false} {
+		if got := statusText(status.Snapshot{Store: status.Store{Partial: partial}}, ""); strings.Contains(got, "partial") != partial {
+			t.Errorf("partial = %v:\n%s", partial, got)
+		}
+	}
+}
+
 // A relay that strangers have taken over must not give commands to the terminal of root.
 func TestStatusTextIsSafeToPrint(t *testing.T) {
 	got := statusText(status.Snapshot{Version: "v1\x1b[2J", Address: "x\nclock synchronised", Endpoint: "\u202e"}, "")
