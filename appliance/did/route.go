@@ -33,7 +33,7 @@ func parseRoutes(services []json.RawMessage, id ID) (found []Route) {
 			Type     json.RawMessage `json:"type"`
 			Endpoint json.RawMessage `json:"serviceEndpoint"`
 		}
-		if json.Unmarshal(text, &s) != nil || !slices.Contains(texts(s.Type), didCommType) {
+		if json.Unmarshal(text, &s) != nil || !slices.ContainsFunc(texts(s.Type), isDIDComm) {
 			continue
 		}
 		for _, endpoint := range values(s.Endpoint) {
@@ -64,6 +64,9 @@ func parseRoute(text json.RawMessage, service endpointObject, id ID) (r Route, o
 	}
 	return r, r.URI != "" && len(r.URI) <= MaxLength && (len(e.Accept) == 0 || slices.ContainsFunc(e.Accept, isVersion2))
 }
+
+// isDIDComm also accepts the abbreviation, which lengthen does not replace in a list of types.
+func isDIDComm(serviceType string) bool { return serviceType == didCommType || serviceType == "dm" }
 
 // isVersion2 reports whether an entry of accept stands for DIDComm v2. Some documents list media types there.
 func isVersion2(accept string) bool {
