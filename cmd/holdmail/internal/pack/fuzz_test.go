@@ -11,7 +11,8 @@ import (
 // FuzzOpen gives its input to Open as an envelope, as the protected header of one, and as the content of one.
 func FuzzOpen(f *testing.F) {
 	ann, bob := newPerson(f, "ann"), newPerson(f, "bob")
-	plain := letter(f, ann.ID, bob.ID)
+	// Each process of the fuzzer must make the same message, so it has no random id.
+	plain := []byte(`{"type":"t","from":"` + ann.ID + `","to":["` + bob.ID + `"],"body":{"content":"hello"}}`)
 	good := ann.authcrypt(f, plain, bob)
 	edited(f, good, func(e *jwe) {
 		header, err := fromBase64(e.Protected)
