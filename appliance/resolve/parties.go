@@ -11,7 +11,7 @@ import (
 // ErrNotAsked means that the document of a DID is on the network, and that Parties may not ask for it.
 var ErrNotAsked = errors.New("the DID was not looked up")
 
-// Parties looks up the keys and routes of DIDs, for those who write to them. It remembers nothing. The zero
+// Parties looks up the keys and routes of DIDs, for sending and opening messages. It has no cache. The zero
 // Parties makes no requests, and knows only the DIDs that contain their documents.
 type Parties struct {
 	Web        Getter      // for did:web, or nil
