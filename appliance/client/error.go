@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"regexp"
 	"time"
@@ -79,7 +80,10 @@ func Temporary(err error) bool {
 // readError reads an answer with a status other than 200. Its body is {"error": "…"},
 // or {"ready": false, "reason": "…"} from /health.
 func readError(res *http.Response) *Error {
-	e := &Error{Status: res.StatusCode, RetryAfter: retryafter.Of(res.Header)}
+	e := &Error{Status: res.StatusCode}
+	if wait := retryafter.Of(res.Header); wait < math.MaxInt32*time.Second { // a longer one means nothing
+		e.RetryAfter = wait
+	}
 	var body struct {
 		Error, Reason, Code string
 		Revision            uint64

@@ -111,7 +111,7 @@ func TestTheCommandsOfTheREADMEWork(t *testing.T) {
 				b.run(t, "tar -xzf /srv/go/*.tar.gz -C /usr/local")
 			}
 			b.runAs(t, "ann", tt.sudo+"sh -c '"+warmCache+"'")
-			out := b.typeIn(t, tt.sudo+install+"\n"+later+"cat mail/*")
+			out := b.typeIn(t, tt.sudo+install+"\n"+later)
 			t.Log(out)
 			if said := strings.Contains(out, "there is no Go 1.26"); said == tt.newGo {
 				t.Errorf("the installer downloads Go: %t, want %t", said, !tt.newGo)
@@ -119,7 +119,7 @@ func TestTheCommandsOfTheREADMEWork(t *testing.T) {
 			if n := strings.Count(out, "\nPASS\n"); n != 2 {
 				t.Errorf("%d selftests have passed, want that of the installer and that of the README", n)
 			}
-			for _, want := range []string{"from the source code in /home/ann/holdmail", "The link works once", "cat mail/*\n{\"protected\""} {
+			for _, want := range []string{"from the source code in /home/ann/holdmail", "The link works once", "  | Hello, me\n"} {
 				if !strings.Contains(out, want) {
 					t.Errorf("the output lacks %q", want)
 				}

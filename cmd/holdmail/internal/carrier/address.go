@@ -41,7 +41,7 @@ func ParseRelay(typed string) (egress.Endpoint, error) {
 		return e, errors.New("that is an address to listen at: want one that others can call")
 	}
 	if err == nil && e.Onion() && !onion.ValidHost(e.Host) {
-		return e, errors.New("the onion name is mistyped: want 56 characters and .onion, with the right checksum")
+		return e, errOnionName
 	}
 	return e, err
 }
@@ -60,7 +60,9 @@ func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
 	ctx, cancel := context.WithTimeoutCause(ctx, surveyTimeout, errors.New("it took too long"))
 	defer cancel()
 	candidates := []egress.Endpoint{at}
-	if at.Path == "" {
+	usual := at.Path == "" || at.Path == usualPath
+	if usual {
+		at.Path = ""
 		candidates = []egress.Endpoint{at.Below(usualPath), at}
 	}
 	var s Survey
@@ -80,7 +82,7 @@ func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
 		return Survey{Endpoint: candidates[0].String(), Err: cli.Interrupted(ctx, s.Err)}
 	}
 	// The relay of this machine is asked at its root, so only its name tells its base path.
-	if named, err := egress.ParseEndpoint(s.Name); err == nil && at.Path == "" && named.Authority() == at.Authority() && named.Scheme == at.Scheme {
+	if named, err := egress.ParseEndpoint(s.Name); err == nil && usual && named.Authority() == at.Authority() && named.Scheme == at.Scheme {
 		s.Endpoint = named.String()
 	}
 	return s

@@ -7,11 +7,6 @@ package carrier
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"net"
-	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -24,28 +19,21 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 )
 
-const (
-	defaultTor = "127.0.0.1:9050"
-	// askTimeout is how long the relay of this machine may take to say its name.
-	askTimeout = 10 * time.Second
-	// onionTimeout is how long a call to an onion service may stand still, while Tor builds its circuits.
-	onionTimeout = 2 * time.Minute
-)
-
-// ErrNoTor means that an onion address was to be called, and Tor's SOCKS port is closed.
-var ErrNoTor = errors.New("an onion address needs Tor")
+// askTimeout is how long the relay of this machine may take to say its name.
+const askTimeout = 10 * time.Second
 
 // Network says how this machine reaches relays.
 type Network struct {
 	socks    string        // for all relays outside the user's network; may be ""
 	settings config.Config // as installed.Outward returns them
 	hasRelay bool
+	apart    bool // as Apart says
 }
 
 // NewNetwork returns the network of this machine. socks is the proxy that the user has chosen, or "".
 func NewNetwork(socks string) Network {
 	settings, found := installed.Outward()
-	return Network{socks, settings, found}
+	return Network{socks: socks, settings: settings, hasRelay: found}
 }
 
 // Relay returns a client for a relay that the user has chosen. If that is the relay of this machine under a public
@@ -79,8 +67,8 @@ func (n Network) here(ctx context.Context, address string) *client.Client {
 		return nil
 	}
 	relay.Audience = cmp.Or(name, policy.Here)
-	for _, own := range []string{name, strings.TrimSuffix(name, local.BasePath), "http://" + n.settings.OnionName + local.BasePath, local.LocalURL(), local.LocalURL() + local.BasePath} {
-		if SameRelay(address, own) {
+	for _, own := range []string{name, "http://" + n.settings.OnionName, local.LocalURL()} {
+		if root := strings.TrimSuffix(own, local.BasePath); SameRelay(address, root) || SameRelay(address, root+local.BasePath) {
 			return relay
 		}
 	}
@@ -96,62 +84,9 @@ func (n Network) remote(address string) (*client.Client, error) {
 	case onion.Is(host):
 		return relay, n.throughTor(relay, address)
 	case n.socks != "" && !cli.IsNear(host):
-		return relay, relay.Through(n.socks)
+		return relay, n.through(relay, n.socks)
 	}
 	return relay, nil
-}
-
-func (n Network) throughTor(relay *client.Client, address string) error {
-	if !onion.ValidHost(cli.HostOf(address)) {
-		return errors.New("the onion name is mistyped: want 56 characters and .onion, with the right checksum")
-	}
-	socks := cmp.Or(n.socks, n.settings.TorProxy)
-	if proxy := proxyFor(address); socks == "" && proxy != nil && strings.HasPrefix(proxy.Scheme, "socks5") {
-		socks = proxy.Host
-	}
-	socks = cmp.Or(socks, defaultTor)
-	if err := relay.Through(socks); err != nil {
-		return err
-	}
-	transport := relay.HTTP.Transport.(*http.Transport)
-	dial := transport.DialContext
-	transport.DialContext = func(ctx context.Context, network, proxy string) (net.Conn, error) {
-		conn, err := dial(ctx, network, proxy)
-		if err != nil && ctx.Err() == nil {
-			err = plainError{fmt.Errorf("%w, and nothing listens at %s: install and start Tor, or name its SOCKS port with --socks", ErrNoTor, socks)}
-		}
-		return conn, err
-	}
-	relay.HTTP.Transport, relay.IdleTimeout = plainErrors{transport}, onionTimeout
-	return nil
-}
-
-// proxyFor returns the proxy that the environment sets for a URL, or nil.
-func proxyFor(address string) *url.URL {
-	u, err := url.Parse(address)
-	if err != nil {
-		return nil
-	}
-	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u})
-	return proxy
-}
-
-// plainError is an error of a dialer that needs no further words.
-type plainError struct{ error }
-
-// Unwrap returns the underlying error.
-func (e plainError) Unwrap() error { return e.error }
-
-// plainErrors removes what a transport adds to a plainError.
-type plainErrors struct{ *http.Transport }
-
-// RoundTrip implements http.RoundTripper.
-func (p plainErrors) RoundTrip(r *http.Request) (*http.Response, error) {
-	res, err := p.Transport.RoundTrip(r)
-	if plain, ok := errors.AsType[plainError](err); ok {
-		err = plain
-	}
-	return res, err
 }
 
 // SameRelay reports whether two URLs are those of one relay, with or without /didcomm.

@@ -23,7 +23,7 @@ type Read struct {
 	Follow      bool        `help:"Wait for further messages until Ctrl-C."`
 	JSON        bool        `name:"json" help:"Print each message as a line of JSON."`
 	Attachments string      `placeholder:"FOLDER" help:"Folder to save attachments in; the default is one for each message in the folder of --mail."`
-	LookUp      bool        `help:"Ask the host of a did:web sender for the key that opens the message. That host learns your IP address."`
+	LookUp      bool        `help:"Look up the key of a sender such as a did:web, whose host then learns your IP address."`
 	Relay       []string    `sep:"none" placeholder:"URL" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
 	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of a relay's answer; the default is ${default}."`
 	correspondentFlags

@@ -3,7 +3,9 @@ package walletcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -47,7 +49,11 @@ func (c collector) connect(ctx context.Context, address string) (relay *client.C
 // fetch saves and acknowledges the mail at one relay.
 func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox.Store, wait time.Duration) error {
 	p := pickup.Pickup{Relay: relay, Owner: c.owner, Store: store, Wait: wait}
-	return explain(pickup.RunAll(ctx, []pickup.Pickup{p}, relayTimeout)[0], "read")
+	err := pickup.RunAll(ctx, []pickup.Pickup{p}, relayTimeout)[0]
+	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk {
+		return fmt.Errorf("mail stays at the relay, because it cannot be saved: %w", err)
+	}
+	return explain(err, "read")
 }
 
 // collect fetches from all relays at once. It calls show after each, so a relay that is slow holds up no other mail.

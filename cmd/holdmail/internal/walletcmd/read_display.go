@@ -39,7 +39,8 @@ func (r Read) newDisplay(ctx context.Context, c collector) *display {
 	}
 	directory := carrier.Directory{Network: c.Network, Gatekeeper: r.Gatekeeper, Own: c.relays, Private: r.Private}
 	d.opener.Lookup = func(id did.ID) (did.Party, error) {
-		if r.Offline || id.Method() == "web" && !r.LookUp || d.wasted > lookupTime {
+		// A Gatekeeper has each did:cid itself. For other methods it may ask a host that the sender has chosen.
+		if r.Offline || id.Method() != "cid" && !r.LookUp || d.wasted > lookupTime {
 			return did.Party{}, letter.ErrNotLookedUp
 		}
 		start := time.Now()

@@ -1,0 +1,99 @@
+package carrier
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+const (
+	defaultTor = "127.0.0.1:9050"
+	// onionTimeout is how long a call to an onion service may stand still, while Tor builds its circuits.
+	onionTimeout = 2 * time.Minute
+)
+
+var errOnionName = errors.New("the onion name is mistyped: want 56 characters and .onion, with the right checksum")
+
+// ErrNoTor means that an onion address was to be called, and Tor's SOCKS port is closed.
+var ErrNoTor = errors.New("an onion address needs Tor")
+
+// Apart returns a network in which no client shares a Tor circuit with another. A relay then cannot tell that the
+// sender of an anonymous message is the owner who has just fetched mail.
+func (n Network) Apart() Network {
+	n.apart = true
+	return n
+}
+
+// through sends all calls of relay through a SOCKS5 proxy. Tor uses other circuits for other credentials.
+func (n Network) through(relay *client.Client, socks string) error {
+	if err := relay.Through(socks); err != nil || !n.apart {
+		return err
+	}
+	proxy := &url.URL{Scheme: "socks5h", Host: socks, User: url.UserPassword("holdmail", rand.Text())}
+	relay.HTTP.Transport.(*http.Transport).Proxy = http.ProxyURL(proxy)
+	return nil
+}
+
+func (n Network) throughTor(relay *client.Client, address string) error {
+	if !onion.ValidHost(cli.HostOf(address)) {
+		return errOnionName
+	}
+	socks := cmp.Or(n.socks, n.settings.TorProxy)
+	if proxy := proxyFor(address); socks == "" && proxy != nil && strings.HasPrefix(proxy.Scheme, "socks5") {
+		socks = proxy.Host
+	}
+	socks = cmp.Or(socks, defaultTor)
+	if err := n.through(relay, socks); err != nil {
+		return err
+	}
+	transport := relay.HTTP.Transport.(*http.Transport)
+	dial := transport.DialContext
+	transport.DialContext = func(ctx context.Context, network, proxy string) (net.Conn, error) {
+		conn, err := dial(ctx, network, proxy)
+		if err != nil && ctx.Err() == nil {
+			err = plainError{fmt.Errorf("%w, and nothing listens at %s: install and start Tor, or name its SOCKS port with --socks", ErrNoTor, socks)}
+		}
+		return conn, err
+	}
+	relay.HTTP.Transport, relay.IdleTimeout = plainErrors{transport}, onionTimeout
+	return nil
+}
+
+// proxyFor returns the proxy that the environment sets for a URL, or nil.
+func proxyFor(address string) *url.URL {
+	u, err := url.Parse(address)
+	if err != nil {
+		return nil
+	}
+	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u})
+	return proxy
+}
+
+// plainError is an error of a dialer that needs no further words.
+type plainError struct{ error }
+
+// Unwrap returns the underlying error.
+func (e plainError) Unwrap() error { return e.error }
+
+// plainErrors removes what a transport adds to a plainError.
+type plainErrors struct{ *http.Transport }
+
+// RoundTrip implements http.RoundTripper.
+func (p plainErrors) RoundTrip(r *http.Request) (*http.Response, error) {
+	res, err := p.Transport.RoundTrip(r)
+	if plain, ok := errors.AsType[plainError](err); ok {
+		err = plain
+	}
+	return res, err
+}

@@ -1,0 +1,86 @@
+package walletcmd
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/pack"
+)
+
+// sendOnce sends a draft. If it is unknown whether that has worked, it keeps the envelope for the next call with the same
+// draft, so that the recipient sees the message once.
+func (s Send) sendOnce(ctx context.Context, sender carrier.Sender, to did.Party, d draft, lookup pack.Lookup) error {
+	var from did.ID
+	if !s.Anonymous {
+		from = sender.Identity.DID()
+	}
+	folder, err := s.inbox()
+	if err != nil {
+		return err
+	}
+	unsent := folder.Unsent(d.digest(from, to))
+	envelope := unsent.Envelope()
+	kept := envelope != nil
+	if !kept {
+		if envelope, err = d.encrypt(from, sender.Identity, to); err != nil {
+			return err
+		}
+	}
+	err = sendByRoutes(ctx, sender, to, envelope, lookup)
+	switch {
+	case err == nil && kept:
+		if err := unsent.Forget(); err != nil {
+			cli.Warn("the same text would be taken for this message again: %v", err)
+		}
+	case err != nil && !kept && (ctx.Err() != nil || cli.ExitCode(err) == cli.ExitLater):
+		if err := unsent.Keep(envelope); err != nil {
+			cli.Warn("if you send this message again, it may arrive twice: %v", err)
+		}
+	}
+	return err
+}
+
+// encrypt packs the draft as authcrypt, or as anoncrypt if from is "".
+func (d draft) encrypt(from did.ID, sender *identity.Identity, to did.Party) ([]byte, error) {
+	m := pack.Basic(from, to.ID, d.text, time.Now())
+	m.Attachments = d.attachments
+	if from == "" {
+		return pack.Anoncrypt(m, to)
+	}
+	return pack.Authcrypt(m, secretOf(sender), to)
+}
+
+// sendByRoutes tries the recipient's routes in their order, until one takes the envelope. It returns the most telling
+// error: that of a relay that may work later, else of one that was called, else of the first route.
+func sendByRoutes(ctx context.Context, sender carrier.Sender, to did.Party, envelope []byte, lookup pack.Lookup) error {
+	var later, refused, unusable error
+	for _, route := range to.Routes {
+		endpoint, wrapped, err := pack.Wrap(envelope, to.ID, route, lookup)
+		if err != nil {
+			unusable = cmp.Or(unusable, lookupError(err))
+			continue
+		}
+		switch err := sender.Send(ctx, endpoint, wrapped); {
+		case err == nil || ctx.Err() != nil:
+			return err
+		case cli.ExitCode(err) == cli.ExitLater:
+			later = cmp.Or(later, err)
+		default:
+			refused = cmp.Or(refused, err)
+		}
+	}
+	return cli.Interrupted(ctx, cmp.Or(later, refused, unusable))
+}
+
+// lookupError marks the error of a lookup as temporary if it is.
+func lookupError(err error) error {
+	if carrier.MayWorkLater(err) {
+		return cli.Temporary(err)
+	}
+	return err
+}
