@@ -1,0 +1,154 @@
+package carrier
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+type reply struct {
+	status           int
+	retryAfter, body string
+}
+
+// replying returns the URL of a server that gives these replies to posts, and then the last one again.
+func replying(t *testing.T, replies []reply) (url string, posts *atomic.Int32) {
+	posts = new(atomic.Int32)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			io.WriteString(w, `{"challenge":"`+strings.Repeat("c", 43)+`"}`)
+			return
+		}
+		next := replies[min(int(posts.Add(1)), len(replies))-1]
+		w.Header().Set("Retry-After", next.retryAfter)
+		w.WriteHeader(next.status)
+		io.WriteString(w, next.body)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL, posts
+}
+
+func TestSendFollowsTheAnswers(t *testing.T) {
+	sender, err := identity.New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const s = time.Second
+	for _, tt := range []struct {
+		name    string
+		via     bool
+		replies []reply
+		pauses  []time.Duration
+		code    int
+		reason  string
+	}{
+		{name: "an agent", replies: []reply{{202, "", ""}}},
+		{name: "a relay of Archon", replies: []reply{{404, "", ""}, {200, "", `{"ids":["a"]}`}}},
+		{name: "busy for a while", replies: []reply{{429, "4", ""}, {503, "", ""}, {202, "", ""}}, pauses: []time.Duration{4 * s, 2 * s}},
+		{name: "always busy", replies: []reply{{503, "", ""}}, pauses: []time.Duration{s, 2 * s, 4 * s}, code: 75, reason: "now (503 Service Unavailable)"},
+		{name: "busy for long", replies: []reply{{429, "60", `{"error":"mailbox full"}`}}, code: 75, reason: "(429: mailbox full), and asks to wait 1m0s"},
+		{name: "refused", replies: []reply{{403, "", `{"error":"no\u001b\n"}`}}, code: 1, reason: `has refused the message (403: no\x1b\n)`},
+		{name: "a web page", replies: []reply{{200, "", "<html>"}}, code: 1, reason: "not that of a relay"},
+		{name: "a redirect", replies: []reply{{307, "", ""}}, code: 1, reason: "307"},
+		{name: "too large behind the own relay", via: true, replies: []reply{{502, "", `{"error":"delivery to a.example failed: 413"}`}}, code: 1, reason: "too large for the recipient's relay"},
+		{name: "too large for the own relay", via: true, replies: []reply{{413, "", ""}}, code: 1, reason: "too large for your relay"},
+		{name: "down behind the own relay", via: true, replies: []reply{{502, "11", `{"error":"down"}`}}, code: 75, reason: "cannot be reached by your relay: down"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			url, _ := replying(t, tt.replies)
+			var pauses []time.Duration
+			way := Sender{Identity: sender, Private: true, Patience: 10 * s, Pause: func(_ context.Context, d time.Duration, _ error) error {
+				pauses = append(pauses, d)
+				return nil
+			}}
+			if tt.via {
+				way.Via = url
+			}
+			err := way.Send(t.Context(), url, []byte("{}"))
+			if (err == nil) != (tt.code == 0) || err != nil && (cli.ExitCode(err) != tt.code || !strings.Contains(err.Error(), tt.reason)) {
+				t.Errorf("Send = %v, want the exit code %d and %q", err, tt.code, tt.reason)
+			}
+			if !slices.Equal(pauses, tt.pauses) {
+				t.Errorf("the pauses are %v, want %v", pauses, tt.pauses)
+			}
+		})
+	}
+}
+
+func TestAnEnvelopeThatIsTooLargeIsNotUploaded(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	received := make(chan int64)
+	go func() {
+		conn, err := listener.Accept()
+		if err != nil {
+			close(received)
+			return
+		}
+		defer conn.Close()
+		conn.Read(make([]byte, 4096))
+		io.WriteString(conn, "HTTP/1.1 413 Too Large\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+		n, _ := io.Copy(io.Discard, conn)
+		received <- n
+	}()
+	err = Sender{Private: true}.Send(t.Context(), "http://"+listener.Addr().String(), make([]byte, 1<<20))
+	if n := <-received; n != 0 || err == nil || !strings.Contains(err.Error(), "too large") {
+		t.Errorf("Send = %v after %d bytes, want too large after none", err, n)
+	}
+}
+
+func TestADIDCannotMakeThisMachineCallItself(t *testing.T) {
+	url, posts := replying(t, []reply{{202, "", ""}})
+	for _, endpoint := range []string{url, strings.Replace(url, "127.0.0.1", "localhost", 1), strings.Replace(url, "http://127.0.0.1", "https://[::ffff:127.0.0.1]", 1)} {
+		err := Sender{Own: []string{url + "/other"}}.Send(t.Context(), endpoint, []byte("{}"))
+		if err == nil || cli.ExitCode(err) != 1 || !strings.Contains(err.Error(), "--private") || posts.Load() != 0 {
+			t.Errorf("%s: %v after %d posts, want a refusal", endpoint, err, posts.Load())
+		}
+	}
+}
+
+func TestPrivateAllowsOnlyHomeNetworks(t *testing.T) {
+	for address, want := range map[string]bool{"192.168.1.20": true, "fd00::1": true, "100.64.0.1": true, "169.254.1.1": false, "fe80::1": false, "224.0.0.1": false, "0.0.0.0": false} {
+		if got := isHome(netip.MustParseAddr(address)); got != want {
+			t.Errorf("isHome(%s) = %t, want %t", address, got, want)
+		}
+	}
+}
+
+func TestPlainHTTPIsNotSentToTheInternet(t *testing.T) {
+	url, _ := replying(t, nil)
+	if _, err := (Network{socks: strings.TrimPrefix(url, "http://")}).Foreign("http://relay.example", true); err != errPlainHTTP {
+		t.Errorf("Foreign = %v, want %v", err, errPlainHTTP)
+	}
+}
+
+func TestParseRelayAddsTheScheme(t *testing.T) {
+	for typed, want := range map[string]egress.Endpoint{
+		"Relay.example/":            {Scheme: "https", Host: "relay.example", Port: 443},
+		"pi.local:4236/didcomm":     {Scheme: "http", Host: "pi.local", Port: 4236, Path: "/didcomm"},
+		"192.168.1.20:4236":         {Scheme: "http", Host: "192.168.1.20", Port: 4236},
+		"[::1]:4236":                {Scheme: "http", Host: "::1", Port: 4236},
+		"ann":                       {},
+		"ftp://relay.example":       {},
+		"https://relay.example ann": {},
+	} {
+		if got, err := ParseRelay(typed); got != want || (err != nil) != (want.Host == "") {
+			t.Errorf("ParseRelay(%q) = %v, %v; want %v", typed, got, err, want)
+		}
+	}
+}
