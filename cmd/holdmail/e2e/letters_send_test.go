@@ -84,7 +84,7 @@ func TestAnArchonIdentityIsLookedUpThroughTheRelay(t *testing.T) {
 	var document atomic.Value
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if w.Header().Set("Content-Type", "application/json"); req.URL.Path != "/api/v1/did/did:cid:ann" {
-			http.NotFound(w, req)
+			io.WriteString(w, `{"didResolutionMetadata":{"error":"notFound"}}`)
 			return
 		}
 		fmt.Fprintf(w, `{"didDocument":%s}`, document.Load())
