@@ -213,7 +213,7 @@ complete -c holdmail -n '__holdmail_has read' -l offline -d 'Call nobody, and pr
 complete -c holdmail -n '__holdmail_has read' -l follow -d 'Wait for further messages until Ctrl-C'
 complete -c holdmail -n '__holdmail_has read' -l json -d 'Print each message as a line of JSON'
 complete -c holdmail -n '__holdmail_has read' -l attachments -r -F -d 'Folder to save attachments in'
-complete -c holdmail -n '__holdmail_has read' -l look-up -d 'Ask the host of a did:web sender for the key that opens the message'
+complete -c holdmail -n '__holdmail_has read' -l look-up -d 'Look up the key of a sender such as a did:web, whose host then learns your IP address'
 complete -c holdmail -n '__holdmail_has read' -l relay -x -d 'URL of a relay'
 complete -c holdmail -n '__holdmail_has read' -l max-answer -x -d 'Size limit of a relay'\''s answer'
 complete -c holdmail -n '__holdmail_has read' -l identity -r -F -d 'Identity file'
