@@ -32,5 +32,9 @@ func TestTwoPeopleWriteToEachOtherThroughTor(t *testing.T) {
 	// Away from home, Ann reads through Tor.
 	ann.env = append(ann.env, "ARCHON_DIDCOMM_PORT="+freePort(t), "ARCHON_DIDCOMM_TOR_PROXY="+far.tor.Socks)
 	ann.reads(t, "anonymous,by my relay,without Tor")
+
+	far.kill(t)
+	ann.env = append(ann.env, "ARCHON_DIDCOMM_TOR_PROXY="+near.tor.Socks)
+	ann.fails(t, 75, "cannot be reached: the onion service refused the connection", "send", "bob", "x", "--retry", "0")
 	t.Logf("the messages took %v", time.Since(start).Round(time.Millisecond))
 }

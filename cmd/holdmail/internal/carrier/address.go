@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// usualPath is the base path of a relay whose owner has set no other.
+	// usualPath is the default base path of a relay.
 	usualPath = "/didcomm"
 	// surveyTimeout is how long a relay may take to answer the questions before an address is made.
 	surveyTimeout = 30 * time.Second

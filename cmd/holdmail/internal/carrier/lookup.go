@@ -15,7 +15,7 @@ import (
 
 const (
 	maxDocument = 128 << 10 // bytes
-	// usualGatekeeper is the one of a relay whose settings name none.
+	// usualGatekeeper is the default Gatekeeper of a relay.
 	usualGatekeeper = "http://localhost:4224"
 )
 

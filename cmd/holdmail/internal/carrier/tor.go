@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
@@ -28,8 +29,8 @@ var errOnionName = errors.New("the onion name is mistyped: want 56 characters an
 // ErrNoTor means that an onion address was to be called, and Tor's SOCKS port is closed.
 var ErrNoTor = errors.New("an onion address needs Tor")
 
-// Apart returns a network in which no client shares a Tor circuit with another. A relay then cannot tell that the
-// sender of an anonymous message is the owner who has just fetched mail.
+// Apart returns a network in which no client shares a Tor circuit with another. A relay then cannot link an
+// anonymous message to a fetch from the same machine.
 func (n Network) Apart() Network {
 	n.apart = true
 	return n
@@ -70,6 +71,11 @@ func (n Network) throughTor(relay *client.Client, address string) error {
 	return nil
 }
 
+// IsOwnOnion reports whether an address has the onion name in the settings of this machine's relay.
+func (n Network) IsOwnOnion(address string) bool {
+	return n.settings.OnionName != "" && strings.EqualFold(cli.HostOf(address), n.settings.OnionName)
+}
+
 // proxyFor returns the proxy that the environment sets for a URL, or nil.
 func proxyFor(address string) *url.URL {
 	u, err := url.Parse(address)
@@ -86,7 +92,7 @@ type plainError struct{ error }
 // Unwrap returns the underlying error.
 func (e plainError) Unwrap() error { return e.error }
 
-// plainErrors removes what a transport adds to a plainError.
+// plainErrors removes what a transport adds to a plainError, and puts Tor's replies into words.
 type plainErrors struct{ *http.Transport }
 
 // RoundTrip implements http.RoundTripper.
@@ -94,6 +100,8 @@ func (p plainErrors) RoundTrip(r *http.Request) (*http.Response, error) {
 	res, err := p.Transport.RoundTrip(r)
 	if plain, ok := errors.AsType[plainError](err); ok {
 		err = plain
+	} else if reason, ok := egress.ExplainSOCKS(err); ok && r.Context().Err() == nil {
+		err = errors.New(strings.Replace(reason, "the onion service cannot be reached", "Tor does not find the service", 1))
 	}
 	return res, err
 }

@@ -1,6 +1,6 @@
 // Package contacts keeps the names that a user has given to DIDs, in a text file that the user may edit too.
 //
-// It looks no DID up, and knows nothing of messages.
+// It does not look up DIDs, and does not read messages.
 package contacts
 
 import (

@@ -15,7 +15,7 @@ import (
 // maxFile is the size limit of the file, in bytes.
 const maxFile = 8 << 20
 
-// Read returns the contacts in the file at path. A missing file has none.
+// Read returns the contacts in the file at path. A missing file is an empty list.
 func Read(path string) (List, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -49,7 +49,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	return nil
 }
 
-// warnOfReach says who cannot write to an address with this relay.
+// warnOfReach warns if friends cannot reach the relay.
 func warnOfReach(at egress.Endpoint, s carrier.Survey) {
 	better := "give the relay an onion address or HTTPS, and make an identity with that"
 	if s.Name != "" && !cli.IsNear(cli.HostOf(s.Name)) && !carrier.SameRelay(s.Name, s.Endpoint) {
