@@ -305,7 +305,8 @@ install_service() {
 		say "keep the relay running after you log out:  loginctl enable-linger"
 	fi
 	say "show or change a setting:                  $bin/holdmail config"
-	say "make an identity that can receive mail:    $bin/holdmail identity new"
+	say "make an address to send and read messages: $bin/holdmail identity new --relay URL"
+	say "or an identity that only fetches them:     $bin/holdmail identity new"
 }
 
 # The user service needs settings, so this function does not start it.
