@@ -28,11 +28,15 @@ func ParseFirstMethod(text []byte) (Document, error) {
 		return found, fmt.Errorf("%w: the document has no verification method", ErrNoKey)
 	}
 	// The other methods are not decoded, since their form may be unknown.
-	var first verificationMethod
-	if err := json.Unmarshal(doc.Methods[0], &first); err != nil {
+	var members struct {
+		Type   json.RawMessage `json:"type"`
+		JWK    *JWK            `json:"publicKeyJwk"`
+		Base58 json.RawMessage `json:"publicKeyBase58"`
+	}
+	if err := json.Unmarshal(doc.Methods[0], &members); err != nil {
 		return found, fmt.Errorf("%w: unreadable first verification method", ErrNoKey)
 	}
-	first.Multikey = "" // a Gatekeeper's documents have none
+	first := verificationMethod{Type: members.Type, JWK: members.JWK, Base58: members.Base58}
 	if curve, _ := first.point(); curve != Secp256k1 {
 		return found, fmt.Errorf("%w: the first verification method is not a secp256k1 key, as JWK or in base58", ErrNoKey)
 	}

@@ -18,7 +18,7 @@ type verificationMethod struct {
 	Type     json.RawMessage `json:"type,omitempty"` // a name, or a list of them
 	JWK      *JWK            `json:"publicKeyJwk,omitempty"`
 	Multikey string          `json:"publicKeyMultibase,omitempty"`
-	Base58   string          `json:"publicKeyBase58,omitempty"`
+	Base58   json.RawMessage `json:"publicKeyBase58,omitempty"` // so that a wrong form does not spoil the other two
 }
 
 // key returns the signing key of the method. Of several forms it uses the JWK, or else the multikey.
@@ -28,7 +28,7 @@ func (m verificationMethod) key() (Key, error) {
 		return m.JWK.Key()
 	case m.Multikey != "":
 		return multibaseKey(m.Multikey)
-	case m.Base58 == "":
+	case m.Base58 == nil:
 		return Key{}, fmt.Errorf("%w: the method has no publicKeyJwk, publicKeyMultibase or publicKeyBase58", ErrNoKey)
 	}
 	curve, point := m.point()
@@ -47,7 +47,11 @@ func (m verificationMethod) point() (Curve, []byte) {
 	case m.Multikey != "":
 		return splitCodec(decodeMultibase(m.Multikey), m.curve())
 	}
-	return splitCodec(decodeMultibase("z"+m.Base58), m.curve())
+	var digits string
+	if json.Unmarshal(m.Base58, &digits) != nil {
+		return "", nil
+	}
+	return splitCodec(decodeMultibase("z"+digits), m.curve())
 }
 
 // curve returns the curve that follows from the type of the method, or "".
@@ -69,8 +73,8 @@ func (m verificationMethod) curve() Curve {
 
 // point returns the key as in SEC 1, or the bytes of x if it has no y. It returns nil if k is malformed.
 func (k JWK) point() []byte {
-	x, errX := base64.RawURLEncoding.DecodeString(k.X)
-	y, errY := base64.RawURLEncoding.DecodeString(k.Y)
+	x, errX := base64.RawURLEncoding.DecodeString(strings.TrimRight(k.X, "="))
+	y, errY := base64.RawURLEncoding.DecodeString(strings.TrimRight(k.Y, "="))
 	switch {
 	case errX != nil || errY != nil:
 		return nil

@@ -105,6 +105,20 @@ func TestSigningKeyInBase58(t *testing.T) {
 	}
 }
 
+func TestUnusedMembersDoNotSpoilAKey(t *testing.T) {
+	point := secp256k1.PrivKeyFromBytes([]byte{1}).PubKey().SerializeUncompressed()
+	encode := base64.RawURLEncoding.EncodeToString
+	jwk := fmt.Sprintf(`"publicKeyJwk":{"kty":"EC","crv":"secp256k1","x":%q,"y":%q}`, encode(point[1:33]), encode(point[33:]))
+	doc, err := did.ParseAuthentication([]byte(`{"authentication":[{"type":{},"publicKeyBase58":[],`+jwk+`}]}`), "did:web:ann.example")
+	if err != nil || doc.SigningKey.Point != string(point) {
+		t.Errorf("authentication: %+v, %v", doc, err)
+	}
+	doc, err = did.ParseFirstMethod([]byte(`{"verificationMethod":[{"id":1,"publicKeyMultibase":{},"publicKeyBase58":[],` + jwk + `}]}`))
+	if err != nil || doc.SigningKey.Point != string(point) {
+		t.Errorf("a Gatekeeper's document: %+v, %v", doc, err)
+	}
+}
+
 func TestAgreementKeyInEveryForm(t *testing.T) {
 	x, p256, p384, p521 := ecdhKey(t, ecdh.X25519(), 32), ecdhKey(t, ecdh.P256(), 32), ecdhKey(t, ecdh.P384(), 48), ecdhKey(t, ecdh.P521(), 66)
 	implied := partyOf(t, did.ID("did:key:"+multikeyOf("\xed\x01", edKey()))).Agreement[0].Key
