@@ -79,7 +79,7 @@ func jwkParty(id ID, text string) (Party, error) {
 }
 
 // peer2Party returns the party of a did:peer:2. Its keys are numbered by position, whatever their purpose.
-// Until 2023 the id of a key was the key itself, and some libraries still write that.
+// Until 2023 the id of a key was the key itself or its first eight digits, and some libraries still write that.
 func peer2Party(id ID, elements string) Party {
 	var doc partyDocument
 	aliases, position := map[string]string{}, 0
@@ -98,7 +98,9 @@ func peer2Party(id ID, elements string) Party {
 		default:
 			continue
 		}
-		aliases[key], aliases[key[1:]] = name, name
+		for _, alias := range []string{key, key[1:], key[1:min(len(key), 9)]} {
+			aliases[alias] = name
+		}
 	}
 	for _, service := range peer2Services(elements) {
 		doc.Services = append(doc.Services, encode(service))

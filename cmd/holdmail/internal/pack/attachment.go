@@ -22,15 +22,30 @@ type Attachment struct {
 
 // plainAttachment is an Attachment in JSON.
 type plainAttachment struct {
-	ID          loose `json:"id"`
-	Filename    loose `json:"filename,omitzero"`
-	MediaType   loose `json:"media_type,omitzero"`
-	Description loose `json:"description,omitzero"`
-	Data        struct {
-		Base64 *string        `json:"base64,omitzero"`
-		JSON   jsontext.Value `json:"json,omitzero"`
-		Links  list[string]   `json:"links,omitempty"`
-	} `json:"data"`
+	ID          loose          `json:"id"`
+	Filename    loose          `json:"filename,omitzero"`
+	MediaType   loose          `json:"media_type,omitzero"`
+	Description loose          `json:"description,omitzero"`
+	Data        attachmentData `json:"data"`
+}
+
+type attachmentData struct {
+	Base64 *string        `json:"base64,omitzero"`
+	JSON   jsontext.Value `json:"json,omitzero"`
+	Links  list[string]   `json:"links,omitempty"`
+}
+
+// UnmarshalJSONFrom leaves data of the wrong form empty, so that a damaged attachment does not hide its message.
+func (d *attachmentData) UnmarshalJSONFrom(in *jsontext.Decoder) error {
+	text, err := in.ReadValue()
+	if err != nil {
+		return err
+	}
+	type members attachmentData // without this method
+	if data, err := decode[members](text, "data"); err == nil {
+		*d = attachmentData(data)
+	}
+	return nil
 }
 
 func (a Attachment) plain() plainAttachment {
@@ -48,16 +63,18 @@ func (a Attachment) plain() plainAttachment {
 	return p
 }
 
+// attachment ignores the forms of data that are null or empty, which some senders write besides the one in use.
 func (p plainAttachment) attachment() Attachment {
 	a := Attachment{ID: string(p.ID), Filename: string(p.Filename), MediaType: string(p.MediaType), Description: string(p.Description), Links: p.Data.Links}
+	hasJSON := p.Data.JSON != nil && p.Data.JSON.Kind() != jsontext.KindNull
 	switch {
-	case p.Data.Base64 != nil:
+	case p.Data.Base64 != nil && (*p.Data.Base64 != "" || !hasJSON && len(a.Links) == 0):
 		// The specification asks for base64url, and many senders write the standard alphabet.
 		text := strings.NewReplacer("+", "-", "/", "_").Replace(strings.TrimRight(*p.Data.Base64, "=\r\n"))
 		if content, err := base64.RawURLEncoding.DecodeString(text); err == nil {
 			a.Content = content
 		}
-	case p.Data.JSON != nil:
+	case hasJSON:
 		a.Content, a.JSON = p.Data.JSON, true
 	}
 	return a

@@ -7,11 +7,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 )
 
-// attempt is a wrapped key, and a secret that may unwrap it.
+// maxAttempts bounds the agreements that one envelope can ask of a secret.
+const maxAttempts = 16
+
+// attempt is an entry of recipients, and a secret that may unwrap its key.
 type attempt struct {
-	wrapped []byte
-	secret  *ecdh.PrivateKey
-	owner   did.ID
+	recipient
+	secret *ecdh.PrivateKey
+	owner  did.ID
 }
 
 // decrypt returns the content of one envelope, and notes what it proves.
@@ -24,12 +27,13 @@ func (o *opener) decrypt(e *jwe, h header) ([]byte, error) {
 	if len(attempts) == 0 {
 		return nil, because(ErrNotForUs, "it is encrypted for other keys")
 	}
-	others, err := o.publicKeys(h)
-	if err != nil {
-		return nil, err
-	}
 	for _, a := range attempts {
-		if len(a.wrapped) != c.keyBytes+wrapOverhead {
+		h := h.forRecipient(a.Header)
+		others, err := o.publicKeys(h)
+		if err != nil {
+			return nil, err
+		}
+		if len(a.WrappedKey) != c.keyBytes+wrapOverhead {
 			continue
 		}
 		key, bound, ok := a.unwrap(h, others, e.Tag)
@@ -40,9 +44,10 @@ func (o *opener) decrypt(e *jwe, h header) ([]byte, error) {
 		if h.Algorithm == authcrypt {
 			// Every recipient knows the key of the content. Only a tag that is part of the derivation, and that
 			// fits no second content, keeps it from writing to the others in the sender's name. The number
-			// of recipients shows nothing, because a forger can remove itself from the list.
+			// of recipients shows nothing, because a forger can remove itself from the list. Without apv, the
+			// envelope may have been meant for another DID that has copied our public key.
 			o.Proof = Weak
-			if bound && h.Cipher == cbcHMAC {
+			if bound && h.Cipher == cbcHMAC && len(h.PartyV) > 0 {
 				o.Proof = Proved
 			}
 		}
@@ -56,9 +61,13 @@ func (o *opener) decrypt(e *jwe, h header) ([]byte, error) {
 func (o *opener) attempts(e *jwe) (found []attempt) {
 	for _, secret := range o.secrets {
 		owner, err := did.OfKeyID(secret.KeyID)
+		if err != nil || secret.Key == nil {
+			continue
+		}
+		limit := len(found) + maxAttempts
 		for _, r := range e.Recipients {
-			if err == nil && secret.Key != nil && owns(owner, r.Header.KeyID) {
-				found = append(found, attempt{r.WrappedKey, secret.Key, owner})
+			if len(found) < limit && owns(owner, r.Header.KeyID) {
+				found = append(found, attempt{r, secret.Key, owner})
 			}
 		}
 	}
@@ -67,6 +76,9 @@ func (o *opener) attempts(e *jwe) (found []attempt) {
 
 // publicKeys returns the ephemeral key of an envelope, and for authcrypt also the sender's key.
 func (o *opener) publicKeys(h header) ([]*ecdh.PublicKey, error) {
+	if h.Ephemeral == (jwk{}) {
+		return nil, because(ErrMalformed, "its header has no epk")
+	}
 	if curve := did.Curve(h.Ephemeral.Curve); !slices.Contains([]did.Curve{did.X25519, did.P256, did.P384, did.P521}, curve) {
 		return nil, unsupported("the curve of epk", string(curve))
 	}
@@ -110,10 +122,10 @@ func (a attempt) unwrap(h header, others []*ecdh.PublicKey, tag []byte) (key []b
 	}
 	if h.Algorithm == authcrypt {
 		// A header without apv may be Veramo's, which follows draft 3.
-		if key, ok = h.unwrap(a.wrapped, shared, tag); ok || len(h.PartyV) > 0 {
+		if key, ok = h.unwrap(a.WrappedKey, shared, tag); ok || len(h.PartyV) > 0 {
 			return key, true, ok
 		}
 	}
-	key, ok = h.unwrap(a.wrapped, shared, nil)
+	key, ok = h.unwrap(a.WrappedKey, shared, nil)
 	return key, false, ok
 }

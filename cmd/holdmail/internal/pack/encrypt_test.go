@@ -17,7 +17,7 @@ import (
 func TestMessageArrivesWhole(t *testing.T) {
 	ann, bob := newPerson(t, "ann"), newPerson(t, "bob")
 	m := Basic(ann.ID, bob.ID, "Grüße \x1b 🙂", noon())
-	m.Thread, m.Expires = "thread", noon().AddDate(0, 0, 1)
+	m.Thread = "thread"
 	m.Attachments = []Attachment{
 		{ID: "1", Filename: "a.bin", MediaType: "image/png", Description: "a picture", Content: []byte{0xfb, 0xff, 0}},
 		{ID: "2", Content: []byte{}},
@@ -34,7 +34,6 @@ func TestMessageArrivesWhole(t *testing.T) {
 	} {
 		got, err := bob.open([]byte(envelope))
 		check(t, err)
-		got.Plaintext = nil
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Error(diff)
 		}

@@ -30,7 +30,7 @@ func FuzzOpen(f *testing.F) {
 			switch {
 			case err != nil && (!isDocumented(err) || strings.ContainsFunc(err.Error(), unicode.IsControl)):
 				t.Errorf("unexpected error %q", err)
-			case (o.Sender == "") != (o.Proof == Unproved), o.Sender == ann.ID && string(o.Plaintext) != string(plain):
+			case (o.Sender == "") != (o.Proof == Unproved), o.Sender == ann.ID && string(o.Message.Body) != `{"content":"hello"}`:
 				t.Errorf("a forgery opens: %+v", o)
 			}
 		}

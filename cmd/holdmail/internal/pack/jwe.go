@@ -1,13 +1,12 @@
 package pack
 
 import (
+	"cmp"
 	"crypto/ecdh"
 	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/did"
 )
@@ -34,21 +33,42 @@ type recipient struct {
 	WrappedKey octets          `json:"encrypted_key,omitzero"`
 }
 
+// recipientHeader is not authenticated. Besides kid, its members count only for anoncrypt, for which JOSE
+// libraries give each of several recipients an ephemeral key of its own.
 type recipientHeader struct {
-	KeyID string `json:"kid"`
+	KeyID     string `json:"kid"`
+	Algorithm string `json:"alg,omitzero"`
+	PartyU    octets `json:"apu,omitzero"`
+	PartyV    octets `json:"apv,omitzero"`
+	Ephemeral jwk    `json:"epk,omitzero"`
 }
 
 // header is the protected header of an envelope.
 type header struct {
-	Type        string         `json:"typ"`
-	Algorithm   string         `json:"alg"`
-	Cipher      string         `json:"enc"`
-	SenderKeyID string         `json:"skid,omitzero"`
-	PartyU      octets         `json:"apu,omitzero"`
-	PartyV      octets         `json:"apv,omitzero"`
-	Ephemeral   jwk            `json:"epk"`
-	Compression string         `json:"zip,omitzero"`
-	Critical    jsontext.Value `json:"crit,omitzero"`
+	Type        string       `json:"typ"`
+	Algorithm   string       `json:"alg"`
+	Cipher      string       `json:"enc"`
+	SenderKeyID string       `json:"skid,omitzero"`
+	PartyU      octets       `json:"apu,omitzero"`
+	PartyV      octets       `json:"apv,omitzero"`
+	Ephemeral   jwk          `json:"epk"`
+	Compression string       `json:"zip,omitzero"`
+	Critical    list[string] `json:"crit,omitzero"`
+}
+
+// forRecipient returns h, completed with the header of one recipient.
+func (h header) forRecipient(r recipientHeader) header {
+	if h.Algorithm != anoncrypt {
+		return h
+	}
+	h.Ephemeral = cmp.Or(h.Ephemeral, r.Ephemeral)
+	if len(h.PartyU) == 0 {
+		h.PartyU = r.PartyU
+	}
+	if len(h.PartyV) == 0 {
+		h.PartyV = r.PartyV
+	}
+	return h
 }
 
 // jwk is a did.JWK that is written without an empty y.
@@ -85,6 +105,9 @@ func (e *jwe) parseHeader() (header, error) {
 	if flattened {
 		e.Recipients = list[recipient]{e.recipient}
 	}
+	if h.Algorithm == "" && e.Recipients[0].Header.Algorithm == anoncrypt {
+		h.Algorithm = anoncrypt
+	}
 	switch {
 	case h.Algorithm == "":
 		return h, because(ErrUnsupported, "its protected header has no alg, as with XC20PKW")
@@ -92,8 +115,8 @@ func (e *jwe) parseHeader() (header, error) {
 		return h, unsupported("alg", h.Algorithm)
 	case h.Compression != "":
 		return h, unsupported("zip", h.Compression)
-	case h.Critical != nil:
-		return h, unsupported("crit", string(h.Critical))
+	case len(h.Critical) > 0:
+		return h, unsupported("crit", h.Critical[0])
 	case len(h.PartyV) > 0 && !slices.Equal(h.PartyV, e.recipientsHash()):
 		return h, because(ErrMalformed, "apv does not match the recipients")
 	}

@@ -20,7 +20,6 @@ type Message struct {
 	To          []string  // may be empty
 	Thread      string    // thid, or ""
 	Created     time.Time // by the sender's clock; zero if it is missing or unreadable
-	Expires     time.Time // like Created
 	Body        []byte    // JSON, or nil
 	Attachments []Attachment
 }
@@ -34,7 +33,6 @@ type plainMessage struct {
 	To          list[string]          `json:"to,omitempty"`
 	Thread      loose                 `json:"thid,omitzero"`
 	Created     moment                `json:"created_time,omitzero"`
-	Expires     moment                `json:"expires_time,omitzero"`
 	Body        jsontext.Value        `json:"body"`
 	Attachments list[plainAttachment] `json:"attachments,omitempty"`
 }
@@ -64,7 +62,7 @@ func (m Message) encode() ([]byte, error) {
 	}
 	p := plainMessage{
 		ID: loose(m.ID), MediaType: "application/didcomm-plain+json", Type: m.Type, From: m.From, To: m.To, Thread: loose(m.Thread),
-		Created: momentOf(m.Created), Expires: momentOf(m.Expires), Body: m.Body,
+		Created: momentOf(m.Created), Body: m.Body,
 	}
 	if len(p.Body) == 0 {
 		p.Body = jsontext.Value("{}")
@@ -85,7 +83,7 @@ func parseMessage(text []byte) (Message, error) {
 	}
 	m := Message{
 		ID: string(p.ID), Type: p.Type, From: p.From, To: p.To, Thread: string(p.Thread),
-		Created: p.Created.time(), Expires: p.Expires.time(), Body: p.Body,
+		Created: p.Created.time(), Body: p.Body,
 	}
 	for _, a := range p.Attachments {
 		m.Attachments = append(m.Attachments, a.attachment())

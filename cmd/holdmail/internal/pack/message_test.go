@@ -1,6 +1,7 @@
 package pack
 
 import (
+	"reflect"
 	"testing"
 	"time"
 )
@@ -28,6 +29,23 @@ func TestSlipsOfASenderDoNotHideTheText(t *testing.T) {
 	for i, want := range []string{"\xfb\xff", "\xfb\xff", "", ""} {
 		if got := m.Attachments[i].Content; string(got) != want || (got == nil) != (want == "") {
 			t.Errorf("attachment %d = %q, want %q", i, got, want)
+		}
+	}
+}
+
+func TestAnAttachmentHasTheDataThatIsInUse(t *testing.T) {
+	for data, want := range map[string]Attachment{
+		`{"base64":null,"json":null,"links":["a"]}`: {Links: []string{"a"}},
+		`{"base64":"","links":["a"]}`:               {Links: []string{"a"}},
+		`{"base64":"","json":[1],"links":null}`:     {Content: []byte("[1]"), JSON: true},
+		`{"base64":"","json":null}`:                 {Content: []byte{}},
+		`{"base64":7}`:                              {},
+		`{"links":[{}]}`:                            {},
+		`"text"`:                                    {},
+	} {
+		m, err := parseMessage([]byte(`{"type":"t","attachments":[{"data":` + data + `}]}`))
+		if err != nil || !reflect.DeepEqual(m.Attachments, []Attachment{want}) {
+			t.Errorf("%s: %+v, %v; want %+v", data, m.Attachments, err, want)
 		}
 	}
 }

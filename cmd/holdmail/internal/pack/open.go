@@ -14,9 +14,9 @@ type Proof int
 const (
 	// Unproved means that anyone may have written the message.
 	Unproved Proof = iota
-	// Weak means that the message comes from the sender, or from somebody whom the sender has written to.
-	// That is so for Veramo's authcrypt, which one recipient can forge towards the others, and for a signed
-	// message without to, which its recipient can pass on.
+	// Weak means that the message comes from the sender, or from somebody whom the sender has dealt with. One
+	// recipient of Veramo's authcrypt can forge it towards the others. A signature can be passed on, and a relay
+	// can get one for any message from a wallet that signs whatever challenge it is given.
 	Weak
 	// Proved means that the sender wrote the message for this recipient.
 	Proved
@@ -24,11 +24,9 @@ const (
 
 // Opened is the content of an envelope.
 type Opened struct {
-	Message   Message
-	Plaintext []byte // the JSON of the message, with all its headers
-	Sender    did.ID // "" if Proof is Unproved, whatever Message.From claims
-	Proof     Proof
-	Signed    bool // the sender has also signed the message
+	Message Message
+	Sender  did.ID // "" if Proof is Unproved, whatever Message.From claims
+	Proof   Proof
 }
 
 // opener opens the layers of one envelope.
@@ -136,11 +134,6 @@ func (o *opener) read(plaintext []byte) (err error) {
 		return because(ErrFalseSender, "from is not the DID of the sender's key")
 	case len(to) > 0 && !slices.ContainsFunc(to, func(name string) bool { return owns(o.recipient, name) }):
 		return because(ErrNotForUs, "it was written to somebody else")
-	case o.Signed && len(to) > 0:
-		o.Proof = Proved
-	case o.Signed:
-		o.Proof = max(o.Proof, Weak)
 	}
-	o.Plaintext = plaintext
 	return nil
 }

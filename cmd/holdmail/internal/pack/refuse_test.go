@@ -17,7 +17,7 @@ import (
 func wantRefused(t *testing.T, by person, want error, envelopes map[string][]byte) {
 	t.Helper()
 	for name, envelope := range envelopes {
-		if o, err := by.open(envelope); !errors.Is(err, want) || o.Sender != "" || o.Plaintext != nil {
+		if o, err := by.open(envelope); !errors.Is(err, want) || o.Sender != "" || o.Message.Type != "" {
 			t.Errorf("%s: %+v, %v; want %v", name, o, err, want)
 		}
 	}
@@ -134,23 +134,26 @@ func TestMalformedIsRefused(t *testing.T) {
 	good := ann.authcrypt(t, plain, bob)
 	inside := func(content string) []byte { return anonymous(t, []byte(content), bob) }
 	wantRefused(t, bob, ErrMalformed, map[string][]byte{
-		"nothing":             nil,
-		"null":                []byte("null"),
-		"not encrypted":       plain,
-		"only signed":         ann.sign(plain, edDSA),
-		"text after it":       append(bytes.Clone(good), "{}"...),
-		"a member twice":      append([]byte(`{"t\u0061g":"",`), good[1:]...),
-		"a header twice":      edited(t, good, func(e *jwe) { e.Protected = toBase64([]byte(`{"skid":"a","skid":"b"}`)) }),
-		"from twice":          inside(`{"type":"t","from":"did:a:b","from":"did:a:c"}`),
-		"text twice":          inside(`{"type":"t","body":{"content":"a","content":"b"}}`),
-		"a long header":       withHeader(t, good, func(h *header) { h.Type = strings.Repeat("a", maxHeader) }),
-		"both forms":          edited(t, good, func(e *jwe) { e.recipient = e.Recipients[0] }),
-		"an added recipient":  edited(t, good, func(e *jwe) { e.Recipients = append(e.Recipients, e.Recipients[0]) }),
-		"many recipients":     edited(t, good, func(e *jwe) { e.Recipients = slices.Repeat(e.Recipients, maxItems+1) }),
-		"many attachments":    inside(`{"type":"t","attachments":[{}` + strings.Repeat(",{}", maxItems) + `]}`),
-		"deep nesting":        inside(`{"type":"t","body":` + strings.Repeat("[", 20_000) + strings.Repeat("]", 20_000) + `}`),
-		"no type":             inside(`{"id":"1"}`),
-		"text as content":     inside("hello"),
+		"nothing":            nil,
+		"null":               []byte("null"),
+		"not encrypted":      plain,
+		"only signed":        ann.sign(plain, edDSA),
+		"text after it":      append(bytes.Clone(good), "{}"...),
+		"a member twice":     append([]byte(`{"t\u0061g":"",`), good[1:]...),
+		"a header twice":     edited(t, good, func(e *jwe) { e.Protected = toBase64([]byte(`{"skid":"a","skid":"b"}`)) }),
+		"from twice":         inside(`{"type":"t","from":"did:a:b","from":"did:a:c"}`),
+		"text twice":         inside(`{"type":"t","body":{"content":"a","content":"b"}}`),
+		"a long header":      withHeader(t, good, func(h *header) { h.Type = strings.Repeat("a", maxHeader) }),
+		"both forms":         edited(t, good, func(e *jwe) { e.recipient = e.Recipients[0] }),
+		"an added recipient": edited(t, good, func(e *jwe) { e.Recipients = append(e.Recipients, e.Recipients[0]) }),
+		"many recipients":    edited(t, good, func(e *jwe) { e.Recipients = slices.Repeat(e.Recipients, maxItems+1) }),
+		"many attachments":   inside(`{"type":"t","attachments":[{}` + strings.Repeat(",{}", maxItems) + `]}`),
+		"deep nesting":       inside(`{"type":"t","body":` + strings.Repeat("[", 20_000) + strings.Repeat("]", 20_000) + `}`),
+		"no type":            inside(`{"id":"1"}`),
+		"text as content":    inside("hello"),
+		"epk of authcrypt moved": edited(t, withHeader(t, good, func(h *header) { h.Ephemeral = jwk{} }), func(e *jwe) {
+			e.Recipients[0].Header.Ephemeral = jwkOf(ann.secret.Key.PublicKey())
+		}),
 		"no sender":           withHeader(t, good, func(h *header) { h.SenderKeyID, h.PartyU = "", nil }),
 		"anoncrypt twice":     anonymous(t, anonymous(t, plain, bob), bob),
 		"authcrypt twice":     ann.authcrypt(t, good, bob),
@@ -164,7 +167,7 @@ func TestMalformedIsRefused(t *testing.T) {
 		"no alg":    withHeader(t, good, func(h *header) { h.Algorithm = "" }),
 		"A128GCM":   withHeader(t, good, func(h *header) { h.Cipher = "A128GCM" }),
 		"zip":       withHeader(t, good, func(h *header) { h.Compression = "DEF" }),
-		"crit":      withHeader(t, good, func(h *header) { h.Critical = []byte(`["x"]`) }),
+		"crit":      withHeader(t, good, func(h *header) { h.Critical = list[string]{"x"} }),
 		"secp256k1": withHeader(t, good, func(h *header) { h.Ephemeral.Curve = "secp256k1" }),
 		"alg none":  anonymous(t, ann.sign(plain, `{"alg":"none","kid":"KID"}`), bob),
 	})

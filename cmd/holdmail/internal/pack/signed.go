@@ -10,7 +10,6 @@ import (
 
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 	secpecdsa "github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/did"
 )
@@ -29,9 +28,9 @@ type signature struct {
 }
 
 type signatureHeader struct {
-	Algorithm string         `json:"alg"`
-	KeyID     string         `json:"kid"`
-	Critical  jsontext.Value `json:"crit"`
+	Algorithm string       `json:"alg"`
+	KeyID     string       `json:"kid"`
+	Critical  list[string] `json:"crit"`
 }
 
 // verify returns the payload of a signed message. A message has one sender, so only the first signature counts.
@@ -50,8 +49,8 @@ func (o *opener) verify(signed []byte) ([]byte, error) {
 	switch {
 	case !known:
 		return nil, unsupported("the signature's alg", h.Algorithm)
-	case h.Critical != nil:
-		return nil, unsupported("the signature's crit", string(h.Critical))
+	case len(h.Critical) > 0:
+		return nil, unsupported("the signature's crit", h.Critical[0])
 	case err != nil:
 		return nil, because(ErrMalformed, "the signed payload is not base64url")
 	}
@@ -67,7 +66,7 @@ func (o *opener) verify(signed []byte) ([]byte, error) {
 	if key.Curve != curve || !verifies(key, []byte(s.Protected+"."+m.Payload), s.Value) {
 		return nil, because(ErrFalseSender, "its signature is wrong")
 	}
-	o.Signed = true
+	o.Proof = max(o.Proof, Weak)
 	return payload, nil
 }
 

@@ -35,20 +35,20 @@ func TestVectorsOfTheSpecification(t *testing.T) {
 		bob = append(bob, Secret{k.Kid, key})
 	}
 	alice := func(id did.ID) (did.Party, error) { return did.ParseParty(spec.Alice, id) }
-	want := func(name string, envelope []byte, sender did.ID, proof Proof, signed bool) {
+	want := func(name string, envelope []byte, sender did.ID, proof Proof) {
 		o, err := Open(envelope, bob, alice)
-		if err != nil || o.Sender != sender || o.Proof != proof || o.Signed != signed || o.Message.ID != "1234567890" ||
+		if err != nil || o.Sender != sender || o.Proof != proof || o.Message.ID != "1234567890" ||
 			o.Message.Created.Unix() != 1516269022 || string(o.Message.Body) != `{"messagespecificattribute":"and its value"}` {
 			t.Errorf("%s: %+v, %v", name, o, err)
 		}
 	}
-	want("authcrypt", spec.Authcrypt, "did:example:alice", Proved, false)
+	want("authcrypt", spec.Authcrypt, "did:example:alice", Proved)
 	for name, envelope := range spec.Anoncrypt {
-		want(name, envelope, "", Unproved, false)
+		want(name, envelope, "", Unproved)
 	}
 	toBob := person{Party: did.Party{Agreement: []did.AgreementKey{{ID: bob[0].KeyID, Key: bob[0].Key.PublicKey()}}}}
 	for name, signed := range spec.Signed {
-		want(name, anonymous(t, signed, toBob), "did:example:alice", Proved, true)
+		want(name, anonymous(t, signed, toBob), "did:example:alice", Weak)
 		changed := strings.Replace(string(signed), "eyJpZCI6IjEy", "eyJpZCI6IjEz", 1)
 		if _, err := Open(anonymous(t, []byte(changed), toBob), bob, alice); !errors.Is(err, ErrFalseSender) {
 			t.Errorf("%s with another payload: %v, want ErrFalseSender", name, err)
