@@ -80,3 +80,29 @@ func TestUnwritableHistoryStopsTheAcknowledgement(t *testing.T) {
 		t.Errorf("RunAll = %v and acknowledged %v, want an error and nothing", errs, r.removed)
 	}
 }
+
+// unsynced is a store that loses all its messages.
+type unsynced struct{}
+
+func (unsynced) Save(client.Message) error { return nil }
+func (unsynced) Sync() error               { return io.ErrShortWrite }
+
+func TestHistoryOmitsWhatWasNotSynced(t *testing.T) {
+	path := t.TempDir()
+	folder, err := pickup.OpenFolder(path, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	history, err := folder.History()
+	if err != nil {
+		t.Fatal(err)
+	}
+	once := pickup.NewOnce(unsynced{}, history)
+	if once.Save(message("a", "lost")) != nil || once.Sync() == nil || folder.Close() != nil {
+		t.Fatal("want only Sync to fail")
+	}
+	fetchInto(t, path, &replica{messages: []client.Message{message("a", "lost")}})
+	if got := contents(t, path); !slices.Equal(got, []string{"lost"}) {
+		t.Errorf("saved %q, want the message", got)
+	}
+}

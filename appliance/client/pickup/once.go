@@ -67,7 +67,9 @@ func (o *Once) Sync() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.syncErr == nil {
-		o.syncErr = cmp.Or(o.store.Sync(), o.history.add(o.pending))
+		if o.syncErr = o.store.Sync(); o.syncErr == nil { // what is in the history is acknowledged unseen
+			o.syncErr = o.history.add(o.pending)
+		}
 		o.pending = nil
 	}
 	return o.syncErr
