@@ -36,10 +36,12 @@ func TestAMessageArrivesOnceAfterLostAnswers(t *testing.T) {
 	}))
 	defer lossy.Close()
 	ann, bob := newPenPal(t).at(t, r.URL), newPenPal(t).at(t, lossy.URL)
-	send := []string{"send", string(bob.DID), "once", "--private", "--retry", "1"}
+	send := []string{"send", string(bob.DID), "once", "--retry", "1"}
 	ann.fails(t, 75, "cannot be reached", send...)
 	bob.reads(t, "once", "--relay", r.URL)
-	ann.must(t, send...)
+	if _, stderr, code := outcomeOf(t, ann.command(send...)); code != 0 || !strings.Contains(stderr, "repeated an earlier try") {
+		t.Errorf("the second send exits with %d and says %q", code, stderr)
+	}
 	bob.reads(t, "", "--relay", r.URL)
 	ann.must(t, send...)
 	bob.reads(t, "once", "--relay", r.URL)

@@ -7,6 +7,7 @@ package carrier
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -84,7 +85,7 @@ func (n Network) remote(address string) (*client.Client, error) {
 	case onion.Is(host):
 		return relay, n.throughTor(relay, address)
 	case n.socks != "" && !cli.IsNear(host):
-		return relay, n.through(relay, n.socks)
+		return relay, n.through(relay, n.socks, fmt.Errorf("no SOCKS proxy listens at %s", n.socks))
 	}
 	return relay, nil
 }

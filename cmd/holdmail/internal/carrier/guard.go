@@ -35,6 +35,20 @@ const (
 	errPlainHTTP forbidden = "it is on the Internet and does not use https"
 )
 
+// isNeighbour reports whether an endpoint may be in the sender's network without Private. A sender whose own relay is
+// there, or who has none, expects that. The path must be a relay's usual one, so that a DID cannot aim at a function of a
+// router or another program. A sender behind a proxy does not show itself to its neighbours.
+func (s Sender) isNeighbour(endpoint string) bool {
+	to, err := egress.ParseEndpoint(endpoint)
+	return err == nil && (to.Path == "" || to.Path == usualPath) && s.socks == "" && (len(s.Own) == 0 || IsAtHome(s.Own[0]))
+}
+
+// IsAtHome reports whether only its own network can send to the relay at an address, as far as the address tells.
+func IsAtHome(address string) bool {
+	e, err := egress.ParseEndpoint(address)
+	return err == nil && (cli.IsNear(e.Host) || e.Scheme == "http" && !e.Onion())
+}
+
 // Foreign returns a client for a URL from a DID document. It follows the rules of egress, so that a DID cannot make
 // this machine call its own network. With private it may, also without TLS.
 func (n Network) Foreign(address string, private bool) (*client.Client, error) {
@@ -46,23 +60,25 @@ func (n Network) Foreign(address string, private bool) (*client.Client, error) {
 	if err != nil || to.Onion() {
 		return relay, err
 	}
-	transport := relay.HTTP.Transport.(*http.Transport)
-	transport.ExpectContinueTimeout = max(transport.ExpectContinueTimeout, continueTimeout)
-	if !cli.IsNear(to.Host) && (n.socks != "" || proxyFor(to.String()) != nil) {
+	transport, noSOCKS := relay.HTTP.Transport.(*http.Transport)
+	if noSOCKS {
+		transport.ExpectContinueTimeout = continueTimeout
+	}
+	if !noSOCKS || !cli.IsNear(to.Host) && proxyFor(to.String()) != nil {
 		if to.Deliverable() != nil { // only the proxy knows the address
 			return nil, errPlainHTTP
 		}
 		return relay, nil
 	}
 	transport.Proxy = nil
-	if strings.HasSuffix(to.Host, ".local") && private {
+	if strings.HasSuffix(to.Host, ".local") {
+		if !private {
+			return nil, errPrivate
+		}
 		return relay, nil // its own dialer asks the neighbours for the name
 	}
-	if strings.HasSuffix(to.Host, ".local") && len(n.settings.DeliverPrivate) == 0 {
-		return nil, errPrivate
-	}
 	transport.DialContext = n.guard(to, private)
-	relay.HTTP.Transport = plainErrors{transport}
+	relay.HTTP.Transport = plainErrors{Transport: transport}
 	return relay, nil
 }
 

@@ -29,7 +29,7 @@ type Sender struct {
 	Own      []string           // the sender's relays, which may be at private addresses
 	Via      string             // the relay that delivers all envelopes, or ""
 	Fallback string             // the relay that delivers to onion addresses if this machine has no Tor, or ""
-	Private  bool               // allows endpoints in the sender's network
+	Private  bool               // allows all endpoints in the sender's network
 	Patience time.Duration      // the sum of the pauses between tries
 	// Pause waits between two tries. It returns early, with the cause, if ctx ends.
 	Pause func(ctx context.Context, d time.Duration, why error) error
@@ -92,7 +92,7 @@ func (s Sender) post(ctx context.Context, endpoint string, envelope []byte) (err
 	if own := slices.IndexFunc(s.Own, func(own string) bool { return SameRelay(own, endpoint) }); own >= 0 {
 		relay, err = s.Relay(ctx, s.Own[own])
 	} else if relay = s.here(ctx, endpoint); relay == nil {
-		relay, err = s.Foreign(endpoint, s.Private)
+		relay, err = s.Foreign(endpoint, s.Private || s.isNeighbour(endpoint))
 	}
 	if err != nil {
 		return err

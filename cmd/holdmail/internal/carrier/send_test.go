@@ -2,6 +2,7 @@ package carrier
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -115,9 +116,65 @@ func TestAnEnvelopeThatIsTooLargeIsNotUploaded(t *testing.T) {
 func TestADIDCannotMakeThisMachineCallItself(t *testing.T) {
 	url, posts := replying(t, []reply{{202, "", ""}})
 	for _, endpoint := range []string{url, strings.Replace(url, "127.0.0.1", "localhost", 1), strings.Replace(url, "http://127.0.0.1", "https://[::ffff:127.0.0.1]", 1)} {
-		err := Sender{Own: []string{url + "/other"}}.Send(t.Context(), endpoint, []byte("{}"))
+		err := Sender{Own: []string{"https://relay.example"}}.Send(t.Context(), endpoint, []byte("{}"))
 		if err == nil || cli.ExitCode(err) != 1 || !strings.Contains(err.Error(), "--private") || posts.Load() != 0 {
 			t.Errorf("%s: %v after %d posts, want a refusal", endpoint, err, posts.Load())
+		}
+	}
+}
+
+func TestASenderAtHomeReachesTheRelaysOfItsNeighbours(t *testing.T) {
+	const onion = "http://duckduckgogg42xjoc72x3sjasowoarfbgcmvfimaftt6twagswzczad.onion"
+	for _, tt := range []struct {
+		own, socks, path string
+		posts            int32
+	}{
+		{own: "http://localhost:1", path: "/didcomm", posts: 1},
+		{own: "https://192.168.1.20", path: "/didcomm/", posts: 1},
+		{own: "http://pi.local:4236", posts: 1},
+		{own: "http://pi:4236", posts: 1},
+		{path: "/didcomm", posts: 1},
+		{own: "http://localhost:1", path: "/reboot"},
+		{own: "http://localhost:1", path: "/reboot/didcomm"},
+		{own: "http://localhost:1", path: "/didcomm/../reboot"},
+		{own: "http://localhost:1", path: "/didcomm", socks: "127.0.0.1:1"},
+		{own: onion, path: "/didcomm"},
+	} {
+		url, posts := replying(t, []reply{{202, "", ""}})
+		err := Sender{Network: Network{socks: tt.socks}, Own: strings.Fields(tt.own)}.Send(t.Context(), url+tt.path, []byte("{}"))
+		if posts.Load() != tt.posts || errors.Is(err, errPrivate) != (tt.posts == 0) {
+			t.Errorf("%+v: %v after %d posts", tt, err, posts.Load())
+		}
+	}
+}
+
+func TestALocalNameIsPrivate(t *testing.T) {
+	for private, want := range map[bool]error{false: errPrivate, true: nil} {
+		if _, err := (Network{}).Foreign("http://Pi.local.:4236/didcomm", private); err != want {
+			t.Errorf("with private = %t, Foreign = %v, want %v", private, err, want)
+		}
+	}
+}
+
+func TestAFailureOfTheProxyIsSaidInWords(t *testing.T) {
+	proxy, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		defer proxy.Close()
+		if conn, err := proxy.Accept(); err == nil {
+			defer conn.Close()
+			proxy.Close()
+			io.WriteString(conn, "\x05\x00"+"\x05\x04\x00\x01\x00\x00\x00\x00\x00\x00") // host unreachable
+			io.Copy(io.Discard, conn)
+		}
+	}()
+	socks := proxy.Addr().String()
+	for _, want := range []string{"the SOCKS proxy gets no connection to it", "no SOCKS proxy listens at " + socks} {
+		err := Sender{Network: Network{socks: socks}}.Send(t.Context(), "https://relay.example", []byte("{}"))
+		if err == nil || cli.ExitCode(err) != cli.ExitLater || !strings.HasSuffix(err.Error(), "cannot be reached: "+want) {
+			t.Errorf("Send = %v, want %q", err, want)
 		}
 	}
 }

@@ -24,7 +24,7 @@ const (
 	onionTimeout = 2 * time.Minute
 )
 
-var errOnionName = errors.New("the onion name is mistyped: want 56 characters and .onion, with the right checksum")
+const errOnionName forbidden = "the onion name is mistyped: want 56 characters and .onion, with the right checksum"
 
 // ErrNoTor means that an onion address was to be called, and Tor's SOCKS port is closed.
 var ErrNoTor = errors.New("an onion address needs Tor")
@@ -36,13 +36,25 @@ func (n Network) Apart() Network {
 	return n
 }
 
-// through sends all calls of relay through a SOCKS5 proxy. Tor uses other circuits for other credentials.
-func (n Network) through(relay *client.Client, socks string) error {
-	if err := relay.Through(socks); err != nil || !n.apart {
+// through sends all calls of relay through a SOCKS5 proxy. They fail with closed if that takes no connection.
+// Tor uses other circuits for other credentials.
+func (n Network) through(relay *client.Client, socks string, closed error) error {
+	if err := relay.Through(socks); err != nil {
 		return err
 	}
-	proxy := &url.URL{Scheme: "socks5h", Host: socks, User: url.UserPassword("holdmail", rand.Text())}
-	relay.HTTP.Transport.(*http.Transport).Proxy = http.ProxyURL(proxy)
+	transport := relay.HTTP.Transport.(*http.Transport)
+	if n.apart {
+		transport.Proxy = http.ProxyURL(&url.URL{Scheme: "socks5h", Host: socks, User: url.UserPassword("holdmail", rand.Text())})
+	}
+	dial := transport.DialContext
+	transport.DialContext = func(ctx context.Context, network, proxy string) (net.Conn, error) {
+		conn, err := dial(ctx, network, proxy)
+		if err != nil && ctx.Err() == nil {
+			err = plainError{closed}
+		}
+		return conn, err
+	}
+	relay.HTTP.Transport = plainErrors{transport, onion.Is(cli.HostOf(relay.URL()))}
 	return nil
 }
 
@@ -55,20 +67,8 @@ func (n Network) throughTor(relay *client.Client, address string) error {
 		socks = proxy.Host
 	}
 	socks = cmp.Or(socks, defaultTor)
-	if err := n.through(relay, socks); err != nil {
-		return err
-	}
-	transport := relay.HTTP.Transport.(*http.Transport)
-	dial := transport.DialContext
-	transport.DialContext = func(ctx context.Context, network, proxy string) (net.Conn, error) {
-		conn, err := dial(ctx, network, proxy)
-		if err != nil && ctx.Err() == nil {
-			err = plainError{fmt.Errorf("%w, and nothing listens at %s: install and start Tor, or name its SOCKS port with --socks", ErrNoTor, socks)}
-		}
-		return conn, err
-	}
-	relay.HTTP.Transport, relay.IdleTimeout = plainErrors{transport}, onionTimeout
-	return nil
+	relay.IdleTimeout = onionTimeout
+	return n.through(relay, socks, fmt.Errorf("%w, and nothing listens at %s: install and start Tor, or name its SOCKS port with --socks", ErrNoTor, socks))
 }
 
 // IsOwnOnion reports whether an address has the onion name in the settings of this machine's relay.
@@ -93,7 +93,10 @@ type plainError struct{ error }
 func (e plainError) Unwrap() error { return e.error }
 
 // plainErrors removes what a transport adds to a plainError, and puts Tor's replies into words.
-type plainErrors struct{ *http.Transport }
+type plainErrors struct {
+	*http.Transport
+	toOnion bool
+}
 
 // RoundTrip implements http.RoundTripper.
 func (p plainErrors) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -101,6 +104,9 @@ func (p plainErrors) RoundTrip(r *http.Request) (*http.Response, error) {
 	if plain, ok := errors.AsType[plainError](err); ok {
 		err = plain
 	} else if reason, ok := egress.ExplainSOCKS(err); ok && r.Context().Err() == nil {
+		if !p.toOnion {
+			reason = "the SOCKS proxy gets no connection to it"
+		}
 		err = errors.New(strings.Replace(reason, "the onion service cannot be reached", "Tor does not find the service", 1))
 	}
 	return res, err

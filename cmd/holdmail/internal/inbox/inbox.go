@@ -33,6 +33,9 @@ const (
 	lockPause   = 20 * time.Millisecond
 )
 
+// ErrBusy means that new entries were not shown, and stay new.
+var ErrBusy = errors.New("the new messages are saved, but another read is still printing: end that one, and read again")
+
 // Inbox is the path of a folder with mail. Several processes may use it at the same time.
 type Inbox string
 
@@ -60,7 +63,7 @@ func (in Inbox) Seen() ([]Entry, error) {
 }
 
 // ShowNew calls show for each new entry, oldest first. An entry stays new until show has returned nil for it. It stops
-// at the first error. It returns pickup.ErrBusy, wrapped, if another process holds the folder for long.
+// at the first error. It returns ErrBusy if another process shows entries for long.
 func (in Inbox) ShowNew(ctx context.Context, show func(Entry) error) error {
 	if waiting, err := in.waiting(); err != nil || len(waiting) == 0 {
 		return err
@@ -83,7 +86,7 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 		last, known[e.ID] = e.Number, true
 	}
 	for _, e := range waiting {
-		if known[e.ID] { // it was saved again, because a crash came before its acknowledgement
+		if known[e.ID] { // a copy, or it was fetched again before its acknowledgement
 			err = os.Remove(e.Path)
 		} else {
 			last++
@@ -125,15 +128,18 @@ func (in Inbox) list(folder string, parse func(name string) (Entry, bool)) (entr
 	return entries, err
 }
 
-// lock waits until no other process saves or shows new mail.
+// lock waits until no other process shows new mail.
 func (in Inbox) lock(ctx context.Context) (*pickup.Folder, error) {
 	if err := durable.MakeFolder(in.path(seenFolder)); err != nil {
 		return nil, err
 	}
 	for start := time.Now(); ; {
 		folder, err := pickup.OpenFolder(in.path(newFolder), io.Discard)
-		if !errors.Is(err, pickup.ErrBusy) || time.Since(start) > lockTimeout {
+		if !errors.Is(err, pickup.ErrBusy) {
 			return folder, err
+		}
+		if time.Since(start) > lockTimeout {
+			return nil, ErrBusy
 		}
 		select {
 		case <-ctx.Done():

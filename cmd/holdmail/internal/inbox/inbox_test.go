@@ -15,7 +15,7 @@ import (
 // save saves envelopes that have all arrived in the same millisecond, with the same id.
 func save(t *testing.T, in inbox.Inbox, envelopes ...string) {
 	t.Helper()
-	store := in.Store(t.Context())
+	store := in.Store()
 	for _, envelope := range envelopes {
 		if err := store.Save(client.Message{ID: "same", Envelope: envelope, Received: time.UnixMilli(1e12)}); err != nil {
 			t.Fatal(err)
@@ -48,15 +48,25 @@ func TestEachEnvelopeIsShownOnceAndInOrder(t *testing.T) {
 	save(t, in, "a", "b", "a", "c", "d")
 	wantNew(t, in, "ab", 3)
 	wantNew(t, in, "cd", 0)
-	// A crash has come between saving and the history.
-	if err := os.Remove(filepath.Join(string(in), "new", ".fetched")); err != nil {
-		t.Fatal(err)
-	}
 	save(t, in, "b", "e")
 	wantNew(t, in, "e", 0)
 	if seen, err := in.Seen(); err != nil || len(seen) != 5 || seen[4].Number != 5 || seen[4].IsNew() {
 		t.Errorf("Seen = %v, %v; want five", seen, err)
 	}
+}
+
+func TestASlowRelayOrReaderHoldsUpNoOtherMail(t *testing.T) {
+	in := inbox.Inbox(t.TempDir())
+	if err := in.Store().Save(client.Message{Envelope: "a", Received: time.UnixMilli(1e11)}); err != nil { // its answer goes on
+		t.Fatal(err)
+	}
+	save(t, in, "b")
+	wantNew(t, in, "ab", 0)
+	save(t, in, "c")
+	if err := in.ShowNew(t.Context(), func(inbox.Entry) error { save(t, in, "c", "d"); return nil }); err != nil {
+		t.Fatal(err)
+	}
+	wantNew(t, in, "d", 0)
 }
 
 func TestAnAttachmentGetsAHarmlessName(t *testing.T) {

@@ -15,6 +15,12 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/pack"
 )
 
+// A file costs a sender a few bytes, and the reader a block of the disk and two syncs.
+const (
+	maxFiles       = 100  // of one message
+	maxOfStrangers = 1000 // of all messages that are not proved to be from a contact
+)
+
 // ErrNotLookedUp is what Opener.Lookup returns for a sender that it may not look up.
 var ErrNotLookedUp = errors.New("the sender was not looked up")
 
@@ -24,15 +30,17 @@ type Opener struct {
 	Secret   pack.Secret
 	Contacts contacts.List
 	// Lookup returns the keys of a sender whose DID does not contain them.
-	Lookup         pack.Lookup
-	Folder         string // for attachments; "" gives each message one in the inbox
-	MaxAttachments int    // of one message; 0 means all
-	MaxBytes       int64  // of an envelope
+	Lookup   pack.Lookup
+	Folder   string // for attachments; "" gives each message one in the inbox
+	AllFiles bool   // lifts maxFiles and maxOfStrangers
+	MaxBytes int64  // of an envelope
+
+	ofStrangers int // files so far
 }
 
 // Open returns the letter in an entry, and saves its attachments. An envelope that does not open is a letter with Error.
 // The letter is valid with an error too, which says that something could not be saved.
-func (o Opener) Open(e inbox.Entry) (Letter, error) {
+func (o *Opener) Open(e inbox.Entry) (Letter, error) {
 	l := Letter{Number: e.Number, New: e.IsNew(), Arrived: e.Arrived.UTC().Truncate(time.Millisecond), Envelope: e.SeenAt}
 	var lookedUp *did.Party
 	opened, err := o.decrypt(e, &lookedUp)
@@ -53,7 +61,7 @@ func (o Opener) Open(e inbox.Entry) (Letter, error) {
 }
 
 // decrypt opens the envelope of an entry. It sets lookedUp if it has needed Lookup.
-func (o Opener) decrypt(e inbox.Entry, lookedUp **did.Party) (pack.Opened, error) {
+func (o *Opener) decrypt(e inbox.Entry, lookedUp **did.Party) (pack.Opened, error) {
 	envelope, err := readFile(e.Path, o.MaxBytes)
 	if err != nil {
 		return pack.Opened{}, err
@@ -93,7 +101,7 @@ func readFile(path string, maxBytes int64) ([]byte, error) {
 }
 
 // setSender gives a name only to a sender that is proved.
-func (o Opener) setSender(l *Letter, opened pack.Opened) {
+func (o *Opener) setSender(l *Letter, opened pack.Opened) {
 	switch opened.Proof {
 	case pack.Proved:
 		c, _ := o.Contacts.Of(opened.Sender)
@@ -118,9 +126,14 @@ func (l *Letter) setContent(m pack.Message) {
 }
 
 // attach saves the attachments, and returns the first error.
-func (o Opener) attach(l *Letter, e inbox.Entry, attachments []pack.Attachment) (first error) {
-	if o.MaxAttachments > 0 && len(attachments) > o.MaxAttachments {
-		attachments, l.Omitted = attachments[:o.MaxAttachments], len(attachments)-o.MaxAttachments
+func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []pack.Attachment) (first error) {
+	if !o.AllFiles {
+		count := min(len(attachments), maxFiles)
+		if l.Contact == "" {
+			count = min(count, maxOfStrangers-o.ofStrangers)
+			o.ofStrangers += count
+		}
+		attachments, l.Omitted = attachments[:count], len(attachments)-count
 	}
 	for _, a := range attachments {
 		listed := Attachment{Name: a.Filename, MediaType: a.MediaType, Bytes: len(a.Content), Links: a.Links}

@@ -25,8 +25,8 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := os.Lstat(file); err == nil {
-		return fmt.Errorf("%s: file exists, and a key is never overwritten: move it away, or name another with --file", file)
+	if exists(file) && !n.Replace {
+		return fmt.Errorf("%s: file exists, and a key is never overwritten: --replace sets it aside, and --file names another", file)
 	}
 	survey := carrier.NewNetwork(n.Socks).Survey(ctx, at)
 	if ctx.Err() != nil {
@@ -35,6 +35,11 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	created, err := identity.NewAddress(survey.Endpoint)
 	if err != nil {
 		return err
+	}
+	if exists(file) {
+		if err := setAside(file); err != nil {
+			return err
+		}
 	}
 	if err := saveIdentity(created, n.File); err != nil {
 		return err
@@ -59,9 +64,9 @@ func warnOfReach(at egress.Endpoint, s carrier.Survey) {
 	case cli.IsThisMachine(at.Host):
 		cli.Warn("only this machine can reach %s; for friends, %s", s.Endpoint, better)
 	case cli.IsNear(at.Host):
-		cli.Warn("only your own network can reach %s, with \"send --private\"; for friends elsewhere, %s", s.Endpoint, better)
+		cli.Warn("only your own network can reach %s; for friends elsewhere, %s", s.Endpoint, better)
 	case at.Deliverable() != nil:
-		cli.Warn("senders use plain http only in their own network, with \"send --private\"; for friends elsewhere, %s", better)
+		cli.Warn("senders use plain http only in their own network; for friends elsewhere, %s", better)
 	}
 	if s.Err != nil {
 		cli.Warn("no relay has answered at %s, so check that address before you give the DID to anybody: %v", s.Endpoint, s.Err)
@@ -109,7 +114,7 @@ func openAddress(path string) (*identity.Identity, error) {
 	owner, err := openIdentity(file)
 	if err == nil && owner.AgreementKey() == nil {
 		return nil, fmt.Errorf("the identity in %s has no key for encryption, so it can only fetch envelopes: "+
-			"make another with \"holdmail identity new --relay URL --file FILE\" and name it with --identity, or import an Archon phrase again", file)
+			"make another with \"holdmail identity new --relay URL --replace\", which keeps this one, or import an Archon phrase again", file)
 	}
 	return owner, err
 }

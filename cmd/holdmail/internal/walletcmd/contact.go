@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/contacts"
 )
@@ -51,9 +50,6 @@ func (a contactAdd) Run() error {
 	}
 	if err := contacts.Add(file, c); err != nil {
 		return err
-	}
-	if endpoints := endpointsIn(c.DID); !c.Private && len(endpoints) > 0 && cli.IsNear(cli.HostOf(endpoints[0])) {
-		cli.Warn("the relay of %s is at a private address, %s: unless it is your own, add the contact again with --private to allow that", c.Name, terminal.Line(endpoints[0]))
 	}
 	return nil
 }

@@ -11,6 +11,9 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/pack"
 )
 
+// frugalGC is the garbage collector's percentage in send and read, where each layer of encoding leaves a copy of a message.
+const frugalGC = 25
+
 // correspondentFlags are the flags of send and read.
 type correspondentFlags struct {
 	Identity string `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
@@ -26,7 +29,11 @@ func (f correspondentFlags) CheckFlags() error {
 	if f.Gatekeeper != "" && !cli.IsHTTP(f.Gatekeeper) {
 		return errors.New("--gatekeeper: want an http or https URL, such as http://localhost:4224")
 	}
-	if f.Socks != "" && config.CheckHostPort(f.Socks) != nil {
+	return checkSocks(f.Socks)
+}
+
+func checkSocks(socks string) error {
+	if socks != "" && config.CheckHostPort(socks) != nil {
 		return errors.New("--socks: want an address and a port, such as 127.0.0.1:9050")
 	}
 	return nil
@@ -38,8 +45,11 @@ func (f correspondentFlags) inbox() (inbox.Inbox, error) {
 		return inbox.Inbox(f.Mail), nil
 	}
 	file, err := identityFile(f.Identity)
-	return inbox.Inbox(strings.TrimSuffix(file, ".json") + ".mail"), err
+	return inbox.Inbox(mailOf(file)), err
 }
+
+// mailOf returns the default folder for the mail of an identity file.
+func mailOf(file string) string { return strings.TrimSuffix(file, ".json") + ".mail" }
 
 func secretOf(owner *identity.Identity) pack.Secret {
 	return pack.Secret{KeyID: owner.KeyID(), Key: owner.AgreementKey()}

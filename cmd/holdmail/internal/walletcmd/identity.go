@@ -23,10 +23,19 @@ type Identities struct {
 
 // identityNew makes an identity.
 type identityNew struct {
-	Relay *string `placeholder:"URL" help:"URL or onion name by which your friends reach your relay. The DID is then an address for \"holdmail send\" and other DIDComm programs."`
-	Socks string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for the check of that relay; the default for an onion name is Tor's."`
-	QR    bool    `name:"qr" help:"Also print the DID as a QR code."`
-	File  string  `placeholder:"FILE" help:"New identity file; the default is ~/.config/holdmail/identity.json."`
+	Relay   *string `placeholder:"URL" help:"URL or onion name by which your friends reach your relay. The DID is then an address for \"holdmail send\" and other DIDComm programs."`
+	Socks   string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for the check of that relay; the default for an onion name is Tor's."`
+	QR      bool    `name:"qr" help:"Also print the DID as a QR code."`
+	File    string  `placeholder:"FILE" help:"New identity file; the default is ~/.config/holdmail/identity.json."`
+	Replace bool    `help:"With --relay: if the file exists, give it and its mail another name first."`
+}
+
+// CheckFlags checks the flags.
+func (n identityNew) CheckFlags() error {
+	if n.Relay == nil && (n.Replace || n.Socks != "") {
+		return errors.New("--replace and --socks need --relay")
+	}
+	return checkSocks(n.Socks)
 }
 
 // Run prints the DID once the identity is saved.

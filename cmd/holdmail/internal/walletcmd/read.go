@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -48,6 +49,7 @@ func (r Read) CheckFlags() error {
 
 // Run prints the earlier messages that the flags ask for, and then the new ones.
 func (r Read) Run(ctx context.Context) error {
+	debug.SetGCPercent(frugalGC)
 	owner, err := openAddress(r.Identity)
 	if err != nil {
 		return err
@@ -74,7 +76,7 @@ func (r Read) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	showNew := func() error { return cli.CallError(folder.ShowNew(ctx, d.show)) }
+	showNew := func() error { return folder.ShowNew(ctx, d.show) }
 	switch {
 	case len(r.Numbers) > 0:
 	case r.Offline:
@@ -83,6 +85,9 @@ func (r Read) Run(ctx context.Context) error {
 		return c.follow(ctx, func() error { d.refresh(); return showNew() })
 	default:
 		err = c.collect(ctx, showNew)
+	}
+	if errors.Is(err, inbox.ErrBusy) {
+		return cli.Temporary(err)
 	}
 	if err == nil && d.shown == 0 && !r.JSON {
 		fmt.Fprintln(os.Stderr, nothingNew(len(seen)))

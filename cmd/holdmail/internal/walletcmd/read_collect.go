@@ -70,7 +70,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 		go func() {
 			relay, err := c.connect(ctx, address)
 			if errs[i] = err; err == nil {
-				errs[i] = c.fetch(ctx, relay, c.inbox.Store(ctx), 0)
+				errs[i] = c.fetch(ctx, relay, c.inbox.Store(), 0)
 			}
 			done <- struct{}{}
 		}()

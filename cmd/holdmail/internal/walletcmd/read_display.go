@@ -16,12 +16,8 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/letter"
 )
 
-const (
-	// maxAttachments is how many files of one message are saved, unless the reader names that message.
-	maxAttachments = 100
-	// lookupTime is how long failed lookups may take in all, so that strangers cannot hold up other mail.
-	lookupTime = 20 * time.Second
-)
+// lookupTime is how long failed lookups may take in all, so that strangers cannot hold up other mail.
+const lookupTime = 20 * time.Second
 
 // display prints messages.
 type display struct {
@@ -34,9 +30,7 @@ type display struct {
 
 func (r Read) newDisplay(ctx context.Context, c collector) *display {
 	d := &display{flags: r, opener: letter.Opener{Inbox: c.inbox, Secret: secretOf(c.owner), Folder: r.Attachments, MaxBytes: c.maxAnswer}}
-	if len(r.Numbers) == 0 {
-		d.opener.MaxAttachments = maxAttachments
-	}
+	d.opener.AllFiles = len(r.Numbers) > 0
 	directory := carrier.Directory{Network: c.Network, Gatekeeper: r.Gatekeeper, Own: c.relays, Private: r.Private}
 	d.opener.Lookup = func(id did.ID) (did.Party, error) {
 		// A Gatekeeper has each did:cid itself. For other methods it may ask a host that the sender has chosen.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/inbox"
 )
 
 const (
@@ -38,7 +38,7 @@ func (c collector) follow(ctx context.Context, show func() error) error {
 		running.Go(func() { c.watch(ctx, address, fetched) })
 	}
 	for {
-		if err := show(); err != nil && ctx.Err() == nil && !errors.Is(err, pickup.ErrBusy) {
+		if err := show(); err != nil && ctx.Err() == nil && !errors.Is(err, inbox.ErrBusy) {
 			return err
 		}
 		select {
@@ -54,7 +54,7 @@ func (c collector) watch(ctx context.Context, address string, fetched chan<- str
 	var relay *client.Client
 	var err error // of the last call
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
-		start, store, wait, before := time.Now(), c.inbox.Store(ctx), followWait, err
+		start, store, wait, before := time.Now(), c.inbox.Store(), followWait, err
 		if err != nil {
 			wait = 0 // to learn at once that it works again
 		}

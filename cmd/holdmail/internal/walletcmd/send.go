@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -21,7 +22,7 @@ import (
 // Send encrypts a message and sends it.
 type Send struct {
 	To        string         `arg:"" help:"A DID, or the name of a contact."`
-	Text      *string        `arg:"" optional:"" help:"The text, in quotes; the default is standard input."`
+	Text      *string        `arg:"" optional:"" help:"The text, in quotes, and after -- if it begins with a hyphen; the default is standard input."`
 	Attach    []string       `sep:"none" placeholder:"FILE" help:"File to send with the text. Repeat the flag for several."`
 	Anonymous bool           `help:"Do not say who has written the message. This needs no identity."`
 	Via       string         `placeholder:"URL" help:"URL of your relay, if that is to deliver the message."`
@@ -46,6 +47,7 @@ func (s Send) CheckFlags() error {
 
 // Run prints one line once the recipient's relay has the message.
 func (s Send) Run(ctx context.Context) error {
+	debug.SetGCPercent(frugalGC)
 	to, err := s.recipient()
 	if err != nil {
 		return err
@@ -70,8 +72,18 @@ func (s Send) Run(ctx context.Context) error {
 	if err := s.sendOnce(ctx, sender, party, d, lookup); err != nil {
 		return err
 	}
+	warnOfLoopback(sender, to.DID)
 	_, err = fmt.Println("sent to", cmp.Or(to.Name, string(to.DID)))
 	return err
+}
+
+// warnOfLoopback warns if the sender's own relay may have taken a message for a friend who has made an address with
+// localhost on another machine.
+func warnOfLoopback(sender carrier.Sender, to did.ID) {
+	isHere := func(address string) bool { return cli.IsThisMachine(cli.HostOf(address)) }
+	if theirs := endpointsIn(to); len(theirs) > 0 && isHere(theirs[0]) && !sender.Private && len(sender.Own) > 0 && !isHere(sender.Own[0]) {
+		cli.Warn("the relay in this DID is %s, so the message has not left this machine: a friend elsewhere must give you another DID", terminal.Line(theirs[0]))
+	}
 }
 
 // recipient returns the contact that To names. For a DID it may have no name.

@@ -34,6 +34,7 @@ func (s Send) sendOnce(ctx context.Context, sender carrier.Sender, to did.Party,
 	err = sendByRoutes(ctx, sender, to, envelope, lookup)
 	switch {
 	case err == nil && kept:
+		cli.Warn("this has repeated an earlier try, which the recipient sees once: to say the same again, send it once more")
 		if err := unsent.Forget(); err != nil {
 			cli.Warn("the same text would be taken for this message again: %v", err)
 		}

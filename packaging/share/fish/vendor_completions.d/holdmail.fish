@@ -188,6 +188,7 @@ complete -c holdmail -n '__holdmail_has identity new' -l relay -x -d 'URL or oni
 complete -c holdmail -n '__holdmail_has identity new' -l socks -x -d 'SOCKS5 proxy for the check of that relay'
 complete -c holdmail -n '__holdmail_has identity new' -l qr -d 'Also print the DID as a QR code'
 complete -c holdmail -n '__holdmail_has identity new' -l file -r -F -d 'New identity file'
+complete -c holdmail -n '__holdmail_has identity new' -l replace -d 'With --relay'
 complete -c holdmail -n '__holdmail_has identity import' -l key -r -F -d 'File with the private key that signs for the DID'
 complete -c holdmail -n '__holdmail_has identity import' -l account -x -d 'With a recovery phrase'
 complete -c holdmail -n '__holdmail_has identity import' -l index -x -d 'With a recovery phrase'

@@ -1,0 +1,29 @@
+package letter
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/pack"
+)
+
+func TestStrangersCannotFillTheDiskWithSmallFiles(t *testing.T) {
+	o := Opener{Folder: t.TempDir()}
+	files := slices.Repeat([]pack.Attachment{{Content: []byte("x")}}, 150)
+	saved := func(l Letter) int {
+		if err := o.attach(&l, inbox.Entry{}, files); err != nil || len(l.Attachments)+l.Omitted != len(files) {
+			t.Fatalf("%d files are saved and %d omitted: %v", len(l.Attachments), l.Omitted, err)
+		}
+		return len(l.Attachments)
+	}
+	sum := 0
+	for range 12 {
+		sum += saved(Letter{})
+	}
+	ofContact := saved(Letter{Contact: "ann"})
+	o.AllFiles = true
+	if onRequest := saved(Letter{}); sum != 1000 || ofContact != 100 || onRequest != 150 {
+		t.Errorf("saved %d of strangers, %d of a contact and %d on request; want 1000, 100 and 150", sum, ofContact, onRequest)
+	}
+}

@@ -1,0 +1,38 @@
+package walletcmd
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// setAside gives an identity file and the folder with its mail names that are not in use.
+func setAside(file string) error {
+	if _, err := identity.Open(file); err != nil {
+		return fmt.Errorf("--replace sets aside only an identity: %w", err)
+	}
+	aside := file
+	for n := 1; exists(aside) || exists(mailOf(aside)); n++ {
+		aside = fmt.Sprintf("%s-old-%d.json", strings.TrimSuffix(file, ".json"), n)
+	}
+	if err := os.Rename(file, aside); err != nil {
+		return err
+	}
+	cli.Warn("the earlier identity is now %s: name it with --identity to get its mail", aside)
+	if exists(mailOf(file)) {
+		if err := os.Rename(mailOf(file), mailOf(aside)); err != nil {
+			return err
+		}
+	}
+	return durable.SyncNames(filepath.Dir(file))
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
