@@ -114,7 +114,7 @@ func openAddress(path string) (*identity.Identity, error) {
 	owner, err := openIdentity(file)
 	if err == nil && owner.AgreementKey() == nil {
 		return nil, fmt.Errorf("the identity in %s has no key for encryption, so it can only fetch envelopes: "+
-			"make another with \"holdmail identity new --relay URL --replace\", which keeps this one, or import an Archon phrase again", file)
+			"make another with \"holdmail identity new --relay URL --replace --file %[1]s\", which keeps this one, or import an Archon phrase again", file)
 	}
 	return owner, err
 }
