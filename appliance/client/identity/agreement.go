@@ -41,6 +41,9 @@ func NewAddress(endpoint string) (*Identity, error) {
 // has only a key that signs.
 func (i *Identity) AgreementKey() *ecdh.PrivateKey { return i.agreement }
 
+// FormerAgreementKey returns the key that an older Archon wallet has published in place of AgreementKey, or nil.
+func (i *Identity) FormerAgreementKey() *ecdh.PrivateKey { return i.former }
+
 // agreementJWK returns an X25519 key as a JWK, or nil for nil.
 func agreementJWK(key *ecdh.PrivateKey) *jwk {
 	if key == nil {

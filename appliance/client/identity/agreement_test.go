@@ -1,6 +1,7 @@
 package identity_test
 
 import (
+	"encoding/base64"
 	"encoding/hex"
 	"os"
 	"path/filepath"
@@ -50,8 +51,20 @@ func TestTheAgreementKeyOfAnotherDIDIsRefused(t *testing.T) {
 	}
 }
 
-// The keys are those that @scure/bip32 derives at m/44'/0'/account'/1/0.
+// The public key is the one that Archon's own tests expect for this phrase.
 func TestAPhraseGivesTheAgreementKey(t *testing.T) {
+	who, err := identity.Import("did:cid:ann", []byte(phrase), identity.Position{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "NoQVOtv9-xeZWgAxgNWlddNDb_aTfPA0Hgen80qg2is"
+	if got := base64.RawURLEncoding.EncodeToString(who.AgreementKey().PublicKey().Bytes()); got != want {
+		t.Errorf("the key is %s, want %s", got, want)
+	}
+}
+
+// The keys are those that @scure/bip32 derives at m/44'/0'/account'/1/0.
+func TestAPhraseGivesTheFormerAgreementKey(t *testing.T) {
 	for position, want := range map[identity.Position]string{
 		{}:                     "78df181d8d74216a5c1398689b35aada58cc42e5f056b6126c1c4f6e236294c7",
 		{Account: 1, Index: 2}: "54d4de8f047b0fa6a1e7312a8e84f927f098784fa234bf1fc1e4d9045430e899",
@@ -60,7 +73,7 @@ func TestAPhraseGivesTheAgreementKey(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := hex.EncodeToString(who.AgreementKey().Bytes()); got != want || who.KeyID() != "did:cid:ann#key-agreement-1" {
+		if got := hex.EncodeToString(who.FormerAgreementKey().Bytes()); got != want || who.KeyID() != "did:cid:ann#key-agreement-1" {
 			t.Errorf("%+v: %s is %s, want %s", position, who.KeyID(), got, want)
 		}
 	}

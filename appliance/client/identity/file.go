@@ -28,12 +28,13 @@ type file struct {
 	Relays []string `json:"relays,omitempty"`
 
 	Agreement *jwk `json:"agreementKeyJwk,omitempty"` // the key of KeyID
+	Former    *jwk `json:"formerAgreementKeyJwk,omitempty"`
 }
 
 // Save saves the identity in a new file, with mode 0600. It returns fs.ErrExist, wrapped, if
 // path exists. Once it returns nil the file survives a crash.
 func (i *Identity) Save(path string) error {
-	b, err := json.MarshalIndent(file{i.id, i.keyID, i.key.jwk(), i.relays, agreementJWK(i.agreement)}, "", "  ")
+	b, err := json.MarshalIndent(file{i.id, i.keyID, i.key.jwk(), i.relays, agreementJWK(i.agreement), agreementJWK(i.former)}, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -102,6 +103,11 @@ func parse(b []byte) (*Identity, error) {
 	}
 	if f.Agreement != nil {
 		if i.agreement, err = f.Agreement.agreementKey(id, f.KeyID); err != nil {
+			return nil, err
+		}
+	}
+	if f.Former != nil {
+		if i.former, err = f.Former.agreementKey(id, f.KeyID); err != nil {
 			return nil, err
 		}
 	}

@@ -22,6 +22,7 @@ type Identity struct {
 	key   privateKey
 
 	agreement *ecdh.PrivateKey // may be nil
+	former    *ecdh.PrivateKey // of an Archon phrase, or nil
 
 	relays []string // in the order of the file
 }

@@ -57,7 +57,7 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 		return i, err
 	}
 	i.keyID = cmp.Or(keyID, string(id)+archonAgreementKey)
-	i.agreement, err = position.agreementKey(words)
+	i.agreement, i.former, err = position.agreementKeys(words)
 	return i, err
 }
 

@@ -26,13 +26,38 @@ const hardened = 1 << 31
 // key returns the key that signs, at the path m/44'/0'/account'/0/index that Archon's wallets use.
 func (p Position) key(words []string) ([]byte, error) { return p.derive(words, 0, p.Index) }
 
-// agreementKey returns the X25519 key, at m/44'/0'/account'/1/0. It stays when the other key is changed.
-func (p Position) agreementKey(words []string) (*ecdh.PrivateKey, error) {
+// agreementKeys returns the X25519 key that Archon's wallets derive, and the one that older wallets have published, at
+// m/44'/0'/account'/1/0. Both stay when the key that signs is changed.
+func (p Position) agreementKeys(words []string) (current, former *ecdh.PrivateKey, err error) {
 	private, err := p.derive(words, 1, 0)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return ecdh.X25519().NewPrivateKey(private)
+	if former, err = ecdh.X25519().NewPrivateKey(private); err != nil {
+		return nil, nil, err
+	}
+	seed, err := seedOf(words)
+	if err != nil {
+		return nil, nil, err
+	}
+	// This is the Ed25519 key at m/44'/0'/account'/1'/0' (SLIP-0010), and then its scalar (RFC 8032 §5.1.5).
+	sum := hmacSHA512([]byte("ed25519 seed"), seed)
+	for _, child := range []uint32{44, 0, p.Account, 1, 0} {
+		sum = hmacSHA512(sum[32:], binary.BigEndian.AppendUint32(append([]byte{0}, sum[:32]...), hardened+child))
+	}
+	scalar := sha512.Sum512(sum[:32])
+	current, err = ecdh.X25519().NewPrivateKey(scalar[:32])
+	return current, former, err
+}
+
+func seedOf(words []string) ([]byte, error) {
+	return pbkdf2.Key(sha512.New, strings.Join(words, " "), []byte("mnemonic"), 2048, 64)
+}
+
+func hmacSHA512(secret, data []byte) []byte {
+	mac := hmac.New(sha512.New, secret)
+	mac.Write(data)
+	return mac.Sum(nil)
 }
 
 // derive returns the private key at m/44'/0'/account'/change/index (BIP 32, BIP 39).
@@ -43,7 +68,7 @@ func (p Position) derive(words []string, change, index uint32) ([]byte, error) {
 	if err := checkPhrase(words); err != nil {
 		return nil, err
 	}
-	seed, err := pbkdf2.Key(sha512.New, strings.Join(words, " "), []byte("mnemonic"), 2048, 64)
+	seed, err := seedOf(words)
 	if err != nil {
 		return nil, err
 	}
@@ -66,9 +91,7 @@ type node struct {
 // newNode returns the node for an HMAC of data. Its key is the sum of parent and the first
 // half of the HMAC.
 func newNode(secret, data []byte, parent *secp256k1.ModNScalar) (node, error) {
-	mac := hmac.New(sha512.New, secret)
-	mac.Write(data)
-	sum := mac.Sum(nil)
+	sum := hmacSHA512(secret, data)
 	var number secp256k1.ModNScalar
 	if overflow := number.SetByteSlice(sum[:32]); overflow || number.Add(parent).IsZero() {
 		return node{}, errNumber // for one of 2^127 phrases

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/pack"
 )
@@ -112,8 +113,23 @@ func TestAnArchonIdentityIsLookedUpThroughTheRelay(t *testing.T) {
 	bob.reads(t, "from Archon")
 	ann.fails(t, 75, "cannot be looked up", "send", "did:cid:ann", "x")
 	ann.fails(t, 1, "DID not found", "send", "did:cid:nobody", "x", "--gatekeeper", node.URL)
+
+	imported, err := identity.Open(ann.path("identity.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	former := pack.Secret{KeyID: imported.KeyID(), Key: imported.FormerAgreementKey()}
+	document.Store(documentOf("did:cid:ann", signing, former, r.URL+"/didcomm"))
+	bob.must(t, "send", "did:cid:ann", "to an older wallet")
+	ann.reads(t, "to an older wallet")
+	ann.must(t, "send", string(bob.DID), "from an older wallet", "--gatekeeper", node.URL)
+	bob.reads(t, "from an older wallet")
+	former.Key = bob.secret(t).Key
+	document.Store(documentOf("did:cid:ann", signing, former, r.URL+"/didcomm"))
+	ann.fails(t, 1, "lacks your key", "send", string(bob.DID), "x", "--gatekeeper", node.URL)
+
 	node.Close()
-	if l := bob.reads(t, "from Archon", "--all", "--offline")[0]; l.From != "did:cid:ann" {
+	if l := bob.reads(t, "from Archon,from an older wallet", "--all", "--offline")[0]; l.From != "did:cid:ann" {
 		t.Errorf("the sender is %q", l.From)
 	}
 }

@@ -24,7 +24,7 @@ type Letter struct {
 	From    did.ID `json:"from,omitempty"`    // only if Proved
 	Contact string `json:"contact,omitempty"` // the name of From
 	Claimed string `json:"claimed,omitempty"` // the sender that is not proved
-	Weak    bool   `json:"weak,omitempty"`    // it is from Claimed, or from somebody whom Claimed has written to
+	Weak    bool   `json:"weak,omitempty"`    // it is from Claimed, or from one of its relays or recipients
 
 	ID      string          `json:"id,omitempty"`
 	Type    string          `json:"type,omitempty"`

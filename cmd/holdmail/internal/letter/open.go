@@ -27,7 +27,7 @@ var ErrNotLookedUp = errors.New("the sender was not looked up")
 // Opener opens the entries of one inbox.
 type Opener struct {
 	Inbox    inbox.Inbox
-	Secret   pack.Secret
+	Secrets  []pack.Secret
 	Contacts contacts.List
 	// Lookup returns the keys of a sender whose DID does not contain them.
 	Lookup   pack.Lookup
@@ -66,7 +66,7 @@ func (o *Opener) decrypt(e inbox.Entry, lookedUp **did.Party) (pack.Opened, erro
 	if err != nil {
 		return pack.Opened{}, err
 	}
-	return pack.Open(envelope, []pack.Secret{o.Secret}, func(id did.ID) (did.Party, error) {
+	return pack.Open(envelope, o.Secrets, func(id did.ID) (did.Party, error) {
 		if kept, ok := o.Inbox.Sender(e, id); ok {
 			return kept, nil
 		}

@@ -61,7 +61,7 @@ func (l Letter) sender() string {
 	case l.Proved:
 		return oneLine(string(l.From)) + " (proved)"
 	case l.Weak:
-		return "(not proved: another recipient of this sender could have made it) claims to be " + claimed
+		return "(not proved: a relay or another recipient of this sender could have made it) claims to be " + claimed
 	case l.Claimed != "":
 		return "(not proved) claims to be " + claimed
 	}

@@ -51,6 +51,32 @@ func (f correspondentFlags) inbox() (inbox.Inbox, error) {
 // mailOf returns the default folder for the mail of an identity file.
 func mailOf(file string) string { return strings.TrimSuffix(file, ".json") + ".mail" }
 
-func secretOf(owner *identity.Identity) pack.Secret {
-	return pack.Secret{KeyID: owner.KeyID(), Key: owner.AgreementKey()}
+// secretsOf returns the key for encryption of an identity, and its former one if it has any.
+func secretsOf(owner *identity.Identity) []pack.Secret {
+	secrets := []pack.Secret{{KeyID: owner.KeyID(), Key: owner.AgreementKey()}}
+	if former := owner.FormerAgreementKey(); former != nil {
+		secrets = append(secrets, pack.Secret{KeyID: owner.KeyID(), Key: former})
+	}
+	return secrets
+}
+
+// publishedSecret returns the key of an identity that its recipients will find in its document.
+func publishedSecret(owner *identity.Identity, lookup pack.Lookup) (pack.Secret, error) {
+	secrets := secretsOf(owner)
+	if len(secrets) == 1 {
+		return secrets[0], nil
+	}
+	party, err := lookup(owner.DID())
+	if err != nil {
+		cli.Warn("the message will not open if an older Archon wallet has published your key, and your DID cannot be looked up: %v", err)
+		return secrets[0], nil
+	}
+	published, _ := party.AgreementKey(owner.KeyID())
+	for _, secret := range secrets {
+		if published.Key != nil && published.Key.Equal(secret.Key.PublicKey()) {
+			return secret, nil
+		}
+	}
+	return pack.Secret{}, errors.New("the document of your DID lacks your key for encryption, so nobody could open the message: " +
+		"publish that key with your wallet, or use --anonymous")
 }

@@ -29,7 +29,7 @@ type display struct {
 }
 
 func (r Read) newDisplay(ctx context.Context, c collector) *display {
-	d := &display{flags: r, opener: letter.Opener{Inbox: c.inbox, Secret: secretOf(c.owner), Folder: r.Attachments, MaxBytes: c.maxAnswer}}
+	d := &display{flags: r, opener: letter.Opener{Inbox: c.inbox, Secrets: secretsOf(c.owner), Folder: r.Attachments, MaxBytes: c.maxAnswer}}
 	d.opener.AllFiles = len(r.Numbers) > 0
 	directory := carrier.Directory{Network: c.Network, Gatekeeper: r.Gatekeeper, Own: c.relays, Private: r.Private}
 	d.opener.Lookup = func(id did.ID) (did.Party, error) {

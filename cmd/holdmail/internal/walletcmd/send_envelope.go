@@ -27,7 +27,7 @@ func (s Send) sendOnce(ctx context.Context, sender carrier.Sender, to did.Party,
 	envelope := unsent.Envelope()
 	kept := envelope != nil
 	if !kept {
-		if envelope, err = d.encrypt(from, sender.Identity, to); err != nil {
+		if envelope, err = d.encrypt(from, sender.Identity, to, lookup); err != nil {
 			return err
 		}
 	}
@@ -47,13 +47,17 @@ func (s Send) sendOnce(ctx context.Context, sender carrier.Sender, to did.Party,
 }
 
 // encrypt packs the draft as authcrypt, or as anoncrypt if from is "".
-func (d draft) encrypt(from did.ID, sender *identity.Identity, to did.Party) ([]byte, error) {
+func (d draft) encrypt(from did.ID, sender *identity.Identity, to did.Party, lookup pack.Lookup) ([]byte, error) {
 	m := pack.Basic(from, to.ID, d.text, time.Now())
 	m.Attachments = d.attachments
 	if from == "" {
 		return pack.Anoncrypt(m, to)
 	}
-	return pack.Authcrypt(m, secretOf(sender), to)
+	secret, err := publishedSecret(sender, lookup)
+	if err != nil {
+		return nil, err
+	}
+	return pack.Authcrypt(m, secret, to)
 }
 
 // sendByRoutes tries the recipient's routes in their order, until one takes the envelope. It returns the most telling
