@@ -105,6 +105,8 @@ func (m migrate) print(r migrated, from, to place) {
 	}
 	fmt.Printf("records of OpenPayload: %d\n", r.Rows)
 	switch {
+	case r.Left > 0 && r.Left <= int64(r.Damaged):
+		fmt.Printf("removed from %s, except for %d damaged messages, which expire there\n", from, r.Left)
 	case r.Left > 0:
 		fmt.Printf("removed from %s, except for %d messages that are not in %s; run this again to move those that have arrived meanwhile\n", from, r.Left, to)
 	case r.Damaged+r.Nameless+r.Skipped > 0: // Run says so

@@ -19,8 +19,9 @@ type Remover interface {
 // guardedRemover is a Remover that relays may use while it is cleared.
 type guardedRemover interface {
 	// ClearAfter calls save, and then is like Clear. It returns how many messages and deliveries have prevented that.
-	// It returns storage.ErrChanged if it would remove something that is newer than the call of save.
-	ClearAfter(ctx context.Context, save func() error) (left int64, err error)
+	// It returns storage.ErrChanged if it would remove something that is newer than the call of save. Damaged envelopes
+	// do not prevent it: relays would stay with them, and not follow the other mail.
+	ClearAfter(ctx context.Context, damaged []storage.KeptEnvelope, save func() error) (left int64, err error)
 }
 
 // RemoveSource removes everything at the source that the target has, and returns how many messages and deliveries are
@@ -34,7 +35,8 @@ func (m *Migration) RemoveSource(ctx context.Context, source Remover) (left int6
 	if err := m.To.Mail.BeginRemoval(ctx, from); err != nil {
 		return 0, err
 	}
-	if left, err = m.discard(ctx, from, source); err != nil {
+	left, damaged, err := m.discard(ctx, from, source)
+	if err != nil {
 		return left, err
 	}
 	quiet := *m // Run has reported everything
@@ -43,7 +45,7 @@ func (m *Migration) RemoveSource(ctx context.Context, source Remover) (left int6
 	if err := c.removeDeliveries(ctx); err != nil {
 		return left, err
 	}
-	late, err := c.clear(ctx, source)
+	late, err := c.clear(ctx, source, damaged)
 	if err != nil {
 		return left, err
 	}
@@ -57,7 +59,7 @@ func (m *Migration) RemoveSource(ctx context.Context, source Remover) (left int6
 const maxClears = 3
 
 // clear moves the rest, and removes the index if nothing is left.
-func (c *copier) clear(ctx context.Context, source Remover) (left int64, err error) {
+func (c *copier) clear(ctx context.Context, source Remover, damaged []storage.KeptEnvelope) (left int64, err error) {
 	save := func() error {
 		if _, err := c.copyPolicies(ctx); err != nil {
 			return err
@@ -75,25 +77,28 @@ func (c *copier) clear(ctx context.Context, source Remover) (left int64, err err
 		return 0, source.Clear(ctx)
 	}
 	for range maxClears {
-		if left, err = guarded.ClearAfter(ctx, save); !errors.Is(err, storage.ErrChanged) {
+		if left, err = guarded.ClearAfter(ctx, damaged, save); !errors.Is(err, storage.ErrChanged) {
 			break
 		}
 	}
 	return left, err
 }
 
-// discard removes the envelopes that were copied, and returns how many messages are left.
-func (m *Migration) discard(ctx context.Context, from storage.Origin, source Remover) (left int64, err error) {
+// discard removes the envelopes that were copied, and returns how many messages are left, and the damaged ones among them.
+func (m *Migration) discard(ctx context.Context, from storage.Origin, source Remover) (left int64, damaged []storage.KeptEnvelope, err error) {
 	var batch []storage.KeptEnvelope
 	var done storage.Totals
 	for p, err := range m.pairs(ctx, from) {
 		switch {
 		case err != nil:
-			return left, err
+			return left, damaged, err
 		case p.kept == nil:
 			continue
 		case p.copied == nil:
 			left += int64(len(p.kept.Copies))
+			if isDamaged(*p.kept) {
+				damaged = append(damaged, *p.kept)
+			}
 			continue
 		}
 		add(&done, len(p.kept.Copies), p.kept.Size)
@@ -102,11 +107,19 @@ func (m *Migration) discard(ctx context.Context, from storage.Origin, source Rem
 			continue
 		}
 		if err := source.Discard(ctx, batch); err != nil {
-			return left, err
+			return left, damaged, err
 		}
 		batch = batch[:0]
 	}
-	return left, source.Discard(ctx, batch)
+	return left, damaged, source.Discard(ctx, batch)
+}
+
+func isDamaged(e storage.KeptEnvelope) bool {
+	if len(e.Copies) == 0 {
+		return true
+	}
+	_, err := checksum(e.Body)
+	return errors.Is(err, storage.ErrDamaged)
 }
 
 // removeDeliveries removes the deliveries at the source. It first copies those that are new.

@@ -202,11 +202,11 @@ type lateRemover struct {
 	arrive func()
 }
 
-func (r *lateRemover) ClearAfter(ctx context.Context, save func() error) (int64, error) {
+func (r *lateRemover) ClearAfter(ctx context.Context, damaged []storage.KeptEnvelope, save func() error) (int64, error) {
 	guarded := r.Remover.(interface {
-		ClearAfter(context.Context, func() error) (int64, error)
+		ClearAfter(context.Context, []storage.KeptEnvelope, func() error) (int64, error)
 	})
-	return guarded.ClearAfter(ctx, func() error {
+	return guarded.ClearAfter(ctx, damaged, func() error {
 		err := save()
 		r.arrive()
 		r.arrive = func() {}
@@ -285,4 +285,21 @@ func TestADamagedPolicyStopsNothingElse(t *testing.T) {
 		t.Errorf("Run = %+v, %v, with the counts %v, and has skipped %q; want 3 policies, 2 mailboxes, and bob's policy", r, err, counts, named)
 	}
 	to.wantDeliveries(t, id)
+}
+
+func TestADamagedMessageKeepsNoIndexAtTheSource(t *testing.T) {
+	t.Parallel()
+	server, from := startServer(t)
+	to := newSide(t, "bolt")
+	from.deposit(t, storage.Envelope{Recipients: []string{"ann"}}, "whole")
+	key := "didcomm:msg:bob:" + from.deposit(t, storage.Envelope{Recipients: []string{"bob"}}, "damaged")[0]
+	server.Do(t, "SET", key, "no message", "KEEPTTL")
+	migrate(t, from, to)
+	if left, err := migrationOf(from, to).RemoveSource(t.Context(), from.remover); left != 1 || err != nil {
+		t.Errorf("RemoveSource = %d, %v; want 1", left, err)
+	}
+	if keys := server.Do(t, "KEYS", "holdmail:*").([]any); len(keys) > 0 || server.Text(t, "GET", key) != "no message" {
+		t.Errorf("the server has the keys %q, or has lost the damaged message", keys)
+	}
+	to.want(t, "ann", "whole")
 }

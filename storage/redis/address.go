@@ -25,6 +25,9 @@ type address struct {
 	// movable means that older versions have used database 0 instead, because a parameter names the database.
 	// Connections then begin in database 0, and locate selects the one with the mail.
 	movable bool
+	// former is the URL that older versions have used, if parameters name another server. If the relay stays there,
+	// successor is the URL that it does not use yet, without secrets.
+	former, successor string
 
 	warnings []string // about the parameters
 	prefixed bool     // the reference service puts a prefix before its keys

@@ -31,6 +31,9 @@ func (s *Store) Place(ctx context.Context) (shown string, advice Advice) {
 }
 
 func (s *Store) advice(at location) (a Advice) {
+	if s.address.successor != "" {
+		return s.formerAdvice()
+	}
 	n := s.address.database
 	a.Problem = fmt.Sprintf("the relay stays in database 0 of Redis, where an older version has kept its mail although the URL says db=%d", n)
 	if at.database == n {
@@ -54,10 +57,10 @@ func (s *Store) advice(at location) (a Advice) {
 func (a address) in(database int) string { return a.text(inDatabase(a.url, database)) }
 
 // Locate returns the URL of the database that a relay with this URL uses, without the user and the password. It only
-// reads, and asks the server only if a parameter names the database. ranBefore is as in Options.
+// reads, and asks the server only if a parameter names the database or the server. ranBefore is as in Options.
 func Locate(ctx context.Context, url string, ranBefore bool) (string, error) {
 	a, err := parseAddress(url)
-	if err != nil || !a.movable {
+	if a = a.inUse(ctx, ranBefore, false); err != nil || !a.movable {
 		return a.in(a.database), err
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
@@ -94,6 +97,9 @@ func WithoutLogin(url string) string {
 func WithLogin(text, other string) string {
 	a, errA := parseAddress(text)
 	b, errB := parseAddress(other)
+	if b.former != "" && a.in(0) != b.in(0) {
+		b, errB = parseAddress(b.former)
+	}
 	if errA != nil || errB != nil || a.url.User != nil || a.in(0) != b.in(0) {
 		return text
 	}

@@ -14,10 +14,9 @@ import (
 
 // indexAll makes the index of all mail exact. The reference service may have added mailboxes, and emptied others.
 func (t *Transfer) indexAll(ctx context.Context) error {
-	const inbox, copies = "didcomm:inbox:", "holdmail:copies:"
 	done := map[string]bool{}
-	for _, prefix := range []string{inbox, copies} {
-		err := t.store.eachKey(ctx, prefix+"*", func(key string) (err error) {
+	for prefix, kind := range map[string]string{inboxPrefix: "set", "holdmail:copies:": "hash"} {
+		err := t.store.eachKey(ctx, prefix+"*", kind, func(key string) (err error) {
 			if recipient := strings.TrimPrefix(key, prefix); !done[recipient] {
 				done[recipient] = true
 				_, err = t.store.call(ctx, "index_mailbox", recipient)
@@ -33,14 +32,14 @@ func (t *Transfer) indexAll(ctx context.Context) error {
 
 // Clear removes everything but mail and deliveries, if there are none. It leaves the keys of other programs.
 func (t *Transfer) Clear(ctx context.Context) error {
-	_, err := t.ClearAfter(ctx, func() error { return nil })
+	_, err := t.ClearAfter(ctx, nil, func() error { return nil })
 	return err
 }
 
 // ClearAfter calls save, and then does what Clear does, all at one moment. If messages or deliveries are left, it
 // removes nothing and returns their number. It returns storage.ErrChanged, and removes nothing, if there are rows, or
-// if a policy has changed since before save.
-func (t *Transfer) ClearAfter(ctx context.Context, save func() error) (left int64, err error) {
+// if a policy has changed since before save. The damaged envelopes do not count, and their own keys stay until they expire.
+func (t *Transfer) ClearAfter(ctx context.Context, damaged []storage.KeptEnvelope, save func() error) (left int64, err error) {
 	changes, err := t.store.call(ctx, "policy_changes")
 	if err != nil {
 		return 0, err
@@ -55,8 +54,14 @@ func (t *Transfer) ClearAfter(ctx context.Context, save func() error) (left int6
 	if err := errors.Join(err, t.store.Hooks().RemoveExpired(ctx)); err != nil {
 		return 0, err
 	}
-	args, isOurs := []any{changes.text(0)}, ownKeys()
-	err = t.store.eachKey(ctx, "holdmail:*", func(key string) error {
+	var copies []any
+	for _, e := range damaged {
+		for _, c := range e.Copies {
+			copies = append(copies, c.Recipient, c.ID)
+		}
+	}
+	args, isOurs := append([]any{len(copies) / 2}, append(copies, changes.text(0))...), ownKeys()
+	err = t.store.eachKey(ctx, "holdmail:*", "", func(key string) error {
 		if isOurs(key) {
 			args = append(args, key)
 		}

@@ -71,28 +71,33 @@ func isNamed(c redis.Conn, database int) (bool, error) {
 	return redis.Bool(c.Do("HEXISTS", storeKey, namedField))
 }
 
-// databaseZero is what holdmail has in database 0.
-type databaseZero struct {
+// use is what holdmail has in a database.
+type use struct {
 	exists bool // holdmail has opened it
 	used   bool // and keeps something there that its owner would miss
 	named  bool
 	choice string
 }
 
-// readZero selects database 0. Mail alone does not count there, because it may be that of the reference service.
-func readZero(c redis.Conn, choiceField string) (zero databaseZero, err error) {
+// readZero selects database 0.
+func readZero(c redis.Conn, choiceField string) (use, error) {
 	if _, err := c.Do("SELECT", 0); err != nil && !isRefusal(err) { // a user who cannot select is still in database 0
-		return zero, err
+		return use{}, err
 	}
+	return readUse(c, choiceField)
+}
+
+// readUse does not count mail alone, because it may be that of the reference service.
+func readUse(c redis.Conn, choiceField string) (u use, err error) {
 	fields, err := redis.Strings(c.Do("HMGET", storeKey, "secret", namedField, choiceField))
 	if err != nil || fields[0] == "" {
-		return zero, err
+		return u, err
 	}
-	zero = databaseZero{exists: true, named: fields[1] != "", choice: fields[2]}
+	u = use{exists: true, named: fields[1] != "", choice: fields[2]}
 	kinds, errKinds := redis.Int(c.Do("EXISTS", "holdmail:expiry", "holdmail:deliveries", "holdmail:hooks", "holdmail:policies"))
 	rows, errRows := hasOpenPayload(c)
-	zero.used = kinds > 0 || rows
-	return zero, cmp.Or(errKinds, errRows)
+	u.used = kinds > 0 || rows
+	return u, cmp.Or(errKinds, errRows)
 }
 
 // choose records a choice, and returns the one that was recorded first. A server without free memory records none.
@@ -113,10 +118,7 @@ func choose(c redis.Conn, field, choice string) (string, error) {
 // therefore follow their mail when it is moved.
 func (s *Store) place(c redis.Conn) error {
 	if s.opts.ExactDatabase {
-		if !s.address.movable {
-			return nil
-		}
-		return greet(c, nil, "", strconv.Itoa(s.address.database))
+		return s.address.placeExactly(c)
 	}
 	at, err := s.address.locate(c, s.opts.RanBefore, true)
 	if err != nil {
@@ -125,13 +127,29 @@ func (s *Store) place(c redis.Conn) error {
 		_, _ = c.Do("PING")
 		return err
 	}
+	at.behind = at.behind || s.address.successor != ""
 	if before := s.location.Swap(&at); at.behind && (before == nil || *before != at) {
 		advice := s.advice(at)
 		s.log.Warn(advice.Problem + ": " + advice.Remedy)
 	}
-	if at.database != s.address.database {
+	if at.database != s.address.database || s.address.successor != "" {
 		return nil
 	}
+	return markNamed(c)
+}
+
+// placeExactly selects the database of the URL. A store that this makes in database 0 is not that of an older version.
+func (a address) placeExactly(c redis.Conn) error {
+	if a.movable {
+		return greet(c, nil, "", strconv.Itoa(a.database))
+	}
+	if exists, err := redis.Bool(c.Do("EXISTS", storeKey)); err != nil || exists || a.database != 0 {
+		return err
+	}
+	return markNamed(c)
+}
+
+func markNamed(c redis.Conn) error {
 	if _, err := c.Do("HSETNX", storeKey, namedField, 1); !isRefusal(err) {
 		return err
 	}

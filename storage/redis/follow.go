@@ -33,6 +33,12 @@ func (s *Store) followLine(c redis.Conn, old string) error {
 // follow makes the clock of this relay agree with the others. The caller holds clock.mu.
 func (s *Store) follow(c redis.Conn) (reading, error) {
 	r, err := s.readClock(c)
+	if err == nil && s.address.movable && r.line != *s.clock.line.Load() {
+		// This may be a new store in database 0, after the mail has moved.
+		if err = s.place(c); err == nil {
+			r, err = s.readClock(c)
+		}
+	}
 	if err != nil {
 		return r, err
 	}

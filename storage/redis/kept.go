@@ -30,10 +30,10 @@ func (t *Transfer) Origin(ctx context.Context) (o storage.Origin, err error) {
 	return o, err
 }
 
-// eachKey calls fn for all keys that match a pattern, some of them perhaps twice.
-func (s *Store) eachKey(ctx context.Context, pattern string, fn func(key string) error) error {
+// eachKey calls fn for all keys that match a pattern, some of them perhaps twice. They have the type kind, unless that is "".
+func (s *Store) eachKey(ctx context.Context, pattern, kind string, fn func(key string) error) error {
 	for cursor := "0"; ; {
-		keys, next, err := s.scan(ctx, cursor, pattern)
+		keys, next, err := s.scan(ctx, cursor, pattern, kind)
 		if err != nil {
 			return err
 		}
@@ -48,13 +48,17 @@ func (s *Store) eachKey(ctx context.Context, pattern string, fn func(key string)
 	}
 }
 
-func (s *Store) scan(ctx context.Context, cursor, pattern string) (keys []string, next string, err error) {
+func (s *Store) scan(ctx context.Context, cursor, pattern, kind string) (keys []string, next string, err error) {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return nil, "", err
 	}
 	defer s.release(c)
-	page, err := redis.Values(c.Do("SCAN", cursor, "MATCH", pattern, "COUNT", 1000))
+	args := []any{cursor, "MATCH", pattern, "COUNT", 1000}
+	if kind != "" {
+		args = append(args, "TYPE", kind)
+	}
+	page, err := redis.Values(c.Do("SCAN", args...))
 	if err == nil {
 		_, err = redis.Scan(page, &next, &keys)
 	}

@@ -75,15 +75,17 @@ func (p parameters) takeNumber(name string) (n int, given bool) {
 // obey moves the parameters into a.url, in the form that dialURL knows. old means that older versions have accepted
 // the URL.
 func (a *address) obey(p parameters, old bool) {
+	former := a.url
+	former.RawQuery = ""
 	if user, password := p.take("username"), p.take("password"); a.url.User.String() == "" || a.url.User.String() == ":" {
 		if a.url.User = nil; user+password != "" {
 			a.url.User = url.UserPassword(user, password)
 		}
 	}
 	a.readDatabase(p)
-	if before := withoutSecrets(a.url); a.master == "" && a.readServer(p) && old {
-		a.warn("its parameters name the server, and older versions have used %s instead: if mail is left there, move it with holdmail migrate", before)
-		old = false
+	if a.master == "" && a.readServer(p) && old {
+		a.warn("its parameters name the server, and older versions have used %s instead: if mail is left there, move it with holdmail migrate", withoutSecrets(former))
+		a.former, old = former.String(), false
 	}
 	a.movable = a.movable && old
 	options := a.readOptions(p)

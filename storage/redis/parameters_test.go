@@ -83,6 +83,7 @@ func TestLoginGoesOnlyToItsServer(t *testing.T) {
 		{"redis://h:1/0", "redis://ann:secret@h:1?db=2", 1},
 		{"unix:///s", "unix:///s?db=2&password=secret", 1},
 		{"redis-sentinel://a/0#m", "redis-sentinel://:secret@a?db=2&sentinelPassword=secret#m", 2},
+		{"redis://h/0", "redis://:secret@h?port=1", 1},
 		{"redis://h:2/0", "redis://:secret@h:1", 0},
 		{"redis://h/0", "rediss://:secret@h", 0},
 		{"redis://:own@h/0", "redis://:secret@h", 0},

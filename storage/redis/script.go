@@ -21,25 +21,25 @@ var scripts = joinFiles([][]string{
 	{"begin"},
 	{"clock"},
 	{"totals", "stale", "challenges"},
-	{"totals", "mail", "stale", "reconcile"},
-	{"totals", "ids", "owners", "mail", "stale", "deposit", "add"},
-	{"totals", "ids", "owners", "mail", "stale", "deposit", "note", "settle"},
-	{"totals", "ids", "mail", "pages", "remeasure", "list"},
-	{"totals", "owners", "mail", "remove"},
+	{"totals", "mail", "adopt", "stale", "reconcile"},
+	{"totals", "ids", "owners", "mail", "adopt", "stale", "deposit", "add"},
+	{"totals", "ids", "owners", "mail", "adopt", "stale", "deposit", "note", "settle"},
+	{"totals", "ids", "mail", "adopt", "pages", "remeasure", "list"},
+	{"totals", "owners", "mail", "adopt", "remove"},
 	{"totals", "ids", "mail", "note", "pages", "notes"},
 	{"totals", "mail", "stale", "figures"},
 	{"pages", "policies"},
 	{"totals", "ids", "owners", "pages", "policies", "setpolicy"},
 	{"totals", "pages", "deliveries", "hooks"},
 	{"deliveries", "leases"},
-	{"totals", "mail", "kept"},
-	{"totals", "ids", "owners", "mail", "stale", "deposit", "kept", "copied"},
+	{"totals", "mail", "adopt", "remeasure", "kept"},
+	{"totals", "ids", "owners", "mail", "adopt", "stale", "deposit", "remeasure", "kept", "copied"},
 	{"ids", "rows"},
 	{"scopes"},
 	{"peers"},
 	{"shared"},
 	{"budgets"},
-	{"moved"},
+	{"totals", "mail", "moved"},
 })
 
 // joinFiles makes a script of each list of files. The last file has the calls, and the others what they use.
@@ -74,7 +74,7 @@ func fileText(name string) string {
 func run(c redis.Conn, name string, now time.Duration, clock []byte, args ...any) (reply, error) {
 	all, err := redis.Values(scripts[name].Do(c, append([]any{name, now.Milliseconds(), clock}, args...)...))
 	if err != nil {
-		return nil, err
+		return nil, asBacklog(err)
 	}
 	if len(all) == 0 {
 		return nil, errors.New("an empty answer")

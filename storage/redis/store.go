@@ -62,7 +62,8 @@ type Store struct {
 	issued     *challenge.Table // by this process; it limits them per client
 	deliveries ids.Deliveries
 	copies     *semaphore.Weighted
-	policies   chan struct{} // has an element while a policy is changed
+	backlogs   *semaphore.Weighted // held while one is adopted
+	policies   chan struct{}       // has an element while a policy is changed
 	evictions  policyroom.Evictions
 	peers      *Peers
 	masters    *masters
@@ -97,9 +98,10 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	address = address.inUse(context.Background(), o.RanBefore && !o.ExactDatabase, true)
 	s := &Store{
 		opened: time.Now(), opts: o, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), address: address, issued: challenge.New(o.Options),
-		copies: semaphore.NewWeighted(o.CopyBytes), policies: make(chan struct{}, 1),
+		copies: semaphore.NewWeighted(o.CopyBytes), policies: make(chan struct{}, 1), backlogs: semaphore.NewWeighted(1),
 	}
 	s.pool = &redis.Pool{
 		DialContext: s.dial, TestOnBorrowContext: s.test,
@@ -153,8 +155,8 @@ func (s *Store) connect(ctx context.Context) (redis.Conn, error) {
 // release returns a connection to the pool, which closes it if it has failed.
 func (s *Store) release(c redis.Conn) { _ = c.Close() }
 
-// call runs one of the calls of the script. A write that a client relies on then waits for the replicas.
-func (s *Store) call(ctx context.Context, name string, args ...any) (reply, error) {
+// callOnce runs one of the calls of the script. A write that a client relies on then waits for the replicas.
+func (s *Store) callOnce(ctx context.Context, name string, args ...any) (reply, error) {
 	if s.closed.Load() {
 		return reply{}, storage.ErrClosed
 	}

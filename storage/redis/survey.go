@@ -26,8 +26,8 @@ type survey struct {
 const (
 	// surveyPause is the time between two rounds that nobody waits for.
 	surveyPause = 30 * time.Second
-	// backgroundSteps is how many steps such a round makes at a time, and waitedSteps how many one makes for Figures.
-	backgroundSteps, waitedSteps = 4, 400
+	// backgroundSteps is how many steps such a round makes at a time.
+	backgroundSteps = 4
 	// maxSurveyTime is how long Figures waits for a round.
 	maxSurveyTime = time.Second
 	// longSurvey is the wait after which the server gets a rest, however often Figures is called.
@@ -36,8 +36,20 @@ const (
 	inboxPrefix = "didcomm:inbox:"
 )
 
-// surveyIfDue continues a round, or begins one after the pause.
+// surveyIfDue continues a round, or begins one after the pause. Figures does not wait while it adopts a backlog.
 func (s *Store) surveyIfDue(ctx context.Context) error {
+	err := s.surveySome(ctx)
+	backlog, ok := errors.AsType[backlogError](err)
+	if !ok {
+		return err
+	}
+	if _, err := s.call(ctx, "check_memory"); err != nil {
+		return err
+	}
+	return s.adoptBacklog(ctx, backlog.recipient)
+}
+
+func (s *Store) surveySome(ctx context.Context) error {
 	v := &s.survey
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -67,9 +79,9 @@ func (s *Store) surveyNow(ctx context.Context) (whole bool, err error) {
 		}
 	}()
 	goal := v.begun + 1
-	for step := 0; v.ended < goal && step < waitedSteps && time.Since(start) < maxSurveyTime; step++ {
-		if err := s.surveyStep(ctx); errors.Is(err, storage.ErrMemoryFull) {
-			return false, nil // the index cannot grow
+	for v.ended < goal && time.Since(start) < maxSurveyTime {
+		if err := s.surveyStep(ctx); errors.Is(err, storage.ErrMemoryFull) || errors.Is(err, errBacklog) {
+			return false, nil // the index cannot grow, or surveyIfDue has much to do
 		} else if err != nil {
 			return false, err
 		}
@@ -106,7 +118,7 @@ func (s *Store) compareMail(ctx context.Context) error {
 }
 
 func (s *Store) findMailboxes(ctx context.Context) error {
-	keys, next, err := s.scan(ctx, s.survey.cursor, inboxPrefix+"*")
+	keys, next, err := s.scan(ctx, s.survey.cursor, inboxPrefix+"*", "set")
 	if err != nil {
 		return err
 	}
@@ -118,7 +130,7 @@ func (s *Store) findMailboxes(ctx context.Context) error {
 }
 
 func (s *Store) adoptFound(ctx context.Context) error {
-	r, err := s.call(ctx, "adopt_mailboxes", anys(s.survey.mailboxes)...)
+	r, err := s.callOnce(ctx, "adopt_mailboxes", anys(s.survey.mailboxes)...)
 	if err == nil {
 		s.survey.mailboxes = s.survey.mailboxes[r.number(0):]
 	}

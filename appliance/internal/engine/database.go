@@ -17,13 +17,14 @@ func RedisInUse(ctx context.Context, c config.Config) (string, error) {
 	return redis.WithLogin(url, c.RedisURL), err
 }
 
-// ranOnRedis reports whether a relay has served clients from the data folder, and has kept no mail in it.
+// ranOnRedis reports whether a relay has run in the data folder, and has kept no mail in it. One that was killed
+// may have left only its socket.
 func ranOnRedis(c config.Config) bool {
 	has := func(name string) bool {
 		_, err := os.Lstat(filepath.Join(c.DataFolder, name))
 		return err == nil
 	}
-	return has("traffic.json") && !has(config.DatabaseName)
+	return (has("traffic.json") || has("control.sock")) && !has(config.DatabaseName)
 }
 
 // moveCommand returns a function for redis.Options.MoveCommand. The command takes the password from the settings.

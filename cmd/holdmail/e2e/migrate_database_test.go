@@ -162,3 +162,14 @@ func TestMigrateGivesTheWayBackToRedis(t *testing.T) {
 	mustRun(t, elsewhere.command(back...))
 	wantEnvelopes(t, startRelayOnRedis(t, server.URL), ann, want)
 }
+
+func TestAKilledRelayKeepsItsMailInDatabaseZero(t *testing.T) {
+	t.Parallel()
+	server, ann := startRedis(t, "--appendonly", "no"), newWallet(t)
+	r := startRelayOnRedis(t, server.URL)
+	want := []string{depositText(t, r, "before the crash", ann)}
+	r.kill(t)
+	r.Env = append(r.Env, "ARCHON_REDIS_URL="+server.URL+"?db=3")
+	r.start(t)
+	wantEnvelopes(t, r, ann, want)
+}

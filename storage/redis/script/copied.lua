@@ -9,8 +9,8 @@ local function copy_envelope(key)
   local e = {size = number(), ttl = number(), from = '', received = text(), rest = text(), room = number(), note = text(), to = {}}
   for i = 1, number() do copies[i] = {name = text(), json = text(), id = text(), new = false} end
   if call('HEXISTS', key, place) == 1 then return end
+  for _, r in ipairs(copies) do adopt_if_changed(r.name) end
   for i, r in ipairs(copies) do
-    adopt_if_changed(r.name)
     if call('HEXISTS', copies_key(r.name), r.id) == 0 then
       e.to[#e.to + 1] = r
       tally(r.name, {size = e.size, from = '', new = false}, 1)

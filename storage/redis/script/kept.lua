@@ -29,6 +29,7 @@ function calls.kept()
     local recipient, id, found = text(), text(), {-1, '', 0, 0, ''}
     local copy = copy_of(recipient, id)
     if exists(recipient, id, copy) then
+      remeasure(recipient, id, copy, '')
       local note = copy.room > 0 and call('HGET', note_key(copy.sequence), 'note')
       found = {copy.size - copy.room, copy.received, copy.expires - now, copy.room, note}
     end

@@ -17,6 +17,7 @@ end
 -- begin returns the positions between which a list is.
 local function begin(recipient, after)
   if is_changed(recipient) then
+    use_reserve()
     adopt(recipient)
     save()
   end
@@ -61,12 +62,10 @@ function calls.list()
   return reply
 end
 
--- index_mailbox makes the index of a mailbox exact, however large that is, also when the server has no memory.
+-- index_mailbox makes the index of a mailbox exact, also when the server has no memory.
 function calls.index_mailbox()
   use_reserve()
-  local recipient = text()
-  adopt(recipient)
+  adopt(text())
   save()
-  for _, id in ipairs(call('HKEYS', copies_key(recipient))) do remeasure(recipient, id, copy_of(recipient, id), '') end
   return {'ok'}
 end

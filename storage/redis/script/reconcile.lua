@@ -39,20 +39,49 @@ function calls.reconcile()
   return reply
 end
 
--- adopt_mailboxes adopts the mail of the reference service in some mailboxes. It stops when it has read many
--- messages, and returns how many mailboxes are done.
+-- max_read is the number of bytes of mail after which a call adopts no more. Each message counts as some more.
+local max_read, per_message = 2 ^ 21, 2 ^ 12
+
+-- adopt_mailboxes adopts the mail of the reference service in some mailboxes, and returns how many are done.
 function calls.adopt_mailboxes()
-  local done, messages = 0, 0
-  while position < #ARGV and messages < 500 do
+  local done, bytes = 0, 0
+  while position < #ARGV and bytes < max_read do
     local recipient = text()
-    local theirs, ours = redis.pcall('SCARD', inbox_key(recipient)), call('HLEN', copies_key(recipient))
-    if type(theirs) == 'number' and theirs ~= ours then
-      adopt(recipient)
-      messages = messages + theirs + ours
-    end
+    local theirs, ours = call('SCARD', inbox_key(recipient)), call('HLEN', copies_key(recipient))
+    if theirs ~= ours then bytes = bytes + adopt(recipient) + (theirs + ours) * per_message end
     done = done + 1
   end
-  if messages > 0 then save() end
+  if bytes > 0 then save() end
+  return {'ok', done}
+end
+
+-- backlog returns where the next page of a mailbox begins, and the ids in this one that the index lacks, each with its
+-- time of arrival.
+function calls.backlog()
+  local recipient = text()
+  local page = call('SSCAN', inbox_key(recipient), text(), 'COUNT', 1000)
+  local reply = {'ok', page[1]}
+  for _, id in ipairs(page[2]) do
+    if call('HEXISTS', copies_key(recipient), id) == 0 then
+      local last = redis.pcall('GETRANGE', message_key(recipient, id), -64, -1)
+      reply[#reply + 1], reply[#reply + 2] = id, type(last) == 'string' and arrival_in(last) or ''
+    end
+  end
+  return reply
+end
+
+-- adopt_messages adopts the first of some messages, in that order, and returns how many are done.
+function calls.adopt_messages()
+  use_reserve()
+  local recipient, foreign, done, bytes = text(), {}, 0, 0
+  while position < #ARGV and bytes < max_read do
+    local id = text()
+    local copy = call('HEXISTS', copies_key(recipient), id) == 0 and read_foreign(recipient, id)
+    if copy then foreign[#foreign + 1], bytes = {id = id, copy = copy}, bytes + copy.size end
+    done = done + 1
+  end
+  index_foreign(recipient, foreign)
+  save()
   return {'ok', done}
 end
 
