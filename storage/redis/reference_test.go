@@ -168,7 +168,7 @@ func TestEnvelopeMayBeginAnywhereInTheFirstPiece(t *testing.T) {
 func TestMalformedMessageCanBeRemoved(t *testing.T) {
 	t.Parallel()
 	e, r := shared(t, nil)
-	r.Do(t, "SET", "didcomm:msg:ann:1", `{"id":"1","recipient":"ann","envelope":"\ud800","received":"2026-01-02T03:04:05.678Z"}`)
+	r.Do(t, "SET", "didcomm:msg:ann:1", `{"id":"1","recipient":"ann","envelope":"\uZZZZ","received":"2026-01-02T03:04:05.678Z"}`)
 	r.Do(t, "SADD", "didcomm:inbox:ann", "1")
 	deposit(t, e, "kept", "ann")
 	n := 0
