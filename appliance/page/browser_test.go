@@ -127,6 +127,25 @@ func TestTheBrowserShowsTheFigures(t *testing.T) {
 	}
 }
 
+func TestTheBrowserGivesLongFactsAWholeRow(t *testing.T) {
+	t.Parallel()
+	s := sample()
+	s.Store = status.Store{
+		Mailboxes: 6, MaxBytes: 1, Partial: true, Server: "redis-sentinel://a.example:26379,b.example:26379,c.example:26379/0#mail",
+		Durability: "a crash of Redis loses nothing; mail is accepted once 2 replicas have it",
+	}
+	_, link := start(t, s)
+	got := chromium(t, link)
+	for _, want := range []string{
+		`<div class="long"><dt>Redis</dt><dd>` + s.Store.Server, `<div class="long"><dt>Durability</dt><dd>` + s.Store.Durability,
+		"<div><dt>Clock</dt>", ">in 6 mailboxes; the relay is still counting<",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the page does not contain %q", want)
+		}
+	}
+}
+
 func TestTheBrowserShowsNothingWithoutALink(t *testing.T) {
 	t.Parallel()
 	_, link := start(t, sample())

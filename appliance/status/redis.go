@@ -9,5 +9,5 @@ type Redis struct {
 }
 
 // ShortfallAdvice says how to end a shortfall of replicas.
-const ShortfallAdvice = "start the replicas, and allow the relay's user +wait. If one is gone for good, send SENTINEL RESET to each Sentinel. " +
-	"HOLDMAIL_REDIS_REPLICAS=off accepts mail that a failover can lose"
+const ShortfallAdvice = "start the replicas, and allow the relay's user +wait. If one is gone for good, send SENTINEL RESET to each Sentinel, " +
+	"or lower the number that you have set. HOLDMAIL_REDIS_REPLICAS=off accepts mail that a failover can lose"

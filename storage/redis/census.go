@@ -2,6 +2,8 @@ package redis
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,9 +14,9 @@ import (
 // census is what the master says about its replicas. It knows of a new one ten seconds before Sentinel does.
 type census struct {
 	term *term
-	peak int       // the most live replicas in the last seconds
-	at   time.Time // when there were last so many
-	ever bool      // a master has had a replica since the start
+	live []string             // addresses, at the last count
+	seen map[string]time.Time // when each replica of the last seconds was last live
+	ever bool                 // a master has had a replica since the start
 }
 
 // A replica that has left is missed for longer than it takes from its promotion until the Sentinels name it. The
@@ -24,33 +26,52 @@ const (
 	unlistedMemory = 30 * time.Second
 )
 
-func (c *census) count(t *term, live int, now time.Time, memory time.Duration) {
-	if t != c.term || live >= c.peak || now.Sub(c.at) > memory {
-		c.peak, c.at = live, now
+func (c *census) count(t *term, live []string, now time.Time, memory time.Duration) {
+	if t != c.term || c.seen == nil {
+		c.seen = map[string]time.Time{}
 	}
-	c.term, c.ever = t, c.ever || live > 0
+	maps.DeleteFunc(c.seen, func(_ string, at time.Time) bool { return now.Sub(at) > memory })
+	for _, replica := range live {
+		c.seen[replica] = now
+	}
+	c.term, c.live, c.ever = t, live, c.ever || len(live) > 0
+}
+
+// needed returns how many replicas are live, or have left lately and may have been promoted. A live one counts even if the
+// Sentinels have given it up: it would confirm writes in the place of the one that they promote.
+func (c *census) needed(givenUp []string) int {
+	n := len(c.live)
+	for replica := range c.seen {
+		if !slices.Contains(c.live, replica) && !slices.Contains(givenUp, replica) {
+			n++
+		}
+	}
+	return n
 }
 
 // maxLag is the number of seconds since a live replica has reported to its master. It does so once a second.
 const maxLag = 2
 
-// liveReplicas counts the lines such as "slave0:ip=10.0.0.2,port=6379,state=online,offset=14,lag=0".
-func liveReplicas(info map[string]string) (n int) {
+// liveReplicas returns the addresses in lines such as "slave0:ip=10.0.0.2,port=6379,state=online,offset=14,lag=0".
+func liveReplicas(info map[string]string) (live []string) {
 	for i := 0; ; i++ {
 		line, ok := info["slave"+strconv.Itoa(i)]
 		if !ok {
-			return n
+			return live
 		}
-		_, rest, _ := strings.Cut(line, ",lag=")
-		rest, _, _ = strings.Cut(rest, ",")
-		if lag, err := strconv.Atoi(rest); err == nil && lag <= maxLag && strings.Contains(line, "state=online") {
-			n++
+		replica := map[string]string{}
+		for field := range strings.SplitSeq(line, ",") {
+			name, value, _ := strings.Cut(field, "=")
+			replica[name] = value
+		}
+		if lag, err := strconv.Atoi(replica["lag"]); err == nil && lag <= maxLag && replica["state"] == "online" {
+			live = append(live, addressOf(replica))
 		}
 	}
 }
 
 // countReplicas asks the master how many live replicas it has.
-func (s *Store) countReplicas(ctx context.Context) (live int, err error) {
+func (s *Store) countReplicas(ctx context.Context) (int, error) {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return 0, err
@@ -60,13 +81,13 @@ func (s *Store) countReplicas(ctx context.Context) (live int, err error) {
 	if err != nil {
 		return 0, s.explain(err)
 	}
-	live = liveReplicas(info)
+	live := liveReplicas(info)
 	s.noteReplicas(c, live)
-	return live, nil
+	return len(live), nil
 }
 
 // noteReplicas enters what the server on c has said, unless it has been replaced.
-func (s *Store) noteReplicas(c redis.Conn, live int) {
+func (s *Store) noteReplicas(c redis.Conn, live []string) {
 	t, r := s.masters.state()
 	memory := censusMemory
 	if r.unlisted != nil {

@@ -71,7 +71,7 @@ func (s *Store) followMasters(ctx context.Context) *masters {
 // hear takes the answer of a Sentinel.
 func (m *masters) hear(i int, r report, err error) {
 	sentinel := "the Sentinel " + m.store.address.sentinels[i].Host
-	m.store.warnings.set(sentinel+" cannot be used: check that it runs, and its password", err)
+	m.store.warnings.set(sentinel+" cannot be used: check that it runs, its password, and the name of the master in the URL", err)
 	m.store.warnings.set(sentinel+" does not list the replicas, so the relay relies on the master: allow +sentinel|replicas", r.unlisted)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -113,15 +113,26 @@ func combine(all []answer, last report) report {
 	for _, a := range answers {
 		if a.master == r.master && a.unlisted == nil {
 			r.listed, r.healthy, r.unlisted = max(r.listed, a.listed), max(r.healthy, a.healthy), nil
+			r.givenUp = common(r.givenUp, a.givenUp)
 		}
 	}
 	switch minority := 2*len(answers) < len(all); {
 	case minority && r.epoch < last.epoch:
 		return last
 	case minority && r.master == last.master:
-		r.healthy = max(r.healthy, last.healthy)
+		r.healthy, r.givenUp = max(r.healthy, last.healthy), common(r.givenUp, last.givenUp)
 	}
 	return r
+}
+
+// common returns the elements that are in both lists.
+func common(a, b []string) (both []string) {
+	for _, v := range a {
+		if slices.Contains(b, v) {
+			both = append(both, v)
+		}
+	}
+	return both
 }
 
 // current returns the present term. While no Sentinel answers, that is the last one.

@@ -44,7 +44,7 @@ func (s *Store) allReplicas() int {
 	defer s.replicas.mu.Unlock()
 	c, n := s.replicas.census, r.healthy
 	if c.term == t {
-		n = max(n, c.peak)
+		n = max(n, c.needed(r.givenUp))
 	}
 	if r.listed > 0 || r.unlisted != nil && c.ever { // a master that has been replaced has none
 		n = max(n, 1)
@@ -56,9 +56,9 @@ func (s *Store) allReplicas() int {
 func (s *Store) promise() string {
 	n := s.Replicas()
 	switch {
-	case n == 0 && s.address.master == "":
+	case n == 0 && s.address.master == "" && s.allReplicas() == 0:
 		return ""
-	case n == 0 && s.opts.Replicas == 0:
+	case n == 0 && s.mayWait():
 		return "the master has no replica, so the mail is on one server only"
 	case n == 0:
 		return "no write waits for a replica, so a failover can lose mail that no replica has yet"

@@ -19,8 +19,9 @@ type report struct {
 	master string // host and port
 	epoch  int64  // rises with each failover; zero if the Sentinel does not tell it
 
-	listed, healthy int   // replicas
-	unlisted        error // why the Sentinel does not list them
+	listed, healthy int      // replicas
+	givenUp         []string // addresses of the replicas that are down, and are therefore not promoted
+	unlisted        error    // why the Sentinel does not list them
 }
 
 // askSentinel returns the report of a Sentinel, which may allow nothing but the question for the address.
@@ -49,8 +50,11 @@ func askSentinel(ctx context.Context, c redis.Conn, name string) (r report, err 
 	}
 	for _, fields := range replicas {
 		replica, _ := redis.StringMap(fields, nil)
-		if r.listed++; isHealthy(replica) && net.JoinHostPort(replica["ip"], replica["port"]) != r.master {
+		if r.listed++; isHealthy(replica) && addressOf(replica) != r.master {
 			r.healthy++
+		}
+		if isDown(replica) {
+			r.givenUp = append(r.givenUp, addressOf(replica))
 		}
 	}
 	return r, err
@@ -60,7 +64,16 @@ func askSentinel(ctx context.Context, c redis.Conn, name string) (r report, err 
 // must stay healthy while it is promoted, when it has the role of a master and the flag "disconnected": the old master
 // then has too few replicas, and confirms nothing.
 func isHealthy(replica map[string]string) bool {
-	return replica["master-link-status"] == "ok" && !slices.Contains(strings.Split(replica["flags"], ","), "s_down")
+	return replica["master-link-status"] == "ok" && !isDown(replica)
+}
+
+func isDown(replica map[string]string) bool {
+	return slices.Contains(strings.Split(replica["flags"], ","), "s_down")
+}
+
+// addressOf returns the same text for what a Sentinel and what the master says about a replica.
+func addressOf(replica map[string]string) string {
+	return net.JoinHostPort(replica["ip"], replica["port"])
 }
 
 // isRefusal reports whether err is an answer of a server, after which the connection still works.

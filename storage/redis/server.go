@@ -19,7 +19,7 @@ type server struct {
 	run        string // differs after each restart and each failover
 	evicts     string // the maxmemory-policy if it would delete mail, or ""
 	durability string
-	replicas   int           // that are live
+	replicas   []string      // that are live
 	time       time.Time     // of its clock; zero if it is unknown
 	behind     time.Duration // its clock, compared with that of the relay
 }

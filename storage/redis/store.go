@@ -73,6 +73,7 @@ type Store struct {
 	background sync.WaitGroup
 	closed     atomic.Bool
 	down       atomic.Bool // the last call could not reach the server
+	unsuitable atomic.Bool // the log has said so since the last call that succeeded
 	server     atomic.Pointer[server]
 	location   atomic.Pointer[location]
 	opened     time.Time
@@ -202,6 +203,7 @@ func (s *Store) explain(err error) error {
 	_, taken := errors.AsType[storage.TakenError](err)
 	if err == nil || known || taken || errors.Is(err, storage.ErrNotReplicated) {
 		if s.down.Swap(false) {
+			s.unsuitable.Store(false)
 			s.log.Info("Redis can be reached again", "address", s.address.shown)
 		}
 		return err
@@ -211,11 +213,14 @@ func (s *Store) explain(err error) error {
 		return storage.ErrClosed
 	case errors.Is(err, context.Canceled):
 		return err
+	case errors.Is(err, errReplaced): // the log has that already, and the next call goes to the new master
+		return fmt.Errorf("%w: %w", storage.ErrUnavailable, err)
 	case strings.Contains(err.Error(), "OOM command not allowed"):
 		return fmt.Errorf("%w: Redis has reached maxmemory", storage.ErrMemoryFull)
 	}
 	s.suspect()
-	if !s.down.Swap(true) {
+	// A server that comes back unsuitable is news too: waiting does not help then.
+	if news := errors.Is(err, errUnsuitable) && !s.unsuitable.Swap(true); !s.down.Swap(true) || news {
 		s.log.Error("Redis cannot be used; the relay tries again with each request", "address", s.address.shown, "cause", err)
 	}
 	return fmt.Errorf("%w: %w", storage.ErrUnavailable, err)

@@ -101,6 +101,7 @@ func TestEveryWriteWaitsForTheReplicas(t *testing.T) {
 			eventually(t, func() error { return stores[name].Confirm(ctx) })
 		}
 		servers[1].Signal(t, syscall.SIGSTOP)
+		defer servers[1].Signal(t, syscall.SIGCONT) // otherwise each Close waits for a probe
 		if err := other.Rows().Change(ctx, storage.RowChange{Set: row}); err != nil {
 			t.Fatal(err)
 		}
@@ -162,6 +163,16 @@ func TestShortfallStopsNothingButWrites(t *testing.T) {
 	if got, want := servers[1].Do(t, "SCARD", "didcomm:inbox:ann"), servers[0].Do(t, "SCARD", "didcomm:inbox:ann"); got != want {
 		t.Errorf("the replica has %v messages; want %v", got, want)
 	}
+}
+
+func TestReplicasThatNoWriteWaitsForAreNamed(t *testing.T) {
+	t.Parallel()
+	const warning = "; no write waits for a replica, so a failover can lose mail that no replica has yet"
+	url := redistest.StartReplicated(t, "redis-server", 1)[0].URL
+	for _, replicas := range []int{0, redis.NoReplicas} {
+		awaitPromise(t, openWaiting(t, url, replicas), warning)
+	}
+	awaitPromise(t, openWaiting(t, redistest.StartReplicated(t, "redis-server", 0)[0].URL, 0), "a crash of Redis loses nothing")
 }
 
 // aclLine is that of docs/redis.md.
