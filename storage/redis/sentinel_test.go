@@ -19,10 +19,11 @@ import (
 func awaitPromise(t testing.TB, s *redis.Store, want string) {
 	t.Helper()
 	eventually(t, func() error {
+		err := addTo(t, s.Mailbox(), "mail") // without Sentinels, only calls make the store look at the server
 		if got := s.Durability(); !strings.HasSuffix(got, want) {
 			return fmt.Errorf("the durability is %q; want %q", got, want)
 		}
-		return addTo(t, s.Mailbox(), "mail")
+		return err
 	})
 }
 
@@ -74,7 +75,9 @@ func TestReplicasThatFailOneAfterTheOther(t *testing.T) {
 			return strings.Count(fmt.Sprintf("%s", sentinel.Do(t, "SENTINEL", "REPLICAS", "mail")), "s_down") == 2
 		})
 	}
-	if err := addTo(t, openWaiting(t, g.URL, 0).Mailbox(), "mail"); !errors.Is(err, storage.ErrNotReplicated) {
+	late := openWaiting(t, g.URL, 0)
+	eventually(t, func() error { _, err := late.Totals(t.Context()); return err })
+	if err := addTo(t, late.Mailbox(), "mail"); !errors.Is(err, storage.ErrNotReplicated) {
 		t.Errorf("a deposit while the Sentinels list replicas that are down: %v", err)
 	}
 	for _, sentinel := range g.Sentinels {
