@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 )
 
 // errReplaced ends all connections to a server that was the master.
@@ -26,36 +27,40 @@ func newTerm(host string) *term {
 
 // masters follows all Sentinels, and knows which server is the master. It is safe for concurrent use.
 type masters struct {
-	store *Store
-	known chan struct{} // closed once a Sentinel has named the master, or all have failed
-	once  sync.Once
+	store  *Store
+	known  chan struct{} // closed once a Sentinel has named the master, or all have failed
+	once   sync.Once
+	events []chan struct{} // for each Sentinel; an element has it asked now
 
-	mu       sync.Mutex // guards the rest
-	answers  []answer   // the last one of each Sentinel
-	switches int        // that Sentinels have reported
-	term     *term      // nil before the first report
-	last     report     // of all Sentinels together; it stays while none answers
+	mu       sync.Mutex    // guards the rest
+	answers  []answer      // the last one of each Sentinel
+	heard    chan struct{} // closed and replaced after each answer
+	switches int           // that Sentinels have reported
+	term     *term         // nil before the first report
+	last     report        // of all Sentinels together; it stays while none answers
 }
 
 // answer is a report or the reason for its absence.
 type answer struct {
 	report
 	err      error
-	switched int // the value of masters.switches when this Sentinel last changed its master
+	asked    time.Time // before the question for the report
+	switched int       // the value of masters.switches when this Sentinel last changed its master
 }
 
 var errNotAsked = errors.New("it has not answered yet")
 
 // followMasters starts to follow the Sentinels of the store until ctx ends. Without Sentinels there is one term.
 func (s *Store) followMasters(ctx context.Context) *masters {
-	m := &masters{store: s, known: make(chan struct{}), answers: slices.Repeat([]answer{{err: errNotAsked}}, len(s.address.sentinels))}
+	m := &masters{store: s, known: make(chan struct{}), heard: make(chan struct{}), answers: slices.Repeat([]answer{{err: errNotAsked}}, len(s.address.sentinels))}
 	if s.address.master == "" {
 		m.term = newTerm(s.address.url.Host)
 		close(m.known)
 	}
 	for i, sentinel := range s.address.sentinels {
 		events := make(chan struct{}, 1)
-		s.background.Go(func() { s.address.pollSentinel(ctx, sentinel, events, func(r report, err error) { m.hear(i, r, err) }) })
+		m.events = append(m.events, events)
+		s.background.Go(func() { s.address.pollSentinel(ctx, sentinel, events, func(a answer) { m.hear(i, a) }) })
 		s.background.Go(func() {
 			denied := "the Sentinel " + sentinel.Host + " does not tell the relay of a failover, so it notices one up to a second later: allow +subscribe &+switch-master"
 			for ; ctx.Err() == nil; pause(ctx, retryInterval, nil) {
@@ -69,21 +74,23 @@ func (s *Store) followMasters(ctx context.Context) *masters {
 }
 
 // hear takes the answer of a Sentinel.
-func (m *masters) hear(i int, r report, err error) {
+func (m *masters) hear(i int, now answer) {
 	sentinel := "the Sentinel " + m.store.address.sentinels[i].Host
-	m.store.warnings.set(sentinel+" cannot be used: check that it runs, its password, and the name of the master in the URL", err)
-	m.store.warnings.set(sentinel+" does not list the replicas, so the relay relies on the master: allow +sentinel|replicas", r.unlisted)
+	m.store.warnings.set(sentinel+" cannot be used: check that it runs, its password, and the name of the master in the URL", now.err)
+	m.store.warnings.set(sentinel+" does not list the replicas, so the relay relies on the master: allow +sentinel|replicas", now.unlisted)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	a := &m.answers[i]
-	if a.err = err; err == nil {
-		if a.master != "" && a.master != r.master {
+	if a.err = now.err; a.err == nil {
+		if a.master != "" && a.master != now.master {
 			m.switches++
 			a.switched = m.switches
 		}
-		a.report = r
+		a.report, a.asked = now.report, now.asked
 	}
 	m.decide()
+	close(m.heard)
+	m.heard = make(chan struct{})
 	if m.term != nil || !slices.ContainsFunc(m.answers, func(a answer) bool { return a.err == errNotAsked }) {
 		m.once.Do(func() { close(m.known) })
 	}

@@ -52,6 +52,12 @@ func (s *Store) allReplicas() int {
 	return n
 }
 
+// hasMoreReplicas reports whether the Sentinels list more than n replicas, and any failover must keep all writes.
+func (s *Store) hasMoreReplicas(n int) bool {
+	_, r := s.masters.state()
+	return s.opts.Replicas == 0 && r.listed > n
+}
+
 // promise says in words what a failover loses. It is empty if there can be none.
 func (s *Store) promise() string {
 	n := s.Replicas()

@@ -16,8 +16,9 @@ import (
 
 // report is what a Sentinel says about a master.
 type report struct {
-	master string // host and port
-	epoch  int64  // rises with each failover; zero if the Sentinel does not tell it
+	master    string // host and port
+	epoch     int64  // rises with each failover; zero if the Sentinel does not tell it
+	promoting bool   // it has chosen a replica, which may have left the master already
 
 	listed, healthy int      // replicas
 	givenUp         []string // addresses of the replicas that are down, and are therefore not promoted
@@ -31,6 +32,7 @@ func askSentinel(ctx context.Context, c redis.Conn, name string) (r report, err 
 	// The epoch comes first, so that a new epoch is never paired with an old address.
 	if master, err := redis.StringMap(redis.DoContext(c, ctx, "SENTINEL", "master", name)); err == nil {
 		r.epoch, _ = strconv.ParseInt(master["config-epoch"], 10, 64)
+		r.promoting = master["failover-state"] == "send_slaveof_noone" || master["failover-state"] == "wait_promotion"
 	} else if !isRefusal(err) {
 		return r, err
 	}
@@ -89,21 +91,21 @@ const (
 	subscriptionLife = time.Minute
 )
 
-// pollSentinel passes the reports of a Sentinel to tell, regularly and after each event, until ctx ends.
-func (a address) pollSentinel(ctx context.Context, sentinel url.URL, events <-chan struct{}, tell func(report, error)) {
+// pollSentinel passes the answers of a Sentinel to tell, regularly and after each event, until ctx ends.
+func (a address) pollSentinel(ctx context.Context, sentinel url.URL, events <-chan struct{}, tell func(answer)) {
 	for ctx.Err() == nil {
 		c, err := a.dialSentinel(ctx, sentinel)
 		for err == nil {
-			var r report
-			if r, err = askSentinel(ctx, c, a.master); err != nil {
+			now := answer{asked: time.Now()}
+			if now.report, err = askSentinel(ctx, c, a.master); err != nil {
 				_ = c.Close()
 				break
 			}
-			tell(r, nil)
+			tell(now)
 			pause(ctx, askInterval, events)
 		}
 		if ctx.Err() == nil {
-			tell(report{}, err)
+			tell(answer{err: err})
 		}
 		pause(ctx, askInterval, events)
 	}
@@ -129,11 +131,16 @@ func (a address) hearSwitches(ctx context.Context, sentinel url.URL, events chan
 		case redis.Subscription:
 			subscribed()
 		case redis.Message:
-			select {
-			case events <- struct{}{}:
-			default:
-			}
+			wake(events)
 		}
+	}
+}
+
+// wake sends an event, unless one is waiting.
+func wake(events chan<- struct{}) {
+	select {
+	case events <- struct{}{}:
+	default:
 	}
 }
 

@@ -86,6 +86,29 @@ func TestReplicasThatFailOneAfterTheOther(t *testing.T) {
 	awaitPromise(t, s, "the master has no replica, so the mail is on one server only")
 }
 
+// As many replicas as the relay asks for confirm the write, but it cannot know that the chosen one is among them.
+func TestWriteThatAReplicaLacksFailsDuringAPromotion(t *testing.T) {
+	t.Parallel()
+	g := redistest.StartGroupOf(t, "redis-server", 2)
+	g.Set(t, "quorum", 4, "failover-timeout", 600_000)                    // they give up replicas, and never the master
+	g.All[1].Do(t, "ACL", "SETUSER", "default", "-slaveof", "-replicaof") // its promotion never ends
+	g.All[2].Kill(t)
+	s, leader := openWaiting(t, g.URL, 0), g.Sentinels[0]
+	awaitPromise(t, s, "once 1 replica has it")
+	redistest.WaitFor(t, "the Sentinel promotes no replica", func() bool {
+		state := fmt.Sprintf("%s", leader.Do(t, "SENTINEL", "MASTER", "mail"))
+		if !strings.Contains(state, "failover_in_progress") {
+			g.FailOver(t)
+		}
+		return strings.Contains(state, "wait_promotion")
+	})
+	if err := addTo(t, s.Mailbox(), "mail"); !errors.Is(err, storage.ErrUnavailable) {
+		t.Errorf("a deposit during the promotion: %v; want %v", err, storage.ErrUnavailable)
+	}
+	leader.Kill(t)
+	awaitPromise(t, s, "once 1 replica has it")
+}
+
 func TestSentinelsThatOnlyNameTheMaster(t *testing.T) {
 	t.Parallel()
 	g := redistest.StartGroupOf(t, "redis-server", 2).Patient(t)

@@ -213,7 +213,7 @@ func (s *Store) explain(err error) error {
 		return storage.ErrClosed
 	case errors.Is(err, context.Canceled):
 		return err
-	case errors.Is(err, errReplaced): // the log has that already, and the next call goes to the new master
+	case errors.Is(err, errReplaced), errors.Is(err, errPromoting): // a failover is no outage, and has its own line in the log
 		return fmt.Errorf("%w: %w", storage.ErrUnavailable, err)
 	case strings.Contains(err.Error(), "OOM command not allowed"):
 		return fmt.Errorf("%w: Redis has reached maxmemory", storage.ErrMemoryFull)

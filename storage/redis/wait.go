@@ -106,6 +106,9 @@ func (s *Store) wait(ctx context.Context, c redis.Conn, wrote bool) error {
 		err = fmt.Errorf("%w: Redis does not allow the command WAIT: %w", storage.ErrNotReplicated, err)
 	case err == nil && have < n:
 		err = fmt.Errorf("%w: %d of %d", storage.ErrNotReplicated, have, n)
+	case err == nil && s.hasMoreReplicas(have):
+		err = s.masters.checkPromotion(ctx)
+		err = cmp.Or(c.Err(), err)
 	}
 	return s.record(err)
 }
