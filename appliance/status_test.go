@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -117,7 +118,12 @@ func TestStatusOfTorAndCertificates(t *testing.T) {
 
 func TestADomainWithoutACertificate(t *testing.T) {
 	c := statusConfig(t)
-	c.HTTPS = config.HTTPS{Domains: []string{"a.example", "b.example"}, AcceptTerms: true, Directory: "https://127.0.0.1:1/"}
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // the order neither succeeds nor fails
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	c.HTTPS = config.HTTPS{Domains: []string{"a.example", "b.example"}, AcceptTerms: true, Directory: "https://" + silent.Addr().String()}
 	_, stop := start(t, c)
 	defer stop()
 	want := []status.Certificate{{Domain: "a.example"}, {Domain: "b.example"}}
