@@ -89,11 +89,24 @@ func (m *masters) hear(i int, now answer) {
 		a.report, a.asked = now.report, now.asked
 	}
 	m.decide()
+	m.store.warnings.set(sentinelsMissing, m.checkNamed())
 	close(m.heard)
 	m.heard = make(chan struct{})
 	if m.term != nil || !slices.ContainsFunc(m.answers, func(a answer) bool { return a.err == errNotAsked }) {
 		m.once.Do(func() { close(m.known) })
 	}
+}
+
+const sentinelsMissing = "the URL of Redis does not name all Sentinels, so a split of the network can lose mail: " +
+	"name all of them. If one is gone for good, send SENTINEL RESET to the others"
+
+// checkNamed returns an error if Sentinels that the relay does not ask could promote a replica that it has given up.
+// With one replica, it gives up none. The caller holds m.mu.
+func (m *masters) checkNamed() error {
+	if r := m.last; m.store.opts.Replicas == 0 && r.listed > 1 && r.others >= len(m.answers) {
+		return fmt.Errorf("it names %d of %d", len(m.answers), r.others+1)
+	}
+	return nil
 }
 
 // decide begins a term if the master has changed. The caller holds m.mu.

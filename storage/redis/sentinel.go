@@ -19,6 +19,7 @@ type report struct {
 	master    string // host and port
 	epoch     int64  // rises with each failover; zero if the Sentinel does not tell it
 	promoting bool   // it has chosen a replica, which may have left the master already
+	others    int    // Sentinels that it knows
 
 	listed, healthy int      // replicas
 	givenUp         []string // addresses of the replicas that are down, and are therefore not promoted
@@ -32,6 +33,7 @@ func askSentinel(ctx context.Context, c redis.Conn, name string) (r report, err 
 	// The epoch comes first, so that a new epoch is never paired with an old address.
 	if master, err := redis.StringMap(redis.DoContext(c, ctx, "SENTINEL", "master", name)); err == nil {
 		r.epoch, _ = strconv.ParseInt(master["config-epoch"], 10, 64)
+		r.others, _ = strconv.Atoi(master["num-other-sentinels"])
 		r.promoting = master["failover-state"] == "send_slaveof_noone" || master["failover-state"] == "wait_promotion"
 	} else if !isRefusal(err) {
 		return r, err

@@ -109,6 +109,19 @@ func TestWriteThatAReplicaLacksFailsDuringAPromotion(t *testing.T) {
 	awaitPromise(t, s, "once 1 replica has it")
 }
 
+// Sentinels that are cut off with the master give up the replica that the others promote.
+func TestSentinelsThatTheURLLacksAreAWarning(t *testing.T) {
+	t.Parallel()
+	g := redistest.StartGroupOf(t, "redis-server", 2).Patient(t)
+	_, others, _ := strings.Cut(g.URL, ",")
+	awaitWarnings(t, openWaiting(t, "redis-sentinel://"+others, 0), "does not name all Sentinels", 1)
+	for url, replicas := range map[string]int{g.URL: 0, "redis-sentinel://" + others: 2} {
+		s := openWaiting(t, url, replicas)
+		awaitPromise(t, s, "once 2 replicas have it")
+		awaitWarnings(t, s, "Sentinel", 0)
+	}
+}
+
 func TestSentinelsThatOnlyNameTheMaster(t *testing.T) {
 	t.Parallel()
 	g := redistest.StartGroupOf(t, "redis-server", 2).Patient(t)
