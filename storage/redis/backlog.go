@@ -66,12 +66,12 @@ func (s *Store) adoptBacklog(ctx context.Context, recipient string) error {
 		return err
 	}
 	defer s.backlogs.Release(1)
-	for cursor, more := firstPage, true; more; more = cursor != firstPage {
-		page, err := s.reconcile(ctx, "holdmail:order:"+recipient, cursor)
+	for scan := s.pages(); !scan.ended; {
+		page, err := s.reconcile(ctx, "holdmail:order:"+recipient, scan.cursor)
 		if err != nil {
 			return err
 		}
-		cursor = page.next
+		scan.turn(page.next)
 	}
 	left, err := s.arrivals(ctx, recipient)
 	for err == nil && len(left) > 0 {
@@ -89,15 +89,15 @@ func (s *Store) adoptBacklog(ctx context.Context, recipient string) error {
 
 // arrivals returns the messages of a mailbox that the index lacks, the oldest first.
 func (s *Store) arrivals(ctx context.Context, recipient string) (all []arrival, err error) {
-	for cursor, more := firstPage, true; more; more = cursor != firstPage {
-		page, err := s.callOnce(ctx, "backlog", recipient, cursor)
+	for scan := s.pages(); !scan.ended; {
+		page, err := s.callOnce(ctx, "backlog", recipient, scan.cursor)
 		if err != nil {
 			return nil, err
 		}
 		for r := range slices.Chunk(page[1:], 2) {
 			all = append(all, arrival{r.text(0), r.text(1)})
 		}
-		cursor = page.text(0)
+		scan.turn(page.text(0))
 	}
 	slices.SortFunc(all, func(a, b arrival) int {
 		return cmp.Or(strings.Compare(a.received, b.received), strings.Compare(a.id, b.id))

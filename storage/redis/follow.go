@@ -133,13 +133,12 @@ func (s *Store) keepUp(ctx context.Context) {
 
 // prolong makes the server keep all mail until it expires by the age of the store.
 func (s *Store) prolong(ctx context.Context) error {
-	for cursor := firstPage; ; {
-		r, err := s.call(ctx, "prolong", cursor)
+	for scan := s.pages(); !scan.ended; {
+		r, err := s.call(ctx, "prolong", scan.cursor)
 		if err != nil {
 			return err
 		}
-		if cursor = r.text(0); cursor == firstPage {
-			return nil
-		}
+		scan.turn(r.text(0))
 	}
+	return nil
 }

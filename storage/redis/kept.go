@@ -32,8 +32,8 @@ func (t *Transfer) Origin(ctx context.Context) (o storage.Origin, err error) {
 
 // eachKey calls fn for all keys that match a pattern, some of them perhaps twice. They have the type kind, unless that is "".
 func (s *Store) eachKey(ctx context.Context, pattern, kind string, fn func(key string) error) error {
-	for cursor := "0"; ; {
-		keys, next, err := s.scan(ctx, cursor, pattern, kind)
+	for scan := s.pages(); !scan.ended; {
+		keys, next, err := s.scan(ctx, scan.cursor, pattern, kind)
 		if err != nil {
 			return err
 		}
@@ -42,10 +42,9 @@ func (s *Store) eachKey(ctx context.Context, pattern, kind string, fn func(key s
 				return err
 			}
 		}
-		if cursor = next; cursor == "0" {
-			return nil
-		}
+		scan.turn(next)
 	}
+	return nil
 }
 
 func (s *Store) scan(ctx context.Context, cursor, pattern, kind string) (keys []string, next string, err error) {
@@ -78,6 +77,7 @@ const maxPositions = 50_000
 // reference service to the index. It ends after an error.
 func (t *Transfer) Envelopes(ctx context.Context) iter.Seq2[storage.KeptEnvelope, error] {
 	return func(yield func(storage.KeptEnvelope, error) bool) {
+		restarts := t.store.restarts.Load()
 		err := t.indexAll(ctx)
 		for after, more := uint64(0), true; more && err == nil; {
 			var next []position
@@ -89,6 +89,9 @@ func (t *Transfer) Envelopes(ctx context.Context) iter.Seq2[storage.KeptEnvelope
 				return
 			}
 		}
+		if err == nil && t.store.restarts.Load() != restarts { // the new server may lack what indexAll has added
+			err = fmt.Errorf("%w: Redis was restarted or replaced meanwhile", storage.ErrUnavailable)
+		}
 		if err != nil {
 			yield(storage.KeptEnvelope{}, fmt.Errorf("listing all mail: %w", err))
 		}
@@ -99,8 +102,8 @@ func (t *Transfer) Envelopes(ctx context.Context) iter.Seq2[storage.KeptEnvelope
 // only, so positions reads all of it and keeps the first ones.
 func (t *Transfer) positions(ctx context.Context, after uint64) (next []position, more bool, err error) {
 	last := ^uint64(0)
-	for cursor := "0"; ; {
-		page, err := t.store.call(ctx, "kept_page", cursor, after)
+	for scan := t.store.pages(); !scan.ended; {
+		page, err := t.store.call(ctx, "kept_page", scan.cursor, after)
 		if err != nil {
 			return nil, false, err
 		}
@@ -109,8 +112,7 @@ func (t *Transfer) positions(ctx context.Context, after uint64) (next []position
 				next = append(next, p)
 			}
 		}
-		cursor = page.text(0)
-		if len(next) > 2*maxPositions || cursor == "0" {
+		if scan.turn(page.text(0)); len(next) > 2*maxPositions || scan.ended {
 			slices.SortFunc(next, func(a, b position) int {
 				return cmp.Or(cmp.Compare(a.sequence, b.sequence), strings.Compare(a.recipient, b.recipient))
 			})
@@ -120,10 +122,8 @@ func (t *Transfer) positions(ctx context.Context, after uint64) (next []position
 				next = slices.DeleteFunc(next, func(p position) bool { return p.sequence > last })
 			}
 		}
-		if cursor == "0" {
-			return next, more, nil
-		}
 	}
+	return next, more, nil
 }
 
 // maxDescribed is how many copies a call describes, except for those of one envelope.
@@ -182,8 +182,8 @@ func (t *Transfer) kept(ctx context.Context, copies []position) (envelopes []sto
 // after an error.
 func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, error] {
 	return func(yield func(storage.KeptPolicy, error) bool) {
-		for cursor := "0"; ; {
-			page, err := t.store.call(ctx, "policy_page", cursor)
+		for scan := t.store.pages(); !scan.ended; {
+			page, err := t.store.call(ctx, "policy_page", scan.cursor)
 			if err != nil {
 				yield(storage.KeptPolicy{}, fmt.Errorf("listing policies: %w", err))
 				return
@@ -193,9 +193,7 @@ func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, e
 					return
 				}
 			}
-			if cursor = page.text(0); cursor == "0" {
-				return
-			}
+			scan.turn(page.text(0))
 		}
 	}
 }

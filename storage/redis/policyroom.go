@@ -24,8 +24,8 @@ func (s *Store) makePolicyRoom(ctx context.Context, next policyroom.Record[strin
 // that other calls do not wait.
 func (s *Store) allPolicies(ctx context.Context) (all map[string]policyroom.Record[string, string], removesMail map[string]bool, err error) {
 	all, removesMail = map[string]policyroom.Record[string, string]{}, map[string]bool{}
-	for cursor := "0"; ; {
-		page, err := s.call(ctx, "policy_page", cursor)
+	for scan := s.pages(); !scan.ended; {
+		page, err := s.call(ctx, "policy_page", scan.cursor)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -34,10 +34,9 @@ func (s *Store) allPolicies(ctx context.Context) (all map[string]policyroom.Reco
 			all[key] = policyroom.Record[string, string]{Key: key, From: r.text(1), Size: s.opts.Policies.Counted(r.number(2)), Set: r.age(3)}
 			removesMail[key] = r.number(4) == 1
 		}
-		if cursor = page.text(0); cursor == "0" {
-			return all, removesMail, nil
-		}
+		scan.turn(page.text(0))
 	}
+	return all, removesMail, nil
 }
 
 // policyFigures counts the policies.

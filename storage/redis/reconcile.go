@@ -18,9 +18,6 @@ const (
 	mailIndex      = "holdmail:expiry"
 	challengeIndex = "holdmail:challenges"
 
-	// firstPage is the cursor with which a scan begins and ends.
-	firstPage = "0"
-
 	// maxSearched is how many members one search compares.
 	maxSearched = 500_000
 	// comparisonTime is the time after which one more member may be compared in vain, and maxSaved how much of that
@@ -93,7 +90,7 @@ func (r *ration) add(members int) {
 // search is the comparison of one index for one request.
 type search struct {
 	index    string
-	cursor   string
+	pages    *pages
 	paid     int // members that the ration has given; if zero, the search ends with the first page that is not stale
 	inVain   int // members of pages without a stale one
 	compared int
@@ -127,7 +124,7 @@ func (s *Store) withFreshCounts(ctx context.Context, try func() error) error {
 }
 
 func (s *Store) beginSearch(r refusal) *search {
-	found := &search{index: r.index, cursor: firstPage}
+	found := &search{index: r.index, pages: s.pages()}
 	if cost := min(max(r.size, minCost), maxSearched); s.searches.of(r.index).take(s.opts.Clock.Elapsed(), cost) {
 		found.paid = cost
 	}
@@ -149,16 +146,17 @@ func (s *Store) chargeFor(all map[string]*search) {
 func (s *Store) continueSearch(ctx context.Context, one *search, last refusal) (again bool, err error) {
 	stale := last.stale
 	for goal := 2 * one.compared; !one.ended && (!again || one.compared < goal); {
-		page, err := s.reconcile(ctx, one.index, one.cursor)
+		page, err := s.reconcile(ctx, one.index, one.pages.cursor)
 		if err != nil {
 			return false, err
 		}
-		one.cursor, one.compared = page.next, one.compared+page.compared
+		one.pages.turn(page.next)
+		one.compared += page.compared
 		if page.removed == 0 {
 			one.inVain += page.compared
 		}
 		again = again || stale || page.removed > 0 || page.size < last.size
-		one.ended = page.next == firstPage || one.compared >= maxSearched || one.paid == 0 && !stale && page.removed == 0
+		one.ended = one.pages.ended || one.compared >= maxSearched || one.paid == 0 && !stale && page.removed == 0
 		stale = false
 	}
 	return again, nil

@@ -134,6 +134,9 @@ func (s *Store) inspect(c redis.Conn) (server, error) {
 		now.behind = s.opts.Clock.Now().Sub(now.time)
 	}
 	before := s.server.Swap(&now)
+	if before != nil && before.run != now.run {
+		s.restarts.Add(1)
+	}
 	if before == nil || before.durability != now.durability {
 		s.log.Info("Redis keeps the mail", "address", s.address.shown, "durability", now.durability)
 	}

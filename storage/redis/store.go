@@ -75,6 +75,7 @@ type Store struct {
 	down       atomic.Bool // the last call could not reach the server
 	unsuitable atomic.Bool // the log has said so since the last call that succeeded
 	server     atomic.Pointer[server]
+	restarts   atomic.Int64 // how often the run of server has changed
 	location   atomic.Pointer[location]
 	opened     time.Time
 	inspected  atomic.Int64 // when server was read, in nanoseconds since opened

@@ -15,7 +15,7 @@ import (
 type survey struct {
 	mu        sync.Mutex // guards the fields below; held during a step
 	scanning  bool       // the index is compared
-	cursor    string
+	pages     *pages
 	mailboxes []string // that the scan has found, and that are not adopted yet
 	begun     int      // rounds
 	ended     int
@@ -93,7 +93,7 @@ func (s *Store) surveyNow(ctx context.Context) (whole bool, err error) {
 func (s *Store) surveyStep(ctx context.Context) (err error) {
 	v := &s.survey
 	if v.begun == v.ended {
-		v.begun, v.scanning, v.cursor = v.begun+1, false, firstPage
+		v.begun, v.scanning, v.pages = v.begun+1, false, s.pages()
 	}
 	switch {
 	case len(v.mailboxes) > 0:
@@ -103,29 +103,33 @@ func (s *Store) surveyStep(ctx context.Context) (err error) {
 	default:
 		return s.compareMail(ctx)
 	}
-	if err == nil && v.cursor == firstPage && len(v.mailboxes) == 0 {
+	if err == nil && v.pages.ended && len(v.mailboxes) == 0 {
 		v.ended, v.endedAt = v.begun, time.Now()
 	}
 	return err
 }
 
 func (s *Store) compareMail(ctx context.Context) error {
-	page, err := s.reconcile(ctx, mailIndex, s.survey.cursor)
-	if err == nil {
-		s.survey.cursor, s.survey.scanning = page.next, page.next == firstPage
+	v := &s.survey
+	page, err := s.reconcile(ctx, mailIndex, v.pages.cursor)
+	if err != nil {
+		return err
 	}
-	return err
+	if v.pages.turn(page.next); v.pages.ended {
+		v.scanning, v.pages = true, s.pages()
+	}
+	return nil
 }
 
 func (s *Store) findMailboxes(ctx context.Context) error {
-	keys, next, err := s.scan(ctx, s.survey.cursor, inboxPrefix+"*", "set")
+	keys, next, err := s.scan(ctx, s.survey.pages.cursor, inboxPrefix+"*", "set")
 	if err != nil {
 		return err
 	}
 	for _, key := range keys {
 		s.survey.mailboxes = append(s.survey.mailboxes, strings.TrimPrefix(key, inboxPrefix))
 	}
-	s.survey.cursor = next
+	s.survey.pages.turn(next)
 	return nil
 }
 
