@@ -116,6 +116,7 @@ type Service struct {
 	delays *delays
 	seed   maphash.Seed  // of the keys of queues
 	stored chan struct{} // buffers one signal of JobsStored
+	undone chan struct{} // buffers one signal that the store may have lost results
 	lease  *lease        // nil without Peers
 
 	handovers memo[handover]
@@ -129,6 +130,7 @@ func New(o Options) *Service {
 	s := &Service{Options: o, delays: newDelays(firstRetry), seed: maphash.MakeSeed(), stored: make(chan struct{}, 1), ignored: newIgnored()}
 	s.handovers = memo[handover]{rows: o.Rows, prefix: table.Local + "handover/", max: maxHandovers, keep: handoverTime}
 	s.troubles, s.reporting = newTroubles(o.Rows, o.Log), make(chan struct{}, 1)
+	s.undone = make(chan struct{}, 1)
 	if o.Peers != nil {
 		s.lease = &lease{time: leaseTime}
 	}

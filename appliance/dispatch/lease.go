@@ -22,6 +22,12 @@ type Peers interface {
 	Tell(topic string, text []byte)
 }
 
+// restarting is implemented by Peers whose store can lose its last changes in a restart or a failover.
+type restarting interface {
+	// Restarts returns how often that has happened.
+	Restarts() int64
+}
+
 const (
 	// JobsTopic is the topic of the messages for which Peers call JobsStoredElsewhere.
 	JobsTopic = "jobs"
@@ -111,7 +117,8 @@ func (s *Service) sendWithLease(ctx context.Context) {
 	sending, stop := context.WithCancel(ctx)
 	renewing, release := context.WithCancel(context.WithoutCancel(ctx))
 	var g sync.WaitGroup
-	g.Go(func() { s.keepLease(renewing, stop) })
+	restarts := s.restarts()
+	g.Go(func() { s.keepLease(renewing, stop, restarts) })
 	s.Log.Info("this relay carries out the delivery policies of all relays on the Redis server")
 	s.sendAll(sending)
 	release()
@@ -121,8 +128,16 @@ func (s *Service) sendWithLease(ctx context.Context) {
 	_ = s.Peers.Release(context.WithoutCancel(ctx), leaseLock)
 }
 
-// keepLease renews the lease until ctx ends. It calls stop when the lease is over.
-func (s *Service) keepLease(ctx context.Context, stop func()) {
+func (s *Service) restarts() int64 {
+	if p, ok := s.Peers.(restarting); ok {
+		return p.Restarts()
+	}
+	return 0
+}
+
+// keepLease renews the lease until ctx ends. It calls stop when the lease is over. After each further restart of the
+// store, it asks for a scan of all notes: a note that has lost its result is in no queue.
+func (s *Service) keepLease(ctx context.Context, stop func(), restarts int64) {
 	defer stop()
 	over := time.AfterFunc(s.lease.left(), stop) // also while a renewal waits for the server
 	defer over.Stop()
@@ -140,5 +155,12 @@ func (s *Service) keepLease(ctx context.Context, stop func()) {
 		}
 		over.Reset(s.lease.left())
 		s.JobsStored() // the message of another relay may have been lost
+		if now := s.restarts(); now != restarts {
+			restarts = now
+			select {
+			case s.undone <- struct{}{}:
+			default:
+			}
+		}
 	}
 }

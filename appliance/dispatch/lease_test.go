@@ -21,6 +21,8 @@ import (
 	"github.com/holdmail/holdmail/storage/storagetest"
 )
 
+var _ restarting = (*redis.Peers)(nil)
+
 // sharing is a relay that shares its store with others.
 type sharing struct {
 	*world
@@ -66,6 +68,9 @@ func (r *sharing) Hold(ctx context.Context, lock string, d time.Duration) (bool,
 func (r *sharing) Release(ctx context.Context, lock string) error {
 	return r.redis.Peers().Release(ctx, lock)
 }
+
+// Restarts implements restarting.
+func (r *sharing) Restarts() int64 { return r.redis.Peers().Restarts() }
 
 // Tell implements Peers.
 func (r *sharing) Tell(topic string, text []byte) { r.redis.Peers().Tell(topic, text) }
@@ -139,6 +144,21 @@ func TestAnotherRelayGoesOnWithoutTheFirst(t *testing.T) {
 			wantBodies(t, "the friend", w.others["friend"].got(), "one", "two")
 		})
 	}
+}
+
+func TestWorkThatAFailoverHasUndoneIsTakenUpAgain(t *testing.T) {
+	server := redistest.New(t, "--appendonly", "no")
+	server.Start(t)
+	w := newWorld(t, "friend")
+	r := newSharing(w, server, 5*time.Second)
+	r.deposit("one", "friend")
+	server.Do(t, "SAVE")
+	r.run()
+	w.eventually("the copy arrives", r.sent)
+	time.Sleep(300 * time.Millisecond) // a scan that the deposit has caused would find the note too
+	server.Kill(t)
+	server.Start(t) // without the result
+	w.eventually("the outbox is empty again", r.sent)
 }
 
 func TestARelayThatWasStoppedForTooLongSendsNothing(t *testing.T) {

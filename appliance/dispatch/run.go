@@ -91,6 +91,8 @@ func (s *Service) sendAll(ctx context.Context) {
 			for _, l := range r.lanes {
 				r.scan(ctx, l, l.last)
 			}
+		case <-s.undone:
+			r.scanAt(r.earliest)
 		case <-timer.C:
 			r.scanAll(ctx)
 		}
