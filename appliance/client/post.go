@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -38,10 +39,20 @@ func (c *Client) postAtEndpoint(ctx context.Context, envelope []byte) error {
 	switch {
 	case res.StatusCode/100 != 2:
 		return readError(res)
-	case res.StatusCode != http.StatusAccepted && strings.HasPrefix(res.Header.Get("Content-Type"), "text/html"):
+	case res.StatusCode != http.StatusAccepted && isWebPage(res):
 		return errNotRelay
 	}
 	return nil
+}
+
+// isWebPage reports whether an answer is HTML, by its type or, if it names none, by its beginning.
+func isWebPage(res *http.Response) bool {
+	mediaType := strings.ToLower(res.Header.Get("Content-Type"))
+	if mediaType == "" {
+		start, _ := io.ReadAll(io.LimitReader(res.Body, 512)) // the status stands if the body breaks off
+		mediaType = http.DetectContentType(start)
+	}
+	return strings.HasPrefix(mediaType, "text/html") || strings.HasPrefix(mediaType, "application/xhtml")
 }
 
 func hasStatus(err error, statuses ...int) bool {
