@@ -53,13 +53,16 @@ func (e Entry) IsNew() bool { return e.Path != e.SeenAt }
 
 // Seen returns the entries that were shown, by their numbers. It writes nothing.
 func (in Inbox) Seen() ([]Entry, error) {
-	entries, err := in.list(seenFolder, func(name string) (Entry, bool) {
-		digits, id, _ := strings.Cut(name, "-")
-		number, err := strconv.Atoi(digits)
-		return Entry{Number: number, ID: id, SeenAt: in.path(seenFolder, name)}, err == nil
-	})
+	entries, err := in.list(seenFolder, in.parseSeen)
 	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Number, b.Number) })
 	return entries, err
+}
+
+// parseSeen parses the name of a file in seen/.
+func (in Inbox) parseSeen(name string) (Entry, bool) {
+	digits, id, _ := strings.Cut(name, "-")
+	number, err := strconv.Atoi(digits)
+	return Entry{Number: number, ID: id, SeenAt: in.path(seenFolder, name)}, err == nil
 }
 
 // ShowNew calls show for each new entry, oldest first. An entry stays new until show has returned nil for it. It stops
@@ -78,12 +81,13 @@ func (in Inbox) ShowNew(ctx context.Context, show func(Entry) error) error {
 func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 	waiting, err := in.waiting()
 	seen, seenErr := in.Seen()
-	if err := cmp.Or(err, seenErr); err != nil {
+	recorded, recordErr := in.recorded()
+	if err := cmp.Or(err, seenErr, recordErr); err != nil {
 		return err
 	}
 	last, known := 0, map[string]bool{}
-	for _, e := range seen {
-		last, known[e.ID] = e.Number, true
+	for _, e := range slices.Concat(seen, recorded) {
+		last, known[e.ID] = max(last, e.Number), true
 	}
 	for _, e := range waiting {
 		if known[e.ID] { // a copy, or it was fetched again before its acknowledgement
@@ -95,11 +99,11 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 				err = os.Rename(e.Path, e.SeenAt)
 			}
 		}
-		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
-			return err
+		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+			break
 		}
 	}
-	return cmp.Or(durable.SyncNames(in.path(seenFolder)), durable.SyncNames(in.path(newFolder)))
+	return cmp.Or(err, in.record(recorded))
 }
 
 // waiting returns the new entries, oldest first and without numbers.

@@ -118,3 +118,17 @@ func TestAnUnsentEnvelopeIsKeptForADay(t *testing.T) {
 		t.Errorf("after a day it has %q, want nothing", got)
 	}
 }
+
+func TestADeletedMessageKeepsItsNumberAndStaysAway(t *testing.T) {
+	in := inbox.Inbox(t.TempDir())
+	save(t, in, "a", "b")
+	wantNew(t, in, "a", 2)
+	if err := os.RemoveAll(filepath.Join(string(in), "seen")); err != nil {
+		t.Fatal(err)
+	}
+	save(t, in, "a")
+	wantNew(t, in, "b", 0)
+	if seen, err := in.Seen(); err != nil || len(seen) != 1 || seen[0].Number != 2 {
+		t.Errorf("Seen = %v, %v; want only the number 2", seen, err)
+	}
+}
