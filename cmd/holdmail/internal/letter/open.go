@@ -18,7 +18,7 @@ import (
 // A file costs a sender a few bytes, and the reader a block of the disk and two syncs.
 const (
 	maxFiles       = 100  // of one message
-	maxOfStrangers = 1000 // of all messages that are not proved to be from a contact
+	maxOfStrangers = 1000 // in an hour, of all messages that are not proved to be from a contact
 )
 
 // ErrNotLookedUp is what Opener.Lookup returns for a sender that it may not look up.
@@ -35,7 +35,8 @@ type Opener struct {
 	AllFiles bool   // lifts maxFiles and maxOfStrangers
 	MaxBytes int64  // of an envelope
 
-	ofStrangers int // files so far
+	ofStrangers int // files in the hour from countedFrom
+	countedFrom time.Time
 }
 
 // Open returns the letter in an entry, and saves its attachments. An envelope that does not open is a letter with Error.
@@ -130,6 +131,9 @@ func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []pack.Attachment)
 	if !o.AllFiles {
 		count := min(len(attachments), maxFiles)
 		if l.Contact == "" {
+			if time.Since(o.countedFrom) > time.Hour {
+				o.ofStrangers, o.countedFrom = 0, time.Now()
+			}
 			count = min(count, maxOfStrangers-o.ofStrangers)
 			o.ofStrangers += count
 		}
