@@ -7,6 +7,8 @@ package carrier
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -103,4 +105,12 @@ func SameRelay(a, b string) bool {
 	x, errX := bare(a)
 	y, errY := bare(b)
 	return errX == nil && errY == nil && x == y
+}
+
+// IsUntrusted reports whether err is about a certificate that another try would find just as wrong. One that is out of
+// date is not: it may be renewed, or the clock may be set.
+func IsUntrusted(err error) bool {
+	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
+	_, misnamed := errors.AsType[x509.HostnameError](err)
+	return unknown || misnamed
 }

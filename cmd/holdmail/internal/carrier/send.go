@@ -121,6 +121,8 @@ func explain(relay string, size int, err error) (wait time.Duration, _ error) {
 		return 0, nil
 	case isForbidden:
 		return 0, fmt.Errorf("%s was not called, because %w", relay, reason)
+	case IsUntrusted(err):
+		return 0, fmt.Errorf("%s is not trusted: %w", relay, err)
 	case !answered && client.Temporary(err):
 		return 0, cli.Temporary(fmt.Errorf("%s cannot be reached: %w", relay, err))
 	case !answered:

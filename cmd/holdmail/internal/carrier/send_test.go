@@ -209,3 +209,12 @@ func TestParseRelayAddsTheScheme(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUntrustedCertificateIsNotTriedAgain(t *testing.T) {
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	err := Sender{Private: true}.Send(t.Context(), server.URL, []byte("{}"))
+	if err == nil || cli.ExitCode(err) != cli.ExitFailed || !strings.Contains(err.Error(), "is not trusted") {
+		t.Errorf("Send = %v, want a lasting error about the certificate", err)
+	}
+}

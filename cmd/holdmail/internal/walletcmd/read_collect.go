@@ -53,6 +53,9 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk {
 		return fmt.Errorf("mail stays at the relay, because it cannot be saved: %w", err)
 	}
+	if carrier.IsUntrusted(err) {
+		return fmt.Errorf("the relay is not trusted: %w", err)
+	}
 	if client.Temporary(err) && c.IsOwnOnion(relay.URL()) {
 		err = fmt.Errorf("the relay of this machine does not answer, neither here nor at its onion address (%w)", err)
 	}
