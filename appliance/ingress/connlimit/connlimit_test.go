@@ -65,7 +65,7 @@ func TestANewConnectionWaitsWhileAllOthersAreBusy(t *testing.T) {
 		busyAnswered := start(func() error { return busy.get("/wait") })
 		synctest.Wait()
 		newAnswered := start(func() error { return s.dial(t).get("/") })
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour + time.Second/20) // between two looks of the limiter: on a pipe, each write waits for the client
 		if len(newAnswered) > 0 {
 			t.Errorf("above the limit: %v, want no answer yet", <-newAnswered)
 		}
