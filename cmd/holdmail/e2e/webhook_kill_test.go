@@ -182,20 +182,21 @@ func (k *killer) killReceiver(t *testing.T) {
 	k.others++
 }
 
-// drain waits until the relay has no deliveries, and the receiver has handled the
-// first messages.
+// drain waits until the relay has no deliveries, and the receiver has answered the first messages. A message that it
+// has held waits at home for its second try, when the relay has it no more.
 func (k *killer) drain(t *testing.T, messages int) {
 	t.Helper()
 	countDown(t, 3*time.Minute, func() (int, string) {
-		depth, numbers := k.home.depth(t), map[string]bool{}
+		depth, tried, answered := k.home.depth(t), map[string]bool{}, map[string]bool{}
 		for _, got := range k.home.receiver.handled(t) {
-			numbers[got.Number] = true
+			if !got.Held || tried[got.ID] {
+				answered[got.Number] = true
+			}
+			tried[got.ID] = true
 		}
-		left := depth + max(0, messages-len(numbers))
-		if k.release(t) { // after the count, since the last message may be held
-			left++
-		}
-		return left, fmt.Sprintf("%d deliveries wait at the relay, and %d of %d messages were handled\n%s", depth, len(numbers), messages, k.home.log)
+		k.release(t)
+		return depth + max(0, messages-len(answered)),
+			fmt.Sprintf("%d deliveries wait at the relay, and %d of %d messages were answered\n%s", depth, len(answered), messages, k.home.log)
 	})
 }
 
