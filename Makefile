@@ -1,4 +1,4 @@
-.PHONY: build dist test box stock bench load soak powercuts check
+.PHONY: build dist test box stock bench compare load soak powercuts check
 
 GO = sh packaging/with-go go
 
@@ -27,6 +27,12 @@ stock: dist
 # All benchmarks.
 bench:
 	$(GO) test -tags slow -run '^$$' -bench . -timeout 1h ./...
+
+# The speed and memory of two programs, in turns, as a table with their ratios. OLD and NEW are commits or binaries; NEW is
+# this folder by default. ROWS=file or ROWS=Redis/pickups chooses rows. Nothing else should run on the machine meanwhile.
+compare:
+	HOLDMAIL_E2E_OLD=$(or $(realpath $(OLD)),$(OLD),HEAD) HOLDMAIL_E2E_NEW=$(or $(realpath $(NEW)),$(NEW)) HOLDMAIL_E2E_ROUNDS=$(ROUNDS) \
+	$(GO) test -tags slow,load -run 'TestCompare/$(ROWS)' -count 1 -timeout 2h -v ./cmd/holdmail/e2e
 
 # How much mail passes through one, two and three relays on one Redis server, as tables for
 # the documentation. Nothing else should run on the machine meanwhile. MESSAGES=5000 is for

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"testing"
 	"time"
 )
@@ -36,15 +35,12 @@ func BenchmarkDeposit(b *testing.B) {
 			{"4 MiB", 4 << 20, 8, 16},
 		} {
 			b.Run(engine+"/"+tt.name, func(b *testing.B) {
-				r := startWide(b, engine)
-				packed := make([][]byte, tt.mailboxes)
-				for i := range packed {
-					packed[i] = envelope(tt.size, fmt.Sprint(i), newWallet(b))
-				}
+				r, mail := startWide(b, engine), newMailing(b, tt.size, tt.mailboxes)
 				f := syncTime(b)
-				rate := r.underLoad(b, "deposits", tt.conns, func(c *connection, i int) error {
-					return c.deposit(packed[i%len(packed)])
-				})
+				rate := r.underLoad(b, "deposits", tt.conns, mail.deposit)
+				if err := mail.checkStored(b, r, b.N); err != nil {
+					b.Fatal(err)
+				}
 				b.ReportMetric(rate*float64(tt.size)/(1<<20), "MiB/s")
 				if engine == "bolt" {
 					f = (f + syncTime(b)) / 2

@@ -24,6 +24,7 @@ type connection struct {
 	host   string
 	head   []byte // of the last request
 	answer []byte // of the last answer, without its head
+	packed []byte // the last envelope of a mailing
 }
 
 // dial opens a connection to the relay.

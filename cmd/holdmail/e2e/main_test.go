@@ -23,11 +23,11 @@
 //	openpayload_  the relay, cache, archive and directory of OpenPayload
 //	boards_    the ARM binaries, in an emulator
 //	bench_     benchmarks
-//	load_      relays that share a Redis server, under load
+//	load_      relays under load: several on a Redis server, and two versions in turns
 //	helper_    what the tests share: a relay, a wallet, a home computer, a disk
 //
 // Tests that take long, or need root or other programs than Go, have the build tag slow. "make check" runs them.
-// The report of "make load" also needs the build tag load.
+// The reports of "make load" and "make compare" also need the build tag load.
 package e2e
 
 import (
