@@ -5,24 +5,24 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const restartCommand = "sudo systemctl restart holdmail"
 
 func commands(all ...string) string { return strings.Join(all, " && ") }
 
-var sharedFolder = regexp.MustCompile(`^/((boot|dev|etc|home(/[^/]+)?|media|mnt|opt|proc|root|run|srv|sys|tmp|usr(/local)?|var(/lib(/private)?|/log|/tmp)?))?$`)
+var sharedFolder = lazy.Regexp(`^/((boot|dev|etc|home(/[^/]+)?|media|mnt|opt|proc|root|run|srv|sys|tmp|usr(/local)?|var(/lib(/private)?|/log|/tmp)?))?$`)
 
 // IsSharedFolder reports whether a path is a folder of the system or a home folder, which must not be given to the
 // relay's user.
-func IsSharedFolder(path string) bool { return sharedFolder.MatchString(filepath.Clean(path)) }
+func IsSharedFolder(path string) bool { return sharedFolder().MatchString(filepath.Clean(path)) }
 
 // folderAdvice says how the relay gets its data folder and everything in it.
 func (a access) folderAdvice() string {

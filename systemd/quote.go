@@ -2,20 +2,21 @@ package systemd
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // plainWord matches words that need no quotes.
-var plainWord = regexp.MustCompile(`^[\w/.,=+@%$-]+$`)
+var plainWord = lazy.Regexp(`^[\w/.,=+@%$-]+$`)
 
 // Quote returns a word as an argument for a line such as ExecStart=. The program gets exactly that word: systemd expands
 // no specifier and no variable in it. The name of the program itself has other rules: see PullService.
 func Quote(word string) string {
 	literal := strings.NewReplacer("%", "%%", "$", "$$").Replace(word)
-	if plainWord.MatchString(word) {
+	if plainWord().MatchString(word) {
 		return literal
 	}
 	var b strings.Builder
@@ -41,7 +42,7 @@ func Quote(word string) string {
 // refuse one. QuotePath writes it as a question mark, so that it cannot begin another setting.
 func QuotePath(path string) string {
 	literal := strings.NewReplacer("%", "%%", `\`, `\\`, `"`, `\"`, "\n", "?", "\r", "?", "\x00", "?").Replace(path)
-	if plainWord.MatchString(path) {
+	if plainWord().MatchString(path) {
 		return literal
 	}
 	return `"` + literal + `"`

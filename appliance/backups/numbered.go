@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // Databases is the series of the backups that Create makes.
@@ -20,7 +21,7 @@ type Numbered struct {
 	Series string // the end of its name
 }
 
-var numbered = regexp.MustCompile(`^holdmail-([0-9]{4,9})(\.db|-[0-9a-f]{8}\.tar(?:\.age)?)$`)
+var numbered = lazy.Regexp(`^holdmail-([0-9]{4,9})(\.db|-[0-9a-f]{8}\.tar(?:\.age)?)$`)
 
 // List returns the numbered backups in a folder, the newest first.
 func List(folder string) (all []Numbered, err error) {
@@ -29,7 +30,7 @@ func List(folder string) (all []Numbered, err error) {
 		return nil, err
 	}
 	for _, e := range entries {
-		if m := numbered.FindStringSubmatch(e.Name()); m != nil {
+		if m := numbered().FindStringSubmatch(e.Name()); m != nil {
 			n, _ := strconv.Atoi(m[1]) // has at most nine digits
 			all = append(all, Numbered{filepath.Join(folder, e.Name()), n, m[2]})
 		}
@@ -48,7 +49,7 @@ func nextPath(folder, series string) (string, error) {
 		_ = os.Remove(pathOf(folder, old.Number, series) + incomplete) // there is none, as a rule
 	}
 	path := pathOf(folder, append(all, Numbered{})[0].Number+1, series)
-	if !numbered.MatchString(filepath.Base(path)) {
+	if !numbered().MatchString(filepath.Base(path)) {
 		return "", fmt.Errorf("%s is no name of a backup: use another folder", path)
 	}
 	return path, nil

@@ -8,11 +8,11 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"regexp"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/retryafter"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // errNotRelay means that something other than a relay answered.
@@ -28,12 +28,12 @@ var ErrTooLong = errors.New("the relay has a message that is longer than the lim
 
 // idForm matches ids that are safe in a list, on a terminal, and as an argument of another
 // command.
-var idForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._~-]{0,63}$`)
+var idForm = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9._~-]{0,63}$`)
 
 // checkIDs returns an error if the relay sent an id that cannot be one.
 func checkIDs(ids ...string) error {
 	for _, id := range ids {
-		if !idForm.MatchString(id) {
+		if !idForm().MatchString(id) {
 			return fmt.Errorf("%w: it has the malformed id %+.64q", errNotRelay, id)
 		}
 	}

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 var (
@@ -26,7 +26,7 @@ var (
 
 // challengeForm matches 32 bytes in base64url, or 64 if the challenge is bound to a
 // DID.
-var challengeForm = regexp.MustCompile(`^(?:[A-Za-z0-9_-]{43}|[A-Za-z0-9_-]{86})$`)
+var challengeForm = lazy.Regexp(`^(?:[A-Za-z0-9_-]{43}|[A-Za-z0-9_-]{86})$`)
 
 // Proof proves to a relay that the caller controls a DID: it is the DID's signature over a
 // challenge from the relay. It is valid for one call.
@@ -78,7 +78,7 @@ func (c *Client) challenge(ctx context.Context, id did.ID) (ch challenge, err er
 	if ch.Text == "" {
 		return challenge{}, errors.New("the relay gave no challenge")
 	}
-	if !challengeForm.MatchString(ch.Text) {
+	if !challengeForm().MatchString(ch.Text) {
 		return challenge{}, ErrNotChallenge
 	}
 	return ch, nil

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
-	"regexp"
 	"slices"
 
+	"github.com/holdmail/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 
@@ -43,11 +43,11 @@ func loadFrom(flags Flags, env, places map[string]string) (c Config, warnings []
 	return c, slices.Concat(warnings, unknown(env, places), c.warnings()), nil
 }
 
-var variableName = regexp.MustCompile(`\b(?:ARCHON|CONCH|HOLDMAIL)_[A-Z0-9_]+`)
+var variableName = lazy.Regexp(`\b(?:ARCHON|CONCH|HOLDMAIL)_[A-Z0-9_]+`)
 
 // inPlaces puts the line of the first setting that an error names before it, if that comes from a file.
 func inPlaces(err error, places map[string]string) error {
-	for _, name := range variableName.FindAllString(err.Error(), -1) {
+	for _, name := range variableName().FindAllString(err.Error(), -1) {
 		if place := places[name]; place != "" {
 			return fmt.Errorf("%s: %w", place, err)
 		}
@@ -102,13 +102,13 @@ func (c *Config) parse(flags Flags, env, places map[string]string) (given, inval
 }
 
 var (
-	userPattern     = regexp.MustCompile(`^([^:]*://)(?s:.*)@|^[^@]*:(?s:.*)@`)
-	passwordPattern = regexp.MustCompile(`(?is)(pass(?:word)?=).*|^([^:]*://[^:/@\[]*:)[^0-9@][^@]*$`)
+	userPattern     = lazy.Regexp(`^([^:]*://)(?s:.*)@|^[^@]*:(?s:.*)@`)
+	passwordPattern = lazy.Regexp(`(?is)(pass(?:word)?=).*|^([^:]*://[^:/@\[]*:)[^0-9@][^@]*$`)
 )
 
 // withoutPassword removes the user and the passwords of a URL, also of a malformed one, for the log.
 func withoutPassword(text string) string {
-	return userPattern.ReplaceAllString(passwordPattern.ReplaceAllString(text, "$1$2..."), "$1...@")
+	return userPattern().ReplaceAllString(passwordPattern().ReplaceAllString(text, "$1$2..."), "$1...@")
 }
 
 // setDefaults sets the defaults that depend on the environment or on other settings.

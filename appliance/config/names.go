@@ -3,8 +3,9 @@ package config
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // FileVariable is the variable that names the settings file, for holdmail serve and for the other commands.
@@ -99,7 +100,7 @@ func distance(a, b string) int {
 }
 
 // programPattern matches the variables that Go and the libraries read.
-var programPattern = regexp.MustCompile(`^(GO[A-Z]+|TZ|TMPDIR|HOME|PATH|LANG|LC_\w+|XDG_\w+|SSL_CERT_(FILE|DIR)|(?i:(https?|all|no)_proxy))$`)
+var programPattern = lazy.Regexp(`^(GO[A-Z]+|TZ|TMPDIR|HOME|PATH|LANG|LC_\w+|XDG_\w+|SSL_CERT_(FILE|DIR)|(?i:(https?|all|no)_proxy))$`)
 
 // misspelt returns a warning if a variable is no setting, but was probably meant as one. In the environment, those that
 // begin with ARCHON_ may belong to other programs, and those that begin with HOLDMAIL_PULL_ belong to holdmail pull.
@@ -115,7 +116,7 @@ func misspelt(name string, inFile bool) (warning string) {
 		return name + " has no effect on the relay: holdmail pull reads it from pull.env"
 	case strings.HasPrefix(name, "HOLDMAIL_PULL_"):
 		return ""
-	case ours, inFile && !programPattern.MatchString(name):
+	case ours, inFile && !programPattern().MatchString(name):
 		return notASetting(name)
 	}
 	for _, known := range Names() {

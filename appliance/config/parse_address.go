@@ -7,19 +7,19 @@ import (
 	"net/netip"
 	"net/url"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/spelling"
 	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 
 var (
-	hostPattern     = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$`)
-	basePathPattern = regexp.MustCompile(`^(/[A-Za-z0-9_~-][A-Za-z0-9._~-]*)+$`)
-	callPattern     = regexp.MustCompile(`^/(archive|as|delivery-policies|did\.json|health)(/|$)`) // calls at the root
-	emailPattern    = regexp.MustCompile(`^[^\s@,?]+@[^\s@,?]+$`)
+	hostPattern     = lazy.Regexp(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$`)
+	basePathPattern = lazy.Regexp(`^(/[A-Za-z0-9_~-][A-Za-z0-9._~-]*)+$`)
+	callPattern     = lazy.Regexp(`^/(archive|as|delivery-policies|did\.json|health)(/|$)`) // calls at the root
+	emailPattern    = lazy.Regexp(`^[^\s@,?]+@[^\s@,?]+$`)
 )
 
 // host accepts an IP address or a host name.
@@ -32,14 +32,14 @@ func host(field *string) parser {
 
 func isHost(text string) bool {
 	_, err := netip.ParseAddr(text)
-	return err == nil || hostPattern.MatchString(text)
+	return err == nil || hostPattern().MatchString(text)
 }
 
 // torProxy accepts an IP address or a host name, with a port. Without one, a host name gets
 // Tor's port, as the reference relay does.
 func torProxy(field *string) parser {
 	return parser{want: "an IP address or a host name with a port, such as 127.0.0.1:9050", set: func(text string) bool {
-		if hostPattern.MatchString(text) && strings.Trim(text, "0123456789") != "" {
+		if hostPattern().MatchString(text) && strings.Trim(text, "0123456789") != "" {
 			text += ":9050"
 		}
 		*field = text
@@ -71,7 +71,7 @@ func redisURL(field *string) parser {
 func basePath(field *string) parser {
 	return parser{want: "a path such as /didcomm that is not the path of a call, or / for none", set: func(text string) bool {
 		*field = strings.TrimRight(text, "/")
-		return text == "/" || basePathPattern.MatchString(strings.TrimSuffix(text, "/")) && !callPattern.MatchString(text)
+		return text == "/" || basePathPattern().MatchString(strings.TrimSuffix(text, "/")) && !callPattern().MatchString(text)
 	}}
 }
 
@@ -79,7 +79,7 @@ func basePath(field *string) parser {
 func email(field *string) parser {
 	return parser{want: "an e-mail address", set: func(text string) bool {
 		*field = text
-		return emailPattern.MatchString(text)
+		return emailPattern().MatchString(text)
 	}}
 }
 

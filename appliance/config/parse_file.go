@@ -4,17 +4,17 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/spelling"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // maxSocketPath is the maximum length of a Unix socket's path on Linux, in bytes.
 const maxSocketPath = 107
 
-var groupPattern = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}$`)
+var groupPattern = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}$`)
 
 // folder accepts the path of a folder.
 func folder(field *string) parser {
@@ -70,6 +70,6 @@ func fileMode(field *fs.FileMode) parser {
 func groupName(field *string) parser {
 	return parser{want: "the name or number of a group", set: func(text string) bool {
 		*field = text
-		return groupPattern.MatchString(text)
+		return groupPattern().MatchString(text)
 	}}
 }

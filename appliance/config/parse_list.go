@@ -5,15 +5,15 @@ import (
 	"math"
 	"net/netip"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/spelling"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
-var domainPattern = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$`)
+var domainPattern = lazy.Regexp(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
 // list accepts items that are separated by commas. Spaces around an item do not count.
 func list[T any](field *[]T, want string, parse func(item string) (T, bool)) parser {
@@ -57,7 +57,7 @@ func ports(field *[]uint16) parser {
 func domains(field *[]string) parser {
 	return list(field, "a host name such as mail.example.org, or several with commas between them", func(item string) (string, bool) {
 		name := strings.ToLower(item)
-		return name, len(name) <= 253 && domainPattern.MatchString(name)
+		return name, len(name) <= 253 && domainPattern().MatchString(name)
 	})
 }
 

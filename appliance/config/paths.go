@@ -6,10 +6,11 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // IsPath reports whether the value of the setting with the given variable may be the path of a file or a folder.
@@ -21,14 +22,14 @@ func IsPath(name string) bool {
 // IsRelative reports whether the value of a setting is a path that depends on the current folder.
 func IsRelative(name, value string) bool {
 	s, _ := find(name)
-	return value != "" && !filepath.IsAbs(value) && !variablePattern.MatchString(value) && IsPath(name) && s.set("folder/file")
+	return value != "" && !filepath.IsAbs(value) && !variablePattern().MatchString(value) && IsPath(name) && s.set("folder/file")
 }
 
 var (
-	homePattern = regexp.MustCompile(`^(~|\$HOME|\$\{HOME\})(/|$)`)
+	homePattern = lazy.Regexp(`^(~|\$HOME|\$\{HOME\})(/|$)`)
 	// variablePattern matches what a shell or a unit would replace at the start of a path.
-	variablePattern = regexp.MustCompile(`^[~$%]`)
-	commentPattern  = regexp.MustCompile(`\s#`)
+	variablePattern = lazy.Regexp(`^[~$%]`)
+	commentPattern  = lazy.Regexp(`\s#`)
 )
 
 // Path returns the value of an entry that is a path, with the home folder for ~ or $HOME at its start. That is the home
@@ -45,12 +46,12 @@ func (f File) Path(e Entry) (string, error) {
 func (f File) StartFolder() string { return cmp.Or(f.home, "/") }
 
 func expand(path, home string) (string, error) {
-	switch start := homePattern.FindString(path); {
+	switch start := homePattern().FindString(path); {
 	case start != "" && home != "":
 		return filepath.Join(home, path[len(start):]), nil
 	case start != "":
 		return "", fmt.Errorf("begins with %s, but a service of the machine has no home folder: write the whole path", strings.TrimSuffix(start, "/"))
-	case variablePattern.MatchString(path):
+	case variablePattern().MatchString(path):
 		return "", fmt.Errorf("is %q, but only ~/ and $HOME/ are replaced: write the whole path", path)
 	}
 	return path, nil
@@ -82,13 +83,13 @@ func isIn(path, folder string) bool {
 // environmentPath returns the path that a flag or a variable means, and a warning if it is probably a mistake. A ~ stays
 // if an earlier version has made a folder of that name.
 func environmentPath(name, text, home string) (path, warning string) {
-	if _, err := os.Lstat(text); err != nil && filepath.IsAbs(home) && home != "/" && homePattern.MatchString(text) {
+	if _, err := os.Lstat(text); err != nil && filepath.IsAbs(home) && home != "/" && homePattern().MatchString(text) {
 		text, _ = expand(text, home)
 	}
 	switch {
-	case commentPattern.MatchString(text):
+	case commentPattern().MatchString(text):
 		warning = fmt.Sprintf("%s is %q: the # and all after it are a part of the path, and no comment", name, text)
-	case variablePattern.MatchString(text):
+	case variablePattern().MatchString(text):
 		warning = fmt.Sprintf("%s is %q: its %s is a part of the name, and is not replaced", name, text, text[:1])
 	case text != strings.TrimSpace(text):
 		warning = fmt.Sprintf("%s is %q: the white space around it is a part of the path", name, text)

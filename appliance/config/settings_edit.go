@@ -1,11 +1,11 @@
 package config
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // SetVariable sets a variable in the text of a File. It replaces the last assignment with that name, because the last
@@ -55,11 +55,11 @@ func (s statement) comment(text string) string {
 	return ""
 }
 
-var plainPattern = regexp.MustCompile(`^[A-Za-z0-9_.,:/@%+=~*-]*$`)
+var plainPattern = lazy.Regexp(`^[A-Za-z0-9_.,:/@%+=~*-]*$`)
 
 // quote returns a value in a form that this package, systemd and a shell read alike.
 func quote(value string) string {
-	if plainPattern.MatchString(value) {
+	if plainPattern().MatchString(value) {
 		return value
 	}
 	return `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`, "`", "\\`", "$", `\$`).Replace(value) + `"`

@@ -6,11 +6,11 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // File is a file with lines of the form NAME=value, such as holdmail.env. Its syntax is that of systemd's
@@ -131,27 +131,30 @@ func literalEntries(saved string, d dialect) (all []Entry) {
 	return all
 }
 
+// assignmentStart is the pattern for the start of one of our assignments.
+const assignmentStart = `((?:HOLDMAIL|ARCHON|CONCH)_[A-Z0-9_]+) *=`
+
 var (
-	namePattern = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	namePattern = lazy.Regexp(`^[A-Za-z_][A-Za-z0-9_]*$`)
 	// assignmentPattern matches the start of one of our assignments.
-	assignmentPattern = regexp.MustCompile(`((?:HOLDMAIL|ARCHON|CONCH)_[A-Z0-9_]+) *=`)
+	assignmentPattern = lazy.Regexp(assignmentStart)
 	// gluedPattern matches a line without a line end, to which another was appended.
-	gluedPattern = regexp.MustCompile(`=\S*` + assignmentPattern.String())
+	gluedPattern = lazy.Regexp(`=\S*` + assignmentStart)
 	// typographicPattern matches a value in the quotes of a word processor.
-	typographicPattern = regexp.MustCompile(`^[“”„‘’‚](.*)[“”‘’]$`)
+	typographicPattern = lazy.Regexp(`^[“”„‘’‚](.*)[“”‘’]$`)
 )
 
-func (s statement) isEntry() bool { return s.assigns && namePattern.MatchString(s.name) }
+func (s statement) isEntry() bool { return s.assigns && namePattern().MatchString(s.name) }
 
 func (s statement) entry() Entry {
-	return Entry{s.name, typographicPattern.ReplaceAllString(s.value, "$1"), s.line}
+	return Entry{s.name, typographicPattern().ReplaceAllString(s.value, "$1"), s.line}
 }
 
 // problem returns what is wrong with a statement that has the given text, or "". It quotes no value.
 func (s statement) problem(text string) string {
-	switch inside := assignmentPattern.FindStringSubmatch(s.value); {
+	switch inside := assignmentPattern().FindStringSubmatch(s.value); {
 	case s.name == "" && !s.assigns:
-		if glued := gluedPattern.FindStringSubmatch(text); glued != nil {
+		if glued := gluedPattern().FindStringSubmatch(text); glued != nil {
 			return glued[1] + " has no effect, because it is in a comment: put it on a line of its own"
 		}
 	case !s.isEntry():

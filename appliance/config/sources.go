@@ -7,9 +7,10 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // Sources are where the settings of a relay come from. A flag overrides the environment, and that overrides the file.
@@ -66,7 +67,7 @@ type merged struct {
 }
 
 // slipPattern matches what is seldom meant as a part of a path: a variable, a comment of another language, and a stray quote.
-var slipPattern = regexp.MustCompile(`\$\{?[A-Z_]+|\s(;|//)|["';]$`)
+var slipPattern = lazy.Regexp(`\$\{?[A-Z_]+|\s(;|//)|["';]$`)
 
 func (s Sources) merge() merged {
 	f, outside := s.File, parseEnviron(s.Environ)
@@ -100,7 +101,7 @@ func (s Sources) merge() merged {
 		path, err := f.Path(e)
 		if m.env[e.Name] = path; err != nil {
 			m.refused[e.Name] = err
-		} else if slip := slipPattern.FindString(path); slip != "" {
+		} else if slip := slipPattern().FindString(path); slip != "" {
 			problem(e.Line, fmt.Sprintf("the %s in %s is a part of the name: write the whole path, and # before a comment", strings.TrimSpace(slip), e.Name))
 		}
 	}
@@ -129,7 +130,7 @@ func ReadServiceFile(path string, environ []string) (File, error) {
 // this process.
 func (l Loaded) Export() error {
 	for name, value := range parseEnviron(l.Environ) {
-		if programPattern.MatchString(name) && os.Getenv(name) != value {
+		if programPattern().MatchString(name) && os.Getenv(name) != value {
 			if err := os.Setenv(name, value); err != nil {
 				return err
 			}

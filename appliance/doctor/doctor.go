@@ -7,7 +7,8 @@ package doctor
 
 import (
 	"fmt"
-	"regexp"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // Finding is the result of a check.
@@ -19,12 +20,12 @@ type Finding struct {
 // Wrong reports whether there is something to do.
 func (f Finding) Wrong() bool { return f.Do != "" }
 
-var setting = regexp.MustCompile(`\b(ARCHON|CONCH|HOLDMAIL)_[A-Z_]+`)
+var setting = lazy.Regexp(`\b(ARCHON|CONCH|HOLDMAIL)_[A-Z_]+`)
 
 // InFile adds the path of the settings file to what to do about the findings, where that names a setting.
 func InFile(path string, all []Finding) []Finding {
 	for i, f := range all {
-		if setting.MatchString(f.Do) {
+		if setting().MatchString(f.Do) {
 			all[i].Do += " (settings: " + path + ")"
 		}
 	}

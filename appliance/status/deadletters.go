@@ -1,10 +1,11 @@
 package status
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // DeadLetters are messages that a delivery policy should have sent to other relays. That failed for the
@@ -16,11 +17,11 @@ type DeadLetters struct {
 }
 
 // didPattern matches a DID in a reason, with the colon in front of it.
-var didPattern = regexp.MustCompile(`(:? )?\bdid:[^\s;]+`)
+var didPattern = lazy.Regexp(`(:? )?\bdid:[^\s;]+`)
 
 // WithoutDIDs returns a reason without the DIDs in it.
 func WithoutDIDs(reason string) string {
-	return strings.TrimSpace(didPattern.ReplaceAllString(reason, ""))
+	return strings.TrimSpace(didPattern().ReplaceAllString(reason, ""))
 }
 
 // AddDeadLetter adds a dead letter to those with the same reason. It removes DIDs from the reason.

@@ -1,15 +1,16 @@
 package terminal
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
-var plainWord = regexp.MustCompile(`^[\w/.,:=+@%-]+$`)
+var plainWord = lazy.Regexp(`^[\w/.,:=+@%-]+$`)
 
 // ShellWord returns a word for a command that the reader may paste into a shell.
 func ShellWord(word string) string {
-	if plainWord.MatchString(word) {
+	if plainWord().MatchString(word) {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"

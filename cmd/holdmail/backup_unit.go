@@ -7,23 +7,23 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 var (
 	// shownWord matches a word of a list that systemctl shows.
-	shownWord = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"|(\S+)`)
-	escaped   = regexp.MustCompile(`\\(.)`)
+	shownWord = lazy.Regexp(`"((?:[^"\\]|\\.)*)"|(\S+)`)
+	escaped   = lazy.Regexp(`\\(.)`)
 )
 
 func shownWords(list string) (words []string) {
-	for _, m := range shownWord.FindAllStringSubmatch(list, -1) {
-		words = append(words, escaped.ReplaceAllString(m[1], "$1")+m[2])
+	for _, m := range shownWord().FindAllStringSubmatch(list, -1) {
+		words = append(words, escaped().ReplaceAllString(m[1], "$1")+m[2])
 	}
 	return words
 }

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const (
@@ -85,14 +85,14 @@ func (s setup) setUpBackups(ctx context.Context) error {
 }
 
 // hiddenPath matches the folders that the unit cannot write to, or that do not outlast a restart.
-var hiddenPath = regexp.MustCompile(`^/(boot|dev|efi|etc|proc|sys|tmp|usr|var/tmp)(/|$)`)
+var hiddenPath = lazy.Regexp(`^/(boot|dev|efi|etc|proc|sys|tmp|usr|var/tmp)(/|$)`)
 
 // backupFolder makes the folder for backups, and returns it with the mount point of its disk.
 func (s setup) backupFolder(relay wholeRelay) (folder, disk string, err error) {
 	folder = recovery.Resolved(s.Backups)
 	data := recovery.Resolved(relay.Config.DataFolder)
 	switch disk = recovery.MountPoint(folder); {
-	case hiddenPath.MatchString(folder):
+	case hiddenPath().MatchString(folder):
 		return "", "", fmt.Errorf("the timer cannot write to %s: name a folder on another disk, such as /mnt/usb/backups", folder)
 	case strings.HasPrefix(folder+"/", data+"/"):
 		return "", "", fmt.Errorf("%s has the mail itself, and would be lost together with it: choose another folder, and best another disk", data)

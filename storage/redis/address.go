@@ -4,8 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"strings"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // AddressForm describes the URLs that Open accepts.
@@ -34,11 +35,11 @@ type address struct {
 }
 
 // database matches the path of a URL.
-var database = regexp.MustCompile(`^(/[0-9]{0,4})?$`)
+var database = lazy.Regexp(`^(/[0-9]{0,4})?$`)
 
 // parseAddress parses the URL of a server. No error shows its password.
 func parseAddress(text string) (address, error) {
-	if sentinelURL.MatchString(text) {
+	if sentinelURL().MatchString(text) {
 		return parseSentinels(text)
 	}
 	full := withScheme(text)
@@ -46,7 +47,7 @@ func parseAddress(text string) (address, error) {
 	if err != nil {
 		return address{}, errMalformed
 	}
-	tcp := (u.Scheme == "redis" || u.Scheme == "rediss") && u.Opaque == "" && !strings.Contains(u.Host, ",") && database.MatchString(u.Path)
+	tcp := (u.Scheme == "redis" || u.Scheme == "rediss") && u.Opaque == "" && !strings.Contains(u.Host, ",") && database().MatchString(u.Path)
 	if socket := u.Scheme == "unix" && u.Host == "" && u.Path != ""; !tcp && !socket {
 		return address{}, fmt.Errorf("%s is not %s", withoutSecrets(*u), AddressForm)
 	}
@@ -59,21 +60,21 @@ func parseAddress(text string) (address, error) {
 var errMalformed = errors.New("the URL of the Redis server is malformed: a password needs %40 for @ and %2F for /")
 
 var (
-	portAlone = regexp.MustCompile(`^[0-9]+$`)
-	hostFirst = regexp.MustCompile(`^([^/?#]*@)?([\w.-]+|\[[0-9a-fA-F:.]+\])(:[0-9]+)?(\?.*)?$`)
+	portAlone = lazy.Regexp(`^[0-9]+$`)
+	hostFirst = lazy.Regexp(`^([^/?#]*@)?([\w.-]+|\[[0-9a-fA-F:.]+\])(:[0-9]+)?(\?.*)?$`)
 )
 
 // withScheme completes the short forms that ioredis, the client of the reference service, accepts.
 func withScheme(text string) string {
 	switch {
-	case portAlone.MatchString(text):
+	case portAlone().MatchString(text):
 		return "redis://localhost:" + text
 	case strings.HasPrefix(text, "//"):
 		return "redis:" + text
 	case strings.HasPrefix(text, "/"):
 		path, query, _ := strings.Cut(text, "?")
 		return (&url.URL{Scheme: "unix", Path: path, RawQuery: query}).String()
-	case hostFirst.MatchString(text):
+	case hostFirst().MatchString(text):
 		return "redis://" + text
 	}
 	return text
@@ -101,18 +102,18 @@ func (a address) text(u url.URL) string {
 
 // sentinelURL matches the URL of a server behind Sentinels. Its parts are the scheme of the server, the
 // user, the hosts of the Sentinels, and the rest.
-var sentinelURL = regexp.MustCompile(`^(rediss?)-sentinel://([^/?#]*@)?([^/?#@]*)(.*)$`)
+var sentinelURL = lazy.Regexp(`^(rediss?)-sentinel://([^/?#]*@)?([^/?#@]*)(.*)$`)
 
 // parseSentinels parses a URL in the form that Lettuce, a client for Java, has introduced.
 func parseSentinels(text string) (address, error) {
-	parts := sentinelURL.FindStringSubmatch(text)
+	parts := sentinelURL().FindStringSubmatch(text)
 	u, err := url.Parse(parts[1] + "://" + parts[2] + "sentinels" + parts[4])
 	if err != nil {
 		return address{}, errMalformed
 	}
 	a := address{url: *u, master: u.Fragment, hosts: parts[3]}
 	a.url.Fragment, a.url.RawFragment = "", ""
-	if a.master == "" || !database.MatchString(u.Path) {
+	if a.master == "" || !database().MatchString(u.Path) {
 		shown := strings.Replace(withoutSecrets(*u), "://sentinels", "-sentinel://"+a.hosts, 1)
 		return address{}, fmt.Errorf("%s does not end with #MASTER, the name that the Sentinels have for the server", shown)
 	}

@@ -6,10 +6,10 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/holdmail/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -24,11 +24,11 @@ func (backlogError) Error() string { return errBacklog.Error() }
 // Unwrap tells that the server has answered.
 func (backlogError) Unwrap() error { return errBacklog }
 
-var backlogText = regexp.MustCompile(`backlog in ((?:[0-9a-f]{2})*)\.`)
+var backlogText = lazy.Regexp(`backlog in ((?:[0-9a-f]{2})*)\.`)
 
 // asBacklog returns a backlogError if a script has ended with one, and otherwise err.
 func asBacklog(err error) error {
-	found := backlogText.FindStringSubmatch(err.Error())
+	found := backlogText().FindStringSubmatch(err.Error())
 	if found == nil {
 		return err
 	}

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/holdmail/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -80,7 +80,7 @@ func (t *Transfer) ClearAfter(ctx context.Context, damaged []storage.KeptEnvelop
 	return r.number(0), nil
 }
 
-var keyInScript = regexp.MustCompile(`'(holdmail:[^']+)'`)
+var keyInScript = lazy.Regexp(`'(holdmail:[^']+)'`)
 
 // ownKeys returns a function that reports whether the scripts use a key. They name each key, or its beginning up to a colon.
 func ownKeys() func(key string) bool {
@@ -88,7 +88,7 @@ func ownKeys() func(key string) bool {
 	files, _ := fs.Glob(scriptFiles, "script/*.lua") // the pattern is valid
 	for _, file := range files {
 		text := fileText(strings.TrimSuffix(strings.TrimPrefix(file, "script/"), ".lua"))
-		for _, found := range keyInScript.FindAllStringSubmatch(text, -1) {
+		for _, found := range keyInScript().FindAllStringSubmatch(text, -1) {
 			names = append(names, found[1])
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // parameters are those of a URL that are not obeyed yet. They mean what they mean to ioredis: the last one with a
@@ -17,13 +19,13 @@ import (
 type parameters map[string]string
 
 // plainName matches the names that can be shown. Other text may be a part of a password.
-var plainName = regexp.MustCompile(`^[A-Za-z][\w.\[\]-]{0,39}$`)
+var plainName = lazy.Regexp(`^[A-Za-z][\w.\[\]-]{0,39}$`)
 
 func parseParameters(query string) parameters {
 	p := parameters{}
 	for pair := range strings.SplitSeq(query, "&") {
 		name, value, named := strings.Cut(pair, "=")
-		if name = decoded(name); named && plainName.MatchString(name) {
+		if name = decoded(name); named && plainName().MatchString(name) {
 			p[name] = decoded(value)
 		} else if pair != "" {
 			p["(one without a name)"] = ""
@@ -32,11 +34,11 @@ func parseParameters(query string) parameters {
 	return p
 }
 
-var percentEscape = regexp.MustCompile(`%[0-9a-fA-F]{2}|\+`)
+var percentEscape = lazy.Regexp(`%[0-9a-fA-F]{2}|\+`)
 
 // decoded leaves a percent sign alone if it begins no escape.
 func decoded(text string) string {
-	return percentEscape.ReplaceAllStringFunc(text, func(escape string) string {
+	return percentEscape().ReplaceAllStringFunc(text, func(escape string) string {
 		plain, _ := url.QueryUnescape(escape) // the pattern matches only valid ones
 		return plain
 	})
@@ -57,14 +59,14 @@ func (p parameters) takeIf(name string, valid *regexp.Regexp) string {
 }
 
 var (
-	leadingNumber = regexp.MustCompile(`^\s*\+?([0-9]{1,9})(?:$|[^0-9])`) // as JavaScript's parseInt reads it
-	family        = regexp.MustCompile(`^[046]$`)
-	hostName      = regexp.MustCompile(`^[\w.:-]+$`)
-	switchedOff   = regexp.MustCompile(`(?i)^(false|0|no|off)$`)
+	leadingNumber = lazy.Regexp(`^\s*\+?([0-9]{1,9})(?:$|[^0-9])`) // as JavaScript's parseInt reads it
+	family        = lazy.Regexp(`^[046]$`)
+	hostName      = lazy.Regexp(`^[\w.:-]+$`)
+	switchedOff   = lazy.Regexp(`(?i)^(false|0|no|off)$`)
 )
 
 func (p parameters) takeNumber(name string) (n int, given bool) {
-	found := leadingNumber.FindStringSubmatch(p.takeIf(name, leadingNumber))
+	found := leadingNumber().FindStringSubmatch(p.takeIf(name, leadingNumber()))
 	if found == nil {
 		return 0, false
 	}
@@ -140,7 +142,7 @@ func (a *address) readServer(p parameters) bool {
 	}
 	before, host, port := hostAndPort(a.url), a.url.Hostname(), a.url.Port()
 	if host == "" {
-		host = p.takeIf("host", hostName)
+		host = p.takeIf("host", hostName())
 	}
 	if port == "" {
 		if n, given := p.takeNumber("port"); given {
@@ -155,9 +157,9 @@ func (a *address) readServer(p parameters) bool {
 
 // readOptions returns the parameters that say how to connect.
 func (a *address) readOptions(p parameters) url.Values {
-	options := url.Values{"family": {p.takeIf("family", family)}, "connectionName": {p.take("connectionName")}}
+	options := url.Values{"family": {p.takeIf("family", family())}, "connectionName": {p.take("connectionName")}}
 	// To ioredis even "false" means TLS. Whoever has written that wants none, and gets a warning.
-	if a.url.Scheme != "unix" && !switchedOff.MatchString(p["tls"]) && p.take("tls") != "" {
+	if a.url.Scheme != "unix" && !switchedOff().MatchString(p["tls"]) && p.take("tls") != "" {
 		a.url.Scheme = "rediss"
 	}
 	if a.url.Scheme == "rediss" {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -16,8 +17,11 @@ import (
 //go:embed script
 var scriptFiles embed.FS
 
-// scripts has the script for each call.
-var scripts = joinFiles([][]string{
+// scripts returns the script for each call. A relay with a file never builds them.
+var scripts = sync.OnceValue(func() map[string]*redis.Script { return joinFiles(scriptLists) })
+
+// scriptLists has the names of the files of each script.
+var scriptLists = [][]string{
 	{"begin"},
 	{"clock"},
 	{"totals", "stale", "challenges"},
@@ -40,7 +44,7 @@ var scripts = joinFiles([][]string{
 	{"shared"},
 	{"budgets"},
 	{"totals", "mail", "moved"},
-})
+}
 
 // joinFiles makes a script of each list of files. The last file has the calls, and the others what they use.
 // Redis defines all functions of a script again whenever it runs, which can take longer than the call itself.
@@ -72,7 +76,7 @@ func fileText(name string) string {
 
 // run runs a call on a connection. now is the age of the store.
 func run(c redis.Conn, name string, now time.Duration, clock []byte, args ...any) (reply, error) {
-	all, err := redis.Values(scripts[name].Do(c, append([]any{name, now.Milliseconds(), clock}, args...)...))
+	all, err := redis.Values(scripts()[name].Do(c, append([]any{name, now.Milliseconds(), clock}, args...)...))
 	if err != nil {
 		return nil, asBacklog(err)
 	}

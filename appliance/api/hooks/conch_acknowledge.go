@@ -3,13 +3,13 @@ package hooks
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/internal/conch"
 	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 )
 
 // replyType matches a media type, with parameters that a header can hold.
-var replyType = regexp.MustCompile(`^[\w.+-]{1,127}/[\w.+-]{1,127}( ?;[ -~]{0,255})?$`)
+var replyType = lazy.Regexp(`^[\w.+-]{1,127}/[\w.+-]{1,127}( ?;[ -~]{0,255})?$`)
 
 // conchAcknowledge is acknowledge for a Conch gateway.
 func (c *computer) conchAcknowledge(w http.ResponseWriter, r *http.Request) error {
@@ -96,7 +96,7 @@ func parseReply(reply jsontext.Value) (answer webhook.Response, ok bool) {
 				answer.Body = body
 			}
 		case "type":
-			if text, _ := api.String(value); replyType.MatchString(text) {
+			if text, _ := api.String(value); replyType().MatchString(text) {
 				answer.Headers[0][1] = text
 			}
 		}

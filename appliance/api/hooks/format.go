@@ -3,8 +3,8 @@ package hooks
 import (
 	"crypto/sha256"
 	"net/http"
-	"regexp"
 
+	"github.com/holdmail/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -37,10 +37,10 @@ type ownFormat struct{ *API }
 
 // hookID matches the id of a hook. Its characters are never escaped in a URL (RFC 3986 §2.3),
 // so that each id has only one spelling.
-var hookID = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,256}$`)
+var hookID = lazy.Regexp(`^[A-Za-z0-9._~-]{1,256}$`)
 
 func (ownFormat) hook(_, id, _ string) (storage.Hook, bool) {
-	return sha256.Sum256([]byte(id)), hookID.MatchString(id)
+	return sha256.Sum256([]byte(id)), hookID().MatchString(id)
 }
 
 func (f ownFormat) maxBody() int64 { return f.MaxBody }

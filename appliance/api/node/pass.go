@@ -4,11 +4,11 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/request"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // callMemory is the memory that a call needs, in bytes: a buffer to copy the answer, those of
@@ -60,7 +60,7 @@ func refuse(r *http.Request, status int, message string) error {
 // valuePattern matches DIDs, CIDs, and the names of registries and blocks. A value that matches
 // cannot become a dot segment or contain a slash, however often a server decodes it: the only
 // percent-encoding is that of the colon, which a did:web has before its port.
-var valuePattern = regexp.MustCompile(`^[A-Za-z0-9:_-]([A-Za-z0-9.:_~-]|%3[Aa])*$`)
+var valuePattern = lazy.Regexp(`^[A-Za-z0-9:_-]([A-Za-z0-9.:_~-]|%3[Aa])*$`)
 
 // fill returns path with the values that its named segments have in r. It reports false if one
 // of them does not match valuePattern.
@@ -72,7 +72,7 @@ func fill(path string, r *http.Request) (filled string, ok bool) {
 			continue
 		}
 		value := r.PathValue(name)
-		if !valuePattern.MatchString(value) {
+		if !valuePattern().MatchString(value) {
 			return "", false
 		}
 		segments[i] = url.PathEscape(value)

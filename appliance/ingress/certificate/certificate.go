@@ -14,9 +14,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // ErrNone means that the certificate for a handshake has not been obtained yet.
@@ -40,7 +40,7 @@ func Authorities(file string) (*x509.CertPool, error) {
 }
 
 // blockEdge matches the start of a line that begins or ends a block, with its indentation.
-var blockEdge = regexp.MustCompile(`\s*(-----(BEGIN|END) )`)
+var blockEdge = lazy.Regexp(`\s*(-----(BEGIN|END) )`)
 
 // cleanPEM returns a file as package pem reads it. That package skips a block in silence if its first line follows a
 // byte order mark, white space, or the end of another block.
@@ -49,7 +49,7 @@ func cleanPEM(saved []byte) ([]byte, error) {
 		return nil, errors.New("it is in DER or PKCS #12 form: convert it to PEM with openssl")
 	}
 	text, err := durable.DecodeText(saved)
-	return []byte(blockEdge.ReplaceAllString(text, "\n$1")), err
+	return []byte(blockEdge().ReplaceAllString(text, "\n$1")), err
 }
 
 // parse parses a certificate chain and its private key, both in PEM form, and checks that

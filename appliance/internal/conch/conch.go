@@ -6,10 +6,11 @@ package conch
 
 import (
 	"crypto/sha256"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const (
@@ -22,12 +23,12 @@ const (
 )
 
 var (
-	token  = regexp.MustCompile(`^[A-Za-z0-9_-]{20,200}$`)
-	hookID = regexp.MustCompile(`^[A-Za-z0-9_-]{16,128}$`)
+	token  = lazy.Regexp(`^[A-Za-z0-9_-]{20,200}$`)
+	hookID = lazy.Regexp(`^[A-Za-z0-9_-]{16,128}$`)
 )
 
 // IsToken reports whether a text has the form of a gateway's token.
-func IsToken(text string) bool { return token.MatchString(text) }
+func IsToken(text string) bool { return token().MatchString(text) }
 
 // KeyID returns the name of a public key. The gateway shows it in base64url.
 func KeyID(public []byte) [12]byte {
@@ -37,7 +38,7 @@ func KeyID(public []byte) [12]byte {
 
 // HookTag returns the hash by which the gateway registers a hook, and false for an id that it cannot have.
 func HookTag(id string) (tag [sha256.Size]byte, ok bool) {
-	if !hookID.MatchString(id) {
+	if !hookID().MatchString(id) {
 		return tag, false
 	}
 	return sha256.Sum256([]byte("conch-relay hook " + id)), true

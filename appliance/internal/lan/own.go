@@ -3,14 +3,15 @@ package lan
 import (
 	"net/netip"
 	"os"
-	"regexp"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // forGuests matches the interfaces that lead only to containers and virtual machines.
-var forGuests = regexp.MustCompile(`^(docker|br-|veth|virbr|podman|cni|lx[cd]br)`)
+var forGuests = lazy.Regexp(`^(docker|br-|veth|virbr|podman|cni|lx[cd]br)`)
 
 // OwnAddresses returns the IPv4 addresses at which other machines may reach this one, or none if it cannot tell.
 // net.InterfaceAddrs needs a netlink socket, which the relay's service may not open.
@@ -26,7 +27,7 @@ func OwnAddresses() (all []netip.Addr) {
 	defer unix.Close(socket)
 	for line := range strings.Lines(string(table)) {
 		name, _, isInterface := strings.Cut(strings.TrimSpace(line), ":")
-		if !isInterface || forGuests.MatchString(name) {
+		if !isInterface || forGuests().MatchString(name) {
 			continue
 		}
 		if a := addressOf(socket, name); a.IsGlobalUnicast() {

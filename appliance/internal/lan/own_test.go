@@ -15,7 +15,7 @@ func TestOwnAddressesAreThoseThatNetlinkReports(t *testing.T) {
 	got, want := OwnAddresses(), 0
 	for _, i := range interfaces {
 		addresses, err := i.Addrs()
-		if err != nil || len(addresses) == 0 || i.Flags&net.FlagUp == 0 || forGuests.MatchString(i.Name) {
+		if err != nil || len(addresses) == 0 || i.Flags&net.FlagUp == 0 || forGuests().MatchString(i.Name) {
 			continue
 		}
 		if a := netip.MustParsePrefix(addresses[0].String()).Addr(); a.Is4() && a.IsGlobalUnicast() {

@@ -3,8 +3,9 @@ package spelling
 import (
 	"errors"
 	"math/big"
-	"regexp"
 	"strings"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 var (
@@ -18,17 +19,17 @@ var (
 
 var (
 	// amountPattern matches a number and its unit, which may be missing, at the start of a text.
-	amountPattern    = regexp.MustCompile(`^([0-9]{1,30}(?:\.[0-9]{1,30})?|\.[0-9]{1,30})[\s\p{Zs}]*(\pL*)[\s\p{Zs}]*`)
-	commaPattern     = regexp.MustCompile(`[0-9],[0-9]`)
-	thousandsPattern = regexp.MustCompile(`(^|[^0-9.])[1-9][0-9]{0,2}\.[0-9]{3}([^0-9]|$)`)
+	amountPattern    = lazy.Regexp(`^([0-9]{1,30}(?:\.[0-9]{1,30})?|\.[0-9]{1,30})[\s\p{Zs}]*(\pL*)[\s\p{Zs}]*`)
+	commaPattern     = lazy.Regexp(`[0-9],[0-9]`)
+	thousandsPattern = lazy.Regexp(`(^|[^0-9.])[1-9][0-9]{0,2}\.[0-9]{3}([^0-9]|$)`)
 )
 
 // CheckSeparators returns an error if a number in text has different values in different countries, as 1,5 and 1.000 have.
 func CheckSeparators(text string) error {
 	switch {
-	case commaPattern.MatchString(text):
+	case commaPattern().MatchString(text):
 		return errComma
-	case thousandsPattern.MatchString(text):
+	case thousandsPattern().MatchString(text):
 		return errThousands
 	}
 	return nil
@@ -39,7 +40,7 @@ type amount struct{ number, unit string }
 
 // cutAmount returns the amount at the start of text, and the rest.
 func cutAmount(text string) (a amount, rest string, err error) {
-	m := amountPattern.FindStringSubmatch(text)
+	m := amountPattern().FindStringSubmatch(text)
 	switch {
 	case strings.HasPrefix(text, "-"):
 		return a, "", errNegative

@@ -2,18 +2,19 @@ package spelling
 
 import (
 	"errors"
-	"regexp"
 	"strings"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // releasedSize matches the sizes with a fraction that earlier releases accept. Among them, 1.000mb is one megabyte.
-var releasedSize = regexp.MustCompile(`(?i)^[0-9]+\.[0-9]+[kmg]b$`)
+var releasedSize = lazy.Regexp(`(?i)^[0-9]+\.[0-9]+[kmg]b$`)
 
 // Size parses a number of bytes, such as 1536, 1gb, 1G, 64MiB or 1.5 GB. All units are powers of 1024, in any case. Only a
 // number with a unit may have a fraction, and the result is rounded down. It is never negative.
 func Size(text string) (bytes int64, err error) {
 	text = strings.TrimSpace(text)
-	if err := CheckSeparators(text); err != nil && !releasedSize.MatchString(text) {
+	if err := CheckSeparators(text); err != nil && !releasedSize().MatchString(text) {
 		return 0, err
 	}
 	a, rest, err := cutAmount(text)

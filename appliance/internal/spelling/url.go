@@ -5,16 +5,16 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 var (
-	namePattern = regexp.MustCompile(`^([\pL\pN_]([\pL\pN\pM_-]{0,61}[\pL\pN\pM_])?\.?)+$`)
+	namePattern = lazy.Regexp(`^([\pL\pN_]([\pL\pN\pM_-]{0,61}[\pL\pN\pM_])?\.?)+$`)
 	errPort     = errors.New("its port is not a number from 1 to 65535")
 )
 
@@ -59,7 +59,7 @@ func CheckHost(host string) error {
 		return errors.New("it has no host")
 	case strings.Trim(host, "0123456789.") == "":
 		return errors.New("its host is not a valid IP address")
-	case len(host) > 254 || !namePattern.MatchString(host):
+	case len(host) > 254 || !namePattern().MatchString(host):
 		return errors.New("its host is not a valid name")
 	case onion.Is(host) && !onion.ValidHost(strings.TrimSuffix(host, ".")):
 		return errors.New("its onion name is mistyped: the length or the checksum is wrong")

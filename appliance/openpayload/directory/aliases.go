@@ -1,23 +1,23 @@
 package directory
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/openpayload"
+	"github.com/holdmail/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/storage/table"
 )
 
 const maxAliases = 8 // of a DID
 
-var aliasForm = regexp.MustCompile(`^[a-z0-9._-]{1,64}$`)
+var aliasForm = lazy.Regexp(`^[a-z0-9._-]{1,64}$`)
 
 func normalAlias(text string) string { return strings.ToLower(strings.TrimSpace(text)) }
 
 func (r *Record) addAlias(tx *table.Tx, alias string) error {
 	switch {
-	case !aliasForm.MatchString(alias):
+	case !aliasForm().MatchString(alias):
 		return openpayload.InvalidAlias.Errorf("an alias has 1 to 64 characters: letters in lower case, digits, and . _ -")
 	case len(r.Aliases) == maxAliases:
 		return openpayload.InvalidAlias.Errorf("a DID has at most %d aliases", maxAliases)

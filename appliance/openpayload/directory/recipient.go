@@ -3,11 +3,11 @@ package directory
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/openpayload"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // Recipient is the DID and the persona that an envelope is for.
@@ -17,7 +17,7 @@ type Recipient struct {
 }
 
 var (
-	didForm        = regexp.MustCompile(`^did:` + Method + `:[1-9A-HJ-NP-Za-km-z]{16,96}$`)
+	didForm        = lazy.Regexp(`^did:` + Method + `:[1-9A-HJ-NP-Za-km-z]{16,96}$`)
 	errTarget      = openpayload.InvalidTarget.Errorf("the recipient must be a did:%s or an alias, perhaps followed by @ and a persona", Method)
 	errNoRecipient = openpayload.RecipientNotFound.Errorf("the recipient is not registered here, or is deactivated")
 )
@@ -45,11 +45,11 @@ func (d *Directory) Recipient(ctx context.Context, target string) (to Recipient,
 
 // didOf returns the DID that a DID or an alias stands for.
 func (d *Directory) didOf(ctx context.Context, name string) (id string, err error) {
-	if didForm.MatchString(name) {
+	if didForm().MatchString(name) {
 		return name, nil
 	}
 	alias := normalAlias(name)
-	if !aliasForm.MatchString(alias) {
+	if !aliasForm().MatchString(alias) {
 		return "", errTarget
 	}
 	if found, err := d.Table.Read(ctx, aliasRows+alias, &id); !found {

@@ -87,7 +87,7 @@ func (d *Directory) register(tx *table.Tx, q Registration, source string) error 
 func (d *Directory) newRecord(q Registration, source string) (*Record, error) {
 	text, v2 := strings.CutPrefix(q.Timestamp, timestampPrefix)
 	switch {
-	case !didForm.MatchString(q.DID):
+	case !didForm().MatchString(q.DID):
 		return nil, openpayload.InvalidDID.Errorf("want did:%s: and 16 to 96 characters of base58", Method)
 	case !d.serves(q.DID):
 		return nil, errNotServed

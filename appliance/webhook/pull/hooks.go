@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const (
@@ -64,13 +64,13 @@ func (h Hook) equal(other Hook) bool {
 }
 
 var (
-	hookID   = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,256}$`)
-	hookName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._~-]{0,63}$`) // never . or ..
+	hookID   = lazy.Regexp(`^[A-Za-z0-9._~-]{1,256}$`)
+	hookName = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9._~-]{0,63}$`) // never . or ..
 )
 
 // CheckHookName returns an error if name cannot be the name of a hook.
 func CheckHookName(name string) error {
-	if !hookName.MatchString(name) {
+	if !hookName().MatchString(name) {
 		return fmt.Errorf("%.70q cannot be the name of a hook: want up to 64 letters, digits, and - . _ ~", name)
 	}
 	return nil
@@ -123,7 +123,7 @@ func (h *Hook) setName(words []string) error {
 		return errors.New("want an id, or a name and an id, and then options such as deadline=3s")
 	}
 	h.Name, h.ID = words[0], words[len(words)-1]
-	if !hookID.MatchString(h.ID) || strings.Trim(h.ID, ".") == "" {
+	if !hookID().MatchString(h.ID) || strings.Trim(h.ID, ".") == "" {
 		return errors.New("want an id of up to 256 letters, digits, and - . _ ~")
 	}
 	if len(words) == 2 {

@@ -4,11 +4,11 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"hash"
-	"regexp"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // identity tells requests apart. Most senders give each request an id or a time, and sign it. A
@@ -95,6 +95,6 @@ func isWellKnown(name string) bool {
 
 // numberedName matches headers that have an id or a time of the request in senders that are not
 // well known, such as X-Event-Id, X-Request-UUID or X-Acme-Timestamp.
-var numberedName = regexp.MustCompile(`(^|-)((event|request|message|delivery|notification|transaction|transmission|correlation|trace)-(id|uuid|guid)|delivery|nonce|date|time|timestamp)$`)
+var numberedName = lazy.Regexp(`(^|-)((event|request|message|delivery|notification|transaction|transmission|correlation|trace)-(id|uuid|guid)|delivery|nonce|date|time|timestamp)$`)
 
-func looksNumbered(name string) bool { return numberedName.MatchString(name) }
+func looksNumbered(name string) bool { return numberedName().MatchString(name) }

@@ -4,8 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"regexp"
 	"time"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // maxDeliveries is in bytes: enough for one delivery of 25 MiB, which quoting and base64
@@ -24,7 +25,7 @@ type sealed struct {
 func (s sealed) received() time.Time { return time.UnixMilli(s.ReceivedAt).UTC() }
 
 // deliveryID matches ids that are safe in a list, in a header and in the ledger.
-var deliveryID = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,64}$`)
+var deliveryID = lazy.Regexp(`^[A-Za-z0-9._~-]{1,64}$`)
 
 var errForm = errors.New("want an object with a list of deliveries")
 
@@ -71,7 +72,7 @@ func readList(in *json.Decoder, max int) (deliveries []sealed, err error) {
 		if err := in.Decode(&s); err != nil {
 			return nil, err
 		}
-		if !deliveryID.MatchString(s.ID) {
+		if !deliveryID().MatchString(s.ID) {
 			return nil, errors.New("it hands out a delivery with a malformed id")
 		}
 		deliveries = append(deliveries, s)

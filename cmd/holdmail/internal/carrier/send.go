@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -14,13 +13,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // DeliverTimeout is longer than a relay's own timeout for an onion service.
 const DeliverTimeout = 150 * time.Second
 
 // passedOn matches the error with which a relay passes on the status of the relay that it has delivered to.
-var passedOn = regexp.MustCompile(`^delivery to \S+ failed: (\d{3})$`)
+var passedOn = lazy.Regexp(`^delivery to \S+ failed: (\d{3})$`)
 
 // Sender posts envelopes to endpoints from DID documents.
 type Sender struct {
@@ -70,7 +70,7 @@ func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) (wait
 	err = s.deliver(ctx, via, endpoint, envelope)
 	refused, answered := errors.AsType[*client.Error](err)
 	if answered && refused.Status == http.StatusBadGateway {
-		if status := passedOn.FindStringSubmatch(refused.Message); status != nil {
+		if status := passedOn().FindStringSubmatch(refused.Message); status != nil {
 			n, _ := strconv.Atoi(status[1])
 			return explain(theirs, len(envelope), &client.Error{Status: n, RetryAfter: refused.RetryAfter})
 		}

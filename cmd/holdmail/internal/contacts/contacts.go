@@ -6,18 +6,18 @@ package contacts
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // privateMark follows the DID of a Contact with Private.
 const privateMark = "private"
 
 // nameForm matches names that cannot be taken for a DID, a flag, a comment or a remark of the program.
-var nameForm = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._@'+ -]{0,63}$`)
+var nameForm = lazy.Regexp(`^[\pL\pN][\pL\pM\pN._@'+ -]{0,63}$`)
 
 // Contact is a DID with a name.
 type Contact struct {
@@ -29,7 +29,7 @@ type Contact struct {
 // New returns a contact. It returns an error if the name is not allowed or the DID is mistyped.
 func New(name, id string, private bool) (Contact, error) {
 	name = strings.Join(strings.Fields(name), " ")
-	if !nameForm.MatchString(name) {
+	if !nameForm().MatchString(name) {
 		return Contact{}, fmt.Errorf("%.70q is not a name: want up to 64 letters, digits, spaces and ._@'+-, with a letter or digit first", name)
 	}
 	parsed, err := ParseDID(id)

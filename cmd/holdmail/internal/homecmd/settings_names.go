@@ -5,38 +5,38 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 var (
 	// otherProxy matches the variables for the proxies of other programs and protocols.
-	otherProxy = regexp.MustCompile(`^(NO_PROXY|no_proxy|(?i:(s?ftps?|smtp|rsync|wss?)_proxy))$`)
+	otherProxy = lazy.Regexp(`^(NO_PROXY|no_proxy|(?i:(s?ftps?|smtp|rsync|wss?)_proxy))$`)
 	// guessedSocks matches names that somebody may guess for HOLDMAIL_PULL_SOCKS. In the environment, only those with
 	// holdmail's prefix do.
-	guessedSocks = regexp.MustCompile(`(?i)^(HOLDMAIL_)?(PULL_)?(USE_)?(SOCKS?5?H?|SOX|PROXY|TOR)(_\w+)?$|^HOLDMAIL_(PULL_\w*(SOCK|PROX)|(HTTPS?|ALL)_PROXY)`)
+	guessedSocks = lazy.Regexp(`(?i)^(HOLDMAIL_)?(PULL_)?(USE_)?(SOCKS?5?H?|SOX|PROXY|TOR)(_\w+)?$|^HOLDMAIL_(PULL_\w*(SOCK|PROX)|(HTTPS?|ALL)_PROXY)`)
 	// gluedProxy matches a value to which the line of a proxy was appended.
-	gluedProxy = regexp.MustCompile(`(?i)(https?|all)_proxy *=`)
+	gluedProxy = lazy.Regexp(`(?i)(https?|all)_proxy *=`)
 )
 
 // checkName notes a problem if the name of an entry is probably misspelt, and reports whether it is not.
 func (f *settingsFile) checkName(e config.Entry) bool {
 	inFile := e.Line > 0
-	if inFile && gluedProxy.MatchString(e.Value) {
+	if inFile && gluedProxy().MatchString(e.Value) {
 		f.note(f.errorAt(e, errors.New("its value contains the setting of a proxy: put that on a line of its own")), true)
 		return false
 	}
 	switch ours := strings.HasPrefix(strings.ToUpper(e.Name), "HOLDMAIL_"); {
-	case f.flags[e.Name] != nil, isProxy(e.Name), otherProxy.MatchString(e.Name):
+	case f.flags[e.Name] != nil, isProxy(e.Name), otherProxy().MatchString(e.Name):
 		return true
 	case slices.Contains(config.Names(), e.Name):
 		if inFile {
-			f.note(f.errorAt(e, errors.New("it is a setting of the relay, and has no effect here")), guessedSocks.MatchString(e.Name) || strings.HasSuffix(e.Name, "_PROXY"))
+			f.note(f.errorAt(e, errors.New("it is a setting of the relay, and has no effect here")), guessedSocks().MatchString(e.Name) || strings.HasSuffix(e.Name, "_PROXY"))
 		}
-	case (inFile || ours) && guessedSocks.MatchString(e.Name):
+	case (inFile || ours) && guessedSocks().MatchString(e.Name):
 		f.misspelt(e, socksVariable)
 	default:
 		near := f.nearest(e.Name)

@@ -4,18 +4,18 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
-var pathVariable = regexp.MustCompile(`^(HOLDMAIL_PULL_(KEY|HOOKS|STATE|EXEC)|SSL_CERT_(FILE|DIR))$`)
+var pathVariable = lazy.Regexp(`^(HOLDMAIL_PULL_(KEY|HOOKS|STATE|EXEC)|SSL_CERT_(FILE|DIR))$`)
 
 // expand returns the value of an entry, with the home folder for ~ and $HOME in a path.
 func (f *settingsFile) expand(e config.Entry) (string, error) {
-	if !pathVariable.MatchString(e.Name) {
+	if !pathVariable().MatchString(e.Name) {
 		return e.Value, nil
 	}
 	path, err := f.Path(e)

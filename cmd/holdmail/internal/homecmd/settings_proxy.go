@@ -7,11 +7,11 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const socksVariable = ownPrefix + "SOCKS"
@@ -22,11 +22,11 @@ func isProxy(name string) bool {
 }
 
 // proxyMention matches a line that may be about a proxy.
-var proxyMention = regexp.MustCompile(`(?i)prox|sock|:9[01]50\b`)
+var proxyMention = lazy.Regexp(`(?i)prox|sock|:9[01]50\b`)
 
 // mayHideProxy reports whether a line that cannot be read mentions a proxy, or continues the line of one.
 func (f *settingsFile) mayHideProxy(p config.Problem) bool {
-	return proxyMention.MatchString(p.Text) || slices.ContainsFunc(f.Entries, func(e config.Entry) bool {
+	return proxyMention().MatchString(p.Text) || slices.ContainsFunc(f.Entries, func(e config.Entry) bool {
 		return isProxy(e.Name) && e.Value == "" && e.Line == p.Line-1
 	})
 }

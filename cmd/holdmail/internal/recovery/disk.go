@@ -3,9 +3,10 @@ package recovery
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // MountPoint returns where the disk of a folder is mounted. For a missing folder, that is the disk that it would be on.
@@ -49,12 +50,12 @@ func isMountPoint(folder string) bool {
 }
 
 var (
-	diskPath   = regexp.MustCompile(`^/(mnt|media|srv)/`)
-	systemPath = regexp.MustCompile(`^/(bin|boot|dev|etc|home|lib[^/]*|opt|proc|root|run|sbin|snap|sys|tmp|usr|var)(/|$)`)
-	sharedPath = regexp.MustCompile(`^/(dev|proc|run|sys|tmp|var/tmp)(/|$)`)
+	diskPath   = lazy.Regexp(`^/(mnt|media|srv)/`)
+	systemPath = lazy.Regexp(`^/(bin|boot|dev|etc|home|lib[^/]*|opt|proc|root|run|sbin|snap|sys|tmp|usr|var)(/|$)`)
+	sharedPath = lazy.Regexp(`^/(dev|proc|run|sys|tmp|var/tmp)(/|$)`)
 )
 
 // forData reports whether a folder without links is where people keep data, and where no program looks for settings or code.
 func forData(folder string) bool {
-	return diskPath.MatchString(folder) || !systemPath.MatchString(folder) && MountPoint(folder) != "/"
+	return diskPath().MatchString(folder) || !systemPath().MatchString(folder) && MountPoint(folder) != "/"
 }

@@ -85,7 +85,7 @@ func (c Content) Nightly(file string, keys []whole.RecoveryKey) (n Nightly, drop
 		n.Folder, n.Disk = old.Folder, old.Disk
 	case forData(source) && MountPoint(source) != "/" && hasBackupsOf(source, c.Manifest.Installation): // mounted elsewhere
 		n.Folder, n.Disk = source, MountPoint(source)
-	case diskPath.MatchString(filepath.Clean(old.Folder)) && old.Disk != "/": // fails until its disk is back
+	case diskPath().MatchString(filepath.Clean(old.Folder)) && old.Disk != "/": // fails until its disk is back
 		n.Folder, n.Disk = filepath.Clean(old.Folder), old.Disk
 	}
 	return n, dropped, true

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // entries returns the files in a folder of the backup.
@@ -78,8 +78,8 @@ func (p *planner) stays(f pointer, was string, text []byte, saved bool) bool {
 }
 
 var (
-	plainName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.+@-]{0,99}$`)
-	takenName = regexp.MustCompile(`^(holdmail\.|backup\.|notify\.json|traffic\.json|acme$|lost\+found$)|\.sock$`)
+	plainName = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9_.+@-]{0,99}$`)
+	takenName = lazy.Regexp(`^(holdmail\.|backup\.|notify\.json|traffic\.json|acme$|lost\+found$)|\.sock$`)
 )
 
 // nameFor returns the name of a file in the data folder, which is its old one if it was there.
@@ -88,7 +88,7 @@ func (p *planner) nameFor(f pointer, was string) (name string, wasOwn bool) {
 		name, ok := below(folder, was)
 		_, used := p.Data[name]
 		ofOther := slices.ContainsFunc(pointers(), func(other pointer) bool { return other != f && other.name == name })
-		if ok && plainName.MatchString(name) && !takenName.MatchString(name) && !used && !ofOther {
+		if ok && plainName().MatchString(name) && !takenName().MatchString(name) && !used && !ofOther {
 			return name, true
 		}
 	}

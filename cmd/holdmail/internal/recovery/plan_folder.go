@@ -4,7 +4,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"regexp"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const dataVariable = "HOLDMAIL_DATA"
@@ -46,14 +47,14 @@ func (p *planner) serviceFolder() string {
 	return folder
 }
 
-var plainPath = regexp.MustCompile(`^/[A-Za-z0-9/._+ -]+$`)
+var plainPath = lazy.Regexp(`^/[A-Za-z0-9/._+ -]+$`)
 
 // usableFolder returns the data folder of a backup without links. The relay's user gets that folder and all in it, so it
 // must be a relay's already, or a new one in a place for data.
 func usableFolder(path, disk string) (string, error) {
 	existing, rest := resolve(path)
 	folder := filepath.Join(existing, rest)
-	if !plainPath.MatchString(path) || !plainPath.MatchString(folder) || sharedPath.MatchString(folder) {
+	if !plainPath().MatchString(path) || !plainPath().MatchString(folder) || sharedPath().MatchString(folder) {
 		return "", errors.New("it is no place for mail")
 	}
 	if _, _, err := identity(folder); err == nil {

@@ -4,24 +4,24 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 var (
 	// harmless matches the variables that cannot make a program run other code. The commands that the service runs as
 	// root get all of its variables.
-	harmless = regexp.MustCompile(`^((HOLDMAIL|ARCHON|CONCH)_[A-Z0-9_]+|GO(GC|MAXPROCS|MEMLIMIT)|TZ|SSL_CERT_FILE|(?i:(https?|all|no)_proxy))$`)
+	harmless = lazy.Regexp(`^((HOLDMAIL|ARCHON|CONCH)_[A-Z0-9_]+|GO(GC|MAXPROCS|MEMLIMIT)|TZ|SSL_CERT_FILE|(?i:(https?|all|no)_proxy))$`)
 	// plainText matches a settings file that systemd, a shell and config.Variables cannot read differently.
-	plainText = regexp.MustCompile(`^((#([^\pC]*[^\pC\\])?|[A-Za-z_]\w*=([\w.,:/@%+=*\[\]-]*|"[^\pC"\\$` + "`" + `]*"))?\n)*$`)
+	plainText = lazy.Regexp(`^((#([^\pC]*[^\pC\\])?|[A-Za-z_]\w*=([\w.,:/@%+=*\[\]-]*|"[^\pC"\\$` + "`" + `]*"))?\n)*$`)
 )
 
 // settings takes over the settings that are safe, and that mean the same on this machine.
 func (p *planner) settings(text []byte) {
-	if p.Settings = string(text); !plainText.Match(text) {
+	if p.Settings = string(text); !plainText().Match(text) {
 		p.Settings = ""
 		for _, name := range slices.Sorted(maps.Keys(p.old)) {
 			p.Settings = config.SetVariable(p.Settings, name, p.old[name])
@@ -33,7 +33,7 @@ func (p *planner) settings(text []byte) {
 		if why := p.objection(name, value); why != "" && value != p.present[name] {
 			p.keepPresent(name)
 			p.note("the setting %s, because %s: see %s", name, why, p.forReading(settingsEntry, text))
-		} else if value == "" && !harmless.MatchString(name) {
+		} else if value == "" && !harmless().MatchString(name) {
 			p.remove(name)
 		}
 	}
@@ -47,7 +47,7 @@ func (p *planner) settings(text []byte) {
 // objection returns why a setting of a backup must not be used, or "".
 func (p *planner) objection(name, value string) string {
 	switch {
-	case !harmless.MatchString(name) || name == config.FileVariable:
+	case !harmless().MatchString(name) || name == config.FileVariable:
 		return "it could change which code runs"
 	case value == "":
 		return ""
@@ -65,7 +65,7 @@ func (p *planner) objection(name, value string) string {
 func (p *planner) mayListenAt(path string) bool {
 	if p.relay.System || os.Geteuid() == 0 {
 		name, ok := strings.CutPrefix(path, runtimeFolder+"/")
-		return ok && plainName.MatchString(name)
+		return ok && plainName().MatchString(name)
 	}
 	_, err := os.Stat(filepath.Dir(path))
 	return err == nil && filepath.Dir(path) != runtimeFolder

@@ -2,18 +2,18 @@ package recovery
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const setupVariable = "CONCH_RELAY_SETUP"
 
 // secretValue matches a URL with a user or a query, and a value to which another line is joined.
-var secretValue = regexp.MustCompile(`://.*[@?]|=`)
+var secretValue = lazy.Regexp(`://.*[@?]|=`)
 
 // settingsWithoutSecrets returns the settings that are certain to be no secret, and the names of the others. Comments
 // and unknown variables may have old or misspelt secrets.
@@ -22,7 +22,7 @@ func settingsWithoutSecrets(text string) (public string, omitted []string) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		switch value := all[name]; {
 		case value == "":
-		case name == setupVariable || !slices.Contains(config.Names(), name) || secretValue.MatchString(value) && name != ownersVariable:
+		case name == setupVariable || !slices.Contains(config.Names(), name) || secretValue().MatchString(value) && name != ownersVariable:
 			omitted = append(omitted, name)
 		default:
 			public = config.SetVariable(public, name, value)

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const (
@@ -54,16 +56,16 @@ func madeAnew(name string) bool {
 }
 
 var (
-	limitLine = regexp.MustCompile(`(?m)^[ \t]*(LimitDATA|LimitNOFILE|MemoryHigh|MemoryMax)[ \t]*=[ \t]*([0-9]{1,15}[KMGT%]?|infinity)[ \t\r]*$`)
+	limitLine = lazy.Regexp(`(?m)^[ \t]*(LimitDATA|LimitNOFILE|MemoryHigh|MemoryMax)[ \t]*=[ \t]*([0-9]{1,15}[KMGT%]?|infinity)[ \t\r]*$`)
 	// knownLine matches the other lines of a drop-in whose effect a restore brings back.
-	knownLine = regexp.MustCompile(`^([#;].*|\[Service\]|Environment(File)?=.*|(Load|Set)Credential=relay-setup\b.*|` +
+	knownLine = lazy.Regexp(`^([#;].*|\[Service\]|Environment(File)?=.*|(Load|Set)Credential=relay-setup\b.*|` +
 		`(AmbientCapabilities|CapabilityBoundingSet)=CAP_NET_BIND_SERVICE|PrivateUsers=no|)$`)
 )
 
 // allMadeAnew reports whether a restore brings back the effect of every line of a drop-in.
 func allMadeAnew(text string) bool {
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); !knownLine.MatchString(line) && !limitLine.MatchString(line) {
+		if line = strings.TrimSpace(line); !knownLine().MatchString(line) && !limitLine().MatchString(line) {
 			return false
 		}
 	}
@@ -73,7 +75,7 @@ func allMadeAnew(text string) bool {
 // limitsIn returns the lines of drop-ins that limit memory and open files.
 func limitsIn(text string) (lines string) {
 	limits := map[string]string{}
-	for _, m := range limitLine.FindAllStringSubmatch(text, -1) {
+	for _, m := range limitLine().FindAllStringSubmatch(text, -1) {
 		limits[m[1]] = m[2]
 	}
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
@@ -88,7 +90,7 @@ func (p *planner) unit() {
 	all := ""
 	for _, entry := range slices.Sorted(maps.Keys(p.backup.Files)) {
 		name, ok := strings.CutPrefix(entry, dropInEntries)
-		if !ok || !plainName.MatchString(name) {
+		if !ok || !plainName().MatchString(name) {
 			continue
 		}
 		text := p.backup.Files[entry]

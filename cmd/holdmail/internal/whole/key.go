@@ -2,10 +2,11 @@ package whole
 
 import (
 	"errors"
-	"regexp"
 	"strings"
 
 	"filippo.io/age"
+
+	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // PublicKey is a recipient of age, such as age1ql3z7h… It suffices to make backups.
@@ -13,7 +14,7 @@ type PublicKey string
 
 // UnmarshalText implements encoding.TextUnmarshaler. Its error does not repeat the text, which may be a secret.
 func (k *PublicKey) UnmarshalText(text []byte) error {
-	if recoveryKey.Match(text) {
+	if recoveryKey().Match(text) {
 		return errors.New("this is a recovery key, which is secret: want its public key, which age-keygen -y prints")
 	}
 	r, err := age.ParseX25519Recipient(strings.ToLower(strings.TrimSpace(string(text))))
@@ -40,14 +41,14 @@ func (k RecoveryKey) Secret() string { return k.identity.String() }
 func (k RecoveryKey) Public() PublicKey { return PublicKey(k.identity.Recipient().String()) }
 
 // recoveryKey allows what happens to a key that is copied by hand: lower case, and spaces or line breaks in it.
-var recoveryKey = regexp.MustCompile(`(?i)AGE-SECRET-KEY-(\s*[A-Z0-9]){0,59}`)
+var recoveryKey = lazy.Regexp(`(?i)AGE-SECRET-KEY-(\s*[A-Z0-9]){0,59}`)
 
 // HasRecoveryKey reports whether a text contains a recovery key, or the start of one.
-func HasRecoveryKey(text string) bool { return recoveryKey.MatchString(text) }
+func HasRecoveryKey(text string) bool { return recoveryKey().MatchString(text) }
 
 // FindRecoveryKeys returns the keys in a text, such as a file of age-keygen or a note. It returns an error if there is none.
 func FindRecoveryKeys(text string) (keys []RecoveryKey, err error) {
-	for _, found := range recoveryKey.FindAllString(text, -1) {
+	for _, found := range recoveryKey().FindAllString(text, -1) {
 		if identity, err := age.ParseX25519Identity(strings.ToUpper(strings.Join(strings.Fields(found), ""))); err == nil {
 			keys = append(keys, RecoveryKey{identity})
 		}
