@@ -1,14 +1,12 @@
 package owners
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
@@ -21,52 +19,40 @@ var ErrNotListed = errors.New("not on the list")
 // Everyone. If the owner is on the list already, Allow only changes its URL, unless url is "".
 // It refuses a URL or a new DID that is mistyped.
 func Allow(path, owner, url string) error {
-	line := strings.Join(strings.Fields(owner+" "+url), " ")
-	added, err := parseEntry(line)
-	if err == nil {
-		err = entry{url: added.url}.checkForm()
-	}
-	if err != nil {
-		return err
-	}
-	return edit(path, func(lines []string) ([]string, error) {
-		if !slices.ContainsFunc(lines, added.isOn) {
-			return append(lines, line), added.checkForm()
-		}
-		for i := range lines {
-			if url != "" && added.isOn(lines[i]) {
-				lines[i] = durable.ReplaceEntry(lines[i], line)
-			}
-		}
-		return lines, nil
-	})
+	return edit(path, func(d *draft) error { return d.allow(owner, url) })
 }
 
 // Deny removes an owner from the file at path. It returns ErrNotListed if the file does not name
 // the owner.
 func Deny(path, owner string) error {
-	removed, err := parseEntry(owner)
-	if err != nil {
-		return err
-	}
-	return edit(path, func(lines []string) (kept []string, err error) {
-		for _, line := range lines {
-			if !removed.isOn(line) {
-				kept = append(kept, line)
+	return edit(path, func(d *draft) error { return d.deny(owner) })
+}
+
+// AllowAll is like Allow for each owner, and reads and writes the file once. It stops at the first owner that it
+// refuses, which the error names. The owners before that one are added.
+func AllowAll(path string, owners []string, url string) error {
+	return editEach(path, owners, func(d *draft, owner string) error { return d.allow(owner, url) })
+}
+
+// DenyAll is to Deny what AllowAll is to Allow.
+func DenyAll(path string, owners []string) error { return editEach(path, owners, (*draft).deny) }
+
+func editEach(path string, owners []string, change func(d *draft, owner string) error) error {
+	return edit(path, func(d *draft) error {
+		for _, owner := range owners {
+			if err := change(d, owner); err != nil {
+				return fmt.Errorf("%s: %w", owner, err)
 			}
 		}
-		if len(kept) == len(lines) {
-			return nil, ErrNotListed
-		}
-		return kept, nil
+		return nil
 	})
 }
 
-// edit atomically replaces the lines of the file at path with those that change returns. Comments
-// are lines, too. It refuses to change a file that is not valid. Concurrent calls wait for each
+// edit atomically replaces the file at path with what change has made of it, also if change returns an
+// error. It refuses to change a file that is not valid. Concurrent calls wait for each
 // other. It replaces a symbolic link instead of its target: the relay owns the data folder, and
 // must not choose which file root changes.
-func edit(path string, change func(lines []string) ([]string, error)) error {
+func edit(path string, change func(*draft) error) error {
 	folder, err := os.Open(filepath.Dir(path))
 	if err != nil {
 		return err
@@ -75,29 +61,23 @@ func edit(path string, change func(lines []string) ([]string, error)) error {
 	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX); err != nil {
 		return fmt.Errorf("locking %s: %w", folder.Name(), err)
 	}
-	old, err := ReadFile(path)
+	old, err := readText(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	var lines []string
-	for line := range strings.Lines(string(old)) {
-		lines = append(lines, strings.TrimRight(line, "\n"))
-	}
-	lines, err = change(lines)
+	d, err := newDraft(string(old))
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", path, err)
 	}
-	var text []byte
-	if len(lines) > 0 {
-		text = []byte(strings.Join(lines, "\n") + "\n")
-	}
-	if bytes.Equal(old, text) {
-		return nil
-	}
-	if len(text) > maxFile {
+	refusal := change(d)
+	switch text := d.text(); {
+	case !d.changed:
+		return refusal
+	case len(text) > maxFile:
 		return fmt.Errorf("%s would be longer than %d bytes", path, maxFile)
+	default:
+		return cmp.Or(replace(path, folder, text), refusal)
 	}
-	return replace(path, folder, text)
 }
 
 // replace replaces a file, which keeps its owner and mode. A new file belongs to the owner of its
@@ -121,17 +101,21 @@ func replace(path string, folder *os.File, text []byte) error {
 
 // ReadFile returns the decoded text of the list at path, once it has checked that the text is valid.
 func ReadFile(path string) ([]byte, error) {
+	text, err := readText(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := eachEntry(text, func(int, entry) {}); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
+}
+
+func readText(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	text, err := readAll(file)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := Parse(text); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return text, nil
+	return readAll(file)
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/spelling"
 )
 
@@ -68,11 +67,4 @@ func (e entry) checkForm() error {
 		return fmt.Errorf("the URL is mistyped: %w", err)
 	}
 	return nil
-}
-
-// isOn reports whether a line of a file is for the same DID as e, or like e for everyone.
-func (e entry) isOn(line string) bool {
-	text, _ := durable.CutComment(line)
-	other, err := parseEntry(text)
-	return err == nil && e.everyone == other.everyone && e.id == other.id
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/owners"
@@ -49,7 +48,11 @@ type mailboxAllow struct {
 
 // Run returns once the list is on the disk.
 func (a mailboxAllow) Run() error {
-	return a.edit(a.Owners, func(path, owner string) error { return owners.Allow(path, owner, a.Notify) })
+	path, err := a.path()
+	if err != nil {
+		return err
+	}
+	return cli.AsRoot(owners.AllowAll(path, a.Owners, a.Notify))
 }
 
 // mailboxDeny removes owners from the list.
@@ -59,20 +62,12 @@ type mailboxDeny struct {
 }
 
 // Run returns once the list is on the disk.
-func (d mailboxDeny) Run() error { return d.edit(d.Owners, owners.Deny) }
-
-// edit calls change for each owner, and stops at the first error.
-func (f listFlags) edit(all []string, change func(path, owner string) error) error {
-	path, err := f.path()
+func (d mailboxDeny) Run() error {
+	path, err := d.path()
 	if err != nil {
 		return err
 	}
-	for _, owner := range all {
-		if err := change(path, owner); err != nil {
-			return cli.AsRoot(fmt.Errorf("%s: %w", owner, err))
-		}
-	}
-	return nil
+	return cli.AsRoot(owners.DenyAll(path, d.Owners))
 }
 
 // mailboxList prints the list.

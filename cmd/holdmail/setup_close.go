@@ -49,10 +49,8 @@ func closeRelay(ctx context.Context, relay installed.Relay, added []string) erro
 }
 
 func writeOwners(list string, added []string) error {
-	for _, owner := range added {
-		if err := owners.Allow(list, owner, ""); err != nil {
-			return fmt.Errorf("%s: %w", owner, err)
-		}
+	if err := owners.AllowAll(list, added, ""); err != nil {
+		return err
 	}
 	if err := owners.Deny(list, owners.Everyone); !errors.Is(err, owners.ErrNotListed) {
 		return err
