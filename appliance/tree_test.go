@@ -42,7 +42,7 @@ func layers() [][]string {
 		{
 			"appliance/admission", "appliance/api/hooks", "appliance/api/node", "appliance/ingress", "appliance/outbound",
 			"appliance/resolve", "appliance/client", "appliance/webhook/pull", "appliance/webhook/pull/history",
-			"appliance/openpayload/live", "appliance/openpayload/parcel", "storage/bolt", "storage/redis",
+			"appliance/openpayload/live", "appliance/openpayload/parcel", "storage/bolt", "storage/internal/policywork", "storage/redis",
 		},
 		{"appliance/auth", "appliance/config", "appliance/openpayload/directory", "appliance/doctor", "appliance/client/pickup", "appliance/services", "appliance/webhook/pull/program"},
 		{"appliance/api/didcomm", "appliance/dispatch", "appliance/metrics", "appliance/page", "appliance/openpayload/proof"},

@@ -73,10 +73,12 @@ func (r knownOwners) knows(o owner) bool {
 	return ok && r.age-found.first >= knownAfter
 }
 
-// has reports whether an owner has removed mail and is not forgotten.
-func (r knownOwners) has(o owner) bool {
-	_, ok := r.decode(o[:], r.owners.Get(o[:]))
-	return ok
+// hasUntil returns the age at which an owner who has removed mail is forgotten, or zero for any other owner.
+func (r knownOwners) hasUntil(o owner) time.Duration {
+	if found, ok := r.decode(o[:], r.owners.Get(o[:])); ok {
+		return found.last + forgottenAfter
+	}
+	return 0
 }
 
 // removed records that an owner has removed mail of a source. It writes nothing if it has

@@ -172,73 +172,56 @@ func (m *Mailbox) SetListedPolicy(ctx context.Context, scope storage.PolicyScope
 }
 
 func (m *Mailbox) setPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source, listed bool) error {
-	next := policyEntry{revision: r.Revision, from: m.store.shareOf(from), document: r.Document}
-	plan := func(tx *bbolt.Tx, age time.Duration) (policyChange, error) {
-		return planPolicy(tx, policyKey(scope), next, policyRoom{m.store.opts.Policies, listed}, age)
-	}
+	s, key := m.store, policyKey(scope)
+	next := policyEntry{revision: r.Revision, from: s.shareOf(from), document: r.Document}
 	evicted := 0
 	set := &task{bytes: len(r.Document), work: func(t *txn) error {
-		c, err := plan(t.tx, t.mail.age)
+		entry, grows, err := planPolicy(t.tx, key, next, t.mail.age)
+		if evicted = 0; err == nil && grows {
+			evicted, err = s.makePolicyRoom(t, key, entry, listed)
+		}
 		if err != nil {
 			return err
 		}
-		evicted = len(c.remove)
-		return c.apply(t)
+		return s.putPolicy(t, key, entry)
 	}}
-	// Most refusals come from here, where no other caller waits for them.
-	err := m.store.view(func(tx *bbolt.Tx) error {
-		c, err := plan(tx, m.store.age.Age())
-		if c.grows {
-			set.pages = policyPages(len(r.Document))
-		}
+	var grows bool
+	err := s.view(func(tx *bbolt.Tx) (err error) {
+		_, grows, err = planPolicy(tx, key, next, 0)
 		return err
 	})
+	if err == nil && grows {
+		set.pages = policyPages(len(r.Document))
+		_, err = s.policyTotals() // the first change counts here, where no other caller waits for it
+	}
 	if err == nil {
-		err = m.store.writer.do(ctx, set)
+		err = s.writer.do(ctx, set)
 	}
 	if err != nil {
 		return fmt.Errorf("setting a policy: %w", err)
 	}
-	m.store.evictions.Add(evicted, m.store.opts.Log)
+	s.evictions.Add(evicted, s.opts.Log)
 	return nil
 }
 
 // policyPages estimates how many pages it takes to write a document. Its page also has its neighbours.
 func policyPages(document int) int64 { return depositPages(4*document, 1) }
 
-// policyChange is a change of one scope that is below the caps.
-type policyChange struct {
-	key    []byte
-	entry  policyEntry
-	grows  bool
-	remove [][]byte // keys of the records that make room
-}
-
-func (c policyChange) apply(t *txn) error {
-	for _, key := range c.remove {
-		if err := t.policies().Delete(key); err != nil {
-			return err
-		}
-	}
-	return t.putPolicy(c.key, c.entry)
-}
-
-// planPolicy returns the change that sets next, or the reason why it is refused. It changes nothing.
-func planPolicy(tx *bbolt.Tx, key []byte, next policyEntry, room policyRoom, age time.Duration) (c policyChange, err error) {
+// planPolicy returns the entry that sets next at this age and whether it needs more room, or a *storage.RevisionError.
+func planPolicy(tx *bbolt.Tx, key []byte, next policyEntry, age time.Duration) (_ policyEntry, grows bool, err error) {
 	stored := policiesOf(tx).Get(key)
 	before, damage := decodePolicy(key, stored)
 	if next.revision != before.revision+1 && (damage == nil || next.revision == 0) {
-		return c, &storage.RevisionError{Current: before.revision}
+		return next, false, &storage.RevisionError{Current: before.revision}
 	}
 	next.used = age
-	if stored != nil && len(next.document) <= len(before.document) {
-		// It keeps its source: two sources could otherwise hand over their records to each other
-		// and exceed their share.
-		next.from = before.from
-		return policyChange{key: key, entry: next}, nil
+	if stored == nil || len(next.document) > len(before.document) {
+		return next, true, nil
 	}
-	remove, err := room.make(tx, key, next)
-	return policyChange{key, next, true, remove}, err
+	// It keeps its source: two sources could otherwise hand over their records to each other
+	// and exceed their share.
+	next.from = before.from
+	return next, false, nil
 }
 
 // policyOwner returns the recipient in the key of a scope.

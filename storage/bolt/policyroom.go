@@ -1,70 +1,83 @@
 package bolt
 
 import (
-	"bytes"
+	"time"
 
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/policyroom"
 )
 
-// policyRoom is the space that one change of a policy may use.
-type policyRoom struct {
-	caps   storage.PolicyCaps
-	listed bool // the change is for an owner on the relay's list
+// roomRecord is a policy as package policyroom sees it.
+type roomRecord = policyroom.Record[string, share]
+
+// roomRecordOf returns the record of a stored value, which may be damaged. It has the size zero if the value is nil.
+func roomRecordOf(key, value []byte, caps storage.PolicyCaps) (_ roomRecord, damage error) {
+	if value == nil {
+		return roomRecord{}, nil
+	}
+	p, damage := decodePolicy(key, value)
+	return p.roomRecord(key, caps), damage
 }
 
-// make returns the keys of the records that must be removed so that next is below the caps.
-// It reads all keys. The caps limit how many there are, and changes are rare.
-func (r policyRoom) make(tx *bbolt.Tx, key []byte, next policyEntry) (remove [][]byte, err error) {
-	var others []policyroom.Record[[]byte, share]
-	since := policiesSince(tx, next.used)
-	err = policiesOf(tx).ForEach(func(k, v []byte) error {
-		if !bytes.Equal(k, key) {
-			p, _ := decodePolicy(k, v)
-			p.used = max(p.used, since)
-			others = append(others, r.record(k, p))
+func (p policyEntry) roomRecord(key []byte, caps storage.PolicyCaps) roomRecord {
+	return roomRecord{Key: string(key), From: p.from, Size: caps.Counted(int64(len(p.document))), Set: p.used}
+}
+
+// makePolicyRoom removes records until next is below the caps, and returns their number. If too few may be removed, it
+// changes nothing. listed means that the change is for an owner on the relay's list.
+func (s *Store) makePolicyRoom(t *txn, key []byte, next policyEntry, listed bool) (evicted int, err error) {
+	totals, err := s.policies.totalsIn(t.tx)
+	if err != nil {
+		return 0, err
+	}
+	caps, known := s.policies.caps, knownOwners{owners: treeOf(t.tx, ownerBucket), age: next.used}
+	replaced, _ := roomRecordOf(key, policiesOf(t.tx).Get(key), caps)
+	remove, err := s.policies.room.Make(policyroom.Change[string, share]{
+		Next: next.roomRecord(key, caps), Replaced: replaced, All: totals.bytes, Own: totals.sources[next.from],
+		InUse: known.knows(policyOwner(key)), Listed: listed,
+	}, policyStock{t.tx, caps, totals, known, policiesSince(t.tx, next.used)}, caps)
+	for _, key := range remove {
+		if err := s.policies.write(t, []byte(key), nil); err != nil {
+			return 0, err
 		}
+	}
+	return len(remove), err
+}
+
+// policyStock is a policyroom.Stock in one transaction.
+type policyStock struct {
+	tx     *bbolt.Tx
+	caps   storage.PolicyCaps
+	totals *policyTotals
+	known  knownOwners
+	since  time.Duration // see policiesSince
+}
+
+func (s policyStock) record(key, value []byte) roomRecord {
+	r, _ := roomRecordOf(key, value, s.caps)
+	r.Set = max(r.Set, s.since)
+	return r
+}
+
+func (s policyStock) Sources() (map[share]int64, error) { return s.totals.sources, nil }
+
+func (s policyStock) Each(do func(roomRecord)) error {
+	return policiesOf(s.tx).ForEach(func(k, v []byte) error {
+		do(s.record(k, v))
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	known := knownOwners{owners: treeOf(tx, ownerBucket), age: next.used}
-	remove, err = policyroom.Make(others, r.record(key, next), policyroom.Owners[[]byte]{
-		InUse:  known.knows(policyOwner(key)),
-		Listed: r.listed,
-		Has:    func(key []byte) bool { return known.has(policyOwner(key)) },
-	}, r.caps)
-	for i, key := range remove {
-		remove[i] = bytes.Clone(key)
-	}
-	return remove, err
 }
 
-func (r policyRoom) record(key []byte, p policyEntry) policyroom.Record[[]byte, share] {
-	return policyroom.Record[[]byte, share]{Key: key, From: p.from, Size: r.caps.Counted(int64(len(p.document))), Set: p.used}
-}
-
-// policyFigures counts the policies. It leaves out those on and behind a damaged page.
-func (s *Store) policyFigures() (storage.PolicyFigures, error) {
-	caps := s.opts.Policies
-	f := storage.PolicyFigures{MaxBytes: caps.Bytes, Reserve: caps.Reserve, Evicted: s.evictions.Count()}
-	err := s.view(func(tx *bbolt.Tx) (err error) {
-		defer func() {
-			if guard.Explain(recover(), &err); err != nil {
-				s.damaged("a page of the delivery policies", err)
-				err = nil
-			}
-		}()
-		return policiesOf(tx).ForEach(func(k, v []byte) error {
-			p, _ := decodePolicy(k, v)
-			f.Records++
-			f.Bytes += caps.Counted(int64(len(p.document)))
-			return nil
-		})
-	})
-	return f, err
+func (s policyStock) Find(keys []string) ([]policyroom.Found[string, share], error) {
+	found := make([]policyroom.Found[string, share], len(keys))
+	for i, name := range keys {
+		key := []byte(name)
+		found[i].Record = s.record(key, policiesOf(s.tx).Get(key))
+		if len(key) == 2*len(owner{}) {
+			found[i].OwnerUntil = s.known.hasUntil(policyOwner(key))
+		}
+	}
+	return found, nil
 }

@@ -35,7 +35,7 @@ func (s *Store) recordUse(ctx context.Context, u policyUse) {
 				continue
 			}
 			p.used = t.mail.age
-			if err := t.putPolicy(key, p); err != nil {
+			if err := s.putPolicy(t, key, p); err != nil {
 				return err
 			}
 		}
@@ -47,11 +47,11 @@ func (s *Store) recordUse(ctx context.Context, u policyUse) {
 }
 
 // putPolicy writes the entry of a scope.
-func (t *txn) putPolicy(key []byte, p policyEntry) error {
+func (s *Store) putPolicy(t *txn, key []byte, p policyEntry) error {
 	if err := t.beginPolicyUse(); err != nil {
 		return err
 	}
-	return t.policies().Put(key, p.encode(key))
+	return s.policies.write(t, key, p.encode(key))
 }
 
 // policiesSince returns the store's age since which the use of policies is recorded, or now if that has not begun.

@@ -232,6 +232,7 @@ func (s *Store) checkUnchanged(tx *bbolt.Tx) error {
 	}
 	s.shares.Store(shares)
 	s.counted = nil
+	s.policies.forget()
 	return nil
 }
 

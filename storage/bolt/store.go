@@ -69,6 +69,7 @@ type Store struct {
 	shares      atomic.Pointer[shareTotals] // as of the last commit
 	counted     mailboxShares               // used by the writer only
 	damages     damages
+	policies    policyLedger
 	evictions   policyroom.Evictions
 	keepExpired bool // a damaged page is next to the expired records; used by the writer only
 	// These never change while the store is open: see logState.oldTTL.
@@ -133,6 +134,7 @@ func openFile(path string, o Options) (_ *Store, err error) {
 		return nil, err
 	}
 	s := &Store{opts: o.withDefaults(), path: path, db: db, challenges: challenge.New(o.Options), copying: make(chan struct{}, 1)}
+	s.policies.caps = o.Policies
 	s.buffers.New = func() any { return new([pieceBytes]byte) }
 	if err := s.start(); err != nil {
 		return nil, errors.Join(err, db.Close())

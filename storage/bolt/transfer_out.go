@@ -115,11 +115,12 @@ func (t *Transfer) policy(key, value []byte) (p storage.KeptPolicy, damage error
 // ignores the caps.
 func (t *Transfer) SetPolicy(ctx context.Context, p storage.KeptPolicy) error {
 	key := join(p.Persona[:], p.Recipient[:])
-	err := t.store.writer.do(ctx, &task{bytes: len(p.Document), pages: policyPages(len(p.Document)), work: func(t *txn) error {
+	s := t.store
+	err := s.writer.do(ctx, &task{bytes: len(p.Document), pages: policyPages(len(p.Document)), work: func(t *txn) error {
 		if before, _ := decodePolicy(key, policiesOf(t.tx).Get(key)); before.revision > 0 && before.revision >= p.Revision {
 			return nil
 		}
-		return t.putPolicy(key, policyEntry{revision: p.Revision, used: t.mail.age, document: p.Document})
+		return s.putPolicy(t, key, policyEntry{revision: p.Revision, used: t.mail.age, document: p.Document})
 	}})
 	if err != nil {
 		return fmt.Errorf("copying a policy: %w", err)

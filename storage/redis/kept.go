@@ -188,7 +188,7 @@ func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, e
 				yield(storage.KeptPolicy{}, fmt.Errorf("listing policies: %w", err))
 				return
 			}
-			for r := page[1:]; len(r) > 0; r = r[5:] {
+			for r := page[1:]; len(r) > 0; r = r[4:] {
 				if p, err := t.policy(ctx, r.text(0)); !yield(p, err) || err != nil {
 					return
 				}

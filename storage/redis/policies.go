@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,10 +106,15 @@ func (m *Mailbox) setPolicy(ctx context.Context, scope storage.PolicyScope, r st
 	}
 }
 
-// tryPolicy sets a policy. It returns errChanged if another policy has changed at the same time.
+// tryPolicy sets a policy. It returns errChanged if another policy has changed at the same time, or if it had to
+// make the index first.
 func (m *Mailbox) tryPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source, listed bool) error {
 	key := scopeKey(scope)
-	state, err := m.store.call(ctx, "policy_state", key, scope.Recipient, len(r.Document), from.Onion, from.Name)
+	caps := m.store.opts.Policies
+	state, err := m.store.call(ctx, "policy_state", caps.MinBytes, key, scope.Recipient, len(r.Document), from.Onion, from.Name)
+	if errors.Is(err, errUncounted) {
+		return cmp.Or(m.store.renewPolicyIndex(ctx), error(errChanged))
+	}
 	if err != nil {
 		return err
 	}
@@ -120,12 +126,16 @@ func (m *Mailbox) tryPolicy(ctx context.Context, scope storage.PolicyScope, r st
 	source, grows := state.text(2), state.number(3) == 1
 	var remove []string
 	if grows {
-		next := policyroom.Record[string, string]{Key: key, From: source, Size: m.store.opts.Policies.Counted(int64(len(r.Document))), Set: state.age(4)}
-		if remove, err = m.store.makePolicyRoom(ctx, next, policyroom.Owners[string]{InUse: state.number(5) == 1, Listed: listed}); err != nil {
+		stock := policyStock{ctx, m.store}
+		remove, err = m.store.policyRoom.Make(policyroom.Change[string, string]{
+			Next:  roomRecord{Key: key, From: source, Size: caps.Counted(int64(len(r.Document))), Set: state.age(4)},
+			InUse: state.number(5) == 1, Listed: listed, All: state.number(6), Own: state.number(7), Replaced: stock.record(state[8:]),
+		}, stock, caps)
+		if err != nil {
 			return err
 		}
 	}
-	args := append([]any{state.number(0), key, scope.Recipient, r.Revision, source, r.Document, useInterval}, anys(remove)...)
+	args := append([]any{caps.MinBytes, state.number(0), key, scope.Recipient, r.Revision, source, r.Document, useInterval}, anys(remove)...)
 	if _, err := m.store.call(ctx, "set_policy", args...); err != nil {
 		return err
 	}

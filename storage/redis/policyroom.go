@@ -2,50 +2,59 @@ package redis
 
 import (
 	"context"
-	"maps"
-	"slices"
 
-	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/policyroom"
 )
 
-// makePolicyRoom returns the keys of the records that must be removed for next.
-func (s *Store) makePolicyRoom(ctx context.Context, next policyroom.Record[string, string], owners policyroom.Owners[string]) ([]string, error) {
-	others, removesMail, err := s.allPolicies(ctx)
-	if err != nil {
-		return nil, err
-	}
-	delete(others, next.Key)
-	owners.Has = func(key string) bool { return removesMail[key] }
-	return policyroom.Make(slices.Collect(maps.Values(others)), next, owners, s.opts.Policies)
+// roomRecord is a policy as package policyroom sees it.
+type roomRecord = policyroom.Record[string, string]
+
+// policyStock is a policyroom.Stock for one change.
+type policyStock struct {
+	ctx   context.Context
+	store *Store
 }
 
-// allPolicies returns all records by key, and whether their recipients remove mail. It reads them in pages, so
-// that other calls do not wait.
-func (s *Store) allPolicies(ctx context.Context) (all map[string]policyroom.Record[string, string], removesMail map[string]bool, err error) {
-	all, removesMail = map[string]policyroom.Record[string, string]{}, map[string]bool{}
-	for scan := s.pages(); !scan.ended; {
-		page, err := s.call(ctx, "policy_page", scan.cursor)
+// record returns the record whose key, source, length and last use begin r.
+func (s policyStock) record(r reply) roomRecord {
+	if r.number(2) < 0 {
+		return roomRecord{}
+	}
+	return roomRecord{Key: r.text(0), From: r.text(1), Size: s.store.opts.Policies.Counted(r.number(2)), Set: r.age(3)}
+}
+
+func (s policyStock) Sources() (map[string]int64, error) {
+	r, err := s.store.call(s.ctx, "policy_sources")
+	sources := make(map[string]int64, len(r)/2)
+	for ; err == nil && len(r) > 0; r = r[2:] {
+		sources[r.text(0)] = r.number(1)
+	}
+	return sources, err
+}
+
+// Each reads the records in pages, so that other calls do not wait.
+func (s policyStock) Each(do func(roomRecord)) error {
+	seen := map[string]bool{}
+	for scan := s.store.pages(); !scan.ended; {
+		page, err := s.store.call(s.ctx, "policy_page", scan.cursor)
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
-		for r := page[1:]; len(r) > 0; r = r[5:] {
-			key := r.text(0)
-			all[key] = policyroom.Record[string, string]{Key: key, From: r.text(1), Size: s.opts.Policies.Counted(r.number(2)), Set: r.age(3)}
-			removesMail[key] = r.number(4) == 1
+		for r := page[1:]; len(r) > 0; r = r[4:] {
+			if p := s.record(r); !seen[p.Key] {
+				seen[p.Key] = true
+				do(p)
+			}
 		}
 		scan.turn(page.text(0))
 	}
-	return all, removesMail, nil
+	return nil
 }
 
-// policyFigures counts the policies.
-func (s *Store) policyFigures(ctx context.Context) (storage.PolicyFigures, error) {
-	all, _, err := s.allPolicies(ctx)
-	caps := s.opts.Policies
-	f := storage.PolicyFigures{Records: len(all), MaxBytes: caps.Bytes, Reserve: caps.Reserve, Evicted: s.evictions.Count()}
-	for _, p := range all {
-		f.Bytes += p.Size
+func (s policyStock) Find(keys []string) (found []policyroom.Found[string, string], err error) {
+	r, err := s.store.call(s.ctx, "find_policies", anys(keys)...)
+	for ; err == nil && len(r) > 0; r = r[5:] {
+		found = append(found, policyroom.Found[string, string]{Record: s.record(r), OwnerUntil: r.age(4)})
 	}
-	return f, err
+	return found, err
 }

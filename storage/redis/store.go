@@ -62,8 +62,9 @@ type Store struct {
 	issued     *challenge.Table // by this process; it limits them per client
 	deliveries ids.Deliveries
 	copies     *semaphore.Weighted
-	backlogs   *semaphore.Weighted // held while one is adopted
-	policies   chan struct{}       // has an element while a policy is changed
+	backlogs   *semaphore.Weighted             // held while one is adopted
+	policies   chan struct{}                   // has an element while a policy is changed
+	policyRoom policyroom.Room[string, string] // guarded by policies
 	evictions  policyroom.Evictions
 	peers      *Peers
 	masters    *masters

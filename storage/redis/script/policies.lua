@@ -4,19 +4,21 @@
 
 local function persona_key(scope) return 'holdmail:persona:' .. scope:sub(1, 64) end
 
--- decode_policy returns a record. One that is damaged gets the first revision, so that its owner can replace it.
+-- decode_policy returns a record, and whether it is damaged. One that is damaged gets the first revision, so that
+-- its owner can replace it.
 local function decode_policy(scope, raw)
   local ok, p = pcall(cjson.decode, raw)
   if ok and type(p) == 'table' and type(p.revision) == 'number' and type(p.set) == 'number' and type(p.size) == 'number'
       and type(p.from) == 'string' then
     return p
   end
-  return {revision = 1, set = 0, from = '', size = call('HSTRLEN', 'holdmail:policies:documents', scope), recipient = ''}
+  return {revision = 1, set = 0, from = '', size = call('HSTRLEN', 'holdmail:policies:documents', scope), recipient = ''}, true
 end
 
 local function policy_of(scope)
   local raw = call('HGET', 'holdmail:policies', scope)
-  return raw and decode_policy(scope, raw) or {revision = 0, set = 0, from = '', size = -1}
+  if raw then return decode_policy(scope, raw) end
+  return {revision = 0, set = 0, from = '', size = -1}
 end
 
 -- policies returns the size of the documents, whether any of the records was last used at least interval ago, and

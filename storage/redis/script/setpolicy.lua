@@ -1,5 +1,3 @@
-local function policy_version() return tonumber(call('HGET', 'holdmail:store', 'policies') or 0) end
-
 -- begin_policy_use writes down that the use of policies is recorded from now on, unless it has begun earlier.
 -- Older records have only the time of their last change, and count as used at this age.
 local function begin_policy_use() call('HSETNX', 'holdmail:store', 'policies since', ARGV[2]) end
@@ -17,8 +15,9 @@ function calls.use_policies()
   local interval = number()
   use_reserve()
   for i = position + 1, #ARGV do
-    local p = policy_of(ARGV[i])
+    local p, damaged = policy_of(ARGV[i])
     if p.revision > 0 and now - p.set >= interval then
+      if damaged then drop_policy_index() end -- it may have been counted before the damage
       p.set = now
       call('HSET', 'holdmail:policies', ARGV[i], cjson.encode(p))
     end
@@ -27,24 +26,16 @@ function calls.use_policies()
   return {'ok'}
 end
 
--- policy_state returns what the decision about a change of a scope needs to know about that scope.
+-- policy_state returns what the decision about a change of a scope needs to know. Only a document that grows needs
+-- the index.
 function calls.policy_state()
+  local version, bytes = policy_index(number())
   local scope, recipient, size, from = text(), text(), number(), source_of(text(), text())
   local before = policy_of(scope)
-  local grows = size > before.size
-  return {'ok', policy_version(), before.revision, grows and from or before.from, grows and 1 or 0, now, knows(recipient) and 1 or 0}
-end
-
--- policy_page returns some of the records, and where the next page begins, or "0" after the last one. It may
--- return a record twice.
-function calls.policy_page()
-  local page = call('HSCAN', 'holdmail:policies', text(), 'COUNT', 500)
-  local reply, since = {'ok', page[1]}, tonumber(call('HGET', 'holdmail:store', 'policies since') or now)
-  for i = 1, #page[2], 2 do
-    local p = decode_policy(page[2][i], page[2][i + 1])
-    for _, v in ipairs({page[2][i], p.from, p.size, math.max(p.set, since), has(p.recipient) and 1 or 0}) do reply[#reply + 1] = v end
-  end
-  return reply
+  if size <= before.size then return {'ok', version, before.revision, before.from, 0} end
+  if not bytes then return {'uncounted'} end
+  return {'ok', version, before.revision, from, 1, now, knows(recipient) and 1 or 0,
+    bytes, call('HGET', 'holdmail:policies:sources', from) or 0, scope, before.from, before.size, before.set}
 end
 
 local function put_policy(scope, recipient, revision, from, document)
@@ -57,11 +48,16 @@ end
 -- set_policy sets a record and removes those that make room for it, unless any policy has changed since
 -- policy_state, or one of those was used less than interval ago.
 function calls.set_policy()
-  local version, scope, recipient, revision, from, document = number(), text(), text(), number(), text(), text()
-  local interval = number()
-  if version ~= policy_version() then return {'changed'} end
-  for i = position + 1, #ARGV do
-    if now - policy_of(ARGV[i]).set < interval then return {'changed'} end
+  local min = number()
+  local version, bytes = policy_index(min)
+  if number() ~= version then return {'changed'} end
+  local scope, recipient, revision, from, document, interval = text(), text(), number(), text(), text(), number()
+  local gone, any_damaged = {}, false
+  for i = position, #ARGV do
+    local key = i == position and scope or ARGV[i]
+    local p, damaged = policy_of(key)
+    if key ~= scope and now - p.set < interval then return {'changed'} end
+    gone[key], any_damaged = p, any_damaged or damaged
   end
   put_policy(scope, recipient, revision, from, document)
   for i = position + 1, #ARGV do
@@ -69,7 +65,12 @@ function calls.set_policy()
     call('HDEL', 'holdmail:policies', ARGV[i])
     call('HDEL', 'holdmail:policies:documents', ARGV[i])
   end
-  call('HINCRBY', 'holdmail:store', 'policies', 1)
+  if bytes and not any_damaged then
+    for key, p in pairs(gone) do bytes = bytes + index_policy(key, p, -1, min) end
+    save_policy_index(version + 1, min, bytes + index_policy(scope, {from = from, size = #document}, 1, min))
+  else
+    call('HINCRBY', 'holdmail:store', 'policies', 1)
+  end
   save()
   return {'ok'}
 end
