@@ -1,8 +1,8 @@
 package bolt
 
 import (
-	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"testing"
 	"time"
@@ -50,25 +50,49 @@ func TestFigures(t *testing.T) {
 	want(2, 2, now.Add(time.Minute))
 }
 
-func TestFiguresOfManyMailboxesNeedSeveralTransactions(t *testing.T) {
+func TestTheNumberOfMailboxesIsKeptOverARestart(t *testing.T) {
+	for _, older := range []bool{false, true} {
+		path := filepath.Join(t.TempDir(), "holdmail.db")
+		s := mustOpen(t, path, smallOptions())
+		s.mustAdd(t, []byte("first"), "ann", "bob")
+		s.mustAdd(t, []byte("second"), "bob", "cid")
+		if older { // it saves the shares without the number
+			s.shares.Load().mailboxes = storage.Totals{}
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if f, err := mustOpen(t, path, smallOptions()).Figures(t.Context()); err != nil || f.Mailboxes != 3 {
+			t.Errorf("closed by an older holdmail: %v; %d mailboxes, %v; want 3", older, f.Mailboxes, err)
+		}
+	}
+}
+
+// The pages of the index are lost, so figures that read them would report damage.
+func TestFiguresDoNotReadTheIndexOfTheMail(t *testing.T) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	const mailboxes = 500
+	var names []string
+	for i := range mailboxes {
+		names = append(names, fmt.Sprint(i))
+	}
+	s.mustAdd(t, []byte("mail"), names...)
+	if n := zeroPages(t, s, mailLayout.ownerTotalsKey(ownerOf("7"))); n == 0 {
+		t.Fatal("no page was damaged")
+	}
+	if f, err := s.Figures(t.Context()); err != nil || f.Mailboxes != mailboxes || f.Damaged != 0 {
+		t.Errorf("Figures = %+v, %v; want %d mailboxes and no damage", f, err, mailboxes)
+	}
+}
+
+func TestAStoreInMemoryHasNoDisk(t *testing.T) {
 	s, err := OpenMemory(smallOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
-	const mailboxes = keysPerView // with three keys each
-	s.hold(t, 2*mailboxes, 1, mailboxes)
-	f, err := s.Figures(t.Context())
-	if err != nil || f.Mailboxes != mailboxes || f.Messages != 2*mailboxes {
-		t.Errorf("Figures = %+v, %v; want %d mailboxes with two messages each", f, err, mailboxes)
-	}
-	if f.DiskFree != 0 {
-		t.Errorf("a store in memory has %d bytes of disk", f.DiskFree)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := s.Figures(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("Figures after a cancellation = %v, want %v", err, context.Canceled)
+	if f, err := s.Figures(t.Context()); err != nil || f.DiskFree != 0 {
+		t.Errorf("a store in memory has %d bytes of disk, %v", f.DiskFree, err)
 	}
 }
 
@@ -82,12 +106,16 @@ func TestFiguresOfAClosedStore(t *testing.T) {
 	}
 }
 
-func BenchmarkFigures(b *testing.B) {
-	s := benchStore(b)
-	s.hold(b, 500_000, 64, 500_000)
-	for b.Loop() {
-		if _, err := s.Figures(b.Context()); err != nil {
-			b.Fatal(err)
-		}
+func BenchmarkGrowthFigures(b *testing.B) {
+	for _, mailboxes := range []int{1000, 10_000} {
+		b.Run(fmt.Sprint(mailboxes), func(b *testing.B) {
+			s := benchStore(b)
+			s.hold(b, mailboxes, 64, mailboxes)
+			for b.Loop() {
+				if _, err := s.Figures(b.Context()); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }

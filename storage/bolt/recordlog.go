@@ -267,6 +267,7 @@ func (l *recordLog) count(o owner, size, copies int64) error {
 	if err != nil {
 		return err
 	}
+	l.shares.countMailbox(t.Messages, t.Messages+copies)
 	t = plus(t, size, copies)
 	l.totals = plus(l.totals, size, copies)
 	if t.Messages == 0 {

@@ -29,6 +29,8 @@ const (
 	fromSource share = 1 << sourceBits // the lower bits are the hash
 	fromOnion  share = 1 << (sourceBits + 1)
 	toNewOwner share = 1 << (sourceBits + 2) // the owner was not known at the deposit
+
+	mailboxesKey share = 1 // no copy has it; it names the saved number of mailboxes
 )
 
 // source returns the part of the share that depends on the source.
@@ -54,6 +56,7 @@ type shareTotals struct {
 	sources   [1 << sourceBits]storage.Totals
 	onion     storage.Totals
 	newOwners storage.Totals
+	mailboxes storage.Totals // Messages is the number of mailboxes with mail
 }
 
 // of returns the totals of a source, or nil if its mail counts towards no share.
@@ -79,7 +82,7 @@ func (t *shareTotals) count(s share, size, copies int64) {
 // all yields a share of each kind and for each source, with its totals.
 func (t *shareTotals) all() iter.Seq2[share, *storage.Totals] {
 	return func(yield func(share, *storage.Totals) bool) {
-		if !yield(toNewOwner, &t.newOwners) || !yield(fromOnion, &t.onion) {
+		if !yield(toNewOwner, &t.newOwners) || !yield(fromOnion, &t.onion) || !yield(mailboxesKey, &t.mailboxes) {
 			return
 		}
 		for i := range t.sources {
@@ -155,6 +158,9 @@ func loadShares(tx *bbolt.Tx) (*shareTotals, error) {
 			return countShares(tx)
 		}
 	}
+	if t.mailboxes.Messages <= 0 { // the store is empty, or an older holdmail has closed it
+		return countShares(tx)
+	}
 	return t, nil
 }
 
@@ -164,6 +170,7 @@ func countShares(tx *bbolt.Tx) (t *shareTotals, err error) {
 	t = &shareTotals{}
 	return t, treeOf(tx, mailIndexBucket).ForEach(func(k, v []byte) error {
 		if _, ok := mailLayout.totalsOwner(k); ok {
+			t.mailboxes.Messages++
 			return nil
 		}
 		e, err := decodeEntry(v)
@@ -186,6 +193,13 @@ func (l *shareLedger) count(o owner, s share, size, copies int64) {
 	k := mailboxShare{o, s.source()}
 	if held, ok := l.counted[k]; ok {
 		l.counted[k] = plus(held, size, copies)
+	}
+}
+
+// countMailbox follows a mailbox that has had so many messages before and after a change. l is nil for deliveries.
+func (l *shareLedger) countMailbox(before, after int64) {
+	if l != nil {
+		l.mailboxes.Messages += min(after, 1) - min(before, 1)
 	}
 }
 
