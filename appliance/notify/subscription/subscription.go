@@ -116,12 +116,12 @@ func (s *Service) Set(ctx context.Context, owner did.ID, target, code string, cl
 		return time.Time{}, err
 	}
 	key, now := keyOf(string(owner)), s.options.Now()
-	urls := s.urls.live(now)
-	known := urls[key].URL == target
+	urls := s.urls.known()
+	known := urls[key].URL == target && now.Before(urls[key].Expires)
 	switch {
 	case known && urls[key].Expires.Sub(now) > lifetime-renewAfter:
 		return urls[key].Expires, nil
-	case !s.hasRoom(urls, key):
+	case !s.hasRoom(urls, key) && !(s.urls.hasExpired(now) && s.hasRoom(live(urls, now), key)):
 		return time.Time{}, ErrFull
 	case !known && code == "":
 		return time.Time{}, s.sendCode(ctx, key, target, client, now)

@@ -1,6 +1,7 @@
 package subscription
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,8 +37,9 @@ type table[T interface{ end() time.Time }] struct {
 
 // content is what a table has in one version of its document. It never changes.
 type content[T any] struct {
-	version string
-	all     map[string]T
+	version  string
+	all      map[string]T
+	firstEnd time.Time // of all
 }
 
 func newTable[T interface{ end() time.Time }](d Document, now func() time.Time) *table[T] {
@@ -49,11 +51,15 @@ func newTable[T interface{ end() time.Time }](d Document, now func() time.Time) 
 // known returns what was read or written last.
 func (t *table[T]) known() map[string]T { return t.last.Load().all }
 
-// live returns a copy of known without what has expired.
-func (t *table[T]) live(now time.Time) map[string]T { return live(t.known(), now) }
+// hasExpired reports whether anything in known has expired.
+func (t *table[T]) hasExpired(now time.Time) bool {
+	c := t.last.Load()
+	return len(c.all) > 0 && !now.Before(c.firstEnd)
+}
 
+// live returns a copy of a map without what has expired.
 func live[T interface{ end() time.Time }](all map[string]T, now time.Time) map[string]T {
-	copied := map[string]T{}
+	copied := make(map[string]T, len(all)+1)
 	for key, v := range all {
 		if now.Before(v.end()) {
 			copied[key] = v
@@ -63,7 +69,10 @@ func live[T interface{ end() time.Time }](all map[string]T, now time.Time) map[s
 }
 
 // read reads the document, unless its last version is known.
-func (t *table[T]) read(ctx context.Context) (*content[T], error) {
+func (t *table[T]) read(ctx context.Context) (*content[T], error) { return t.readAfter(ctx, nil, nil) }
+
+// readAfter is like read. If the document has the text that was written, it takes all instead of decoding that.
+func (t *table[T]) readAfter(ctx context.Context, written []byte, all map[string]T) (*content[T], error) {
 	for {
 		known := t.last.Load()
 		text, version, err := t.document.Read(ctx, known.version)
@@ -71,9 +80,16 @@ func (t *table[T]) read(ctx context.Context) (*content[T], error) {
 			return known, err
 		}
 		c := &content[T]{version: version}
-		if len(text) > 0 {
+		if bytes.Equal(text, written) {
+			c.all = all
+		} else if len(text) > 0 {
 			if err := json.Unmarshal(text, &c.all); err != nil {
 				return known, fmt.Errorf("reading the URLs for notifications: %w", err)
+			}
+		}
+		for _, v := range c.all {
+			if c.firstEnd.IsZero() || v.end().Before(c.firstEnd) {
+				c.firstEnd = v.end()
 			}
 		}
 		if t.last.CompareAndSwap(known, c) { // otherwise a concurrent call may have read a newer version
@@ -103,7 +119,7 @@ func (t *table[T]) change(ctx context.Context, f func(map[string]T) error) error
 			continue
 		}
 		if err == nil {
-			_, _ = t.read(ctx) // if that fails, the next call does it
+			_, _ = t.readAfter(ctx, text, next) // if that fails, the next call does it
 		}
 		return err
 	}
