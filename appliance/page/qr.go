@@ -2,9 +2,10 @@ package page
 
 import (
 	"fmt"
+	"image/color"
 	"strings"
 
-	qr "github.com/piglig/go-qr"
+	"github.com/boombuler/barcode/qr"
 )
 
 // qrCode is a QR code as a path of an SVG image, with one unit for each module.
@@ -15,17 +16,18 @@ type qrCode struct {
 
 // encodeQR returns the QR code of text, or nil if text is empty or too long.
 func encodeQR(text string) *qrCode {
-	code, err := qr.EncodeText(text, qr.Medium)
+	code, err := qr.Encode(text, qr.M, qr.Auto)
 	if text == "" || err != nil {
 		return nil
 	}
+	size := code.Bounds().Dx()
 	var path strings.Builder
-	for y := range code.Size() {
-		for x := range code.Size() {
-			if code.Module(x, y) {
+	for y := range size {
+		for x := range size {
+			if code.At(x, y) == color.Black {
 				fmt.Fprintf(&path, "M%d,%dh1v1h-1z", x, y)
 			}
 		}
 	}
-	return &qrCode{code.Size(), path.String()}
+	return &qrCode{size, path.String()}
 }
