@@ -40,7 +40,7 @@ func describe(c Config, flags Flags, env, places map[string]string) (all []Setti
 		default:
 			text, from = cmp.Or(derived[s.env], s.defaultValue), FromDefault
 		}
-		if IsRelative(s.env, text) {
+		if s.isRelative(text) {
 			text, _ = filepath.Abs(text) // as the setting has done
 		}
 		all = append(all, Setting{s.env, c.withoutSecrets(s.env, text), from})

@@ -16,13 +16,21 @@ import (
 // IsPath reports whether the value of the setting with the given variable may be the path of a file or a folder.
 func IsPath(name string) bool {
 	s, known := find(name)
-	return known && name != "HOLDMAIL_BASE_PATH" && s.set("/folder/file")
+	return known && s.isPath()
 }
+
+// isPath is like IsPath. It overwrites the setting's field.
+func (s setting) isPath() bool { return s.env != "HOLDMAIL_BASE_PATH" && s.set("/folder/file") }
 
 // IsRelative reports whether the value of a setting is a path that depends on the current folder.
 func IsRelative(name, value string) bool {
-	s, _ := find(name)
-	return value != "" && !filepath.IsAbs(value) && !variablePattern().MatchString(value) && IsPath(name) && s.set("folder/file")
+	s, known := find(name)
+	return known && s.isRelative(value)
+}
+
+// isRelative is like IsRelative. It overwrites the setting's field.
+func (s setting) isRelative(value string) bool {
+	return value != "" && !filepath.IsAbs(value) && !variablePattern().MatchString(value) && s.isPath() && s.set("folder/file")
 }
 
 var (

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/ingress/source"
@@ -257,11 +258,11 @@ func groups(c *Config) []group {
 
 // settings returns the settings of all groups. Their parsers write to c.
 func settings(c *Config) []setting {
-	var all []setting
+	var parts [][]setting
 	for _, g := range groups(c) {
-		all = append(all, g.settings...)
+		parts = append(parts, g.settings)
 	}
-	return all
+	return slices.Concat(parts...)
 }
 
 // named returns both names of the setting with the given variable.

@@ -90,12 +90,13 @@ func (s Sources) merge() merged {
 			continue
 		}
 		m.env[e.Name], m.places[e.Name] = e.Value, f.Place(e.Line)
-		if s, known := find(e.Name); known && e.Value != "" && s.set(e.Value) {
+		s, known := find(e.Name)
+		if known && e.Value != "" && s.set(e.Value) {
 			if doubt := s.doubt(e.Value); doubt != nil {
 				problem(e.Line, doubt.Error())
 			}
 		}
-		if !IsPath(e.Name) {
+		if !known || !s.isPath() {
 			continue
 		}
 		path, err := f.Path(e)

@@ -15,9 +15,14 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
 )
 
+// serveCommand is the part of the command line that a relay needs.
+type serveCommand struct {
+	Serve serve `cmd:"" group:"operator" help:"Run the relay until SIGTERM or SIGINT."`
+}
+
 // commands is the command line.
 type commands struct {
-	Serve    serve                `cmd:"" group:"operator" help:"Run the relay until SIGTERM or SIGINT."`
+	serveCommand
 	Config   configCommands       `cmd:"" group:"operator" help:"Show the settings of the relay on this machine, or change them and restart it."`
 	Status   showStatus           `cmd:"" group:"operator" help:"Show what the relay on this machine holds, and what troubles it."`
 	Page     openPage             `cmd:"" group:"operator" help:"Open the status page of the relay on this machine, and print a link to it."`
@@ -64,7 +69,7 @@ func run(ctx context.Context, args []string) int {
 	if len(args) == 0 {
 		args = []string{"--help"}
 	}
-	line, err := cmdline.Parse(newParser(), args)
+	line, err := cmdline.Parse(parserFor(args[0]), args)
 	if err != nil {
 		return fail(fmt.Errorf("%w; see %s --help", err, cmdline.Command(line).FullPath()))
 	}
@@ -80,10 +85,23 @@ func fail(err error) int {
 	return cli.ExitCode(err)
 }
 
+// parserFor returns a parser for a line that begins with word. A relay gets one without the other commands, whose
+// model takes megabytes.
+func parserFor(word string) *kong.Kong {
+	if word == "serve" {
+		return parserOf(new(newServeCommand()))
+	}
+	return newParser()
+}
+
+func newServeCommand() serveCommand { return serveCommand{serve{Flags: config.NewFlags()}} }
+
 // newParser returns the parser of the command line. The manual page and the completions in
 // packaging/share are made from its model.
-func newParser() *kong.Kong {
-	parser, err := kong.New(&commands{Serve: serve{Flags: config.NewFlags()}},
+func newParser() *kong.Kong { return parserOf(&commands{serveCommand: newServeCommand()}) }
+
+func parserOf[T commands | serveCommand](grammar *T) *kong.Kong {
+	parser, err := kong.New(grammar,
 		kong.Name("holdmail"),
 		kong.Description("Holds encrypted mail and webhook deliveries for people who are not online."),
 		kong.Vars{"torrc": systemTorrc},
