@@ -1,7 +1,6 @@
 package appliance
 
 import (
-	"context"
 	"log/slog"
 	"math"
 	"runtime/debug"
@@ -79,17 +78,3 @@ func connectionsWithin(files uint64, wanted int) int {
 // maxWaiters returns how many fetches may wait for mail. They use at most half of the connections,
 // because a connection with a waiting fetch cannot be closed for another.
 func maxWaiters(c config.Config, connections int) int { return min(c.MaxWaiters, connections/2) }
-
-// returnMemory returns freed memory to the operating system after each burst of long polls, until
-// ctx ends. Long polls keep their connections, and what it took to read and verify them would stay
-// with the process until the heap has doubled.
-func returnMemory(ctx context.Context, bursts <-chan struct{}) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-bursts:
-			debug.FreeOSMemory()
-		}
-	}
-}

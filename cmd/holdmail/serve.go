@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
@@ -57,6 +58,7 @@ func (s serve) serve(ctx context.Context) error {
 	if err := loaded.Remember(); err != nil {
 		log.Warn("the name of the store cannot be saved", "cause", err)
 	}
+	debug.FreeOSMemory() // the garbage of the start
 	err = relay.Serve(ctx)
 	return errors.Join(err, relay.Close())
 }

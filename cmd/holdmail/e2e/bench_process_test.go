@@ -23,7 +23,7 @@ func BenchmarkMemory(b *testing.B) {
 		wallets[i] = newWallet(b)
 	}
 	for b.Loop() {
-		r := startRelay(b)
+		r := startRelay(b, wide()...)
 		b.ReportMetric(mebibytes(r.anonymous(b)), "idle-MiB")
 		peak := peakDuring(b, r, func() {
 			connections := r.connections(b, 16)

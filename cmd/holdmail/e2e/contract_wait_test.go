@@ -110,7 +110,7 @@ func TestWaitsOfOneSourceAreATenthOfAll(t *testing.T) {
 }
 
 func TestThousandWaitingFetchesNeedLittleMemory(t *testing.T) {
-	const waiters, most = 1000, 32 << 20
+	const waiters, most = 1000, 40 << 20
 	r := waitersRelay(t, "bolt", waiters)
 	_, _, idle := r.fillWithWaiters(t, waiters)
 	if cost := r.anonymous(t) - idle; cost > most {
