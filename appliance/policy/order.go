@@ -6,24 +6,26 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+
+	"github.com/holdmail/holdmail/internal/order"
 )
 
 // Order returns the targets of s in the order in which a message tries them. The greatest priority is
 // first. Among equals, the greatest weight is first, unless the placement is Weighted: then key, which
 // identifies the message, decides, and each target is first as often as its weight says.
 func (s Step) Order(key string) []Target {
-	order := slices.Clone(s.Targets)
+	ordered := slices.Clone(s.Targets)
 	if s.Placement == nil || s.Placement.Selection != Weighted {
-		slices.SortStableFunc(order, func(a, b Target) int {
+		order.Stable(ordered, func(a, b Target) int {
 			return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(b.Weight, a.Weight))
 		})
-		return order
+		return ordered
 	}
 	// The result may not depend on the order in the policy.
-	slices.SortFunc(order, func(a, b Target) int {
+	order.Sort(ordered, func(a, b Target) int {
 		return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.ServiceDID, b.ServiceDID), cmp.Compare(a.ServiceID, b.ServiceID))
 	})
-	for rest := order; len(rest) > 0; {
+	for rest := ordered; len(rest) > 0; {
 		tier := rest
 		if end := slices.IndexFunc(rest, func(t Target) bool { return t.Priority != rest[0].Priority }); end > 0 {
 			tier = rest[:end]
@@ -31,7 +33,7 @@ func (s Step) Order(key string) []Target {
 		shuffle(tier, key)
 		rest = rest[len(tier):]
 	}
-	return order
+	return ordered
 }
 
 // shuffle puts targets of one priority in the order that key gives them.

@@ -2,9 +2,10 @@ package status
 
 import (
 	"cmp"
-	"slices"
 	"sync"
 	"time"
+
+	"github.com/holdmail/holdmail/internal/order"
 )
 
 // maxReasons is how many reasons are counted separately. The relay has about a hundred, and a relay in
@@ -78,7 +79,7 @@ func (r *Refusals) LastHour() []Refusal {
 			all = append(all, Refusal{Status: why.status, Reason: why.text, Count: n})
 		}
 	}
-	slices.SortFunc(all, func(a, b Refusal) int {
+	order.Sort(all, func(a, b Refusal) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Status, b.Status), cmp.Compare(a.Reason, b.Reason))
 	})
 	return all

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/internal/order"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -99,7 +100,7 @@ func (s *Store) arrivals(ctx context.Context, recipient string) (all []arrival, 
 		}
 		scan.turn(page.text(0))
 	}
-	slices.SortFunc(all, func(a, b arrival) int {
+	order.Sort(all, func(a, b arrival) int {
 		return cmp.Or(strings.Compare(a.received, b.received), strings.Compare(a.id, b.id))
 	})
 	return slices.Compact(all), nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/holdmail/holdmail/internal/order"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -113,7 +114,7 @@ func (t *Transfer) positions(ctx context.Context, after uint64) (next []position
 			}
 		}
 		if scan.turn(page.text(0)); len(next) > 2*maxPositions || scan.ended {
-			slices.SortFunc(next, func(a, b position) int {
+			order.Sort(next, func(a, b position) int {
 				return cmp.Or(cmp.Compare(a.sequence, b.sequence), strings.Compare(a.recipient, b.recipient))
 			})
 			next = slices.Compact(next)

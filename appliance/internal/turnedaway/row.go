@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/internal/order"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/table"
 )
@@ -53,7 +54,7 @@ func (r row) with(more []counted, age time.Duration) row {
 		r[i].Count, r[i].Last, r[i].Until = r[i].Count+added.Count, max(r[i].Last, added.Last), max(r[i].Until, added.Until)
 	}
 	r = r.at(age)
-	slices.SortStableFunc(r, func(a, b record) int { return cmp.Or(cmp.Compare(b.Last, a.Last), cmp.Compare(b.Until, a.Until)) })
+	order.Stable(r, func(a, b record) int { return cmp.Or(cmp.Compare(b.Last, a.Last), cmp.Compare(b.Until, a.Until)) })
 	return r[:min(len(r), MaxEntries)]
 }
 

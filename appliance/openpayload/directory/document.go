@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/openpayload"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/internal/order"
 )
 
 // Document is a DID document. Its JSON is what its owner has sent, with all members that have no meaning here.
@@ -120,7 +121,7 @@ func (d Document) URLsOf(serviceType string) (urls []string) {
 		}
 		return int64(*s.Priority)
 	}
-	for _, s := range slices.SortedStableFunc(slices.Values(d.Services), func(a, b Service) int { return cmp.Compare(rank(a), rank(b)) }) {
+	for _, s := range order.SortedStable(slices.Values(d.Services), func(a, b Service) int { return cmp.Compare(rank(a), rank(b)) }) {
 		if s.Type == serviceType {
 			urls = append(urls, s.URLs()...)
 		}

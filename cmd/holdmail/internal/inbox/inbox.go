@@ -23,6 +23,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/internal/order"
 )
 
 const (
@@ -54,7 +55,7 @@ func (e Entry) IsNew() bool { return e.Path != e.SeenAt }
 // Seen returns the entries that were shown, by their numbers. It writes nothing.
 func (in Inbox) Seen() ([]Entry, error) {
 	entries, err := in.list(seenFolder, in.parseSeen)
-	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Number, b.Number) })
+	order.Sort(entries, func(a, b Entry) int { return cmp.Compare(a.Number, b.Number) })
 	return entries, err
 }
 
@@ -109,7 +110,7 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 // waiting returns the new entries, oldest first and without numbers.
 func (in Inbox) waiting() ([]Entry, error) {
 	entries, err := in.list(newFolder, func(name string) (Entry, bool) { return Entry{ID: name}, true })
-	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Arrived.Compare(b.Arrived) })
+	order.Stable(entries, func(a, b Entry) int { return a.Arrived.Compare(b.Arrived) })
 	return entries, err
 }
 
