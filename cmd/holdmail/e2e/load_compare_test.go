@@ -22,7 +22,7 @@ import (
 type comparison struct {
 	name    string
 	redis   bool // the row exists for Redis too
-	measure func(t *testing.T, start starter) figure
+	measure func(t *testing.T, start [2]starter) [2]figure
 }
 
 // starter starts a relay with an empty store.
@@ -57,7 +57,7 @@ func TestCompare(t *testing.T) {
 			for _, c := range comparisons() {
 				if engine == "file" || c.redis {
 					t.Run(c.name, func(t *testing.T) {
-						fmt.Fprintf(&table, "| %s | %s | %s |\n", engine, c.name, cells(c.inTurns(t, programs, engine, rounds)))
+						fmt.Fprintf(&table, "| %s | %s | %s |\n", engine, c.name, cells(c.repeat(t, programs, engine, rounds)))
 					})
 				}
 			}
@@ -85,12 +85,13 @@ func programOf(t *testing.T, name string) string {
 	return filepath.Join(folder, "program")
 }
 
-// inTurns measures each program once in each round. They take turns in being the first.
-func (c comparison) inTurns(t *testing.T, programs [2]string, engine string, rounds int) (figures [2][]figure) {
-	for turn := range 2 * rounds {
-		which := (turn + turn/2) % 2
-		ok := t.Run([]string{"old", "new"}[which], func(t *testing.T) { // which removes the store at its end
-			figures[which] = append(figures[which], c.measure(t, starterOf(t, programs[which], engine)))
+// repeat measures both programs in each round.
+func (c comparison) repeat(t *testing.T, programs [2]string, engine string, rounds int) (figures [2][]figure) {
+	for round := range rounds {
+		ok := t.Run(strconv.Itoa(round+1), func(t *testing.T) { // which removes the stores at its end
+			for i, f := range c.measure(t, [2]starter{starterOf(t, programs[0], engine), starterOf(t, programs[1], engine)}) {
+				figures[i] = append(figures[i], f)
+			}
 		})
 		if !ok {
 			t.FailNow()
@@ -112,7 +113,7 @@ func starterOf(t *testing.T, program, engine string) starter {
 	}
 }
 
-// cells returns the figures of a row. The ratio is the median of those of the rounds, since the speed of a machine drifts.
+// cells returns the figures of a row. The ratio is the median of those of the rounds.
 func cells(figures [2][]figure) string {
 	var values, micros [2][]float64
 	var ratios []float64
@@ -137,36 +138,52 @@ func middle(values []float64) float64 {
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
-// rate times n calls of do.
-func (r *relay) rate(t *testing.T, conns, n int, do func(c *connection, i int) error) figure {
-	connections := r.connections(t, conns)
-	used, start := r.processorTime(t), time.Now()
-	share(t, connections, n, do)
-	return figure{float64(n) / time.Since(start).Seconds(), (r.processorTime(t) - used) / time.Duration(n)}
+// inTurns times n calls of do at each relay. The speed of a machine drifts, so the relays get a tenth of the calls at a
+// time, and take turns in being the first.
+func inTurns(t *testing.T, relays [2]*relay, conns, n int, do func(c *connection, i int) error) (figures [2]figure) {
+	const parts = 10
+	var took, used [2]time.Duration
+	connections := [2][]*connection{relays[0].connections(t, conns), relays[1].connections(t, conns)}
+	for turn := range 2 * parts {
+		which, first, end := (turn+turn/2)%2, turn/2*n/parts, (turn/2+1)*n/parts
+		before, start := relays[which].processorTime(t), time.Now()
+		share(t, connections[which], end-first, func(c *connection, i int) error { return do(c, first+i) })
+		took[which] += time.Since(start)
+		used[which] += relays[which].processorTime(t) - before
+	}
+	for i := range figures {
+		figures[i] = figure{float64(n) / took[i].Seconds(), used[i] / time.Duration(n)}
+	}
+	return figures
 }
 
 // depositRate measures n deposits into mailboxes of ten envelopes each, and fetches all of them afterwards.
-func depositRate(size, conns, n int) func(*testing.T, starter) figure {
-	return func(t *testing.T, start starter) figure {
-		r, mail := start(wide()...), newMailing(t, size, n/10)
-		s := r.rate(t, conns, n, mail.deposit)
-		if err := mail.checkStored(t, r, n); err != nil {
-			t.Fatal(err)
+func depositRate(size, conns, n int) func(*testing.T, [2]starter) [2]figure {
+	return func(t *testing.T, start [2]starter) [2]figure {
+		relays, mail := [2]*relay{start[0](wide()...), start[1](wide()...)}, newMailing(t, size, n/10)
+		figures := inTurns(t, relays, conns, n, mail.deposit)
+		for _, r := range relays {
+			if err := mail.checkStored(t, r, n); err != nil {
+				t.Fatalf("%s: %v", r.Run[0], err)
+			}
 		}
-		return s
+		return figures
 	}
 }
 
 // pickupRate measures how n owners each get a challenge, fetch one envelope, get another challenge and remove it.
-func pickupRate(conns, n int) func(*testing.T, starter) figure {
-	return func(t *testing.T, start starter) figure {
-		r, mail := start(wide()...), newMailing(t, 1<<10, n)
-		r.rate(t, conns, n, mail.deposit)
-		return r.rate(t, conns, n, func(c *connection, i int) error { return c.pickUp(mail.owners[i]) })
+func pickupRate(conns, n int) func(*testing.T, [2]starter) [2]figure {
+	return func(t *testing.T, start [2]starter) [2]figure {
+		relays, mail := [2]*relay{start[0](wide()...), start[1](wide()...)}, newMailing(t, 1<<10, n)
+		inTurns(t, relays, conns, n, mail.deposit)
+		return inTurns(t, relays, conns, n, func(c *connection, i int) error { return c.pickUp(mail.owners[i]) })
 	}
 }
 
 // idleMemory measures the highest anonymous memory of a relay with the usual limits, in the two seconds after its start.
-func idleMemory(t *testing.T, start starter) figure {
-	return figure{value: mebibytes(peakDuring(t, start("HOLDMAIL_RATE_LIMIT=on"), func() { time.Sleep(2 * time.Second) }))}
+func idleMemory(t *testing.T, start [2]starter) (figures [2]figure) {
+	for i := range figures {
+		figures[i].value = mebibytes(peakDuring(t, start[i]("HOLDMAIL_RATE_LIMIT=on"), func() { time.Sleep(2 * time.Second) }))
+	}
+	return figures
 }
