@@ -62,3 +62,44 @@ func TestOpenVersion7(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEvictionThatIsRolledBackLeavesTheTotalsAndTheCandidates(t *testing.T) {
+	c := clock.NewFake(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
+	o := storagetest.Options(c)
+	o.Policies.Bytes = 2 * storage.PolicyRecordBytes
+	s, err := OpenMemory(Options{Options: o})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	setTwo := func(first, second string) {
+		t.Helper()
+		for _, name := range []string{first, second} {
+			if err := s.Mailbox().SetPolicy(t.Context(), storage.PolicyScope{Recipient: name}, storage.PolicyRecord{Revision: 1}, storage.Source{}); err != nil {
+				t.Fatalf("the policy of %s: %v", name, err)
+			}
+		}
+	}
+	setTwo("ann", "bob")
+	c.Advance(100 * 24 * time.Hour)
+	failure := errors.New("a later step fails")
+	err = s.writer.do(t.Context(), &task{work: func(t *txn) error {
+		for _, name := range []string{"cid", "dan"} {
+			key, p := policyKey(storage.PolicyScope{Recipient: name}), policyEntry{revision: 1, used: t.mail.age}
+			if _, err := s.makePolicyRoom(t, key, p, false); err != nil {
+				return err
+			}
+			if err := s.putPolicy(t, key, p); err != nil {
+				return err
+			}
+		}
+		return failure
+	}})
+	if !errors.Is(err, failure) {
+		t.Fatalf("got %v, want %v", err, failure)
+	}
+	setTwo("eve", "fay")
+	if f, err := s.Figures(t.Context()); err != nil || f.Policies.Records != 2 || f.Policies.Bytes != o.Policies.Bytes || f.Policies.Evicted != 2 {
+		t.Errorf("the figures are %+v, %v; want two policies and two evictions", f.Policies, err)
+	}
+}

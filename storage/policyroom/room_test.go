@@ -113,7 +113,6 @@ func TestARoomReadsAllRecordsOnceADay(t *testing.T) {
 func TestMakeTakesTheOldestOfTheLargestSource(t *testing.T) {
 	others := []record{{0, "small", 1, 0}, {1, "large", 1, 3}, {2, "large", 1, 2}, {3, "large", 1, 1}}
 	owners := policyroom.Owners[int]{Has: func(key int) bool { return key == 3 }}
-	//lint:ignore SA1019 it must keep working
 	got, err := policyroom.Make(others, record{4, "new", 1, 100 * day}, owners, storage.PolicyCaps{Bytes: 4, SourceBytes: 4})
 	if err != nil || !slices.Equal(got, []int{2}) {
 		t.Errorf("Make = %v, %v; want [2]", got, err)
