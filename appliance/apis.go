@@ -46,6 +46,7 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 	if server := a.stores.Server; server != nil {
 		mail.Confirm = server.Confirm
 	}
+	mail.Ordinary = a.stores.Ordinary
 	endpoint := a.config.Endpoint()
 	calls := &didcomm.API{
 		Mailbox:         mail,

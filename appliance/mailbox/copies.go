@@ -59,10 +59,7 @@ func (s *Service) decide(ctx context.Context, packed []byte, labels Labels, mail
 			return nil, err
 		}
 	}
-	longest := forever
-	if s.StoreTTL > 0 {
-		longest = max(s.StoreTTL, s.OwnerTTL)
-	}
+	longest := s.longestTTL()
 	var refusal error
 	accepted := make([]copies, 0, len(mailboxes))
 	for i, d := range decisions {
@@ -82,6 +79,14 @@ func (s *Service) decide(ctx context.Context, packed []byte, labels Labels, mail
 		return nil, refusal
 	}
 	return accepted, nil
+}
+
+// longestTTL returns how long any envelope is kept at most.
+func (s *Service) longestTTL() time.Duration {
+	if s.StoreTTL > 0 {
+		return max(s.StoreTTL, s.OwnerTTL)
+	}
+	return forever
 }
 
 // canonicalPersona returns the name of a persona as its policy has it. If there can be no persona with

@@ -97,6 +97,27 @@ func (m *Recent) deposit(ctx context.Context, envelope []byte, all []copies, sto
 	for i, c := range all {
 		keys[i] = recentKeyOf(digest, c)
 	}
+	return m.depositKeys(ctx, keys, all, store)
+}
+
+// depositUnknown is like deposit, but does nothing if it remembers the envelope for this mailbox. A failure of store
+// would make it forget that.
+func (m *Recent) depositUnknown(ctx context.Context, envelope []byte, c copies, store func([]copies) ([]string, error)) ([]string, error) {
+	if m == nil {
+		return store([]copies{c})
+	}
+	key := recentKeyOf(sha256.Sum256(envelope), c)
+	m.mu.Lock()
+	known := m.messages.Contains(key)
+	m.mu.Unlock()
+	if known {
+		return nil, nil
+	}
+	return m.depositKeys(ctx, []recentKey{key}, []copies{c}, store)
+}
+
+// depositKeys is deposit with the key of each of the copies.
+func (m *Recent) depositKeys(ctx context.Context, keys []recentKey, all []copies, store func([]copies) ([]string, error)) ([]string, error) {
 	done := make(chan struct{})
 	ids, other := m.claim(keys, all, done)
 	for other != nil {

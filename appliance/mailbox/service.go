@@ -42,6 +42,7 @@ type Service struct {
 	Fetched  func(mailbox string)
 	Policies Policies      // nil delivers all mail to the mailboxes here
 	Followup Followup      // of Policies; nil refuses a deposit if any of its copies finds no room
+	Ordinary Ordinary      // the Store, if Policies has its policies from there; nil asks Policies for every deposit
 	Owners   Owners        // nil keeps mail for everyone
 	StoreTTL time.Duration // from deposit to expiry, if the envelope for Store does not say it
 	OwnerTTL time.Duration // the same for an owner on the list; zero is StoreTTL
@@ -87,6 +88,9 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 	mailboxes := make([]string, len(owners))
 	for i, owner := range owners {
 		mailboxes[i] = string(owner)
+	}
+	if ids, done, err := s.depositOrdinary(ctx, packed, labels, mailboxes); done {
+		return ids, err
 	}
 	accepted, err := s.decide(ctx, packed, labels, mailboxes)
 	if err != nil {

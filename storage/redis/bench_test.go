@@ -62,7 +62,7 @@ func (w watch) report(b *testing.B, what string, n int) {
 	b.ReportMetric(0, "ns/op") // includes the preparation
 }
 
-// BenchmarkDeposit has 16 concurrent senders.
+// BenchmarkDeposit has 8 concurrent senders for each processor. The store keeps equal envelopes apart.
 func BenchmarkDeposit(b *testing.B) {
 	for _, size := range []int{1 << 10, 64 << 10} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
@@ -80,6 +80,10 @@ func BenchmarkDeposit(b *testing.B) {
 					}
 				})
 			})
+			b.StopTimer()
+			if totals, err := e.Ledger.Totals(b.Context()); totals.Messages != int64(b.N) || err != nil {
+				b.Fatalf("the store has %v after %d deposits: %v", totals, b.N, err)
+			}
 			w.report(b, "deposit", b.N)
 		})
 	}

@@ -3,8 +3,10 @@ package redis
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -35,6 +37,11 @@ func (m *Mailbox) Add(ctx context.Context, e storage.Envelope) ([]string, error)
 //
 // Once AddAll returns nil, the copies are as durable as the configuration of the server makes them.
 func (m *Mailbox) AddAll(ctx context.Context, envelopes []storage.Envelope) (ids [][]string, err error) {
+	return m.addAll(ctx, envelopes, "")
+}
+
+// addAll returns errChanged if there is a policy for scope, which may be "".
+func (m *Mailbox) addAll(ctx context.Context, envelopes []storage.Envelope, scope string) (ids [][]string, err error) {
 	release, err := m.store.reserveCopies(ctx, envelopes)
 	if err != nil {
 		return nil, fmt.Errorf("depositing: %w", err)
@@ -42,7 +49,7 @@ func (m *Mailbox) AddAll(ctx context.Context, envelopes []storage.Envelope) (ids
 	defer release()
 	args, recipients, err := m.deposit(ctx, envelopes)
 	if err == nil {
-		ids, err = m.add(ctx, recipients, "add", args...)
+		ids, err = m.add(ctx, recipients, "add", append(args, scope)...)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("depositing: %w", err)
@@ -119,14 +126,14 @@ func (m *Mailbox) deposit(ctx context.Context, envelopes []storage.Envelope) (ar
 		return nil, nil, err
 	}
 	caps, shares := m.store.opts.Caps, m.store.opts.Shares
-	args = append(args, m.store.clockSlack().Milliseconds())
+	limits := appendNumber(make([]byte, 0, 15*8), m.store.clockSlack().Milliseconds())
 	for _, t := range []storage.Totals{
 		{Bytes: caps.TotalBytes, Messages: caps.TotalMessages}, {Bytes: caps.RecipientBytes, Messages: caps.RecipientMessages},
 		shares.Source, shares.SourceMailbox, shares.Onion, shares.OnionMailbox, shares.NewOwners,
 	} {
-		args = append(args, t.Bytes, t.Messages)
+		limits = appendNumber(appendNumber(limits, t.Bytes), int64(t.Messages))
 	}
-	args = append(args, len(envelopes))
+	args = append(make([]any, 0, 3+11*len(envelopes)), limits, len(envelopes))
 	for _, e := range envelopes {
 		to := distinct(e.Recipients)
 		if len(to) == 0 {
@@ -156,14 +163,19 @@ func (m *Mailbox) deposit(ctx context.Context, envelopes []storage.Envelope) (ar
 	return args, recipients, nil
 }
 
+// appendNumber appends n as Lua has it in memory.
+func appendNumber(to []byte, n int64) []byte {
+	return binary.BigEndian.AppendUint64(to, math.Float64bits(float64(n)))
+}
+
 // messageEnd returns the JSON of a message after its recipient.
 func messageEnd(body []byte, received time.Time) ([]byte, error) {
-	rest := append(make([]byte, 0, len(body)+len(body)/8+64), envelopeStart[:len(envelopeStart)-1]...)
-	rest, err := jsontext.AppendQuote(rest, body)
+	rest := append(make([]byte, 0, len(body)+len(body)/64+192), envelopeStart...)
+	rest, err := appendEscaped(rest, body)
 	if err != nil {
 		return nil, fmt.Errorf("the envelope: %w", err)
 	}
-	return append(rest, `,"received":"`+received.Format(timeFormat)+`"}`...), nil
+	return append(rest, `","received":"`+received.Format(timeFormat)+`"}`...), nil
 }
 
 func distinct(names []string) (all []string) {

@@ -34,6 +34,8 @@ const (
 	maxTold = 64 << 10
 	// pingInterval is how often a subscription without messages is checked.
 	pingInterval = 10 * time.Second
+	// aloneInterval is how long a relay collects messages after no other relay has got the last ones.
+	aloneInterval = 20 * time.Millisecond
 	// retryInterval is how long a relay waits before it subscribes again.
 	retryInterval = time.Second
 )
@@ -163,7 +165,7 @@ func (p *Peers) join(ctx context.Context, subscription redis.PubSubConn, channel
 	if err, failed := subscription.ReceiveWithTimeout(callTimeout).(error); failed {
 		return err
 	}
-	if err := p.publish(ctx, channel, []byte(p.name)); err != nil { // a batch without messages
+	if _, err := p.publish(ctx, channel, []byte(p.name)); err != nil { // a batch without messages
 		return err
 	}
 	p.store.warnings.set(channelDenied, nil)
@@ -195,8 +197,12 @@ func (p *Peers) send(ctx context.Context, subscription redis.PubSubConn, channel
 				return err
 			}
 		case first := <-p.queue:
-			if err := p.publish(ctx, channel, p.batch(first)); err != nil {
+			listeners, err := p.publish(ctx, channel, p.batch(first))
+			if err != nil {
 				return err
+			}
+			if listeners == 1 && len(p.queue) < maxQueued/2 {
+				pause(ctx, aloneInterval, nil)
 			}
 		}
 	}
@@ -217,14 +223,14 @@ func (p *Peers) batch(first []byte) []byte {
 	return all
 }
 
-func (p *Peers) publish(ctx context.Context, channel string, message []byte) error {
+// publish sends a message, and returns how many relays get it, including this one.
+func (p *Peers) publish(ctx context.Context, channel string, message []byte) (listeners int, err error) {
 	c, err := p.store.connect(ctx)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer p.store.release(c)
-	_, err = c.Do("PUBLISH", channel, message)
-	return err
+	return redis.Int(c.Do("PUBLISH", channel, message))
 }
 
 // hear passes on the messages in a batch from another relay.

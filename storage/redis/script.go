@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -51,19 +52,33 @@ var scriptLists = [][]string{
 func joinFiles(lists [][]string) map[string]*redis.Script {
 	call, all := regexp.MustCompile(`(?m)^function calls\.(\w+)`), map[string]*redis.Script{}
 	for _, names := range lists {
-		last := fileText(names[len(names)-1])
-		var text strings.Builder
-		text.WriteString(fileText("start") + fileText("age"))
-		for _, name := range names {
-			text.WriteString(fileText(name))
-		}
-		text.WriteString(fileText("end"))
-		script := redis.NewScript(0, text.String())
+		script, last := scriptOf(names), fileText(names[len(names)-1])
 		for _, match := range call.FindAllStringSubmatch(last, -1) {
 			all[match[1]] = script
 		}
 	}
 	return all
+}
+
+// batchScript returns a script that can make any of calls in a batch.
+func batchScript(calls []string) *redis.Script {
+	files := []string{"totals"}
+	for _, names := range scriptLists {
+		last := fileText(names[len(names)-1])
+		if !slices.ContainsFunc(calls, func(call string) bool { return strings.Contains(last, "function calls."+call+"(") }) {
+			continue
+		}
+		files = append(files, names...)
+	}
+	return scriptOf(append(distinct(files), "batch"))
+}
+
+func scriptOf(files []string) *redis.Script {
+	var text strings.Builder
+	for _, name := range slices.Concat([]string{"start", "age"}, files, []string{"end"}) {
+		text.WriteString(fileText(name))
+	}
+	return redis.NewScript(0, text.String())
 }
 
 func fileText(name string) string {
@@ -76,7 +91,15 @@ func fileText(name string) string {
 
 // run runs a call on a connection. now is the age of the store.
 func run(c redis.Conn, name string, now time.Duration, clock []byte, args ...any) (reply, error) {
-	all, err := redis.Values(scripts()[name].Do(c, append([]any{name, now.Milliseconds(), clock}, args...)...))
+	if b, ok := batchIn(args); ok {
+		return resultOf(b.script.Do(c, b.appendTo([]any{"batch", now.Milliseconds(), clock})...))
+	}
+	return resultOf(scripts()[name].Do(c, append([]any{name, now.Milliseconds(), clock}, args...)...))
+}
+
+// resultOf returns the reply in the answer to a call, or the error that the answer stands for.
+func resultOf(answer any, err error) (reply, error) {
+	all, err := redis.Values(answer, err)
 	if err != nil {
 		return nil, asBacklog(err)
 	}

@@ -59,6 +59,7 @@ type Store struct {
 	log        *slog.Logger
 	address    address
 	pool       *redis.Pool
+	groups     map[string]group // by the name of the call
 	issued     *challenge.Table // by this process; it limits them per client
 	deliveries ids.Deliveries
 	copies     *semaphore.Weighted
@@ -82,6 +83,7 @@ type Store struct {
 	inspected  atomic.Int64 // when server was read, in nanoseconds since opened
 	suspected  atomic.Int64 // when a call has failed last, in the same way
 	clock      relayClock
+	withPolicy recipientSet
 	searches   searches
 	survey     survey
 }
@@ -105,11 +107,13 @@ func Open(o Options) (*Store, error) {
 	s := &Store{
 		opened: time.Now(), opts: o, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), address: address, issued: challenge.New(o.Options),
 		copies: semaphore.NewWeighted(o.CopyBytes), policies: make(chan struct{}, 1), backlogs: semaphore.NewWeighted(1),
+		groups: newGroups(),
 	}
 	s.pool = &redis.Pool{
 		DialContext: s.dial, TestOnBorrowContext: s.test,
 		MaxActive: maxConnections, MaxIdle: maxConnections, Wait: true, IdleTimeout: time.Minute,
 	}
+	s.suspected.Store(int64(-time.Second)) // no call has failed yet
 	s.peers = newPeers(s)
 	s.peers.Hear(consumedTopic, s.hearConsumed)
 	s.start()
@@ -158,8 +162,8 @@ func (s *Store) connect(ctx context.Context) (redis.Conn, error) {
 // release returns a connection to the pool, which closes it if it has failed.
 func (s *Store) release(c redis.Conn) { _ = c.Close() }
 
-// callOnce runs one of the calls of the script. A write that a client relies on then waits for the replicas.
-func (s *Store) callOnce(ctx context.Context, name string, args ...any) (reply, error) {
+// send runs a script for one call, or for a batch. A write that a client relies on then waits for the replicas.
+func (s *Store) send(ctx context.Context, name string, args ...any) (reply, error) {
 	if s.closed.Load() {
 		return reply{}, storage.ErrClosed
 	}

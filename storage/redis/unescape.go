@@ -32,16 +32,6 @@ func unescape(piece []byte) (text []byte, used int, ended bool) {
 	return text, used, false
 }
 
-// plainBytes returns the number of bytes before the first quote, backslash or control character.
-func plainBytes(piece []byte) int {
-	for i, c := range piece {
-		if c == '"' || c == '\\' || c < ' ' {
-			return i
-		}
-	}
-	return len(piece)
-}
-
 // escaped returns the character of the escape sequence at the beginning of piece, and the length of that
 // sequence. The length is 0 if there is none, or only a part.
 func escaped(piece []byte) (char rune, n int) {

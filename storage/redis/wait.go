@@ -73,6 +73,9 @@ func (s *Store) write(ctx context.Context, c redis.Conn, name string, args ...an
 	if err != nil && !errors.Is(err, errExists) {
 		return r, err
 	}
+	if _, ok := batchIn(args); ok && !r.hasSuccess() {
+		return r, nil
+	}
 	wrote := err == nil && (name == "add" || name == "add_delivery")
 	if err := s.wait(ctx, c, wrote); err != nil {
 		return nil, err

@@ -67,6 +67,7 @@ func openRedis(c config.Config, options bolt.Options) (Stores, error) {
 func redisStores(s *redis.Store) Stores {
 	return Stores{
 		Mailbox:    s.Mailbox(),
+		Ordinary:   s.Mailbox(),
 		Challenges: s.Challenges(),
 		Rows:       s.Rows(),
 		Webhooks: func(c storage.Computer) (queue.Store, queue.Registry) {

@@ -25,6 +25,7 @@ import (
 // Stores are the parts of an open engine.
 type Stores struct {
 	Mailbox       MailStore
+	Ordinary      mailbox.Ordinary // nil for an engine without a server
 	Challenges    auth.Challenges
 	Rows          storage.Rows
 	Webhooks      func(storage.Computer) (queue.Store, queue.Registry) // the registry is nil for an engine that serves one relay

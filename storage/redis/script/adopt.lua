@@ -62,7 +62,7 @@ end
 local max_adopted = 2000
 
 local function end_with_backlog(recipient)
-  if next(totals) then save() end
+  if unsaved_length > 0 then save() end
   error('backlog in ' .. recipient:gsub('.', function(c) return string.format('%02x', c:byte()) end) .. '.')
 end
 

@@ -12,7 +12,9 @@ local max_lead = 60 * 60 * 1000
 local lead = head.lead_until and head.clock == head.lead_clock and now < tonumber(head.lead_until) and max_lead or 0
 
 -- save_clock saves the age, and what the next process needs to know about the clock.
+local clock_saved = false
 local function save_clock()
+  if clock_saved then return end
   if own_age == now then
     call('HSET', 'holdmail:store', 'age', ARGV[2], 'clock', clock)
     if lead > 0 then call('HSET', 'holdmail:store', 'lead clock', clock) end
@@ -20,4 +22,5 @@ local function save_clock()
     call('HSET', 'holdmail:store', 'age', string.format('%.0f', now))
   end
   if head.lead_until and lead == 0 then call('HDEL', 'holdmail:store', 'lead until', 'lead clock') end
+  clock_saved = true
 end

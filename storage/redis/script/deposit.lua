@@ -1,5 +1,14 @@
+-- read_limits reads one argument with all limits. The calls of a batch have the same.
+local known_limits = {}
 local function read_limits()
-  return {slack = number(), all = limit(), mailbox = limit(), source = limit(), source_mailbox = limit(), onion = limit(), onion_mailbox = limit(), new = limit()}
+  local packed = text()
+  if not known_limits[packed] then
+    local n = {struct.unpack('>ddddddddddddddd', packed)}
+    local function at(i) return {bytes = n[i], messages = n[i + 1]} end
+    known_limits[packed] =
+      {slack = n[1], all = at(2), mailbox = at(4), source = at(6), source_mailbox = at(8), onion = at(10), onion_mailbox = at(12), new = at(14)}
+  end
+  return known_limits[packed]
 end
 
 -- read_envelopes reads the envelopes of a deposit. rest is the message's JSON after the recipient.
@@ -7,7 +16,7 @@ local function read_envelopes()
   local all = {}
   for i = 1, number() do
     local e = {size = number(), ttl = number(), from = source_of(text(), text()), received = text(), rest = text(), room = number(), note = text(), to = {}}
-    for j = 1, number() do e.to[j] = {name = text(), json = text()} end
+    for j = 1, number() do e.to[j] = {name = text(), json = text(), new = false} end
     all[i] = e
   end
   return all
@@ -33,6 +42,16 @@ local function admit(e, limits)
   for _, r in ipairs(e.to) do tally(r.name, {size = e.size, from = e.from, new = r.new}, 1) end
 end
 
+-- write_message sets a key to two texts. Lua hashes every byte of a new string, so Redis joins long ones. APPEND would
+-- allocate twice the memory.
+local function write_message(key, first, rest, seconds)
+  if #rest < 4096 then return call('SET', key, first .. rest, 'EX', seconds) end
+  call('DEL', key)
+  call('SETRANGE', key, #first, rest)
+  call('SETRANGE', key, '0', first)
+  call('EXPIRE', key, seconds)
+end
+
 -- keep stores an envelope that was admitted, and appends the ids of its copies to ids. Mail of another store has
 -- its ids already. The index knows when the copies expire. Redis deletes them by its own clock, slack milliseconds
 -- later if that may be wrong.
@@ -41,7 +60,7 @@ local function keep(e, ids, slack)
   local seconds = math.max(1, math.ceil((e.ttl + slack) / 1000))
   for _, r in ipairs(e.to) do
     local id = r.id or id_of(r.name, sequence)
-    call('SET', message_key(r.name, id), '{"id":"' .. id .. '","recipient":' .. r.json .. e.rest, 'EX', seconds)
+    write_message(message_key(r.name, id), '{"id":"' .. id .. '","recipient":' .. r.json, e.rest, seconds)
     index(r.name, id, {sequence = sequence, size = e.size, expires = now + lead + e.ttl, received = e.received, from = e.from, new = r.new, room = e.room})
     if call('TTL', inbox_key(r.name)) < seconds then call('EXPIRE', inbox_key(r.name), seconds) end
     if noted then call('HSET', note_key(sequence) .. ':copies', r.name, id) end
@@ -70,10 +89,11 @@ local function deposit(envelopes, limits)
 end
 
 -- prepare does what must be done before the limits are checked.
+local may_expire = true
 local function prepare(envelopes)
-  expire(16)
+  may_expire = may_expire and expire(16) > 0
   for _, e in ipairs(envelopes) do
     for _, r in ipairs(e.to) do adopt_if_changed(r.name) end
   end
-  if next(totals) then save() end
+  if unsaved_length > 0 then save() end
 end

@@ -2,11 +2,9 @@
 -- number, masked by a hash of the tag. A position is therefore known even after the message is removed.
 
 local function mask(digits, owner, tag)
-  local key, out = redis.sha1hex(secret .. 'm' .. tag .. owner), {}
-  for i = 1, 15, 5 do
-    out[#out + 1] = string.format('%05x', bit.bxor(tonumber(digits:sub(i, i + 4), 16), tonumber(key:sub(i, i + 4), 16)))
-  end
-  return table.concat(out)
+  local key = redis.sha1hex(secret .. 'm' .. tag .. owner)
+  return string.format('%07x', bit.bxor(tonumber(digits:sub(1, 7), 16), tonumber(key:sub(1, 7), 16))) ..
+    bit.tohex(bit.bxor(tonumber(digits:sub(8), 16), tonumber(key:sub(8, 15), 16)))
 end
 
 local function tag_of(digits, owner)

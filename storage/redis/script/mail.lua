@@ -36,16 +36,17 @@ end
 
 -- tally adds a copy to the totals of its mailbox and of its shares, or removes it if sign is -1.
 local function tally(recipient, copy, sign)
-  read_totals(recipient, copy.from)
-  local before = total(totals_key(recipient), 'messages')
-  for _, key in ipairs({'holdmail:totals', totals_key(recipient)}) do
-    count(key, '', sign * copy.size, sign)
-    if copy.from ~= '' then count(key, copy.from .. ' ', sign * copy.size, sign) end
+  local key, size = totals_key(recipient), sign * copy.size
+  if not totals[key] then read_totals(recipient, copy.from) end
+  local before = total(key, 'messages')
+  count('holdmail:totals', '', size, sign)
+  count(key, '', size, sign)
+  if copy.from ~= '' then
+    count('holdmail:totals', copy.from .. ' ', size, sign)
+    count(key, copy.from .. ' ', size, sign)
   end
-  if copy.new then count('holdmail:totals', 'new ', sign * copy.size, sign) end
-  if before == 0 or before + sign == 0 then
-    totals['holdmail:totals'].mailboxes = total('holdmail:totals', 'mailboxes') + sign
-  end
+  if copy.new then count('holdmail:totals', 'new ', size, sign) end
+  if before == 0 or before + sign == 0 then change('holdmail:totals', 'mailboxes', sign) end
 end
 
 local function drop_note(sequence)
@@ -79,7 +80,7 @@ local function index(recipient, id, copy)
   call('ZADD', 'holdmail:expiry', copy.expires, member_of(recipient, id))
 end
 
-local function next_sequence() return call('HINCRBY', 'holdmail:store', 'sequence', 1) end
+local function next_sequence() return call('HINCRBY', 'holdmail:store', 'sequence', '1') end
 
 -- expire removes up to max expired copies, and returns how many.
 local function expire(max)

@@ -6,7 +6,7 @@
 -- Keys beginning with didcomm: are those of the reference service. Keys beginning with holdmail: are an
 -- index of them, and everything else that the engine keeps. See docs/redis.md.
 
-local call = redis.call
+local call, ARGV = redis.call, ARGV -- a batch gives each call its own ARGV
 local position = 3
 local calls = {} -- by name
 local secret, head = nil, {}
@@ -18,8 +18,14 @@ local function text()
   return ARGV[position]
 end
 
-local function number() return tonumber(text()) end
+local function number()
+  position = position + 1
+  return tonumber(ARGV[position])
+end
 
 -- use_reserve is called first by calls that must work when the server has no memory. Redis allows a script
 -- to write then if it has begun with a command that needs none.
-local function use_reserve() call('DEL', 'holdmail:none') end
+local has_reserve = false
+local function use_reserve()
+  has_reserve = has_reserve or call('DEL', 'holdmail:none')
+end
