@@ -69,4 +69,7 @@ func envelopeMemory(c config.Config) int64 {
 
 // dispatchMemory returns how much memory delivery policies use at most: envelopes, and what package
 // dispatch remembers.
-func dispatchMemory(c config.Config) int64 { return envelopeMemory(c) + 5<<18 }
+func dispatchMemory(c config.Config) int64 {
+	const outboxes = 2 // for mail and for OpenPayload
+	return envelopeMemory(c) + 5<<18 + outboxes*dispatch.IndexBytes
+}

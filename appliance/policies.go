@@ -33,7 +33,10 @@ func (a *Appliance) policiesForMail() dispatch.Store {
 }
 
 // noteStore has another name than its method Notes, so that it can be embedded.
-type noteStore interface{ dispatch.Notes }
+type noteStore interface {
+	dispatch.Notes
+	dispatch.Changes
+}
 
 // policyWriter gives the owners on the list their reserve, and tells dispatch about changes.
 type policyWriter struct {

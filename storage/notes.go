@@ -33,3 +33,16 @@ type Settlement struct {
 	// the source of the noted envelope, whatever its own Source is.
 	Add []Envelope
 }
+
+// NoteChanges says which notes were replaced or removed since an earlier version. It leaves out notes that were added,
+// and may leave out those that have expired.
+type NoteChanges struct {
+	Version string        // of the notes now
+	Age     time.Duration // on the clock by which envelopes expire
+
+	// Complete is false if the engine does not know all changes, because they are too many or the earlier version is not
+	// one of its own. The lists are then empty.
+	Complete bool
+	Replaced []string // ids, perhaps more than once
+	Removed  []string
+}

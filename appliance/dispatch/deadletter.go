@@ -20,9 +20,11 @@ type DeadLetter struct {
 // An error is the last thing it yields.
 func (s *Service) DeadLetters(ctx context.Context) iter.Seq2[DeadLetter, error] {
 	return func(yield func(DeadLetter, error) bool) {
-		for j, err := range s.jobs(ctx, "") {
-			if j.Plan == nil && !yield(DeadLetter{j.Mailbox, j.Tag, j.Failure, j.Received, j.Left}, err) {
-				return
+		for _, o := range s.outboxes() {
+			for j, err := range jobs(ctx, o.Notes, "", "") {
+				if j.Plan == nil && !yield(DeadLetter{j.Mailbox, j.Tag, j.Failure, j.Received, j.Left}, err) || err != nil {
+					return
+				}
 			}
 		}
 	}

@@ -63,6 +63,14 @@ type delay struct {
 // holds reports whether envelopes of a size must wait.
 func (d delay) holds(size int64) bool { return size >= d.size/2 }
 
+// of returns the delay of envelopes of a size. It is zero unless they must wait.
+func (d delay) of(size int64) delay {
+	if !d.holds(size) {
+		return delay{}
+	}
+	return d
+}
+
 // staleAfter is how long after its end a delay is forgotten. Envelopes that wait are tried sooner, so the
 // next failure has nothing to do with the last one.
 const staleAfter = 10 * time.Minute

@@ -2,8 +2,8 @@
 // and sends it on to other relays.
 //
 // Everything that remains to be done for an envelope is in the store, in a note beside it. A note says
-// which steps of the plan have ended, and what each target has answered. The package keeps only a few
-// ids in memory, so that a restart at any moment loses nothing. It may then send an envelope twice.
+// which steps of the plan have ended, and what each target has answered. In memory there is only an
+// index of the notes, so that a restart at any moment loses nothing. It may then send an envelope twice.
 //
 // It does not know how policies come into the store, nor how requests are made.
 package dispatch
@@ -14,6 +14,7 @@ import (
 	"hash/maphash"
 	"iter"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
@@ -54,6 +55,13 @@ type Notes interface {
 	// storage.ErrDiskFull only if the change adds mail, and storage.ErrChanged if the note is no longer
 	// s.From.
 	Settle(ctx context.Context, id string, s storage.Settlement) (ids [][]string, err error)
+}
+
+// Changes is implemented by Notes that know their last changes. Without it, each report reads all notes.
+type Changes interface {
+	// NoteChanges returns what has happened to the notes since a version that it has returned. A change is in the result
+	// once the call that made it has returned.
+	NoteChanges(ctx context.Context, version string) (storage.NoteChanges, error)
 }
 
 // Directory finds the services that policies name.
@@ -119,6 +127,9 @@ type Service struct {
 	undone chan struct{} // buffers one signal that the store may have lost results
 	lease  *lease        // nil without Peers
 
+	started time.Time
+	indexes func() []*index // of the outboxes
+
 	handovers memo[handover]
 	troubles  *troubles
 	ignored   *ignored
@@ -130,6 +141,7 @@ func New(o Options) *Service {
 	s := &Service{Options: o, delays: newDelays(firstRetry), seed: maphash.MakeSeed(), stored: make(chan struct{}, 1), ignored: newIgnored()}
 	s.handovers = memo[handover]{rows: o.Rows, prefix: table.Local + "handover/", max: maxHandovers, keep: handoverTime}
 	s.troubles, s.reporting = newTroubles(o.Rows, o.Log), make(chan struct{}, 1)
+	s.started, s.indexes = time.Now(), sync.OnceValue(s.newIndexes)
 	s.undone = make(chan struct{}, 1)
 	if o.Peers != nil {
 		s.lease = &lease{time: leaseTime}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +33,9 @@ const (
 	// JobsTopic is the topic of the messages for which Peers call JobsStoredElsewhere.
 	JobsTopic = "jobs"
 
+	// loggingText on that topic means that the relay with the lease records its changes to notes, as older versions do not.
+	loggingText = "logging"
+
 	leaseLock = "dispatch"
 	// leaseTime is how long a relay may send after it has last renewed its lease.
 	leaseTime = 10 * time.Second
@@ -44,6 +48,13 @@ const (
 type lease struct {
 	time time.Duration
 	end  atomic.Int64 // as clock.System.Elapsed has it, which includes the time in suspend
+	// logged is until when the relay with the lease is known to record its changes to notes, on the same clock.
+	logged atomic.Int64
+}
+
+// isLogged reports whether the store knows the changes that the relay with the lease makes to notes.
+func (l *lease) isLogged() bool {
+	return l.left() > 0 || clock.System{}.Elapsed() < time.Duration(l.logged.Load())
 }
 
 var errLeaseOver = errors.New("another relay may be sending this envelope now")
@@ -72,10 +83,17 @@ func (b leasedBody) WriteTo(w io.Writer) (int64, error) {
 	return n, err
 }
 
-// JobsStoredElsewhere is called when another relay has stored an envelope with a job. It does not block.
-func (s *Service) JobsStoredElsewhere([]byte) {
-	if s.lease.left() > 0 {
+// JobsStoredElsewhere is called with the messages of other relays on JobsTopic, above all when they have stored an
+// envelope with a job. It does not block.
+func (s *Service) JobsStoredElsewhere(text []byte) {
+	switch {
+	case s.lease.left() > 0:
 		s.JobsStored()
+	case string(text) == loggingText:
+		if !s.lease.isLogged() {
+			s.discardIndexes()
+		}
+		s.lease.logged.Store(int64(clock.System{}.Elapsed() + s.lease.time/2))
 	}
 }
 
@@ -154,7 +172,10 @@ func (s *Service) keepLease(ctx context.Context, stop func(), restarts int64) {
 			return
 		}
 		over.Reset(s.lease.left())
-		s.JobsStored() // the message of another relay may have been lost
+		s.JobsStored()                                                                      // the message of another relay may have been lost
+		if slices.ContainsFunc(s.indexes(), func(x *index) bool { return x.used.Load() }) { // else a report has little to read
+			s.Peers.Tell(JobsTopic, []byte(loggingText))
+		}
 		if now := s.restarts(); now != restarts {
 			restarts = now
 			select {

@@ -176,3 +176,32 @@ func TestARelayThatWasStoppedForTooLongSendsNothing(t *testing.T) {
 		t.Errorf("after the end of the lease: %v; want %v", err, errLeaseOver)
 	}
 }
+
+func TestARelayWithoutTheLeaseReportsWhatTheOtherHasDone(t *testing.T) {
+	server := redistest.New(t)
+	server.Start(t)
+	w, reads := newWorld(t, "friend"), new(atomic.Int64)
+	w.others["friend"].stop()
+	sender, other := newSharing(w, server, time.Second), newSharing(w, server, 24*time.Hour)
+	other.service.Store = counted{other.service.Store, reads}
+	for i := range 20 {
+		sender.deposit(fmt.Sprint(i), "friend")
+	}
+	for range 2 { // a relay of an older version may be sending
+		wantFigures(t, other.service, 20, 0)
+		if n := reads.Swap(0); n != 20 {
+			t.Errorf("before the sender is known, a report reads %d notes, want all", n)
+		}
+	}
+	sender.run()
+	w.eventually("the sender is known", other.service.lease.isLogged)
+	wantFigures(t, other.service, 20, 0)
+	reads.Store(0)
+	sender.deposit("one more", "friend")
+	wantFigures(t, other.service, 21, 0)
+	wantReads(t, "a report", reads, 2) // the new note, and the first if its time of waiting was saved
+	w.others["friend"].start(t)
+	w.eventually("all copies arrive", sender.sent)
+	wantFigures(t, other.service, 0, 0)
+	wantReads(t, "a report", reads, 0)
+}

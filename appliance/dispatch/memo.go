@@ -21,14 +21,14 @@ type memo[T comparable] struct {
 	keep   time.Duration
 }
 
-// entry is a record in the table.
-type entry[T comparable] struct {
+// timed is a record in the table.
+type timed[T comparable] struct {
 	Until time.Duration `json:"until"` // as table.Table.Now has it
 	Value T             `json:"value"`
 }
 
 // at returns the value, or zero if its time is over.
-func (e entry[T]) at(now time.Duration) (value T) {
+func (e timed[T]) at(now time.Duration) (value T) {
 	if now < e.Until {
 		value = e.Value
 	}
@@ -41,7 +41,7 @@ func (m memo[T]) counter() string { return table.Local + "count/" + m.prefix }
 
 // get returns a record, or zero.
 func (m memo[T]) get(ctx context.Context, key string) (value T, err error) {
-	var e entry[T]
+	var e timed[T]
 	if m.rows == nil {
 		return value, nil
 	}
@@ -62,10 +62,10 @@ func (m memo[T]) change(ctx context.Context, key string, next func(T) T) error {
 		return err
 	}
 	return m.table().Update(ctx, func(tx *table.Tx) error {
-		var e entry[T]
+		var e timed[T]
 		found := tx.Get(m.prefix+key, &e)
 		if value := next(e.at(now)); value != e.at(now) {
-			tx.Put(m.prefix+key, entry[T]{now + m.keep, value})
+			tx.Put(m.prefix+key, timed[T]{now + m.keep, value})
 			if !found {
 				tx.Count(m.counter(), 1, m.max)
 			}
@@ -92,7 +92,7 @@ func (m memo[T]) each(ctx context.Context, prefix string) iter.Seq2[keyed[T], er
 			return
 		}
 		for row, err := range m.table().Scan(ctx, m.prefix+prefix, "", rowsAtOnce) {
-			var e entry[T]
+			var e timed[T]
 			if err != nil {
 				yield(keyed[T]{}, err)
 			} else if json.Unmarshal(row.Value, &e) == nil && !yield(keyed[T]{row.Key[len(m.prefix):], e.at(now)}, nil) {
@@ -132,7 +132,7 @@ func (m memo[T]) remove(ctx context.Context, keys []string) error {
 	}
 	return m.table().Free(ctx, func(tx *table.Tx) error {
 		for _, key := range keys {
-			if e := new(entry[T]); tx.Get(m.prefix+key, e) && now >= e.Until {
+			if e := new(timed[T]); tx.Get(m.prefix+key, e) && now >= e.Until {
 				tx.Delete(m.prefix + key)
 				tx.Count(m.counter(), -1, m.max)
 			}

@@ -40,6 +40,7 @@ type queue struct {
 	partial  bool     // there are more envelopes, so that no newer one may be added
 
 	// The worker sets these.
+	sent    bool      // the target has taken an envelope
 	moved   bool      // an envelope has to go to another target now
 	stopped bool      // an envelope must wait
 	retryAt time.Time // when it can go on

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"hash/maphash"
 	"iter"
 	"maps"
 	"slices"
@@ -17,29 +18,62 @@ import (
 // failingFor is how long a target counts as failing after it has last lost a copy, unless it takes one.
 const failingFor = 24 * time.Hour
 
+// eachBacklog calls f with the backlogs of a mailbox, or of all if that is "". There may be several for one key.
+func (s *Service) eachBacklog(ctx context.Context, mailbox string, f func(*backlog)) error {
+	if !s.lease.isLogged() {
+		s.discardIndexes()
+	}
+	hash := maphash.String(s.seed, mailbox)
+	for _, x := range s.indexes() {
+		last, full := "", false
+		err := x.use(ctx, true, func(x *indexed) {
+			last, full = x.last, x.full
+			for _, b := range x.backlogs {
+				if mailbox == "" || b.key.mailbox == hash {
+					f(b)
+				}
+			}
+		})
+		if err != nil {
+			return err
+		}
+		if !full {
+			continue
+		}
+		for j, err := range jobs(ctx, x.notes, last, mailbox) {
+			if err != nil {
+				return err
+			}
+			for b := range s.backlogsOf(j.NotedEnvelope, j.job) {
+				f(b)
+			}
+		}
+	}
+	return nil
+}
+
 // notedJob is a job with its envelope.
 type notedJob struct {
 	storage.NotedEnvelope
 	job
 }
 
-// jobs yields the jobs and dead letters of a mailbox, or of all if that is "". An error is the last thing it yields.
-func (s *Service) jobs(ctx context.Context, mailbox string) iter.Seq2[notedJob, error] {
+// jobs yields the jobs and dead letters behind the note with the id after: those of a mailbox, or of all if that is "".
+// An error is the last thing it yields.
+func jobs(ctx context.Context, notes Notes, after, mailbox string) iter.Seq2[notedJob, error] {
 	return func(yield func(notedJob, error) bool) {
 		name := []byte(mailbox)
-		for _, o := range s.outboxes() {
-			for n, err := range o.Notes.Notes(ctx, "") {
-				if err != nil {
-					yield(notedJob{}, err)
-					return
-				}
-				if !bytes.Contains(n.Note, name) { // much faster than parsing
-					continue
-				}
-				j, err := parseJob(n.Note) // Run reports notes that cannot be read
-				if err == nil && cmp.Or(mailbox, j.Mailbox) == j.Mailbox && !yield(notedJob{n, j}, nil) {
-					return
-				}
+		for n, err := range notes.Notes(ctx, after) {
+			if err != nil {
+				yield(notedJob{}, err)
+				return
+			}
+			if !bytes.Contains(n.Note, name) { // much faster than parsing
+				continue
+			}
+			j, err := parseJob(n.Note) // Run reports notes that cannot be read
+			if err == nil && cmp.Or(mailbox, j.Mailbox) == j.Mailbox && !yield(notedJob{n, j}, nil) {
+				return
 			}
 		}
 	}
@@ -47,12 +81,12 @@ func (s *Service) jobs(ctx context.Context, mailbox string) iter.Seq2[notedJob, 
 
 // Report returns how the delivery policies of all recipients fare. It contains no DID. After an error it lacks a part.
 func (s *Service) Report(ctx context.Context) (r status.Routes, err error) {
-	err = s.report(ctx, "", r.AddDeadLetter, func(t status.Target) { r.AddTarget(t.WithoutDIDs()) })
+	err = s.report(ctx, "", r.AddDeadLetters, func(t status.Target) { r.AddTarget(t.WithoutDIDs()) })
 	return r, err
 }
 
 // ReportFor returns how the policies of one owner fare. aliases are the names of its mailboxes in other outboxes. Owners
-// wait for each other, because each report reads all notes.
+// wait for each other, because a report may have to read all notes.
 func (s *Service) ReportFor(ctx context.Context, owner string, aliases ...string) (r status.Routes, err error) {
 	select {
 	case s.reporting <- struct{}{}:
@@ -61,7 +95,7 @@ func (s *Service) ReportFor(ctx context.Context, owner string, aliases ...string
 		return r, ctx.Err()
 	}
 	for _, name := range append([]string{owner}, aliases...) {
-		if err := s.report(ctx, name, r.AddDeadLetter, r.AddTarget); err != nil {
+		if err := s.report(ctx, name, r.AddDeadLetters, r.AddTarget); err != nil {
 			return r, err
 		}
 	}
@@ -96,33 +130,30 @@ func (s *Service) staying(ctx context.Context, owner string) (names []string, er
 const maxReported = 2 * maxTroubles
 
 // report passes on the dead letters and the targets of a mailbox, or of all if that is "".
-func (s *Service) report(ctx context.Context, mailbox string, deadLetter func(reason string, received time.Time), add func(status.Target)) error {
+func (s *Service) report(ctx context.Context, mailbox string, deadLetters func(status.DeadLetters), add func(status.Target)) error {
 	troubles, failure := s.troubles.all(ctx, mailbox)
 	targets := map[string]status.Target{}
 	for key, t := range troubles {
 		targets[key] = t.reported()
 	}
-	for j, err := range s.jobs(ctx, mailbox) {
-		if failure = cmp.Or(failure, err); err == nil && j.Plan == nil {
-			deadLetter(j.Failure, j.Received)
+	err := s.eachBacklog(ctx, mailbox, func(b *backlog) {
+		count, since := int64(len(b.entries)), time.UnixMicro(b.worst.received).UTC()
+		if b.dead {
+			deadLetters(status.DeadLetters{Reason: b.text, Count: count, Newest: time.UnixMicro(b.newest).UTC()})
+			return
 		}
-		for _, i := range j.due(j.Left) {
-			to := j.Plan.Targets[i]
-			name := to.name()
-			key := troubleKey(j.Mailbox, name)
-			known := troubles[key]
-			overdue := known.Reason != "" && !known.Worked && (to.State == late || time.Since(j.Received) > s.RouteTimeout)
-			if _, ok := targets[key]; !ok && len(targets) >= maxReported {
-				key, name = "", status.OtherTargets
-			}
-			targets[key] = targets[key].And(status.Target{Name: name, Waiting: 1, Since: new(j.Received), Failing: overdue})
+		key, name, known := b.trouble, b.text, troubles[b.trouble]
+		overdue := known.Reason != "" && !known.Worked && (b.worst.late || time.Since(since) > s.RouteTimeout)
+		if _, ok := targets[key]; !ok && len(targets) >= maxReported {
+			key, name = "", status.OtherTargets
 		}
-	}
+		targets[key] = targets[key].And(status.Target{Name: name, Waiting: count, Since: &since, Failing: overdue})
+	})
 	// The worst come first, because the report names only some.
 	for _, t := range slices.SortedFunc(maps.Values(targets), status.Target.Compare) {
 		add(t)
 	}
-	return failure
+	return cmp.Or(failure, err)
 }
 
 // reported returns t without what waits.

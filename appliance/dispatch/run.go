@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 )
 
-// These limit what Run keeps in memory, to about half a megabyte. Everything else waits in the store.
+// These limit what Run keeps in memory, to about half a megabyte. Everything else waits in the index and the store.
 const (
 	maxQueues     = 64
 	maxPerMailbox = 4 // queues, so that one owner cannot take all places
@@ -29,9 +29,9 @@ const (
 
 const (
 	// scanShare is how long a scan of all notes waits after the last one, as a multiple of the time
-	// that it took. It waits at least a tenth of the shortest delay.
+	// that it took. It waits at least a tenth of the shortest delay, unless a target is taking envelopes.
 	scanShare = 10
-	// scanInterval is the longest time between two scans of all notes.
+	// scanInterval is the longest time until all notes are read from the store again.
 	scanInterval = time.Hour
 )
 
@@ -45,15 +45,21 @@ type runner struct {
 	workers   int
 	ended     chan *queue // from the workers
 
-	scans    int       // number of scans of all notes
-	leftOut  bool      // the last scan found envelopes that it could not queue
-	next     time.Time // when the next scan of all notes begins
-	earliest time.Time // when it may begin: see scanShare
+	// now is when the scan began. A delay that ends during a scan must not let newer envelopes pass older ones.
+	now time.Time
+
+	scans     int       // number of scans of all notes
+	leftOut   bool      // the last scan found envelopes that it could not queue
+	next      time.Time // when the next scan of all notes begins
+	earliest  time.Time // when it may begin: see scanShare
+	soonest   time.Time // when it may begin for a target that is taking envelopes
+	discardAt time.Time // when a scan discards the indexes
+	updated   time.Time // when they were last brought up to date
 }
 
 func newRunner(s *Service) *runner {
 	maxWorkers := s.Slots * workersPerSlot
-	return &runner{Service: s, lanes: newLanes(s.outboxes()), queues: map[queueKey]*queue{}, mailboxes: map[uint64]int{}, ended: make(chan *queue, maxWorkers)}
+	return &runner{Service: s, lanes: s.newLanes(), queues: map[queueKey]*queue{}, mailboxes: map[uint64]int{}, ended: make(chan *queue, maxWorkers)}
 }
 
 // Run sends envelopes until ctx ends. It then waits for the requests in progress to end, and for their
@@ -87,11 +93,11 @@ func (s *Service) sendAll(ctx context.Context) {
 			return
 		case q := <-r.ended:
 			r.end(q)
+			r.keepUp(ctx)
 		case <-s.stored:
-			for _, l := range r.lanes {
-				r.scan(ctx, l, l.last)
-			}
+			r.scanNew(ctx)
 		case <-s.undone:
+			r.discardAt = time.Time{}
 			r.scanAt(r.earliest)
 		case <-timer.C:
 			r.scanAll(ctx)
@@ -144,6 +150,8 @@ func (r *runner) end(q *queue) {
 	}
 	if q.stopped {
 		r.scanAt(q.retryAt)
+	} else if q.sent && r.leftOut && r.soonest.Before(r.next) {
+		r.next = r.soonest
 	}
 }
 
@@ -161,13 +169,18 @@ func (r *runner) scanAt(t time.Time) {
 // scanAll looks at all notes.
 func (r *runner) scanAll(ctx context.Context) {
 	start := time.Now()
+	if !start.Before(r.discardAt) {
+		r.discardIndexes()
+		r.discardAt = start.Add(scanInterval)
+	}
 	r.scans++
-	r.leftOut, r.next = false, start.Add(scanInterval)
+	r.leftOut, r.next, r.now, r.updated = false, r.discardAt, start, start
 	for _, l := range r.lanes {
 		l.beginScan()
-		r.scan(ctx, l, "")
+		r.scanIndex(ctx, l)
 	}
 	end := time.Now()
+	r.soonest = end.Add(scanShare * end.Sub(start))
 	r.earliest = end.Add(max(scanShare*end.Sub(start), r.delays.unit/10))
 	if r.leftOut && len(r.queues) == 0 { // no end of a queue causes the next scan
 		r.next = r.earliest
@@ -177,36 +190,92 @@ func (r *runner) scanAll(ctx context.Context) {
 	}
 }
 
-// scan looks at the notes of an outbox behind the one with the id after, and queues the envelopes for which
-// something can be done now.
-func (r *runner) scan(ctx context.Context, l *lane, after string) {
-	now, all := time.Now(), after == ""
-	for n, err := range l.Notes.Notes(ctx, after) {
+// scanIndex looks at all notes of an outbox: those in its index, and then those that do not fit into it.
+func (r *runner) scanIndex(ctx context.Context, l *lane) {
+	full := false
+	l.unseen = true
+	err := l.index.use(ctx, false, func(x *indexed) {
+		l.last, l.unseen, full = x.last, false, x.full
+		for _, b := range x.backlogs {
+			r.schedule(l, b, x.now(), true)
+		}
+	})
+	if err != nil {
+		r.retryScan(ctx, time.Now(), err)
+	} else if full {
+		r.scan(ctx, l, true)
+	}
+}
+
+// scanNew looks at the notes that have arrived since the last scan.
+func (r *runner) scanNew(ctx context.Context) {
+	found := false
+	r.now = time.Now()
+	for _, l := range r.lanes {
+		if l.unseen { // new envelopes must not pass older ones
+			r.scanAt(r.earliest)
+			continue
+		}
+		before := l.last
+		r.scan(ctx, l, false)
+		found = found || l.last != before
+	}
+	if found {
+		r.keepUp(ctx)
+	}
+}
+
+// keepUp brings the indexes up to date now and then, because the store remembers only its last changes.
+func (r *runner) keepUp(ctx context.Context) {
+	if time.Since(r.updated) < r.delays.unit/10 {
+		return
+	}
+	for _, l := range r.lanes {
+		_ = l.index.use(ctx, false, func(*indexed) {}) // the next use tries again
+	}
+	r.updated = time.Now()
+}
+
+// scan looks at the notes in the store behind the last one that was seen. all means that it is part of a scan of all notes.
+func (r *runner) scan(ctx context.Context, l *lane, all bool) {
+	for n, err := range l.Notes.Notes(ctx, l.last) {
 		if err != nil {
-			r.retryScan(ctx, now, err)
+			r.retryScan(ctx, time.Now(), err)
 			return
 		}
 		l.last = n.ID
-		j, err := parseJob(n.Note)
-		if err != nil {
-			r.Log.Error("an envelope cannot be sent on, and stays in the outbox until it expires", "cause", err)
-			continue
+		if j, ok := r.jobOf(n); ok {
+			for b := range r.backlogsOf(n, j) {
+				r.schedule(l, b, 0, all)
+			}
 		}
-		for _, i := range j.due(n.Left) {
-			to := j.Plan.Targets[i]
-			key := r.keyOf(j.Mailbox, to.service)
-			if other := r.delays.of(key.everyone(), n.Size); other.until.After(now) {
-				r.delays.begin(key, other)
-			}
-			at := r.actionAt(key, n.Size, now.Add(n.Left), j, to)
-			switch {
-			case at.After(now), !at.IsZero() && !all: // older envelopes wait for this target
-				r.scanAt(at)
-			case !all && r.leftOut: // perhaps an older one for the same target
-				r.scanAt(r.earliest)
-			case !r.queue(l, n.ID, key, all):
-				r.leftOut = true
-			}
+	}
+}
+
+// schedule queues the envelopes of a backlog for which something can be done now. age is as index.now has it.
+func (r *runner) schedule(l *lane, b *backlog, age time.Duration, all bool) {
+	if b.dead {
+		return
+	}
+	now, w := r.now, r.waitsOf(b.key)
+	if w.all.until.After(now) {
+		r.delays.begin(b.key, w.all)
+		w = r.waitsOf(b.key)
+	}
+	actionAt := func(e *entry) time.Time { return r.actionAt(&w, e.size, now.Add(e.expires-age), e.patience) }
+	if at := actionAt(&b.worst); at.After(now) && w.own.holds(b.worst.size) {
+		r.scanAt(at)
+		return
+	}
+	for i := range b.entries {
+		switch at := actionAt(&b.entries[i]); {
+		case at.After(now), !at.IsZero() && !all: // older envelopes wait for this target
+			r.scanAt(at)
+		case !all && r.leftOut: // perhaps an older one for the same target
+			r.scanAt(r.earliest)
+		case !r.queue(l, b.entries[i].id, b.key, all):
+			r.leftOut = true
+			return
 		}
 	}
 }

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -22,31 +23,40 @@ type delivery struct {
 
 func (d delivery) target() target { return d.Plan.Targets[d.to] }
 
-// canBeLate reports whether the plan can go on without the target. It cannot do without the mailbox here
-// if all routes have failed.
-func (j job) canBeLate(t target) bool { return t.State == trying && !j.Plan.Returned }
+// waits are the delays that apply to a queue: its own, and that of all envelopes for its target.
+type waits struct{ own, all delay }
 
-// tryAt returns when the target of a queue can be tried again with an envelope of this size. The time is zero
-// if no such envelope waits.
-func (s *Service) tryAt(key queueKey, size int64) time.Time {
-	own, all := s.delays.of(key, size), s.delays.of(key.everyone(), size)
+func (s *Service) waitsOf(key queueKey) waits {
+	return waits{s.delays.of(key, math.MaxInt64), s.delays.of(key.everyone(), math.MaxInt64)}
+}
+
+// tryAt returns when the target can be tried again with an envelope of this size. The time is zero if no such envelope
+// waits.
+func (w *waits) tryAt(size int64) time.Time {
+	own, all := w.own.of(size), w.all.of(size)
 	if own.until.Before(all.until) {
 		return all.until
 	}
 	return own.until
 }
 
+// tryAt is waits.tryAt for the queue with a key.
+func (s *Service) tryAt(key queueKey, size int64) time.Time {
+	w := s.waitsOf(key)
+	return w.tryAt(size)
+}
+
 // actionAt returns when something can be done for an envelope in a queue: when the target can be tried again
 // or, if the plan can go on without the target, when that happens.
-func (s *Service) actionAt(key queueKey, size int64, expires time.Time, j job, t target) time.Time {
-	at, since := s.tryAt(key, size), s.delays.of(key, size).since
+func (s *Service) actionAt(w *waits, size int64, expires time.Time, p patience) time.Time {
+	at, since := w.tryAt(size), w.own.of(size).since
 	if since.IsZero() {
 		return at
 	}
-	if t.State == late && at.After(expires) { // skip gives the copy up
+	if p.late && at.After(expires) { // skip gives the copy up
 		return since
 	}
-	if late := s.lateAt(since, expires, j.Plan); j.canBeLate(t) && late.Before(at) {
+	if late := s.lateAt(since, expires, p); p.canBeLate && late.Before(at) {
 		return late
 	}
 	return at
@@ -54,8 +64,8 @@ func (s *Service) actionAt(key queueKey, size int64, expires time.Time, j job, t
 
 // lateAt returns when a plan goes on without a target that it has waited for since then. An envelope that expires soon
 // keeps half of its time for its recipient to fetch it here, and shares the rest among the targets that are left.
-func (s *Service) lateAt(since, expires time.Time, p *plan) time.Time {
-	return since.Add(min(s.RouteTimeout, expires.Sub(since)/2/time.Duration(1+p.others(notTried))))
+func (s *Service) lateAt(since, expires time.Time, p patience) time.Time {
+	return since.Add(min(s.RouteTimeout, expires.Sub(since)/2/(1+time.Duration(p.untried))))
 }
 
 // work sends the envelopes of a queue, until one of them must wait.
@@ -74,6 +84,7 @@ func (s *Service) deliver(ctx context.Context, id string, q *queue) (next bool) 
 	d, err := s.load(ctx, id, q)
 	switch {
 	case errors.Is(err, storage.ErrGone):
+		q.outbox.index.touch(id)
 		return true
 	case err != nil:
 		s.delays.extend(q.key, unreachable, failureOf(err), 0, 0)
@@ -88,6 +99,7 @@ func (s *Service) deliver(ctx context.Context, id string, q *queue) (next bool) 
 		s.delays.end(q.key, d.Size)
 		s.delays.end(q.key.everyone(), d.Size)
 		s.troubles.worked(d.Mailbox, d.target().service)
+		q.sent = true
 		return true
 	case ctx.Err() != nil, errors.Is(err, errLeaseOver), errors.Is(err, ErrPaused):
 		return false
@@ -132,6 +144,7 @@ func (s *Service) load(ctx context.Context, id string, q *queue) (d delivery, er
 			return d, nil
 		}
 	}
+	q.moved = true // it may be the turn of another target
 	return d, storage.ErrGone
 }
 
@@ -154,16 +167,17 @@ func (s *Service) postpone(d delivery, f failure) {
 // Otherwise it saves for how long the plan has waited, so that restarts do not put the end off. It saves
 // only an eighth of the timeout at a time, to spare the disk.
 func (s *Service) skip(ctx context.Context, d delivery) bool {
-	to, delay := d.target(), s.delays.of(d.queue.key, d.Size)
-	d.queue.retryAt = s.actionAt(d.queue.key, d.Size, d.expires, d.job, to)
+	w, p := s.waitsOf(d.queue.key), d.patienceWith(d.to)
+	delay := w.own.of(d.Size)
+	d.queue.retryAt = s.actionAt(&w, d.Size, d.expires, p)
 	switch {
 	case delay.since.IsZero():
 		return false
-	case to.State == late && s.tryAt(d.queue.key, d.Size).After(d.expires): // it would expire unseen
+	case p.late && w.tryAt(d.Size).After(d.expires): // it would expire unseen
 		return s.fail(ctx, d, failure{reason: delay.reason})
-	case !d.canBeLate(to):
+	case !p.canBeLate:
 		return false
-	case !time.Now().Before(s.lateAt(delay.since, d.expires, d.Plan)):
+	case !time.Now().Before(s.lateAt(delay.since, d.expires, p)):
 		d.queue.moved = true // the target is tried again later if a copy is missing
 		return s.giveUp(ctx, d, delay.reason)
 	}
@@ -203,6 +217,7 @@ func (s *Service) save(ctx context.Context, d delivery, result func(*plan)) bool
 //
 // The end of ctx does not stop it: a result that is lost makes this relay send the envelope again.
 func (s *Service) change(ctx context.Context, d delivery, result func(*plan), copies func(j job, left time.Duration) []storage.Envelope) error {
+	defer d.queue.outbox.index.touch(d.ID)
 	for {
 		err := s.changeNow(context.WithoutCancel(ctx), d, result, copies)
 		if !errors.Is(err, storage.ErrChanged) { // by the result of another target

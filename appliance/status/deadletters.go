@@ -33,7 +33,12 @@ func (s *Snapshot) AddDeadLetter(reason string, received time.Time) {
 
 // AddDeadLetter is like Snapshot.AddDeadLetter.
 func (r *Routes) AddDeadLetter(reason string, received time.Time) {
-	reason = WithoutDIDs(reason)
+	r.AddDeadLetters(DeadLetters{Reason: reason, Count: 1, Newest: received})
+}
+
+// AddDeadLetters is like AddDeadLetter, for several with one reason.
+func (r *Routes) AddDeadLetters(more DeadLetters) {
+	reason := WithoutDIDs(more.Reason)
 	same := func(d DeadLetters) bool { return d.Reason == reason }
 	i := slices.IndexFunc(r.DeadLetters, same)
 	if i < 0 && len(r.DeadLetters) >= maxReasons {
@@ -45,8 +50,8 @@ func (r *Routes) AddDeadLetter(reason string, received time.Time) {
 		r.DeadLetters = append(r.DeadLetters, DeadLetters{Reason: reason})
 	}
 	d := &r.DeadLetters[i]
-	d.Count++
-	if received.After(d.Newest) {
-		d.Newest = received
+	d.Count += more.Count
+	if more.Newest.After(d.Newest) {
+		d.Newest = more.Newest
 	}
 }

@@ -34,6 +34,16 @@ func notePages(note []byte) int64 { return int64(noteRoom(note)) * 4 / pageBytes
 
 // putNote stores or replaces the note of a record, or removes it if it is nil.
 func (l *recordLog) putNote(key []byte, r record, note []byte) error {
+	existed := notesOf(l.records.Tx()).Get(key) != nil
+	err := l.writeNote(key, r, note)
+	if err == nil && existed {
+		changes, change := &l.store.noteChanges, noteChange{sequenceOf(key), note == nil}
+		l.records.Tx().OnCommit(func() { changes.add(change) })
+	}
+	return err
+}
+
+func (l *recordLog) writeNote(key []byte, r record, note []byte) error {
 	notes := notesOf(l.records.Tx())
 	notes.WillChange = l.records.WillChange
 	if note == nil {

@@ -70,6 +70,7 @@ type Store struct {
 	counted     mailboxShares               // used by the writer only
 	damages     damages
 	policies    policyLedger
+	noteChanges noteChanges
 	evictions   policyroom.Evictions
 	keepExpired bool // a damaged page is next to the expired records; used by the writer only
 	// These never change while the store is open: see logState.oldTTL.

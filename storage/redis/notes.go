@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/holdmail/holdmail/storage"
 )
@@ -60,4 +61,22 @@ func (m *Mailbox) Settle(ctx context.Context, id string, s storage.Settlement) (
 		return nil, fmt.Errorf("settling an envelope: %w", err)
 	}
 	return ids, nil
+}
+
+// NoteChanges returns what has happened to the notes since a version that it has returned, at all relays. It knows the
+// last 1024 changes. It does not notice that a relay of an older version has replaced a note.
+func (m *Mailbox) NoteChanges(ctx context.Context, version string) (storage.NoteChanges, error) {
+	r, err := m.store.call(ctx, "note_changes", version)
+	if err != nil {
+		return storage.NoteChanges{}, fmt.Errorf("reading the changes to notes: %w", err)
+	}
+	all := storage.NoteChanges{Version: r.text(0), Age: r.age(1), Complete: r.number(2) == 1}
+	for c := range slices.Chunk(r[3:], 2) {
+		if c.number(1) == 1 {
+			all.Removed = append(all.Removed, c.text(0))
+		} else {
+			all.Replaced = append(all.Replaced, c.text(0))
+		}
+	}
+	return all, nil
 }

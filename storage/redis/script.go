@@ -32,6 +32,7 @@ var scriptLists = [][]string{
 	{"totals", "ids", "mail", "adopt", "pages", "remeasure", "list"},
 	{"totals", "owners", "mail", "adopt", "remove"},
 	{"totals", "ids", "mail", "note", "pages", "notes"},
+	{"totals", "ids", "mail", "note", "notechanges"},
 	{"totals", "mail", "stale", "figures"},
 	{"pages", "policies"},
 	{"totals", "ids", "owners", "pages", "policies", "policyindex", "setpolicy"},

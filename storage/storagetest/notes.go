@@ -26,6 +26,7 @@ func RunNotes(t *testing.T, open Open) {
 		{"a settlement works when the store is full", testSettleWhenFull},
 		{"settled mail counts towards its first source", testSettleKeepsSource},
 		{"a settlement of a removed or expired envelope returns ErrGone", testSettleGone},
+		{"the last changes to notes are known", testNoteChanges},
 		{"an owner is known in all its mailboxes", testKnownInAllMailboxes},
 		{"notes are exact after concurrent settlements", testConcurrentSettlements},
 		{"a settlement that is repeated after a failed write happens once", testNoteFaults},

@@ -42,6 +42,7 @@ type Stores struct {
 type MailStore interface {
 	mailbox.Store
 	dispatch.Store
+	dispatch.Changes
 	dispatch.Personas
 	didcomm.Policies
 	admission.PolicyStore

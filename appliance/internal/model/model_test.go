@@ -7,6 +7,7 @@ package model
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/dispatch"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
@@ -36,6 +38,7 @@ func TestAnAcceptedMessageIsFetchable(t *testing.T) {
 				}
 				for range 40 {
 					w.step()
+					w.checkReports()
 				}
 				w.settle()
 				w.check()
@@ -237,6 +240,30 @@ func (w *world) settle() {
 		w.set(host, down)
 	}
 	w.foreign.returning.Wait()
+}
+
+// checkReports fails if a relay reports other copies and dead letters than it would after reading all notes.
+func (w *world) checkReports() {
+	synctest.Wait()
+	figures := func(s *dispatch.Service) map[string]int64 {
+		r, err := s.Report(w.Context())
+		w.must(err)
+		all := map[string]int64{}
+		for _, t := range r.Targets {
+			if t.Waiting > 0 {
+				all[fmt.Sprint(t.Name, " since ", t.Since)] = t.Waiting
+			}
+		}
+		for _, d := range r.DeadLetters {
+			all[fmt.Sprint(d.Reason, " until ", d.Newest)] = d.Count
+		}
+		return all
+	}
+	for _, r := range w.relays {
+		if got, want := figures(r.dispatch), figures(dispatch.New(r.dispatch.Options)); !maps.Equal(got, want) {
+			w.Errorf("%s reports %v, want %v", r.host, got, want)
+		}
+	}
 }
 
 // check fails for each accepted envelope that its recipient has not got.

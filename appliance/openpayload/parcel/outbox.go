@@ -34,6 +34,7 @@ func (p *parcel) setDeadLetter(tx *table.Tx, note []byte) {
 	if o := new(outgoing); p.Outbox != "" && !p.Dead && tx.Get(outboxRows+p.Outbox, o) && o.DeadLetter != string(note) {
 		o.DeadLetter = string(note)
 		tx.Put(outboxRows+o.ID, o)
+		logChange(tx, o.ID, doubled)
 	}
 }
 
@@ -58,6 +59,7 @@ func (s *Store) addOutgoing(tx *table.Tx, p *parcel, note []byte, source string)
 func (s *Store) removeOutgoing(tx *table.Tx, p *parcel) {
 	if o := new(outgoing); p.Outbox != "" && tx.Get(outboxRows+p.Outbox, o) {
 		tx.Delete(outboxRows + o.ID)
+		logChange(tx, o.ID, removed)
 		s.charge(tx, o.Source, -o.Counted)
 	}
 	p.Outbox, p.Dead = "", false
@@ -132,8 +134,13 @@ func (s *Store) Advance(ctx context.Context, id string, c Progress) error {
 		if c.Note == nil {
 			o.Note, p.Dead, o.DeadLetter = o.DeadLetter, true, ""
 		}
-		if tx.Put(outboxRows+id, o); o.Note == "" {
+		switch tx.Put(outboxRows+id, o); {
+		case o.Note == "":
 			s.removeOutgoing(tx, p)
+		case o.DeadLetter != "":
+			logChange(tx, id, doubled)
+		default:
+			logChange(tx, id, replaced)
 		}
 		return nil
 	})

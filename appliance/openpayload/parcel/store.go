@@ -33,6 +33,8 @@ const (
 	outboxRows = "outbox/"     // number: outgoing
 	dueRows    = "due/"        // time, name: due
 
+	changeRows = table.Local + "outbox/" // number: changeLog
+
 	lastOutgoing = "last outgoing" // number
 
 	// Counters of bytes.

@@ -55,6 +55,7 @@ local function update_note(sequence, note)
   if not before or before == note then return end
   if note then
     call('HSET', note_key(sequence), 'note', note)
+    log_note_change(sequence)
   else
     drop_note(sequence)
   end

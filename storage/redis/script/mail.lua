@@ -49,9 +49,17 @@ local function tally(recipient, copy, sign)
   if before == 0 or before + sign == 0 then change('holdmail:totals', 'mailboxes', sign) end
 end
 
+local max_note_changes = 1024
+
+-- log_note_change adds the sequence of a note to a ring of the last changes. It is negative for a removal.
+local function log_note_change(sequence)
+  local n = call('HINCRBY', 'holdmail:note changes', 'count', 1)
+  call('HSET', 'holdmail:note changes', n % max_note_changes, string.format('%.0f', sequence))
+end
+
 local function drop_note(sequence)
   call('DEL', note_key(sequence), note_key(sequence) .. ':copies')
-  call('ZREM', 'holdmail:notes', sequence)
+  if call('ZREM', 'holdmail:notes', sequence) == 1 then log_note_change(-sequence) end
 end
 
 -- delete deletes copies of one mailbox, which have their ids as keys. It does not change the totals.

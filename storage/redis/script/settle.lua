@@ -23,6 +23,7 @@ function calls.settle()
   if reply[1] ~= 'ok' then return reply end
   if replace then
     call('HSET', key, 'note', note)
+    log_note_change(sequence)
   else
     drop_note(sequence)
   end

@@ -1,0 +1,258 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdmail/holdmail/storage"
+)
+
+const (
+	// IndexBytes is how much memory the index of one outbox takes at most. That is enough for about 60,000 copies.
+	IndexBytes = 8 << 20
+	// staleFor is after how long an index that may have missed changes is made again, if no report does that first.
+	staleFor = 10 * time.Minute
+)
+
+// index has what runners and reports need to know about the oldest notes of an outbox, as far as there is room. It reads
+// each note once, and again when it has changed. It is safe for concurrent use.
+//
+// It is only a cache. Workers read a note before they send its envelope, and a runner discards the index at its start and
+// every scanInterval.
+type index struct {
+	service  *Service
+	notes    Notes
+	maxBytes int
+
+	discarded atomic.Bool
+	used      atomic.Bool // it has entries
+
+	mu      sync.Mutex      // guards touched
+	touched map[string]bool // ids of notes that workers may have changed
+
+	turn chan struct{} // has an element while somebody uses the rest
+	indexed
+}
+
+// indexed is the content of an index.
+type indexed struct {
+	backlogs []*backlog // the oldest first
+	byKey    map[queueKey]*backlog
+	bytes    int
+	places   uint32 // that notes have got
+	last     string // id of the newest note that was read
+	full     bool   // there are further notes, which have no room
+
+	made    time.Time
+	version string        // of the notes
+	stale   bool          // it may have missed changes that no worker of this relay has made
+	age     time.Duration // of the store
+	ageAt   time.Time     // when it had that age
+}
+
+func (s *Service) newIndexes() (all []*index) {
+	for _, o := range s.outboxes() {
+		all = append(all, &index{service: s, notes: o.Notes, maxBytes: IndexBytes, touched: map[string]bool{}, turn: make(chan struct{}, 1)})
+	}
+	return all
+}
+
+// discardIndexes makes the next scan or report read all notes.
+func (s *Service) discardIndexes() {
+	for _, x := range s.indexes() {
+		x.discard()
+	}
+}
+
+// discard makes the next use read all notes.
+func (x *index) discard() { x.discarded.Store(true) }
+
+// touch makes the next use read a note again.
+func (x *index) touch(id string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.touched[id] = true
+}
+
+// takeTouched returns the ids of touch, and forgets them.
+func (x *index) takeTouched() map[string]bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	ids := x.touched
+	x.touched = map[string]bool{}
+	return ids
+}
+
+// use brings the index up to date, and calls f. With exact, the index has the changes of everybody. Otherwise it may lack
+// those that no worker of this relay has made. After an error, f has got only the oldest notes, or was not called.
+func (x *index) use(ctx context.Context, exact bool, f func(*indexed)) error {
+	select {
+	case x.turn <- struct{}{}:
+		defer func() { <-x.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if err := x.update(ctx, exact); err != nil {
+		return err
+	}
+	err := x.readNew(ctx)
+	if errors.Is(err, storage.ErrInvalidID) { // the store is a new one
+		x.clear()
+		err = x.readNew(ctx)
+	}
+	x.used.Store(len(x.backlogs) > 0)
+	f(&x.indexed)
+	return err
+}
+
+// clear removes all notes from the index.
+func (x *indexed) clear() {
+	*x = indexed{byKey: map[queueKey]*backlog{}, made: time.Now(), version: x.version, age: x.age, ageAt: x.ageAt}
+}
+
+// update applies the changes to the notes that the index has.
+func (x *index) update(ctx context.Context, exact bool) error {
+	changes, err := x.changes(ctx)
+	if err != nil {
+		return err
+	}
+	before, touched, kept := x.age, x.takeTouched(), time.Since(x.made)
+	x.version, x.stale, x.age, x.ageAt = changes.Version, x.stale || !changes.Complete, changes.Age, time.Now()
+	if x.discarded.Swap(false) || kept > scanInterval || x.stale && (exact || kept > staleFor) {
+		x.clear()
+	}
+	// A caller that gives up must not cost the whole index.
+	if err = x.reread(context.WithoutCancel(ctx), x.removeChanged(changes, touched, before)); err != nil {
+		x.clear()
+	}
+	return err
+}
+
+// changes returns what the store knows about the changes since the last update.
+func (x *index) changes(ctx context.Context) (storage.NoteChanges, error) {
+	if notes, ok := x.notes.(Changes); ok {
+		return notes.NoteChanges(ctx, x.version)
+	}
+	return storage.NoteChanges{Age: time.Since(x.service.started)}, nil
+}
+
+// now returns the age of the store.
+func (x *indexed) now() time.Duration { return x.age + time.Since(x.ageAt) }
+
+// removeChanged removes the entries of notes that have changed or expired since the store had the age before. exists
+// has the ids of further notes that may have changed. It returns the places of those that must be read again, by
+// their ids.
+func (x *index) removeChanged(c storage.NoteChanges, exists map[string]bool, before time.Duration) map[string]uint32 {
+	for _, id := range c.Replaced {
+		exists[id] = true
+	}
+	for _, id := range c.Removed {
+		exists[id] = false
+	}
+	again := map[string]uint32{}
+	gone := func(e entry) bool {
+		still, changed := exists[e.id]
+		if !changed && e.turns && (e.expires-before)/turn != (e.expires-x.age)/turn {
+			still, changed = true, true
+		}
+		if still {
+			again[e.id] = e.place
+		}
+		return changed || e.expires <= x.age
+	}
+	for _, b := range x.backlogs {
+		if len(exists) > 0 || b.worst.turns || b.worst.expires <= x.age {
+			x.bytes -= b.remove(gone) * entryBytes
+		}
+	}
+	x.backlogs = slices.DeleteFunc(x.backlogs, func(b *backlog) bool {
+		if len(b.entries) == 0 {
+			delete(x.byKey, b.key)
+			x.bytes -= b.ownBytes()
+		}
+		return len(b.entries) == 0
+	})
+	if len(x.backlogs) == 0 { // a map never shrinks
+		x.backlogs, x.byKey = nil, map[queueKey]*backlog{}
+	}
+	return again
+}
+
+// reread adds the entries of notes that had these places. If they do not fit, it empties the index.
+func (x *index) reread(ctx context.Context, places map[string]uint32) error {
+	for id, place := range places {
+		n, err := x.notes.Noted(ctx, id)
+		if err == nil {
+			x.add(n, place)
+		} else if !errors.Is(err, storage.ErrGone) {
+			return err
+		}
+		if x.bytes > x.maxBytes {
+			x.clear()
+			break
+		}
+	}
+	return nil
+}
+
+// readNew adds the notes behind the last one. It leaves a sixteenth of the room to notes that get more targets.
+func (x *index) readNew(ctx context.Context) error {
+	for n, err := range x.notes.Notes(ctx, x.last) {
+		if err != nil {
+			return err
+		}
+		if x.full = n.ID != x.last && x.bytes >= x.maxBytes-x.maxBytes/16; x.full { // an envelope may have two notes
+			return nil
+		}
+		x.places++
+		x.add(n, x.places)
+		x.last = n.ID
+	}
+	x.full = false
+	return nil
+}
+
+// add adds the entries of a note.
+func (x *index) add(n storage.NotedEnvelope, place uint32) {
+	j, ok := x.service.jobOf(n)
+	if !ok {
+		return
+	}
+	for empty, e := range x.service.entriesOf(n, j, x.now()) {
+		b := x.byKey[empty.key]
+		if b == nil {
+			b = empty
+			x.backlogs, x.byKey[b.key] = append(x.backlogs, b), b
+			x.bytes += b.ownBytes()
+		}
+		e.place = place
+		b.add(e)
+		x.bytes += entryBytes
+	}
+}
+
+// jobOf returns the job in a note. If that cannot be read, it logs so, and ok is false.
+func (s *Service) jobOf(n storage.NotedEnvelope) (j job, ok bool) {
+	j, err := parseJob(n.Note)
+	if err != nil {
+		s.Log.Error("an envelope cannot be sent on, and stays in the outbox until it expires", "cause", err)
+	}
+	return j, err == nil
+}
+
+// backlogsOf yields each entry of a note in a backlog of its own, for notes that are in no index. The entries expire as if
+// index.now were zero.
+func (s *Service) backlogsOf(n storage.NotedEnvelope, j job) iter.Seq[*backlog] {
+	return func(yield func(*backlog) bool) {
+		for b, e := range s.entriesOf(n, j, 0) {
+			if b.add(e); !yield(b) {
+				return
+			}
+		}
+	}
+}
