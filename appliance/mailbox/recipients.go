@@ -34,7 +34,7 @@ func Recipients(packed []byte, max int) ([]did.ID, error) {
 // recipientsOf is like Recipients, and reserves the memory that it needs. It also returns
 // the errors of the reservation.
 func recipientsOf(packed []byte, max int, memory *membudget.Reservation) ([]did.ID, error) {
-	owners, err := parseRecipients(packed, max, memory)
+	owners, err := parseRecipients(shortened(packed), max, memory)
 	if errors.Is(err, ErrNotEnvelope) && isVersion1(packed) {
 		return nil, errVersion1
 	}
