@@ -46,6 +46,8 @@ type Service struct {
 	Owners   Owners        // nil keeps mail for everyone
 	StoreTTL time.Duration // from deposit to expiry, if the envelope for Store does not say it
 	OwnerTTL time.Duration // the same for an owner on the list; zero is StoreTTL
+
+	controllable controllable
 }
 
 // Deposit stores a packed envelope, which must be valid UTF-8, in the mailbox of each DID
@@ -79,7 +81,7 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 	if owners, err = addressed(owners, labels.Recipient); err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(owners, func(owner did.ID) bool { return owner.CheckControllable() == nil }) {
+	if !slices.ContainsFunc(owners, s.controllable.is) {
 		return nil, ErrNoOwner
 	}
 	if owners, err = s.kept(ctx, packed, owners); err != nil {
