@@ -43,9 +43,7 @@ func (m *bodyMemory) reserve(n, rest int64) error {
 		return nil
 	}
 	start := time.Now()
-	ctx, cancel := context.WithTimeout(m.ctx, m.maxWait)
-	defer cancel()
-	err := m.Wait(ctx, n, rest)
+	err := m.WaitAtMost(m.ctx, m.maxWait, n, rest)
 	m.maxWait -= time.Since(start)
 	return err
 }

@@ -2,6 +2,7 @@ package membudget
 
 import (
 	"context"
+	"math"
 	"time"
 )
 
@@ -19,6 +20,11 @@ const retryInterval = 250 * time.Millisecond
 // grew last can therefore always reach its full size, so that growing reservations never
 // block each other for good.
 func (r *Reservation) Wait(ctx context.Context, n, rest int64) error {
+	return r.WaitAtMost(ctx, math.MaxInt64, n, rest)
+}
+
+// WaitAtMost is like Wait with a context that also ends after limit. It needs no timer if the memory is free.
+func (r *Reservation) WaitAtMost(ctx context.Context, limit time.Duration, n, rest int64) error {
 	if r == nil {
 		return nil
 	}
@@ -32,6 +38,8 @@ func (r *Reservation) Wait(ctx context.Context, n, rest int64) error {
 		return err
 	default:
 	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	retry := time.NewTicker(retryInterval)
 	defer retry.Stop()
 	for {
