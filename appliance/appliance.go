@@ -228,6 +228,7 @@ func (a *Appliance) background() []func(context.Context) {
 		a.counters.writes.Run,
 		func(ctx context.Context) { a.counters.saveTraffic(ctx, a.log) },
 		func(ctx context.Context) { returnMemory(ctx, a.waiters.Bursts()) },
+		paceCollector,
 		a.control.Serve,
 		a.page.Serve,
 		a.serveMetrics,
