@@ -35,8 +35,8 @@ func personOf(recipient string, o owner) owner {
 // removing always works.
 type knownOwners struct {
 	owners tree
-	age    time.Duration  // the store's age
-	full   map[share]bool // sources for which clean found no space; nil in read transactions
+	age    time.Duration // the store's age
+	counts *ownerCounts  // nil in read transactions
 }
 
 // ownerRecord says when an owner removed mail, in the store's age.
@@ -82,37 +82,36 @@ func (r knownOwners) hasUntil(o owner) time.Duration {
 }
 
 // removed records that an owner has removed mail of a source. It writes nothing if it has
-// recorded that recently, or if the bucket is full. It reads a full bucket only once, because a
-// commit may remove thousands of messages.
+// recorded that recently, or if the bucket is full.
 func (r knownOwners) removed(o owner, from share) error {
 	found, ok := r.decode(o[:], r.owners.Get(o[:]))
-	if ok && r.age-found.last < refreshAfter || !ok && r.full[from] {
+	if ok && r.age-found.last < refreshAfter {
 		return nil
 	}
+	found.last = r.age
 	if !ok {
 		found.first, found.from = r.age, from
-		if full, err := r.clean(from); full || err != nil {
-			r.full[from] = full
+		if err := r.clean(); err != nil || r.counts.full(from) {
 			return err
 		}
+		r.counts.add(found)
 	}
-	found.last = r.age
 	return r.owners.Put(o[:], found.encode(o[:]))
 }
 
-// clean deletes the entries that are too old. It reports whether the bucket has no space for
-// another owner with mail of this source.
-func (r knownOwners) clean(from share) (full bool, err error) {
+// clean deletes the entries that are too old, and counts the others. It reads them only if one may have become too old
+// since they were counted.
+func (r knownOwners) clean() error {
+	if r.age < r.counts.until {
+		return nil
+	}
 	var old [][]byte
-	all, same := 0, 0
-	err = r.owners.ForEach(func(k, v []byte) error {
-		o, ok := r.decode(k, v)
-		if !ok {
+	counts := ownerCounts{from: map[share]int{}, until: r.age + forgottenAfter}
+	err := r.owners.ForEach(func(k, v []byte) error {
+		if o, ok := r.decode(k, v); ok {
+			counts.add(o)
+		} else {
 			old = append(old, k)
-			return nil
-		}
-		if all++; o.from == from && from != 0 {
-			same++
 		}
 		return nil
 	})
@@ -121,7 +120,28 @@ func (r knownOwners) clean(from share) (full bool, err error) {
 			err = r.owners.Delete(k)
 		}
 	}
-	return all >= maxOwners || same >= maxOwnersPerSource, err
+	if err == nil {
+		*r.counts = counts
+	}
+	return err
+}
+
+// ownerCounts says how many owners are remembered. Those of the zero value are not counted yet.
+type ownerCounts struct {
+	all   int
+	from  map[share]int // by the source of their first mail
+	until time.Duration // the store's age before which none of them is forgotten
+}
+
+func (c *ownerCounts) add(o ownerRecord) {
+	c.all++
+	c.from[o.from]++
+	c.until = min(c.until, o.last+forgottenAfter)
+}
+
+// full reports whether there is no space for another owner with mail of a source.
+func (c *ownerCounts) full(from share) bool {
+	return c.all >= maxOwners || from != 0 && c.from[from] >= maxOwnersPerSource
 }
 
 // count returns how many owners are known.

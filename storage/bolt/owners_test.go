@@ -1,8 +1,7 @@
 package bolt
 
 import (
-	"encoding/binary"
-	"errors"
+	"fmt"
 	"path/filepath"
 	"testing"
 	"time"
@@ -10,36 +9,63 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// A commit may remove thousands of messages, and reading the registry takes half a millisecond.
-func TestACommitReadsAFullRegistryOnce(t *testing.T) {
+// withKnownOwners calls f in a transaction. The function record reports whether an owner is remembered after a removal.
+func withKnownOwners(t *testing.T, f func(r *knownOwners, record func(name string, from share) bool)) {
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-	ann := ownerOf("ann")
 	err := s.db.Update(func(tx *bbolt.Tx) error {
-		r := knownOwners{treeOf(tx, ownerBucket), time.Hour, map[share]bool{}}
-		var other owner
-		for i := range uint32(maxOwners) {
-			binary.BigEndian.PutUint32(other[:], i)
-			if err := r.owners.Put(other[:], ownerRecord{first: r.age, last: r.age}.encode(other[:])); err != nil {
-				return err
+		r := &knownOwners{treeOf(tx, ownerBucket), time.Hour, &ownerCounts{}}
+		f(r, func(name string, from share) bool {
+			if err := r.removed(ownerOf(name), from); err != nil {
+				t.Error(err)
 			}
-		}
-		// The second call does not notice that there is space now.
-		if err := errors.Join(r.removed(ann, fromOnion), r.owners.Delete(other[:]), r.removed(ann, fromOnion)); err != nil {
-			return err
-		}
-		if r.owners.Get(ann[:]) != nil {
-			t.Error("the registry was read again")
-		}
-		r.full = map[share]bool{} // as in the next commit
-		if err := r.removed(ann, fromOnion); err != nil {
-			return err
-		}
-		if r.owners.Get(ann[:]) == nil {
-			t.Error("the next commit has not recorded the owner")
-		}
+			o := ownerOf(name)
+			return r.owners.Get(o[:]) != nil
+		})
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// Reading the owners deletes a damaged entry, so one that stays shows that they were not read.
+func TestTheKnownOwnersAreReadOnlyIfOneMayBeForgotten(t *testing.T) {
+	withKnownOwners(t, func(r *knownOwners, record func(string, share) bool) {
+		record("ann", fromOnion)
+		damaged := ownerOf("damaged")
+		if err := r.owners.Put(damaged[:], []byte("x")); err != nil {
+			t.Error(err)
+		}
+		r.age += forgottenAfter - time.Second
+		if !record("bob", fromOnion) || r.owners.Get(damaged[:]) == nil {
+			t.Error("want bob remembered without reading the others")
+		}
+		r.age += time.Second
+		if !record("cid", fromOnion) || r.owners.Get(damaged[:]) != nil || r.counts.all != 2 {
+			t.Errorf("%d owners are counted after ann was forgotten, want bob and cid only", r.counts.all)
+		}
+	})
+}
+
+func TestTheCapsOfTheKnownOwnersAreExact(t *testing.T) {
+	withKnownOwners(t, func(r *knownOwners, record func(string, share) bool) {
+		fill := func(prefix string, from share) (n int) {
+			for n <= maxOwners && record(fmt.Sprint(prefix, n), from) {
+				n++
+			}
+			return n
+		}
+		if n := fill("onion", fromOnion); n != maxOwnersPerSource {
+			t.Errorf("%d owners of one source, want %d", n, maxOwnersPerSource)
+		}
+		r.age += time.Hour
+		r.counts = &ownerCounts{} // as after a restart
+		if n, want := fill("other", 0), maxOwners-maxOwnersPerSource; n != want {
+			t.Errorf("%d other owners, want %d", n, want)
+		}
+		r.age += forgottenAfter - time.Hour
+		if n := fill("late", 0); n != maxOwnersPerSource {
+			t.Errorf("%d owners in the place of forgotten ones, want %d", n, maxOwnersPerSource)
+		}
+	})
 }

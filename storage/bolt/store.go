@@ -67,7 +67,7 @@ type Store struct {
 	copying     chan struct{} // has room for one copier of the file
 	challenges  *challenge.Table
 	shares      atomic.Pointer[shareTotals] // as of the last commit
-	counted     mailboxShares               // used by the writer only
+	counted     *counts                     // used by the writer only
 	damages     damages
 	policies    policyLedger
 	noteChanges noteChanges

@@ -41,14 +41,21 @@ func newTxn(tx *bbolt.Tx, s *Store, adds bool) (*txn, error) {
 	return t, errors.Join(t.mail.loadState(tx), t.hooks.loadState(tx))
 }
 
+// counts are what transactions have counted for those that follow. A transaction that fails drops them.
+type counts struct {
+	mailboxes mailboxShares
+	owners    ownerCounts
+}
+
 // loadShares prepares what the shares need. The store gets the new totals when t is committed.
 func (t *txn) loadShares(s *Store, age time.Duration) {
-	ledger := &shareLedger{*s.shares.Load(), s.counted, s.opts.Shares, knownOwners{t.recorded(treeOf(t.tx, ownerBucket)), age, map[share]bool{}}}
-	if ledger.counted == nil {
-		ledger.counted = mailboxShares{}
+	counted := s.counted
+	if counted == nil {
+		counted = &counts{mailboxes: mailboxShares{}}
 	}
+	ledger := &shareLedger{*s.shares.Load(), counted.mailboxes, s.opts.Shares, knownOwners{t.recorded(treeOf(t.tx, ownerBucket)), age, &counted.owners}}
 	s.counted = nil // until keepCounted
-	t.keepCounted = func() { s.counted = ledger.counted }
+	t.keepCounted = func() { s.counted = counted }
 	t.tx.OnCommit(func() {
 		s.shares.Store(&ledger.shareTotals)
 		t.keepCounted()
