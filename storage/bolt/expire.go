@@ -27,6 +27,7 @@ func (l *recordLog) setExpiry(key []byte, r *record, ttl time.Duration) error {
 		return nil
 	}
 	r.indexed = true
+	l.noneExpired = l.noneExpired && l.until(r.expires) > 0
 	return l.records.Put(expiryKey(r.expires, key), nil)
 }
 
@@ -120,12 +121,13 @@ func (l *recordLog) firstExpired() (key []byte, r record, ok bool, err error) {
 // expire removes expired records until it has removed enough copies or all. It returns how
 // many copies it removed.
 func (l *recordLog) expire(enough int) (removed int, err error) {
-	if l.store.keepExpired {
+	if l.store.keepExpired || l.noneExpired {
 		return 0, nil
 	}
 	for removed < enough {
 		key, r, ok, err := l.firstExpired()
 		if !ok || err != nil {
+			l.noneExpired = err == nil
 			return removed, err
 		}
 		copies, err := l.remove(key, r, nil)

@@ -29,6 +29,8 @@ type recordLog struct {
 	age      time.Duration // the store's age
 	loaded   logState      // as the file has it
 
+	noneExpired bool // expire has found none, which holds for the rest of the transaction
+
 	shares    *shareLedger // of mail, in write transactions
 	computers *computers   // of deliveries, after loadState
 }

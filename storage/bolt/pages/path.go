@@ -34,7 +34,9 @@ func LeafOf(file []byte, root ID, key []byte) (l Leaf, err error) {
 			if p.count > 0 {
 				l.Last = p.key(p.count - 1)
 			}
-			l.Next = checkFirstLeaf(file, next)
+			if next != 0 {
+				l.Next = checkFirstLeaf(file, next)
+			}
 			return l, nil
 		}
 		i := p.search(key)
