@@ -113,11 +113,11 @@ func (w *writer) commitAfterExpiry(t *task) {
 			break
 		}
 		removed := 0
-		expire := &task{ctx: context.Background(), turn: make(chan turn, 1), work: func(t *txn) (err error) {
+		expire := &task{ctx: context.Background(), outcome: make(chan error, 1), work: func(t *txn) (err error) {
 			removed, err = t.expire(maxAcknowledged)
 			return err
 		}}
-		if w.commitTogether([]*task{expire}, w.failNoSpace); (<-expire.turn).err != nil || removed == 0 {
+		if w.commitTogether([]*task{expire}, w.failNoSpace); <-expire.outcome != nil || removed == 0 {
 			break
 		}
 	}
@@ -206,6 +206,11 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 	if needed > 0 {
 		var err error
 		if maxSize, err = w.space.Reserve(needed + commitPages); err != nil {
+			return err
+		}
+		if err := w.space.WriteAhead(tx); guard.IsDiskFull(err) {
+			return fmt.Errorf("writing: %w: %w", storage.ErrDiskFull, err)
+		} else if err != nil {
 			return err
 		}
 	}

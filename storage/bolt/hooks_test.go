@@ -92,7 +92,7 @@ func TestFailedDeliveryDoesNotFailItsBatch(t *testing.T) {
 		if i == 3 {
 			id = same
 		}
-		tasks[i] = &task{ctx: t.Context(), turn: make(chan turn, 1), work: func(x *txn) error {
+		tasks[i] = &task{ctx: t.Context(), outcome: make(chan error, 1), work: func(x *txn) error {
 			if i%2 == 0 {
 				_, err := x.mail.append(newAddition("ann", fmt.Append(nil, "message ", i)))
 				return err
@@ -102,7 +102,7 @@ func TestFailedDeliveryDoesNotFailItsBatch(t *testing.T) {
 	}
 	s.writer.commitTogether(append([]*task(nil), tasks...), s.writer.failNoSpace)
 	for i, task := range tasks {
-		if err := (<-task.turn).err; errors.Is(err, errExists) != (i == 3) || (i != 3 && err != nil) {
+		if err := <-task.outcome; errors.Is(err, errExists) != (i == 3) || (i != 3 && err != nil) {
 			t.Errorf("task %d: %v", i, err)
 		}
 	}

@@ -151,7 +151,7 @@ func TestARefusedTaskDoesNotRepeatItsBatch(t *testing.T) {
 	refusals := []error{storage.ErrFull, errExpiredLeft, storage.ErrGone, &storage.RevisionError{}}
 	runs, tasks := 0, make([]*task, 2*len(refusals))
 	for i := range tasks {
-		tasks[i] = &task{ctx: t.Context(), turn: make(chan turn, 1), work: func(x *txn) error {
+		tasks[i] = &task{ctx: t.Context(), outcome: make(chan error, 1), work: func(x *txn) error {
 			runs++
 			if i%2 == 1 {
 				return fmt.Errorf("refused: %w", refusals[i/2])
@@ -162,7 +162,7 @@ func TestARefusedTaskDoesNotRepeatItsBatch(t *testing.T) {
 	}
 	s.writer.commitTogether(slices.Clone(tasks), s.writer.failNoSpace)
 	for i, task := range tasks {
-		if err := (<-task.turn).err; (err == nil) != (i%2 == 0) {
+		if err := <-task.outcome; (err == nil) != (i%2 == 0) {
 			t.Errorf("task %d: %v", i, err)
 		}
 	}

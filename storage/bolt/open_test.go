@@ -225,7 +225,7 @@ func TestFailedTaskDoesNotFailItsBatch(t *testing.T) {
 	errTask := errors.New("this task fails")
 	tasks := make([]*task, 5)
 	for i := range tasks {
-		tasks[i] = &task{ctx: t.Context(), turn: make(chan turn, 1), work: func(x *txn) error {
+		tasks[i] = &task{ctx: t.Context(), outcome: make(chan error, 1), work: func(x *txn) error {
 			if _, err := x.mail.append(newAddition("ann", fmt.Append(nil, "message ", i))); err != nil {
 				return err
 			}
@@ -237,7 +237,7 @@ func TestFailedTaskDoesNotFailItsBatch(t *testing.T) {
 	}
 	s.writer.commitTogether(slices.Clone(tasks), s.writer.failNoSpace)
 	for i, task := range tasks {
-		if err := (<-task.turn).err; (err == nil) != (i != 2) || err != nil && err != errTask {
+		if err := <-task.outcome; (err == nil) != (i != 2) || err != nil && err != errTask {
 			t.Errorf("task %d: %v", i, err)
 		}
 	}

@@ -39,17 +39,12 @@ type task struct {
 	bytes int   // of the bodies that it adds
 	pages int64 // that it may need at most; 0 for a task that frees pages
 	ctx   context.Context
-	turn  chan turn
+
+	outcome chan error
 
 	alone func() error // takes the place of work if the task must run between two commits
 
 	answered bool // used by the leader only
-}
-
-// turn is what a waiting caller receives: the outcome of its task, or the lead.
-type turn struct {
-	lead bool
-	err  error
 }
 
 // frees reports whether the task may use the free space that deposits leave alone.
@@ -58,14 +53,13 @@ func (t *task) frees() bool { return t.pages == 0 }
 // answer sends the outcome to the task's caller.
 func (t *task) answer(err error) {
 	t.answered = true
-	t.turn <- turn{err: err}
+	t.outcome <- err
 }
 
-// writer does all writing to the file, one commit at a time, in the goroutines of its
-// callers. A caller that finds the writer idle becomes the leader: it commits its own task
-// together with all that wait, and then passes the lead to the first caller that came
-// meanwhile. A single caller thus commits at once, and many callers share the two syncs
-// of a commit. A caller gets the outcome of its task only after the sync.
+// writer does all writing to the file, one commit at a time. A caller that finds the writer idle becomes the leader, and
+// commits its task at once. If others have come meanwhile, a goroutine takes the lead and commits them in batches until
+// none waits, so that many callers share the two syncs of a commit. A waiting caller would be scheduled too late to keep
+// the disk busy. A caller gets the outcome of its task only after the sync.
 type writer struct {
 	store *Store
 	space *diskspace.Space
@@ -74,7 +68,7 @@ type writer struct {
 	mu      sync.Mutex // guards idle, waiting, leading and closed
 	idle    *sync.Cond // signalled when the last leader has finished
 	waiting []*task
-	leading bool // some caller is the leader
+	leading bool // there is a leader
 	closed  bool
 
 	// About the last batch; used by the leader only.
@@ -133,7 +127,7 @@ func (w *writer) do(ctx context.Context, t *task) error {
 
 // run is like do, and does not wait for a repair.
 func (w *writer) run(t *task) error {
-	t.turn = make(chan turn, 1)
+	t.outcome = make(chan error, 1)
 	w.mu.Lock()
 	switch {
 	case w.closed:
@@ -142,20 +136,26 @@ func (w *writer) run(t *task) error {
 	case w.leading:
 		w.waiting = append(w.waiting, t)
 		w.mu.Unlock()
-		if now := <-t.turn; !now.lead {
-			return now.err
-		}
 	default:
 		w.leading = true
 		w.mu.Unlock()
+		w.lead(t)
+		if next := w.next(); next != nil {
+			go w.leadAll(next)
+		}
 	}
-	w.lead(t)
-	return (<-t.turn).err
+	return <-t.outcome
 }
 
-// lead commits a batch that contains t and passes the lead on.
+// leadAll commits t and all that follow, until no task waits.
+func (w *writer) leadAll(t *task) {
+	for ; t != nil; t = w.next() {
+		w.lead(t)
+	}
+}
+
+// lead commits a batch that contains t.
 func (w *writer) lead(t *task) {
-	defer w.passLead()
 	if t.alone != nil {
 		t.answer(guard.Do(t.alone))
 		return
@@ -167,37 +167,36 @@ func (w *writer) lead(t *task) {
 	w.lastTook = w.lastEnd.Sub(start)
 }
 
-func (w *writer) passLead() {
+// next takes the first task that waits. If there is none, it gives up the lead and returns nil.
+func (w *writer) next() *task {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.waiting) == 0 {
 		w.leading = false
 		w.idle.Broadcast()
-		return
+		return nil
 	}
 	next := w.waiting[0]
 	w.waiting = w.waiting[1:]
-	next.turn <- turn{lead: true}
+	return next
 }
 
-// gather returns a batch of first and the waiting tasks. The callers of the last batch have
-// just got their answers, and many return with the next task at once, so gather waits for
-// them for a moment.
+// gather returns a batch of first and the waiting tasks. If these are few, it waits for a moment for the callers of the
+// last batch, who have just got their answers, and of whom many return with the next task at once.
 func (w *writer) gather(first *task) *batch {
 	b := &batch{}
 	b.add(first)
+	w.fill(b)
 	start := time.Now()
 	wait := min(w.lastTook/8, maxGatherTime)
-	if start.Sub(w.lastEnd) > wait {
-		wait = 0 // they have had the time to return
+	if 2*len(b.tasks) >= w.lastTasks || start.Sub(w.lastEnd) > wait {
+		return b
 	}
-	for {
-		w.fill(b)
-		if len(b.tasks) >= w.lastTasks || b.full() || time.Since(start) >= wait {
-			return b
-		}
+	for len(b.tasks) < w.lastTasks && !b.full() && time.Since(start) < wait {
 		runtime.Gosched()
+		w.fill(b)
 	}
+	return b
 }
 
 // fill moves waiting tasks to b until it is full, or the next one must run alone.

@@ -43,6 +43,10 @@ type Space struct {
 	used       atomic.Int64 // bytes of the file up to the last page that bbolt has used
 	free       atomic.Int64 // bytes in free pages below used
 	fragmented atomic.Int64 // free when it last had no run long enough for a deposit; 0 if it had
+
+	// For WriteAhead; used by the writer only.
+	lastUsed int64 // at its last call
+	zeroed   int64 // end of the zeros that it has written
 }
 
 // New opens the file at path. Deposits leave floor bytes of the disk free.
@@ -69,6 +73,7 @@ func (d *Space) Open(path string) error {
 	d.file = f
 	d.size.Store(st.Size())
 	d.fragmented.Store(0)
+	d.lastUsed, d.zeroed = 0, 0
 	return err
 }
 
