@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"go.etcd.io/bbolt"
 
@@ -28,10 +27,11 @@ const (
 // has the given size. Commits never run at the same time.
 func CommitBytes(largest int64) int64 { return batchBytes + largest }
 
-// maxGatherTime is how long a leader waits at most for the callers of the last batch to
-// return with new tasks. It waits for an eighth of the time that the batch took if that is
-// shorter.
-const maxGatherTime = 200 * time.Microsecond
+// A leader with less than fewTasks tasks yields up to maxYields times before it commits them.
+const (
+	fewTasks  = 8
+	maxYields = 4
+)
 
 // task is one caller's part of a commit.
 type task struct {
@@ -70,11 +70,6 @@ type writer struct {
 	waiting []*task
 	leading bool // there is a leader
 	closed  bool
-
-	// About the last batch; used by the leader only.
-	lastTasks int
-	lastEnd   time.Time
-	lastTook  time.Duration
 
 	limitLogged bool // see shortage; used by the leader only
 
@@ -160,11 +155,7 @@ func (w *writer) lead(t *task) {
 		t.answer(guard.Do(t.alone))
 		return
 	}
-	batch := w.gather(t)
-	start := time.Now()
-	w.commit(batch.tasks)
-	w.lastTasks, w.lastEnd = len(batch.tasks), time.Now()
-	w.lastTook = w.lastEnd.Sub(start)
+	w.commit(w.gather(t).tasks)
 }
 
 // next takes the first task that waits. If there is none, it gives up the lead and returns nil.
@@ -181,18 +172,13 @@ func (w *writer) next() *task {
 	return next
 }
 
-// gather returns a batch of first and the waiting tasks. If these are few, it waits for a moment for the callers of the
-// last batch, who have just got their answers, and of whom many return with the next task at once.
+// gather returns a batch of first and the waiting tasks. If these are few, it lets other goroutines run, which may bring
+// more. That takes no time if the processors are idle, and saves commits if they are busy.
 func (w *writer) gather(first *task) *batch {
 	b := &batch{}
 	b.add(first)
 	w.fill(b)
-	start := time.Now()
-	wait := min(w.lastTook/8, maxGatherTime)
-	if 2*len(b.tasks) >= w.lastTasks || start.Sub(w.lastEnd) > wait {
-		return b
-	}
-	for len(b.tasks) < w.lastTasks && !b.full() && time.Since(start) < wait {
+	for yields := 0; yields < maxYields && len(b.tasks) < fewTasks && !b.full(); yields++ {
 		runtime.Gosched()
 		w.fill(b)
 	}
