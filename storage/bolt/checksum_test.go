@@ -193,7 +193,7 @@ func withoutAWholeHead(t *testing.T, key []byte, at int) string {
 }
 
 func TestSalvageTrustsNoClockOrVersionOfADamagedHead(t *testing.T) {
-	for key, at := range map[string]int{string(clockKey): 3, string(schemaKey): 0} { // the version becomes 9
+	for key, at := range map[string]int{string(clockKey): 3, string(schemaKey): 0} {
 		t.Run(key, func(t *testing.T) {
 			path := withoutAWholeHead(t, []byte(key), at)
 			var lost string

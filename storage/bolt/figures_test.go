@@ -119,3 +119,16 @@ func BenchmarkGrowthFigures(b *testing.B) {
 		})
 	}
 }
+
+// Version 9 saves the number of mailboxes. Those of an older file are counted.
+func TestOpenVersion9(t *testing.T) {
+	for _, name := range []string{"version8-closed", "version8-crashed", "version9-closed", "version9-crashed"} {
+		s := mustOpen(t, unpack(t, name+".db.gz", t.TempDir()), everyKindOptions())
+		if f, err := s.Figures(t.Context()); err != nil || f.Mailboxes != 3 {
+			t.Errorf("%s: %d mailboxes, %v; want 3", name, f.Mailboxes, err)
+		}
+		if _, err := s.Recount(t.Context()); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

@@ -43,7 +43,7 @@ import (
 //	  expires                -> the store's age at which the last of that mail expires
 //	  <origin>               -> bucket: <position there> -> <sequence>, and removing if that has begun there
 //	shares                          valid only while the store is closed
-//	  <share>                -> totals of the share
+//	  <share>                -> totals of the share, or the number of mailboxes
 //
 // bbolt keeps small buckets inside the root page, which every commit writes anyway. The
 // bucket holdmail is always there; owners, hooks and addresses are there while they are small.
@@ -53,12 +53,12 @@ import (
 // have a checksum. Version 4 added delivery, and records with notes. Version 5 added computers, and
 // names the home computer of each delivery and hook. Version 6 added rows. Version 7 added policies
 // since, and the time in a policy is that of its last use. Version 8 added checksums to the head, and to
-// all values that no others confirm. Records and entries of older versions are not rewritten;
-// they are read as they are.
+// all values that no others confirm. Version 9 added the number of mailboxes to shares. Records and entries of
+// older versions are not rewritten; they are read as they are.
 //
 // The sequence of the bucket log or hooks is the highest sequence number that a key in it
 // ever had.
-const schemaVersion = 8
+const schemaVersion = 9
 
 var (
 	headBucket         = []byte("holdmail")
