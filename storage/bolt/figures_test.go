@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/bbolt"
+
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -65,6 +67,33 @@ func TestTheNumberOfMailboxesIsKeptOverARestart(t *testing.T) {
 		if f, err := mustOpen(t, path, smallOptions()).Figures(t.Context()); err != nil || f.Mailboxes != 3 {
 			t.Errorf("closed by an older holdmail: %v; %d mailboxes, %v; want 3", older, f.Mailboxes, err)
 		}
+	}
+}
+
+// damageFirstEntry gives the first entry of the index a wrong length.
+func damageFirstEntry(tx *bbolt.Tx) error {
+	index := tx.Bucket(mailIndexBucket)
+	c := index.Cursor()
+	for k, _ := c.First(); k != nil; k, _ = c.Next() {
+		if _, totals := mailLayout.totalsOwner(k); !totals {
+			return index.Put(k, []byte{1})
+		}
+	}
+	return errors.New("the index has no entry")
+}
+
+func TestADamagedEntryHidesNoOtherMailFromTheCount(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "holdmail.db")
+	s := mustOpen(t, path, smallOptions())
+	s.mustAdd(t, []byte("mail"), "ann", "bob", "cid")
+	s.shares.Store(&shareTotals{}) // the next start counts, as after a crash or an upgrade
+	if err := errors.Join(s.db.Update(damageFirstEntry), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	s = mustOpen(t, path, smallOptions())
+	f, err := s.Figures(t.Context())
+	if shared := s.shares.Load().newOwners.Messages; err != nil || f.Mailboxes != 3 || f.Damaged != 1 || shared != 2 {
+		t.Errorf("%d mailboxes, %d damages, %d messages in the share, %v; want 3, 1 and 2", f.Mailboxes, f.Damaged, shared, err)
 	}
 }
 

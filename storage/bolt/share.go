@@ -164,19 +164,23 @@ func loadShares(tx *bbolt.Tx) (*shareTotals, error) {
 	return t, nil
 }
 
-// countShares counts all mail in tx. After an error it returns what it has counted.
+// countShares counts all mail in tx. With an error it returns what it has counted: all but the damaged entries, up to
+// a damaged page.
 func countShares(tx *bbolt.Tx) (t *shareTotals, err error) {
 	defer guard.Recover(&err)
 	t = &shareTotals{}
-	return t, treeOf(tx, mailIndexBucket).ForEach(func(k, v []byte) error {
+	var damage error
+	err = treeOf(tx, mailIndexBucket).ForEach(func(k, v []byte) error {
 		if _, ok := mailLayout.totalsOwner(k); ok {
 			t.mailboxes.Messages++
 			return nil
 		}
 		e, err := decodeEntry(v)
 		t.count(e.share, int64(e.size), 1)
-		return err
+		damage = cmp.Or(damage, err)
+		return nil
 	})
+	return t, cmp.Or(err, damage)
 }
 
 // shareLedger keeps the totals of the shares in one transaction.
