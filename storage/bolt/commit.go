@@ -242,6 +242,7 @@ func isVisible(db *bbolt.DB, id int) (visible bool) {
 
 // rollback ends tx unless it was committed.
 func (w *writer) rollback(tx *bbolt.Tx) {
+	w.store.noteChanges.rollback()
 	if err := tx.Rollback(); err != nil && !errors.Is(err, berrors.ErrTxClosed) {
 		w.warn(err)
 	}

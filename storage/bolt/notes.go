@@ -37,8 +37,7 @@ func (l *recordLog) putNote(key []byte, r record, note []byte) error {
 	existed := notesOf(l.records.Tx()).Get(key) != nil
 	err := l.writeNote(key, r, note)
 	if err == nil && existed {
-		changes, change := &l.store.noteChanges, noteChange{sequenceOf(key), note == nil}
-		l.records.Tx().OnCommit(func() { changes.add(change) })
+		l.store.noteChanges.add(l.records.Tx(), noteChange{sequenceOf(key), note == nil})
 	}
 	return err
 }

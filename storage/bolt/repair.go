@@ -233,6 +233,7 @@ func (s *Store) checkUnchanged(tx *bbolt.Tx) error {
 	s.shares.Store(shares)
 	s.counted = nil
 	s.policies.forget()
+	s.noteChanges.forget()
 	return nil
 }
 
