@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math/rand/v2"
 	"strconv"
 
 	"github.com/holdmail/holdmail/storage"
@@ -40,7 +41,9 @@ func logChange(tx *table.Tx, id string, kind changeKind) {
 	number, _ := strconv.ParseInt(id, 16, 64) // sortable has made it
 	log := changeLog{Number: number % changeLogs}
 	key := changeRows + sortable(log.Number)
-	tx.Get(key, &log)
+	if tx.GetUnlessDamaged(key, &log) { // such a count makes all earlier versions unknown
+		log = changeLog{Number: number % changeLogs, Count: rand.Int64N(1 << 62)}
+	}
 	log.Count++
 	log.Last = append(log.Last[max(len(log.Last)+1-changesPerLog, 0):], number*int64(kind))
 	if kind == doubled {
