@@ -35,7 +35,8 @@ type index struct {
 	mu      sync.Mutex      // guards touched
 	touched map[string]bool // ids of notes that workers may have changed
 
-	turn chan struct{} // has an element while somebody uses the rest
+	turn     chan struct{} // has an element while somebody uses the rest
+	restarts int64         // of the store, at the last update
 	indexed
 }
 
@@ -50,7 +51,7 @@ type indexed struct {
 
 	made    time.Time
 	version string        // of the notes
-	stale   bool          // it may have missed changes that no worker of this relay has made
+	stale   bool          // it may lack second notes, and changes that no worker of this relay has made
 	age     time.Duration // of the store
 	ageAt   time.Time     // when it had that age
 }
@@ -121,13 +122,19 @@ func (x *index) update(ctx context.Context, exact bool) error {
 	if err != nil {
 		return err
 	}
+	if restarts := x.service.restarts(); restarts != x.restarts { // new changes may have the numbers of lost ones
+		x.restarts = restarts
+		x.discard()
+	}
 	before, touched, kept := x.age, x.takeTouched(), time.Since(x.made)
 	x.version, x.stale, x.age, x.ageAt = changes.Version, x.stale || !changes.Complete, changes.Age, time.Now()
+	again := x.removeChanged(changes, touched, before)
 	if x.discarded.Swap(false) || kept > scanInterval || x.stale && (exact || kept > staleFor) {
 		x.clear()
+		return nil
 	}
 	// A caller that gives up must not cost the whole index.
-	if err = x.reread(context.WithoutCancel(ctx), x.removeChanged(changes, touched, before)); err != nil {
+	if err = x.reread(context.WithoutCancel(ctx), again); err != nil {
 		x.clear()
 	}
 	return err
@@ -166,6 +173,9 @@ func (x *index) removeChanged(c storage.NoteChanges, exists map[string]bool, bef
 		return changed || e.expires <= x.age
 	}
 	for _, b := range x.backlogs {
+		if b.dead && len(exists) > 0 && slices.ContainsFunc(b.entries, func(e entry) bool { return exists[e.id] }) {
+			x.stale = true // it may be a second note, which Noted does not return
+		}
 		if len(exists) > 0 || b.worst.turns || b.worst.expires <= x.age {
 			x.bytes -= b.remove(gone) * entryBytes
 		}

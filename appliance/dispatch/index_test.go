@@ -302,3 +302,55 @@ func TestAFullIndexFitsIntoItsMemory(t *testing.T) {
 		}
 	}
 }
+
+// failingOver are Peers whose store has restarted so often.
+type failingOver struct {
+	Peers
+	restarts int64
+}
+
+func (f *failingOver) Restarts() int64 { return f.restarts }
+
+// After a failover, other changes have the numbers of those that were lost, so the list of the store seems complete.
+func TestAReportAfterAFailoverReadsAllNotes(t *testing.T) {
+	p := newPlan(forwardTo("friend.example"), 0, asListed, isHere, anywhere)
+	p.advance()
+	j, peers := job{Mailbox: ann, Plan: p}, &failingOver{}
+	notes := &oneNote{NotedEnvelope: storage.NotedEnvelope{ID: "1", Note: j.deadLetter("refused")}, expires: time.Hour}
+	s := New(Options{Store: notes, Peers: peers})
+	s.lease.time = 24 * time.Hour
+	s.JobsStoredElsewhere([]byte(loggingText))
+	wantFigures(t, s, 0, 1)
+	notes.Note = j.encode()
+	wantFigures(t, s, 0, 1)
+	peers.restarts++
+	wantFigures(t, s, 1, 0)
+}
+
+// twoNotes is an outbox with an envelope that has a second note, as a parcel of OpenPayload may.
+type twoNotes struct {
+	*oneNote
+	second []byte
+}
+
+func (o twoNotes) Notes(ctx context.Context, after string) iter.Seq2[storage.NotedEnvelope, error] {
+	return func(yield func(storage.NotedEnvelope, error) bool) {
+		for n := range o.oneNote.Notes(ctx, after) {
+			if yield(n, nil) {
+				n.Note = o.second
+				yield(n, nil)
+			}
+		}
+	}
+}
+
+func TestASecondNoteIsCountedAfterTheFirstIsReadAgain(t *testing.T) {
+	p := newPlan(forwardTo("friend.example"), 0, asListed, isHere, anywhere)
+	p.advance()
+	j := job{Mailbox: ann, Plan: p}
+	first := &oneNote{NotedEnvelope: storage.NotedEnvelope{ID: "1", Note: j.encode()}, expires: time.Hour}
+	s := New(Options{Store: twoNotes{first, j.deadLetter("refused")}})
+	wantFigures(t, s, 1, 1)
+	s.indexes()[0].touch("1")
+	wantFigures(t, s, 1, 1)
+}
