@@ -11,7 +11,8 @@ import (
 )
 
 // survey makes the totals agree with what the reference service has removed and added. A round compares the index of
-// all mail, and then scans the keys for mailboxes. Each step is a short call.
+// all mail, and then scans the keys for mailboxes. Each step is a short call. Without a sign of that service, a round
+// advances only by the few steps of each look: see look.go.
 type survey struct {
 	mu        sync.Mutex // guards the fields below; held during a step
 	scanning  bool       // the index is compared
@@ -19,14 +20,21 @@ type survey struct {
 	mailboxes []string // that the scan has found, and that are not adopted yet
 	begun     int      // rounds
 	ended     int
-	endedAt   time.Time
+	goal      int       // the rounds up to this one are made without a pause
+	endedAt   time.Time // of the last such round
+	changed   bool      // a step has found a change since the last look began
+	listings  string    // what the server said about them at the last look
+	nextLook  time.Time // of the background
 	restUntil time.Time // Figures makes no steps before
 }
 
+// isWhole reports whether no round is needed, or one has ended within the pause.
+func (v *survey) isWhole() bool { return v.ended >= v.goal || time.Since(v.endedAt) < surveyPause }
+
 const (
-	// surveyPause is the time between two rounds that nobody waits for.
+	// surveyPause is the time after a look or a round until the next look that nobody waits for.
 	surveyPause = 30 * time.Second
-	// backgroundSteps is how many steps such a round makes at a time.
+	// backgroundSteps is how many steps a round that nobody waits for makes at a time.
 	backgroundSteps = 4
 	// maxSurveyTime is how long Figures waits for a round.
 	maxSurveyTime = time.Second
@@ -36,7 +44,7 @@ const (
 	inboxPrefix = "didcomm:inbox:"
 )
 
-// surveyIfDue continues a round, or begins one after the pause. Figures does not wait while it adopts a backlog.
+// surveyIfDue continues a round that is needed, or looks after the pause. Figures does not wait while it adopts a backlog.
 func (s *Store) surveyIfDue(ctx context.Context) error {
 	err := s.surveySome(ctx)
 	backlog, ok := errors.AsType[backlogError](err)
@@ -49,44 +57,46 @@ func (s *Store) surveyIfDue(ctx context.Context) error {
 	return s.adoptBacklog(ctx, backlog.recipient)
 }
 
-func (s *Store) surveySome(ctx context.Context) error {
+func (s *Store) surveySome(ctx context.Context) (err error) {
 	v := &s.survey
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	for range backgroundSteps {
-		if v.begun == v.ended && time.Since(v.endedAt) < surveyPause {
-			break
-		}
-		if err := s.surveyStep(ctx); err != nil {
-			return err
-		}
+	if v.ended >= v.goal && !time.Now().Before(v.nextLook) {
+		err = s.look(ctx)
 	}
-	return nil
+	for n := 0; err == nil && n < backgroundSteps && v.ended < v.goal; n++ {
+		err = s.surveyStep(ctx)
+	}
+	return err
 }
 
-// surveyNow ends a round that has begun and makes a new one, as far as its limits allow. It reports whether a round
-// has ended meanwhile, or within the pause.
+// surveyNow looks, and makes the rounds that are needed as far as its limits allow. It reports whether the survey is
+// whole.
 func (s *Store) surveyNow(ctx context.Context) (whole bool, err error) {
 	v, start := &s.survey, time.Now()
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if start.Before(v.restUntil) {
-		return time.Since(v.endedAt) < surveyPause, nil
+		return v.isWhole(), nil
 	}
 	defer func() {
 		if took := time.Since(start); took > longSurvey {
 			v.restUntil = time.Now().Add(4 * took)
 		}
 	}()
-	goal := v.begun + 1
-	for v.ended < goal && time.Since(start) < maxSurveyTime {
-		if err := s.surveyStep(ctx); errors.Is(err, storage.ErrMemoryFull) || errors.Is(err, errBacklog) {
-			return false, nil // the index cannot grow, or surveyIfDue has much to do
-		} else if err != nil {
-			return false, err
-		}
+	err = s.look(ctx)
+	for err == nil && v.ended < v.goal && time.Since(start) < maxSurveyTime {
+		err = s.surveyStep(ctx)
 	}
-	return time.Since(v.endedAt) < surveyPause, nil
+	if cannotAdopt(err) {
+		return false, nil
+	}
+	return v.isWhole(), err
+}
+
+// cannotAdopt reports whether a step has found mail for which the index cannot grow, or a backlog for surveyIfDue.
+func cannotAdopt(err error) bool {
+	return errors.Is(err, storage.ErrMemoryFull) || errors.Is(err, errBacklog)
 }
 
 // surveyStep makes one call. The caller holds survey.mu.
@@ -104,7 +114,9 @@ func (s *Store) surveyStep(ctx context.Context) (err error) {
 		return s.compareMail(ctx)
 	}
 	if err == nil && v.pages.ended && len(v.mailboxes) == 0 {
-		v.ended, v.endedAt = v.begun, time.Now()
+		if v.ended = v.begun; v.ended <= v.goal {
+			v.endedAt, v.nextLook = time.Now(), time.Now().Add(surveyPause)
+		}
 	}
 	return err
 }
@@ -115,6 +127,7 @@ func (s *Store) compareMail(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	v.changed = v.changed || page.removed > 0
 	if v.pages.turn(page.next); v.pages.ended {
 		v.scanning, v.pages = true, s.pages()
 	}
@@ -134,9 +147,10 @@ func (s *Store) findMailboxes(ctx context.Context) error {
 }
 
 func (s *Store) adoptFound(ctx context.Context) error {
-	r, err := s.callOnce(ctx, "adopt_mailboxes", anys(s.survey.mailboxes)...)
+	v := &s.survey
+	r, err := s.callOnce(ctx, "adopt_mailboxes", anys(v.mailboxes)...)
 	if err == nil {
-		s.survey.mailboxes = s.survey.mailboxes[r.number(0):]
+		v.mailboxes, v.changed = v.mailboxes[r.number(0):], v.changed || r.number(1) == 1
 	}
 	return err
 }

@@ -71,7 +71,7 @@ local function adopt(recipient)
   if call('SCARD', inbox_key(recipient)) - call('HLEN', copies_key(recipient)) > max_adopted then end_with_backlog(recipient) end
   local ours, unlisted, unknown = call('HKEYS', copies_key(recipient)), {}, {}
   for _, id in ipairs(ours) do unlisted[id] = true end
-  for _, id in ipairs(call('SMEMBERS', inbox_key(recipient))) do
+  for _, id in ipairs(call('SINTER', inbox_key(recipient))) do -- SMEMBERS is a sign of the reference service: see look.go
     if unlisted[id] then unlisted[id] = nil else unknown[#unknown + 1] = id end
   end
   local gone = missing(recipient, ours, max_adopted)

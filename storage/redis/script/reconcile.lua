@@ -42,7 +42,8 @@ end
 -- max_read is the number of bytes of mail after which a call adopts no more. Each message counts as some more.
 local max_read, per_message = 2 ^ 21, 2 ^ 12
 
--- adopt_mailboxes adopts the mail of the reference service in some mailboxes, and returns how many are done.
+-- adopt_mailboxes adopts the mail of the reference service in some mailboxes, and returns how many are done and whether
+-- one had changed.
 function calls.adopt_mailboxes()
   local done, bytes = 0, 0
   while position < #ARGV and bytes < max_read do
@@ -52,7 +53,7 @@ function calls.adopt_mailboxes()
     done = done + 1
   end
   if bytes > 0 then save() end
-  return {'ok', done}
+  return {'ok', done, bytes > 0 and 1 or 0}
 end
 
 -- backlog returns where the next page of a mailbox begins, and the ids in this one that the index lacks, each with its
