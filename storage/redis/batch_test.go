@@ -4,6 +4,7 @@ package redis
 
 import (
 	"errors"
+	"net"
 	"strings"
 	"testing"
 
@@ -145,7 +146,12 @@ func TestABatchOnAReplicaFailsAsAWhole(t *testing.T) {
 		}
 		defer b.store.release(c)
 		calls := []*queued{b.deposit("ann"), b.deposit("bob")}
-		if _, err := c.Do("REPLICAOF", "127.0.0.1", redistest.FreePort(b)); err != nil {
+		silent, err := net.Listen("tcp", "127.0.0.1:0") // the server of another test could take a free port
+		if err != nil {
+			b.Fatal(err)
+		}
+		defer silent.Close()
+		if _, err := c.Do("REPLICAOF", "127.0.0.1", silent.Addr().(*net.TCPAddr).Port); err != nil {
 			b.Fatal(err)
 		}
 		if _, err := b.store.callOn(c, "add", batch{b.store.groups["add"].script, calls}); !isReadOnly(err) {
