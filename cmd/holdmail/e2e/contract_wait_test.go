@@ -113,7 +113,9 @@ func TestThousandWaitingFetchesNeedLittleMemory(t *testing.T) {
 	const waiters, most = 1000, 40 << 20
 	r := waitersRelay(t, "bolt", waiters)
 	_, _, idle := r.fillWithWaiters(t, waiters)
-	if cost := r.anonymous(t) - idle; cost > most {
+	cost := r.anonymous(t) - idle
+	t.Logf("they cost %.1f MiB", mebibytes(cost))
+	if cost > most {
 		t.Errorf("%d waiters cost %.1f MiB, want %.0f at most", waiters, mebibytes(cost), mebibytes(most))
 	}
 }

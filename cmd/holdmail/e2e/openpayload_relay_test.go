@@ -79,6 +79,7 @@ func TestOpenPayloadLargestEnvelopeIsNotHeldInMemory(t *testing.T) {
 		r.mustRelay(t, "accepted", e)
 		ann.cache(r).want(t, e)
 	})
+	t.Logf("it took %.1f MiB", mebibytes(peak-before))
 	if peak-before > 20<<20 {
 		t.Errorf("an envelope of 25 MiB took %.0f MiB of memory", mebibytes(peak-before))
 	}
