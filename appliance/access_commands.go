@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/terminal"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const restartCommand = "sudo systemctl restart holdmail"

@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,7 +17,7 @@ import (
 func TestLazyPatternsCompile(t *testing.T) {
 	found := 0
 	for _, f := range sourceFiles(t) {
-		if !slices.Contains(f.imports, module+"/internal/lazy") {
+		if f.folder != "storage/redis" && !slices.ContainsFunc(f.imports, func(p string) bool { return path.Base(p) == "lazy" }) {
 			continue
 		}
 		syntax, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", f.name), nil, 0)
@@ -24,7 +25,7 @@ func TestLazyPatternsCompile(t *testing.T) {
 			t.Fatal(err)
 		}
 		for node := range ast.Preorder(syntax) {
-			if call, ok := node.(*ast.CallExpr); ok && types.ExprString(call.Fun) == "lazy.Regexp" {
+			if call, ok := node.(*ast.CallExpr); ok && slices.Contains([]string{"lazy.Regexp", "pattern"}, types.ExprString(call.Fun)) {
 				found++
 				if _, err := regexp.Compile(literals(call.Args[0])); err != nil {
 					t.Errorf("%s: %v", f.name, err)

@@ -2,15 +2,15 @@ package systemd
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // plainWord matches words that need no quotes.
-var plainWord = lazy.Regexp(`^[\w/.,=+@%$-]+$`)
+var plainWord = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w/.,=+@%$-]+$`) })
 
 // Quote returns a word as an argument for a line such as ExecStart=. The program gets exactly that word: systemd expands
 // no specifier and no variable in it. The name of the program itself has other rules: see PullService.

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/holdmail/holdmail/internal/lazy"
-	"github.com/holdmail/holdmail/internal/order"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/order"
 )
 
 // Databases is the series of the backups that Create makes.

@@ -10,9 +10,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/retryafter"
 	"github.com/holdmail/holdmail/appliance/terminal"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // errNotRelay means that something other than a relay answered.

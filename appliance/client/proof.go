@@ -9,8 +9,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/policy"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 var (

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/spelling"
 	"github.com/holdmail/holdmail/appliance/onion"
-	"github.com/holdmail/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 

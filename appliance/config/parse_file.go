@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/spelling"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // maxSocketPath is the maximum length of a Unix socket's path on Linux, in bytes.

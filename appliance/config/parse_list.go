@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/spelling"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 var domainPattern = lazy.Regexp(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$`)

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 // SetVariable sets a variable in the text of a File. It replaces the last assignment with that name, because the last

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 // File is a file with lines of the form NAME=value, such as holdmail.env. Its syntax is that of systemd's

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/order"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
-	"github.com/holdmail/holdmail/internal/order"
 )
 
 // failure is a way in which deliveries of a hook have failed.

@@ -8,7 +8,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 // Finding is the result of a check.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdmail/holdmail/internal/order"
+	"github.com/holdmail/holdmail/appliance/internal/order"
 )
 
 // Order returns the targets of s in the order in which a message tries them. The greatest priority is

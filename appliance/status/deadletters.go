@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 // DeadLetters are messages that a delivery policy should have sent to other relays. That failed for the

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/order"
+	"github.com/holdmail/holdmail/appliance/internal/order"
 )
 
 // maxReasons is how many reasons are counted separately. The relay has about a hundred, and a relay in

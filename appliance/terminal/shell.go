@@ -3,7 +3,7 @@ package terminal
 import (
 	"strings"
 
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 var plainWord = lazy.Regexp(`^[\w/.,:=+@%-]+$`)

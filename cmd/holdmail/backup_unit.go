@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 var (

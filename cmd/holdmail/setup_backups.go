@@ -14,9 +14,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const (

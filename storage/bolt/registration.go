@@ -10,7 +10,6 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/holdmail/holdmail/internal/order"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -159,7 +158,7 @@ func (t *txn) putRegistered(before []storage.Registration, after map[storage.Hoo
 		return err
 	}
 	b.FillPercent = appendFill
-	for _, hook := range order.Sorted(maps.Keys(after), func(a, b storage.Hook) int { return bytes.Compare(a[:], b[:]) }) {
+	for _, hook := range slices.SortedFunc(maps.Keys(after), func(a, b storage.Hook) int { return bytes.Compare(a[:], b[:]) }) {
 		of := after[hook]
 		if err := b.Put(hook[:], withSum(hook[:], of[:])); err != nil {
 			return err

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"sort"
 	"time"
-
-	"github.com/holdmail/holdmail/internal/order"
 )
 
 // reloadAfter is for how long one reading of all records serves. It must be less than keptFor. More would keep more
@@ -37,7 +35,7 @@ func (i *idle[K, S]) loadIfDue(stock Stock[K, S], now time.Duration) error {
 	if err != nil {
 		return err
 	}
-	order.Sort(loaded.waiting, func(a, b Found[K, S]) int { return cmp.Compare(a.free(), b.free()) })
+	slices.SortFunc(loaded.waiting, func(a, b Found[K, S]) int { return cmp.Compare(a.free(), b.free()) })
 	*i = loaded
 	return nil
 }

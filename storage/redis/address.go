@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // AddressForm describes the URLs that Open accepts.
@@ -35,7 +33,7 @@ type address struct {
 }
 
 // database matches the path of a URL.
-var database = lazy.Regexp(`^(/[0-9]{0,4})?$`)
+var database = pattern(`^(/[0-9]{0,4})?$`)
 
 // parseAddress parses the URL of a server. No error shows its password.
 func parseAddress(text string) (address, error) {
@@ -60,8 +58,8 @@ func parseAddress(text string) (address, error) {
 var errMalformed = errors.New("the URL of the Redis server is malformed: a password needs %40 for @ and %2F for /")
 
 var (
-	portAlone = lazy.Regexp(`^[0-9]+$`)
-	hostFirst = lazy.Regexp(`^([^/?#]*@)?([\w.-]+|\[[0-9a-fA-F:.]+\])(:[0-9]+)?(\?.*)?$`)
+	portAlone = pattern(`^[0-9]+$`)
+	hostFirst = pattern(`^([^/?#]*@)?([\w.-]+|\[[0-9a-fA-F:.]+\])(:[0-9]+)?(\?.*)?$`)
 )
 
 // withScheme completes the short forms that ioredis, the client of the reference service, accepts.
@@ -102,7 +100,7 @@ func (a address) text(u url.URL) string {
 
 // sentinelURL matches the URL of a server behind Sentinels. Its parts are the scheme of the server, the
 // user, the hosts of the Sentinels, and the rest.
-var sentinelURL = lazy.Regexp(`^(rediss?)-sentinel://([^/?#]*@)?([^/?#@]*)(.*)$`)
+var sentinelURL = pattern(`^(rediss?)-sentinel://([^/?#]*@)?([^/?#@]*)(.*)$`)
 
 // parseSentinels parses a URL in the form that Lettuce, a client for Java, has introduced.
 func parseSentinels(text string) (address, error) {

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/internal/lazy"
-	"github.com/holdmail/holdmail/internal/order"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -25,7 +23,7 @@ func (backlogError) Error() string { return errBacklog.Error() }
 // Unwrap tells that the server has answered.
 func (backlogError) Unwrap() error { return errBacklog }
 
-var backlogText = lazy.Regexp(`backlog in ((?:[0-9a-f]{2})*)\.`)
+var backlogText = pattern(`backlog in ((?:[0-9a-f]{2})*)\.`)
 
 // asBacklog returns a backlogError if a script has ended with one, and otherwise err.
 func asBacklog(err error) error {
@@ -100,7 +98,7 @@ func (s *Store) arrivals(ctx context.Context, recipient string) (all []arrival, 
 		}
 		scan.turn(page.text(0))
 	}
-	order.Sort(all, func(a, b arrival) int {
+	slices.SortFunc(all, func(a, b arrival) int {
 		return cmp.Or(strings.Compare(a.received, b.received), strings.Compare(a.id, b.id))
 	})
 	return slices.Compact(all), nil

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -80,7 +79,7 @@ func (t *Transfer) ClearAfter(ctx context.Context, damaged []storage.KeptEnvelop
 	return r.number(0), nil
 }
 
-var keyInScript = lazy.Regexp(`'(holdmail:[^']+)'`)
+var keyInScript = pattern(`'(holdmail:[^']+)'`)
 
 // ownKeys returns a function that reports whether the scripts use a key. They name each key, or its beginning up to a colon.
 func ownKeys() func(key string) bool {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/holdmail/holdmail/internal/order"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -114,7 +113,7 @@ func (t *Transfer) positions(ctx context.Context, after uint64) (next []position
 			}
 		}
 		if scan.turn(page.text(0)); len(next) > 2*maxPositions || scan.ended {
-			order.Sort(next, func(a, b position) int {
+			slices.SortFunc(next, func(a, b position) int {
 				return cmp.Or(cmp.Compare(a.sequence, b.sequence), strings.Compare(a.recipient, b.recipient))
 			})
 			next = slices.Compact(next)

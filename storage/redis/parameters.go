@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // parameters are those of a URL that are not obeyed yet. They mean what they mean to ioredis: the last one with a
@@ -19,7 +17,7 @@ import (
 type parameters map[string]string
 
 // plainName matches the names that can be shown. Other text may be a part of a password.
-var plainName = lazy.Regexp(`^[A-Za-z][\w.\[\]-]{0,39}$`)
+var plainName = pattern(`^[A-Za-z][\w.\[\]-]{0,39}$`)
 
 func parseParameters(query string) parameters {
 	p := parameters{}
@@ -34,7 +32,7 @@ func parseParameters(query string) parameters {
 	return p
 }
 
-var percentEscape = lazy.Regexp(`%[0-9a-fA-F]{2}|\+`)
+var percentEscape = pattern(`%[0-9a-fA-F]{2}|\+`)
 
 // decoded leaves a percent sign alone if it begins no escape.
 func decoded(text string) string {
@@ -59,10 +57,10 @@ func (p parameters) takeIf(name string, valid *regexp.Regexp) string {
 }
 
 var (
-	leadingNumber = lazy.Regexp(`^\s*\+?([0-9]{1,9})(?:$|[^0-9])`) // as JavaScript's parseInt reads it
-	family        = lazy.Regexp(`^[046]$`)
-	hostName      = lazy.Regexp(`^[\w.:-]+$`)
-	switchedOff   = lazy.Regexp(`(?i)^(false|0|no|off)$`)
+	leadingNumber = pattern(`^\s*\+?([0-9]{1,9})(?:$|[^0-9])`) // as JavaScript's parseInt reads it
+	family        = pattern(`^[046]$`)
+	hostName      = pattern(`^[\w.:-]+$`)
+	switchedOff   = pattern(`(?i)^(false|0|no|off)$`)
 )
 
 func (p parameters) takeNumber(name string) (n int, given bool) {

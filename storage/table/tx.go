@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/order"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -86,7 +85,7 @@ func sortedRows(values map[string][]byte) (rows []storage.Row) {
 }
 
 func (tx *Tx) sortedCounts() []storage.Count {
-	return order.Sorted(maps.Values(tx.counts), func(a, b storage.Count) int { return cmp.Compare(a.Key, b.Key) })
+	return slices.SortedFunc(maps.Values(tx.counts), func(a, b storage.Count) int { return cmp.Compare(a.Key, b.Key) })
 }
 
 // Get decodes a record into v, and reports whether it exists.

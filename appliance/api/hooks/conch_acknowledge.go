@@ -8,8 +8,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/internal/conch"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/webhook"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 const (

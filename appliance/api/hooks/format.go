@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 	"net/http"
 
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/storage"
 )
 

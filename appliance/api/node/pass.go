@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/request"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // callMemory is the memory that a call needs, in bytes: a buffer to copy the answer, those of

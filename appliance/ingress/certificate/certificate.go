@@ -16,7 +16,7 @@ import (
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 // ErrNone means that the certificate for a handshake has not been obtained yet.

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 const (

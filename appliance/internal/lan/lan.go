@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/order"
+	"github.com/holdmail/holdmail/appliance/internal/order"
 )
 
 // remember is how long the addresses of a .local name are used, unless none of them answers.

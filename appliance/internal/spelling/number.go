@@ -5,7 +5,7 @@ import (
 	"math/big"
 	"strings"
 
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 var (

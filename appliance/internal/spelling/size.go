@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 // releasedSize matches the sizes with a fraction that earlier releases accept. Among them, 1.000mb is one megabyte.

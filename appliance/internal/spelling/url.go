@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/onion"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 var (

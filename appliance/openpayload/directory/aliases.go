@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/openpayload"
-	"github.com/holdmail/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/storage/table"
 )
 

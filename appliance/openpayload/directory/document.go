@@ -10,9 +10,9 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/holdmail/holdmail/appliance/internal/order"
 	"github.com/holdmail/holdmail/appliance/openpayload"
 	"github.com/holdmail/holdmail/appliance/policy"
-	"github.com/holdmail/holdmail/internal/order"
 )
 
 // Document is a DID document. Its JSON is what its owner has sent, with all members that have no meaning here.

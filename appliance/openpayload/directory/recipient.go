@@ -5,9 +5,9 @@ import (
 	"context"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/openpayload"
 	"github.com/holdmail/holdmail/appliance/policy"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // Recipient is the DID and the persona that an envelope is for.

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/holdmail/holdmail/appliance/internal/order"
 	"github.com/holdmail/holdmail/appliance/openpayload"
-	"github.com/holdmail/holdmail/internal/order"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/table"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 const (

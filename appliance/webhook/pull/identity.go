@@ -6,9 +6,9 @@ import (
 	"hash"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // identity tells requests apart. Most senders give each request an id or a time, and sign it. A

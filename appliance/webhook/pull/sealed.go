@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
 // maxDeliveries is in bytes: enough for one delivery of 25 MiB, which quoting and base64

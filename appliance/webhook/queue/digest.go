@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/order"
+	"github.com/holdmail/holdmail/appliance/internal/order"
 	"github.com/holdmail/holdmail/storage"
 )
 

@@ -11,8 +11,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"slices"
 
-	"github.com/holdmail/holdmail/internal/order"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -81,7 +81,7 @@ func (f *File) States() (states []State, err error) {
 	if len(states) == 0 {
 		return nil, err
 	}
-	order.Sort(states, func(a, b State) int { return int(int64(b.Commit - a.Commit)) })
+	slices.SortFunc(states, func(a, b State) int { return int(int64(b.Commit - a.Commit)) })
 	return states, nil
 }
 

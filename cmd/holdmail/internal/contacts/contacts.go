@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 // privateMark follows the DID of a Contact with Private.

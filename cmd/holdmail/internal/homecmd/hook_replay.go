@@ -19,7 +19,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cmdline"
-	"github.com/holdmail/holdmail/internal/order"
 )
 
 // hookReplay hands deliveries over again.
@@ -123,7 +122,7 @@ func (r hookReplay) await(ctx context.Context, numbers []uint64, timeout time.Du
 			}
 		}
 		if len(open) == 0 {
-			order.Sort(all, func(a, b journal.Entry) int { return cmp.Compare(a.Number, b.Number) })
+			slices.SortFunc(all, func(a, b journal.Entry) int { return cmp.Compare(a.Number, b.Number) })
 			return all, nil
 		}
 		if len(open) < before {

@@ -10,7 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 // pullSettings is part of each command of the home computer. It finds the files of a user, and makes the command use the

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 var pathVariable = lazy.Regexp(`^(HOLDMAIL_PULL_(KEY|HOOKS|STATE|EXEC)|SSL_CERT_(FILE|DIR))$`)

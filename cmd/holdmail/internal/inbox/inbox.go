@@ -23,7 +23,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/internal/order"
 )
 
 const (
@@ -55,7 +54,7 @@ func (e Entry) IsNew() bool { return e.Path != e.SeenAt }
 // Seen returns the entries that were shown, by their numbers. It writes nothing.
 func (in Inbox) Seen() ([]Entry, error) {
 	entries, err := in.list(seenFolder, in.parseSeen)
-	order.Sort(entries, func(a, b Entry) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Number, b.Number) })
 	return entries, err
 }
 
@@ -110,7 +109,7 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 // waiting returns the new entries, oldest first and without numbers.
 func (in Inbox) waiting() ([]Entry, error) {
 	entries, err := in.list(newFolder, func(name string) (Entry, bool) { return Entry{ID: name}, true })
-	order.Stable(entries, func(a, b Entry) int { return a.Arrived.Compare(b.Arrived) })
+	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Arrived.Compare(b.Arrived) })
 	return entries, err
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
-	"github.com/holdmail/holdmail/internal/lazy"
 )
 
 // entries returns the files in a folder of the backup.

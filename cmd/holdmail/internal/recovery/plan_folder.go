@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 const dataVariable = "HOLDMAIL_DATA"

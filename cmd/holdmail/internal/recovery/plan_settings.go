@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 var (

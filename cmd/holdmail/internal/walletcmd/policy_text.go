@@ -9,7 +9,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/services"
 	"github.com/holdmail/holdmail/appliance/terminal"
-	"github.com/holdmail/holdmail/internal/order"
 )
 
 // What happens to a message that no rule is about.
@@ -23,7 +22,7 @@ const (
 func ruleTexts(rules []policy.Rule, rest string) string {
 	var b strings.Builder
 	sorted := slices.Clone(rules)
-	order.Stable(sorted, func(a, b policy.Rule) int { return cmp.Compare(b.Priority, a.Priority) })
+	slices.SortStableFunc(sorted, func(a, b policy.Rule) int { return cmp.Compare(b.Priority, a.Priority) })
 	for i, r := range sorted {
 		fmt.Fprintf(&b, "\n%s (rule %q):\n%s", matchText(r.Conditions, i > 0), r.ID, actionText(r.Action))
 	}

@@ -6,7 +6,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/holdmail/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 // PublicKey is a recipient of age, such as age1ql3z7h… It suffices to make backups.

@@ -6,9 +6,8 @@ package changes
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"strings"
-
-	"github.com/holdmail/holdmail/internal/order"
 )
 
 // Set is the keys that commits have changed since a moment. A compaction copies them again.
@@ -40,7 +39,7 @@ func (c *Set) Add(tree, key []byte) {
 
 // Sorted returns the keys in the order of the file.
 func (c *Set) Sorted() []Key {
-	return order.Sorted(maps.Keys(c.keys), func(a, b Key) int {
+	return slices.SortedFunc(maps.Keys(c.keys), func(a, b Key) int {
 		return cmp.Or(strings.Compare(a.Tree, b.Tree), strings.Compare(a.Key, b.Key))
 	})
 }
