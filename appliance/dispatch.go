@@ -70,6 +70,9 @@ func envelopeMemory(c config.Config) int64 {
 // dispatchMemory returns how much memory delivery policies use at most: envelopes, and what package
 // dispatch remembers.
 func dispatchMemory(c config.Config) int64 {
-	const outboxes = 2 // for mail and for OpenPayload
+	outboxes := int64(1)
+	if c.OpenPayload.On {
+		outboxes++
+	}
 	return envelopeMemory(c) + 5<<18 + outboxes*dispatch.IndexBytes
 }
