@@ -24,6 +24,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/ingress/source"
 	"github.com/holdmail/holdmail/appliance/internal/certificates"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
+	"github.com/holdmail/holdmail/appliance/internal/garbage"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/page"
@@ -227,8 +228,8 @@ func (a *Appliance) background() []func(context.Context) {
 		a.watchMailboxes,
 		a.counters.writes.Run,
 		func(ctx context.Context) { a.counters.saveTraffic(ctx, a.log) },
-		func(ctx context.Context) { returnMemory(ctx, a.waiters.Bursts()) },
-		paceCollector,
+		func(ctx context.Context) { garbage.Return(ctx, a.waiters.Bursts()) },
+		garbage.Pace,
 		a.control.Serve,
 		a.page.Serve,
 		a.serveMetrics,

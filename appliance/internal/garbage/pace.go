@@ -1,4 +1,4 @@
-package appliance
+package garbage
 
 import (
 	"context"
@@ -19,9 +19,9 @@ const (
 	smallestHeap = 4 << 20 // that Go collects with usualPercent
 )
 
-// paceCollector makes collections rarer while the relay is busy, until ctx ends. Its heap is so small that Go would
+// Pace makes collections rarer while the relay is busy, until ctx ends. Its heap is so small that Go would
 // collect it after every few commits. If GOGC is set, or the program has set another value, that stays.
-func paceCollector(ctx context.Context) {
+func Pace(ctx context.Context) {
 	if was := debug.SetGCPercent(usualPercent); was != usualPercent || os.Getenv("GOGC") != "" {
 		debug.SetGCPercent(was)
 		return

@@ -1,4 +1,6 @@
-package appliance
+// Package garbage decides when the Go runtime collects: less often while the relay is busy, and once more when it is
+// quiet. It knows the relay only by what that allocates.
+package garbage
 
 import (
 	"context"
@@ -17,10 +19,10 @@ const (
 // leastGarbage is how many bytes a quiet relay allocates at least between two collections.
 const leastGarbage = 256 << 10
 
-// returnMemory returns freed memory to the operating system, until ctx ends. Garbage would otherwise stay with the
+// Return returns freed memory to the operating system, until ctx ends. Garbage would otherwise stay with the
 // process until the heap has doubled, and has 4 MiB. It does so when the relay is quiet, and after each burst of long
 // polls, which keep their connections.
-func returnMemory(ctx context.Context, bursts <-chan struct{}) {
+func Return(ctx context.Context, bursts <-chan struct{}) {
 	tick := time.NewTicker(quietTime)
 	defer tick.Stop()
 	g := newGarbage(readHeap())
