@@ -24,6 +24,8 @@ type Envelope struct {
 	// TTL is the time from deposit to expiry, in elapsed time. Zero means
 	// Options.MessageTTL.
 	TTL time.Duration
+	// Shortened means that the sender has asked for this TTL. Engines only remember that.
+	Shortened bool
 
 	// Note, if not nil, is kept with the envelope until its last copy is gone. It is opaque. Each
 	// copy counts with the size of the note and NoteGrowth, besides the size of the body.
@@ -50,6 +52,10 @@ type Message struct {
 	ID       string    // a UUID that identifies the message to its recipient only
 	Received time.Time // wall-clock time of the deposit, UTC, to the millisecond
 	Size     int64     // of the body, in bytes
+
+	Position  uint64        // in its store. It grows in the order of arrival
+	Left      time.Duration // until the message expires
+	Shortened bool          // as in Envelope
 
 	// Body writes the body, once. While it writes, no transaction is open and at
 	// most one small piece of the body is in memory. It returns ErrGone if the
@@ -98,6 +104,7 @@ type Options struct {
 	Computers    []Computer    // the home computers that have webhooks now
 	Policies     PolicyCaps
 	Clock        Clock
+	ListExpired  bool // see ExpiredRows
 }
 
 // Totals are the size and number of the messages that an engine holds, including

@@ -6,7 +6,10 @@
 package doctor
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
@@ -15,6 +18,15 @@ import (
 type Finding struct {
 	Text string `json:"text"`         // what the check has found
 	Do   string `json:"do,omitempty"` // what to do about it; empty if all is well
+	// Hint is advice on something that is no problem, or that was not tested. Do is then empty.
+	Hint string `json:"hint,omitempty"`
+
+	// Key identifies a problem while its figures and times change. If it is empty, Text does.
+	Key string `json:"key,omitempty"`
+	// Last is the time of the last one, if the problem is about past events. They can be dismissed.
+	Last time.Time `json:"last,omitzero"`
+	// Optional means that the check cannot work on every machine. It can be dismissed.
+	Optional bool `json:"optional,omitempty"`
 }
 
 // Wrong reports whether there is something to do.
@@ -28,6 +40,9 @@ func InFile(path string, all []Finding) []Finding {
 		if setting().MatchString(f.Do) {
 			all[i].Do += " (settings: " + path + ")"
 		}
+		if setting().MatchString(f.Hint) {
+			all[i].Hint += " (settings: " + path + ")"
+		}
 	}
 	return all
 }
@@ -39,8 +54,32 @@ func (f *findings) ok(format string, values ...any) {
 	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...)})
 }
 
-func (f *findings) wrong(do, format string, values ...any) {
-	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Do: do})
+// hint adds advice that changes no exit code and raises no alert.
+func (f *findings) hint(advice, format string, values ...any) {
+	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Hint: advice})
+}
+
+// wrong adds a problem, whose key comes from the format. The result is valid until the next finding is added.
+func (f *findings) wrong(do, format string, values ...any) *Finding {
+	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Do: do, Key: keyOf(format)})
+	return &(*f)[len(*f)-1]
+}
+
+// about tells a problem from others with the same format, such as those of other addresses or hooks.
+func (f *Finding) about(subject string) *Finding {
+	f.Key = keyOf(f.Key + subject)
+	return f
+}
+
+// lastAt marks a problem as one of past events.
+func (f *Finding) lastAt(t time.Time) *Finding {
+	f.Last = t
+	return f
+}
+
+func keyOf(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:8])
 }
 
 // isNearlyFull reports whether used is at least four fifths of max. A max of 0 means unlimited.

@@ -35,6 +35,10 @@ type Snapshot struct {
 	// UnsavedOnion is the relay's onion name if its key is in no backup.
 	UnsavedOnion string `json:"unsavedOnion,omitempty"`
 
+	Losses *AllLosses `json:"losses,omitempty"` // nil if the relay is too old to report them
+	// Dismissed has the problems that the operator has dismissed, as doctor.Dismissed does.
+	Dismissed map[string]time.Time `json:"dismissed,omitempty"`
+
 	ClockSynced   bool            `json:"clockSynced"`
 	Resolvers     []string        `json:"resolvers"` // in the order in which they are asked
 	Gatekeeper    *Gatekeeper     `json:"gatekeeper,omitempty"`

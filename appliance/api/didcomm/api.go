@@ -74,6 +74,8 @@ type API struct {
 	Policies Policies
 	// Services finds the services that a policy names.
 	Services Services
+	// Losses, if not nil, returns what an owner has lost here, of mail and OpenPayload together.
+	Losses func(ctx context.Context, owner did.ID) (status.Losses, error)
 	// Report, if not nil, returns how the policies of an owner fare.
 	Report func(ctx context.Context, owner did.ID) (status.Routes, error)
 	// RelayLimits, if not nil, returns the limits that this relay has for the mail of an owner.

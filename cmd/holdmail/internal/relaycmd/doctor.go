@@ -54,8 +54,13 @@ func (d Doctor) Run(ctx context.Context) error {
 func printFindings(all []doctor.Finding) error {
 	wrong := 0
 	for _, f := range all {
-		if !f.Wrong() {
+		if !f.Wrong() && f.Hint == "" {
 			fmt.Println("ok   ", terminal.Text(f.Text))
+		}
+	}
+	for _, f := range all {
+		if f.Hint != "" {
+			fmt.Printf("hint  %s\n      %s\n", terminal.Text(f.Text), terminal.Text(f.Hint))
 		}
 	}
 	for _, f := range all {

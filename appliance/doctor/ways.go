@@ -1,0 +1,27 @@
+package doctor
+
+import "github.com/holdmail/holdmail/appliance/status"
+
+func (f *findings) addresses(s status.Snapshot) {
+	if s.Endpoint == "" {
+		f.wrong(s.EndpointAdvice(), "the relay does not know its own address, so it cannot tell wallets where mail should be sent")
+	} else {
+		f.ok("the address for senders is %s (%s)", s.Endpoint, status.KindOf(s.Endpoint))
+	}
+	for _, a := range s.Addresses {
+		if a.URL != s.Endpoint {
+			f.ok("the relay has the address %s (%s)", a.URL, a.Kind)
+		}
+	}
+}
+
+func (f *findings) tor(t *status.Tor) {
+	switch {
+	case t == nil || t.Proxy == "":
+	case t.ProxyProblem != "":
+		f.wrong("start Tor (sudo systemctl restart tor), or correct ARCHON_DIDCOMM_TOR_PROXY",
+			"mail for onion services cannot be delivered, because Tor cannot be reached: %s", t.ProxyProblem)
+	default:
+		f.ok("Tor can be reached at %s", t.Proxy)
+	}
+}

@@ -1,0 +1,50 @@
+package status
+
+import "time"
+
+// Loss counts the messages that were lost in one way.
+type Loss struct {
+	Count int64     `json:"count"`
+	Last  time.Time `json:"last,omitzero"`
+}
+
+// Plus returns the sum of two counts.
+func (l Loss) Plus(more Loss) Loss {
+	l.Count += more.Count
+	if more.Last.After(l.Last) {
+		l.Last = more.Last
+	}
+	return l
+}
+
+// Losses count what has not reached its recipients. A message for several recipients counts for each.
+type Losses struct {
+	Expired Loss `json:"expired"` // accepted, and never fetched
+	Refused Loss `json:"refused"` // for lack of room; each try of a sender counts
+	// Left is mail that has expired after a wallet had fetched it and left it at the relay. It is no loss.
+	Left Loss `json:"left,omitzero"`
+}
+
+// Expiring is what has not been fetched, and has at most a seventh of its life left.
+type Expiring struct {
+	Count       int64 `json:"count"`
+	SecondsLeft int64 `json:"secondsLeft"` // of the first to expire
+}
+
+// AllLosses are the losses of a store since it began to count them, and those that are about to happen.
+type AllLosses struct {
+	Mail        Losses `json:"mail"`
+	Webhooks    Losses `json:"webhooks"`
+	OpenPayload Losses `json:"openPayload"`
+
+	// Listed is the part of Mail and OpenPayload that was for owners on the relay's list, until 90 days after the last
+	// loss. It leaves out mail that has expired after its sender had shortened its life.
+	Listed Losses `json:"listed"`
+	// Full counts the refusals at the mailboxes of listed owners that have not been emptied since.
+	Full Loss `json:"full,omitzero"`
+
+	ExpiringMail     Expiring `json:"expiringMail,omitzero"` // of listed owners, unless its sender has shortened its life
+	ExpiringWebhooks Expiring `json:"expiringWebhooks,omitzero"`
+
+	Problem string `json:"problem,omitempty"` // why these figures are incomplete
+}
