@@ -54,9 +54,16 @@ func reasonOf(err error) string {
 	answer, answered := errors.AsType[statusError](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	network, isNetwork := errors.AsType[net.Error](err)
+	step, hasStep := errors.AsType[*net.OpError](err)
 	switch {
 	case answered:
 		return answer.Error()
+	case errors.Is(err, errHeld):
+		return errHeld.Error()
+	case hasStep && step.Op == "proxyconnect":
+		return "the proxy cannot be reached"
+	case hasStep && step.Op == "socks connect":
+		return "the proxy could not reach the host"
 	case errors.Is(err, errLookup):
 		return "the host was not found"
 	case untrusted, errors.Is(err, errOtherName):

@@ -25,7 +25,7 @@ const (
 type Options struct {
 	// URL returns the URL to call when mail for a mailbox arrives, or "".
 	URL func(mailbox string) string
-	// Client makes the calls. It must not follow redirects.
+	// Client makes the calls. It must not follow redirects. A call may take ten seconds, or its Timeout if that is set.
 	Client *http.Client
 	// Interval is the minimum time between two calls for a mailbox.
 	Interval time.Duration

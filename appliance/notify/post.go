@@ -38,12 +38,18 @@ func (e statusError) Error() string { return fmt.Sprintf("the URL answered %d", 
 // post posts a text to a URL. It reads at most 1 KiB of the answer. After an error, wait is above zero if the host
 // takes no call for so long.
 func (n *Notifier) post(ctx context.Context, address, text string) (wait time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	r, err := newRequest(ctx, address, text)
 	if err != nil {
 		return 0, errNoURL
 	}
+	return n.do(r, address)
+}
+
+// do makes a request to the URL address, and returns what post returns.
+func (n *Notifier) do(r *http.Request, address string) (wait time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(r.Context(), max(timeout, n.options.Client.Timeout))
+	defer cancel()
+	r.Header.Set("User-Agent", "holdmail")
 	if wait := n.hosts.take(r.URL); wait > 0 {
 		return wait, errHeld
 	}
@@ -52,7 +58,7 @@ func (n *Notifier) post(ctx context.Context, address, text string) (wait time.Du
 			return 0, err
 		}
 	}
-	res, err := n.options.Client.Do(r)
+	res, err := n.options.Client.Do(r.WithContext(ctx))
 	if err != nil {
 		return 0, withoutNames(err)
 	}
@@ -85,7 +91,6 @@ func newRequest(ctx context.Context, address, text string) (*http.Request, error
 	}
 	r.Header.Set("Content-Type", format)
 	r.Header.Set("TTL", pushTTL) // RFC 8030 requires it
-	r.Header.Set("User-Agent", "holdmail")
 	return r, nil
 }
 

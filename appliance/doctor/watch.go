@@ -1,0 +1,54 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/alert"
+)
+
+// Watch posts the problems that a check finds to a URL: each new one with its remedy, a reminder once a week, and its
+// end. Hints are not posted. DIDs, the ids of hooks and the secrets in URLs are removed from the texts.
+type Watch struct {
+	AlertURL     string // without it, Check is not called
+	HeartbeatURL string // gets a GET every five minutes; may be ""
+
+	TorProxy string // host and port of Tor's SOCKS5 proxy, for onion URLs; may be ""
+	OnlyTor  bool   // all URLs outside the own network are called through TorProxy, or not at all
+
+	StateFile string // remembers what was posted, so that a restart repeats nothing; its folder must exist
+	Name      string // the first line of each post, such as "holdmail pull on laptop"
+
+	// Check returns all findings, without those that are dismissed. A problem that it leaves out has ended.
+	Check func(ctx context.Context) []Finding
+	Log   *slog.Logger // gets the failures of calls; may be nil
+}
+
+// Run checks within a minute and then every five minutes, until ctx ends. It posts a change once a second check has
+// confirmed it, and repeats a post that fails. Without a URL it returns at once.
+func (w Watch) Run(ctx context.Context) {
+	if w.AlertURL != "" || w.HeartbeatURL != "" {
+		w.watcher().Run(ctx)
+	}
+}
+
+// Once checks once, and posts what has changed since the last call with this StateFile. It logs and returns the error
+// of a post that fails, which the next call repeats.
+func (w Watch) Once(ctx context.Context) error { return w.watcher().Once(ctx, time.Now()) }
+
+func (w Watch) watcher() *alert.Watcher {
+	return alert.New(alert.Options{
+		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, TorProxy: w.TorProxy, OnlyTor: w.OnlyTor,
+		StateFile: w.StateFile, Name: w.Name, Log: w.Log,
+		Check: func(ctx context.Context, _ time.Time) (found []alert.Problem, tested bool) {
+			for _, f := range w.Check(ctx) {
+				if f.Wrong() {
+					found = append(found, alert.Problem{Key: cmp.Or(f.Key, f.Text), Text: f.Text, Do: f.Do})
+				}
+			}
+			return found, true
+		},
+	})
+}

@@ -1,0 +1,105 @@
+package alert
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+const (
+	// reserved is the least size of the state file. Spaces fill it, so that it has room when the disk is full.
+	reserved     = 16 << 10
+	maxStateFile = 1 << 20
+)
+
+// state is what has been posted to a URL.
+type state struct {
+	URL     string    `json:"url"` // a short hash: another URL has been told nothing
+	Records []*record `json:"problems"`
+
+	file    string
+	saved   []byte // what the file has
+	failing bool   // the last write has failed
+	log     *slog.Logger
+}
+
+// openState reads the state file, or creates it. A damaged file counts as empty, which at worst repeats alerts.
+func openState(file, url string, log *slog.Logger) state {
+	s := state{URL: hash(url)[:6], file: file, log: log}
+	if file == "" {
+		return s
+	}
+	_ = durable.RemoveUnfinished(filepath.Dir(file), filepath.Base(file)) // they only take space
+	old, err := readState(file)
+	switch {
+	case err == nil && old.URL == s.URL:
+		s.Records = slices.DeleteFunc(old.Records, func(r *record) bool { return r == nil })
+		s.saved = s.encode()
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		log.Warn("alerts may be repeated: their state cannot be read", "file", file, "cause", err)
+	}
+	s.save()
+	return s
+}
+
+func readState(file string) (s state, err error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return s, err
+	}
+	defer f.Close()
+	err = json.NewDecoder(io.LimitReader(f, maxStateFile)).Decode(&s)
+	return s, err
+}
+
+// encode leaves out the problems of which nothing was posted.
+func (s *state) encode() []byte {
+	posted := slices.DeleteFunc(append([]*record{}, s.Records...), func(r *record) bool { return r.Told.IsZero() && r.Ended.IsZero() })
+	text, _ := json.Marshal(state{URL: s.URL, Records: posted}) // fails only after the year 9999
+	return text
+}
+
+// save writes the file if the state differs from it. After a failure, the next call tries again.
+func (s *state) save() {
+	text := s.encode()
+	if s.file == "" || bytes.Equal(text, s.saved) {
+		return
+	}
+	padded := append(slices.Clone(text), bytes.Repeat([]byte{' '}, max(reserved-len(text), 0))...)
+	err := durable.ReplaceFile(s.file, padded, 0o600)
+	if err == nil || overwrite(s.file, padded) == nil {
+		s.saved, s.failing = text, false
+		return
+	}
+	if !s.failing {
+		s.log.Warn("alerts may be repeated after a restart: their state cannot be saved", "cause", err)
+	}
+	s.failing = true
+}
+
+// overwrite writes into the blocks that a file has already. readState ignores what remains of a longer text.
+func overwrite(file string, text []byte) error {
+	f, err := os.OpenFile(file, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(text); err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
+
+func hash(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:8])
+}

@@ -1,0 +1,30 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"net/http"
+)
+
+// Post sends a text to a URL once, within the limits of its service, and returns nil if the URL has accepted it. It
+// does not need Run. The error is one of a few fixed texts, without the URL.
+func (n *Notifier) Post(ctx context.Context, url, text string) error {
+	_, err := n.post(ctx, url, text)
+	return asReason(err)
+}
+
+// Ping is like Post, but makes a GET request.
+func (n *Notifier) Ping(ctx context.Context, url string) error {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err == nil {
+		_, err = n.do(r, url)
+	}
+	return asReason(err)
+}
+
+func asReason(err error) error {
+	if err == nil {
+		return nil
+	}
+	return errors.New(reasonOf(err))
+}
