@@ -30,6 +30,8 @@ type KeptEnvelope struct {
 	Body     io.WriterTo   // as in Message
 	Note     []byte        // nil if there is none
 	NoteRoom int           // bytes that are reserved for the note
+
+	Shortened bool // as in Envelope
 }
 
 // ReadEnvelope is a KeptEnvelope whose body is in memory.

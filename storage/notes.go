@@ -31,7 +31,7 @@ type Settlement struct {
 	Extras []Extra  // copies that are extra ones from now on. If one has no room among those, the error is ErrFull
 
 	// Add is stored as new mail. It may take the space of the copies in Remove. It counts towards
-	// the source of the noted envelope, whatever its own Source is.
+	// the source of the noted envelope, whatever its own Source is. It is Shortened if that envelope is.
 	Add []Envelope
 }
 

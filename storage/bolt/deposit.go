@@ -39,7 +39,7 @@ func (s *Store) newDeposit(envelopes []storage.Envelope) (*deposit, error) {
 		}
 		a := addition{ttl: e.TTL, from: s.shareOf(e.Source), body: e.Body, checksum: checksum(e.Body), note: e.Note, room: noteRoom(e.Note)}
 		a.owners, a.persons = distinctOwners(e.Recipients)
-		a.extras = extrasOf(e.Extras)
+		a.extras, a.shortened = extrasOf(e.Extras), e.Shortened
 		d.additions[i] = a
 	}
 	return d, nil
@@ -91,6 +91,7 @@ func (t *txn) deposit(d *deposit) (err error) {
 				return err
 			}
 		}
+		t.mail.unlist(d.sequences[:i])
 		return err
 	}
 	return nil

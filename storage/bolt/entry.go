@@ -11,6 +11,8 @@ type entry struct {
 	share share  // that the copy counts towards
 }
 
+func (e entry) shortened() bool { return e.share&isShortened != 0 }
+
 func (e entry) encode() []byte {
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint32(make([]byte, 0, 6), e.size), uint16(e.share))
 }

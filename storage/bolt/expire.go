@@ -36,10 +36,10 @@ func (l *recordLog) expired(key []byte, r record) bool {
 	return l.until(r.expires) <= 0 && !l.hasDamagedHead(key, r)
 }
 
-// left returns the time until a record expires, or a whole TTL if only its damaged head says that it has.
+// left returns the time until a record expires, or a whole TTL if it is too damaged to expire.
 func (l *recordLog) left(key []byte, r record) time.Duration {
 	left := l.until(r.expires)
-	if left <= 0 && l.hasDamagedHead(key, r) {
+	if r.damaged || left <= 0 && l.hasDamagedHead(key, r) {
 		return l.ttl
 	}
 	return left

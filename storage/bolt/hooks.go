@@ -106,17 +106,11 @@ func (h *Hooks) Remove(ctx context.Context, acknowledged []string) (removed int,
 	return removed, nil
 }
 
-// RemoveExpired removes the expired deliveries. Others do so too, but only when there are new deliveries, or when their
-// space is needed.
+// RemoveExpired removes the expired deliveries, in short commits. It only reads if there are none, and works even when
+// the disk is full. New deliveries remove some too.
 func (h *Hooks) RemoveExpired(ctx context.Context) error {
-	for removed := maxAcknowledged; removed == maxAcknowledged; {
-		err := h.store.writer.do(ctx, &task{work: func(t *txn) (err error) {
-			removed, err = t.hooks.expire(maxAcknowledged)
-			return err
-		}})
-		if err != nil {
-			return fmt.Errorf("removing expired deliveries: %w", err)
-		}
+	if err := h.store.removeExpired(ctx, h.store.hookLog, func(t *txn) *recordLog { return &t.hooks }); err != nil {
+		return fmt.Errorf("removing expired deliveries: %w", err)
 	}
 	return nil
 }

@@ -70,6 +70,10 @@ func (l *recordLog) nextReadable(in keyRange, from, after []byte) (key []byte, r
 		}
 		if !bytes.Equal(in.tree.Name, l.records.Name) { // v is an entry of the index
 			r, ok, err = l.readRecord(key)
+			if in.prefix != nil {
+				e, _ := decodeEntry(v) // the message is still delivered
+				r.shortened = e.shortened()
+			}
 			return key, r, ok, err
 		}
 		r, err = decodeRecord(v, l.oldTTL)

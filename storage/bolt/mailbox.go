@@ -67,6 +67,15 @@ func (m *Mailbox) Remove(ctx context.Context, recipient string, ids []string) (r
 	return removed, nil
 }
 
+// RemoveExpired removes the expired mail, in short commits. It only reads if there is none, and works even when the disk
+// is full. Deposits remove some too.
+func (m *Mailbox) RemoveExpired(ctx context.Context) error {
+	if err := m.store.removeExpired(ctx, m.store.mailLog, func(t *txn) *recordLog { return &t.mail }); err != nil {
+		return fmt.Errorf("removing expired mail: %w", err)
+	}
+	return nil
+}
+
 // List yields the recipient's unexpired messages in the order of arrival. If after is
 // the id of one of the recipient's messages, which may be removed already, it yields
 // those that arrived after that message; for any other text but "" it yields
@@ -91,7 +100,9 @@ func (m *Mailbox) List(ctx context.Context, recipient, after string) iter.Seq2[s
 			if key, r, ok, err = l.nextUnexpired(l.of(o), key, last); !ok {
 				return msg, false, err
 			}
-			return m.message(o, key, r), true, nil
+			msg = m.message(o, key, r)
+			msg.Position, msg.Left, msg.Shortened = sequenceOf(key), l.left(key, r), r.shortened
+			return msg, true, nil
 		})
 	}
 }

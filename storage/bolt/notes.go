@@ -227,12 +227,13 @@ func (t *txn) settle(key []byte, s storage.Settlement, remove []owner, d *deposi
 	case s.From != nil && !bytes.Equal(s.From, note):
 		return storage.ErrChanged
 	}
-	from, err := l.sourceOf(key, r)
+	like, err := l.anyEntry(key, r)
 	if err != nil {
 		return err
 	}
 	for i := range d.additions {
-		d.additions[i].from = from
+		a := &d.additions[i]
+		a.from, a.shortened = like.share.source(), a.shortened || like.shortened()
 	}
 	removed, err := l.removeCopies(key, r, remove)
 	if err != nil {
@@ -277,16 +278,16 @@ func (l *recordLog) addCopies(key []byte, removed map[owner]entry) error {
 	return nil
 }
 
-// sourceOf returns the source of the mail in a record.
-func (l *recordLog) sourceOf(key []byte, r record) (share, error) {
+// anyEntry returns the entry of one copy of a record. All have the same source, and all or none are shortened.
+func (l *recordLog) anyEntry(key []byte, r record) (entry, error) {
 	owners, err := l.ownersOf(key, r)
 	if err != nil {
-		return 0, err
+		return entry{}, err
 	}
 	for _, o := range owners {
 		if e, ok, err := l.entry(o, key); ok || err != nil {
-			return e.share.source(), err
+			return e, err
 		}
 	}
-	return 0, fmt.Errorf("a record without copies: %w", errDamaged)
+	return entry{}, fmt.Errorf("a record without copies: %w", errDamaged)
 }

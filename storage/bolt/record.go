@@ -26,6 +26,8 @@ type record struct {
 	damaged  bool   // the record cannot be decoded, and all other fields are zero
 
 	computer storage.Computer // of a delivery; zero if an older version wrote it
+
+	shortened bool // is in the entries, so only a record that was found through its owner has it
 }
 
 // The first byte of a record says which fields it has. All its bits are in use. Records of older versions stay as they are.

@@ -31,6 +31,8 @@ type recordLog struct {
 
 	noneExpired bool // expire has found none, which holds for the rest of the transaction
 
+	listed []listedCopy // what the transaction has removed after its expiry, if Options.ListExpired is set
+
 	shares    *shareLedger // of mail, in write transactions
 	computers *computers   // of deliveries, after loadState
 }
@@ -81,6 +83,8 @@ type addition struct {
 	checksum uint32 // of the body
 	note     []byte // nil if there is none
 	room     int    // bytes that are reserved for the note
+
+	shortened bool // as in storage.Envelope
 }
 
 // append adds a record at the end of the log and returns its sequence number.
@@ -126,6 +130,9 @@ func (l *recordLog) add(key []byte, a addition) error {
 		e := entry{size: uint32(r.counted())}
 		if shares != nil {
 			e.share = shares[i]
+		}
+		if a.shortened {
+			e.share |= isShortened
 		}
 		if err := l.addCopy(key, o, e); err != nil {
 			return err
@@ -225,11 +232,12 @@ func (l *recordLog) remove(key []byte, r record, owners []owner) (copies int, er
 		}
 	}
 	for _, o := range owners {
-		_, ok, err := l.removeCopy(key, o, r)
+		e, ok, err := l.removeCopy(key, o, r)
 		if err != nil {
 			return copies, err
 		}
 		if ok {
+			l.listIfExpired(key, r, o, e)
 			copies++
 		}
 	}

@@ -54,7 +54,8 @@ import (
 // names the home computer of each delivery and hook. Version 6 added rows. Version 7 added policies
 // since, and the time in a policy is the time of its last use. Version 8 added checksums to the head, and to
 // all values that no others confirm. Version 9 added the number of mailboxes to shares. Version 10 added the
-// shares of extra copies. Records and entries of older versions are not rewritten; they are read as they are.
+// shares of extra copies, and the mark of shortened mail. Records and entries of older versions are not rewritten; they
+// are read as they are.
 //
 // The sequence of the bucket log or hooks is the highest sequence number that a key in it
 // ever had.

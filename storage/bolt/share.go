@@ -33,6 +33,8 @@ const (
 	isExtra    share = 1 << (sourceBits + 3) // see storage.Extra
 	toStranger share = 1 << (sourceBits + 4) // it is an extra copy, and its owner was neither known nor listed
 
+	isShortened share = 1 << (sourceBits + 5) // see storage.Envelope; it counts towards no part
+
 	mailboxesKey share = 1 // no copy has it; it names the saved number of mailboxes
 )
 

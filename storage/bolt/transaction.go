@@ -107,6 +107,9 @@ func (t *txn) expireOnce() error {
 
 // finish writes what every commit contains.
 func (t *txn) finish(a *age.Clock) error {
+	if err := t.writeListed(); err != nil {
+		return err
+	}
 	err := errors.Join(t.mail.saveState(t.tx), t.hooks.saveState(t.tx), t.tx.Bucket(headBucket).Put(clockKey, a.Save()))
 	if err != nil || !t.headWhole { // a damaged head keeps its wrong checksum
 		return err

@@ -56,7 +56,7 @@ func (t *txn) copy(from storage.Origin, e storage.ReadEnvelope) error {
 	if copied.Get(position) != nil {
 		return nil
 	}
-	a := addition{received: e.Received, ttl: e.Left, body: e.Content, checksum: checksum(e.Content), note: e.Note}
+	a := addition{received: e.Received, ttl: e.Left, body: e.Content, checksum: checksum(e.Content), note: e.Note, shortened: e.Shortened}
 	if e.Note != nil {
 		a.room = max(e.NoteRoom, len(e.Note))
 	}

@@ -55,6 +55,8 @@ func (t *Transfer) kept(l *recordLog, key []byte, r record) (storage.KeptEnvelop
 		Position: sequenceOf(key), Received: msg.Received, Left: l.left(key, r), Size: msg.Size, Body: msg.Body, NoteRoom: int(r.room),
 	}
 	e.Note, _ = l.note(key, r)
+	like, _ := l.anyEntry(key, r) // copyOwners has the same errors
+	e.Shortened = like.shortened()
 	owners, err := l.copyOwners(key, r)
 	for _, o := range owners {
 		e.Copies = append(e.Copies, storage.KeptCopy{ID: t.store.names.ID(o, e.Position), Owner: storage.Name(o)})
