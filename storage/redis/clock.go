@@ -56,7 +56,7 @@ func (s *Store) restore(c redis.Conn, delivery string, oldPolicies bool) error {
 	own, err := s.joinLine(c)
 	if err == nil && oldPolicies {
 		now, _ := own.Now()
-		_, err = run(c, "adopt_policies", now, onLine(*s.clock.line.Load(), own))
+		_, err = run(c, "adopt_policies", now, onLine(*s.clock.line.Load(), own, time.Time{}))
 	}
 	if err != nil {
 		return err
@@ -101,11 +101,14 @@ const maxTries = 10
 func (s *Store) callOn(c redis.Conn, name string, args ...any) (r reply, err error) {
 	for range maxTries {
 		line, own := *s.clock.line.Load(), s.clock.own.Load()
-		now, _ := own.Now()
+		now, wall := own.Now()
+		if !s.opts.ListExpired {
+			wall = time.Time{}
+		}
 		if slices.Contains([]string{"add", "settle", "copy", "add_delivery"}, name) {
 			now = own.AgeForNew()
 		}
-		r, err = run(c, name, now, onLine(line, own), args...)
+		r, err = run(c, name, now, onLine(line, own, wall), args...)
 		switch {
 		case errors.Is(err, errLost): // somebody has deleted all keys
 			err = s.begin(c)
@@ -121,5 +124,12 @@ func (s *Store) callOn(c redis.Conn, name string, args ...any) (r reply, err err
 	return nil, errors.New("the clock of the store changes all the time")
 }
 
-// onLine returns what a call needs to know about the clock of its caller.
-func onLine(line string, own *age.Clock) []byte { return append([]byte(line), own.Save()...) }
+// onLine returns what a call needs to know about the clock of its caller: its line, the wall-clock time, and the record
+// of the clock. With the zero time, the call lists nothing as expired.
+func onLine(line string, own *age.Clock, wall time.Time) []byte {
+	var millis int64
+	if !wall.IsZero() {
+		millis = max(wall.UnixMilli(), 1)
+	}
+	return append(appendNumber([]byte(line), millis), own.Save()...)
+}

@@ -48,7 +48,7 @@ func appendEnvelope(args []any, e storage.ReadEnvelope) ([]any, error) {
 		room = max(e.NoteRoom, len(e.Note))
 	}
 	args = append(args, positionText(e.Position), crc32.Checksum(e.Content, crc32.MakeTable(crc32.Castagnoli)),
-		len(e.Content)+room, e.Left.Milliseconds(), e.Received.Format(timeFormat), rest, room, e.Note, len(e.Copies))
+		len(e.Content)+room, e.Left.Milliseconds(), e.Received.Format(timeFormat), rest, room, e.Note, e.Shortened, len(e.Copies))
 	for _, c := range e.Copies {
 		quoted, err := jsontext.AppendQuote(nil, c.Recipient)
 		if err != nil {

@@ -83,17 +83,13 @@ func (h *Hooks) Remove(ctx context.Context, acknowledged []string) (removed int,
 	return removed, h.store.open("removing deliveries")
 }
 
-// RemoveExpired removes the expired deliveries. New deliveries do so too.
+// RemoveExpired removes the expired deliveries, in short calls. It only reads if there are none, and works even when the
+// memory of the server is full. New deliveries remove some too.
 func (h *Hooks) RemoveExpired(ctx context.Context) error {
-	for {
-		r, err := h.store.call(ctx, "expire_deliveries")
-		if err != nil {
-			return fmt.Errorf("removing expired deliveries: %w", err)
-		}
-		if r.number(0) == 0 {
-			return nil
-		}
+	if err := h.store.removeExpired(ctx, "expire_deliveries"); err != nil {
+		return fmt.Errorf("removing expired deliveries: %w", err)
 	}
+	return nil
 }
 
 // List yields the unexpired deliveries in the order of their ids. If after is an id, which may be removed

@@ -163,14 +163,14 @@ func (t *Transfer) kept(ctx context.Context, copies []position) (envelopes []sto
 		return nil, err
 	}
 	for i, c := range copies {
-		found := r[5*i:]
+		found := r[6*i:]
 		if found.number(0) < 0 {
 			continue
 		}
 		if n := len(envelopes); n == 0 || envelopes[n-1].Position != c.sequence {
 			envelopes = append(envelopes, storage.KeptEnvelope{
 				Position: c.sequence, Size: found.number(0), Received: found.time(1), Left: found.age(2), NoteRoom: int(found.number(3)), Note: found.bytes(4),
-				Body: body{ctx: ctx, store: t.store, recipient: c.recipient, id: c.id, size: found.number(0)},
+				Body: body{ctx: ctx, store: t.store, recipient: c.recipient, id: c.id, size: found.number(0)}, Shortened: found.number(5) == 1,
 			})
 		}
 		e := &envelopes[len(envelopes)-1]

@@ -140,7 +140,7 @@ func stateOf(own *age.Clock) markState {
 // that own may lack time that has passed.
 func (s *Store) markClock(c redis.Conn, own *age.Clock, from, to string, state markState, guessed bool) error {
 	own.Raise(0) // brings the record up to date
-	_, err := run(c, "mark_clock", own.Age(), onLine(from, own), to, s.opts.Clock.Now().UnixMilli(), string(state), guessed)
+	_, err := run(c, "mark_clock", own.Age(), onLine(from, own, time.Time{}), to, s.opts.Clock.Now().UnixMilli(), string(state), guessed)
 	return err
 }
 

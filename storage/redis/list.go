@@ -27,8 +27,10 @@ func (m *Mailbox) List(ctx context.Context, recipient, after string) iter.Seq2[s
 	next := func(cursor string) (reply, error) {
 		return m.store.call(ctx, "list", recipient, after, cursor, pageLength, pageBytes)
 	}
-	return list(next, 4, func(r reply) storage.Message {
-		msg := storage.Message{ID: r.text(0), Size: r.number(1), Received: r.time(2)}
+	return list(next, 7, func(r reply) storage.Message {
+		msg := storage.Message{
+			ID: r.text(0), Size: r.number(1), Received: r.time(2), Position: uint64(r.number(4)), Left: r.age(5), Shortened: r.number(6) == 1,
+		}
 		msg.Body = body{ctx, m.store, recipient, msg.ID, msg.Size, r.bytes(3)}
 		return msg
 	})

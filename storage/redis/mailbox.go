@@ -109,14 +109,29 @@ func (s *Store) callWithSpace(ctx context.Context, expire, name string, args ...
 		if !errors.Is(err, errExpired) {
 			return r, err
 		}
-		for removed := int64(1); removed > 0; {
-			r, err := s.call(ctx, expire)
-			if err != nil {
-				return nil, err
-			}
-			removed = r.number(0)
+		if err := s.removeExpired(ctx, expire); err != nil {
+			return nil, err
 		}
 	}
+}
+
+// removeExpired repeats a call that removes some expired records until none is left.
+func (s *Store) removeExpired(ctx context.Context, expire string) error {
+	for {
+		r, err := s.call(ctx, expire)
+		if err != nil || r.number(0) == 0 {
+			return err
+		}
+	}
+}
+
+// RemoveExpired removes the expired mail, in short calls. It only reads if there is none, and works even when the memory
+// of the server is full. Deposits remove some too.
+func (m *Mailbox) RemoveExpired(ctx context.Context) error {
+	if err := m.store.removeExpired(ctx, "expire"); err != nil {
+		return fmt.Errorf("removing expired mail: %w", err)
+	}
+	return nil
 }
 
 // deposit returns the limits and the envelopes as arguments, and the number of each one's recipients.
@@ -133,7 +148,7 @@ func (m *Mailbox) deposit(ctx context.Context, envelopes []storage.Envelope) (ar
 	} {
 		limits = appendNumber(appendNumber(limits, t.Bytes), int64(t.Messages))
 	}
-	args = append(make([]any, 0, 3+12*len(envelopes)), limits, len(envelopes))
+	args = append(make([]any, 0, 3+13*len(envelopes)), limits, len(envelopes))
 	for _, e := range envelopes {
 		to := distinct(e.Recipients)
 		if len(to) == 0 {
@@ -150,7 +165,7 @@ func (m *Mailbox) deposit(ctx context.Context, envelopes []storage.Envelope) (ar
 		if err != nil {
 			return nil, nil, err
 		}
-		args = append(args, len(e.Body)+room, ttl.Milliseconds(), e.Source.Onion, e.Source.Name, now.Format(timeFormat), rest, room, e.Note, len(to))
+		args = append(args, len(e.Body)+room, ttl.Milliseconds(), e.Source.Onion, e.Source.Name, now.Format(timeFormat), rest, room, e.Note, e.Shortened, len(to))
 		for _, name := range to {
 			quoted, err := jsontext.AppendQuote(nil, name)
 			if err != nil {

@@ -78,7 +78,7 @@ local function adopt(recipient)
   for _, id in ipairs(gone) do
     local copy = copy_of(recipient, id)
     tally(recipient, copy, -1)
-    delete(recipient, {[id] = copy})
+    delete(recipient, {[id] = copy}, true)
     unlisted[id] = nil
   end
   if #gone > max_adopted or #unknown > max_adopted then end_with_backlog(recipient) end

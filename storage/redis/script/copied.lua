@@ -6,7 +6,8 @@ local function copied_key(origin) return 'holdmail:copied:' .. origin end
 -- copy_envelope ignores the limits, and copies whose ids are here already.
 local function copy_envelope(key)
   local place, checksum, copies = text(), text(), {}
-  local e = {size = number(), ttl = number(), from = '', received = text(), rest = text(), room = number(), note = text(), to = {}}
+  local e = {size = number(), ttl = number(), from = '', received = text(), rest = text(), room = number(), note = text(),
+    shortened = text() == '1', to = {}}
   for i = 1, number() do copies[i] = {name = text(), json = text(), id = text(), new = false} end
   if call('HEXISTS', key, place) == 1 then return end
   for _, r in ipairs(copies) do adopt_if_changed(r.name) end

@@ -15,7 +15,8 @@ end
 local function read_envelopes()
   local all = {}
   for i = 1, number() do
-    local e = {size = number(), ttl = number(), from = source_of(text(), text()), received = text(), rest = text(), room = number(), note = text(), to = {}}
+    local e = {size = number(), ttl = number(), from = source_of(text(), text()), received = text(), rest = text(), room = number(), note = text(),
+      shortened = text() == '1', to = {}}
     for j = 1, number() do e.to[j] = {name = text(), json = text(), as = text(), new = false} end
     all[i] = e
   end
@@ -67,7 +68,7 @@ local function keep(e, ids, slack)
     local id = r.id or id_of(r.name, sequence)
     write_message(message_key(r.name, id), '{"id":"' .. id .. '","recipient":' .. r.json, e.rest, seconds)
     index(r.name, id, {sequence = sequence, size = e.size, expires = now + lead + e.ttl, received = e.received, from = e.from, new = r.new,
-      room = e.room, extra = r.extra})
+      room = e.room, extra = r.extra, shortened = e.shortened})
     if call('TTL', inbox_key(r.name)) < seconds then call('EXPIRE', inbox_key(r.name), seconds) end
     if noted then call('HSET', note_key(sequence) .. ':copies', r.name, id) end
     ids[#ids + 1] = id

@@ -5,14 +5,18 @@ end
 
 local function drop_delivery(id)
   local d = call('HMGET', delivery_key(id), 'hook', 'size', 'expires', 'computer')
-  if not d[1] then return false end
+  call('ZREM', 'holdmail:deliveries:expiry', id)
+  if not d[1] then return false end -- a server that evicts keys has deleted it
   call('DEL', delivery_key(id))
   call('ZREM', 'holdmail:deliveries', id)
   call('ZREM', 'holdmail:leases', id)
-  call('ZREM', 'holdmail:deliveries:expiry', id)
   if d[4] then call('ZREM', index_of(d[4]), id) end
   for _, part in ipairs(parts(d[1], d[4] or '')) do count('holdmail:deliveries:totals', part, -tonumber(d[2]), -1) end
-  return now < tonumber(d[3])
+  local expires = tonumber(d[3])
+  if lists_expired and expires <= now then
+    list_expired(1, expires, 0, (d[1]:gsub('%x%x', function(byte) return string.char(tonumber(byte, 16)) end)))
+  end
+  return now < expires
 end
 
 local function expire_deliveries(max)
@@ -23,6 +27,7 @@ local function expire_deliveries(max)
 end
 
 function calls.expire_deliveries()
+  if not is_expired('holdmail:deliveries:expiry') then return {'ok', 0} end
   use_reserve()
   return {'ok', expire_deliveries(1000)}
 end

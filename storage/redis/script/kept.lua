@@ -26,14 +26,14 @@ end
 function calls.kept()
   local reply = {'ok'}
   while position < #ARGV do
-    local recipient, id, found = text(), text(), {-1, '', 0, 0, ''}
+    local recipient, id, found = text(), text(), {-1, '', 0, 0, '', 0}
     local copy = copy_of(recipient, id)
     if exists(recipient, id, copy) then
       remeasure(recipient, id, copy, '')
       local note = copy.room > 0 and call('HGET', note_key(copy.sequence), 'note')
-      found = {copy.size - copy.room, copy.received, copy.expires - now, copy.room, note}
+      found = {copy.size - copy.room, copy.received, copy.expires - now, copy.room, note, copy.shortened and 1 or 0}
     end
-    for i = 1, 5 do reply[#reply + 1] = found[i] end
+    for i = 1, 6 do reply[#reply + 1] = found[i] end
   end
   return reply
 end

@@ -53,7 +53,9 @@ function calls.list()
     end
     if message then
       remeasure(recipient, id, copy, message)
-      for _, v in ipairs({id, copy.size - copy.room, copy.received, message}) do reply[#reply + 1] = v end
+      local n = #reply
+      reply[n + 1], reply[n + 2], reply[n + 3], reply[n + 4] = id, copy.size - copy.room, copy.received, message
+      reply[n + 5], reply[n + 6], reply[n + 7] = copy.sequence, copy.expires - now, copy.shortened and 1 or 0
       max = message == '' and 0 or max - #message
     end
     after = found[i + 1]

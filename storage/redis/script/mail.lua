@@ -16,16 +16,19 @@ local function copy_in(member)
   return names:sub(1, length), names:sub(length + 1)
 end
 
--- A copy counts with its size, of which room bytes are reserved for a note. For extra, see extras.lua.
+-- A copy counts with its size, of which room bytes are reserved for a note. For extra, see extras.lua. Older relays
+-- ignore the fields at the end.
 local function encode(copy)
-  return cmsgpack.pack({copy.sequence, copy.size, copy.expires, copy.received, copy.from, copy.new, copy.room, copy.extra})
+  local c = {copy.sequence, copy.size, copy.expires, copy.received, copy.from, copy.new, copy.room, copy.extra}
+  if copy.shortened then c[8], c[9] = copy.extra or false, true end -- with a gap it would be packed as a map
+  return cmsgpack.pack(c)
 end
 
 local function copy_of(recipient, id)
   local raw = call('HGET', copies_key(recipient), id)
   if not raw then return nil end
   local c = cmsgpack.unpack(raw)
-  return {sequence = c[1], size = c[2], expires = c[3], received = c[4], from = c[5], new = c[6], room = c[7], extra = c[8]}
+  return {sequence = c[1], size = c[2], expires = c[3], received = c[4], from = c[5], new = c[6], room = c[7], extra = c[8], shortened = c[9]}
 end
 
 -- extra_parts returns the totals of extra copies to which one counts: of all, of its source, and of strangers.
@@ -78,10 +81,35 @@ local function drop_note(sequence)
   if call('ZREM', 'holdmail:notes', sequence) == 1 then log_note_change(-sequence) end
 end
 
--- delete deletes copies of one mailbox, which have their ids as keys. It does not change the totals.
-local function delete(recipient, copies)
+-- inbox_expired reports whether Redis may have deleted a mailbox by its TTL, which ends after that of the newest message.
+-- It keeps its first answer, because removals change what it reads.
+local expired_inboxes = {}
+local function inbox_expired(recipient)
+  if expired_inboxes[recipient] == nil then
+    local id = call('EXISTS', inbox_key(recipient)) == 0 and call('ZRANGE', order_key(recipient), -1, -1)[1]
+    local newest = id and copy_of(recipient, id)
+    expired_inboxes[recipient] = newest and newest.expires <= now or false
+  end
+  return expired_inboxes[recipient]
+end
+
+-- list_copy lists a copy as expired, unless the reference service has removed it. That takes the id from the mailbox, and
+-- the TTL of a message does not.
+local function list_copy(recipient, id, copy)
+  local all_gone = inbox_expired(recipient) and copy.expires <= now
+  if copy.extra then return end
+  if all_gone or call('SISMEMBER', inbox_key(recipient), id) == 1 or call('EXISTS', message_key(recipient, id)) == 1 then
+    local flags = 8 + (copy.shortened and 2 or 0) + (copy.new and 0 or 4)
+    list_expired(flags, copy.expires, copy.sequence, struct.pack('>I4', #recipient) .. recipient)
+  end
+end
+
+-- delete deletes copies of one mailbox, which have their ids as keys. It does not change the totals. missing means that
+-- their messages are gone, which the clock of Redis may cause before they expire by the age of the store.
+local function delete(recipient, copies, missing)
   local ids, messages, members = {}, {}, {}
   for id, copy in pairs(copies) do
+    if lists_expired and (missing or copy.expires <= now) then list_copy(recipient, id, copy) end
     ids[#ids + 1], messages[#ids + 1], members[#ids + 1] = id, message_key(recipient, id), member_of(recipient, id)
     if copy.extra then call('ZREM', 'holdmail:extras', extra_member(recipient, copy)) end
     if copy.room > 0 then

@@ -6,7 +6,7 @@ local function drop_copy(recipient, id)
   local copy = copy_of(recipient, id)
   if copy then
     tally(recipient, copy, -1)
-    delete(recipient, {[id] = copy})
+    delete(recipient, {[id] = copy}, true)
   else -- a server that evicts keys has deleted it
     call('ZREM', 'holdmail:expiry', member_of(recipient, id))
     call('ZREM', order_key(recipient), id)

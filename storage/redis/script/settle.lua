@@ -7,7 +7,8 @@ function calls.settle()
   local limits, envelopes = read_limits(), read_envelopes()
   if #envelopes == 0 then use_reserve() end
   prepare(envelopes)
-  if not sequence or not note_of(sequence) then return {'gone'} end
+  local noted = sequence and note_of(sequence)
+  if not noted then return {'gone'} end
   local key = note_key(sequence)
   if compare and call('HGET', key, 'note') ~= from_note then return {'changed'} end
   if replace and #note > tonumber(call('HGET', key, 'room')) then return {'long'} end
@@ -30,7 +31,8 @@ function calls.settle()
       changed[#changed + 1] = e
     end
   end
-  for _, e in ipairs(envelopes) do e.from = from end
+  local like = #envelopes > 0 and copy_of(noted[6], noted[7]) or {}
+  for _, e in ipairs(envelopes) do e.from, e.shortened = from, e.shortened or like.shortened end
   local reply = deposit(envelopes, limits)
   if reply[1] ~= 'ok' then return reply end
   if replace then

@@ -1,6 +1,6 @@
 -- The files in this folder are the scripts of the engine: see script.go. Redis runs a script without
 -- interruption, so each call happens completely or, if it is refused, not at all. ARGV has the name of the
--- call, the age of the store in milliseconds, the caller's line followed by the record of its clock, and the
+-- call, the age of the store in milliseconds, what onLine in clock.go returns, and the
 -- arguments. A reply begins with "ok", or with the reason of a refusal.
 --
 -- Keys beginning with didcomm: belong to the reference service. Keys beginning with holdmail: are an

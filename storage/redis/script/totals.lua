@@ -2,6 +2,7 @@
 -- its calls have saved once, at its end.
 local totals, stored, in_batch = {}, {}, false
 local unsaved, unsaved_length = {}, 0 -- for each change: the totals of a key, the field, and its number before
+local with_totals -- a function that writes something else, or nil
 
 -- read reads fields that will be needed, with one command.
 local function read(key, ...)
@@ -43,6 +44,7 @@ end
 
 -- write_totals writes the totals that have changed. Totals of zero are deleted, so that what is gone leaves nothing.
 local function write_totals()
+  if with_totals then with_totals() end
   local zero, others = {}, {}
   for key, fields in pairs(totals) do
     local before, z, o = stored[key], 0, 0
