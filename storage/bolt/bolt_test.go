@@ -87,6 +87,8 @@ func durable(t testing.TB) storagetest.Durable {
 	}
 }
 
+func TestBoltExpired(t *testing.T) { storagetest.RunExpired(t, openNew, durable) }
+
 func TestBoltRestarts(t *testing.T) { storagetest.RunDurable(t, durable) }
 
 func TestBoltHooksRestarts(t *testing.T) { storagetest.RunDurableHooks(t, durable) }

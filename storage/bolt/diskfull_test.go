@@ -281,3 +281,17 @@ func TestUpgradeWorksWhenTheDiskIsFull(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestExpiredMailIsListedWhenTheDiskIsFull(t *testing.T) {
+	disk := mountDisk(t, 16<<20)
+	s, c := openListing(t, disk)
+	s.mustRemove(t, "ann", s.mustAdd(t, make([]byte, 1<<20), "ann")) // makes the file grow
+	fillDisk(t, disk)
+	old := fillWithMail(t, s, 100)
+	c.Advance(time.Hour)
+	s.mustAdd(t, make([]byte, 5000), "ann")
+	must(t, s.Mailbox().RemoveExpired(t.Context()))
+	if n := countListed(t, s); n != len(old) || n == 0 {
+		t.Errorf("%d of %d messages are listed", n, len(old))
+	}
+}

@@ -1,8 +1,8 @@
 // Package storagetest tests what the storage engines promise. Every engine runs the suites Run
 // for its mail, RunNotes, RunPolicies and RunPolicyRoom for what delivery policies need, RunHooks
 // for its deliveries, and RunTransfers for the copying of mail from another store. An engine that
-// keeps its data after the end of the process also runs RunDurable, RunDurableHooks and
-// RunDurablePolicyRoom.
+// keeps its data after the end of the process also runs RunDurable, RunDurableHooks,
+// RunDurablePolicyRoom and RunExpired.
 //
 // The interfaces in this package contain exactly the methods that the suites test. Packages
 // that use an engine compare their own interfaces with these in a test, so that they cannot

@@ -1,0 +1,115 @@
+package bolt
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/clock"
+)
+
+func openListing(t *testing.T, folder string) (*Store, *clock.Fake) {
+	t.Helper()
+	o, c := smallOptions(), clock.NewFake(time.Now())
+	o.Clock, o.ListExpired = c, true
+	return mustOpen(t, filepath.Join(folder, "holdmail.db"), o), c
+}
+
+func countListed(t *testing.T, s *Store) (n int) {
+	t.Helper()
+	rows, err := s.Rows().Range(t.Context(), storage.ExpiredRows, storage.ExpiredRows+"\xff", 1<<20)
+	must(t, err)
+	for _, row := range rows {
+		some, err := storage.ParseExpired(row.Value)
+		must(t, err)
+		n += len(some)
+	}
+	return n
+}
+
+func lastCommit(t *testing.T, s *Store) (id int) {
+	t.Helper()
+	must(t, s.view(func(tx *bbolt.Tx) error { id = tx.ID(); return nil }))
+	return id
+}
+
+func TestListingExpiredMailCostsNoCommit(t *testing.T) {
+	s, c := openListing(t, t.TempDir())
+	s.mustAdd(t, []byte("old"), "ann")
+	before := lastCommit(t, s)
+	must(t, errors.Join(s.Mailbox().RemoveExpired(t.Context()), s.Hooks().RemoveExpired(t.Context())))
+	c.Advance(time.Hour)
+	s.mustAdd(t, []byte("new"), "ann")
+	if commits, listed := lastCommit(t, s)-before, countListed(t, s); commits != 1 || listed != 1 {
+		t.Errorf("%d commits have listed %d copies; want 1 and 1", commits, listed)
+	}
+}
+
+func TestARemovalThatIsRolledBackListsNothing(t *testing.T) {
+	s, c := openListing(t, t.TempDir())
+	s.mustAdd(t, []byte("old"), "ann")
+	c.Advance(time.Hour)
+	newTask := func(work func(*txn) error) *task {
+		return &task{ctx: t.Context(), outcome: make(chan error, 1), work: work}
+	}
+	expire := newTask((*txn).expireOnce)
+	s.writer.commit([]*task{expire, newTask(func(*txn) error { return errors.New("makes the other task run again") })})
+	must(t, <-expire.outcome)
+	if n := countListed(t, s); n != 1 {
+		t.Errorf("%d copies are listed; want 1", n)
+	}
+}
+
+func TestListedMailLeavesAStoreEmpty(t *testing.T) {
+	s, c := openListing(t, t.TempDir())
+	s.mustAdd(t, []byte("old"), "ann")
+	c.Advance(time.Hour)
+	must(t, s.Mailbox().RemoveExpired(t.Context()))
+	must(t, s.Close())
+	if empty, err := IsEmpty(s.path); !empty {
+		t.Errorf("IsEmpty = %v, %v", empty, err)
+	}
+}
+
+func TestADamagedPageOfTheRowsDoesNotStopExpiry(t *testing.T) {
+	s, c := openListing(t, t.TempDir())
+	text := bytes.Repeat([]byte("a row "), 400)
+	must(t, s.Rows().Change(t.Context(), storage.RowChange{Set: []storage.Row{{Key: "a", Value: text}}}))
+	for range 40 {
+		s.mustAdd(t, []byte("old"), "ann")
+	}
+	if zeroPages(t, s, text) == 0 {
+		t.Fatal("no page was damaged")
+	}
+	c.Advance(time.Hour)
+	s.mustAdd(t, []byte("new"), "ann")
+	must(t, s.Mailbox().RemoveExpired(t.Context()))
+	if f, err := s.Totals(t.Context()); err != nil || f.Messages != 1 || s.damages.count() != 1 {
+		t.Errorf("the totals are %+v, %v, with %d damages; want one message and one damage", f, err, s.damages.count())
+	}
+}
+
+func TestShortenedMailIsCheckedAndSalvaged(t *testing.T) {
+	s, _ := openListing(t, t.TempDir())
+	_, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("mail"), Source: storage.Source{Onion: true}, Shortened: true})
+	must(t, errors.Join(err, s.Close()))
+	_, err = Salvage(t.Context(), s.path, s.path+".new", s.opts, func(line string) { t.Error("lost:", line) })
+	must(t, err)
+	s = mustOpen(t, s.path+".new", s.opts)
+	if _, damaged, err := s.Check(t.Context(), func(int64) {}); len(damaged) > 0 || err != nil {
+		t.Errorf("Check = %q, %v", damaged, err)
+	}
+	var shortened bool
+	for m, err := range s.Mailbox().List(t.Context(), "ann", "") {
+		must(t, err)
+		shortened = m.Shortened
+	}
+	if onion := s.shares.Load().onion; !shortened || onion.Messages != 1 {
+		t.Errorf("Shortened is %v, and the share of Tor is %+v; want true and one message", shortened, onion)
+	}
+}

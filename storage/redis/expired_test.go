@@ -1,0 +1,134 @@
+//go:build slow
+
+package redis_test
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/redis"
+	"github.com/holdmail/holdmail/storage/redis/redistest"
+	"github.com/holdmail/holdmail/storage/storagetest"
+)
+
+func TestRedisExpired(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, program string) {
+		storagetest.RunExpired(t, openNew(t, program), func(t testing.TB) storagetest.Durable { return durable(t, program) })
+	})
+}
+
+func openListing(t *testing.T, args ...string) (storagetest.Engine, *redistest.Server, *clock.Fake) {
+	s, c := redistest.New(t, args...), clock.NewFake(time.Now())
+	s.Start(t)
+	o := storagetest.Options(c)
+	roomy(&o)
+	o.ListExpired = true
+	return open(t, s, o), s, c
+}
+
+// countListed removes what has expired, and returns how many copies are listed.
+func countListed(t *testing.T, e storagetest.Engine) (n int) {
+	t.Helper()
+	if err := errors.Join(e.Mail.(*redis.Mailbox).RemoveExpired(t.Context()), e.HookLedger.RemoveExpired(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	rows, err := e.Rows.Range(t.Context(), storage.ExpiredRows, storage.ExpiredRows+"\xff", 1000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range rows {
+		some, err := storage.ParseExpired(row.Value)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n += len(some)
+	}
+	return n
+}
+
+func TestMailThatRedisDeletesIsListedUnlessItWasCollected(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name               string
+		collected, deleted int // of three messages: by the reference service, and then by their TTL
+		after              time.Duration
+		want               int
+	}{
+		{"the whole mailbox expires", 0, 3, time.Hour, 3},
+		{"one message expires early by the clock of Redis", 0, 1, 0, 1},
+		{"one is collected", 1, 0, 0, 0},
+		{"all are collected", 3, 0, 0, 0},
+		{"one is collected, and the others expire", 1, 1, time.Hour, 2},
+	} {
+		for way, notice := range map[string]func(*testing.T, storagetest.Engine){
+			"a sweep":   func(*testing.T, storagetest.Engine) {},
+			"a deposit": func(t *testing.T, e storagetest.Engine) { deposit(t, e, "new", ann) },
+			"a migration": func(t *testing.T, e storagetest.Engine) {
+				for _, err := range e.Transfer.Envelopes(t.Context()) {
+					if err != nil {
+						t.Fatal(err)
+					}
+				}
+			},
+		} {
+			if tt.after == 0 && (way == "a sweep" || way == "a deposit" && tt.collected == 0) {
+				continue // these do not notice it yet
+			}
+			t.Run(tt.name+", "+way, func(t *testing.T) {
+				e, s, c := openListing(t)
+				ids := slices.Concat(deposit(t, e, "1", ann), deposit(t, e, "2", ann), deposit(t, e, "3", ann))
+				s.Reference(t).Remove(t, ann, ids[:tt.collected]...)
+				c.Advance(tt.after)
+				for _, id := range ids[tt.collected:][:tt.deleted] {
+					s.Do(t, "DEL", "didcomm:msg:"+ann+":"+id)
+				}
+				if tt.deleted == len(ids) {
+					s.Do(t, "DEL", "didcomm:inbox:"+ann)
+				}
+				notice(t, e)
+				if got := countListed(t, e); got != tt.want {
+					t.Errorf("%d copies are listed; want %d", got, tt.want)
+				}
+			})
+		}
+	}
+}
+
+func TestExpiredMailIsListedWhenTheMemoryIsFull(t *testing.T) {
+	t.Parallel()
+	e, s, c := openListing(t)
+	deposit(t, e, strings.Repeat("x", 1000), mailboxes(300)...)
+	id, received, err := e.Hooks.Reserve()
+	if err := errors.Join(err, e.Hooks.Add(t.Context(), storage.Delivery{ID: id, Received: received, Sealed: []byte("sealed")})); err != nil {
+		t.Fatal(err)
+	}
+	s.Do(t, "CONFIG", "SET", "maxmemory", "1")
+	c.Advance(time.Hour)
+	if _, err := e.Mail.Add(t.Context(), storage.Envelope{Recipients: []string{ann}, Body: []byte("new")}); err != nil && !errors.Is(err, storage.ErrMemoryFull) {
+		t.Fatal(err)
+	}
+	if got := countListed(t, e); got != 301 {
+		t.Errorf("%d copies are listed; want 301", got)
+	}
+}
+
+func TestLookingForExpiredMailWritesNothing(t *testing.T) {
+	t.Parallel()
+	e, s, c := openListing(t)
+	deposit(t, e, "mail", ann)
+	c.Advance(time.Minute)
+	changes := func() string {
+		return regexp.MustCompile(`rdb_changes_since_last_save:\d+`).FindString(s.Text(t, "INFO", "persistence"))
+	}
+	before := changes()
+	if n := countListed(t, e); n != 0 || before == "" || changes() != before {
+		t.Errorf("%d copies are listed, and %q has become %q", n, before, changes())
+	}
+}
