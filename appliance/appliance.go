@@ -25,6 +25,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/certificates"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/garbage"
+	"github.com/holdmail/holdmail/appliance/internal/losses"
 	"github.com/holdmail/holdmail/appliance/internal/notifications"
 	"github.com/holdmail/holdmail/appliance/internal/permissions"
 	"github.com/holdmail/holdmail/appliance/mailbox"
@@ -32,6 +33,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/page"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/systemd"
 )
 
@@ -51,6 +54,7 @@ const idleTimeout = 3 * time.Minute
 type Appliance struct {
 	config          config.Config
 	log             *slog.Logger
+	clock           storage.Clock
 	requestLog      *api.Log
 	connections     int // that may be open at the same time
 	shutdownTimeout time.Duration
@@ -67,6 +71,7 @@ type Appliance struct {
 	waiters       *mailbox.Waiters
 	forwarding    *outbound.Slots
 	dispatch      *dispatch.Service
+	losses        *losses.Record
 	webhooks      []homeComputer
 	openPayload   *openPayload // nil if it is off
 	handler       http.Handler
@@ -83,8 +88,13 @@ type Appliance struct {
 //
 // If a service manager restarts the relay, clients can connect meanwhile, until New returns an error.
 func New(ctx context.Context, c config.Config, log *slog.Logger) (*Appliance, error) {
+	return newWithClock(ctx, c, log, clock.System{})
+}
+
+// newWithClock is New with the clock by which mail expires, which tests replace.
+func newWithClock(ctx context.Context, c config.Config, log *slog.Logger, machine storage.Clock) (*Appliance, error) {
 	sockets := systemd.LeftSockets()
-	opened, err := engine.Open(ctx, c, log)
+	opened, err := engine.OpenWithClock(ctx, c, log, machine)
 	if err != nil {
 		sockets.Close()
 		return nil, permissions.Explain(c, err)
@@ -92,6 +102,7 @@ func New(ctx context.Context, c config.Config, log *slog.Logger) (*Appliance, er
 	a := &Appliance{
 		config:          c,
 		log:             log,
+		clock:           machine,
 		requestLog:      api.NewLog(log),
 		connections:     connections(c, log),
 		shutdownTimeout: shutdownTimeout,
@@ -142,6 +153,7 @@ func (a *Appliance) open() (err error) {
 		a.waiters.Share(a.stores.Peers)
 	}
 	a.forwarding = newSlots(c)
+	a.losses = a.newLosses()
 	a.openPayload = a.newOpenPayload()
 	a.dispatch = a.newDispatch()
 	a.handler = a.newHandler()
@@ -237,8 +249,7 @@ func (a *Appliance) background() []func(context.Context) {
 		a.serveMetrics,
 		a.openPayload.run,
 		a.keepCompact,
-		a.removeExpiredDeliveries,
-		a.keepTurnedAway,
+		a.losses.Run,
 	}
 }
 
@@ -338,7 +349,7 @@ func (a *Appliance) Close() error {
 	if err := errors.Join(a.control.Close(), a.listeners.Close(), a.certificates.Close(), a.resolvers.Close()); err != nil {
 		a.log.Debug("closing the listeners and the resolvers", "cause", err)
 	}
-	a.saveTurnedAway()
+	a.closeLosses()
 	if err := a.stores.Close(); err != nil {
 		return fmt.Errorf("closing the store: %w", err)
 	}

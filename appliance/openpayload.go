@@ -50,6 +50,7 @@ func (a *Appliance) newOpenPayload() *openPayload {
 			Caps: parcel.Caps{All: c.MaxBytes, Box: c.MaxBytes / 2, Staged: c.MaxBytes / 2, Source: c.MaxBytes / 4, Unaddressed: c.MaxBytes / 8},
 		}),
 	}
+	p.parcels.Expired = a.losses.ParcelExpired
 	if a.owners != nil {
 		p.directory.Serves = a.owners.Keeps
 	}
@@ -96,7 +97,7 @@ func (a *Appliance) payloads(budgets *admission.Admission) api.Table {
 		Relay: &relay.Service{
 			Directory: p.directory, Parcels: p.parcels, Policies: a.dispatch, Followup: a.dispatch, Services: p.services,
 			Ceilings: openpayload.Ceilings(c.TTL), URL: p.url(), Charge: budgets.ChargeRest, StepsLeftOut: a.dispatch.StepsLeftOut,
-			Live: p.live, LiveCopy: c.LiveCopy, Cached: func(text []byte) { peers.Tell(topic, text) },
+			NoRoom: a.losses.ParcelRefused, Live: p.live, LiveCopy: c.LiveCopy, Cached: func(text []byte) { peers.Tell(topic, text) },
 		},
 		Proofs:    &proof.Verifier{Directory: p.directory, IsHere: p.isHere, Now: a.stores.Now, Started: a.counters.started, HasUnlisted: p.parcels.HasUnlisted},
 		Directory: p.directory, Parcels: p.parcels, Charge: budgets.Charge, PrivateRules: a.owners != nil,

@@ -2,9 +2,11 @@ package appliance
 
 import (
 	"fmt"
+	"iter"
 	"log/slog"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/owners"
 )
@@ -14,6 +16,7 @@ type ownerList interface {
 	mailbox.Owners
 	URL(mailbox string) string
 	Len() int
+	All() iter.Seq[did.ID]
 }
 
 // openOwners opens the list that the settings name. It returns nil if the relay keeps everyone's mail.

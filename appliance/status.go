@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -15,9 +16,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/lan"
 	"github.com/holdmail/holdmail/appliance/owners"
+	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/clock"
 )
 
 // counters count what a relay reports about itself and no other part of it counts.
@@ -50,8 +51,10 @@ func (c counters) saveTraffic(ctx context.Context, log *slog.Logger) {
 // snapshot collects the figures of the relay. Nothing is collected before somebody asks.
 func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 	c := a.config
+	lost := a.lossStatus(ctx) // first, so that the other figures lack what has expired
 	s := status.Snapshot{
-		Time:          time.Now(),
+		Losses:        lost,
+		Time:          a.clock.Now(),
 		Version:       c.Version,
 		UptimeSeconds: int64(time.Since(a.counters.started).Seconds()),
 		Replaced:      replacedProgram(),
@@ -64,7 +67,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		OpenPayload:   a.openPayload.status(ctx),
 		Written:       a.counters.writes.Today(),
 		Backup:        engine.LastBackup(c),
-		ClockSynced:   clock.System{}.Synced(),
+		ClockSynced:   a.clock.Synced(),
 		Resolvers:     c.Resolvers,
 		Gatekeeper:    a.gatekeeperStatus(),
 		Tor:           torStatus(ctx, c),
@@ -135,7 +138,25 @@ func (a *Appliance) gatekeeperStatus() *status.Gatekeeper {
 		return nil
 	}
 	answered, problem := a.resolvers.gatekeeper.State()
-	return &status.Gatekeeper{URL: a.config.Gatekeeper, Answered: moment(answered), Problem: text(problem)}
+	return &status.Gatekeeper{URL: a.config.Gatekeeper, Answered: moment(answered), Problem: text(problem), Unexpected: problem != nil && answered.IsZero() && !a.expectsGatekeeper()}
+}
+
+// expectsGatekeeper reports whether the settings name a Gatekeeper, or the list has an owner whose DID only it resolves.
+func (a *Appliance) expectsGatekeeper() bool {
+	if a.config.Gatekeeper != "http://localhost:4224" || slices.ContainsFunc(a.config.Settings, func(s config.Setting) bool {
+		return s.Name == "ARCHON_GATEKEEPER_URL" && s.From != config.FromDefault
+	}) {
+		return true
+	}
+	if a.owners == nil {
+		return false
+	}
+	for owner := range a.owners.All() {
+		if !slices.ContainsFunc(a.resolvers.Methods, func(m resolve.Method) bool { return m.Name == owner.Method() }) {
+			return true
+		}
+	}
+	return false
 }
 
 // torStatus returns nil if the relay does not use Tor.

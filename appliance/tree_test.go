@@ -36,9 +36,10 @@ func layers() [][]string {
 		{
 			"appliance/api", "appliance/openpayload", "appliance/control", "appliance/egress", "appliance/mailbox", "appliance/ingress/connlimit",
 			"appliance/client/identity", "appliance/policy/simple", "appliance/torhost",
-			"appliance/internal/turnedaway", "appliance/webhook/queue", "appliance/webhook/pairing", "appliance/webhook/pull/journal",
+			"appliance/internal/tally", "appliance/webhook/queue", "appliance/webhook/pairing", "appliance/webhook/pull/journal",
 			"storage/age", "storage/challenge", "storage/migration", "storage/policyroom", "storage/redis/redistest", "storage/storagetest",
 		},
+		{"appliance/internal/losses"},
 		{
 			"appliance/admission", "appliance/api/hooks", "appliance/api/node", "appliance/ingress", "appliance/outbound",
 			"appliance/resolve", "appliance/client", "appliance/webhook/pull", "appliance/webhook/pull/history",

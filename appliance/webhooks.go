@@ -2,17 +2,13 @@ package appliance
 
 import (
 	"context"
-	"errors"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/holdmail/holdmail/appliance/admission"
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/api/hooks"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
-	"github.com/holdmail/holdmail/appliance/internal/turnedaway"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -20,9 +16,9 @@ import (
 
 // homeComputer is a computer with a setup code. It shares neither its queue nor its limits with other home computers.
 type homeComputer struct {
-	setup      seal.Setup
-	queue      *queue.Service
-	turnedAway *turnedaway.Tally
+	setup seal.Setup
+	queue *queue.Service
+	store queue.Store
 }
 
 // maxPolls is how many calls of a home computer may wait for deliveries at the same time.
@@ -47,7 +43,7 @@ func openWebhooks(c config.Config, stores engine.Stores, connections int) (all [
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, homeComputer{setup, opened, turnedaway.New(stores.Rows, setup.ID(), stores.Now)})
+		all = append(all, homeComputer{setup, opened, o.Store})
 	}
 	return all, nil
 }
@@ -62,7 +58,10 @@ func (a *Appliance) hooks(budgets *admission.Admission) api.Table {
 		TTL:          a.config.Webhook.TTL,
 	}
 	for _, c := range a.webhooks {
-		home := hooks.HomeComputer{Queue: c.queue, Setup: c.setup, Budgets: budgets.ForComputer(c.setup.KeyID()), TurnedAway: c.turnedAway}
+		home := hooks.HomeComputer{Queue: c.queue, Setup: c.setup, Budgets: budgets.ForComputer(c.setup.KeyID()), TurnedAway: a.losses}
+		home.Expiring = func(ctx context.Context) (status.Expiring, error) {
+			return a.losses.ExpiringDeliveries(c.store.List(ctx, ""))
+		}
 		if c.setup.IsConch() {
 			home.Conch = c.queue
 		}
@@ -98,41 +97,4 @@ func (a *Appliance) webhookStatus(ctx context.Context) *status.Webhooks {
 		sum.Key = only.KeyID() // a gateway has no holdmail doctor that compares it
 	}
 	return sum
-}
-
-// keepTurnedAway writes what was turned away for each home computer, until ctx ends.
-func (a *Appliance) keepTurnedAway(ctx context.Context) {
-	var g sync.WaitGroup
-	defer g.Wait()
-	for _, c := range a.webhooks {
-		g.Go(func() { c.turnedAway.Run(ctx) })
-	}
-}
-
-// saveTurnedAway writes what was turned away since the last write. No request may be running.
-func (a *Appliance) saveTurnedAway() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	for _, c := range a.webhooks {
-		if err := c.turnedAway.Save(ctx); err != nil {
-			a.log.Debug("the latest counts of refused webhooks are lost", "key", c.setup.KeyID(), "cause", err)
-		}
-	}
-}
-
-// removeExpiredDeliveries removes expired deliveries and counts of refused ones every hour, also those for home
-// computers whose setup code was removed, until ctx ends.
-func (a *Appliance) removeExpiredDeliveries(ctx context.Context) {
-	hourly := time.NewTicker(time.Hour)
-	defer hourly.Stop()
-	for {
-		if err := errors.Join(a.stores.RemoveExpired(ctx), turnedaway.RemoveExpired(ctx, a.stores.Rows)); err != nil {
-			a.log.Debug("expired webhook deliveries could not be removed; retrying in an hour", "cause", err)
-		}
-		select {
-		case <-hourly.C:
-		case <-ctx.Done():
-			return
-		}
-	}
 }

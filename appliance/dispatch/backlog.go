@@ -32,6 +32,7 @@ type backlog struct {
 	dead    bool
 	text    string // the name of the target, or the reason
 	trouble string // key of the target's troubles
+	listed  bool   // the owner was on the relay's list when the index was made
 
 	entries []entry // in the order of arrival
 	// worst has the oldest arrival, the first expiry, the smallest size and the least patience of the entries. Its time
@@ -45,16 +46,17 @@ type backlog struct {
 func (s *Service) entriesOf(n storage.NotedEnvelope, j job, now time.Duration) iter.Seq2[*backlog, entry] {
 	return func(yield func(*backlog, entry) bool) {
 		e := entry{id: n.ID, received: n.Received.UnixMicro(), expires: now + n.Left, size: n.Size}
+		listed := s.troubles.isListed(j.Mailbox)
 		if j.Plan == nil {
 			key := queueKey{mailbox: maphash.String(s.seed, j.Mailbox), target: maphash.String(s.seed, j.Failure)}
-			yield(&backlog{key: key, dead: true, text: j.Failure}, e)
+			yield(&backlog{key: key, dead: true, text: j.Failure, listed: listed}, e)
 			return
 		}
 		for _, i := range j.due(n.Left) {
 			e.patience = j.patienceWith(i)
 			e.turns = e.late && j.takesTurns()
 			name := j.Plan.Targets[i].name()
-			if !yield(&backlog{key: s.keyFor(j, i), text: name, trouble: troubleKey(j.Mailbox, name)}, e) {
+			if !yield(&backlog{key: s.keyFor(j, i), text: name, trouble: troubleKey(j.Mailbox, name), listed: listed}, e) {
 				return
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/tally"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/services"
@@ -133,7 +134,7 @@ type Service struct {
 	started time.Time
 	indexes func() []*index // of the outboxes
 
-	handovers memo[handover]
+	handovers tally.Memo[handover]
 	troubles  *troubles
 	claims    claims
 	probing   sync.Mutex // held while a target that hangs gets a second envelope
@@ -144,8 +145,9 @@ type Service struct {
 // New returns a Service that sends nothing before Run.
 func New(o Options) *Service {
 	s := &Service{Options: o, delays: newDelays(firstRetry), seed: maphash.MakeSeed(), stored: make(chan struct{}, 1), ignored: newIgnored()}
-	s.handovers = memo[handover]{rows: o.Rows, prefix: table.Local + "handover/", max: maxHandovers, keep: handoverTime}
-	s.troubles, s.reporting = newTroubles(o.Rows, o.Log), make(chan struct{}, 1)
+	s.handovers = tally.Memo[handover]{Rows: o.Rows, Prefix: table.Local + "handover/"}
+	s.handovers.Limits[tally.Stranger] = tally.Limit{Max: maxHandovers, Keep: handoverTime}
+	s.troubles, s.reporting = newTroubles(o), make(chan struct{}, 1)
 	s.started, s.indexes = time.Now(), sync.OnceValue(s.newIndexes)
 	s.undone, s.moved = make(chan struct{}, 1), make(chan struct{}, 1)
 	if o.Peers != nil {

@@ -43,7 +43,7 @@ func (s *Service) handOver(ctx context.Context, d delivery) error {
 		return errMayReturn
 	}
 	back := false
-	err := s.handovers.change(context.WithoutCancel(ctx), d.Key, func(h handover) handover {
+	err := s.handovers.Change(context.WithoutCancel(ctx), d.Key, func(h handover) handover {
 		back = h.Again || h.Note != "" && h.Note != d.ID
 		if !back {
 			h.Note = d.ID
@@ -75,7 +75,7 @@ func (s *Service) CameAgain(ctx context.Context, mailbox, tag, name string) (dea
 
 func (s *Service) repeated(ctx context.Context, j job) (deadLetter []byte, err error) {
 	back := false
-	err = s.handovers.change(ctx, j.Key, func(h handover) handover {
+	err = s.handovers.Change(ctx, j.Key, func(h handover) handover {
 		back = h.Note != ""
 		h.Again = h.Again || !back
 		return h
@@ -95,7 +95,7 @@ func (s *Service) unlessSentBack(ctx context.Context, d mailbox.Decision, j job,
 	if !d.Away || d.Job == nil {
 		return d, nil
 	}
-	h, err := s.handovers.get(ctx, handoverKey(j.Mailbox, name()))
+	h, err := s.handovers.Get(ctx, handoverKey(j.Mailbox, name()))
 	if err != nil {
 		return d, fmt.Errorf("looking for an earlier delivery: %w", err)
 	}

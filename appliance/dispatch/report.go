@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/tally"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
@@ -133,27 +134,31 @@ const maxReported = 2 * maxTroubles
 func (s *Service) report(ctx context.Context, mailbox string, r *status.Routes, add func(status.Target)) error {
 	troubles, failure := s.troubles.all(ctx, mailbox)
 	targets := map[string]status.Target{}
-	for key, t := range troubles {
+	for key, record := range troubles {
+		t := record.Value
 		r.StepsLeftOut += t.Omitted
 		if t.Omitted > 0 && (r.LastLeftOut == nil || t.At.After(*r.LastLeftOut)) {
 			r.LastLeftOut = &t.At
 		}
 		if t.Reason != reasonOmitted || t.Failed > 0 {
-			targets[key] = t.reported()
+			target := t.reported()
+			target.Unlisted = mailbox == "" && target.Failing && record.Rank != tally.Listed
+			targets[key] = target
 		}
 	}
 	err := s.eachBacklog(ctx, mailbox, func(b *backlog) {
 		count, since := int64(len(b.entries)), time.UnixMicro(b.worst.received).UTC()
+		unlisted := mailbox == "" && !b.listed
 		if b.dead {
-			r.AddDeadLetters(status.DeadLetters{Reason: b.text, Count: count, Newest: time.UnixMicro(b.newest).UTC()})
+			r.AddDeadLetters(status.DeadLetters{Reason: b.text, Count: count, Newest: time.UnixMicro(b.newest).UTC(), Unlisted: unlisted})
 			return
 		}
-		key, name, known := b.trouble, b.text, troubles[b.trouble]
+		key, name, known := b.trouble, b.text, troubles[b.trouble].Value
 		overdue := known.Reason != "" && !known.Worked && (b.worst.late || time.Since(since) > s.RouteTimeout)
 		if _, ok := targets[key]; !ok && len(targets) >= maxReported {
 			key, name = "", status.OtherTargets
 		}
-		targets[key] = targets[key].And(status.Target{Name: name, Waiting: count, Since: &since, Failing: overdue})
+		targets[key] = targets[key].And(status.Target{Name: name, Waiting: count, Since: &since, Failing: overdue, Unlisted: overdue && unlisted})
 	})
 	// The worst come first, because the report names only some.
 	for _, t := range slices.SortedFunc(maps.Values(targets), status.Target.Compare) {

@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/tally"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -149,7 +149,7 @@ func TestAnEnvelopeReturnsInTimeAfterSixteenSilentTargets(t *testing.T) {
 
 func TestTheOperatorSeesNoDIDAndFewTargets(t *testing.T) {
 	simulate(t, func(w simulated) {
-		const owners = 2 * maxUnsaved
+		const owners = 2 * tally.MaxUnsaved
 		for i := range owners {
 			id := fmt.Sprint("did:cid:", i)
 			w.service.troubles.failed(id, service{DID: id, ID: id + "#relay"}, id+" is unknown")
@@ -184,30 +184,5 @@ func TestAReportNamesThePersonasWhoseMailStays(t *testing.T) {
 	w.set(storage.PolicyScope{Recipient: ann, Persona: "plain"}, policy.Record{})
 	if r, err := w.service.ReportFor(t.Context(), ann); !slices.Equal(r.Staying, []string{"club", "work"}) || err != nil {
 		t.Errorf("these stay: %q, %v; want club and work", r.Staying, err)
-	}
-}
-
-func TestRecordsAreLimitedAndLeaveNothingBehind(t *testing.T) {
-	w := newWorld(t)
-	w.clock = clock.NewFake(time.Now())
-	w.open()
-	m := memo[int]{rows: w.store.Rows(), prefix: "#test/", max: 2, keep: time.Hour}
-	add := func(key string) error { return m.change(t.Context(), key, func(n int) int { return n + 1 }) }
-	if err := errors.Join(add("a"), add("b"), add("a")); err != nil || !errors.Is(add("c"), storage.ErrFull) {
-		t.Fatalf("two records: %v; want no third", err)
-	}
-	w.clock.Advance(time.Hour)
-	if err := errors.Join(add("a"), m.sweep(t.Context()), add("c")); err != nil {
-		t.Fatal(err)
-	}
-	if n, err := m.get(t.Context(), "a"); n != 1 || err != nil {
-		t.Errorf("a record that began again is %d, %v; want 1", n, err)
-	}
-	w.clock.Advance(time.Hour)
-	if err := m.sweep(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	for row, err := range m.table().Scan(t.Context(), "", "!", 10) {
-		t.Errorf("the row %s stays, %v", row.Key, err)
 	}
 }

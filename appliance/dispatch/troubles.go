@@ -1,30 +1,28 @@
 package dispatch
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/tally"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/services"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/table"
 )
 
 const (
 	// troubleTime is how long the failures of a target are remembered after the last one.
 	troubleTime = 7 * 24 * time.Hour
-	// maxTroubles is for how many pairs of mailbox and target that is done. Further ones stay in memory, as those that
-	// are not saved yet do, up to maxUnsaved. The rest counts together.
+	// maxTroubles is for how many pairs of mailbox and target that is done, of listed owners and of others each. The rest
+	// counts together.
 	maxTroubles = 4096
-	maxUnsaved  = 512
 	maxName     = 200 // bytes
+	logPause    = 10 * time.Second
 )
 
 // trouble is what has gone wrong with one target for one mailbox. The notes of the envelopes cannot say that, because
@@ -44,36 +42,50 @@ type trouble struct {
 	hasWorked bool // at any time since the record was saved
 }
 
-// then returns t after the later events in u.
-func (t trouble) then(u trouble) trouble {
+// Then returns t after the later events in u. A further try that fails like the last changes nothing within an hour, which
+// spares the disk.
+func (t trouble) Then(u trouble) trouble {
 	if u.hasWorked {
 		t.InARow, t.Worked, t.hasWorked = 0, true, true
 	}
-	if u.Reason != "" {
+	same := u.Reason == t.Reason && u.Failed+u.Omitted == 0 && !t.Worked && u.At.Sub(t.At).Abs() < time.Hour
+	if u.Reason != "" && !same {
 		t.Target, t.Reason, t.At, t.Worked = u.Target, u.Reason, u.At, u.Worked
 		t.Failed, t.InARow, t.Omitted = t.Failed+u.Failed, t.InARow+u.InARow, t.Omitted+u.Omitted
 	}
 	return t
 }
 
-// troubles records what goes wrong with targets. It is safe for concurrent use.
-type troubles struct {
-	saved   memo[trouble]
-	log     *slog.Logger
-	changed chan struct{} // buffers one signal that unsaved has changed
-
-	saving sync.RWMutex // held while records move from unsaved to saved
-
-	mu       sync.Mutex // guards the rest
-	unsaved  map[string]trouble
-	unlogged trouble
+// Stored implements tally.Events. A target that has never failed needs no record.
+func (t trouble) Stored() trouble {
+	if t.Reason == "" {
+		return trouble{}
+	}
+	t.hasWorked = false
+	return t
 }
 
-func newTroubles(rows storage.Rows, log *slog.Logger) *troubles {
-	return &troubles{
-		saved: memo[trouble]{rows: rows, prefix: table.Local + "trouble/", max: maxTroubles, keep: troubleTime},
-		log:   log, changed: make(chan struct{}, 1), unsaved: map[string]trouble{},
+// troubles records what goes wrong with targets. It is safe for concurrent use.
+type troubles struct {
+	*tally.Tally[trouble]
+	listed func(mailbox string) bool // may be nil
+	log    *slog.Logger
+
+	mu       sync.Mutex // guards the rest
+	unlogged trouble
+	logged   time.Time
+}
+
+func newTroubles(o Options) *troubles {
+	m := tally.Memo[trouble]{Rows: o.Rows, Prefix: table.Local + "trouble/"}
+	for rank := range m.Limits {
+		m.Limits[rank] = tally.Limit{Max: maxTroubles, Keep: troubleTime}
 	}
+	others := func(events trouble) tally.Record[trouble] {
+		events.Target = status.OtherTargets
+		return tally.Record[trouble]{Key: "others", Rank: tally.Total, Value: events}
+	}
+	return &troubles{Tally: tally.New(m, others), listed: o.Listed, log: o.Log}
 }
 
 // name returns what people call a service.
@@ -111,86 +123,47 @@ func (t *troubles) failed(mailbox string, to service, reason string) {
 
 func (t *troubles) add(mailbox, target string, event trouble) {
 	event.Target, event.Reason, event.At = target, cut(event.Reason, maxReason), time.Now().UTC()
-	key := troubleKey(mailbox, event.Target)
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	record := tally.Record[trouble]{Key: troubleKey(mailbox, target), Value: event}
+	if t.isListed(mailbox) {
+		record.Rank = tally.Listed
+	}
+	t.Add(record)
 	if event.Failed > 0 {
-		t.unlogged = t.unlogged.then(event)
-	}
-	if _, known := t.unsaved[key]; !known && len(t.unsaved) >= maxUnsaved {
-		key, event.Target = "others", status.OtherTargets
-	}
-	t.unsaved[key] = t.unsaved[key].then(event)
-	select {
-	case t.changed <- struct{}{}:
-	default: // the last signal has yet to be seen
+		t.logSoon(event)
 	}
 }
 
-// save moves what is in memory to the store, as far as that has room, and logs the copies that have failed.
-func (t *troubles) save(ctx context.Context) {
-	t.saving.Lock()
-	defer t.saving.Unlock()
+func (t *troubles) isListed(mailbox string) bool { return t.listed != nil && t.listed(mailbox) }
+
+// logSoon logs a copy that has failed. Those that follow within logPause share an entry.
+func (t *troubles) logSoon(event trouble) {
 	t.mu.Lock()
-	all, lost := t.unsaved, t.unlogged
-	t.unsaved, t.unlogged = map[string]trouble{}, trouble{}
-	t.mu.Unlock()
+	defer t.mu.Unlock()
+	if t.unlogged.Failed == 0 {
+		time.AfterFunc(time.Until(t.logged.Add(logPause)), t.logFailed)
+	}
+	t.unlogged = t.unlogged.Then(event)
+}
+
+func (t *troubles) logFailed() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	lost := t.unlogged
+	t.unlogged, t.logged = trouble{}, time.Now()
 	if lost.Failed > 0 {
 		t.log.Warn("copies that delivery policies ask for have failed: see holdmail status", "copies", lost.Failed, "last", status.WithoutDIDs(lost.Reason))
 	}
-	var broken error // one slow error is enough
-	for key, events := range all {
-		err := broken
-		if err == nil {
-			err = t.saveOne(ctx, key, events)
-		}
-		if err != nil && events.Reason != "" {
-			t.mu.Lock()
-			t.unsaved[key] = events.then(t.unsaved[key])
-			t.mu.Unlock()
-		}
-		if !errors.Is(err, storage.ErrFull) {
-			broken = err
-		}
-	}
-}
-
-// saveOne spares the disk what changes nothing of importance: a success of a target that works, and a further try that
-// fails like the last.
-func (t *troubles) saveOne(ctx context.Context, key string, events trouble) error {
-	if t.saved.rows == nil {
-		return storage.ErrFull
-	}
-	old, err := t.saved.get(ctx, key)
-	same := events.Reason == old.Reason && events.Failed+events.Omitted == 0 && !events.hasWorked && !old.Worked && events.At.Sub(old.At).Abs() < time.Hour
-	if err != nil || same || events.Reason == "" && (old.Reason == "" || old.Worked) {
-		return err
-	}
-	return t.saved.change(ctx, key, func(old trouble) trouble { return old.then(events) })
 }
 
 // all returns the troubles of a mailbox by their keys; "" means all mailboxes.
-func (t *troubles) all(ctx context.Context, mailbox string) (map[string]trouble, error) {
+func (t *troubles) all(ctx context.Context, mailbox string) (map[string]tally.Record[trouble], error) {
 	prefix := ""
 	if mailbox != "" {
 		prefix = shortHash(mailbox) + "/"
 	}
-	t.saving.RLock()
-	defer t.saving.RUnlock()
-	all := map[string]trouble{}
-	var failure error
-	for k, err := range t.saved.each(ctx, prefix) {
-		all[k.key], failure = k.value, cmp.Or(failure, err)
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for key, events := range t.unsaved {
-		if strings.HasPrefix(key, prefix) {
-			all[key] = all[key].then(events)
-		}
-	}
-	maps.DeleteFunc(all, func(_ string, t trouble) bool { return t.Reason == "" })
-	return all, failure
+	all, err := t.All(ctx, prefix)
+	maps.DeleteFunc(all, func(_ string, r tally.Record[trouble]) bool { return r.Value.Reason == "" })
+	return all, err
 }
 
 // Skipped implements mailbox.Followup.

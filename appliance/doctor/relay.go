@@ -26,9 +26,10 @@ func Relay(s status.Snapshot) []Finding {
 	f.tor(s.Tor)
 	f.gatekeeper(s.Gatekeeper)
 	f.webhooks(s)
+	f.losses(s)
 	f.notifications(s.Notifications)
-	f.copies(s.Targets)
-	f.deadLetters(s.DeadLetters)
+	f.copies(s)
+	f.deadLetters(s)
 	f.internalErrors(s.Refusals)
 	f.backup(s)
 	f.version(s)
@@ -103,6 +104,9 @@ func (f *findings) access(s status.Snapshot) {
 func (f *findings) gatekeeper(g *status.Gatekeeper) {
 	switch {
 	case g == nil || g.Problem == "" && g.Answered == nil: // nobody has needed it
+	case g.Problem != "" && g.Unexpected:
+		f.hint("anybody can ask for such a DID; if you use Archon, start the Gatekeeper and set ARCHON_GATEKEEPER_URL, which makes this a problem",
+			"a client has asked for a DID that needs a Gatekeeper, and the Gatekeeper does not answer: %s", g.Problem)
 	case g.Problem != "":
 		f.wrong("start the Gatekeeper, correct ARCHON_GATEKEEPER_URL, or remove gatekeeper from HOLDMAIL_RESOLVERS if you do not need it",
 			"owners of some DIDs cannot fetch their mail, because the Gatekeeper does not answer: %s", g.Problem)
@@ -119,36 +123,48 @@ func (f *findings) webhooks(s status.Snapshot) {
 
 // webhooksOf checks the deliveries for one home computer.
 func (f *findings) webhooksOf(w status.Webhooks, now time.Time) {
-	const fetch = "run holdmail doctor on the home computer, to find out why it does not fetch them"
 	of := ""
 	if w.Key != "" {
 		of = " for key " + w.Key
 	}
 	switch {
 	case w.Problem != "":
-		f.wrong("see the log of the relay", "webhook deliveries%s cannot be counted: %s", of, w.Problem)
+		f.wrong("see the log of the relay", "webhook deliveries%s cannot be counted: %s", of, w.Problem).about(w.Key)
 	case isNearlyFull(w.Deliveries, w.MaxDeliveries) || isNearlyFull(w.Bytes, w.MaxBytes):
-		f.wrong(fetch, "the queue of webhook deliveries%s is nearly full, and the relay will soon refuse senders", of)
+		f.wrong(fetchAtHome, "the queue of webhook deliveries%s is nearly full, and the relay will soon refuse senders", of).about(w.Key)
 	case w.Oldest != nil && now.Sub(*w.Oldest) > pullStopped:
-		f.wrong(fetch, "webhook deliveries%s have been waiting for more than a day", of)
+		f.wrong(fetchAtHome, "webhook deliveries%s have been waiting for more than a day", of).about(w.Key)
 	default:
 		f.ok("webhook deliveries%s that wait for the home computer: %d", of, w.Deliveries)
 	}
 }
 
-func (f *findings) copies(all []status.Target) {
-	for _, t := range all {
-		if t.Failing {
+// copies finds only the targets of listed owners wrong: on an open relay, everyone can set a policy that fails.
+func (f *findings) copies(s status.Snapshot) {
+	const found = "copies for %s keep failing, %d are waiting and %d have failed: %s"
+	for _, t := range s.Targets {
+		switch {
+		case !t.Failing:
+		case t.Unlisted && isOpen(s):
+			f.hint(notListed, found, t.Name, t.Waiting, t.Failed, t.Reason)
+		default:
 			f.wrong("check that it runs and has room for this mail, or have its owner change the delivery policy: holdmail policy show says more",
-				"copies for %s keep failing, %d are waiting and %d have failed: %s", t.Name, t.Waiting, t.Failed, t.Reason)
+				found, t.Name, t.Waiting, t.Failed, t.Reason).about(t.Name)
 		}
 	}
 }
 
-func (f *findings) deadLetters(all []status.DeadLetters) {
-	for _, d := range all {
+const notListed = "holdmail policy show tells the owner of the policy, who is not on the relay's list"
+
+func (f *findings) deadLetters(s status.Snapshot) {
+	const found = "messages that could not be sent on: %d; %s"
+	for _, d := range s.DeadLetters {
+		if d.Unlisted && isOpen(s) {
+			f.hint(notListed, found, d.Count, d.Reason)
+			continue
+		}
 		f.wrong("correct the address of the other relay in the delivery policy; the messages stay here until their owner fetches them",
-			"messages that could not be sent on: %d; %s", d.Count, d.Reason)
+			found, d.Count, d.Reason).about(d.Reason)
 	}
 }
 

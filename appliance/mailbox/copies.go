@@ -25,6 +25,7 @@ type copies struct {
 	dead    []byte        // see Decision.DeadLetter
 	extra   []string      // the names of those that the deposit can do without
 	leftOut bool          // see Decision.StepsLeftOut
+	short   bool          // see storage.Envelope.Shortened
 }
 
 // inMailbox reports whether the mailbox itself gets a copy.
@@ -43,7 +44,7 @@ func (c copies) note() []byte {
 
 // asDeadLetter returns a copy for the mailbox alone.
 func (c copies) asDeadLetter(note []byte) copies {
-	return copies{mailbox: c.mailbox, names: []string{c.mailbox}, ttl: c.ttl, dead: note}
+	return copies{mailbox: c.mailbox, names: []string{c.mailbox}, ttl: c.ttl, short: c.short, dead: note}
 }
 
 // decide returns the copies for the mailboxes that accept an envelope. If none does, it returns the
@@ -76,6 +77,7 @@ func (s *Service) decide(ctx context.Context, packed []byte, labels Labels, mail
 		c := copies{
 			mailbox: mailboxes[i], names: d.names(mailboxes[i : i+1 : i+1]), ttl: min(cmp.Or(d.TTL, forever), longest),
 			job: d.Job, relays: d.Relays, routed: d.Routed, dead: d.DeadLetter, leftOut: d.StepsLeftOut,
+			short: s.isShortened(mailboxes[i], labels, d),
 		}
 		c.extra = c.extraNames()
 		accepted = append(accepted, c)
@@ -84,6 +86,19 @@ func (s *Service) decide(ctx context.Context, packed []byte, labels Labels, mail
 		return nil, refusal
 	}
 	return accepted, nil
+}
+
+// isShortened reports whether the sender is the reason if an envelope expires unread, so that nobody is warned of it.
+func (s *Service) isShortened(mailbox string, labels Labels, d Decision) bool {
+	switch {
+	case labels.Copy: // its owner fetches it from another relay
+		return true
+	case labels.TTL == 0 || labels.TTL != d.TTL:
+		return false
+	case labels.Forwarded: // it has spent some of its life at the relay before
+		return labels.TTL < s.StoreTTL/2
+	}
+	return labels.TTL < cmp.Or(s.ttl([]copies{{mailbox: mailbox}}), s.StoreTTL, forever)
 }
 
 // longestTTL returns how long any envelope is kept at most.
@@ -146,7 +161,7 @@ func (s *Service) batchOf(ctx context.Context, packed []byte, all []copies) (b b
 		at, found := shared[ttl]
 		if !found || c.note() != nil {
 			at = len(b.envelopes)
-			b.envelopes = append(b.envelopes, storage.Envelope{Body: packed, Source: SourceOf(ctx), TTL: ttl, Note: c.note()})
+			b.envelopes = append(b.envelopes, storage.Envelope{Body: packed, Source: SourceOf(ctx), TTL: ttl, Shortened: c.short, Note: c.note()})
 		}
 		if c.note() == nil {
 			shared[ttl] = at

@@ -15,8 +15,8 @@ func IsFull(err error) bool {
 
 // split returns the copies that a deposit needs, and each one that it can do without.
 func (c copies) split() (needed copies, extra []copies) {
-	archive := copies{mailbox: c.mailbox, names: []string{ArchiveOf(c.mailbox)}, ttl: c.ttl}
-	outbox := copies{mailbox: c.mailbox, names: []string{OutboxOf(c.mailbox)}, ttl: c.ttl, job: c.job, relays: c.relays}
+	archive := copies{mailbox: c.mailbox, names: []string{ArchiveOf(c.mailbox)}, ttl: c.ttl, short: c.short}
+	outbox := copies{mailbox: c.mailbox, names: []string{OutboxOf(c.mailbox)}, ttl: c.ttl, short: c.short, job: c.job, relays: c.relays}
 	switch {
 	case c.inMailbox():
 		needed = c.asDeadLetter(c.dead)

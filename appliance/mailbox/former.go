@@ -13,15 +13,15 @@ import (
 // under its present one. The id after may belong to either.
 func (s *Service) fetchBoth(ctx context.Context, former, owner did.ID, after string) iter.Seq2[storage.Message, error] {
 	return func(yield func(storage.Message, error) bool) {
-		for m, err := range s.Store.List(ctx, string(former), after) {
+		for m, err := range s.list(ctx, string(former), after) {
 			if after != "" && errors.Is(err, storage.ErrInvalidID) {
-				s.Store.List(ctx, string(owner), after)(yield)
+				s.list(ctx, string(owner), after)(yield)
 				return
 			}
 			if !yield(m, err) || err != nil {
 				return
 			}
 		}
-		s.Store.List(ctx, string(owner), "")(yield)
+		s.list(ctx, string(owner), "")(yield)
 	}
 }

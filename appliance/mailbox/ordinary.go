@@ -33,6 +33,7 @@ func (s *Service) depositOrdinary(ctx context.Context, packed []byte, labels Lab
 		if err == nil {
 			s.announce(all, ids)
 		}
+		s.countRefused(all, nil, err)
 		done = !errors.Is(err, storage.ErrChanged)
 		return ids, err
 	})

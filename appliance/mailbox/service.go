@@ -41,6 +41,11 @@ type Service struct {
 	// StepsLeftOut, if not nil, is called once an envelope with Decision.StepsLeftOut is stored for a mailbox. It must not
 	// block.
 	StepsLeftOut func(mailbox string)
+	// NoRoom, if not nil, is called for each mailbox whose envelope is refused for lack of room. It must not block.
+	NoRoom func(mailbox string)
+	// Handed, if not nil, is called after a fetch with the position of the last message that its caller has taken from a
+	// mailbox or an archive. It must not block.
+	Handed func(name string, position uint64)
 	// Fetched, if not nil, is called with a mailbox before its mail is listed. It must not block.
 	Fetched  func(mailbox string)
 	Policies Policies      // nil delivers all mail to the mailboxes here
@@ -106,6 +111,7 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 		fresh = missing
 		ids, err := s.store(ctx, packed, missing)
 		s.countLeftOut(missing, ids)
+		s.countRefused(missing, ids, err)
 		return ids, err
 	})
 	if err == nil && len(fresh) == 0 && len(accepted) > 0 && s.Confirm != nil {
@@ -231,6 +237,18 @@ func (s *Service) countLeftOut(all []copies, ids []string) {
 	}
 }
 
+// countRefused calls NoRoom for the copies without an id, if the error of their deposit says so.
+func (s *Service) countRefused(all []copies, ids []string, err error) {
+	if s.NoRoom == nil || !IsFull(err) {
+		return
+	}
+	for i, c := range all {
+		if ids == nil || ids[i] == "" {
+			s.NoRoom(c.mailbox)
+		}
+	}
+}
+
 // cost returns the number of bytes that a deposit is charged for an envelope with the given number of copies.
 func cost(packed []byte, copies int) int64 {
 	return max(int64(len(packed)), recordBytes*int64(copies))
@@ -271,12 +289,28 @@ func (s *Service) Fetch(ctx context.Context, owner did.ID, after string) iter.Se
 	if former := owner.Former(); former != "" {
 		return s.fetchBoth(ctx, former, owner, after)
 	}
-	return s.Store.List(ctx, string(owner), after)
+	return s.list(ctx, string(owner), after)
 }
 
 // FetchArchive yields the messages in the owner's archive, as Fetch does.
 func (s *Service) FetchArchive(ctx context.Context, owner did.ID, after string) iter.Seq2[storage.Message, error] {
-	return s.Store.List(ctx, ArchiveOf(string(owner)), after)
+	return s.list(ctx, ArchiveOf(string(owner)), after)
+}
+
+// list is Store.List, and calls Handed. The message at which a caller stops does not count as taken.
+func (s *Service) list(ctx context.Context, name, after string) iter.Seq2[storage.Message, error] {
+	return func(yield func(storage.Message, error) bool) {
+		var taken uint64
+		for m, err := range s.Store.List(ctx, name, after) {
+			if !yield(m, err) || err != nil {
+				break
+			}
+			taken = m.Position
+		}
+		if taken > 0 && s.Handed != nil && ctx.Err() == nil {
+			s.Handed(name, taken)
+		}
+	}
 }
 
 // Remove deletes messages of the owner, as Store.Remove does.

@@ -3,6 +3,7 @@ package owners
 import (
 	"fmt"
 	"io/fs"
+	"iter"
 	"log/slog"
 	"os"
 	"sync"
@@ -73,6 +74,9 @@ func (f *File) URL(mailbox string) string { return f.List().URL(mailbox) }
 
 // Len calls Len on the current list.
 func (f *File) Len() int { return f.List().Len() }
+
+// All calls All of the present list.
+func (f *File) All() iter.Seq[did.ID] { return f.List().All() }
 
 func unchanged(old, now fs.FileInfo) bool {
 	return os.SameFile(old, now) && old.Size() == now.Size() && old.ModTime().Equal(now.ModTime())

@@ -5,6 +5,8 @@ package owners
 
 import (
 	"fmt"
+	"iter"
+	"maps"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
@@ -98,3 +100,6 @@ func (l List) URL(mailbox string) string { return l.urls[did.ID(mailbox)] }
 
 // Len returns the number of DIDs on the list.
 func (l List) Len() int { return len(l.urls) }
+
+// All yields the DIDs on the list, in no order.
+func (l List) All() iter.Seq[did.ID] { return maps.Keys(l.urls) }

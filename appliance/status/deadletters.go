@@ -14,6 +14,8 @@ type DeadLetters struct {
 	Reason string    `json:"reason"`
 	Count  int64     `json:"count"`
 	Newest time.Time `json:"newest"` // arrival of the last one in its mailbox
+	// Unlisted means that none of their owners is on the relay's list. Only the operator sees it.
+	Unlisted bool `json:"unlisted,omitempty"`
 }
 
 // didPattern matches a DID in a reason, with the colon in front of it.
@@ -47,10 +49,11 @@ func (r *Routes) AddDeadLetters(more DeadLetters) {
 	}
 	if i < 0 {
 		i = len(r.DeadLetters)
-		r.DeadLetters = append(r.DeadLetters, DeadLetters{Reason: reason})
+		r.DeadLetters = append(r.DeadLetters, DeadLetters{Reason: reason, Unlisted: true})
 	}
 	d := &r.DeadLetters[i]
 	d.Count += more.Count
+	d.Unlisted = d.Unlisted && more.Unlisted
 	if more.Newest.After(d.Newest) {
 		d.Newest = more.Newest
 	}

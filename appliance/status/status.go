@@ -214,6 +214,8 @@ type Gatekeeper struct {
 	URL      string     `json:"url"`
 	Answered *time.Time `json:"answered,omitempty"` // last answer
 	Problem  string     `json:"problem,omitempty"`  // of the last request; empty if that was answered
+	// Unexpected means that there is no sign of one: no setting names it, it has never answered, and no listed owner needs it.
+	Unexpected bool `json:"unexpected,omitempty"`
 }
 
 // Tor is the way to the relay through Tor, and its way out to other onion services.

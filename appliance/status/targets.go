@@ -32,6 +32,8 @@ type Target struct {
 	Reason      string     `json:"reason,omitempty"` // of the last failure, which may have been a single failed try
 	LastFailure *time.Time `json:"lastFailure,omitempty"`
 	Failing     bool       `json:"failing"` // again and again, and until now
+	// Unlisted means that it is failing only for owners who are not on the relay's list. Only the operator sees it.
+	Unlisted bool `json:"unlisted,omitempty"`
 }
 
 // OtherTargets is the name of the targets that are too many to name.
@@ -55,6 +57,7 @@ func (r *Routes) AddTarget(t Target) {
 
 // And returns the figures of t and u together.
 func (t Target) And(u Target) Target {
+	t.Unlisted = (t.Failing || u.Failing) && !t.failsForListed() && !u.failsForListed()
 	t.Name, t.Waiting, t.Failed, t.Failing = cmp.Or(t.Name, u.Name), t.Waiting+u.Waiting, t.Failed+u.Failed, t.Failing || u.Failing
 	if t.Since == nil || u.Since != nil && u.Since.Before(*t.Since) {
 		t.Since = u.Since
@@ -65,12 +68,14 @@ func (t Target) And(u Target) Target {
 	return t
 }
 
-// Compare sorts targets that are failing first, and then those with more copies.
+func (t Target) failsForListed() bool { return t.Failing && !t.Unlisted }
+
+// Compare sorts targets that are failing first, for listed owners before others, and then those with more copies.
 func (t Target) Compare(u Target) int {
 	switch {
-	case t.Failing == u.Failing:
+	case t.Failing == u.Failing && t.Unlisted == u.Unlisted:
 		return cmp.Or(cmp.Compare(u.Waiting+u.Failed, t.Waiting+t.Failed), cmp.Compare(t.Name, u.Name))
-	case t.Failing:
+	case t.failsForListed(), !u.Failing:
 		return -1
 	}
 	return 1

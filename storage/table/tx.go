@@ -90,6 +90,16 @@ func (tx *Tx) sortedCounts() []storage.Count {
 
 // Get decodes a record into v, and reports whether it exists.
 func (tx *Tx) Get(key string, v any) bool {
+	value := tx.GetBytes(key)
+	if value == nil {
+		return false
+	}
+	tx.err = decode(value, v)
+	return tx.err == nil
+}
+
+// GetBytes returns the value of a row as it is, or nil if it does not exist.
+func (tx *Tx) GetBytes(key string) []byte {
 	value, known := tx.set[key]
 	if !known {
 		value, known = tx.read[key]
@@ -98,11 +108,10 @@ func (tx *Tx) Get(key string, v any) bool {
 		value, tx.err = tx.table.Get(tx.ctx, key)
 		tx.read[key] = value
 	}
-	if value == nil || tx.err != nil {
-		return false
+	if tx.err != nil {
+		return nil
 	}
-	tx.err = decode(value, v)
-	return tx.err == nil
+	return value
 }
 
 // GetUnlessDamaged is like Get, for a record that can be made again. If the record is damaged, the transaction

@@ -4,33 +4,42 @@ import (
 	"net/http"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 )
 
 // protocol is the version of the calls under /relay/v1.
 const protocol = 1
 
-// status returns the key that the relay seals for, how full the queue is, how long it keeps deliveries, and what was turned away.
+// status returns the key that the relay seals for, how full the queue is, how long it keeps deliveries, and what is lost.
 func (c *computer) status(w http.ResponseWriter, r *http.Request) error {
+	refused, expired, err := c.losses(r.Context()) // first, because it removes what has expired
+	if err != nil {
+		return err
+	}
 	queued, err := c.Queue.Status(r.Context())
 	if err != nil {
 		return err
 	}
-	refused, err := c.refusals(r.Context())
-	if err != nil {
-		return err
+	var expiring status.Expiring
+	if c.Expiring != nil {
+		if expiring, err = c.Expiring(r.Context()); err != nil {
+			return err
+		}
 	}
 	return api.JSON(w, http.StatusOK, struct {
-		Protocol   int        `json:"protocol"`
-		KeyID      string     `json:"keyId"`
-		Depth      int64      `json:"depth"`
-		Bytes      int64      `json:"bytes"`
-		Oldest     *int64     `json:"oldest"`
-		Max        int64      `json:"max"`
-		MaxBytes   int64      `json:"maxBytes"`
-		TTLMs      int64      `json:"ttlMs"`
-		TurnedAway []refusals `json:"turnedAway"`
-	}{protocol, c.Setup.KeyID(), queued.Deliveries, queued.Bytes, oldest(queued), c.Caps.Deliveries, c.Caps.Bytes, c.TTL.Milliseconds(), refused})
+		Protocol   int             `json:"protocol"`
+		KeyID      string          `json:"keyId"`
+		Depth      int64           `json:"depth"`
+		Bytes      int64           `json:"bytes"`
+		Oldest     *int64          `json:"oldest"`
+		Max        int64           `json:"max"`
+		MaxBytes   int64           `json:"maxBytes"`
+		TTLMs      int64           `json:"ttlMs"`
+		TurnedAway []loss          `json:"turnedAway"`
+		Expired    []loss          `json:"expired"`
+		Expiring   status.Expiring `json:"expiring,omitzero"`
+	}{protocol, c.Setup.KeyID(), queued.Deliveries, queued.Bytes, oldest(queued), c.Caps.Deliveries, c.Caps.Bytes, c.TTL.Milliseconds(), refused, expired, expiring})
 }
 
 // oldest returns when the oldest delivery was received, in Unix milliseconds, or nil.

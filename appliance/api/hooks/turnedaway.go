@@ -1,20 +1,23 @@
 package hooks
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/internal/losses"
+	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/storage"
 )
 
 // countRefusal counts a request that the relay refuses because of its own limits or state.
 func (c *computer) countRefusal(hook storage.Hook, err error) {
-	switch status := c.statusOf(err); status {
-	case http.StatusRequestEntityTooLarge, http.StatusTooManyRequests, http.StatusServiceUnavailable:
-		c.TurnedAway.Add(hook, status)
+	if c.TurnedAway != nil {
+		c.TurnedAway.HookRefused(hook, c.statusOf(err), mailbox.IsFull(err))
 	}
 }
 
@@ -31,29 +34,44 @@ func (a *API) statusOf(err error) int {
 	return http.StatusInternalServerError
 }
 
-// refusals is an entry of turnedAway in the status.
-type refusals struct {
+// loss is an entry of turnedAway or expired in the status.
+type loss struct {
 	Hook   string `json:"hook"`
-	Status int    `json:"status"`
+	Status int    `json:"status,omitzero"`
 	Count  int64  `json:"count"`
 	Last   int64  `json:"last"` // Unix milliseconds
 }
 
-// refusals returns what was turned away for the hooks that are registered now. It is never nil without an error.
-func (c *computer) refusals(ctx context.Context) ([]refusals, error) {
-	entries, err := c.TurnedAway.Entries(ctx)
-	if err != nil {
-		return nil, err
+// maxLosses is how many entries each of these lists has at most, so that the status fits into what a home computer reads.
+const maxLosses = 200
+
+// losses returns what was turned away and what has expired for the hooks that are registered now, newest first. Neither
+// is nil without an error.
+func (c *computer) losses(ctx context.Context) (refused, expired []loss, err error) {
+	refused, expired = []loss{}, []loss{}
+	if c.TurnedAway == nil {
+		return refused, expired, nil
 	}
-	all := []refusals{}
-	for _, e := range entries {
+	all, err := c.TurnedAway.Hooks(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	slices.SortFunc(all, func(a, b losses.OfHook) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.Status, b.Status)) })
+	for _, e := range all {
+		list := &refused
+		if e.Status == 0 {
+			list = &expired
+		}
+		if len(*list) == maxLosses {
+			continue
+		}
 		registered, err := c.Queue.Registered(ctx, e.Hook)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if registered {
-			all = append(all, refusals{hex.EncodeToString(e.Hook[:]), e.Status, e.Count, e.Last.UnixMilli()})
+			*list = append(*list, loss{hex.EncodeToString(e.Hook[:]), e.Status, e.Count, e.Last.UnixMilli()})
 		}
 	}
-	return all, nil
+	return refused, expired, nil
 }

@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/clock"
 )
 
 // kind is what differs between the engines before one is open.
@@ -34,12 +36,17 @@ func kindOf(c config.Config) kind {
 
 // Open opens the engine that c names. If ctx ends while it verifies the database, it returns an error.
 func Open(ctx context.Context, c config.Config, log *slog.Logger) (Stores, error) {
+	return OpenWithClock(ctx, c, log, clock.System{})
+}
+
+// OpenWithClock is like Open, with the clock by which mail expires.
+func OpenWithClock(ctx context.Context, c config.Config, log *slog.Logger, machine storage.Clock) (Stores, error) {
 	k := kindOf(c)
 	if k.open == nil {
 		return Stores{}, errors.New(k.noFile)
 	}
 	options := Options(c, log)
-	options.Start = ctx
+	options.Start, options.Clock = ctx, machine
 	return k.open(c, options)
 }
 

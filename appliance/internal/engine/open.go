@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -40,7 +41,7 @@ func boltStores(s *bolt.Store) Stores {
 		Challenges:    s.Challenges(),
 		Rows:          s.Rows(),
 		Webhooks:      func(c storage.Computer) (queue.Store, queue.Registry) { return s.Hooks().Of(c), nil },
-		RemoveExpired: s.Hooks().RemoveExpired,
+		RemoveExpired: both(s.Mailbox().RemoveExpired, s.Hooks().RemoveExpired),
 		Figures:       s,
 		Now:           s.Now,
 		Closer:        s,
@@ -74,11 +75,16 @@ func redisStores(s *redis.Store) Stores {
 		Webhooks: func(c storage.Computer) (queue.Store, queue.Registry) {
 			return s.Hooks().Of(c), s.Hooks().Of(c).Registry()
 		},
-		RemoveExpired: s.Hooks().RemoveExpired,
+		RemoveExpired: both(s.Mailbox().RemoveExpired, s.Hooks().RemoveExpired),
 		Figures:       s,
 		Peers:         s.Peers(),
 		Server:        s,
 		Now:           s.Now,
 		Closer:        s,
 	}
+}
+
+// both returns a function that calls a and b, also if a fails.
+func both(a, b func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error { return errors.Join(a(ctx), b(ctx)) }
 }

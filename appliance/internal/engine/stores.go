@@ -29,7 +29,7 @@ type Stores struct {
 	Challenges    auth.Challenges
 	Rows          storage.Rows
 	Webhooks      func(storage.Computer) (queue.Store, queue.Registry) // the registry is nil for an engine that serves one relay
-	RemoveExpired func(context.Context) error                          // removes expired webhook deliveries
+	RemoveExpired func(context.Context) error                          // removes expired mail and webhook deliveries
 	Figures       Reporter
 	File          Copier           // nil for an engine without a file
 	Peers         *redis.Peers     // nil for an engine that serves one relay

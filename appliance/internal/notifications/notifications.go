@@ -5,6 +5,7 @@
 package notifications
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"path/filepath"
@@ -26,6 +27,7 @@ type Service struct {
 	notify.All
 	Clients *subscription.Service // nil if clients can set no URLs
 
+	urls    []func(mailbox string) string // of each in All
 	peers   *redis.Peers
 	changed chan struct{} // has an element if another relay has changed the URLs; nil if there can be none
 }
@@ -44,6 +46,7 @@ func Open(c config.Config, list Owners, ownHost string, s engine.Stores, log *sl
 		peers.Hear(fetchedTopic, func(mailbox []byte) { n.All.Fetched(string(mailbox)) })
 	}
 	if c.Mailboxes.File != "" {
+		n.urls = append(n.urls, list.URL)
 		n.All = append(n.All, notify.New(notify.Options{
 			Of:       status.ListedURLs,
 			URL:      list.URL,
@@ -74,7 +77,7 @@ func Open(c config.Config, list Owners, ownHost string, s engine.Stores, log *sl
 		Level:          slog.LevelDebug,
 	})
 	clients.Send = notifier.Text
-	n.All, n.Clients = append(n.All, notifier), clients
+	n.All, n.urls, n.Clients = append(n.All, notifier), append(n.urls, clients.URL), clients
 	return n, nil
 }
 
@@ -84,6 +87,29 @@ const fetchedTopic = "notify fetched"
 // OnFetch returns a function that ends the back-off for a mailbox, also at the other relays on the server.
 func (n Service) OnFetch() func(mailbox string) {
 	return n.All.OnFetch(n.peers.Tell, fetchedTopic)
+}
+
+// Warn posts a text to the URLs of a mailbox, and reports whether one has accepted it. Of several relays on a server that
+// try this at the same time, one does.
+func (n Service) Warn(ctx context.Context, mailbox, text string) (accepted bool) {
+	urls := make([]string, len(n.urls))
+	for i, of := range n.urls {
+		urls[i] = of(mailbox)
+	}
+	if cmp.Or(urls...) == "" {
+		return false
+	}
+	if n.peers != nil {
+		if wait, done, err := n.peers.TakeTurn(ctx, "warn "+mailbox, 0, time.Minute); wait > 0 || done || err != nil {
+			return false
+		}
+	}
+	for i, url := range urls {
+		if url != "" && (!accepted || url != urls[0]) && n.All[i].Post(ctx, url, text) == nil {
+			accepted = true
+		}
+	}
+	return accepted
 }
 
 // Status returns the figures of each kind of URL that has been called.

@@ -32,6 +32,7 @@ type Route struct {
 	Shelves []openpayload.Shelf
 	Note    []byte // for the outbox; nil if no other relay gets the parcel
 
+	Shortened  bool                // the sender has chosen the TTL, or the parcel is the copy of another relay
 	Routed     bool                // the note ends only when a cache has the parcel
 	DeadLetter []byte              // note that says why the parcel goes into the cache, if its policy wants otherwise
 	Unlisted   []openpayload.Shelf // see Store.HasUnlisted
@@ -228,7 +229,7 @@ func (s *Store) deliver(tx *table.Tx, p *parcel, a Arrival, now time.Duration) {
 		if !p.Routed && p.wasOn(openpayload.Archive) { // that copy must not shorten the life of this one
 			p.Expires = max(p.Expires, p.Began+a.Route.TTL)
 		}
-		p.Routed, p.Pushed = true, a.Route.isLive()
+		p.Routed, p.Pushed, p.Shortened = true, a.Route.isLive(), route.Shortened
 	}
 	p.Forget = p.Expires
 	if p.Routed {

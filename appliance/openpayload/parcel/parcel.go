@@ -31,11 +31,12 @@ type parcel struct {
 	Boxed  int64 `json:"boxed,omitzero"`  // bytes that count towards Caps.Box
 	Freed  int   `json:"freed,omitzero"`  // the parts before this sequence have no body
 
-	Routed  bool                          `json:"routed,omitzero"` // it was delivered, and not only to the archive
-	Pushed  bool                          `json:"pushed,omitzero"` // it was delivered live, without a copy
-	Shelves map[openpayload.Shelf]shelved `json:"shelves"`         // on which it is or was
-	Outbox  string                        `json:"outbox,omitzero"` // id of its note
-	Dead    bool                          `json:"dead,omitzero"`   // the note only says why it was not sent on
+	Routed    bool                          `json:"routed,omitzero"`    // it was delivered, and not only to the archive
+	Pushed    bool                          `json:"pushed,omitzero"`    // it was delivered live, without a copy
+	Shortened bool                          `json:"shortened,omitzero"` // as in Route
+	Shelves   map[openpayload.Shelf]shelved `json:"shelves"`            // on which it is or was
+	Outbox    string                        `json:"outbox,omitzero"`    // id of its note
+	Dead      bool                          `json:"dead,omitzero"`      // the note only says why it was not sent on
 
 	Copies   map[openpayload.Shelf][]string `json:"copies,omitzero"`   // URLs of other relays that have it
 	Spare    int64                          `json:"spare,omitzero"`    // bytes that count as a copy in the outbox alone

@@ -1,6 +1,7 @@
 package parcel
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -26,21 +27,45 @@ func (s *Store) shrink(ctx context.Context, name string, change func(tx *table.T
 	if err != nil {
 		return false, err
 	}
+	var p *parcel
+	var lost, shortened bool
 	err = s.Table.Free(ctx, func(tx *table.Tx) (err error) {
-		p := new(parcel)
+		p = new(parcel)
 		if !tx.Get(parcelRows+name, p) {
 			return storage.ErrGone
 		}
 		if err := change(tx, p, now); err != nil {
 			return err
 		}
+		lost, shortened = p.isLost(now)
 		more, err = s.tidy(ctx, tx, p, now)
 		return err
 	})
+	if lost && err == nil && s.Expired != nil {
+		s.Expired(cmp.Or(p.DID, p.To), shortened)
+	}
 	if more && err == nil {
 		s.wakeSweeper()
 	}
 	return more, err
+}
+
+// isLost reports whether the parcel is about to be removed before it has reached its recipient, and whether that is
+// because of its sender.
+func (p *parcel) isLost(now time.Duration) (lost, shortened bool) {
+	switch {
+	case p.Expires == 0: // see Drop
+		return false, false
+	case p.StageUntil > 0:
+		return now >= p.StageUntil, true
+	case now < p.Expires:
+		return false, false
+	case p.wasOn(openpayload.Cache):
+		return p.Shelves[openpayload.Cache].Left > 0, p.Shortened
+	case p.Outbox != "":
+		return true, p.Shortened
+	}
+	return !p.Routed && p.Shelves[openpayload.Archive].Left > 0, true
 }
 
 // tidy removes some of what a parcel no longer needs, and saves it. It reports whether there is more to remove.

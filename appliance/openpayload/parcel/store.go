@@ -78,6 +78,9 @@ type Store struct {
 	// Skipped, if not nil, is called when a parcel had to leave the outbox for lack of room, with its note, or found no room
 	// in the archive, with nil. Its recipient has it all the same. Skipped must not block.
 	Skipped func(box string, note []byte)
+	// Expired, if not nil, is called with the DID of the recipient when a parcel has expired that it has not acknowledged, and
+	// that no other relay has taken over. shortened means that this is the sender's doing. Expired must not block.
+	Expired func(did string, shortened bool)
 
 	unswept chan struct{} // buffers one signal that something is due
 }

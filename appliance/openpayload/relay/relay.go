@@ -47,6 +47,8 @@ type Service struct {
 	URL       string // of this relay
 	// StepsLeftOut, if not nil, is called like the field of the same name in mailbox.Service.
 	StepsLeftOut func(box string)
+	// NoRoom, if not nil, is called with the DID of a recipient whose envelope is refused for lack of room. It must not block.
+	NoRoom func(did string)
 	// Charge charges the sender for the given total of bytes.
 	Charge func(ctx context.Context, bytes int64) error
 
@@ -114,6 +116,9 @@ func (s *Service) deliver(ctx context.Context, a parcel.Arrival, labels mailbox.
 		return r, err
 	}
 	r, err := s.add(ctx, &a)
+	if isFull(err) && s.NoRoom != nil {
+		s.NoRoom(to.DID)
+	}
 	if err != nil || !r.Delivered {
 		return r, err
 	}
@@ -130,6 +135,11 @@ func (s *Service) deliver(ctx context.Context, a parcel.Arrival, labels mailbox.
 	}
 	s.Followup.AwaitCopies(ctx, func(ctx context.Context) (storage.NotedEnvelope, error) { return s.Parcels.Noted(ctx, r.Outbox) })
 	return s.Parcels.Refresh(ctx, a, r), nil
+}
+
+func isFull(err error) bool {
+	code := openpayload.CodeOf(err)
+	return code == openpayload.StorageFull || code == openpayload.StagingFull || mailbox.IsFull(err)
 }
 
 func (s *Service) countLeftOut(box string, leftOut bool) {
@@ -151,6 +161,6 @@ func (s *Service) add(ctx context.Context, a *parcel.Arrival) (parcel.Receipt, e
 		return r, err
 	}
 	cache := []openpayload.Shelf{openpayload.Cache}
-	a.CopyFor, a.Refusal, a.Route = openpayload.Cache, nil, parcel.Route{TTL: a.Route.TTL, Shelves: cache, Unlisted: cache, DeadLetter: note}
+	a.CopyFor, a.Refusal, a.Route = openpayload.Cache, nil, parcel.Route{TTL: a.Route.TTL, Shortened: a.Route.Shortened, Shelves: cache, Unlisted: cache, DeadLetter: note}
 	return s.Parcels.Add(ctx, *a)
 }

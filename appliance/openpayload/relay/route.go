@@ -18,6 +18,11 @@ import (
 // TTL is set even after an error.
 func (s *Service) route(ctx context.Context, a parcel.Arrival, labels mailbox.Labels, to *directory.Record, c policy.Choice) (r parcel.Route, leftOut bool, err error) {
 	r = parcel.Route{TTL: min(c.Constraints.Retention(a.TTL), c.Constraints.Retention(labels.TTL))}
+	usual := c.Constraints.Retention(0)
+	if labels.Forwarded { // it has spent some of its life at the relay before
+		usual /= 2
+	}
+	r.Shortened = labels.Copy || r.TTL < usual
 	if err := checkSize(a, c.Constraints); err != nil {
 		return r, false, err
 	}

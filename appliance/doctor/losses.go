@@ -1,0 +1,74 @@
+package doctor
+
+import (
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+const (
+	// lostFor is how long a loss that nobody dismisses is a problem, and hintFor how long a loss of others is mentioned.
+	lostFor = 90 * 24 * time.Hour
+	hintFor = 7 * 24 * time.Hour
+
+	thenDismiss = "; then run holdmail doctor --dismiss"
+	fetchAtHome = "run holdmail doctor on the home computer, to find out why it does not fetch them"
+)
+
+// losses reports what is about to expire, and what is lost. Anybody can send junk that expires or fills a mailbox of its
+// own, so only the losses of listed owners and of hooks are problems.
+func (f *findings) losses(s status.Snapshot) {
+	l := s.Losses
+	if l == nil {
+		return
+	}
+	if l.Problem != "" && s.Store.Problem == "" {
+		f.wrong("see the log of the relay", "expired mail cannot be counted: %s", l.Problem)
+	}
+	recent := func(loss status.Loss, within time.Duration) bool {
+		return loss.Count > 0 && s.Time.Sub(loss.Last) < within
+	}
+	at := func(loss status.Loss) string { return loss.Last.Local().Format(minute) }
+	if e := l.ExpiringMail; e.Count > 0 {
+		f.wrong("have the owners fetch their mail, with their wallets or with holdmail read",
+			"messages for owners on the list that are about to expire: %d, the first %s", e.Count, e.In())
+	}
+	if e := l.ExpiringWebhooks; e.Count > 0 {
+		f.wrong(fetchAtHome, "webhook deliveries that are about to expire: %d, the first %s", e.Count, e.In())
+	}
+	if full := l.Full; full.Count > 0 {
+		f.wrong("have the owner fetch and remove the mail, or raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES",
+			"the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).lastAt(full.Last)
+	}
+	if lost := l.Listed.Expired; recent(lost, lostFor) {
+		f.wrong("have the owners fetch their mail more often, or raise HOLDMAIL_OWNER_TTL; holdmail read tells each what it has lost"+thenDismiss,
+			"messages for owners on the list that expired before they were fetched: %d, the last at %s", lost.Count, at(lost)).lastAt(lost.Last)
+	}
+	if lost := l.Webhooks.Expired; recent(lost, lostFor) {
+		f.wrong("keep holdmail pull running, or raise HOLDMAIL_HOOK_TTL; holdmail doctor on the home computer names the hooks"+thenDismiss,
+			"webhook deliveries that expired before they were fetched: %d, the last at %s", lost.Count, at(lost)).lastAt(lost.Last)
+	}
+	if lost := l.Webhooks.Refused; recent(lost, lostFor) {
+		f.wrong("run holdmail doctor on the home computer, which names the hooks, and ask their senders to resend them"+thenDismiss,
+			"webhook deliveries that were refused for lack of room: %d, the last at %s", lost.Count, at(lost)).lastAt(lost.Last)
+	}
+
+	const listThem = "junk does that too; doctor warns only for owners on the list: see holdmail setup --close and holdmail mailbox allow"
+	if lost := l.Mail.Expired.Plus(l.OpenPayload.Expired); recent(lost, hintFor) && lost.Last.After(l.Listed.Expired.Last) {
+		advice := "mail with a shortened life, copies and archives raise no warning"
+		if isOpen(s) {
+			advice = listThem
+		}
+		f.hint(advice, "messages that expired before they were fetched, in all: %d, the last at %s", lost.Count, at(lost))
+	}
+	if lost := l.Mail.Refused.Plus(l.OpenPayload.Refused); recent(lost, hintFor) && lost.Last.After(l.Full.Last) {
+		advice := "holdmail read tells each owner about its own; docs/limits.md explains the room"
+		if isOpen(s) {
+			advice = listThem
+		}
+		f.hint(advice, "deposits that were refused because a mailbox or the relay was full, in all: %d, the last at %s", lost.Count, at(lost))
+	}
+}
+
+// isOpen reports whether strangers can have mailboxes and policies at the relay.
+func isOpen(s status.Snapshot) bool { return s.Access != nil && s.Access.Open }

@@ -1,0 +1,87 @@
+package losses
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/table"
+)
+
+// HookRefused counts a request to a registered hook that the relay has answered with 413, 429 or 503, and perhaps for lack
+// of room. It ignores other statuses, and does not block.
+func (r *Record) HookRefused(hook storage.Hook, status int, noRoom bool) {
+	c := refusals(status, one(r.Now()))
+	switch {
+	case c == counts{}:
+	case noRoom:
+		r.tally.Add(ofHook(hook, c), total(allWebhooks, c))
+	default:
+		r.tally.Add(ofHook(hook, c))
+	}
+}
+
+func refusals(status int, n count) (c counts) {
+	switch status {
+	case http.StatusRequestEntityTooLarge:
+		c.TooLarge = n
+	case http.StatusTooManyRequests:
+		c.TooMany = n
+	case http.StatusServiceUnavailable:
+		c.Refused = n
+	}
+	return c
+}
+
+// OfHook is a kind of loss of one hook.
+type OfHook struct {
+	Hook   storage.Hook
+	Status int // with which the requests were refused; 0 for deliveries that have expired
+	status.Loss
+}
+
+// Hooks returns the losses of all hooks, in no order.
+func (r *Record) Hooks(ctx context.Context) (all []OfHook, err error) {
+	_ = r.update(ctx) // a store that cannot write still has the earlier counts
+	records, err := r.tally.All(ctx, hooks)
+	for key, record := range records {
+		name, _ := hex.DecodeString(strings.TrimPrefix(key, hooks))
+		if len(name) != len(storage.Hook{}) {
+			continue
+		}
+		c := record.Value
+		for status, n := range map[int]count{
+			0: c.Expired, http.StatusRequestEntityTooLarge: c.TooLarge, http.StatusTooManyRequests: c.TooMany, http.StatusServiceUnavailable: c.Refused,
+		} {
+			if n.N > 0 {
+				all = append(all, OfHook{storage.Hook(name), status, n.loss()})
+			}
+		}
+	}
+	return all, err
+}
+
+// turnedAwayRows begins the keys of the rows in which older relays count refused requests, one for each home computer.
+const turnedAwayRows = table.Local + "turned away/"
+
+// absorbTurnedAway takes over these counts. An older relay on the same Redis server may still write some.
+func (r *Record) absorbTurnedAway(ctx context.Context) error {
+	return r.tally.Absorb(ctx, turnedAwayRows, func(row storage.Row, _ func(string) counts) (events []event) {
+		var entries []struct {
+			Hook        []byte
+			Status      int
+			Count, Last int64
+		}
+		_ = json.Unmarshal(row.Value, &entries) // a damaged row is removed
+		for _, e := range entries {
+			if len(e.Hook) == len(storage.Hook{}) {
+				events = append(events, ofHook(storage.Hook(e.Hook), refusals(e.Status, count{e.Count, e.Last})))
+			}
+		}
+		return events
+	})
+}
