@@ -70,8 +70,9 @@ type Client struct {
 	Archive bool
 
 	base     string
-	proxied  bool // set by Through
-	selftest bool // marks every call as part of a self-test
+	proxied  bool          // set by Through
+	selftest bool          // marks every call as part of a self-test
+	losses   *lossReceiver // set by WithLosses; a pointer, so that clients stay comparable
 }
 
 // New returns a client for the relay at base, an http or https URL. A trailing slash

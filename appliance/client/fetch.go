@@ -27,7 +27,8 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 		Proof
 		Wait    int64 `json:"wait,omitempty"`
 		Archive bool  `json:"archive,omitempty"`
-	}{p, int64(wait / time.Second), c.Archive})
+		Losses  bool  `json:"losses,omitempty"`
+	}{p, int64(wait / time.Second), c.Archive, c.losses != nil})
 	if err != nil {
 		return err
 	}
@@ -37,7 +38,7 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 		return err
 	}
 	defer answer.Close()
-	return readMessages(answer, c.MaxMessages, c.MaxEnvelope, save)
+	return readMessages(answer, c.MaxMessages, c.MaxEnvelope, c.losses, save)
 }
 
 // Fetch returns all messages in the owner's mailbox, oldest first, and leaves them at

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"math"
@@ -9,13 +10,20 @@ import (
 // readMessages reads the response to a fetch and calls save for each message as soon as
 // it is complete. It holds one message at a time, and returns ErrTooMany after max. maxEnvelope
 // is Client.MaxEnvelope. Members may come in any order, and unknown ones are skipped.
-func readMessages(response io.Reader, max int, maxEnvelope int64, save func(Message) error) error {
+func readMessages(response io.Reader, max int, maxEnvelope int64, losses *lossReceiver, save func(Message) error) error {
 	if maxEnvelope == 0 {
 		maxEnvelope = math.MaxInt64
 	}
 	r := newJSONReader(response)
 	listed, count := false, 0
 	err := r.object(func(name string) error {
+		if name == "losses" && losses != nil {
+			var member json.RawMessage
+			err := r.value(&member)
+			losses.receive(member)
+			losses = nil // a second one is skipped
+			return err
+		}
 		if name != "messages" {
 			return r.skip()
 		}

@@ -106,10 +106,21 @@ func (c *Client) SetPolicy(ctx context.Context, owner *identity.Identity, person
 // relay's, and may contain anything.
 func (c *Client) PolicyReport(ctx context.Context, owner *identity.Identity) (r status.Routes, err error) {
 	p, err := c.proveNamed(ctx, owner)
-	if err == nil {
-		err = c.post(ctx, "/delivery-policies/report", p, &r)
+	if err != nil {
+		return r, err
 	}
-	return r, err
+	var answer struct {
+		status.Routes
+		Losses json.RawMessage `json:"losses"`
+	}
+	err = c.post(ctx, "/delivery-policies/report", struct {
+		Proof
+		Losses bool `json:"losses,omitempty"`
+	}{p, c.losses != nil}, &answer)
+	if err == nil {
+		c.losses.receive(answer.Losses)
+	}
+	return answer.Routes, err
 }
 
 // proveNamed is like Prove but never makes a plain proof. Calls for policies do not accept those.

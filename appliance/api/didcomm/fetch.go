@@ -34,7 +34,8 @@ func (a *API) fetch(w http.ResponseWriter, r *http.Request) error {
 	if err := memory.Reserve(listMemory); err != nil {
 		return err
 	}
-	return a.list(w, a.messages(r, q), q.page, a.nextChallenge(r, q.next, q.proof, q.owner))
+	losses := a.lossesOf(r.Context(), q.losses, q.owner)
+	return a.list(w, losses, a.messages(r, q), q.page, a.nextChallenge(r, q.next, q.proof, q.owner))
 }
 
 // messages returns the messages for q. If q has waited, its proof is verified again before the
@@ -79,6 +80,7 @@ type query struct {
 	page    page
 	next    bool // the client requests a challenge for its next call
 	archive bool // the client requests its archive, which it cannot wait for
+	losses  bool // the client requests the counts of its losses
 }
 
 // readQuery reads a fetch request and verifies its proof.
@@ -95,6 +97,9 @@ func (a *API) readQuery(r *http.Request) (q query, err error) {
 		return query{}, err
 	}
 	if q.archive, err = s.wantsArchive(); err != nil {
+		return query{}, err
+	}
+	if q.losses, err = s.wantsLosses(); err != nil {
 		return query{}, err
 	}
 	if q.archive {

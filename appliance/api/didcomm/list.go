@@ -2,6 +2,7 @@ package didcomm
 
 import (
 	"bufio"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -24,12 +25,17 @@ const (
 // requires it, and "challenge" if next returns one. The status is sent when the buffer is
 // full for the first time. An error before that gets its own response; after that,
 // api.Handle closes the connection.
-func (a *API) list(w http.ResponseWriter, messages iter.Seq2[storage.Message, error], p page, next func() string) error {
+//
+// The member "losses", if not nil, comes first: a client may stop reading a full mailbox.
+func (a *API) list(w http.ResponseWriter, losses json.RawMessage, messages iter.Seq2[storage.Message, error], p page, next func() string) error {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	out := a.newBuffer(w)
 	defer a.reuse(out)
 	prefix, count, more := `{"messages":[`, 0, false
+	if losses != nil {
+		prefix = `{"losses":` + string(losses) + `,"messages":[`
+	}
 	for m, err := range messages {
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 package didcomm
 
 import (
+	"encoding/json"
 	"net/http"
 
 	"github.com/holdmail/holdmail/appliance/api"
@@ -16,6 +17,10 @@ func (a *API) reportPolicies(w http.ResponseWriter, r *http.Request) error {
 	if s.proof.Audience == "" {
 		return a.errNoAudience()
 	}
+	withLosses, err := s.wantsLosses()
+	if err != nil {
+		return err
+	}
 	owner, err := a.Verifier.Verify(r.Context(), redeemed)
 	if err != nil {
 		return err
@@ -26,5 +31,8 @@ func (a *API) reportPolicies(w http.ResponseWriter, r *http.Request) error {
 	}
 	report.Targets, report.DeadLetters = append([]status.Target{}, report.Targets...), append([]status.DeadLetters{}, report.DeadLetters...)
 	w.Header().Set("Cache-Control", "no-store")
-	return api.JSON(w, http.StatusOK, report)
+	return api.JSON(w, http.StatusOK, struct {
+		status.Routes
+		Losses json.RawMessage `json:"losses,omitempty"`
+	}{report, a.lossesOf(r.Context(), withLosses, owner)})
 }
