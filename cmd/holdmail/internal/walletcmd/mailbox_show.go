@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
@@ -18,7 +19,7 @@ import (
 // MailboxShow lists the messages of an identity.
 type MailboxShow struct{ ownerFlags }
 
-// Run prints one line for each message, and leaves them at the relay.
+// Run prints one line for each message, and leaves them at the relay. It then warns of losses.
 func (s MailboxShow) Run(ctx context.Context) error {
 	p, err := s.open(ctx)
 	if err != nil {
@@ -26,7 +27,11 @@ func (s MailboxShow) Run(ctx context.Context) error {
 	}
 	p.Leave = true
 	p.Store = messageList{os.Stdout, p.Owner.DID()}
-	return explain(cli.Interrupted(ctx, p.Run(ctx)), "")
+	var losses status.Losses
+	p.Relay = p.Relay.WithLosses(func(l status.Losses) { losses = l })
+	err = p.Run(ctx)
+	warnOfLosses("this relay", losses)
+	return explain(cli.Interrupted(ctx, err), "")
 }
 
 // messageList is a pickup.Store that prints what is known of a message, and does not keep it.

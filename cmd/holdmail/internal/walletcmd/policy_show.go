@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
@@ -18,7 +19,7 @@ type policyShow struct {
 	JSON bool `name:"json" help:"Print the policy as JSON, in the form that \"holdmail policy set\" reads."`
 }
 
-// Run prints what happens to mail.
+// Run prints what happens to mail. It then warns of losses.
 func (s policyShow) Run(ctx context.Context) error {
 	a, err := s.open(ctx)
 	if err != nil {
@@ -28,12 +29,16 @@ func (s policyShow) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var losses status.Losses
+	a.relay = a.relay.WithLosses(func(l status.Losses) { losses = l })
+	defer func() { warnOfLosses("this relay", losses) }()
 	if !s.JSON {
 		if err := a.print(ctx, r); err != nil {
 			return err
 		}
 		return a.printReport(ctx)
 	}
+	_, _ = a.relay.PolicyReport(ctx, a.owner) // only for the losses: the policy stands without them
 	encoder := json.NewEncoder(terminal.JSON(os.Stdout))
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", "  ")

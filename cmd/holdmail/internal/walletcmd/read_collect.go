@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
@@ -63,17 +64,20 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 }
 
 // collect fetches from all relays at once. It calls show after each, so a relay that is slow holds up no other mail.
+// Warnings of losses come last, where the mail does not push them off the screen.
 func (c collector) collect(ctx context.Context, show func() error) error {
 	addresses, err := c.addresses()
 	if err != nil {
 		return err
 	}
 	errs, done := make([]error, len(addresses)), make(chan struct{})
+	losses := make([]*status.Losses, len(addresses))
 	for i, address := range addresses {
 		go func() {
 			relay, err := c.connect(ctx, address)
 			errs[i] = err
 			if err == nil {
+				relay = relay.WithLosses(func(l status.Losses) { losses[i] = &l })
 				errs[i] = c.fetch(ctx, relay, c.inbox.Store(), 0)
 			}
 			done <- struct{}{}
@@ -83,6 +87,11 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 		<-done
 		if err == nil && ctx.Err() == nil {
 			err = show()
+		}
+	}
+	for i, l := range losses {
+		if l != nil {
+			c.warnOfNewLosses(addresses[i], *l)
 		}
 	}
 	switch {

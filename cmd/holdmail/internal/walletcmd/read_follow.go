@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
@@ -21,6 +22,8 @@ const (
 	// The pause between two calls grows from minPause to maxPause while a relay fails or does not wait.
 	minPause = 500 * time.Millisecond
 	maxPause = 15 * time.Second
+	// lossesInterval is the time between two calls that also ask for losses, which cost the relay a read.
+	lossesInterval = 5 * time.Minute
 )
 
 // follow fetches mail and calls show until ctx ends, which is no error. Only a failure of show ends it earlier.
@@ -52,17 +55,24 @@ func (c collector) follow(ctx context.Context, show func() error) error {
 // watch fetches from one relay until ctx ends, and signals the end of each call.
 func (c collector) watch(ctx context.Context, address string, fetched chan<- struct{}) {
 	var relay *client.Client
-	var err error // of the last call
+	var err error       // of the last call
+	var asked time.Time // for losses
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		start, store, wait, before := time.Now(), c.inbox.Store(), followWait, err
-		if err != nil {
-			wait = 0 // to learn at once that it works again
+		first := asked.IsZero()
+		if first || err != nil {
+			wait = 0 // to learn at once of losses, and that it works again
 		}
 		if relay == nil || err != nil { // the way to it may be another after a restart
 			relay, err = c.connect(ctx, address)
 		}
 		if err == nil {
-			err = c.fetch(ctx, relay, store, wait)
+			caller := relay
+			if wait == 0 || start.Sub(asked).Abs() >= lossesInterval {
+				caller = relay.WithLosses(func(l status.Losses) { c.warnOfNewLosses(address, l) })
+				asked = start.Round(0) // by the wall clock, which also runs while the computer sleeps
+			}
+			err = c.fetch(ctx, caller, store, wait)
 		}
 		if ctx.Err() != nil {
 			return
@@ -77,6 +87,10 @@ func (c collector) watch(ctx context.Context, address string, fetched chan<- str
 		report(relayName(address), before, err)
 		if err == nil && (store.Used() || before != nil) || time.Since(start) > maxPause {
 			pause = minPause
+		}
+		if first && err == nil {
+			pause = minPause / 2 // the first call that waits follows at once
+			continue
 		}
 		if carrier.Sleep(ctx, max(pause, retryAfter(err))) != nil {
 			return

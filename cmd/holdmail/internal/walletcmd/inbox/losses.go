@@ -1,0 +1,41 @@
+package inbox
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"os"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// lossesFolder has a file for each mailbox at which mail was lost, so that relays need no common lock.
+const lossesFolder = "losses"
+
+// ShownLosses returns what KeepShownLosses has saved for a mailbox, which may have any name. If the file is missing or
+// damaged, no losses count as shown.
+func (in Inbox) ShownLosses(mailbox string) (shown status.Losses) {
+	text, err := os.ReadFile(in.lossesFile(mailbox))
+	if err != nil || json.Unmarshal(text, &shown) != nil || shown.Expired.Count < 0 || shown.Refused.Count < 0 {
+		return status.Losses{}
+	}
+	return shown
+}
+
+// KeepShownLosses saves the counts of a mailbox that the user has seen.
+func (in Inbox) KeepShownLosses(mailbox string, shown status.Losses) error {
+	text, err := json.Marshal(shown)
+	if err != nil {
+		return err
+	}
+	if err := durable.MakeFolder(in.path(lossesFolder)); err != nil {
+		return err
+	}
+	return durable.ReplaceFile(in.lossesFile(mailbox), text, 0o600)
+}
+
+func (in Inbox) lossesFile(mailbox string) string {
+	sum := sha256.Sum256([]byte(mailbox))
+	return in.path(lossesFolder, hex.EncodeToString(sum[:16]))
+}
