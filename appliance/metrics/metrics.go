@@ -75,6 +75,7 @@ func format(s status.Snapshot) []byte {
 		t.gauge("holdmail_last_backup_time_seconds", "When the last backup was made, in Unix time.", s.Backup.Time.Unix())
 	}
 	t.traffic(s)
+	t.losses(s.Losses)
 	t.targets(s.Targets)
 	t.notifications(s.Notifications)
 	t.services(s)

@@ -87,7 +87,7 @@ func TestFormat(t *testing.T) {
 // Prometheus refuses an answer in which a line has another form, or a metric appears twice.
 func TestEveryLineIsValid(t *testing.T) {
 	line := regexp.MustCompile(`^(# HELP ([a-z_]+) [^\n]+|# TYPE ([a-z_]+) (gauge|counter)|([a-z_]+)(\{[a-z]+="([^"\\]|\\["\\n])*"(,[a-z]+="([^"\\]|\\["\\n])*")*\})? -?[0-9]+)\n$`)
-	for _, s := range []status.Snapshot{full(), {}} {
+	for _, s := range []status.Snapshot{full(), {}, {Losses: someLosses()}} {
 		seen := map[string]bool{}
 		for l := range strings.Lines(string(format(s))) {
 			if !line.MatchString(l) || seen[l] {

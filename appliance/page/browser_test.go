@@ -4,6 +4,8 @@ package page
 
 import (
 	"flag"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -143,6 +146,52 @@ func TestTheBrowserGivesLongFactsAWholeRow(t *testing.T) {
 		if !strings.Contains(got, want) {
 			t.Errorf("the page does not contain %q", want)
 		}
+	}
+}
+
+func TestTheBrowserShowsLosses(t *testing.T) {
+	t.Parallel()
+	s := sample()
+	s.Losses = &status.AllLosses{
+		Mail:             status.Losses{Expired: status.Loss{Count: 3, Last: s.Time.Add(-2 * time.Hour)}, Left: status.Loss{Count: 7777}},
+		OpenPayload:      status.Losses{Refused: status.Loss{Count: 1200, Last: s.Time.Add(-time.Minute)}},
+		ExpiringWebhooks: status.Expiring{Count: 2, SecondsLeft: 5 * 3600},
+	}
+	_, link := start(t, s)
+	got := chromium(t, link)
+	for _, want := range []string{
+		`<section id="lost">`, "<dt>Mail</dt><dd>3 expired unfetched, the last 2 hours ago<",
+		"<dt>OpenPayload</dt><dd>1,200 refused for lack of room, the last 1 minute ago<", "<dt>Webhooks</dt><dd>2 about to expire, the first in 5 hours<",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the page does not contain %q", want)
+		}
+	}
+	if strings.Contains(got, "7,777") {
+		t.Error("the page shows fetched mail as a loss")
+	}
+}
+
+func TestTheBrowserShowsAHintAsNoProblem(t *testing.T) {
+	t.Parallel()
+	findings := []doctor.Finding{{Text: "tested"}, {Text: "there is <b>no</b> backup", Hint: "make one"}}
+	calls := http.NewServeMux()
+	calls.HandleFunc("/", sendDocument)
+	calls.HandleFunc("/session", func(w http.ResponseWriter, _ *http.Request) { sendJSON(w, map[string]string{"session": "s"}) })
+	calls.HandleFunc("/state", func(w http.ResponseWriter, _ *http.Request) { sendJSON(w, state{sample(), findings, nil}) })
+	server := httptest.NewServer(calls)
+	defer server.Close()
+	got := chromium(t, server.URL+"/#link")
+	for _, want := range []string{
+		`>All is well</h2><ol id="findings"></ol>`, `<section id="lost" hidden="">`,
+		`"><h2>Hints</h2><ul id="hints"><li><strong>there is &lt;b&gt;no&lt;/b&gt; backup</strong><span>make one</span></li></ul>`,
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the page does not contain %q", want)
+		}
+	}
+	if strings.Contains(got, `id="advice" hidden`) {
+		t.Error("the hints are hidden")
 	}
 }
 

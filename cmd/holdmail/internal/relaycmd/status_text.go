@@ -47,6 +47,7 @@ func statusText(s status.Snapshot, installed string) string {
 	if o := s.OpenPayload; o != nil {
 		t.row("OpenPayload", "%s", o.Summary())
 	}
+	t.losses(s.Losses, s.Time)
 	if w := s.Written; w != nil {
 		t.row("written", "%s since %s", status.Size(w.Bytes), w.Since.Format("15:04"))
 	}
