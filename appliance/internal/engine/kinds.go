@@ -46,7 +46,7 @@ func OpenWithClock(ctx context.Context, c config.Config, log *slog.Logger, machi
 		return Stores{}, errors.New(k.noFile)
 	}
 	options := Options(c, log)
-	options.Start, options.Clock = ctx, machine
+	options.Start, options.Clock, options.ListExpired = ctx, machine, true
 	return k.open(c, options)
 }
 

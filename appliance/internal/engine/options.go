@@ -20,7 +20,7 @@ func Options(c config.Config, log *slog.Logger) bolt.Options {
 			Caps: c.Caps, Shares: shares(c), MessageTTL: c.MessageTTL, ChallengeTTL: challengeTTL,
 			Hooks: c.Webhook.Caps, HookTTL: c.Webhook.TTL, Computers: computersOf(c),
 			Policies: policyCaps(),
-			Clock:    clock.System{}, ListExpired: true,
+			Clock:    clock.System{},
 		},
 		DiskFloor:   c.DiskFloor,
 		Log:         log,

@@ -1,0 +1,277 @@
+package losses
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/mailbox"
+	"github.com/holdmail/holdmail/appliance/owners"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/storagetest"
+)
+
+const (
+	ann, stranger = "did:cid:ann", "did:cid:stranger"
+	ttl           = 7 * day
+)
+
+// world is a record on a store with a clock for tests. ann is on the list.
+type world struct {
+	*Record
+	t        *testing.T
+	clock    *clock.Fake
+	store    *bolt.Store
+	warnings []string
+	deaf     bool // the owner's URL accepts nothing
+}
+
+func newWorld(t *testing.T) *world {
+	w := &world{t: t, clock: clock.NewFake(time.Now())}
+	o := storagetest.Options(w.clock)
+	o.MessageTTL, o.ListExpired = ttl, true
+	o.Caps = storage.Caps{RecipientBytes: 1 << 20, TotalBytes: 1 << 30, RecipientMessages: 20, TotalMessages: 1 << 20}
+	var err error
+	w.store, err = bolt.OpenMemory(bolt.Options{Options: o})
+	w.must(err)
+	t.Cleanup(func() { w.store.Close() })
+	w.Record = New(Options{
+		Rows: w.store.Rows(), Mail: w.store.Mailbox(), RemoveExpired: w.store.Mailbox().RemoveExpired,
+		Owners: owners.New([]did.ID{ann}), Caps: o.Caps, ShortestTTL: ttl, LongestTTL: ttl, Now: w.clock.Now, Log: slog.New(slog.DiscardHandler),
+		Warn: func(_ context.Context, mailbox, text string) bool {
+			if !w.deaf {
+				w.warnings = append(w.warnings, mailbox+": "+text)
+			}
+			return !w.deaf
+		},
+	})
+	return w
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+func (w *world) restart() {
+	w.must(w.Close(w.t.Context()))
+	w.Record = New(w.Options)
+}
+
+func (w *world) deposit(e storage.Envelope, to ...string) []string {
+	e.Recipients, e.Body = to, []byte("x")
+	ids, err := w.store.Mailbox().Add(w.t.Context(), e)
+	w.must(err)
+	return ids
+}
+
+func (w *world) fetch(owner string) {
+	for m, err := range w.Mail.List(w.t.Context(), owner, "") {
+		w.must(err)
+		w.Fetched(owner, m.Position)
+	}
+}
+
+func (w *world) all() status.AllLosses {
+	all, err := w.All(w.t.Context())
+	w.must(err)
+	return all
+}
+
+func (w *world) of(owner did.ID) status.Losses {
+	l, err := w.Of(w.t.Context(), owner)
+	w.must(err)
+	return l
+}
+
+// pass lets time pass in steps of an hour, with the warnings that are due.
+func (w *world) pass(d time.Duration) {
+	for range d / time.Hour {
+		w.clock.Advance(time.Hour)
+		w.must(w.WarnOwners(w.t.Context()))
+	}
+}
+
+func TestOnlyUnreadMailWithItsWholeLifeIsALossOfAListedOwner(t *testing.T) {
+	w := newWorld(t)
+	w.deposit(storage.Envelope{}, ann)
+	w.fetch(ann)
+	w.restart()
+	w.deposit(storage.Envelope{TTL: day, Shortened: true}, ann)
+	w.deposit(storage.Envelope{}, ann, stranger, mailbox.ArchiveOf(ann))
+	expiry := w.clock.Now().Add(ttl).Truncate(time.Millisecond)
+	w.clock.Advance(ttl + day)
+	all := w.all()
+	if got := [...]int64{all.Mail.Expired.Count, all.Mail.Left.Count, all.Listed.Expired.Count}; got != [...]int64{4, 1, 1} {
+		t.Errorf("expired, left, and expired for listed owners: %v; want 4, 1 and 1", got)
+	}
+	if last := all.Listed.Expired.Last; last.Sub(expiry).Abs() > time.Second {
+		t.Errorf("the last expired at %v, want %v", last, expiry)
+	}
+	if got := [...]int64{w.of(ann).Expired.Count, w.of(stranger).Expired.Count, w.of("did:cid:other").Expired.Count}; got != [...]int64{3, 1, 0} {
+		t.Errorf("the owners have lost %v; want 3, 1 and 0", got)
+	}
+}
+
+func TestAnOwnerIsWarnedOnceAtTheLastSeventh(t *testing.T) {
+	w := newWorld(t)
+	w.deposit(storage.Envelope{}, ann, stranger)
+	w.pass(5 * time.Hour)
+	w.deposit(storage.Envelope{}, ann)
+	w.pass(6*day - 6*time.Hour)
+	if e := w.all().ExpiringMail; e.Count != 0 || w.warnings != nil {
+		t.Fatalf("with 25 hours left: %+v, %q", e, w.warnings)
+	}
+	w.deaf = true
+	w.pass(time.Hour)
+	if e := w.all().ExpiringMail; e != (status.Expiring{Count: 1, SecondsLeft: 24 * 3600}) {
+		t.Errorf("with a day left: %+v", e)
+	}
+	w.deaf = false
+	w.pass(time.Hour)
+	w.restart()
+	w.pass(10 * time.Hour)
+	if want := []string{ann + ": You have mail that expires in 23 hours unless you fetch it."}; !slices.Equal(w.warnings, want) {
+		t.Errorf("warnings %q, want %q", w.warnings, want)
+	}
+	if w.fetch(ann); w.all().ExpiringMail.Count != 0 {
+		t.Errorf("after a fetch: %+v", w.all().ExpiringMail)
+	}
+	w.deposit(storage.Envelope{}, ann)
+	if w.pass(ttl); len(w.warnings) != 2 {
+		t.Errorf("warnings %q, want another one for new mail", w.warnings)
+	}
+}
+
+func TestShortenedAndFetchedMailRaisesNoWarning(t *testing.T) {
+	w := newWorld(t)
+	w.deposit(storage.Envelope{}, ann)
+	w.fetch(ann)
+	w.restart()
+	w.deposit(storage.Envelope{TTL: 3 * day, Shortened: true}, ann)
+	for range 8 * 24 {
+		if w.pass(time.Hour); w.all().ExpiringMail.Count != 0 || w.warnings != nil {
+			t.Fatalf("%+v, %q", w.all().ExpiringMail, w.warnings)
+		}
+	}
+}
+
+func TestTheLifeOfAMessageIsMeasured(t *testing.T) {
+	for name, c := range map[string]struct {
+		waited, left time.Duration
+		runsOut      bool
+	}{
+		"the TTL was raised since":       {12 * time.Hour, 2 * time.Hour, true},
+		"the same, earlier":              {11 * time.Hour, 3 * time.Hour, false},
+		"it arrived at a clock of 1970":  {50 * 365 * day, 2 * day, false},
+		"the same, later":                {50 * 365 * day, day, true},
+		"the clock was set back a month": {-30 * day, 2 * day, false},
+	} {
+		if got := untilRunningOut(c.waited, c.left, ttl) <= 0; got != c.runsOut {
+			t.Errorf("%s: runs out = %t", name, got)
+		}
+	}
+}
+
+func TestAMailboxIsFullUntilItIsEmptied(t *testing.T) {
+	w := newWorld(t)
+	w.MailRefused(ann) // an envelope that no mailbox can hold
+	if all := w.all(); all.Full.Count != 0 || all.Listed.Refused.Count != 1 {
+		t.Errorf("an empty mailbox: %+v", all)
+	}
+	var ids []string
+	for range 5 {
+		w.clock.Advance(time.Second)
+		ids = append(ids, w.deposit(storage.Envelope{}, ann, stranger)[0])
+	}
+	w.MailRefused(stranger)
+	if all := w.all(); all.Full.Count != 0 {
+		t.Errorf("only a stranger's mailbox has refused mail since: %+v", all.Full)
+	}
+	if w.MailRefused(ann); w.all().Full.Count != 2 {
+		t.Errorf("a full mailbox: %+v", w.all().Full)
+	}
+	_, err := w.store.Mailbox().Remove(t.Context(), ann, ids)
+	if w.must(err); w.all().Full.Count != 0 || w.of(ann).Refused.Count != 2 {
+		t.Errorf("after the removal: %+v, and the owner sees %+v", w.all().Full, w.of(ann))
+	}
+}
+
+func TestJunkPushesOutNoListedOwnerAndNoHook(t *testing.T) {
+	w := newWorld(t)
+	w.MailRefused(ann)
+	w.HookRefused(storage.Hook{1}, 503, true)
+	const junk = 5000
+	for some := range slices.Chunk(make([]string, junk), 100) {
+		for i := range some {
+			some[i] = fmt.Sprint("did:cid:", w.clock.Elapsed(), i)
+		}
+		w.deposit(storage.Envelope{}, some...)
+		w.clock.Advance(time.Second)
+	}
+	w.deposit(storage.Envelope{}, ann)
+	w.clock.Advance(ttl)
+	w.HookRefused(storage.Hook{2}, 413, false)
+	w.all()
+	w.restart()
+	hooks, err := w.Hooks(t.Context())
+	if l := w.of(ann); l.Expired.Count != 1 || l.Refused.Count != 1 || len(hooks) != 2 || err != nil {
+		t.Errorf("ann has lost %+v, and the hooks %+v, %v", l, hooks, err)
+	}
+	if all := w.all(); all.Mail.Expired.Count != junk+1 || all.Webhooks.Refused.Count != 1 {
+		t.Errorf("the totals are %+v", all)
+	}
+	if records, err := w.tally.All(t.Context(), mailboxes); len(records) != 4096+1 || err != nil {
+		t.Errorf("%d records, %v; want those of 4096 strangers and ann", len(records), err)
+	}
+}
+
+func TestMailThatIsRemovedAfterItsFetchLeavesNoRecord(t *testing.T) {
+	w := newWorld(t)
+	ids := w.deposit(storage.Envelope{}, ann)
+	w.fetch(ann)
+	_, err := w.store.Mailbox().Remove(t.Context(), ann, ids)
+	w.must(err)
+	w.deposit(storage.Envelope{}, ann)
+	w.restart()
+	w.all()
+	if rows, err := w.Rows.Range(t.Context(), "#", "$", 10); len(rows) != 0 || err != nil {
+		t.Errorf("rows %q, %v", rows, err)
+	}
+}
+
+func TestTheRefusalsThatTheReleaseCountedAreKept(t *testing.T) {
+	w := newWorld(t)
+	hook := storage.Hook{7}
+	row := fmt.Appendf(nil, `[{"hook":%q,"status":413,"count":5,"last":1700000000000,"until":604800000000000}]`, base64.StdEncoding.EncodeToString(hook[:]))
+	w.must(w.Rows.Change(t.Context(), storage.RowChange{Set: []storage.Row{{Key: "#turned away/0102030405060708", Value: row}}}))
+	want := []OfHook{{hook, 413, status.Loss{Count: 5, Last: time.UnixMilli(1700000000000).UTC()}}}
+	for range 2 {
+		if got, err := w.Hooks(t.Context()); !slices.Equal(got, want) || err != nil {
+			t.Errorf("Hooks = %+v, %v; want %+v", got, err, want)
+		}
+	}
+}
+
+func TestTheLogTellsOfNewLossesOnceAnHour(t *testing.T) {
+	var text bytes.Buffer
+	log := lossLog{log: slog.New(slog.NewTextHandler(&text, nil))}
+	for _, n := range []int64{4, 4, 7, 9} {
+		log.tell(status.AllLosses{Webhooks: status.Losses{Expired: status.Loss{Count: n}}}, nil)
+	}
+	if got := text.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, `WARN msg="webhook deliveries have expired before they were fetched" count=3`) {
+		t.Errorf("the log is %q", got)
+	}
+}
