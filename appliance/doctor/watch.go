@@ -42,7 +42,7 @@ func (w Watch) watcher() *alert.Watcher {
 	return alert.New(alert.Options{
 		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, TorProxy: w.TorProxy, OnlyTor: w.OnlyTor,
 		StateFile: w.StateFile, Name: w.Name, Log: w.Log,
-		Check: func(ctx context.Context, _ time.Time) (found []alert.Problem, tested bool) {
+		Check: func(ctx context.Context, _ time.Time) (found []alert.Problem, complete bool) {
 			for _, f := range w.Check(ctx) {
 				if f.Wrong() {
 					found = append(found, alert.Problem{Key: cmp.Or(f.Key, f.Text), Text: f.Text, Do: f.Do})

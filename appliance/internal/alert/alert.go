@@ -32,8 +32,8 @@ type Problem struct {
 	Shared bool
 }
 
-// Check returns the present problems. If tested is false, the result says nothing, and no problem ends.
-type Check func(ctx context.Context, now time.Time) (found []Problem, tested bool)
+// Check returns the present problems. If complete is false, it has left something untested, and no problem ends.
+type Check func(ctx context.Context, now time.Time) (found []Problem, complete bool)
 
 // Options configure a Watcher.
 type Options struct {
@@ -64,7 +64,7 @@ type Watcher struct {
 	state            state
 
 	regular time.Time // start of the last regular round
-	probed  time.Time // start of the last round in which Probe has tested
+	probed  time.Time // start of the last round in which Probe was complete
 	rounds  int
 	spent   time.Time // when the whole burst of posts is available again
 }
@@ -154,11 +154,11 @@ func (w *Watcher) look(ctx context.Context, now time.Time, mayProbe bool) {
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	run := func(check Check, probed bool) bool {
-		found, tested := check(limited, now)
-		if tested = tested && ctx.Err() == nil; tested { // a stop makes checks fail
-			w.state.note(w.scrubber.problems(found), probed, now)
+		found, complete := check(limited, now)
+		if ctx.Err() == nil { // a stop makes checks fail
+			w.state.note(w.scrubber.problems(found), probed, complete, now)
 		}
-		return tested
+		return complete
 	}
 	run(w.options.Check, false)
 	due := !within(now, w.probed, probeInterval) || w.state.hasProbed()

@@ -43,7 +43,7 @@ const (
 )
 
 // note records the result of Options.Check or, if probed is true, of Options.Probe.
-func (s *state) note(found []Problem, probed bool, now time.Time) {
+func (s *state) note(found []Problem, probed, complete bool, now time.Time) {
 	for _, p := range found {
 		known := slices.ContainsFunc(s.Records, func(r *record) bool { return r.Key == p.Key })
 		if !known && !p.Unsure && len(s.Records) < maxProblems {
@@ -54,6 +54,8 @@ func (s *state) note(found []Problem, probed bool, now time.Time) {
 		i := slices.IndexFunc(found, func(p Problem) bool { return p.Key == r.Key })
 		switch {
 		case r.Probed != probed:
+		case i < 0 && !complete:
+			r.found = 0
 		case i < 0:
 			r.miss(now)
 		case found[i].Unsure:
