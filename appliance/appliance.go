@@ -76,6 +76,7 @@ type Appliance struct {
 	openPayload   *openPayload // nil if it is off
 	handler       http.Handler
 	figures       func(context.Context) status.Snapshot
+	alerts        alerts
 	page          *page.Server
 	metrics       net.Listener    // nil if there are no figures for Prometheus
 	control       *control.Server // nil if the operator's socket is off or cannot be opened
@@ -158,6 +159,7 @@ func (a *Appliance) open() (err error) {
 	a.dispatch = a.newDispatch()
 	a.handler = a.newHandler()
 	a.figures = status.InTurn(a.snapshot)
+	a.alerts = a.newAlerts()
 	a.page = page.New(page.Options{Listen: c.Page, Group: c.ControlGroup, Status: a.figures, Log: a.log})
 	a.metrics = a.openMetrics()
 	a.control = a.openControl()
@@ -237,6 +239,7 @@ func (a *Appliance) background() []func(context.Context) {
 	return []func(context.Context){
 		a.certificates.Renew,
 		a.notifications.Run,
+		a.alerts.run,
 		a.dispatch.Run,
 		a.stores.Peers.Run,
 		a.watchMailboxes,

@@ -73,6 +73,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Tor:           torStatus(ctx, c),
 		Certificates:  a.certificates.Status(),
 		Notifications: a.notifications.Status(),
+		Alerts:        a.alerts.status(),
 		History:       a.counters.traffic.History(),
 		Refusals:      a.counters.refusals.LastHour(),
 	}

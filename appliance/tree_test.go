@@ -34,7 +34,7 @@ func layers() [][]string {
 		{"storage/bolt/internal/changes", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "storage/bolt/internal/pagecache", "storage/bolt/internal/stream"},
 		{"storage/bolt/boltfile"},
 		{
-			"appliance/api", "appliance/openpayload", "appliance/control", "appliance/egress", "appliance/mailbox", "appliance/ingress/connlimit",
+			"appliance/api", "appliance/internal/alert", "appliance/openpayload", "appliance/control", "appliance/egress", "appliance/mailbox", "appliance/ingress/connlimit",
 			"appliance/client/identity", "appliance/policy/simple", "appliance/torhost",
 			"appliance/internal/tally", "appliance/webhook/queue", "appliance/webhook/pairing", "appliance/webhook/pull/journal",
 			"storage/age", "storage/challenge", "storage/migration", "storage/policyroom", "storage/redis/redistest", "storage/storagetest",

@@ -62,6 +62,9 @@ type Config struct {
 	NotifyInterval time.Duration // between two notifications for a mailbox
 	MaxNotifyURLs  int           // that clients have set; 0 lets them set none
 
+	AlertURL     string // gets the relay's problems; a secret; "" for none
+	HeartbeatURL string // is called while the relay can store mail; a secret; "" for none
+
 	Engine     string // "bolt", "memory" or "redis"
 	RedisURL   string // may contain a password
 	Eviction   string // "refuse" or "accept" a Redis server that deletes mail when its memory is full

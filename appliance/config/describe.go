@@ -69,7 +69,7 @@ func (c Config) derived() map[string]string {
 	return all
 }
 
-// withoutSecrets hides the password of Redis, and shows a setup code as the name of its key.
+// withoutSecrets hides passwords and secret URLs, and shows a setup code as the name of its key.
 func (c Config) withoutSecrets(name, text string) string {
 	switch {
 	case name == "ARCHON_REDIS_URL":
@@ -81,7 +81,7 @@ func (c Config) withoutSecrets(name, text string) string {
 		}
 		return strings.Join(keys, ",")
 	}
-	return withoutPassword(text)
+	return shown(name, text)
 }
 
 // fitted returns the limits that fitDefaults may change.

@@ -141,6 +141,7 @@ func otherValue(t *testing.T, name string) (value string, others []string) {
 		"HOLDMAIL_CONTROL": "/run/mail/control.sock", "HOLDMAIL_CONTROL_GROUP": "adm", "HOLDMAIL_PAGE": "/run/mail/page.sock", "HOLDMAIL_METRICS": "[::1]:4239",
 		"HOLDMAIL_OPENPAYLOAD": "on", "HOLDMAIL_OPENPAYLOAD_LIVE": "token", "HOLDMAIL_OPENPAYLOAD_LIVE_COPY": "off",
 		"HOLDMAIL_OPENPAYLOAD_MAX_BYTES": "64mb", "HOLDMAIL_OPENPAYLOAD_SEND_BYTES": "64mb", "HOLDMAIL_OPENPAYLOAD_DNS": "127.0.0.1",
+		"HOLDMAIL_ALERT_URL": "https://ann:pass@push.example/topic?a=b", "HOLDMAIL_HEARTBEAT_URL": "https://beat.example/id/",
 		"HOLDMAIL_MAILBOXES": "did:cid:ann, did:cid:bob",
 		"CONCH_RELAY_SETUP":  pairingKey(t).Setup().Code(),
 	}

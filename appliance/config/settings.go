@@ -145,6 +145,12 @@ func groups(c *Config) []group {
 			{"HOLDMAIL_MAX_NOTIFY_URLS", "max-notify-urls", "1000", number(&c.MaxNotifyURLs, 0, 10_000),
 				"how many URLs clients may set for notifications, so that they cannot fill the memory"},
 		}},
+		{"Alerts", "Learn of problems without asking. Both URLs are secrets.", "alerts.md", []setting{
+			{"HOLDMAIL_ALERT_URL", "alert-url", "", secretURL(&c.AlertURL),
+				"URL to which the relay posts its problems, such as a topic of ntfy"},
+			{"HOLDMAIL_HEARTBEAT_URL", "heartbeat-url", "", secretURL(&c.HeartbeatURL),
+				"URL that the relay calls every five minutes while it can store mail"},
+		}},
 		{"Storage", "These caps keep one owner's mail, or many tiny messages, from filling the store or the disk. One network can fill only a part of a mailbox, and of the store.", "limits.md", []setting{
 			{"ARCHON_DIDCOMM_DB", "db", "bolt", oneOf(&c.Engine, "bolt", "memory", "redis"),
 				"where mail is kept: bolt is a file, memory loses it at a stop, and redis is a server (redis.md)"},

@@ -28,6 +28,7 @@ func Relay(s status.Snapshot) []Finding {
 	f.webhooks(s)
 	f.losses(s)
 	f.notifications(s.Notifications)
+	f.alerts(s.Alerts)
 	f.copies(s)
 	f.deadLetters(s)
 	f.internalErrors(s.Refusals)

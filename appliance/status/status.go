@@ -45,6 +45,7 @@ type Snapshot struct {
 	Tor           *Tor            `json:"tor,omitempty"`
 	Certificates  []Certificate   `json:"certificates,omitempty"`
 	Notifications []Notifications `json:"notifications,omitempty"`
+	Alerts        *Alerts         `json:"alerts,omitempty"` // nil if the relay has neither URL
 
 	History     History       `json:"history"`           // of the last week
 	Refusals    []Refusal     `json:"refusals"`          // of the last hour, the most frequent first

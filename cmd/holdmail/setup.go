@@ -21,6 +21,7 @@ type setup struct {
 	Close   []string `xor:"what" required:"" placeholder:"DID" help:"Keep mail only for these owners, and for owners who are already on the list."`
 	Home    string   `xor:"what" required:"" placeholder:"CODE" help:"Accept webhooks for the home computer with this setup code, which holdmail pair prints there."`
 	Backups string   `xor:"what" required:"" placeholder:"FOLDER" help:"Create an encrypted backup of the whole relay in this folder, now and every night."`
+	Alerts  string   `xor:"what" required:"" placeholder:"URL" help:"Post the relay's problems to this URL, such as a topic of ntfy, and send a test now."`
 	relaycmd.HTTPSFlags
 	backupcmd.NightlyFlags
 	cli.ServiceSettings
@@ -41,6 +42,10 @@ func (s setup) Run(ctx context.Context) error {
 		return relaycmd.CloseRelay(ctx, s.Installation(), s.Close)
 	case s.Home != "":
 		return relaycmd.AddHome(ctx, s.Installation(), s.Home)
+	case s.Alerts != "":
+		return relaycmd.SetUpAlerts(ctx, s.Installation(), s.Alerts)
+	case s.Data == "" && s.Pull == "":
+		return errors.New("the value of the flag is empty: see holdmail setup --help")
 	}
 	if !installed.SystemdRuns() {
 		return errors.New("this machine does not run systemd: set HOLDMAIL_DATA for the relay, and start holdmail pull yourself")

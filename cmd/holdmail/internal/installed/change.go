@@ -82,8 +82,15 @@ func (r Relay) reload(ctx context.Context) error {
 	return r.Restart(ctx)
 }
 
-// hasSecret reports whether the URL of Redis contains a password, or parameters that may hold one.
-func hasSecret(set map[string]string) bool { return strings.ContainsAny(set["ARCHON_REDIS_URL"], "@?") }
+// hasSecret reports whether a secret URL is set, or the URL of Redis contains a password or parameters that may hold one.
+func hasSecret(set map[string]string) bool {
+	for name, value := range set {
+		if config.IsSecretURL(name) && value != "" {
+			return true
+		}
+	}
+	return strings.ContainsAny(set["ARCHON_REDIS_URL"], "@?")
+}
 
 // Lock waits until no other command changes the relay with a settings file. Apply calls it, and so does a restore, which
 // changes more than Apply can undo.

@@ -24,7 +24,7 @@ func settingsWithoutSecrets(text string) (public string, omitted []string) {
 		value := all[name]
 		switch {
 		case value == "":
-		case name == setupVariable || !slices.Contains(config.Names(), name) || secretValue().MatchString(value) && name != ownersVariable:
+		case name == setupVariable || config.IsSecretURL(name) || !slices.Contains(config.Names(), name) || secretValue().MatchString(value) && name != ownersVariable:
 			omitted = append(omitted, name)
 		default:
 			public = config.SetVariable(public, name, value)
@@ -33,9 +33,12 @@ func settingsWithoutSecrets(text string) (public string, omitted []string) {
 	return public, omitted
 }
 
-// hasPassword reports whether settings have a URL or a proxy with a user or a query.
+// hasPassword reports whether settings have a secret URL, or a URL or a proxy with a user or a query.
 func hasPassword(settings string) bool {
 	for name, value := range installed.FileVariables(settings) {
+		if config.IsSecretURL(name) && value != "" {
+			return true
+		}
 		if (strings.Contains(value, "://") || strings.HasSuffix(strings.ToUpper(name), "_PROXY")) && strings.ContainsAny(value, "@?") {
 			return true
 		}

@@ -73,6 +73,7 @@ func statusText(s status.Snapshot, installed string) string {
 	for _, n := range s.Notifications {
 		t.notifications(n, s.Time)
 	}
+	t.alerts(s.Alerts)
 	t.targets(s.Targets, s.Time)
 	t.deadLetters(s.DeadLetters, s.Time)
 	t.refusals(s.Refusals)
@@ -189,6 +190,15 @@ func (t *table) notifications(n status.Notifications, now time.Time) {
 	}
 	if n.HeldUntil != nil {
 		t.row("", "some wait for %v, because a service is at its limit", cli.Age(n.HeldUntil.Sub(now)))
+	}
+}
+
+func (t *table) alerts(a *status.Alerts) {
+	if a != nil && a.Posts != nil {
+		t.row("alerts", "%s", a.Posts.Summary())
+	}
+	if a != nil && a.Heartbeat != nil {
+		t.row("heartbeat", "%s", a.Heartbeat.Summary())
 	}
 }
 

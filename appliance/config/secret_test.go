@@ -1,0 +1,25 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestSecretURLsAreInNoMessage(t *testing.T) {
+	for _, name := range []string{"HOLDMAIL_ALERT_URL", "HOLDMAIL_HEARTBEAT_URL"} {
+		for value, valid := range map[string]bool{
+			"https://ntfy.example/Hq3x": true, "https://ann:Hq3x@ntfy.example/a/?auth=Hq3x": true,
+			"ntfy.example/Hq3x": false, "https://ntfy.example/Hq3x a": false, "https://ntfy.example:Hq3x/": false, "https:///Hq3x": false,
+		} {
+			env := map[string]string{name: value, "HOME": "/home/ann"}
+			c, warnings, err := loadFrom(Flags{}, env, nil)
+			if got := c.AlertURL + c.HeartbeatURL; (err == nil) != valid || valid && got != value {
+				t.Errorf("%s=%s gives %q, %v; want it valid: %t", name, value, got, err, valid)
+			}
+			if all := fmt.Sprint(warnings, err, CheckEntered(name, value), describe(c, Flags{}, env, nil)); strings.Contains(all, "Hq3x") {
+				t.Errorf("%s=%s is shown: %s", name, value, all)
+			}
+		}
+	}
+}
