@@ -135,7 +135,7 @@ func TestHomeFindsEachProblem(t *testing.T) {
 		{"no program listens", "start the program", func(h *home) { h.stopProgram = true }},
 		{"want an http or https URL", "HOLDMAIL_PULL_TO", func(h *home) { h.program = "here" }},
 		{"no program listens at 127.0.0.1:1", "to= in", func(h *home) { h.hooks[0].To = []string{"http://127.0.0.1:1/a", "http://127.0.0.1:1/b"} }},
-		{"/nowhere: no such file", "chmod +x", func(h *home) { h.hooks[0].To = []string{"exec:/nowhere"} }},
+		{"/nowhere: no such file", "put the program there", func(h *home) { h.hooks[0].To = []string{"exec:/nowhere"} }},
 		{"has not run here", "holdmail-pull", func(h *home) { h.pull = nil }},
 		{"cannot be read", "holdmail-pull", func(h *home) { h.pullErr = errors.New("permission denied") }},
 		{"is not running", "holdmail-pull", func(h *home) { h.pull.Updated = time.Now().Add(-11 * time.Minute) }},

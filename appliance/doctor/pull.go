@@ -15,6 +15,8 @@ type PullStatus struct {
 	Started  time.Time `json:"started,omitzero"` // zero for holdmail pull --once, which reads the settings anew each time
 	Target   string    `json:"target,omitempty"` // of the hooks that name none, perhaps with a password
 	Stopped  bool      `json:"-"`                // nothing listens on its socket
+	// SearchPath is its PATH. That of a service is often shorter than that of a terminal.
+	SearchPath string `json:"path,omitempty"`
 }
 
 // start returns how to start holdmail pull, and where its settings are.

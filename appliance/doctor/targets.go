@@ -1,12 +1,15 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net"
 	"net/url"
-	"os/exec"
+	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/internal/lan"
+	"github.com/holdmail/holdmail/appliance/internal/runnable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
@@ -18,7 +21,7 @@ func (f *findings) targets(ctx context.Context, h HomeComputer) {
 	check := func(to, place string) {
 		if program := programOf(to); !checked[program] {
 			checked[program] = true
-			f.target(ctx, to, place)
+			f.target(ctx, h, to, place)
 		}
 	}
 	if len(hooks) == 0 && h.Target != "" {
@@ -48,14 +51,14 @@ func programOf(to string) string {
 }
 
 // target checks that a program listens at a URL, or can be run. place says where the target is set.
-func (f *findings) target(ctx context.Context, to, place string) {
+func (f *findings) target(ctx context.Context, h HomeComputer, to, place string) {
 	if path, isCommand := target.Command(to); isCommand {
-		f.command(path, place)
+		f.command(h, path, place)
 		return
 	}
 	u, err := exampleURL(to)
 	if err != nil {
-		f.wrong("correct "+place, "the URL for deliveries is wrong: %v", err)
+		f.wrong("correct "+place, "the URL for deliveries is wrong: %v", err).about(place)
 		return
 	}
 	port := u.Port()
@@ -64,7 +67,11 @@ func (f *findings) target(ctx context.Context, to, place string) {
 	}
 	conn, err := (&lan.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), port))
 	if err != nil {
-		f.wrong("start the program that receives deliveries, or correct "+place, "no program listens at %s: %v", u.Host, err)
+		do, what := "check that its computer is on and in this network", "no connection can be made to"
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			do, what = "start the program that receives deliveries", "no program listens at"
+		}
+		f.wrong(do+", or correct "+place, "%s %s: %v", what, u.Host, err).about(u.Host)
 		return
 	}
 	_ = conn.Close() // nothing was sent
@@ -84,10 +91,20 @@ func exampleURL(to string) (*url.URL, error) {
 	return u.For("hook", "", "")
 }
 
-func (f *findings) command(path, place string) {
-	if _, err := exec.LookPath(path); err != nil {
-		f.wrong("make the file executable with chmod +x, or correct "+place, "the program for deliveries cannot be run: %v", err)
-		return
+// command checks a program that is run for each delivery, without running it.
+func (f *findings) command(h HomeComputer, path, place string) {
+	searchPath := runnable.SearchPath()
+	if s, err := h.Pull(); err == nil && s != nil && !s.Stopped {
+		searchPath = cmp.Or(s.SearchPath, searchPath)
 	}
-	f.ok("%s can be run", path)
+	err := runnable.Check(path, searchPath)
+	p, found := errors.AsType[*runnable.Problem](err)
+	switch {
+	case found:
+		f.wrong(p.Do+", or correct "+place, "the program for deliveries cannot start: %v", p).about(path)
+	case err != nil:
+		f.hint("send a request to its hook, and see holdmail hook log", "whether %s starts was not tested: %v", path, err)
+	default:
+		f.ok("%s can be run, judging by its permissions and its first bytes; it was not started", path)
+	}
 }

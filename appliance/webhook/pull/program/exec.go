@@ -2,6 +2,7 @@ package program
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/runnable"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
@@ -21,6 +23,12 @@ import (
 const (
 	exitRefused = 65 // EX_DATAERR: the request is wrong, and another try would not help
 	exitNotNow  = 75 // EX_TEMPFAIL
+)
+
+// Exit codes of env if it cannot start an interpreter.
+const (
+	exitCannotRun = 126
+	exitNotFound  = 127
 )
 
 const (
@@ -70,7 +78,7 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 	}
 	if err := cmd.Start(); err != nil {
 		streams.close()
-		return webhook.Response{}, startError(err)
+		return webhook.Response{}, startError(cmp.Or(Check(e.path), err))
 	}
 	streams.begin(d.Request.Body)
 	err = cmd.Wait()
@@ -90,8 +98,28 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 	case code == exitNotNow:
 		return webhook.Response{Status: http.StatusServiceUnavailable}, nil
 	default:
-		return webhook.Response{}, fmt.Errorf("the program failed: %w", err)
+		return webhook.Response{}, e.exitError(code, err)
 	}
+}
+
+// exitError returns the error for a program that has failed. The failure may be that of env, or of the interpreter.
+func (e *Exec) exitError(code int, err error) error {
+	cause := Check(e.path)
+	switch {
+	case cause == nil:
+		return fmt.Errorf("the program failed: %w", err)
+	case code == exitCannotRun || code == exitNotFound:
+		return startError(cause)
+	}
+	return fmt.Errorf("the program failed: %w: %w", err, cause)
+}
+
+// Check returns an error with the cause if the file at path shows that it cannot start. It does not run the file.
+func Check(path string) error {
+	if p, found := errors.AsType[*runnable.Problem](runnable.Check(path, runnable.SearchPath())); found {
+		return fmt.Errorf("%w; %s", p, p.Do)
+	}
+	return nil
 }
 
 // command returns the command that runs the program for a delivery.

@@ -226,3 +226,21 @@ func TestAJobOutlivesTheProcessThatStartedIt(t *testing.T) {
 	release()
 	awaitFile(t, done)
 }
+
+func TestAScriptThatCannotStartIsUnreachableForItsCause(t *testing.T) {
+	for script, want := range map[string]string{
+		"#!/bin/sh\r\n": "CRLF", "true\n": "does not begin with #!", "#!/usr/bin/env no-such-shell\n": `no "no-such-shell"`,
+	} {
+		path := filepath.Join(t.TempDir(), "script")
+		if err := os.WriteFile(path, []byte(script), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		e, err := program.NewExec(path, time.Minute, &bytes.Buffer{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := e.Deliver(t.Context(), newDelivery(func(*pull.Delivery) {})); !errors.Is(err, pull.ErrUnreachable) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want ErrUnreachable with %q", script, err, want)
+		}
+	}
+}

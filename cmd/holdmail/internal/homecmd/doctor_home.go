@@ -58,7 +58,7 @@ func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 		return nil, err
 	}
 	settings := d.settings()
-	target, err := d.target(d.pullSettings)
+	target, err := d.targetToCheck(d.pullSettings)
 	if err != nil {
 		return nil, err
 	}

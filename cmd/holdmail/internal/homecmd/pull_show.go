@@ -78,7 +78,7 @@ func (c Pull) report(computer homeComputer, j *journal.Journal, log *slog.Logger
 	if path, err := c.settingsFile(); err == nil {
 		r.latest.Settings = path
 	}
-	r.latest.Target = c.To
+	r.latest.Target, r.latest.SearchPath = c.To, os.Getenv("PATH")
 	if !c.Once {
 		r.latest.Started = time.Now()
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,9 +35,21 @@ func (f targetFlags) target(settings pullSettings) (string, error) {
 		found, err = filepath.Abs(found)
 	}
 	if err != nil {
+		if strings.Contains(f.Exec, "/") {
+			err = cmp.Or(program.Check(f.Exec), err)
+		}
 		return "", settings.wrongSetting("--exec", "HOLDMAIL_PULL_EXEC", f.Exec, err)
 	}
 	return target.OfCommand(found), nil
+}
+
+// targetToCheck is like target, but leaves it to doctor to say what is wrong with the file at a path.
+func (f targetFlags) targetToCheck(settings pullSettings) (string, error) {
+	if f.To != "" || !strings.Contains(f.Exec, "/") {
+		return f.target(settings)
+	}
+	path, err := filepath.Abs(f.Exec)
+	return target.OfCommand(path), err
 }
 
 // targets has the handlers for the targets of the hooks. They are created on demand.
