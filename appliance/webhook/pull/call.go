@@ -109,6 +109,9 @@ func (r *Relay) request(ctx context.Context, c call) (*http.Request, error) {
 func statusError(res *http.Response) error {
 	switch res.StatusCode {
 	case http.StatusUnauthorized:
+		if scheme, _, _ := strings.Cut(res.Header.Get("WWW-Authenticate"), " "); scheme != "" && !strings.EqualFold(scheme, "Bearer") {
+			return fmt.Errorf("a proxy in front of the relay asks for a password (%.20q): let it pass /relay/v1/ and /hooks/ without one", scheme)
+		}
 		return ErrToken
 	case http.StatusNotFound:
 		return ErrNoWebhooks

@@ -78,11 +78,11 @@ func (p *Pull) register(ctx context.Context, then func(error)) {
 	p.polls.registering = true
 	hooks := p.hooks.all
 	p.work(func() func() {
-		turnedAway, err := p.Relay.connect(ctx, p.Key, hooks)
+		losses, err := p.Relay.connect(ctx, p.Key, hooks)
 		return func() {
 			p.polls.registering = false
 			p.polls.connected = err == nil && slices.EqualFunc(hooks, p.hooks.all, Hook.equal)
-			p.logTurnedAway(turnedAway)
+			p.logLosses(losses)
 			then(err)
 		}
 	})

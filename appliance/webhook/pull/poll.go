@@ -32,7 +32,6 @@ type polls struct {
 
 	registering bool           // a call has the hooks
 	reloads     []chan<- error // wait for the next such call
-	turnedAway  time.Time      // when the relay last did, as far as the log has it
 }
 
 // startPoll begins to fetch deliveries, unless the journal is full.

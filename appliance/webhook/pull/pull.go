@@ -51,6 +51,8 @@ type Pull struct {
 	// that has a new result at one of its targets, once that is saved. They must not block.
 	Report func(Status)
 	Tried  func(journal.Entry)
+	// Previous may be the last status of an earlier run. The losses that it has logged are not logged again.
+	Previous Status
 	// Now is the clock. New sets time.Now.
 	Now func() time.Time
 
@@ -117,6 +119,7 @@ func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.L
 func (p *Pull) Run(ctx context.Context) error {
 	ctx, p.stop = context.WithCancel(ctx)
 	defer p.end()
+	p.status.LastTurnedAway, p.status.LastExpired = p.Previous.LastTurnedAway, p.Previous.LastExpired
 	if err := p.readHooks(); err != nil {
 		return err
 	}

@@ -110,16 +110,16 @@ func (r *Relay) next(ctx context.Context, wait time.Duration, max int, registere
 	return b, err
 }
 
-// connect checks that the relay seals for a key, and registers the hooks. It also returns what the relay has turned away.
-func (r *Relay) connect(ctx context.Context, k seal.Key, hooks []Hook) ([]TurnedAway, error) {
-	s, turnedAway, err := r.Report(ctx, hooks)
+// connect checks that the relay seals for a key, and registers the hooks. It also returns the losses at the relay.
+func (r *Relay) connect(ctx context.Context, k seal.Key, hooks []Hook) (Losses, error) {
+	s, losses, err := r.Losses(ctx, hooks)
 	if err != nil {
-		return nil, err
+		return Losses{}, err
 	}
 	if err := s.CheckKey(k); err != nil {
-		return nil, err
+		return Losses{}, err
 	}
-	return turnedAway, r.register(ctx, hooks)
+	return losses, r.register(ctx, hooks)
 }
 
 // register tells the relay for which hooks to accept deliveries.

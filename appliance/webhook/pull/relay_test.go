@@ -38,10 +38,11 @@ type relay struct {
 	deadlines     map[string]float64
 	registrations int
 	polls         int
-	down          bool // answer all calls with an error
-	diskFull      bool // refuse to register hooks
-	failed        int  // calls while down
-	longestAck    int  // bytes
+	down          bool   // answer all calls with an error
+	diskFull      bool   // refuse to register hooks
+	failed        int    // calls while down
+	longestAck    int    // bytes
+	losses        string // more fields of the status, each after a comma
 	clock         time.Time
 	added         chan struct{} // has space for one signal
 }
@@ -76,7 +77,7 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	case !r.setup.Admits(strings.TrimPrefix(q.Header.Get("Authorization"), "Bearer ")):
 		http.Error(w, "wrong token", http.StatusUnauthorized)
 	case q.Method == "GET" && q.URL.Path == "/relay/v1/status":
-		fmt.Fprintf(w, `{"protocol":1,"keyId":%q,"depth":%d,"bytes":0,"oldest":null}`, r.setup.KeyID(), len(r.queue))
+		fmt.Fprintf(w, `{"protocol":1,"keyId":%q,"depth":%d,"bytes":0,"oldest":null%s}`, r.setup.KeyID(), len(r.queue), r.losses)
 	case q.Method == "PUT" && q.URL.Path == "/relay/v1/hooks":
 		r.register(w, q)
 	case q.Method == "GET" && q.URL.Path == "/relay/v1/next":

@@ -127,5 +127,8 @@ func (p *Pull) noteResult(l *lane, j *job, t journal.Target) {
 	if t.State == journal.Waiting || t.State == journal.SetAside && !isRedirect(t.Status) {
 		trouble = "the program fails for the hook " + j.entry.Hook
 	}
+	if trouble != l.trouble && IsStray(j.entry, t) {
+		trouble = "" // a stray request begins no trouble
+	}
 	p.setTrouble(l, trouble)
 }

@@ -21,6 +21,10 @@ type Status struct {
 	TooOld    int           `json:"tooOld,omitempty"`
 	Forgotten int           `json:"forgotten,omitempty"`
 	MaxAge    time.Duration `json:"maxAge,omitempty"` // of the journal
+
+	// LastTurnedAway and LastExpired are the times of the newest losses that pull has logged.
+	LastTurnedAway time.Time `json:"lastTurnedAway,omitzero"`
+	LastExpired    time.Time `json:"lastExpired,omitzero"`
 }
 
 // updateStatus changes the status and reports it.

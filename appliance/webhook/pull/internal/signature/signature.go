@@ -23,6 +23,12 @@ const Tolerance = 5 * time.Minute
 // ErrWrong means that a request has a signature, and that no secret gives it.
 var ErrWrong = errors.New("its signature does not match the secret")
 
+// missingHeader begins the error for a request that lacks a header of its signature. Journals have stored this text.
+const missingHeader = "it lacks the header "
+
+// IsMissing reports whether the text of an error of Check means that the request is unsigned.
+func IsMissing(text string) bool { return strings.HasPrefix(text, missingHeader) }
+
 // claim is a signature as a request has it.
 type claim struct {
 	hash    func() hash.Hash
@@ -151,7 +157,7 @@ func header(r webhook.Request, name string) (value string, err error) {
 	case found > 1:
 		return "", fmt.Errorf("it has the header %s more than once", name)
 	case value == "":
-		return "", fmt.Errorf("it lacks the header %s", name)
+		return "", errors.New(missingHeader + name)
 	}
 	return value, nil
 }
