@@ -28,6 +28,8 @@ const (
 	refusedByProgram
 	refusedPath
 	setAside
+	unsigned
+	browsed
 )
 
 // failures counts deliveries, and has the last of them.
@@ -35,16 +37,21 @@ type failures struct {
 	count  int
 	entry  journal.Entry
 	target journal.Target
+	last   time.Time // of a failure, which for a retry is long after the arrival
 }
 
 func kindOf(e journal.Entry, t journal.Target) failureKind {
-	switch {
+	switch stray := pull.IsStray(e, t); {
+	case e.Unverified && stray:
+		return unsigned
 	case e.Unverified:
 		return unverified
+	case t.State == journal.Refused && t.Tries == 0:
+		return refusedPath
+	case stray:
+		return browsed
 	case t.State == journal.SetAside:
 		return setAside
-	case t.Tries == 0:
-		return refusedPath
 	default:
 		return refusedByProgram
 	}
@@ -62,7 +69,8 @@ func (f *findings) failed(ctx context.Context, h HomeComputer) {
 		})
 		if i >= 0 {
 			key := failure{e.Hook, kindOf(e, e.Targets[i])}
-			all[key] = failures{all[key].count + 1, e, e.Targets[i]}
+			last := slices.MaxFunc([]time.Time{all[key].last, e.Received, e.Targets[i].LastTry}, time.Time.Compare)
+			all[key] = failures{all[key].count + 1, e, e.Targets[i], last}
 		}
 	})
 	if err != nil {
@@ -71,11 +79,21 @@ func (f *findings) failed(ctx context.Context, h HomeComputer) {
 	for _, key := range slices.SortedFunc(maps.Keys(all), func(a, b failure) int {
 		return cmp.Or(strings.Compare(a.hook, b.hook), cmp.Compare(a.kind, b.kind))
 	}) {
-		found := all[key]
-		what, do := key.words(h.Files, found)
-		f.wrong(do+"; then run holdmail hook replay --failed --hook "+key.hook, "hook %s: %s: %d; the last, id %d of %s: %s",
-			key.hook, what, found.count, found.entry.Number, found.entry.Received.Local().Format(time.DateTime), resultText(found.target))
+		f.failure(h, key, all[key])
 	}
+}
+
+// failure reports the deliveries that have failed in one way. Those that anybody can cause get a hint.
+func (f *findings) failure(h HomeComputer, key failure, found failures) {
+	what, do := key.words(h.Files, found)
+	do += "; then run holdmail hook replay --failed --hook " + key.hook
+	text := fmt.Sprintf("hook %s: %s: %d; the last, id %d of %s: %s",
+		key.hook, what, found.count, found.entry.Number, found.entry.Received.Local().Format(time.DateTime), resultText(found.target))
+	if pull.IsStray(found.entry, found.target) {
+		f.hint("browsers, link previews and scanners cause this; "+do, "%s", text)
+		return
+	}
+	f.wrong(do+", or clear this with holdmail doctor --dismiss", "%s", text).about(key.hook + " " + what).lastAt(found.last)
 }
 
 // staleAfter is the age at which most programs refuse a signature.
@@ -86,6 +104,10 @@ func (key failure) words(files HomeFiles, found failures) (what, do string) {
 	switch key.kind {
 	case unverified:
 		return "deliveries that failed the signature check", "if the secret is mistyped or has changed, run holdmail hook secret " + key.hook
+	case unsigned:
+		return "requests without a signature", "if they are from the sender, enter the secret there, or correct verify= in " + files.Hooks
+	case browsed:
+		return "requests with GET, HEAD or OPTIONS that the program did not accept", "if they are from the sender, correct the program"
 	case refusedPath:
 		return "deliveries that were refused for their path", "if senders may call " + terminal.Line(cmp.Or(found.entry.Path, "/")) + ", add it to paths= in " + files.Hooks
 	case setAside:
@@ -105,19 +127,4 @@ func resultText(t journal.Target) string {
 		text = fmt.Sprint(t.Status, " ", cmp.Or(t.Error, t.Answer, http.StatusText(t.Status)))
 	}
 	return terminal.Line(strings.Join(strings.Fields(text), " "))
-}
-
-// turnedAway reports the requests that the relay has not kept. Only their senders still have them.
-func (f *findings) turnedAway(all []pull.TurnedAway) {
-	for _, t := range all {
-		do := "keep holdmail pull running, or raise HOLDMAIL_HOOK_ADDRESS_DELIVERIES and HOLDMAIL_HOOK_ADDRESS_BYTES at the relay, and run holdmail doctor there"
-		switch t.Status {
-		case http.StatusRequestEntityTooLarge:
-			do = "raise HOLDMAIL_HOOK_MAX_BODY at the relay"
-		case http.StatusTooManyRequests:
-			do = "raise HOLDMAIL_HOOK_RATE_PER_ADDRESS and HOLDMAIL_HOOK_RATE at the relay"
-		}
-		f.wrong(do+"; then ask the sender to resend them. The relay reports this for a week",
-			"hook %s: requests that the relay refused with %d, because %s: %d; the last at %s", t.Hook, t.Status, t.Reason(), t.Count, t.Last.Local().Format(time.DateTime))
-	}
 }

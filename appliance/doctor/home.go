@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
 	"strings"
 	"time"
 
@@ -48,30 +49,34 @@ func Home(ctx context.Context, h HomeComputer) []Finding {
 	var f findings
 	f.settings(h.Files)
 	if h.Pairing != nil {
-		f.wrong("if this computer replaces that one, stop holdmail pull there, and run holdmail pair --adopt here", "%v", h.Pairing)
+		f.wrong("if this computer replaces that one, stop holdmail pull there, and run holdmail pair --adopt here", "%v", h.Pairing).about("pairing")
 	}
 	f.hooks(h)
-	queue, turnedAway := f.relay(ctx, h)
+	queue, losses := f.relay(ctx, h)
 	f.targets(ctx, h)
 	f.age(h, queue, f.pull(h))
 	f.failed(ctx, h)
-	f.turnedAway(turnedAway)
+	f.lostAtRelay(h, losses)
 	return f
 }
 
 func (f *findings) settings(files HomeFiles) {
-	if len(files.Overridden) == 0 {
+	own := strings.Join(files.Overridden, ", ")
+	switch _, err := os.Stat(files.Settings); {
+	case own == "":
 		f.ok("the settings are in %s", files.Settings)
-		return
+	case errors.Is(err, fs.ErrNotExist):
+		f.hint("write them into that file if holdmail pull is to run as a service", "the settings are this command's own %s; %s does not exist", own, files.Settings)
+	default:
+		f.ok("the settings are in %s, except for this command's own %s", files.Settings, own)
 	}
-	f.ok("the settings are in %s, except for this command's own %s", files.Settings, strings.Join(files.Overridden, ", "))
 }
 
 func (f *findings) hooks(h HomeComputer) {
 	hooks, err := h.Hooks()
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		f.wrong("correct "+h.Files.Hooks, "%v", err)
+		f.wrong("correct "+h.Files.Hooks, "%v", err).about("hooks")
 	case len(hooks) == 0:
 		f.wrong("create a hook with holdmail hook new NAME", "this computer has no hooks in %s", h.Files.Hooks)
 	default:
@@ -82,16 +87,16 @@ func (f *findings) hooks(h HomeComputer) {
 			continue
 		}
 		if err := h.Secrets(hook); err != nil {
-			f.wrong("run holdmail hook secret "+hook.Name, "the secret of the hook %s: %v", hook.Name, err)
+			f.wrong("run holdmail hook secret "+hook.Name, "the secret of the hook %s: %v", hook.Name, err).about(hook.Name)
 		}
 	}
 }
 
 // relay checks that the relay answers, seals for this computer, and has space. It returns the relay's status,
-// which is empty without an answer, and what the relay has turned away.
-func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus, []pull.TurnedAway) {
+// which is empty without an answer, and the losses there.
+func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus, pull.Losses) {
 	hooks, _ := h.Hooks() // an error is reported already
-	s, turnedAway, err := h.Relay.Report(ctx, hooks)
+	s, losses, err := h.Relay.Losses(ctx, hooks)
 	if err == nil {
 		err = s.CheckKey(h.Key)
 	}
@@ -99,13 +104,13 @@ func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus,
 	switch {
 	case errors.Is(err, pull.ErrToken), errors.Is(err, pull.ErrOtherKey), errors.Is(err, pull.ErrNoWebhooks):
 		f.wrong("set CONCH_RELAY_SETUP at the relay to the code that holdmail pair --show prints here for "+h.Files.Key+
-			", and restart the relay; or correct "+address, "%v", err)
+			", and restart the relay; or correct "+address, "%v", err).about("setup code")
 	case err != nil:
-		f.wrong("check "+address+", and run holdmail doctor on the relay's machine", "%v", err)
+		f.wrong("check "+address+", and run holdmail doctor on the relay's machine", "%v", err).about("relay")
 	case isNearlyFull(s.Depth, s.Max) || isNearlyFull(s.Bytes, s.MaxBytes):
 		f.wrong("start holdmail pull, which fetches them: "+h.start(), "the relay is nearly full and will soon refuse senders; deliveries waiting there: %d (%d bytes)", s.Depth, s.Bytes)
 	default:
 		f.ok("the relay answers and seals for this computer; deliveries waiting there: %d (%d bytes)", s.Depth, s.Bytes)
 	}
-	return s, turnedAway
+	return s, losses
 }

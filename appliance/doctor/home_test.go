@@ -1,6 +1,7 @@
 package doctor_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -37,6 +38,7 @@ type home struct {
 	stopProgram bool
 	files       doctor.HomeFiles
 	turnedAway  string        // JSON
+	losses      string        // more fields of JSON, each after a comma
 	ttl         time.Duration // 0 if the relay does not tell it
 	oldest      time.Time
 	maxAge      time.Duration
@@ -85,14 +87,11 @@ func (h *home) check(t testing.TB) []doctor.Finding {
 		if h.ttl != 0 {
 			times += fmt.Sprint(`,"ttlMs":`, h.ttl.Milliseconds())
 		}
-		fmt.Fprintf(w, `{"protocol":1,"keyId":%q,"depth":%d,"bytes":%d,%s,"max":100,"maxBytes":1000,"turnedAway":[%s]}`, h.keyID, h.depth, h.bytes, times, h.turnedAway)
+		fmt.Fprintf(w, `{"protocol":1,"keyId":%q,"depth":%d,"bytes":%d,%s,"max":100,"maxBytes":1000,"turnedAway":[%s]%s}`, h.keyID, h.depth, h.bytes, times, h.turnedAway, h.losses)
 	}))
 	defer server.Close()
 	program := httptest.NewServer(http.NotFoundHandler())
 	defer program.Close()
-	if h.program == "" {
-		h.program = program.URL + "/{hook}"
-	}
 	if h.stopRelay {
 		server.Close()
 	}
@@ -104,7 +103,7 @@ func (h *home) check(t testing.TB) []doctor.Finding {
 		t.Fatal(err)
 	}
 	return doctor.Home(t.Context(), doctor.HomeComputer{
-		Key: h.key, Relay: relay, Target: h.program, Files: h.files, Restart: "systemctl --user restart holdmail-pull",
+		Key: h.key, Relay: relay, Target: cmp.Or(h.program, program.URL+"/{hook}"), Files: h.files, Restart: "systemctl --user restart holdmail-pull",
 		Hooks:   func() ([]pull.Hook, error) { return h.hooks, h.hooksErr },
 		Pull:    func() (*doctor.PullStatus, error) { return h.pull, h.pullErr },
 		Pairing: h.pairing, MaxAge: h.maxAge, Secrets: func(pull.Hook) error { return h.secrets },
@@ -181,20 +180,77 @@ func TestHomeReportsWhatHasNotArrived(t *testing.T) {
 		{`400 too old \x1b[2J`, "holdmail hook secret shop --verify",
 			failed(false, journal.Target{State: journal.Refused, Status: 400, Tries: 1, LastTry: time.Now(), Answer: "too\r\nold \x1b[2J"})},
 		{"302 the program redirects to /login", "its URL", failed(false, journal.Target{State: journal.SetAside, Status: 302, Tries: 1, Error: "the program redirects to /login"})},
-		{"refused for their path", `/new\x1b, add it to paths=`, failed(false, journal.Target{State: journal.Refused, Status: 404})},
+		{"hook shop: deliveries that expired at the relay before they were fetched: 3", "HOLDMAIL_HOOK_TTL", func(h *home) {
+			h.losses = fmt.Sprintf(`,"expired":[{"hook":"%x","count":3,"last":1},{"hook":"removed","count":1}]`, sha256.Sum256([]byte("id")))
+		}},
 		{"failed the signature check: 2", "holdmail hook secret shop", failed(true, journal.Target{State: journal.SetAside})},
 		{"hook shop: requests that the relay refused with 413, because they were too large: 3", "HOLDMAIL_HOOK_MAX_BODY", turnedAway(413)},
 		{"refused with 429", "HOLDMAIL_HOOK_RATE_PER_ADDRESS", turnedAway(429)},
 		{"refused with 503", "HOLDMAIL_HOOK_ADDRESS_DELIVERIES", turnedAway(503)},
-		{"another computer", "holdmail pair --adopt", func(h *home) { h.pairing = errors.New("it belongs to another computer") }},
-		{"the secret of the hook shop", "holdmail hook secret shop", func(h *home) { h.hooks[0].Verify, h.secrets = "stripe", fs.ErrNotExist }},
 	} {
 		t.Run(tt.want, func(t *testing.T) {
 			h := newHome(t)
 			h.hooks = []pull.Hook{{ID: "id", Name: "shop"}}
 			tt.breakIt(h)
-			wantOnly(t, h.check(t), tt.want, tt.do)
+			found := h.check(t)
+			wantOnly(t, found, tt.want, tt.do)
+			wantOnly(t, found, tt.want, "holdmail doctor --dismiss")
+			if rest := wrong(doctor.Dismiss(found).Apply(h.check(t))); len(rest) > 0 {
+				t.Errorf("after the dismissal: %+v", rest)
+			}
 		})
+	}
+}
+
+func TestHomeReportsProblemsThatCannotBeDismissed(t *testing.T) {
+	for _, tt := range []struct {
+		want, do string
+		breakIt  func(h *home)
+	}{
+		{"another computer", "holdmail pair --adopt", func(h *home) { h.pairing = errors.New("it belongs to another computer") }},
+		{"the secret of the hook shop", "holdmail hook secret shop", func(h *home) { h.hooks[0].Verify, h.secrets = "stripe", fs.ErrNotExist }},
+		{"will soon expire at the relay: 2; the first in 1h0m0s", "holdmail pull", func(h *home) { h.losses = `,"expiring":{"count":2,"secondsLeft":3600}` }},
+		{`env finds no "sh" in the PATH /of/the/service`, "its full path", func(h *home) {
+			script := filepath.Dir(h.files.Hooks) + "/script"
+			h.program, h.pull.SearchPath, h.hooksErr = "exec:"+script, "/of/the/service", os.WriteFile(script, []byte("#!/usr/bin/env sh\n"), 0o755)
+		}},
+	} {
+		h := newHome(t)
+		h.hooks = []pull.Hook{{ID: "id", Name: "shop"}}
+		tt.breakIt(h)
+		found := h.check(t)
+		wantOnly(t, doctor.Dismiss(found).Apply(found), tt.want, tt.do)
+	}
+}
+
+func TestStrayRequestsGetAHintAndHideNoProblem(t *testing.T) {
+	failed := func(method, path string, unverified bool, target journal.Target) journal.Entry {
+		return journal.Entry{Hook: "shop", Method: method, Path: path, Received: time.Now(), Unverified: unverified, Targets: []journal.Target{target}}
+	}
+	crashed := journal.Target{State: journal.SetAside, Status: 500, Tries: 9}
+	problems := []journal.Entry{
+		failed("POST", "", true, journal.Target{State: journal.SetAside, Error: "its signature does not match the secret"}),
+		failed("GET", "?sms=1", false, crashed),
+	}
+	for _, tt := range []struct {
+		want  string
+		stray journal.Entry
+	}{
+		{"without a signature: 1", failed("GET", "", true, journal.Target{State: journal.SetAside, Error: "it lacks the header Stripe-Signature"})},
+		{`/.env\x1b, add it to paths=`, failed("POST", "/.env\x1b", false, journal.Target{State: journal.Refused, Status: 404})},
+		{"did not accept: 1", failed("GET", "?utm=1", false, journal.Target{State: journal.Refused, Status: 405, Tries: 1})},
+		{"did not accept: 1", failed("HEAD", "", false, crashed)},
+	} {
+		h := newHome(t)
+		h.failed = []journal.Entry{tt.stray}
+		found := h.check(t)
+		if last := found[len(found)-1]; len(wrong(found)) > 0 || last.Hint == "" || !strings.Contains(last.Text+last.Hint, tt.want) {
+			t.Errorf("got %+v, want only a hint with %q", found, tt.want)
+		}
+		h.failed = append(problems[:2:2], tt.stray)
+		if got := wrong(h.check(t)); len(got) != 2 || got[0].Key == got[1].Key {
+			t.Errorf("got %+v, want two problems with different keys", got)
+		}
 	}
 }
 

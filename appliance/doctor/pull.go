@@ -37,13 +37,13 @@ func (f *findings) pull(h HomeComputer) PullStatus {
 	}
 	before := len(*f)
 	if s.Trouble != "" {
-		f.wrong("correct any problems above; then "+h.start(), "holdmail pull: %s", s.Trouble)
+		f.wrong("correct any problems above; then "+h.start(), "holdmail pull: %s", s.Trouble).about("fetching")
 	} else if s.Stopped && !s.Started.IsZero() || time.Since(s.Updated) > stoppedAfter {
 		f.wrong(h.start(), "holdmail pull is not running; its last status is from %s", s.Updated.Local().Format(time.DateTime))
 	}
 	f.pullSettings(h, s)
-	if s.Handler != "" {
-		f.wrong("start the program that receives deliveries, or correct HOLDMAIL_PULL_TO in "+h.Files.Settings+"; holdmail pull retries automatically", "holdmail pull: %s", s.Handler)
+	if s.Handler != "" && (s.Waiting > 0 || s.Failed == 0) { // what was set aside is reported as a past event
+		f.wrong("start the program that receives deliveries, or correct HOLDMAIL_PULL_TO in "+h.Files.Settings+"; holdmail pull retries automatically", "holdmail pull: %s", s.Handler).about("handing over")
 	}
 	if n := s.RefusedForTime - s.TooOld - s.Forgotten; n > 0 {
 		f.wrong("set the clock of this computer, or the clock of the relay in HOLDMAIL_PULL_RELAY in "+h.Files.Settings+"; the deliveries wait at the relay until then",
@@ -52,7 +52,11 @@ func (f *findings) pull(h HomeComputer) PullStatus {
 	if isNearlyFull(s.LedgerBytes, s.LedgerMax) {
 		f.wrong("raise HOLDMAIL_PULL_LEDGER_MAX in "+h.Files.Settings, "holdmail pull: its ledger is nearly full, with %d of %d bytes; pull fetches nothing when it is full", s.LedgerBytes, s.LedgerMax)
 	}
-	if len(*f) == before {
+	switch {
+	case len(*f) > before:
+	case s.Stopped:
+		f.ok("holdmail pull --once has run at %s", s.Updated.Local().Format(time.DateTime))
+	default:
 		f.ok("holdmail pull is running")
 	}
 	return *s

@@ -31,7 +31,7 @@ func (d Check) HasSettings() bool {
 	return d.Relay != "" || len(d.file.problems) > 0 && paths.Exists(d.file.Name)
 }
 
-// Findings checks this home computer. It makes no connection if it could miss its proxy.
+// Findings checks this home computer, and leaves out what is dismissed. It makes no connection if it could miss its proxy.
 func (d Check) Findings(ctx context.Context) ([]doctor.Finding, error) {
 	var found []doctor.Finding
 	stops := false
@@ -64,7 +64,7 @@ func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 	}
 	settings.Key, settings.Hooks, settings.Status = computer.keyFile, computer.hooks, filepath.Join(computer.state, statusName)
 	_, errPairing := pairing.Check(computer.keyFile, d.computer())
-	return doctor.Home(ctx, doctor.HomeComputer{
+	return readDismissed(computer.state).Apply(doctor.Home(ctx, doctor.HomeComputer{
 		Key:     computer.key,
 		Relay:   computer.relay,
 		Hooks:   func() ([]pull.Hook, error) { return readHooks(computer.hooks) },
@@ -76,7 +76,7 @@ func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 		MaxAge:  time.Duration(d.MaxAge),
 		Secrets: func(h pull.Hook) error { return checkSecrets(computer.hooks, h) },
 		Failed:  computer.failed,
-	}), nil
+	})), nil
 }
 
 // settings returns the path of the settings file, and which variables have another value than there.

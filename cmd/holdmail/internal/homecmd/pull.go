@@ -89,6 +89,9 @@ func (c Pull) Run(ctx context.Context) error {
 	if c.Offline {
 		p.Relay = nil
 	}
+	if last, err := readStatus(filepath.Join(computer.state, statusName)); err == nil && last != nil {
+		p.Previous = last.Status
+	}
 	stop := c.show(ctx, p, computer, log)
 	if !c.Once {
 		log.Info("pulling deliveries", "relay", c.Relay, "key", computer.key.Setup().KeyID(), "to", targets.String())
