@@ -27,6 +27,8 @@ type Finding struct {
 	Last time.Time `json:"last,omitzero"`
 	// Optional means that the check cannot work on every machine. It can be dismissed.
 	Optional bool `json:"optional,omitempty"`
+
+	unsure bool // a Watch neither posts the problem nor takes it for ended
 }
 
 // Wrong reports whether there is something to do.

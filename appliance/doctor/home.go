@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,18 +47,33 @@ type HomeFiles struct {
 // Home checks why webhook deliveries do not arrive at this computer. Each problem names the
 // file that it is in.
 func Home(ctx context.Context, h HomeComputer) []Finding {
-	var f findings
+	f, _ := checkHome(ctx, h)
+	return f
+}
+
+// homeResults are the results of checks that explain other findings.
+type homeResults struct {
+	relay     error
+	badTarget bool
+	pull      PullStatus
+}
+
+func checkHome(ctx context.Context, h HomeComputer) (f findings, seen homeResults) {
 	f.settings(h.Files)
 	if h.Pairing != nil {
 		f.wrong("if this computer replaces that one, stop holdmail pull there, and run holdmail pair --adopt here", "%v", h.Pairing).about("pairing")
 	}
 	f.hooks(h)
-	queue, losses := f.relay(ctx, h)
+	queue, losses, err := f.relay(ctx, h)
+	before := len(f)
 	f.targets(ctx, h)
-	f.age(h, queue, f.pull(h))
+	seen.relay, seen.badTarget = err, slices.ContainsFunc(f[before:], Finding.Wrong)
+	seen.pull = f.pull(h)
+	f.age(h, queue, seen.pull)
 	f.failed(ctx, h)
 	f.lostAtRelay(h, losses)
-	return f
+	f.homeAlerts(h, seen.pull)
+	return f, seen
 }
 
 func (f *findings) settings(files HomeFiles) {
@@ -93,8 +109,8 @@ func (f *findings) hooks(h HomeComputer) {
 }
 
 // relay checks that the relay answers, seals for this computer, and has space. It returns the relay's status,
-// which is empty without an answer, and the losses there.
-func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus, pull.Losses) {
+// which is empty without an answer, the losses there, and the error that it has reported.
+func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus, pull.Losses, error) {
 	hooks, _ := h.Hooks() // an error is reported already
 	s, losses, err := h.Relay.Losses(ctx, hooks)
 	if err == nil {
@@ -107,10 +123,16 @@ func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus,
 			", and restart the relay; or correct "+address, "%v", err).about("setup code")
 	case err != nil:
 		f.wrong("check "+address+", and run holdmail doctor on the relay's machine", "%v", err).about("relay")
-	case isNearlyFull(s.Depth, s.Max) || isNearlyFull(s.Bytes, s.MaxBytes):
-		f.wrong("start holdmail pull, which fetches them: "+h.start(), "the relay is nearly full and will soon refuse senders; deliveries waiting there: %d (%d bytes)", s.Depth, s.Bytes)
 	default:
-		f.ok("the relay answers and seals for this computer; deliveries waiting there: %d (%d bytes)", s.Depth, s.Bytes)
+		f.room(h, s)
 	}
-	return s, losses
+	return s, losses, err
+}
+
+func (f *findings) room(h HomeComputer, s pull.RelayStatus) {
+	if isNearlyFull(s.Depth, s.Max) || isNearlyFull(s.Bytes, s.MaxBytes) {
+		f.wrong("start holdmail pull, which fetches them: "+h.start(), "the relay is nearly full and will soon refuse senders; deliveries waiting there: %d (%d bytes)", s.Depth, s.Bytes)
+		return
+	}
+	f.ok("the relay answers and seals for this computer; deliveries waiting there: %d (%d bytes)", s.Depth, s.Bytes)
 }

@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -17,6 +18,25 @@ type PullStatus struct {
 	Stopped  bool      `json:"-"`                // nothing listens on its socket
 	// SearchPath is its PATH. That of a service is often shorter than that of a terminal.
 	SearchPath string `json:"path,omitempty"`
+	// AlertError says why its last alert has failed, at the time AlertFailed. It is empty after one that has arrived.
+	AlertError  string    `json:"alertError,omitempty"`
+	AlertFailed time.Time `json:"alertFailed,omitzero"`
+}
+
+// cannotReach reports whether deliveries wait for a program that pull cannot reach.
+func (s PullStatus) cannotReach() bool {
+	return strings.HasPrefix(s.Handler, pull.ErrUnreachable.Error())
+}
+
+// The format and the subjects of the troubles that pull reports itself.
+const (
+	pullTrouble = "holdmail pull: %s"
+	fetching    = "fetching"
+	handingOver = "handing over"
+)
+
+func keyOfTrouble(subject string) string {
+	return (&Finding{Key: keyOf(pullTrouble)}).about(subject).Key
 }
 
 // start returns how to start holdmail pull, and where its settings are.
@@ -37,13 +57,13 @@ func (f *findings) pull(h HomeComputer) PullStatus {
 	}
 	before := len(*f)
 	if s.Trouble != "" {
-		f.wrong("correct any problems above; then "+h.start(), "holdmail pull: %s", s.Trouble).about("fetching")
+		f.wrong("correct any problems above; then "+h.start(), pullTrouble, s.Trouble).about(fetching)
 	} else if s.Stopped && !s.Started.IsZero() || time.Since(s.Updated) > stoppedAfter {
 		f.wrong(h.start(), "holdmail pull is not running; its last status is from %s", s.Updated.Local().Format(time.DateTime))
 	}
 	f.pullSettings(h, s)
-	if s.Handler != "" && (s.Waiting > 0 || s.Failed == 0) { // what was set aside is reported as a past event
-		f.wrong("start the program that receives deliveries, or correct HOLDMAIL_PULL_TO in "+h.Files.Settings+"; holdmail pull retries automatically", "holdmail pull: %s", s.Handler).about("handing over")
+	if s.Handler != "" && (s.Waiting > 0 || s.cannotReach()) { // what was set aside is reported as a past event
+		f.wrong("start the program that receives deliveries, repair it, or correct "+h.targetSetting()+"; holdmail pull retries automatically", pullTrouble, s.Handler).about(handingOver)
 	}
 	if n := s.RefusedForTime - s.TooOld - s.Forgotten; n > 0 {
 		f.wrong("set the clock of this computer, or the clock of the relay in HOLDMAIL_PULL_RELAY in "+h.Files.Settings+"; the deliveries wait at the relay until then",
@@ -71,5 +91,14 @@ func (f *findings) pullSettings(h HomeComputer, s *PullStatus) {
 	}
 	if file, err := os.Stat(h.Files.Settings); err == nil && !s.Started.IsZero() && file.ModTime().After(s.Started) {
 		f.wrong("run "+h.Restart, "%s has changed since holdmail pull started", h.Files.Settings)
+	}
+}
+
+const alertsFail = "holdmail pull could not send an alert at %s: %s"
+
+func (f *findings) homeAlerts(h HomeComputer, s PullStatus) {
+	if s.AlertError != "" {
+		f.wrong("check HOLDMAIL_ALERT_URL in "+h.Files.Settings+"; the next alert that arrives clears this, and so does holdmail doctor --dismiss",
+			alertsFail, s.AlertFailed.Local().Format(time.DateTime), s.AlertError).lastAt(s.AlertFailed)
 	}
 }

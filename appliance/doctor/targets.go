@@ -15,7 +15,7 @@ import (
 
 // targets checks each program that gets deliveries.
 func (f *findings) targets(ctx context.Context, h HomeComputer) {
-	settings := "HOLDMAIL_PULL_TO in " + h.Files.Settings
+	settings := h.targetSetting()
 	hooks, _ := h.Hooks() // an error is reported already
 	checked := map[string]bool{}
 	check := func(to, place string) {
@@ -40,6 +40,14 @@ func (f *findings) targets(ctx context.Context, h HomeComputer) {
 			f.wrong("set "+settings+", or to= in "+h.Files.Hooks, "the hook %s has no target program", hook.Name)
 		}
 	}
+}
+
+// targetSetting says where the target is set for the hooks that name none.
+func (h HomeComputer) targetSetting() string {
+	if _, isCommand := target.Command(h.Target); isCommand {
+		return "HOLDMAIL_PULL_EXEC or HOLDMAIL_PULL_TO in " + h.Files.Settings
+	}
+	return "HOLDMAIL_PULL_TO in " + h.Files.Settings
 }
 
 // programOf returns what targets of one program have in common.

@@ -24,6 +24,9 @@ type Watch struct {
 	// Check returns all findings, without those that are dismissed. A problem that it leaves out has ended.
 	Check func(ctx context.Context) []Finding
 	Log   *slog.Logger // gets the failures of calls; may be nil
+
+	// Posted, if not nil, gets the result of each post. An error does not contain the URL.
+	Posted func(error)
 }
 
 // Run checks within a minute and then every five minutes, until ctx ends. It posts a change once a second check has
@@ -41,11 +44,11 @@ func (w Watch) Once(ctx context.Context) error { return w.watcher().Once(ctx, ti
 func (w Watch) watcher() *alert.Watcher {
 	return alert.New(alert.Options{
 		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, TorProxy: w.TorProxy, OnlyTor: w.OnlyTor,
-		StateFile: w.StateFile, Name: w.Name, Log: w.Log,
+		StateFile: w.StateFile, Name: w.Name, Log: w.Log, Posted: w.Posted,
 		Check: func(ctx context.Context, _ time.Time) (found []alert.Problem, complete bool) {
 			for _, f := range w.Check(ctx) {
 				if f.Wrong() {
-					found = append(found, alert.Problem{Key: cmp.Or(f.Key, f.Text), Text: f.Text, Do: f.Do})
+					found = append(found, alert.Problem{Key: cmp.Or(f.Key, f.Text), Text: f.Text, Do: f.Do, Unsure: f.unsure})
 				}
 			}
 			return found, true

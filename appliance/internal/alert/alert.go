@@ -52,6 +52,8 @@ type Options struct {
 	Alive func(ctx context.Context) bool
 	// TakeTurn, if not nil, reports whether this relay is the first to post the named event of a shared problem.
 	TakeTurn func(ctx context.Context, event string) bool
+	// Posted, if not nil, gets the result of each post that was not interrupted.
+	Posted func(error)
 
 	Log *slog.Logger // may be nil
 }

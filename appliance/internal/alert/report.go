@@ -33,7 +33,11 @@ func (w *Watcher) report(ctx context.Context, now time.Time, checks int) error {
 	items := w.dueItems(ctx, now, checks)
 	for len(items) > 0 && w.spent.Sub(now) <= (postBurst-1)*postInterval {
 		text, n := compose(w.options.Name, items)
-		if err := w.posts.post(ctx, now, text); err != nil {
+		err := w.posts.post(ctx, now, text)
+		if w.options.Posted != nil && ctx.Err() == nil {
+			w.options.Posted(err)
+		}
+		if err != nil {
 			return err
 		}
 		w.spent = now.Add(max(w.spent.Sub(now), 0) + postInterval)

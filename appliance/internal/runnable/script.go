@@ -62,7 +62,7 @@ func (c checker) checkEnv(script, argument string) error {
 	case name == "":
 		return problem("name one there, such as #!/usr/bin/env python3", "%s names no interpreter after env", script)
 	case name[0] == '-', strings.ContainsAny(name, `=$'"\`):
-		return errors.New("only env can interpret the arguments in its line with #!")
+		return errors.New("only env can interpret the arguments in its first line")
 	case filepath.IsAbs(name) && !strings.ContainsAny(name, " \t"):
 		return c.checkInterpreter(script, name)
 	case strings.ContainsAny(name, " \t"):

@@ -58,6 +58,7 @@ func effectsInPullEnv() []effect {
 		{line: "HOLDMAIL_PULL_LEDGER_MAX=64kb", script: "$H pull --once; cat $XDG_STATE_HOME/holdmail/pull-status.json", want: `"ledgerMax":65536`},
 		{line: "HOLDMAIL_PULL_MAX_AGE=30d", script: "$H pull --once; cat $XDG_STATE_HOME/holdmail/pull-status.json", want: `"maxAge":2592000000000000`},
 		{line: "HOLDMAIL_PULL_MAX_AGE=30d", script: doctor, want: `keeps deliveries for 7d, and holdmail pull accepts them for 30d`},
+		{line: "HOLDMAIL_ALERT_URL=http://127.0.0.1:@CLOSED", others: "HOLDMAIL_PULL_TO=http://127.0.0.1:@CLOSED", script: "$H pull --once; " + doctor, want: `could not send an alert`},
 		{line: "HOLDMAIL_PULL_ANY_COMPUTER=on", script: `rm -f new; $H pair --file new; grep -c '"computer"' new`, want: `(?m)^0$`},
 		{line: "HOLDMAIL_PULL_TO=@APP", others: "HOLDMAIL_PULL_TO=@APP/fails\nHOLDMAIL_PULL_ANY_COMPUTER=on", bodies: one, script: replay, want: ` 202 `},
 	}

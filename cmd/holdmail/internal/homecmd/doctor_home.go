@@ -57,39 +57,43 @@ func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	settings := d.settings()
 	target, err := d.targetToCheck(d.pullSettings)
 	if err != nil {
 		return nil, err
 	}
-	settings.Key, settings.Hooks, settings.Status = computer.keyFile, computer.hooks, filepath.Join(computer.state, statusName)
-	_, errPairing := pairing.Check(computer.keyFile, d.computer())
-	return readDismissed(computer.state).Apply(doctor.Home(ctx, doctor.HomeComputer{
+	h := d.toCheck(computer, target)
+	h.Files.Settings, h.Files.Overridden = d.file.Name, d.overridden()
+	_, h.Pairing = pairing.Check(computer.keyFile, d.computer())
+	return readDismissed(computer.state).Apply(doctor.Home(ctx, h)), nil
+}
+
+// toCheck returns a computer as package doctor wants it, except for its settings file and its pairing.
+func (f homeFlags) toCheck(computer homeComputer, target string) doctor.HomeComputer {
+	files := doctor.HomeFiles{Key: computer.keyFile, Hooks: computer.hooks, Status: filepath.Join(computer.state, statusName)}
+	return doctor.HomeComputer{
 		Key:     computer.key,
 		Relay:   computer.relay,
 		Hooks:   func() ([]pull.Hook, error) { return readHooks(computer.hooks) },
-		Pull:    func() (*doctor.PullStatus, error) { return readStatus(settings.Status) },
+		Pull:    func() (*doctor.PullStatus, error) { return readStatus(files.Status) },
 		Target:  target,
-		Files:   settings,
+		Files:   files,
 		Restart: restartPull(),
-		Pairing: errPairing,
-		MaxAge:  time.Duration(d.MaxAge),
+		MaxAge:  time.Duration(f.MaxAge),
 		Secrets: func(h pull.Hook) error { return checkSecrets(computer.hooks, h) },
 		Failed:  computer.failed,
-	})), nil
+	}
 }
 
-// settings returns the path of the settings file, and which variables have another value than there.
-func (d Check) settings() (f doctor.HomeFiles) {
-	f.Settings = d.file.Name
+// overridden returns the variables that have another value than in the settings file.
+func (d Check) overridden() (names []string) {
 	for _, v := range []struct{ name, value string }{
 		{"HOLDMAIL_PULL_RELAY", d.Relay}, {"HOLDMAIL_PULL_KEY", d.Key}, {"HOLDMAIL_PULL_HOOKS", d.Hooks},
 		{"HOLDMAIL_PULL_STATE", d.State}, {"HOLDMAIL_PULL_SOCKS", d.Socks}, {"HOLDMAIL_PULL_TO", d.To}, {"HOLDMAIL_PULL_EXEC", d.Exec},
 	} {
 		e, _ := d.file.Lookup(v.name)
 		if v.value != e.Value && !d.file.gives(v.name, v.value) {
-			f.Overridden = append(f.Overridden, v.name)
+			names = append(names, v.name)
 		}
 	}
-	return f
+	return names
 }

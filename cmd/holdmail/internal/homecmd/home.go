@@ -60,8 +60,12 @@ func (h homeComputer) failed(ctx context.Context, each func(journal.Entry)) erro
 		return nil
 	}
 	return historyFlags{Key: h.keyFile, State: h.state}.use(ctx, func(log deliveries) error {
-		return printDeliveries(log.List(ctx, history.Selection{Failed: true}), func(e journal.Entry) error { each(e); return nil })
+		return eachFailed(ctx, log, each)
 	})
+}
+
+func eachFailed(ctx context.Context, log deliveries, each func(journal.Entry)) error {
+	return printDeliveries(log.List(ctx, history.Selection{Failed: true}), func(e journal.Entry) error { each(e); return nil })
 }
 
 // readStatus returns the last status of a pull from the file at path, or nil if pull has never run.

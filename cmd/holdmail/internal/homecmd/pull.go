@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -38,6 +39,7 @@ type Pull struct {
 	LogMax    config.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. The oldest deliveries are removed first, except deliveries that wait for a program."`
 	LogDays   config.Days     `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
 	LedgerMax config.Size     `placeholder:"SIZE" default:"32mb" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger. It needs about 130 bytes for each delivery that it remembers (see --max-age); the default is ${default}."`
+	AlertURL  string          `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. It is a secret."`
 	Once      bool            `help:"Exit when the relay has no more deliveries, and each was handed over or tried."`
 	Offline   bool            `hidden:"" help:"Only hand over what waits on this computer."`
 }
@@ -56,6 +58,9 @@ func (c Pull) Validate() error {
 		return errors.New("--log-days: want a duration above 0 and up to 3650 days")
 	case c.LedgerMax < 64<<10:
 		return errors.New("--ledger-max: want at least 65536 bytes")
+	}
+	if err := checkAlertURL(c.AlertURL); err != nil {
+		return fmt.Errorf("--alert-url: %w", err)
 	}
 	return nil
 }
@@ -89,10 +94,9 @@ func (c Pull) Run(ctx context.Context) error {
 	if c.Offline {
 		p.Relay = nil
 	}
-	if last, err := readStatus(filepath.Join(computer.state, statusName)); err == nil && last != nil {
-		p.Previous = last.Status
-	}
-	stop := c.show(ctx, p, computer, log)
+	report := c.report(computer, p, log)
+	stop := c.show(ctx, p, computer, report, log)
+	finishAlerts := c.alert(ctx, computer, targets.usual, report, log)
 	if !c.Once {
 		log.Info("pulling deliveries", "relay", c.Relay, "key", computer.key.Setup().KeyID(), "to", targets.String())
 		if err := systemd.Ready(); err != nil {
@@ -101,6 +105,7 @@ func (c Pull) Run(ctx context.Context) error {
 	}
 	err = p.Run(ctx)
 	stop()
+	finishAlerts(err)
 	return cmp.Or(err, j.Close())
 }
 

@@ -22,6 +22,9 @@ type pullSettings struct {
 // ownPrefix starts the variables that stand for flags of these commands.
 const ownPrefix = "HOLDMAIL_PULL_"
 
+// isOwn reports whether a variable stands for a flag of these commands. The one for alerts has the same name as at the relay.
+func isOwn(name string) bool { return strings.HasPrefix(name, ownPrefix) || name == alertVariable }
+
 // BeforeResolve reads the file. A flag wins over the environment, and that over the file. It returns an error if the
 // command could miss its proxy.
 func (s *pullSettings) BeforeResolve(command *kong.Context) error {
@@ -49,7 +52,7 @@ func (s *pullSettings) load(command *kong.Context) error {
 	command.AddResolver(kong.ResolverFunc(func(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 		for _, name := range flag.Envs {
 			value := s.file.values[name]
-			if value != "" && strings.HasPrefix(name, ownPrefix) {
+			if value != "" && isOwn(name) {
 				return value, nil
 			}
 		}

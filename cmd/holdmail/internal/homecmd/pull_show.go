@@ -18,10 +18,10 @@ import (
 
 // show lets people see what p does: the service manager, holdmail doctor, the commands for the log, and whoever looks at
 // the terminal. The caller calls stop after p.Run.
-func (c Pull) show(ctx context.Context, p *pull.Pull, computer homeComputer, log *slog.Logger) (stop func()) {
+func (c Pull) show(ctx context.Context, p *pull.Pull, computer homeComputer, report *statusReport, log *slog.Logger) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var g sync.WaitGroup
-	deliveries, report := &history.Log{Journal: p.Journal, Change: p.Again, Reload: p.Reload}, c.report(computer, p.Journal, log)
+	deliveries := &history.Log{Journal: p.Journal, Change: p.Again, Reload: p.Reload}
 	p.Report = report.update
 	p.Tried = func(e journal.Entry) {
 		report.tried(e)
@@ -72,9 +72,15 @@ func printResults(ctx context.Context, deliveries *history.Log, results iter.Seq
 	}
 }
 
-// report returns where to report the status.
-func (c Pull) report(computer homeComputer, j *journal.Journal, log *slog.Logger) *statusReport {
-	r := &statusReport{path: filepath.Join(computer.state, statusName), journal: j, log: log}
+// report returns where to report the status of p. It carries over what must outlast a run.
+func (c Pull) report(computer homeComputer, p *pull.Pull, log *slog.Logger) *statusReport {
+	r := &statusReport{path: filepath.Join(computer.state, statusName), journal: p.Journal, log: log}
+	if last, err := readStatus(r.path); err == nil && last != nil {
+		p.Previous = last.Status
+		if c.AlertURL != "" || c.Offline {
+			r.latest.AlertError, r.latest.AlertFailed = last.AlertError, last.AlertFailed
+		}
+	}
 	if path, err := c.settingsFile(); err == nil {
 		r.latest.Settings = path
 	}

@@ -52,6 +52,35 @@ func (r *statusReport) tried(e journal.Entry) {
 	r.reportSoon(false)
 }
 
+// posted takes in the result of an alert.
+func (r *statusReport) posted(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.latest.AlertError, r.latest.AlertFailed = "", time.Time{}
+	if err != nil {
+		r.latest.AlertError, r.latest.AlertFailed = err.Error(), time.Now()
+	}
+	r.report()
+}
+
+// ended notes that pull has ended.
+func (r *statusReport) ended() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.latest.Stopped = true
+}
+
+// status returns the latest status. It never fails.
+func (r *statusReport) status() (*doctor.PullStatus, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.latest
+	if s.Updated.IsZero() { // the first call to the relay has not ended
+		s.Updated = time.Now()
+	}
+	return &s, nil
+}
+
 // reportSoon needs the lock.
 func (r *statusReport) reportSoon(urgent bool) {
 	wait := reportInterval - time.Since(r.reported)

@@ -64,7 +64,7 @@ func environment() (all []config.Entry) {
 func ownFlags(command *kong.Node) map[string]*kong.Flag {
 	all := map[string]*kong.Flag{}
 	for _, flag := range command.Flags {
-		if len(flag.Envs) > 0 && strings.HasPrefix(flag.Envs[0], ownPrefix) {
+		if len(flag.Envs) > 0 && isOwn(flag.Envs[0]) {
 			all[flag.Envs[0]] = flag
 		}
 	}
@@ -106,6 +106,8 @@ func (f *settingsFile) checkValue(e config.Entry) error {
 	switch {
 	case isProxy(e.Name):
 		return f.errorAt(e, checkProxy(e.Name, e.Value))
+	case e.Name == alertVariable:
+		return f.errorAt(e, checkAlertURL(e.Value))
 	case e.Name == ownPrefix+"RELAY", e.Name == ownPrefix+"TO" && !strings.HasPrefix(e.Value, "exec:"):
 		if err := config.CheckURL(e.Value); err != nil {
 			f.note(f.errorAt(e, fmt.Errorf("the URL is mistyped: %w", err)), false)

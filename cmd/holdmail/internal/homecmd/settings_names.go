@@ -77,12 +77,12 @@ func (f *settingsFile) nearest(name string) string {
 	if rest, ok := strings.CutPrefix(strings.ToUpper(name), "HOLDMAIL_"); ok {
 		var rests []string
 		for _, variable := range own {
-			rests = append(rests, strings.TrimPrefix(variable, ownPrefix))
+			rests = append(rests, strings.TrimPrefix(strings.TrimPrefix(variable, "HOLDMAIL_"), "PULL_"))
 		}
 		rest, hasPrefix := strings.CutPrefix(rest, "PULL_")
 		near := config.Nearest(rest, rests)
 		if near != "" {
-			return ownPrefix + near
+			return own[slices.Index(rests, near)]
 		}
 		if hasPrefix {
 			own = slices.DeleteFunc(own, isProxy)

@@ -1,0 +1,131 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
+
+// catchUp is how long pull may take to notice that its relay is back: a pause and a poll.
+const catchUp = 2 * time.Minute
+
+// HomeAlerts returns the checks of Home for a Watch in holdmail pull. Their findings have no id of a hook, and no words of
+// a program or a sender. A fault gives one problem, and a computer that wakes up or has no network gives none.
+func HomeAlerts(h HomeComputer) func(context.Context) []Finding {
+	return (&homeAlerts{h: h, ids: hookIDs{}, slept: sleepDetector(), hasNetwork: hasNetwork}).check
+}
+
+// homeAlerts has what the checks for alerts remember.
+type homeAlerts struct {
+	h          HomeComputer
+	ids        hookIDs     // also of hooks that were removed
+	slept      func() bool // since the last call
+	hasNetwork func() bool
+	troubled   time.Time // since when pull has had trouble although the relay answers
+}
+
+func (a *homeAlerts) check(ctx context.Context) []Finding {
+	h := a.h
+	hooks, errHooks := h.Hooks()
+	if errHooks != nil { // it may quote a line
+		errHooks = errors.New("the hooks cannot be read; holdmail doctor home says why")
+	}
+	h.Hooks = func() ([]pull.Hook, error) { return hooks, errHooks }
+	for _, hook := range hooks {
+		a.ids[hook.ID] = true
+	}
+	if a.h.Failed != nil {
+		h.Failed = func(ctx context.Context, each func(journal.Entry)) error {
+			return a.h.Failed(ctx, func(e journal.Entry) { a.ids.note(e); each(withoutWords(e)) })
+		}
+	}
+	f, seen := checkHome(ctx, h)
+	if seen.relay != nil {
+		f.unknownAtRelay(h, hooks)
+	}
+	unsettled := a.slept() || isNetworkError(seen.relay) && !a.hasNetwork()
+	echoes := a.echoes(seen)
+	for i := range f {
+		if p := &f[i]; p.Wrong() {
+			p.unsure = p.unsure || unsettled && p.Last.IsZero() || slices.Contains(echoes, p.Key)
+			p.Text, p.Do = a.ids.hide(p.Text), a.ids.hide(p.Do)
+			if p.Key == keyOfTrouble(handingOver) && !seen.pull.cannotReach() {
+				p.Text = "holdmail pull: a program fails, and deliveries wait; holdmail hook log says which"
+			}
+		}
+	}
+	return f
+}
+
+// echoes returns the keys of the problems that only repeat another one, or concern the alerts themselves.
+func (a *homeAlerts) echoes(seen homeResults) []string {
+	keys := []string{keyOf(alertsFail)}
+	if seen.relay != nil || seen.pull.Trouble == "" {
+		a.troubled = time.Time{}
+	} else if a.troubled.IsZero() {
+		a.troubled = time.Now()
+	}
+	goesOn := !seen.pull.Started.IsZero() && !seen.pull.Stopped
+	if seen.relay != nil || goesOn && time.Since(a.troubled) < catchUp {
+		keys = append(keys, keyOfTrouble(fetching))
+	}
+	if seen.badTarget && seen.pull.cannotReach() {
+		keys = append(keys, keyOfTrouble(handingOver))
+	}
+	return keys
+}
+
+// unknownAtRelay adds, as unsure, all problems that only the relay can report. They do not end because it is silent.
+func (f *findings) unknownAtRelay(h HomeComputer, hooks []pull.Hook) {
+	all := pull.Losses{Expiring: status.Expiring{Count: 1}}
+	for _, hook := range hooks {
+		all.Expired = append(all.Expired, pull.Expired{Hook: hook.Name})
+		for _, code := range []int{http.StatusRequestEntityTooLarge, http.StatusTooManyRequests, http.StatusServiceUnavailable} {
+			all.TurnedAway = append(all.TurnedAway, pull.TurnedAway{Hook: hook.Name, Status: code})
+		}
+	}
+	var unknown findings
+	unknown.room(h, pull.RelayStatus{Depth: 1, Max: 1})
+	unknown.age(h, pull.RelayStatus{TTLMs: longestTTL.Milliseconds()}, PullStatus{})
+	unknown.lostAtRelay(h, all)
+	for _, p := range unknown {
+		p.unsure = true
+		*f = append(*f, p)
+	}
+}
+
+// sleepDetector returns a function that reports whether the computer has slept since its last call. The monotonic clock
+// stands still meanwhile.
+func sleepDetector() func() bool {
+	last := time.Now()
+	return func() bool {
+		before := last
+		last = time.Now()
+		return last.Round(0).Sub(before.Round(0))-last.Sub(before) > 10*time.Second
+	}
+}
+
+func isNetworkError(err error) bool {
+	_, isDNS := errors.AsType[*net.DNSError](err)
+	return isDNS || errors.Is(err, syscall.ENETUNREACH)
+}
+
+// hasNetwork reports whether an interface is connected and has an address, or whether that cannot be found out.
+func hasNetwork() bool {
+	all, err := net.Interfaces()
+	return err != nil || slices.ContainsFunc(all, func(i net.Interface) bool {
+		addresses, _ := i.Addrs()
+		return i.Flags&net.FlagRunning != 0 && slices.ContainsFunc(addresses, func(a net.Addr) bool {
+			ip, ok := a.(*net.IPNet)
+			return ok && ip.IP.IsGlobalUnicast()
+		})
+	})
+}

@@ -1,0 +1,97 @@
+package doctor
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
+)
+
+// alertsOfHome returns the checks of a running pull whose only problem is that a delivery has expired, and its relay.
+func alertsOfHome(t testing.TB) (*homeAlerts, *PullStatus, *httptest.Server) {
+	t.Helper()
+	k, err := seal.NewKey(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"keyId":%q,"expired":[{"hook":"%x","count":1,"last":1}]}`, k.Setup().KeyID(), sha256.Sum256([]byte("s3cret")))
+	}))
+	t.Cleanup(server.Close)
+	relay, err := pull.NewRelay(server.URL, k.Token(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &PullStatus{Status: pull.Status{Updated: time.Now()}, Started: time.Now()}
+	return &homeAlerts{ids: hookIDs{}, slept: func() bool { return false }, hasNetwork: hasNetwork, h: HomeComputer{
+		Key: k, Relay: relay, Target: "exec:/bin/sh",
+		Hooks: func() ([]pull.Hook, error) { return []pull.Hook{{ID: "s3cret", Name: "s3cret"}}, nil },
+		Pull:  func() (*PullStatus, error) { return s, nil },
+	}}, s, server
+}
+
+func wantPosted(t *testing.T, a *homeAlerts, want ...string) (posted []Finding) {
+	t.Helper()
+	posted = slices.DeleteFunc(a.check(t.Context()), func(f Finding) bool { return !f.Wrong() || f.unsure })
+	if !slices.EqualFunc(posted, want, func(f Finding, part string) bool { return strings.Contains(f.Text, part) }) {
+		t.Fatalf("got %+v, want %q", posted, want)
+	}
+	return posted
+}
+
+func TestASilentRelayIsOneProblemAndEndsNoOther(t *testing.T) {
+	a, s, relay := alertsOfHome(t)
+	expired := wantPosted(t, a, "expired")[0]
+	relay.Close()
+	s.Trouble = "the relay cannot be reached"
+	wantPosted(t, a, "the relay cannot be reached")
+	if !slices.ContainsFunc(a.check(t.Context()), func(f Finding) bool { return f.Key == expired.Key }) {
+		t.Error("the problem with the expired delivery has ended")
+	}
+}
+
+func TestPullGetsTimeToNoticeThatItsRelayIsBack(t *testing.T) {
+	a, s, _ := alertsOfHome(t)
+	s.Trouble = "the relay answered 504"
+	wantPosted(t, a, "expired")
+	a.troubled = a.troubled.Add(-catchUp)
+	wantPosted(t, a, "answered 504", "expired")
+}
+
+func TestAfterASleepOnlyPastEventsArePosted(t *testing.T) {
+	a, s, _ := alertsOfHome(t)
+	a.h.Target, s.Handler = "exec:/nowhere", pull.ErrUnreachable.Error()
+	wantPosted(t, a, "cannot start", "expired")
+	a.slept = func() bool { return true }
+	wantPosted(t, a, "expired")
+}
+
+func TestAlertsOfAHomeComputerHaveNoSecrets(t *testing.T) {
+	a, s, _ := alertsOfHome(t)
+	s.Handler, s.Waiting = "the program fails for the hook s3cret-unknown", 1
+	a.h.Target = "http://ann:s3cret-password@127.0.0.1:1/s3cret-path"
+	a.h.Failed = func(_ context.Context, each func(journal.Entry)) error {
+		for _, target := range []journal.Target{
+			{State: journal.Refused, Status: 403, Tries: 1, Answer: "s3cret-answer"},
+			{State: journal.SetAside, Status: 302, Tries: 1, Error: "the program redirects to /s3cret-place"},
+		} {
+			each(journal.Entry{Hook: "s3cret-old", HookHash: fmt.Sprintf("%x", sha256.Sum256([]byte("s3cret-old"))), Method: "POST", Targets: []journal.Target{target}})
+		}
+		return nil
+	}
+	posted := wantPosted(t, a, "no program listens", "a program fails", "403 Forbidden", "302 Found", "expired")
+	a.h.Hooks = func() ([]pull.Hook, error) { return nil, errors.New(`"s3cret!" cannot be the name of a hook`) }
+	if text := fmt.Sprint(posted, a.check(t.Context())); strings.Contains(text, "s3cret") {
+		t.Errorf("a secret is in %s", text)
+	}
+}
