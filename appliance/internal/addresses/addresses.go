@@ -16,7 +16,8 @@ import (
 )
 
 // List returns every address of a relay, the endpoint first. names are the names in its certificates, listener is where
-// it listens, and own are the addresses of this machine.
+// it listens, and own are the addresses of this machine. With HTTPS, it omits those that no certificate covers. It always
+// lists the endpoint, where a proxy may have another certificate.
 func List(c config.Config, names []string, listener netip.AddrPort, own []netip.Addr) (all []status.Address) {
 	add := func(address string) {
 		if a := (status.Address{Kind: status.KindOf(address), URL: address}); address != "" && !slices.Contains(all, a) {
@@ -41,7 +42,9 @@ func List(c config.Config, names []string, listener netip.AddrPort, own []netip.
 		own = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}
 	}
 	for _, ip := range own {
-		add(scheme + net.JoinHostPort(ip.String(), port) + c.BasePath)
+		if !c.HTTPS.On() || slices.Contains(names, ip.String()) {
+			add(scheme + net.JoinHostPort(ip.String(), port) + c.BasePath)
+		}
 	}
 	if c.UnixSocket != "" {
 		all = append(all, status.Address{Kind: status.UnixSocket, URL: c.UnixSocket})
@@ -52,7 +55,7 @@ func List(c config.Config, names []string, listener netip.AddrPort, own []netip.
 // outerPort returns the port at which clients reach the names of the certificates. A router may forward it to another.
 func outerPort(c config.Config, names []string, own string) string {
 	u, err := url.Parse(c.PublicURL)
-	named := err == nil && u.Scheme == "https" && slices.Contains(names, u.Hostname())
+	named := err == nil && u.Scheme == "https" && slices.Contains(slices.Concat(names, c.HTTPS.Domains), u.Hostname())
 	switch {
 	case named && u.Port() != "":
 		return u.Port()

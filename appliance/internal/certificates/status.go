@@ -3,18 +3,19 @@ package certificates
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
-// Names returns the domains and IP addresses that the certificates are for, or will be.
+// Names returns the domains and IP addresses that the certificates are for.
 func (c *Set) Names() []string {
 	switch {
 	case c == nil:
 		return nil
 	case c.files == nil:
-		return c.settings.Domains
+		return slices.DeleteFunc(slices.Clone(c.settings.Domains), func(domain string) bool { return c.ordered(domain) == nil })
 	}
 	var names []string
 	leaf := c.fromFiles()
@@ -32,6 +33,16 @@ func (c *Set) fromFiles() *x509.Certificate {
 	return pair.Leaf
 }
 
+// ordered returns the certificate that the ACME server has issued for a domain, or nil.
+func (c *Set) ordered(domain string) *x509.Certificate {
+	pair, err := c.keeper.Certificate(&tls.ClientHelloInfo{ServerName: domain})
+	// Until a domain has a certificate, the relay answers with the certificate of another domain, or with none.
+	if err != nil || pair.Leaf.VerifyHostname(domain) != nil {
+		return nil
+	}
+	return pair.Leaf
+}
+
 // Status returns the certificate from files, or one for each domain.
 func (c *Set) Status() (all []status.Certificate) {
 	if c == nil {
@@ -46,10 +57,8 @@ func (c *Set) Status() (all []status.Certificate) {
 	}
 	for _, domain := range c.settings.Domains {
 		s := status.Certificate{Domain: domain}
-		pair, err := c.keeper.Certificate(&tls.ClientHelloInfo{ServerName: domain})
-		// Until a domain has a certificate, the relay answers with the certificate of another domain, or with none.
-		if err == nil && pair.Leaf.VerifyHostname(domain) == nil {
-			s.Starts, s.Expires = new(pair.Leaf.NotBefore), new(pair.Leaf.NotAfter)
+		if leaf := c.ordered(domain); leaf != nil {
+			s.Starts, s.Expires = new(leaf.NotBefore), new(leaf.NotAfter)
 		}
 		if f, failed := c.keeper.Failure(domain); failed {
 			s.Failure, s.LastFailure, s.NextTry, s.Limited, s.Unreached = f.Cause, &f.Time, &f.NextTry, f.Limited, f.Unreached
