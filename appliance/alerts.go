@@ -147,7 +147,12 @@ func (a *Appliance) checkAddresses(ctx context.Context, now time.Time) (found []
 			return nil, false
 		}
 	}
-	return problems(doctor.Dismissed(s.Dismissed).Apply(doctor.Address(ctx, s))), complete
+	called := doctor.Address(ctx, s)
+	if complete {
+		standing := doctor.Dismissed(a.dismissals.All()).Standing(append(doctor.Relay(s), called...))
+		_ = a.dismissals.Replace(standing) // Close tries again, and logs a failure
+	}
+	return problems(called), complete
 }
 
 // isOrdering reports whether the first order for a certificate since the start may still succeed.

@@ -62,6 +62,7 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 		RelayLimits:     a.limitsFor,
 		UploadLimit:     a.config.UploadLimit,
 		Endpoint:        endpoint,
+		Instance:        a.instance,
 		ChallengeLimits: admission.Quota(a.config.Caps.Challenges).Limits,
 		WaitLimits:      admission.Quota(a.waiters.Max()).Limits,
 		DeliverLimits:   admission.Quota(a.forwarding.Max()).Limits,

@@ -7,6 +7,7 @@ package appliance
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -23,6 +24,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/ingress/connlimit"
 	"github.com/holdmail/holdmail/appliance/ingress/source"
 	"github.com/holdmail/holdmail/appliance/internal/certificates"
+	"github.com/holdmail/holdmail/appliance/internal/dismissals"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/garbage"
 	"github.com/holdmail/holdmail/appliance/internal/losses"
@@ -60,6 +62,8 @@ type Appliance struct {
 	shutdownTimeout time.Duration
 	counters        counters
 	sockets         *systemd.Sockets
+	instance        string // random; tells this run from other relays
+	dismissals      *dismissals.List
 
 	stores        engine.Stores
 	resolvers     resolvers
@@ -109,6 +113,8 @@ func newWithClock(ctx context.Context, c config.Config, log *slog.Logger, machin
 		shutdownTimeout: shutdownTimeout,
 		counters:        newCounters(c, log),
 		sockets:         sockets,
+		instance:        rand.Text(),
+		dismissals:      openDismissals(c, log),
 		stores:          opened,
 	}
 	if err := a.open(); err != nil {
@@ -353,6 +359,7 @@ func (a *Appliance) Close() error {
 		a.log.Debug("closing the listeners and the resolvers", "cause", err)
 	}
 	a.closeLosses()
+	a.saveDismissals()
 	if err := a.stores.Close(); err != nil {
 		return fmt.Errorf("closing the store: %w", err)
 	}

@@ -56,6 +56,8 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Losses:        lost,
 		Time:          a.clock.Now(),
 		Version:       c.Version,
+		Instance:      a.instance,
+		Dismissed:     a.dismissals.All(),
 		UptimeSeconds: int64(time.Since(a.counters.started).Seconds()),
 		Replaced:      replacedProgram(),
 		Address:       a.Addr().String(),
@@ -167,18 +169,9 @@ func torStatus(ctx context.Context, c config.Config) *status.Tor {
 		return nil
 	}
 	if s.Proxy != "" {
-		s.ProxyProblem = text(checkProxy(ctx, s.Proxy))
+		s.ProxyProblem = text(checkSOCKS(ctx, s.Proxy))
 	}
 	return &s
-}
-
-// checkProxy connects to a proxy and hangs up.
-func checkProxy(ctx context.Context, address string) error {
-	conn, err := (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return err
-	}
-	return conn.Close()
 }
 
 // replacedProgram returns the path of this program if another file has been installed there.

@@ -27,7 +27,7 @@ func layers() [][]string {
 			"appliance/ingress/source", "appliance/ingress/certificate",
 			"ratelimit", "ratelimit/membudget",
 			"storage", "storage/clock", "storage/ids", "systemd",
-			"appliance/backups", "appliance/status", "appliance/unixsocket",
+			"appliance/backups", "appliance/internal/dismissals", "appliance/status", "appliance/unixsocket",
 			"cmd/holdmail/e2e/internal/faultdisk", "cmd/holdmail/e2e/internal/tornet",
 		},
 		{"appliance/webhook/pull/internal/signature", "storage/bolt/pages", "appliance/internal/backupstate", "storage/table", "appliance/operator", "appliance/request", "appliance/owners", "appliance/policy", "appliance/notify", "appliance/notify/subscription"},

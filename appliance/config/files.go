@@ -41,6 +41,7 @@ func RelayFiles() []RelayFile {
 		{Name: "traffic.json", Entry: "data/traffic.json", ByRelay: true, MarksRun: true,
 			Description: "the history for the charts of the [status page](status.md)"},
 		{Name: "alerts.json", ByRelay: true, Description: "the [alerts](alerts.md) that were posted, so that a restart does not repeat them"},
+		{Name: "dismissed.json", ByRelay: true, Description: "what [`holdmail doctor --dismiss`](troubleshooting.md#dismiss-a-problem) has cleared"},
 		{Name: "sentinels.json", ByRelay: true, Description: "the [Redis Sentinels](redis.md#sentinel) that the relay has discovered"},
 		{Name: storeNote, ByRelay: true, Description: "where the relay kept its mail at the last start"},
 		{Name: literalNote, ByRelay: true, Description: "the data folder of an older version that read the settings file differently"},

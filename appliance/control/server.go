@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/operator"
@@ -24,7 +25,9 @@ type Options struct {
 	Backups   Backups
 	Directory Directory // nil if OpenPayload is off
 	Personas  Personas  // nil if OpenPayload is off
-	Log       *slog.Logger
+	// Dismiss replaces the Dismissed of the status. An error means that they apply, but are not saved. It may be nil.
+	Dismiss func(map[string]time.Time) error
+	Log     *slog.Logger
 }
 
 // Server answers the operator. A nil *Server does nothing.
@@ -66,6 +69,9 @@ func (s *Server) Serve(ctx context.Context) {
 	calls.HandleFunc("GET "+personasPath, with(s.options.Personas, answerPersonas))
 	calls.HandleFunc("PUT "+personasPath, with(s.options.Personas, answerPersonaEntry))
 	calls.HandleFunc("DELETE "+personasPath, with(s.options.Personas, answerPersonaRemoval))
+	if s.options.Dismiss != nil {
+		calls.HandleFunc("PUT "+dismissedPath, forOwner(s.answerDismissed))
+	}
 	operator.Serve(ctx, s.socket, calls, s.options.Log)
 }
 

@@ -3,112 +3,185 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
-	"net"
+	"io/fs"
 	"net/http"
+	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
-	"time"
+	"sync"
 
-	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
-// reachTimeout is how long the relay may take to answer at its public address.
-const reachTimeout = 20 * time.Second
+// maxCalls is how many addresses are called at the same time. A certificate may have a hundred names.
+const maxCalls = 16
 
-// Address checks that a running relay answers at the address for senders. It finds nothing if there is
-// none, or if it is an onion address and the relay does not use Tor's proxy.
+// Address calls a running relay at each of its addresses, and checks that this relay answers. An address that cannot be
+// called from here gets a hint.
 func Address(ctx context.Context, s status.Snapshot) []Finding {
-	u, err := url.Parse(s.Endpoint)
-	if err != nil || s.Endpoint == "" {
-		return nil
+	all := addressesOf(s)
+	each := make([]findings, len(all))
+	turns := make(chan struct{}, maxCalls)
+	var g sync.WaitGroup
+	for i, a := range all {
+		turns <- struct{}{}
+		g.Go(func() {
+			defer func() { <-turns }()
+			each[i].address(ctx, s, a)
+		})
 	}
-	relay, err := client.New(s.Endpoint)
-	if err == nil && onion.Is(u.Hostname()) {
-		if s.Tor == nil || s.Tor.Proxy == "" || s.Tor.ProxyProblem != "" {
-			return nil
-		}
-		err = relay.Through(s.Tor.Proxy)
-	}
-	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, reachTimeout)
-		defer cancel()
-		err = relay.Health(ctx)
-	}
-	var f findings
-	f.reach(s, err)
-	return f
+	g.Wait()
+	return Dismissed(s.Dismissed).Apply(slices.Concat(each...))
 }
 
-// reach explains the error of a call to the address for senders.
-func (f *findings) reach(s status.Snapshot, err error) {
-	answer, answered := errors.AsType[*client.Error](err)
-	if err == nil || answered && answer.Status == http.StatusServiceUnavailable && answer.Message != "" { // the relay says why it takes no mail
-		f.ok("the relay answers at %s", s.Endpoint)
+// addressesOf returns the addresses of a relay, the endpoint first. An older relay may list none, or IP addresses that
+// its certificate does not cover.
+func addressesOf(s status.Snapshot) (all []status.Address) {
+	if s.Endpoint != "" {
+		all = append(all, status.Address{Kind: status.KindOf(s.Endpoint), URL: s.Endpoint})
+	}
+	for _, a := range s.Addresses {
+		_, err := netip.ParseAddr(hostOf(a))
+		uncovered := err == nil && isHTTPS(a.URL) && certificateFor(s, a) == nil
+		if a.URL != s.Endpoint && !uncovered {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+func hostOf(a status.Address) string {
+	u, err := url.Parse(a.URL)
+	if err != nil {
+		return ""
+	}
+	return u.Hostname()
+}
+
+func isHTTPS(address string) bool { return strings.HasPrefix(address, "https:") }
+
+// certificateFor returns the relay's certificate that names the host of an address, or nil.
+func certificateFor(s status.Snapshot, a status.Address) *status.Certificate {
+	host := strings.ToLower(hostOf(a))
+	_, parent, _ := strings.Cut(host, ".")
+	for _, c := range s.Certificates {
+		if names := strings.Split(c.Domain, ","); slices.Contains(names, host) || slices.Contains(names, "*."+parent) {
+			return &c
+		}
+	}
+	return nil
+}
+
+const untested = "the address %s (%s) is not tested, because %s"
+
+func (f *findings) address(ctx context.Context, s status.Snapshot, a status.Address) {
+	switch {
+	case a.Kind == status.Onion && (s.Tor == nil || s.Tor.Proxy == ""):
+		f.hint("set ARCHON_DIDCOMM_TOR_PROXY to the SOCKS port of Tor, or run sudo holdmail tor --test", untested, a.URL, a.Kind, "the relay has no Tor proxy")
+	case a.Kind == status.Onion && s.Tor.ProxyProblem != "":
+		f.hint("run holdmail doctor again when Tor works", untested, a.URL, a.Kind, "the Tor proxy does not answer")
+	default:
+		if self, err := callRelay(ctx, s, a); err != nil {
+			f.unreached(s, a, err)
+		} else {
+			f.answered(s, a, self)
+		}
+	}
+}
+
+// answered reports which relay has answered. self is nil if the answer does not say.
+func (f *findings) answered(s status.Snapshot, a status.Address, self *bool) {
+	switch {
+	case self != nil && *self:
+		f.ok("the relay answers at %s (%s)", a.URL, a.Kind)
+	case s.Instance == "": // an older relay cannot be told from others
+		f.ok("a relay answers at %s (%s)", a.URL, a.Kind)
+	case self == nil:
+		f.hint("it is another relay, or a proxy drops the query of the URL: deposit a message there, and see whether holdmail status counts it",
+			"a relay answers at %s (%s), but does not say whether it is this one", a.URL, a.Kind)
+	case s.Store.Server != "":
+		f.hint("that is right if both relays use the same Redis database", "another relay answers at %s (%s)", a.URL, a.Kind)
+	default:
+		f.fails(s, a, cause{why: "another relay answers there", do: "stop the other relay if this one replaces it, and " + routeOf(s, a).redirect()})
+	}
+}
+
+// unreached explains the error of a call to an address.
+func (f *findings) unreached(s status.Snapshot, a status.Address, err error) {
+	c, own := routeOf(s, a).explain(err), certificateFor(s, a)
+	switch {
+	case a.Kind == status.UnixSocket && errors.Is(err, fs.ErrPermission):
+		f.hint("run sudo holdmail doctor", untested, a.URL, a.Kind, "this user may not open it")
+	case statusOf(err) == http.StatusTooManyRequests: // strangers can cause that
+		f.hint("run holdmail doctor again later", untested, a.URL, a.Kind, "the server there is busy (429)")
+	case c.ofCertificate && own != nil && (own.Expires == nil || own.Expires.Before(s.Time)): // Relay reports that
+		f.hint("run holdmail doctor again when it has one", untested, a.URL, a.Kind, "the relay has no valid certificate for it")
+	default:
+		f.fails(s, a, c)
+	}
+}
+
+func (f *findings) fails(s status.Snapshot, a status.Address, c cause) {
+	const format = "the relay does not answer at %s (%s): %s"
+	// A certificate file may also serve other programs, so its further names need not lead to the relay.
+	if own := certificateFor(s, a); own != nil && own.File != "" && a.URL != s.Endpoint && isHTTPS(s.Endpoint) {
+		f.hint("the certificate has this name too; if clients should use it, "+c.do, format, a.URL, a.Kind, c.why)
 		return
 	}
-	f.wrong(reachAdvice(s, err), "the relay does not answer at %s: %v", s.Endpoint, err)
-}
-
-// reachAdvice says what to do about the error of a call to the address for senders.
-func reachAdvice(s status.Snapshot, err error) string {
-	_, answered := errors.AsType[*client.Error](err)
-	_, unknown := errors.AsType[*net.DNSError](err)
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	kind, https, ownTLS := status.KindOf(s.Endpoint), strings.HasPrefix(s.Endpoint, "https:"), len(s.Certificates) > 0
-	switch {
-	case kind == status.Onion:
-		return "run sudo holdmail tor --test, which checks Tor and the onion service; after Tor starts, the address may take a few minutes to work"
-	case unknown && kind == status.Domain:
-		return "create a DNS record that points the domain to your public address, or correct HOLDMAIL_PUBLIC_URL"
-	case unknown:
-		return "correct the name in HOLDMAIL_PUBLIC_URL, or use the IP address of this machine there"
-	case errors.Is(err, http.ErrSchemeMismatch):
-		return "that port speaks plain HTTP: begin HOLDMAIL_PUBLIC_URL with http://, or serve HTTPS there"
-	case answered && ownTLS && !https:
-		return "the relay serves HTTPS: begin HOLDMAIL_PUBLIC_URL with https://"
-	case answered && ownTLS:
-		return "another program answers there: forward that address to " + s.Address + ", or correct HOLDMAIL_PUBLIC_URL"
-	case answered:
-		return "make the proxy at that address pass requests on to " + cmp.Or(s.AddressOf(status.UnixSocket), s.Address)
-	case untrusted:
-		return trustAdvice(s, kind)
+	if c.unconnected {
+		c.do += "; if it works from elsewhere, sudo holdmail doctor --dismiss turns this check into a hint"
 	}
-	return connectionAdvice(s, kind, https && !ownTLS)
+	f.wrong(c.do, format, a.URL, a.Kind, c.why).about(a.URL).Optional = c.unconnected
 }
 
-// trustAdvice says what to do about a certificate that this machine does not accept.
-func trustAdvice(s status.Snapshot, kind status.AddressKind) string {
-	switch {
-	case len(s.Certificates) == 0:
-		return "give the proxy at that address a certificate for it that clients accept"
-	case s.Certificates[0].File == "":
-		return "check that HOLDMAIL_ACME_DOMAIN contains the name in HOLDMAIL_PUBLIC_URL, and that HOLDMAIL_ACME_DIRECTORY is not a test server"
-	case kind == status.Domain:
-		return "put a valid certificate for that name, with its chain, into " + s.Certificates[0].File + ", or let HOLDMAIL_ACME_DOMAIN get one"
+// routeOf returns what is known about the way from an address to the relay.
+func routeOf(s status.Snapshot, a status.Address) route {
+	r := route{
+		kind: a.Kind, setting: "HOLDMAIL_PUBLIC_URL", certificate: "the certificate file of the proxy at that address",
+		relay: cmp.Or(s.AddressOf(status.UnixSocket), s.Address), connect: connectionAdvice(s, a),
 	}
-	return "check that " + s.Certificates[0].File + " names that address; if the authority is your own, name it in SSL_CERT_FILE here and for all clients"
+	if len(s.Certificates) > 0 {
+		r.relay, r.certificate = s.Address, cmp.Or(s.Certificates[0].File, "the certificate file of the server at that address")
+		r.acme = s.Certificates[0].File == ""
+	}
+	switch {
+	case a.Kind == status.Onion:
+		r.setting, r.relay = "HOLDMAIL_ONION_NAME", "the relay (sudo holdmail tor --write)"
+	case a.Kind == status.UnixSocket:
+		r.setting = "HOLDMAIL_LISTEN_UNIX"
+	case a.URL == s.Endpoint:
+	case r.acme:
+		r.setting = "HOLDMAIL_ACME_DOMAIN"
+	case isHTTPS(a.URL):
+		r.setting = "the names in " + r.certificate
+	default:
+		r.setting = "ARCHON_BIND_ADDRESS"
+	}
+	return r
 }
 
-// connectionAdvice says what to do if no connection can be made. proxied means that a proxy must serve the address.
-func connectionAdvice(s status.Snapshot, kind status.AddressKind, proxied bool) string {
+// connectionAdvice says what to do if no connection can be made to an address.
+func connectionAdvice(s status.Snapshot, a status.Address) string {
 	onlyHere := status.KindOf("http://"+s.Address) == status.ThisMachine
-	do := "check that HOLDMAIL_PUBLIC_URL leads to the relay, which listens at " + s.Address
+	do := "check that this address leads to the relay, which listens at " + s.Address
 	switch {
-	case proxied || s.AddressOf(status.UnixSocket) != "":
-		do = "start the proxy that serves that address"
-	case onlyHere && kind != status.ThisMachine:
+	case a.Kind == status.Onion:
+		return "run sudo holdmail tor --test, which checks Tor and the onion service; after Tor starts, the address may take a few minutes to work"
+	case a.Kind == status.UnixSocket:
+		return "restart the relay, which creates the socket again"
+	case a.URL == s.Endpoint && (isHTTPS(a.URL) && len(s.Certificates) == 0 || s.AddressOf(status.UnixSocket) != ""):
+		do = "check that the proxy that serves that address runs"
+	case onlyHere && a.Kind != status.ThisMachine:
 		do = "the relay listens at " + s.Address + " only: start the proxy in front of it, or set ARCHON_BIND_ADDRESS to 0.0.0.0"
 	}
-	switch kind {
+	switch a.Kind {
 	case status.ThisMachine:
 		return do
 	case status.LocalNetwork:
-		return do + "; open the port in this machine's firewall"
+		return do + ", and that this machine's firewall allows the port"
 	}
-	return do + "; forward the port in your router to this machine, and open it in the firewall; some routers do not let a machine reach its own public address, " +
-		"so also run holdmail selftest " + s.Endpoint + " in another network"
+	return do + ", that your router forwards the port to this machine, and that the firewall allows it; some routers do not let a machine reach its own public address, " +
+		"so also run holdmail selftest " + a.URL + " in another network"
 }

@@ -9,14 +9,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
 func TestAdviceFitsTheKindOfAddress(t *testing.T) {
-	failures := []error{errors.New("refused"), &net.DNSError{}, &tls.CertificateVerificationError{}, &client.Error{Status: 502}, http.ErrSchemeMismatch}
+	failures := []error{
+		&net.OpError{Op: "dial", Err: errors.New("down")}, &net.DNSError{Name: "pi", IsNotFound: true}, http.ErrSchemeMismatch,
+		&tls.CertificateVerificationError{Err: errors.New("bad")}, wrongAnswer{response: &http.Response{StatusCode: 404}},
+	}
 	for _, tt := range []struct{ endpoint, refused, never string }{
-		{"http://abc.onion/didcomm", "holdmail tor", `router|forward|DNS|firewall|ACME|proxy`},
+		{"http://abc.onion/didcomm", "holdmail tor", `router|forward|DNS|firewall|ACME`},
 		{"https://mail.example.org", "router", `\b[Tt]or\b|onion`},
 		{"https://9.9.9.9:4236", "router", `\b[Tt]or\b|onion|DNS|ACME`},
 		{"http://192.168.1.5:4236", "firewall", `\b[Tt]or\b|onion|DNS|ACME|router|another network`},
@@ -29,14 +31,14 @@ func TestAdviceFitsTheKindOfAddress(t *testing.T) {
 			s.Addresses = []status.Address{{Kind: status.KindOf(tt.endpoint), URL: tt.endpoint}}
 			f := findings(Relay(s))
 			for _, err := range failures {
-				f.reach(s, err)
+				f.unreached(s, s.Addresses[0], err)
 			}
 			for _, found := range f {
 				if word := regexp.MustCompile(tt.never).FindString(found.Text + found.Do); word != "" {
 					t.Errorf("%s: %+v speaks of %s", tt.endpoint, found, word)
 				}
 			}
-			if got := reachAdvice(s, failures[0]); !regexp.MustCompile(tt.refused).MatchString(got) {
+			if got := connectionAdvice(s, s.Addresses[0]); !regexp.MustCompile(tt.refused).MatchString(got) {
 				t.Errorf("%s: the advice is %q, want %q in it", tt.endpoint, got, tt.refused)
 			}
 		}

@@ -2,6 +2,8 @@ package doctor
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -26,11 +28,22 @@ func (d Dismissed) Apply(all []Finding) (rest []Finding) {
 		switch {
 		case !dismissed || !f.Wrong():
 		case f.Optional:
-			f.Do, f.Hint = "", "this check is dismissed, and raises no alert"
-		case f.Last.Equal(last): // not "before": the clock may have been set back
+			f.Do, f.Hint = "", "this check is dismissed, and counts again once it has worked"
+		case !f.Last.IsZero() && f.Last.UnixMilli() == last.UnixMilli():
+			// Not "before": the clock may have been set back. A restart may drop what is below a millisecond.
 			continue
 		}
 		rest = append(rest, f)
 	}
 	return rest
+}
+
+// Standing returns d without the checks that do not fail any more, so that their next failure counts. all has the
+// findings of every check, before or after Apply.
+func (d Dismissed) Standing(all []Finding) Dismissed {
+	standing := maps.Clone(d)
+	maps.DeleteFunc(standing, func(key string, last time.Time) bool {
+		return last.IsZero() && !slices.ContainsFunc(all, func(f Finding) bool { return cmp.Or(f.Key, f.Text) == key })
+	})
+	return standing
 }

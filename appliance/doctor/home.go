@@ -122,7 +122,7 @@ func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus,
 		f.wrong("set CONCH_RELAY_SETUP at the relay to the code that holdmail pair --show prints here for "+h.Files.Key+
 			", and restart the relay; or correct "+address, "%v", err).about("setup code")
 	case err != nil:
-		f.wrong("check "+address+", and run holdmail doctor on the relay's machine", "%v", err).about("relay")
+		f.wrong(callAdvice(err, address), "%v", err).about("relay")
 	default:
 		f.room(h, s)
 	}

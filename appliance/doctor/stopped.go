@@ -33,7 +33,8 @@ func Stopped(r StoppedRelay) []Finding {
 	} else if _, err := os.Stat(r.Folder); r.Folder != "" && errors.Is(err, fs.ErrNotExist) {
 		f.wrong("mount its disk, or correct HOLDMAIL_DATA; the service then starts within a minute", "the folder with the mail, %s, is missing", r.Folder)
 	} else if err := listen(r.Address); errors.Is(err, syscall.EADDRINUSE) {
-		f.wrong("stop that program (sudo ss -ltnp shows it), or set ARCHON_DIDCOMM_PORT to a free port", "another program uses the relay's address, %s", r.Address)
+		f.wrong("stop that program (sudo ss -ltnp shows it), or set ARCHON_DIDCOMM_PORT to a free port; if it is a relay, name its socket with --socket",
+			"another program uses the relay's address, %s", r.Address)
 	} else if r.Failure != "" {
 		f.wrong("look for this message in "+troubleshooting, "the service cannot start: %s", r.Failure)
 	}

@@ -2,16 +2,10 @@ package doctor
 
 import "github.com/holdmail/holdmail/appliance/status"
 
+// addresses checks that there is an address for senders. Address tests it.
 func (f *findings) addresses(s status.Snapshot) {
 	if s.Endpoint == "" {
 		f.wrong(s.EndpointAdvice(), "the relay does not know its own address, so it cannot tell wallets where mail should be sent")
-	} else {
-		f.ok("the address for senders is %s (%s)", s.Endpoint, status.KindOf(s.Endpoint))
-	}
-	for _, a := range s.Addresses {
-		if a.URL != s.Endpoint {
-			f.ok("the relay has the address %s (%s)", a.URL, a.Kind)
-		}
 	}
 }
 
@@ -22,6 +16,6 @@ func (f *findings) tor(t *status.Tor) {
 		f.wrong("start Tor (sudo systemctl restart tor), or correct ARCHON_DIDCOMM_TOR_PROXY",
 			"mail for onion services cannot be delivered, because Tor cannot be reached: %s", t.ProxyProblem)
 	default:
-		f.ok("Tor can be reached at %s", t.Proxy)
+		f.ok("the SOCKS port of Tor can be reached at %s", t.Proxy)
 	}
 }

@@ -17,6 +17,8 @@ type Snapshot struct {
 	Time          time.Time `json:"time"` // according to the clock of the relay's machine
 	Version       string    `json:"version"`
 	UptimeSeconds int64     `json:"uptimeSeconds"`
+	// Instance is a random name of this run, by which GET /health tells the relay from others. An older relay has none.
+	Instance string `json:"instance,omitempty"`
 	// Replaced is the path of the relay's program if another one has been installed there since the
 	// relay started.
 	Replaced string `json:"replaced,omitempty"`
@@ -224,7 +226,7 @@ type Tor struct {
 	Name   string `json:"name,omitempty"`   // of the relay's onion service
 	Listen string `json:"listen,omitempty"` // where Tor connects to the relay
 	Proxy  string `json:"proxy,omitempty"`  // SOCKS5 port of Tor
-	// ProxyProblem says why the relay cannot connect to the proxy. It is empty if the relay can.
+	// ProxyProblem says why no SOCKS5 proxy answers there. It is empty if one does.
 	ProxyProblem string `json:"proxyProblem,omitempty"`
 }
 

@@ -69,6 +69,7 @@ type API struct {
 
 	UploadLimit int64  // maximum body of a deposit or delivery after decompression, in bytes
 	Endpoint    string // public URL of this relay for DID documents, or ""
+	Instance    string // random name by which a caller of /health can tell this relay from others
 
 	// Policies keeps the delivery policies of the owners. If it is nil, they cannot set any.
 	Policies Policies

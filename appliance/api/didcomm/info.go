@@ -13,6 +13,7 @@ import (
 type health struct {
 	Ready  bool   `json:"ready"`
 	Reason string `json:"reason,omitempty"`
+	Self   *bool  `json:"self,omitempty"` // whether this relay is the instance that the request names
 }
 
 // health reports whether a deposit can be stored now. A relay that keeps mail only for known
@@ -20,20 +21,24 @@ type health struct {
 // damaged mail. A header names the size of the largest envelope.
 func (a *API) health(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Holdmail-Upload-Limit", strconv.FormatInt(a.UploadLimit, 10))
+	var self *bool
+	if instance := r.URL.Query().Get("instance"); instance != "" {
+		self = new(instance == a.Instance)
+	}
 	err := a.Mailbox.Ready(r.Context())
 	if err == nil {
-		return api.JSON(w, http.StatusOK, health{Ready: true})
+		return api.JSON(w, http.StatusOK, health{Ready: true, Self: self})
 	}
 	for _, partly := range []error{storage.ErrFullForNewOwners, storage.ErrPartlyDamaged} {
 		if errors.Is(err, partly) {
-			return api.JSON(w, http.StatusOK, health{Ready: true, Reason: partly.Error()})
+			return api.JSON(w, http.StatusOK, health{Ready: true, Reason: partly.Error(), Self: self})
 		}
 	}
 	message := publicReason(err)
 	return &api.Error{
 		Status:  http.StatusServiceUnavailable,
 		Message: message,
-		Body:    health{Reason: message},
+		Body:    health{Reason: message, Self: self},
 		Cause:   err,
 	}
 }

@@ -109,10 +109,12 @@ func (r *Relay) request(ctx context.Context, c call) (*http.Request, error) {
 func statusError(res *http.Response) error {
 	switch res.StatusCode {
 	case http.StatusUnauthorized:
-		if scheme, _, _ := strings.Cut(res.Header.Get("WWW-Authenticate"), " "); scheme != "" && !strings.EqualFold(scheme, "Bearer") {
-			return fmt.Errorf("a proxy in front of the relay asks for a password (%.20q): let it pass /relay/v1/ and /hooks/ without one", scheme)
+		// A relay asks for a bearer token, and sends no web page.
+		scheme, isPage := strings.ToLower(res.Header.Get("WWW-Authenticate")), strings.HasPrefix(res.Header.Get("Content-Type"), "text/html")
+		if !isPage && (scheme == "" || strings.HasPrefix(scheme, "bearer")) {
+			return ErrToken
 		}
-		return ErrToken
+		return refused{errors.New("a server in front of the relay asks for a password (401)"), res, nil}
 	case http.StatusNotFound:
 		return ErrNoWebhooks
 	}
@@ -121,8 +123,30 @@ func statusError(res *http.Response) error {
 	if res.StatusCode == http.StatusServiceUnavailable {
 		return unavailable{err}
 	}
-	return err
+	return refused{err, res, text}
 }
+
+// refused is the error for an answer that may come from a proxy.
+type refused struct {
+	error
+	response *http.Response
+	body     []byte
+}
+
+// Answer returns the response and the start of its body, from which doctor tells the cause.
+func (r refused) Answer() (*http.Response, []byte) { return r.response, r.body }
+
+// cleaned is an error with a text that is safe to print.
+type cleaned struct {
+	text  string
+	cause error
+}
+
+// Error returns the safe text.
+func (c cleaned) Error() string { return c.text }
+
+// Unwrap returns the original error.
+func (c cleaned) Unwrap() error { return c.cause }
 
 // unavailable is the error of a relay that is down for now, or out of space.
 type unavailable struct{ error }
@@ -137,7 +161,7 @@ func (r *Relay) cleanError(err error) error {
 	if text == err.Error() {
 		return err
 	}
-	return errors.New(text)
+	return cleaned{text, err}
 }
 
 // setClock keeps the date of an answer (RFC 9110 §6.6.1).

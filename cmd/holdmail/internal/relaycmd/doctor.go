@@ -1,6 +1,7 @@
 package relaycmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,8 @@ import (
 
 // Doctor finds out what is wrong with the relay on this machine, or with this home computer.
 type Doctor struct {
-	What string `arg:"" optional:"" enum:"all,relay,home" default:"all" help:"What to check: relay is the relay on this machine, and home is what this computer needs to fetch webhooks; the default is whichever this machine has."`
+	What    string `arg:"" optional:"" enum:"all,relay,home" default:"all" help:"What to check: relay is the relay on this machine, and home is what this computer needs to fetch webhooks; the default is whichever this machine has."`
+	Dismiss bool   `help:"Clear the problems about past events, and the checks that cannot work on this machine."`
 	homecmd.Check
 	cli.RelaySocket
 }
@@ -30,24 +32,58 @@ type Doctor struct {
 func (d Doctor) Run(ctx context.Context) error {
 	// A home computer usually has no relay of its own.
 	home := d.What == "home" || d.What == "all" && d.HasSettings()
-	var all []doctor.Finding
+	var relay *relayReport
 	if d.What != "home" {
-		found, running, err := d.relay(ctx)
+		r, err := d.relay(ctx)
 		if err != nil {
 			return err
 		}
-		if running || !home || paths.Exists(d.Installation().File) {
-			all = found
+		if r.socket != "" || !home || paths.Exists(d.Installation().File) {
+			relay = &r
 		}
 	}
+	var all []doctor.Finding
 	if home {
-		found, err := d.Findings(ctx)
-		if err != nil {
+		var err error
+		if all, err = d.Findings(ctx); err != nil {
 			return err
 		}
-		all = append(all, found...)
+	}
+	if d.Dismiss {
+		return d.dismiss(ctx, relay, all)
+	}
+	if relay != nil {
+		relay.endDismissals(ctx)
+		all = append(relay.shown(), all...)
 	}
 	return printFindings(all)
+}
+
+// dismiss dismisses what it can of the relay, which may be nil, and of the home computer. It prints the rest.
+func (d Doctor) dismiss(ctx context.Context, relay *relayReport, atHome []doctor.Finding) error {
+	var rest []doctor.Finding
+	var errRelay, errHome error
+	cleared := 0
+	if relay != nil {
+		before := relay.shown()
+		errRelay = relay.dismiss(ctx)
+		if errRelay == nil {
+			cleared += printDismissed(before)
+		}
+		rest = relay.shown()
+	}
+	if dismissed := doctor.Dismiss(atHome); len(dismissed) > 0 {
+		errHome = d.Check.Dismiss(ctx, atHome)
+		if errHome == nil {
+			cleared += printDismissed(atHome)
+			atHome = dismissed.Apply(atHome)
+		}
+	}
+	failed := errors.Join(errRelay, errHome)
+	if cleared == 0 && failed == nil {
+		fmt.Println("nothing to dismiss: only past events, and checks that cannot work everywhere, can be dismissed")
+	}
+	return cmp.Or(failed, printFindings(append(rest, atHome...)))
 }
 
 // printFindings prints what is wrong and what to do, after the checks that found nothing wrong.
@@ -75,8 +111,8 @@ func printFindings(all []doctor.Finding) error {
 	return nil
 }
 
-// relay checks the relay on this machine, and reports whether it is running.
-func (d Doctor) relay(ctx context.Context) (found []doctor.Finding, running bool, err error) {
+// relay checks the relay on this machine.
+func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 	used := ""
 	snapshot, err := cli.AskRelay(ctx, d.Sockets(), func(ctx context.Context, socket string) (status.Snapshot, error) {
 		used = socket
@@ -84,16 +120,19 @@ func (d Doctor) relay(ctx context.Context) (found []doctor.Finding, running bool
 	})
 	if err == nil {
 		relay, inFile := settingsOfRunning(ctx, d.RelaySocket, used)
-		found = slices.Concat(inFile, doctor.Relay(snapshot), doctor.Address(ctx, snapshot))
-		return doctor.InFile(relay.File, found), true, nil
+		r := relayReport{dismissed: snapshot.Dismissed, socket: used, old: snapshot.Instance == ""}
+		snapshot.Dismissed = nil // the report applies them
+		found := slices.Concat(inFile, doctor.Relay(snapshot), doctor.Address(ctx, snapshot))
+		r.found = doctor.InFile(relay.File, found)
+		return r, nil
 	}
 	if !errors.Is(err, cli.ErrNoRelay) {
-		return nil, false, cli.Interrupted(ctx, err)
+		return relayReport{}, cli.Interrupted(ctx, err)
 	}
 	relay := d.Installation()
 	loaded, invalid := relay.Load()
 	if invalid != nil && !errors.Is(invalid, config.ErrInvalid) {
-		return nil, false, cli.AsRoot(invalid)
+		return relayReport{}, cli.AsRoot(invalid)
 	}
 	c := loaded.Config
 	stopped := doctor.StoppedRelay{
@@ -105,5 +144,5 @@ func (d Doctor) relay(ctx context.Context) (found []doctor.Finding, running bool
 	if installed.ParseVariables(loaded.Environ).Has("HOLDMAIL_DATA") {
 		stopped.Folder = c.DataFolder
 	}
-	return append(fileProblems(loaded), doctor.InFile(relay.File, doctor.Stopped(stopped))...), false, nil
+	return relayReport{found: append(fileProblems(loaded), doctor.InFile(relay.File, doctor.Stopped(stopped))...)}, nil
 }

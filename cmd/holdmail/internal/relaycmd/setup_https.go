@@ -116,8 +116,8 @@ func testHTTPS(ctx context.Context, relay installed.Relay, c config.Config, sinc
 		return err
 	}
 	for _, f := range doctor.Address(ctx, s) {
-		if f.Wrong() {
-			cli.Warn("%s; %s", f.Text, f.Do)
+		if advice := f.Do + f.Hint; advice != "" {
+			cli.Warn("%s; %s", f.Text, advice)
 		} else {
 			fmt.Println("ok   ", terminal.Text(f.Text))
 		}

@@ -1,0 +1,63 @@
+package relaycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// relayReport is the result of checking a relay.
+type relayReport struct {
+	found     []doctor.Finding // with what is dismissed
+	dismissed doctor.Dismissed
+	socket    string // "" if the relay is not running
+	old       bool   // the relay is too old to keep dismissals
+}
+
+// shown returns the findings without what is dismissed.
+func (r relayReport) shown() []doctor.Finding { return r.dismissed.Apply(r.found) }
+
+// dismiss has the relay dismiss all that can be dismissed. That replaces its earlier dismissals, so that none pile up.
+func (r *relayReport) dismiss(ctx context.Context) error {
+	all := doctor.Dismiss(r.found)
+	switch {
+	case r.socket == "":
+		return errors.New("the relay keeps what is dismissed, and is not running: start it first")
+	case r.old && len(all) == 0:
+		return nil
+	case r.old:
+		return errors.New("the running relay is too old to dismiss anything: upgrade and restart it")
+	}
+	unsaved, err := control.Dismiss(ctx, r.socket, all)
+	if err != nil {
+		return fmt.Errorf("dismissing at the relay: %w", cli.Interrupted(ctx, err))
+	}
+	if unsaved != "" {
+		cli.Warn("a restart of the relay may undo this, because it cannot be saved: %s", terminal.Line(unsaved))
+	}
+	r.dismissed = all
+	return nil
+}
+
+// endDismissals makes the dismissed checks that work count again.
+func (r relayReport) endDismissals(ctx context.Context) {
+	if standing := r.dismissed.Standing(r.found); len(standing) < len(r.dismissed) {
+		_, _ = control.Dismiss(ctx, r.socket, standing) // a user who may only look leaves that to the next check
+	}
+}
+
+// printDismissed prints the problems that a dismissal has cleared, and returns their number.
+func printDismissed(shown []doctor.Finding) (n int) {
+	for _, f := range shown {
+		if len(doctor.Dismiss([]doctor.Finding{f})) > 0 {
+			fmt.Println("dismissed:", terminal.Text(f.Text))
+			n++
+		}
+	}
+	return n
+}
