@@ -421,7 +421,8 @@ purge() {
 		drop_ins=$units/holdmail.service.d
 		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail "$onion_key" /var/lib/tor/holdmail.replaced-* \
 			"$drop_ins/data.conf" "$drop_ins/ports.conf" "$drop_ins/restored.conf" "$drop_ins/restore-is-unfinished.conf" \
-			"$drop_ins"/*.conf.replaced* "$units/holdmail-backup.service.d/whole.conf"
+			"$drop_ins"/*.conf.replaced* "$units/holdmail-backup.service.d/whole.conf" \
+			/var/lib/holdmail-backup.result /var/lib/systemd/timers/stamp-holdmail-backup.timer
 		change rmdir "$drop_ins" "$units/holdmail-backup.service.d" 2>/dev/null || true # missing, or with files of others
 		[ ! -d /var/lib/holdmail-backups ] || say "kept: the backups in /var/lib/holdmail-backups"
 	else

@@ -4,6 +4,9 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"path/filepath"
+	"slices"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
@@ -30,7 +33,28 @@ func StoppedBackup(ctx context.Context, c config.Config, copied func(bytes int64
 
 // RecordBackup records for holdmail status that a backup is complete.
 func RecordBackup(c config.Config, bytes int64) error {
-	return engine.RecordBackup(c, bytes)
+	return backupstate.Record(c.DataFolder, status.Backup{Time: time.Now(), Bytes: bytes}, "")
+}
+
+// RecordBackupResult records in the data folder of a relay that is not running how a backup has ended, as
+// control.BackupEnded does. It writes nothing where no relay has left a file, such as the mount point of a missing disk.
+func RecordBackupResult(folder string, run status.BackupResult) error {
+	inUse := folder != "" && slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool {
+		_, err := os.Lstat(filepath.Join(folder, f.Name))
+		return f.ByRelay && err == nil
+	})
+	if !inUse {
+		return nil
+	}
+	return (&backupstate.Results{Folder: folder}).Add(run)
+}
+
+// addBackups adds what the relay knows about its backups to s.
+func (a *Appliance) addBackups(s *status.Snapshot) {
+	c := a.config
+	s.Backup, s.BackupResults = backupstate.Last(c.DataFolder), a.counters.backups.All()
+	s.BackupUnit = backupstate.Unit(os.Getenv("STATE_DIRECTORY"), c.DataFolder, *s)
+	s.UnsavedOnion = backupstate.UnsavedOnion(c.DataFolder, c.OnionName)
 }
 
 // RecordWholeBackup records for holdmail status and doctor that a whole backup is complete. onionName is "" unless the

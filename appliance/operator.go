@@ -34,16 +34,17 @@ func (a *Appliance) openControl() *control.Server {
 		settings.Values = append(settings.Values, control.Setting(s))
 	}
 	server, err := control.Open(control.Options{
-		Socket:    c.ControlSocket,
-		Group:     c.ControlGroup,
-		Status:    a.figures,
-		Link:      a.pageLink,
-		Settings:  settings,
-		Backups:   a.stores.Backups(c),
-		Directory: dids,
-		Personas:  personas,
-		Dismiss:   a.dismissals.Replace,
-		Log:       a.log,
+		Socket:      c.ControlSocket,
+		Group:       c.ControlGroup,
+		Status:      a.figures,
+		Link:        a.pageLink,
+		Settings:    settings,
+		Backups:     a.stores.Backups(c),
+		BackupEnded: a.counters.backups.Add,
+		Directory:   dids,
+		Personas:    personas,
+		Dismiss:     a.dismissals.Replace,
+		Log:         a.log,
 	})
 	if err != nil {
 		a.log.Warn("holdmail status cannot reach this relay, because its socket cannot be opened; HOLDMAIL_CONTROL sets another path",

@@ -27,6 +27,7 @@ type counters struct {
 	refusals *status.Refusals
 	traffic  *status.Traffic
 	writes   *status.Writes
+	backups  *backupstate.Results
 }
 
 func newCounters(c config.Config, log *slog.Logger) counters {
@@ -38,7 +39,7 @@ func newCounters(c config.Config, log *slog.Logger) counters {
 	if err != nil {
 		log.Warn("the charts of the status page start empty", "cause", err)
 	}
-	return counters{time.Now(), status.NewRefusals(), traffic, status.NewWrites()}
+	return counters{time.Now(), status.NewRefusals(), traffic, status.NewWrites(), &backupstate.Results{Folder: c.DataFolder}}
 }
 
 // saveTraffic keeps the counts of the charts for the next run, until ctx ends.
@@ -68,7 +69,6 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Webhooks:      a.webhookStatus(ctx),
 		OpenPayload:   a.openPayload.status(ctx),
 		Written:       a.counters.writes.Today(),
-		Backup:        engine.LastBackup(c),
 		ClockSynced:   a.clock.Synced(),
 		Resolvers:     c.Resolvers,
 		Gatekeeper:    a.gatekeeperStatus(),
@@ -79,8 +79,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		History:       a.counters.traffic.History(),
 		Refusals:      a.counters.refusals.LastHour(),
 	}
-	s.BackupUnit = backupstate.Unit(os.Getenv("STATE_DIRECTORY"), s.Backup)
-	s.UnsavedOnion = backupstate.UnsavedOnion(c.DataFolder, c.OnionName)
+	a.addBackups(&s)
 	routes, _ := a.dispatch.Report(ctx) // the status of the store says what is wrong
 	s.Targets, s.DeadLetters = routes.Targets, append([]status.DeadLetters{}, routes.DeadLetters...)
 	return s

@@ -28,6 +28,9 @@ type Options struct {
 	// Dismiss replaces the Dismissed of the status. An error means that they apply, but are not saved. It may be nil.
 	Dismiss func(map[string]time.Time) error
 	Log     *slog.Logger
+
+	// BackupEnded, if not nil, records how a backup has ended. Its error means that run is invalid.
+	BackupEnded func(run status.BackupResult) error
 }
 
 // Server answers the operator. A nil *Server does nothing.
@@ -63,6 +66,7 @@ func (s *Server) Serve(ctx context.Context) {
 	calls.HandleFunc("GET "+checkPath, forOwner(s.answerCheck))
 	calls.HandleFunc("GET "+backupPath, forOwner(s.answerBackup))
 	calls.HandleFunc("POST "+backupPath, forOwner(s.answerSaved))
+	calls.HandleFunc("POST "+backupResultPath, forOwner(s.answerBackupEnded))
 	calls.HandleFunc("GET "+didsPath, with(s.options.Directory, answerDIDs))
 	calls.HandleFunc("DELETE "+didsPath, with(s.options.Directory, answerRemoval))
 	calls.HandleFunc("POST "+tokenPath, with(s.options.Directory, answerToken))

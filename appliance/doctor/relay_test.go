@@ -72,7 +72,7 @@ func TestRelayFindsEachProblem(t *testing.T) {
 		{"the last backup is from 2026-04-27", "holdmail backup", func(s *status.Snapshot) { s.Backup.Time = *in(-7*24*time.Hour - 1) }},
 		{"in the future", "holdmail backup", func(s *status.Snapshot) { s.Backup.Time = *in(2 * time.Hour) }},
 		{"names a program that does not exist", "without a path", func(s *status.Snapshot) { s.BackupUnit = &status.BackupUnit{Result: "exit-code", Exit: "203"} }},
-		{"backup has failed (exit-code 1)", "disk is mounted", func(s *status.Snapshot) { s.BackupUnit = &status.BackupUnit{Result: "exit-code", Exit: "1"} }},
+		{"backup has failed: systemd reports exit-code 1", "disk is mounted", func(s *status.Snapshot) { s.BackupUnit = &status.BackupUnit{Result: "exit-code", Exit: "1"} }},
 		{"none has ever succeeded", "start holdmail-backup", func(s *status.Snapshot) { s.Backup, s.BackupUnit = nil, &status.BackupUnit{Enabled: true} }},
 		{"a.onion is in no backup", "setup --backups", func(s *status.Snapshot) { s.UnsavedOnion = "a.onion" }},
 		{"still runs v1.4.0", "restart holdmail", func(s *status.Snapshot) { s.Replaced = "/usr/local/bin/holdmail" }},

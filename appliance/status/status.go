@@ -34,6 +34,8 @@ type Snapshot struct {
 	Written     *Written     `json:"written,omitempty"`
 	Backup      *Backup      `json:"backup,omitempty"`     // the last one; nil if there has been none
 	BackupUnit  *BackupUnit  `json:"backupUnit,omitempty"` // nil if it is not in use
+	// BackupResults has each kind of backup that has been tried.
+	BackupResults []BackupResult `json:"backupResults,omitempty"`
 	// UnsavedOnion is the relay's onion name if its key is in no backup.
 	UnsavedOnion string `json:"unsavedOnion,omitempty"`
 

@@ -1,10 +1,12 @@
-// Package backupstate keeps what a relay knows about its backups, in files that the commands and the unit for backups
-// write. It neither makes backups nor calls systemd.
+// Package backupstate keeps what a relay knows about its backups, in files that the relay, the commands and the unit for
+// backups write. It neither makes backups nor calls systemd.
 package backupstate
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -31,4 +33,23 @@ func Record(folder string, b status.Backup, onionName string) error {
 		}
 	}
 	return durable.ReplaceFile(filepath.Join(folder, lastFile), text, 0o644)
+}
+
+// Last returns the last backup of any kind that a data folder has a record of, or nil.
+func Last(folder string) *status.Backup {
+	var last status.Backup
+	text, err := os.ReadFile(filepath.Join(folder, lastFile))
+	if err != nil || json.Unmarshal(text, &last) != nil {
+		return nil
+	}
+	return &last
+}
+
+// UnsavedOnion returns an onion name unless a data folder has the record of a backup with its key.
+func UnsavedOnion(folder, name string) string {
+	saved, _ := os.ReadFile(filepath.Join(folder, onionFile)) // missing before the first such backup
+	if strings.TrimSpace(string(saved)) == name {
+		return ""
+	}
+	return name
 }

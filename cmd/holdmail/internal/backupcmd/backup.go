@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/backups"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -21,15 +23,33 @@ type Backup struct {
 	cli.RelaySocket
 }
 
-// Run makes a backup, whether the relay is running or not.
-func (b Backup) Run(ctx context.Context, version cli.Version) (err error) {
+// Run makes a backup, whether the relay is running or not, and records its result for holdmail status and doctor.
+func (b Backup) Run(ctx context.Context, version cli.Version) error {
+	switch {
+	case b.Nightly && (b.File != "." || b.Keep > 0):
+		return errors.New("--nightly takes its folder and --keep from holdmail setup --backups: use --whole to choose them yourself")
+	case b.File == "-" && b.Keep > 0:
+		return errors.New("--keep needs a folder, not standard output")
+	case b.File == "-" && cli.IsTerminal(os.Stdout):
+		return errors.New("cannot write a backup to a terminal: redirect the output, or name a file")
+	}
+	// A reader that has gone, such as ssh, must cause an error instead of killing the command.
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	defer signal.Stop(brokenPipe)
+	err := b.run(ctx, version)
+	b.record(ctx, err)
+	return err
+}
+
+func (b Backup) run(ctx context.Context, version cli.Version) (err error) {
+	if b.keys, err = publicKeys(b.Recipient); err != nil {
+		return err
+	}
 	if b.Nightly {
 		if b, err = b.asNightly(); err != nil {
 			return err
 		}
-	}
-	if b.File == "-" && cli.IsTerminal(os.Stdout) {
-		return errors.New("cannot write a backup to a terminal: redirect the output, or name a file")
 	}
 	info, err := os.Stat(b.File)
 	isFolder := err == nil && info.IsDir()

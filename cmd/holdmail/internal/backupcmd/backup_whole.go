@@ -21,11 +21,26 @@ import (
 
 // wholeFlags are the flags of holdmail backup for whole backups.
 type wholeFlags struct {
-	Whole       bool              `help:"Save the settings, owners, certificates and the onion key as well. Secrets are saved only with encryption."`
-	Recipient   []whole.PublicKey `xor:"key" placeholder:"KEY" help:"Encrypt a whole backup for this age public key; the default is the key from holdmail setup --backups."`
-	Unencrypted bool              `xor:"key" help:"Make a whole backup without encryption. It omits all secrets."`
-	ServiceDir  string            `placeholder:"FOLDER" help:"Folder with the key of the onion address, if /etc/tor/torrc does not name it."`
-	Nightly     bool              `xor:"key" help:"Make the whole backup that holdmail setup --backups has configured, as the timer does."`
+	Whole       bool     `help:"Save the settings, owners, certificates and the onion key as well. Secrets are saved only with encryption."`
+	Recipient   []string `xor:"key" placeholder:"KEY" help:"Encrypt a whole backup for this age public key; the default is the key from holdmail setup --backups."`
+	Unencrypted bool     `xor:"key" help:"Make a whole backup without encryption. It omits all secrets."`
+	ServiceDir  string   `placeholder:"FOLDER" help:"Folder with the key of the onion address, if /etc/tor/torrc does not name it."`
+	Nightly     bool     `xor:"key" help:"Make the whole backup that holdmail setup --backups has configured, as the timer does."`
+
+	keys []whole.PublicKey // from Recipient, or from holdmail setup --backups
+}
+
+// publicKeys parses the values of --recipient. The parser of the command line does not, because a wrong key in a crontab is
+// a failed backup, which must be recorded.
+func publicKeys(recipients []string) (keys []whole.PublicKey, err error) {
+	for _, text := range recipients {
+		var key whole.PublicKey
+		if err := key.UnmarshalText([]byte(text)); err != nil {
+			return nil, fmt.Errorf("--recipient: %w", err)
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
 }
 
 func (f wholeFlags) given() bool {
@@ -34,9 +49,6 @@ func (f wholeFlags) given() bool {
 
 // asNightly returns the backup that the timer makes.
 func (b Backup) asNightly() (Backup, error) {
-	if b.File != "." || b.Keep > 0 {
-		return b, errors.New("--nightly takes its folder and --keep from holdmail setup --backups: use --whole to choose them yourself")
-	}
 	n, err := recovery.ReadNightly()
 	if errors.Is(err, fs.ErrNotExist) || err == nil && n.Folder == "" {
 		return b, errors.New("nightly backups are not set up: run sudo holdmail setup --backups FOLDER")
@@ -44,7 +56,7 @@ func (b Backup) asNightly() (Backup, error) {
 	if err != nil {
 		return b, err
 	}
-	b.File, b.Keep, b.Recipient = n.Folder, n.Keep, n.Keys
+	b.File, b.Keep, b.keys = n.Folder, n.Keep, n.Keys
 	return b, n.CheckDisk()
 }
 
@@ -106,7 +118,7 @@ func (b Backup) gather(relay wholeRelay, version cli.Version) (w *wholeBackup, e
 	case relay.Config.Engine == "bolt" && !appliance.HasMail(relay.Config):
 		return nil, fmt.Errorf("there is no mail in %s: mount its disk, or start the relay once", relay.Config.DataFolder)
 	}
-	w = &wholeBackup{keys: b.Recipient}
+	w = &wholeBackup{keys: b.keys}
 	if relay.System {
 		n, err := recovery.ReadNightly()
 		if w.keys == nil && !b.Unencrypted {

@@ -42,7 +42,7 @@ func (w *wholeBackup) addMail(ctx context.Context, found foundRelay, relay whole
 	}
 	checked, err := scratch.Check(ctx, relay.Config)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("no backup was made, because it could not be restored; run holdmail check: %w", err), scratch.Close())
+		return nil, errors.Join(fmt.Errorf("%w: %w", errNotRestorable, err), scratch.Close())
 	}
 	database, err := scratch.Open()
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"strconv"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -116,7 +115,7 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 	used := ""
 	snapshot, err := cli.AskRelay(ctx, d.Sockets(), func(ctx context.Context, socket string) (status.Snapshot, error) {
 		used = socket
-		return control.Status(ctx, socket)
+		return askStatus(ctx, socket)
 	})
 	if err == nil {
 		relay, inFile := settingsOfRunning(ctx, d.RelaySocket, used)

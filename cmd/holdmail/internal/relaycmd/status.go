@@ -7,7 +7,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -27,7 +26,7 @@ const watchInterval = 2 * time.Second
 // Run asks the relay once, or until ctx ends.
 func (s Status) Run(ctx context.Context, version cli.Version) error {
 	sockets := s.Sockets()
-	first := control.Status
+	first := askStatus
 	if s.Renew {
 		first = renewCertificates
 	}
@@ -58,7 +57,7 @@ func (s Status) watch(ctx context.Context, sockets []string, version cli.Version
 			return nil
 		case <-tick.C:
 		}
-		snapshot, err := cli.AskRelay(ctx, sockets, control.Status)
+		snapshot, err := cli.AskRelay(ctx, sockets, askStatus)
 		if err != nil && ctx.Err() == nil {
 			cli.Fail(err) // the relay may be restarting
 		} else if err == nil {

@@ -56,9 +56,7 @@ func statusText(s status.Snapshot, installed string) string {
 	} else if s.Store.Disk != nil {
 		t.row("last backup", "none: see holdmail backup --help")
 	}
-	if s.BackupUnit.Failed() {
-		t.row("nightly", "the last backup has failed: see holdmail doctor")
-	}
+	t.backups(s)
 	if s.ClockSynced {
 		t.row("clock", "synchronised")
 	} else {
@@ -242,4 +240,23 @@ func timeLeft(expires *time.Time, now time.Time) string {
 		return "expired"
 	}
 	return fmt.Sprint(cli.Age(expires.Sub(now)), " left")
+}
+
+// backups adds the last result of each kind of backup, and what systemd knows about the nightly ones.
+func (t *table) backups(s status.Snapshot) {
+	const minute = "2006-01-02 15:04"
+	for _, r := range s.BackupResults {
+		switch {
+		case !r.Failed.IsZero():
+			t.row("backup", "%s: failed on %s: %s", r.Kind, r.Failed.Local().Format(minute), r.Cause)
+		case !r.Succeeded.IsZero() && (r.Kind != status.NightlyBackup || !s.BackupUnit.Failed()):
+			t.row("backup", "%s: succeeded on %s", r.Kind, r.Succeeded.Local().Format(minute))
+		}
+	}
+	if s.BackupUnit.Failed() {
+		t.row("nightly", "the last backup has failed: see holdmail doctor")
+	}
+	if u := s.BackupUnit; u != nil && u.Off != "" {
+		t.row("nightly", "the timer is %s: see holdmail doctor", u.Off)
+	}
 }
