@@ -66,6 +66,7 @@ type Appliance struct {
 	dismissals      *dismissals.List
 
 	stores        engine.Stores
+	leftBehind    *engine.LeftBehind
 	resolvers     resolvers
 	owners        ownerList
 	notifications notifications.Service
@@ -122,6 +123,7 @@ func newWithClock(ctx context.Context, c config.Config, log *slog.Logger, machin
 		return nil, errors.Join(permissions.Explain(c, err), a.Close())
 	}
 	sockets.CloseLeft()
+	a.leftBehind = engine.Remember(c, opened, log)
 	permissions.Warn(c, log)
 	return a, nil
 }
@@ -258,6 +260,7 @@ func (a *Appliance) background() []func(context.Context) {
 		a.serveMetrics,
 		a.openPayload.run,
 		a.keepCompact,
+		a.leftBehind.Log,
 		a.losses.Run,
 	}
 }

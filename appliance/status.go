@@ -80,6 +80,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Refusals:      a.counters.refusals.LastHour(),
 	}
 	a.addBackups(&s)
+	s.LeftBehind = a.leftBehind.Status(ctx)
 	routes, _ := a.dispatch.Report(ctx) // the status of the store says what is wrong
 	s.Targets, s.DeadLetters = routes.Targets, append([]status.DeadLetters{}, routes.DeadLetters...)
 	return s

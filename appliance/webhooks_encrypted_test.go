@@ -68,7 +68,13 @@ func (r webhookRelay) checkFiles(c config.Config, when string) {
 	if !bytes.Contains(database, hash[:]) {
 		r.t.Fatalf("%s: the database does not even hold the hash of the hook: the test reads the wrong file", when)
 	}
-	files, err := filepath.Glob(filepath.Join(filepath.Dir(engine.DataFile(c)), "*"))
+	var files []string
+	err = filepath.WalkDir(filepath.Dir(engine.DataFile(c)), func(path string, e os.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			files = append(files, path)
+		}
+		return err
+	})
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -38,6 +38,8 @@ type Config struct {
 	// Settings and File say how the values were given, for the operator. Load leaves them empty.
 	Settings []Setting
 	File     string // path of the settings file
+	// StateFolder is the default data folder, which no setting moves. Load leaves it empty.
+	StateFolder string
 
 	Port        uint16 // 0 takes any free port; Load does not allow it
 	BindAddress string // an IP address or a host name, without a port

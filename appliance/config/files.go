@@ -43,6 +43,7 @@ func RelayFiles() []RelayFile {
 		{Name: "alerts.json", ByRelay: true, Description: "the [alerts](alerts.md) that were posted, so that a restart does not repeat them"},
 		{Name: "dismissed.json", ByRelay: true, Description: "what [`holdmail doctor --dismiss`](troubleshooting.md#dismiss-a-problem) has cleared"},
 		{Name: "sentinels.json", ByRelay: true, Description: "the [Redis Sentinels](redis.md#sentinel) that the relay has discovered"},
+		{Name: StoresName, ByRelay: true, Description: "a folder that names the stores in use and [those before them](database.md#mail-that-is-left-behind). It stays in the default data folder, if the relay can write there"},
 		{Name: storeNote, ByRelay: true, Description: "where the relay kept its mail at the last start"},
 		{Name: literalNote, ByRelay: true, Description: "the data folder of an older version that read the settings file differently"},
 		{Name: "control.sock", ByRelay: true, MarksRun: true, Description: "the socket for commands such as `holdmail status`, if systemd provides no runtime folder"},

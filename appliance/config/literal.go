@@ -93,6 +93,7 @@ func (s Sources) hasUsed(literal, meant Config) bool {
 	}
 	// Redis may start after the relay, which has left files if it has run before.
 	files, _ := os.ReadDir(literal.DataFolder)
+	files = slices.DeleteFunc(files, func(f os.DirEntry) bool { return f.Name() == StoresName }) // of relays with any data folder
 	empty, err := s.IsEmpty(literal)
 	return len(files) > 0 || err == nil && !empty
 }

@@ -181,7 +181,7 @@ func TestEachNameThatTheFileSuggestsTakesEffectThere(t *testing.T) {
 			t.Fatal(err)
 		}
 		loaded, err := Sources{File: f, Environ: []string{"HOME=/home/ann"}}.Load()
-		loaded.Config.Settings, loaded.Config.File = nil, "" // they only repeat the file
+		loaded.Config.Settings, loaded.Config.File, loaded.Config.StateFolder = nil, "", "" // they only repeat the file
 		return loaded, err
 	}
 	suggested := map[string]bool{}

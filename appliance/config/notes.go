@@ -2,7 +2,6 @@ package config
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,11 +13,14 @@ import (
 const (
 	// storeNote is in the data folder. It names the store, if the relay has read its settings file as it is meant.
 	storeNote = "store.txt"
-	// literalNote is in the default data folder. It names the data folder of systemd's reading, once the relay has stayed there.
+	// literalNote is in the default data folder. An older version has written the data folder of systemd's reading into it.
 	literalNote = "store-before.txt"
 )
 
-// Notes returns the names of the files that Remember writes. No other machine needs them.
+// StoresName is the name of the folder in Config.StateFolder in which each relay records the stores that it has used.
+const StoresName = "stores"
+
+// Notes returns the names of the files that name the store of the last start. No other machine needs them.
 func Notes() []string { return []string{storeNote, literalNote} }
 
 // Remember tells the next start which store the relay has used. Call it once the relay has opened that.
@@ -31,9 +33,6 @@ func (l Loaded) Remember() error {
 	}
 	if err := os.Remove(filepath.Join(l.Config.DataFolder, storeNote)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
-	}
-	if folder := stateFolder(parseEnviron(l.Environ)); folder != "" && l.Config.Engine == "bolt" {
-		return writeNote(folder, literalNote, l.Config.DataFolder)
 	}
 	return nil
 }
@@ -60,23 +59,11 @@ func readNote(folder, name string) string {
 
 func lastStore(c Config) string { return readNote(c.DataFolder, storeNote) }
 
-// leftBehind returns a problem if the relay has stayed in the folder of systemd's reading, and an edit has led it away from
-// the mail there.
-func (s Sources) leftBehind(c Config, env map[string]string) (problems []string) {
-	before := Config{Engine: "bolt", DataFolder: readNote(stateFolder(env), literalNote)}
-	if s.IsEmpty == nil || s.File.Name == "" || !filepath.IsAbs(before.DataFolder) || sameStore(before, c) {
-		return nil
+// Noted returns the store that the data folder names as that of its last start, and the data folder of systemd's reading
+// in which an older version has stayed. Each is "" if there is no such note.
+func (c Config) Noted() (last, literal string) {
+	if c.File != "" {
+		literal = readNote(c.StateFolder, literalNote)
 	}
-	if empty, err := s.IsEmpty(before); err != nil || empty {
-		return nil
-	}
-	return []string{fmt.Sprintf("%s: there is mail in %q, which the relay has used before. Return to that folder with holdmail config set, or remove its %s if the mail has been moved",
-		s.File.Name, before.DataFolder, DatabaseName)}
-}
-
-// sameStore also knows a folder by another name.
-func sameStore(a, b Config) bool {
-	first, errFirst := os.Stat(a.DataFolder)
-	second, errSecond := os.Stat(b.DataFolder)
-	return a.Engine == b.Engine && errFirst == nil && errSecond == nil && os.SameFile(first, second)
+	return lastStore(c), literal
 }

@@ -52,7 +52,7 @@ func (s Sources) Load() (Loaded, error) {
 	if err != nil {
 		c = tolerant(s.Flags, m.env, m.places)
 	}
-	m.addWithRemedy(s.leftBehind(c, m.env)...)
+	c.StateFolder = stateFolder(m.env)
 	l := Loaded{Config: c, Problems: m.problems, HasRemedy: m.hasRemedy, Warnings: warnings, Literal: literal}
 	l.Config.Settings, l.Config.File = describe(c, s.Flags, m.env, m.places), s.File.Name
 	for _, name := range slices.Sorted(maps.Keys(m.env)) {

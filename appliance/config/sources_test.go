@@ -123,21 +123,6 @@ func TestTheStoreChangesOnlyWithTheFile(t *testing.T) {
 	}
 }
 
-func TestAnEditThatLeadsAwayFromKeptMailIsNamed(t *testing.T) {
-	home := t.TempDir()
-	literal := filepath.Join(home, "mail # my disk")
-	putMail(t, literal, time.Hour)
-	if err := loadFile(t, home, "HOLDMAIL_DATA="+literal).Remember(); err != nil {
-		t.Fatal(err)
-	}
-	if l := loadFile(t, home, "HOLDMAIL_DATA="+home+"/mail"); len(l.Problems) != 1 || !strings.Contains(l.Problems[0], literal) {
-		t.Errorf("without the comment, the problems are %q", l.Problems)
-	}
-	if l := loadFile(t, home, "HOLDMAIL_DATA='"+literal+"'"); l.Problems != nil {
-		t.Errorf("with quotes, the problems are %q", l.Problems)
-	}
-}
-
 func TestARelayWithRedisKeepsItsDataFolder(t *testing.T) {
 	home := t.TempDir()
 	standard := filepath.Join(home, ".local/state/holdmail")

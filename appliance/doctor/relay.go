@@ -20,6 +20,7 @@ func Relay(s status.Snapshot) []Finding {
 	f.clock(s)
 	f.space(s.Store)
 	f.failover(s.Store)
+	f.leftBehind(s.LeftBehind)
 	f.access(s)
 	f.addresses(s)
 	f.certificates(s)

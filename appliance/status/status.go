@@ -43,6 +43,8 @@ type Snapshot struct {
 	// Dismissed has the problems that the operator has dismissed, as doctor.Dismissed does.
 	Dismissed map[string]time.Time `json:"dismissed,omitempty"`
 
+	LeftBehind []LeftBehind `json:"leftBehind,omitempty"`
+
 	ClockSynced   bool            `json:"clockSynced"`
 	Resolvers     []string        `json:"resolvers"` // in the order in which they are asked
 	Gatekeeper    *Gatekeeper     `json:"gatekeeper,omitempty"`

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"iter"
@@ -24,8 +23,7 @@ func (s *Store) Transfer() *Transfer { return &Transfer{s} }
 
 // Origin identifies this store. Copies of its file have the same.
 func (t *Transfer) Origin(context.Context) (o storage.Origin, err error) {
-	sum := sha256.Sum256(append([]byte("origin"), t.store.names.Secret[:]...))
-	return storage.Origin(sum[:len(o)]), nil
+	return originOf(t.store.names.Secret[:]), nil
 }
 
 // Envelopes yields all envelopes that have not expired, in the order of arrival. The copies lack the names of

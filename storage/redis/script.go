@@ -43,6 +43,7 @@ var scriptLists = [][]string{
 	{"totals", "expired", "ids", "owners", "mail", "adopt", "stale", "extras", "deposit", "remeasure", "kept", "copied"},
 	{"ids", "rows"},
 	{"peers"},
+	{"totals", "mail", "deliveries", "waiting"},
 	{"shared"},
 	{"budgets"},
 	{"totals", "expired", "mail", "moved"},

@@ -31,14 +31,16 @@ func ranOnRedis(c config.Config) bool {
 
 // moveCommand returns a function for redis.Options.MoveCommand. The command takes the password from the settings.
 func moveCommand(c config.Config) func(from, to string) string {
-	return func(from, to string) string {
-		command := "holdmail migrate --from " + terminal.ShellWord(from) + " --to " + terminal.ShellWord(to) + " --remove-source"
-		if c.File != "" {
-			command += " --env-file " + terminal.ShellWord(c.File)
-		}
-		if filepath.Dir(c.File) == "/etc/holdmail" {
-			command = "sudo " + command
-		}
-		return command
+	return func(from, to string) string { return migrateCommand(c, from, to, " --remove-source") }
+}
+
+func migrateCommand(c config.Config, from, to, flags string) string {
+	command := "holdmail migrate --from " + terminal.ShellWord(from) + " --to " + terminal.ShellWord(to) + flags
+	if c.File != "" {
+		command += " --env-file " + terminal.ShellWord(c.File)
 	}
+	if filepath.Dir(c.File) == "/etc/holdmail" {
+		command = "sudo " + command
+	}
+	return command
 }

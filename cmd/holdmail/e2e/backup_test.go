@@ -157,7 +157,7 @@ func TestAKilledBackupLeavesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, e := range before {
-		if !slices.Contains([]string{"holdmail.db", "control.sock", "backup.json", "backup-results.json", "traffic.json"}, e.Name()) {
+		if !slices.Contains([]string{"holdmail.db", "stores", "control.sock", "backup.json", "backup-results.json", "traffic.json"}, e.Name()) {
 			t.Errorf("a killed backup has left %s in the data folder", e.Name())
 		}
 	}

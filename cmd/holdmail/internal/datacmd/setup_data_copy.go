@@ -65,7 +65,7 @@ func (m move) copyFiles(ctx context.Context, c *dataCopy) error {
 	}
 	names = slices.DeleteFunc(names, func(name string) bool {
 		_, err := os.Lstat(filepath.Join(m.to, name))
-		return name == incompleteName || name == lostAndFound || c.adopted && (err == nil || strings.HasPrefix(name, config.DatabaseName))
+		return name == incompleteName || name == lostAndFound || name == config.StoresName || c.adopted && (err == nil || strings.HasPrefix(name, config.DatabaseName))
 	})
 	if len(names) == 0 {
 		return nil

@@ -118,7 +118,7 @@ func (c configGet) Run() error {
 type configCheck struct{ cli.ServiceSettings }
 
 // Run returns an error if the relay would not start, or if a line has a problem.
-func (c configCheck) Run() error {
+func (c configCheck) Run(ctx context.Context) error {
 	relay := c.Installation().WithoutCallerEnv()
 	if _, err := os.Stat(relay.File); err != nil && relay.Kind == installed.Other {
 		return err
@@ -127,6 +127,7 @@ func (c configCheck) Run() error {
 	if err == nil {
 		err = checkNamedFiles(loaded.Config)
 		loaded.Problems = append(loaded.Problems, namedFileProblems(loaded)...)
+		checkRestartKeepsMail(ctx, &loaded)
 	}
 	cli.WarnEach(loaded.Problems)
 	cli.WarnEach(loaded.Warnings)

@@ -38,6 +38,9 @@ func statusText(s status.Snapshot, installed string) string {
 		t.row("access", "%s", s.Access.Summary())
 	}
 	t.store(s.Store, s.Time)
+	for _, l := range s.LeftBehind {
+		t.row("LEFT BEHIND", "%s: see holdmail doctor", l.Summary())
+	}
 	if s.Webhooks == nil {
 		t.row("webhooks", "off")
 	}

@@ -1,0 +1,198 @@
+package engine
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/redis"
+)
+
+// record is what one start of a relay tells the next about its stores. The relays of a user share the folder of these files.
+type record struct {
+	Address    string `json:"address"`
+	File       string `json:"file,omitempty"` // of the settings, unless a flag or the environment sets the address
+	DataFolder string `json:"dataFolder"`
+	Socket     string `json:"socket,omitempty"`     // of the operator
+	Overridden bool   `json:"overridden,omitempty"` // a flag or the environment names the store
+
+	Current usedStore   `json:"current"`
+	Former  []usedStore `json:"former,omitempty"` // that may have mail, the latest first
+
+	path string
+}
+
+// usedStore is a store that a relay has used.
+type usedStore struct {
+	Engine string         `json:"engine"`
+	Name   string         `json:"name"`          // as config.Config.Store returns it
+	URL    string         `json:"url,omitempty"` // of the database in Redis, without users and passwords
+	Origin storage.Origin `json:"origin,omitzero"`
+	TTL    time.Duration  `json:"ttl"` // the longest of its mail and deliveries
+
+	First time.Time `json:"first,omitzero"` // start with it
+	Left  time.Time `json:"left,omitzero"`  // the first start without it
+	// Shared is how far it is the same as another file, if one of the two is a copy of the other.
+	Shared *positions `json:"shared,omitempty"`
+	Copied bool       `json:"copied,omitempty"` // its whole folder, to the next one
+}
+
+// positions are those of an envelope and a delivery in a file.
+type positions struct {
+	Envelope uint64 `json:"envelope"`
+	Delivery uint64 `json:"delivery"`
+}
+
+const (
+	maxRecordBytes = 64 << 10
+	// manyRecords is the number of records from which those without a data folder are removed.
+	manyRecords = 32
+)
+
+// newRecord returns the record of a relay with the settings c, without its past.
+func newRecord(c config.Config) record {
+	r := record{
+		Address: net.JoinHostPort(c.BindAddress, strconv.Itoa(int(c.Port))), DataFolder: c.DataFolder, Socket: c.ControlSocket,
+		Overridden: overrides(c, "HOLDMAIL_DATA", "ARCHON_DIDCOMM_DB", "ARCHON_REDIS_URL"),
+		Current:    usedStore{Engine: c.Engine, Name: c.Store(), TTL: max(c.MessageTTL, c.OwnerTTL, c.Webhook.TTL)},
+	}
+	if !overrides(c, "ARCHON_DIDCOMM_PORT", "ARCHON_BIND_ADDRESS") {
+		r.File = c.File
+	}
+	if c.Engine == "redis" {
+		r.Current.URL = redis.WithoutLogin(c.RedisURL)
+	}
+	return r
+}
+
+// overrides reports whether a flag or the environment sets one of the named settings.
+func overrides(c config.Config, names ...string) bool {
+	return slices.ContainsFunc(c.Settings, func(s config.Setting) bool {
+		return slices.Contains(names, s.Name) && (s.From == config.FromFlag || s.From == config.FromEnvironment)
+	})
+}
+
+// sameRelay reports whether two records are of one relay. The default data folder says so only of relays whose mail is in it.
+func (r record) sameRelay(other record, defaultFolder string) bool {
+	ownFolder := r.DataFolder != defaultFolder || r.Current.Engine == "bolt" && other.Current.Engine == "bolt"
+	return r.Address == other.Address || r.File != "" && r.File == other.File || ownFolder && r.DataFolder != "" && r.DataFolder == other.DataFolder
+}
+
+// is also knows a folder by another name.
+func (u usedStore) is(other usedStore) bool {
+	if u.Engine != "bolt" || other.Engine != "bolt" || u.Name == other.Name {
+		return u.Name == other.Name
+	}
+	first, errFirst := os.Stat(u.Name)
+	second, errSecond := os.Stat(other.Name)
+	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
+}
+
+// in returns c with this store. A Redis server gets the password in c only if c names the same server.
+func (u usedStore) in(c config.Config) config.Config {
+	c.Engine = u.Engine
+	if u.Engine == "redis" {
+		c.RedisURL = redis.WithLogin(u.URL, c.RedisURL)
+	} else {
+		c.DataFolder = u.Name
+	}
+	return c
+}
+
+// LastStore returns c with the store and the operator's socket of the relay's last start, unless that store is the one
+// that c names. A store that a flag or the environment has named is unknown to a caller without them.
+func LastStore(c config.Config) (config.Config, bool) {
+	now := newRecord(c)
+	for _, r := range readRecords(c) {
+		if now.sameRelay(r, c.StateFolder) && !r.Current.is(now.Current) && r.Current.Engine != "memory" && (now.Overridden || !r.Overridden) {
+			c.ControlSocket = r.Socket
+			return r.Current.in(c), true
+		}
+	}
+	return c, false
+}
+
+// recordFolders returns where the records may be. The data folder is for a relay that cannot write to the default one,
+// as in a container.
+func recordFolders(c config.Config) (all []string) {
+	for _, folder := range []string{c.StateFolder, c.DataFolder} {
+		if folder != "" {
+			all = append(all, filepath.Join(folder, config.StoresName))
+		}
+	}
+	return slices.Compact(all)
+}
+
+// readRecords leaves out what it cannot read. Root may be reading, so it opens only small, plain files.
+func readRecords(c config.Config) (all []record) {
+	for _, folder := range recordFolders(c) {
+		entries, _ := os.ReadDir(folder)
+		for _, e := range entries {
+			stat, err := e.Info()
+			if err != nil || !stat.Mode().IsRegular() || stat.Size() > maxRecordBytes || !strings.HasSuffix(e.Name(), ".json") {
+				continue
+			}
+			r := record{path: filepath.Join(folder, e.Name())}
+			if text, err := os.ReadFile(r.path); err == nil && json.Unmarshal(text, &r) == nil && r.Current.Name != "" {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
+// save writes the record to the first folder that takes it, unless the file has that text already.
+func (r *record) save(c config.Config) (err error) {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	name := fmt.Sprintf("%.8x.json", sha256.Sum256([]byte(r.Address)))
+	for _, folder := range recordFolders(c) {
+		path := filepath.Join(folder, name)
+		failure := writeIfChanged(path, text)
+		if failure == nil {
+			r.path = path
+			return nil
+		}
+		err = cmp.Or(err, failure)
+	}
+	return err
+}
+
+func writeIfChanged(path string, text []byte) error {
+	if saved, err := os.ReadFile(path); err == nil && slices.Equal(saved, text) {
+		return nil
+	}
+	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+		return err
+	}
+	return durable.ReplaceFile(path, text, 0o600)
+}
+
+// removeReplaced removes the other records of this relay and, if there are many, those whose data folder is gone.
+func (r record) removeReplaced(all []record, defaultFolder string) {
+	for _, other := range all {
+		replaced := r.sameRelay(other, defaultFolder)
+		if !replaced && len(all) >= manyRecords {
+			_, err := os.Stat(other.DataFolder)
+			replaced = errors.Is(err, fs.ErrNotExist)
+		}
+		if replaced && other.path != r.path {
+			_ = os.Remove(other.path) // the next start tries again
+		}
+	}
+}
