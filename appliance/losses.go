@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/losses"
+	"github.com/holdmail/holdmail/appliance/internal/turnedaway"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -33,11 +34,15 @@ func (a *Appliance) removeExpired(ctx context.Context) error {
 	return err
 }
 
+func (a *Appliance) lossesOf(c homeComputer) *turnedaway.Tally {
+	return &turnedaway.Tally{Record: a.losses, Deliveries: c.store}
+}
+
 // lossStatus removes what has expired, and returns the totals of the record.
 func (a *Appliance) lossStatus(ctx context.Context) *status.AllLosses {
 	all, failure := a.losses.All(ctx)
 	for _, c := range a.webhooks {
-		soon, err := a.losses.ExpiringDeliveries(c.store.List(ctx, ""))
+		soon, err := a.lossesOf(c).Expiring(ctx)
 		all.ExpiringWebhooks, failure = losses.Sum(all.ExpiringWebhooks, soon), cmp.Or(failure, err)
 	}
 	all.Problem = text(failure)

@@ -40,6 +40,7 @@ func layers() [][]string {
 			"storage/age", "storage/challenge", "storage/migration", "storage/policyroom", "storage/redis/redistest", "storage/storagetest",
 		},
 		{"appliance/internal/losses"},
+		{"appliance/internal/turnedaway"},
 		{
 			"appliance/admission", "appliance/api/hooks", "appliance/api/node", "appliance/ingress", "appliance/outbound",
 			"appliance/resolve", "appliance/client", "appliance/webhook/pull", "appliance/webhook/pull/history",

@@ -58,10 +58,7 @@ func (a *Appliance) hooks(budgets *admission.Admission) api.Table {
 		TTL:          a.config.Webhook.TTL,
 	}
 	for _, c := range a.webhooks {
-		home := hooks.HomeComputer{Queue: c.queue, Setup: c.setup, Budgets: budgets.ForComputer(c.setup.KeyID()), TurnedAway: a.losses}
-		home.Expiring = func(ctx context.Context) (status.Expiring, error) {
-			return a.losses.ExpiringDeliveries(c.store.List(ctx, ""))
-		}
+		home := hooks.HomeComputer{Queue: c.queue, Setup: c.setup, Budgets: budgets.ForComputer(c.setup.KeyID()), TurnedAway: a.lossesOf(c)}
 		if c.setup.IsConch() {
 			home.Conch = c.queue
 		}

@@ -11,8 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/api"
-	"github.com/holdmail/holdmail/appliance/internal/losses"
-	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/internal/turnedaway"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
@@ -55,10 +54,8 @@ type HomeComputer struct {
 	Queue      Queue
 	Setup      Setup
 	Budgets    Budgets
-	TurnedAway *losses.Record // counts what is refused or expires; may be nil
-	// Expiring, if not nil, returns the deliveries that are about to expire.
-	Expiring func(context.Context) (status.Expiring, error)
-	Conch    ConchQueue // nil unless the computer is a Conch gateway, which has Conch's formats
+	TurnedAway *turnedaway.Tally // counts what is refused or expires; may be nil
+	Conch      ConchQueue        // nil unless the computer is a Conch gateway, which has Conch's formats
 }
 
 // Options configure an API.

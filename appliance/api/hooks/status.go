@@ -21,11 +21,9 @@ func (c *computer) status(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var expiring status.Expiring
-	if c.Expiring != nil {
-		if expiring, err = c.Expiring(r.Context()); err != nil {
-			return err
-		}
+	expiring, err := c.TurnedAway.Expiring(r.Context())
+	if err != nil {
+		return err
 	}
 	return api.JSON(w, http.StatusOK, struct {
 		Protocol   int             `json:"protocol"`
