@@ -49,6 +49,11 @@ func start(t testing.TB, c config.Config, changes ...func(*Appliance)) (url stri
 	for _, change := range changes {
 		change(a)
 	}
+	return serve(t, a)
+}
+
+// serve is like start, for a relay that is open.
+func serve(t testing.TB, a *Appliance) (url string, stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan error, 1)
 	go func() { served <- a.Serve(ctx) }()

@@ -88,7 +88,7 @@ func (s *Service) decide(ctx context.Context, packed []byte, labels Labels, mail
 	return accepted, nil
 }
 
-// isShortened reports whether the sender is the reason if an envelope expires unread, so that nobody is warned of it.
+// isShortened reports whether an envelope that expires unread does so because of its sender. Nobody is warned of that.
 func (s *Service) isShortened(mailbox string, labels Labels, d Decision) bool {
 	switch {
 	case labels.Copy: // its owner fetches it from another relay

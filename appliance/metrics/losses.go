@@ -10,7 +10,7 @@ func (t *text) losses(all *status.AllLosses) {
 	t.gauge("holdmail_losses_complete", "0 if the figures of losses are incomplete.", number(all.Problem == ""))
 	t.loss(all, "expired", "Messages that have expired before they were fetched.", func(l status.Losses) status.Loss { return l.Expired })
 	t.loss(all, "refused_for_room", "Deposits that were refused for lack of room.", func(l status.Losses) status.Loss { return l.Refused })
-	t.loss(all, "left_behind", "Messages that were fetched, and left until their time ran out. They are no loss.", func(l status.Losses) status.Loss { return l.Left })
+	t.loss(all, "expired_after_fetch", "Messages that were fetched, and left until their time ran out. They are no loss.", func(l status.Losses) status.Loss { return l.Left })
 
 	expiring := []struct {
 		of string

@@ -17,7 +17,7 @@ func TestFormatHasTheLosses(t *testing.T) {
 		`holdmail_last_expired_time_seconds{of="mail"} 1700000000`,
 		`holdmail_refused_for_room_total{of="webhooks"} 5`,
 		`holdmail_last_refused_for_room_time_seconds{of="webhooks"} 1700000001`,
-		`holdmail_left_behind_total{of="mail"} 7`,
+		`holdmail_expired_after_fetch_total{of="mail"} 7`,
 		`holdmail_expiring{of="mail"} 0`,
 		`holdmail_expiring{of="webhooks"} 2`,
 		`holdmail_expiring_first_seconds{of="webhooks"} 600`,
