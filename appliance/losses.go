@@ -28,7 +28,7 @@ func (a *Appliance) newLosses() *losses.Record {
 // removeExpired also removes the deliveries for home computers whose setup code was removed.
 func (a *Appliance) removeExpired(ctx context.Context) error {
 	err := a.stores.RemoveExpired(ctx)
-	if a.openPayload != nil {
+	if a.openPayload != nil && !losses.IsDown(err) {
 		err = errors.Join(err, a.openPayload.parcels.Sweep(ctx))
 	}
 	return err
@@ -42,6 +42,9 @@ func (a *Appliance) lossesOf(c homeComputer) *turnedaway.Tally {
 func (a *Appliance) lossStatus(ctx context.Context) *status.AllLosses {
 	all, failure := a.losses.All(ctx)
 	for _, c := range a.webhooks {
+		if losses.IsDown(failure) {
+			break
+		}
 		soon, err := a.lossesOf(c).Expiring(ctx)
 		all.ExpiringWebhooks, failure = losses.Sum(all.ExpiringWebhooks, soon), cmp.Or(failure, err)
 	}
@@ -54,8 +57,12 @@ func (a *Appliance) closeLosses() {
 	if a.losses == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
+	ctx := context.Background()
+	if a.stores.Server != nil { // it may never answer
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Second)
+		defer cancel()
+	}
 	if err := a.losses.Close(ctx); err != nil {
 		a.log.Warn("the latest counts of refused and expired mail could not be saved", "cause", err)
 	}

@@ -270,3 +270,17 @@ func TestLookingAtTheLossesWritesNothing(t *testing.T) {
 		t.Error("the database has changed")
 	}
 }
+
+func TestAPeekLeavesMailUnread(t *testing.T) {
+	b := newBooks(t, "memory")
+	ann := b.newOwner()
+	b.deposit(100, 0, ann)
+	b.fetch(ann, 0)
+	b.deposit(100, 0, ann)
+	b.wallet.Peek = true
+	b.fetch(ann, 0)
+	b.clock.Advance(b.config.MessageTTL)
+	if mail := b.balance(0).Mail; mail.Left.Count != 1 || mail.Expired.Count != 1 {
+		t.Errorf("the losses are %+v, want one message that was left and one that has expired unread", mail)
+	}
+}

@@ -68,6 +68,9 @@ type Client struct {
 	NamedOnly bool
 	// Archive fetches and removes messages in the archive instead of the mailbox.
 	Archive bool
+	// Peek tells the relay that a fetch does not put the mail into its owner's hands for good. Mail that stays at the relay
+	// then still counts as unread, so that the owner is warned before it expires.
+	Peek bool
 
 	base     string
 	proxied  bool          // set by Through

@@ -28,7 +28,8 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 		Wait    int64 `json:"wait,omitempty"`
 		Archive bool  `json:"archive,omitempty"`
 		Losses  bool  `json:"losses,omitempty"`
-	}{p, int64(wait / time.Second), c.Archive, c.losses != nil})
+		Peek    bool  `json:"peek,omitempty"`
+	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek})
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 )
 
-// closeTime is how long a relay that stops waits for the failures of targets to be saved.
+// closeTime is how long a relay that stops waits for a shared store to save the failures of targets.
 const closeTime = time.Second
 
 // shortHash returns a part of a key that does not show a text.
@@ -21,8 +21,12 @@ func (s *Service) keepRecords(ctx context.Context) {
 	s.troubles.Run(ctx, s.delays.unit)
 	g.Wait()
 	s.troubles.logFailed()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
-	defer cancel()
+	ctx = context.WithoutCancel(ctx)
+	if s.Peers != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, closeTime)
+		defer cancel()
+	}
 	if err := s.troubles.Close(ctx); err != nil {
 		s.Log.Warn("the latest counts of failed copies could not be saved", "cause", err)
 	}

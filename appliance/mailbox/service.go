@@ -297,22 +297,6 @@ func (s *Service) FetchArchive(ctx context.Context, owner did.ID, after string) 
 	return s.list(ctx, ArchiveOf(string(owner)), after)
 }
 
-// list is Store.List, and calls Handed. The message at which a caller stops does not count as taken.
-func (s *Service) list(ctx context.Context, name, after string) iter.Seq2[storage.Message, error] {
-	return func(yield func(storage.Message, error) bool) {
-		var taken uint64
-		for m, err := range s.Store.List(ctx, name, after) {
-			if !yield(m, err) || err != nil {
-				break
-			}
-			taken = m.Position
-		}
-		if taken > 0 && s.Handed != nil && ctx.Err() == nil {
-			s.Handed(name, taken)
-		}
-	}
-}
-
 // Remove deletes messages of the owner, as Store.Remove does.
 func (s *Service) Remove(ctx context.Context, owner did.ID, ids []string) (removed int, err error) {
 	removed, err = s.Store.Remove(ctx, string(owner), ids)

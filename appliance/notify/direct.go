@@ -9,7 +9,8 @@ import (
 // Post sends a text to a URL once, within the limits of its service, and returns nil if the URL has accepted it. It
 // does not need Run. The error is one of a few fixed texts, without the URL.
 func (n *Notifier) Post(ctx context.Context, url, text string) error {
-	_, err := n.post(ctx, url, text)
+	wait, err := n.post(ctx, url, text)
+	n.figures.count(wait, err)
 	return asReason(err)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/ownstack"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/storage"
@@ -45,7 +46,11 @@ func (a *API) messages(r *http.Request, q query) iter.Seq2[storage.Message, erro
 	if q.archive {
 		fetch = a.Mailbox.FetchArchive
 	}
-	messages := fetch(r.Context(), q.owner, q.page.after)
+	ctx := r.Context()
+	if q.peek {
+		ctx = mailbox.AsPeek(ctx)
+	}
+	messages := fetch(ctx, q.owner, q.page.after)
 	if q.page.wait == 0 {
 		return messages
 	}
@@ -80,6 +85,7 @@ type query struct {
 	page    page
 	next    bool // the client requests a challenge for its next call
 	archive bool // the client requests its archive, which it cannot wait for
+	peek    bool // the mail stays unread
 	losses  bool // the client requests the counts of its losses
 }
 
@@ -100,6 +106,9 @@ func (a *API) readQuery(r *http.Request) (q query, err error) {
 		return query{}, err
 	}
 	if q.losses, err = s.wantsLosses(); err != nil {
+		return query{}, err
+	}
+	if q.peek, err = parseBool(s.peek, "peek"); err != nil {
 		return query{}, err
 	}
 	if q.archive {

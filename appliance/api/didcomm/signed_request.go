@@ -38,6 +38,7 @@ type signedRequest struct {
 	archive            jsontext.Value // of a fetch or a remove
 	ids                jsontext.Value // of a remove
 	wait, limit, after jsontext.Value // of a fetch
+	peek               jsontext.Value // of a fetch
 	losses             jsontext.Value // of a fetch or a report
 	endpoint, message  jsontext.Value // of a delivery
 	url, code          jsontext.Value // of a notify
@@ -99,7 +100,7 @@ func parseSigned(body []byte) (s signedRequest, err error) {
 		"did": &s.did, "challenge": &s.challenge, "signature": &s.signature,
 		"audience": &s.audience, "next": &s.next,
 		"archive": &s.archive, "ids": &s.ids,
-		"wait": &s.wait, "limit": &s.limit, "after": &s.after, "losses": &s.losses,
+		"wait": &s.wait, "limit": &s.limit, "after": &s.after, "losses": &s.losses, "peek": &s.peek,
 		"endpoint": &s.endpoint, "message": &s.message,
 		"url": &s.url, "code": &s.code,
 		"policy": &s.policy, "constraints": &s.constraints, "revision": &s.revision,

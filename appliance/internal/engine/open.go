@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/losses"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -84,7 +85,13 @@ func redisStores(s *redis.Store) Stores {
 	}
 }
 
-// both returns a function that calls a and b, also if a fails.
+// both returns a function that calls a and b, unless a finds that the server does not answer.
 func both(a, b func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error { return errors.Join(a(ctx), b(ctx)) }
+	return func(ctx context.Context) error {
+		err := a(ctx)
+		if losses.IsDown(err) {
+			return err
+		}
+		return errors.Join(err, b(ctx))
+	}
 }

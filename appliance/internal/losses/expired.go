@@ -4,17 +4,21 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/tally"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/storage"
 )
 
-// inTurn calls f while no other call of inTurn runs, unless ctx ends before.
-func (r *Record) inTurn(ctx context.Context, f func() error) error {
+// turn is a lock with space for one element.
+type turn chan struct{}
+
+// do calls f while it holds the lock, unless ctx ends before.
+func (t turn) do(ctx context.Context, f func() error) error {
 	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
+	case t <- struct{}{}:
+		defer func() { <-t }()
 		return f()
 	case <-ctx.Done():
 		return ctx.Err()
@@ -23,11 +27,24 @@ func (r *Record) inTurn(ctx context.Context, f func() error) error {
 
 // update removes what has expired, and counts it together with what deposits have removed.
 func (r *Record) update(ctx context.Context) error {
-	return r.inTurn(ctx, func() error { return r.countExpired(ctx) })
+	return r.updating.do(ctx, func() error { return r.countExpired(ctx) })
+}
+
+// clientPatience is how long the call of a client waits for the record to be up to date.
+const clientPatience = 3 * time.Second
+
+// updateBriefly is update for the call of a client. A store that is slow or cannot write still has the earlier counts.
+func (r *Record) updateBriefly(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, clientPatience)
+	defer cancel()
+	_ = r.update(ctx) // All reports what goes wrong
 }
 
 func (r *Record) countExpired(ctx context.Context) error {
 	errRemove := r.RemoveExpired(ctx)
+	if IsDown(errRemove) {
+		return errRemove
+	}
 	listed := sync.OnceValue(r.listedNames)
 	err := r.tally.Absorb(ctx, storage.ExpiredRows, func(row storage.Row, get func(key string) counts) (events []event) {
 		all, _ := storage.ParseExpired(row.Value) // a damaged row is removed

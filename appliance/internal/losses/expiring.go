@@ -2,12 +2,10 @@ package losses
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/tally"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -47,80 +45,86 @@ type waiting struct {
 	owner did.ID
 	status.Expiring
 	last, newest uint64 // positions of the last such message, and of the last in the mailbox
-	warned       uint64 // as in counts
+	fetched      uint64 // as in counts
+
+	at, until time.Duration // the store's age when the mailbox was read, and until which that is not necessary again
 }
 
-// runningOut returns the listed owners who have mail that is about to expire. It reads a mailbox only if that may be so.
+const (
+	// A mailbox with so many messages, of which some are about to expire, is read once in rereadLarge or after a fetch.
+	largeMailbox = 200
+	rereadLarge  = time.Minute
+)
+
+// runningOut returns the mail of listed owners that is about to expire. It reads a mailbox only if that may have changed.
 func (r *Record) runningOut(ctx context.Context) (all []waiting, err error) {
 	if r.Owners == nil {
 		return nil, nil
 	}
-	err = r.inTurn(ctx, func() error {
+	err = r.inspecting.do(ctx, func() error {
 		age, err := r.Rows.Age(ctx, false)
 		if err != nil {
 			return err
 		}
-		quiet := map[did.ID]time.Duration{}
+		inspected := map[did.ID]waiting{}
 		for owner := range r.Owners.All() {
-			quiet[owner] = r.quiet[owner]
-			if age < quiet[owner] {
-				continue
-			}
-			w, until, err := r.inspect(ctx, owner)
+			w, err := r.current(ctx, owner, age)
 			if err != nil {
 				return err
 			}
-			quiet[owner] = age + until
+			inspected[owner] = w
 			if w.Count > 0 {
+				w.SecondsLeft = max(w.SecondsLeft-int64((age-w.at)/time.Second), 0)
 				all = append(all, w)
 			}
 		}
-		r.quiet = quiet
+		r.inspected = inspected
 		return nil
 	})
 	return all, err
 }
 
-// inspect reads the mailbox of an owner. It also returns for how long that is not necessary again.
-func (r *Record) inspect(ctx context.Context, owner did.ID) (w waiting, quiet time.Duration, err error) {
+// current returns the last result of inspect for an owner if it still holds, and otherwise a new one.
+func (r *Record) current(ctx context.Context, owner did.ID, age time.Duration) (waiting, error) {
+	w := r.inspected[owner]
+	if age < w.until && w.Count == 0 {
+		return w, nil
+	}
 	name := storage.NameOf(string(owner))
 	fetched := r.fetches.position(name) // first, because it moves from there to the tally
 	c, err := r.tally.Get(ctx, mailboxKey(name))
 	if err != nil {
-		return w, 0, err
+		return w, err
 	}
-	w.owner, w.warned = owner, c.Warned
-	quiet = min(r.ShortestTTL/2, time.Hour) // for mail that has yet to arrive
-	for m, err := range r.Mail.List(ctx, string(owner), "") {
+	fetched = max(fetched, c.Fetched)
+	if age < w.until && fetched == w.fetched {
+		return w, nil
+	}
+	return r.inspect(ctx, waiting{owner: owner, fetched: fetched, at: age})
+}
+
+// inspect reads the mailbox of w, and fills in the rest.
+func (r *Record) inspect(ctx context.Context, w waiting) (waiting, error) {
+	quiet, messages := min(r.ShortestTTL/2, time.Hour), 0 // mail that has yet to arrive does not run out before
+	for m, err := range r.Mail.List(ctx, string(w.owner), "") {
 		if err != nil {
-			return w, 0, err
+			return w, err
 		}
-		w.newest = m.Position
-		if m.Shortened || m.Position <= max(fetched, c.Fetched) {
+		w.newest, messages = m.Position, messages+1
+		if m.Shortened || m.Position <= w.fetched {
 			continue
 		}
 		until := untilRunningOut(r.Now().Sub(m.Received), m.Left, r.LongestTTL)
 		quiet = min(quiet, max(until, 0))
-		if until > 0 {
-			continue
-		}
-		w.last = m.Position
-		w.Expiring = Sum(w.Expiring, expiring(m.Left))
-	}
-	return w, quiet, nil
-}
-
-// WarnOwners tells each listed owner once that its mail is about to expire. The next warning is about mail that has arrived
-// after this one.
-func (r *Record) WarnOwners(ctx context.Context) error {
-	all, err := r.runningOut(ctx)
-	for _, w := range all {
-		text := fmt.Sprintf("You have mail that expires %s unless you fetch it.", w.In())
-		if w.last > w.warned && r.Warn(ctx, string(w.owner), text) {
-			r.tally.Add(event{Key: keyOf(string(w.owner)), Rank: tally.Listed, Value: counts{Warned: w.newest}})
+		if until <= 0 {
+			w.Expiring, w.last = Sum(w.Expiring, expiring(m.Left)), m.Position
 		}
 	}
-	return err
+	if w.Count > 0 && messages >= largeMailbox {
+		quiet = min(rereadLarge, r.ShortestTTL/7)
+	}
+	w.until = w.at + quiet
+	return w, nil
 }
 
 // full counts the refusals at the mailboxes of listed owners that are still full.
@@ -148,12 +152,16 @@ func (r *Record) full(ctx context.Context) (sum status.Loss, err error) {
 }
 
 // isFull reports whether the mail from before a refusal still takes a fifth of a mailbox. One sender is refused at a quarter,
-// and anybody can cause a refusal with an envelope that is too large for an empty mailbox.
+// and anybody can cause a refusal with an envelope that is too large for an empty mailbox. Short-lived mail makes
+// room by itself.
 func (r *Record) isFull(ctx context.Context, owner did.ID, refused time.Time) (bool, error) {
 	var held storage.Totals
 	for m, err := range r.Mail.List(ctx, string(owner), "") {
 		if err != nil || m.Received.After(refused) {
 			return false, err
+		}
+		if m.Shortened {
+			continue
 		}
 		held.Bytes, held.Messages = held.Bytes+m.Size, held.Messages+1
 		if 5*held.Bytes >= r.Caps.RecipientBytes || 5*held.Messages >= r.Caps.RecipientMessages {

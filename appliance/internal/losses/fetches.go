@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// Most wallets remove their mail at once, which needs no record. So fetches are looked at after fetchDelay, and at most
+	// Most wallets remove their mail at once, which needs no record. Fetches are therefore looked at after fetchDelay, and at most
 	// once in fetchPause.
 	fetchDelay = 2 * time.Second
 	fetchPause = 30 * time.Second

@@ -46,7 +46,7 @@ type OfHook struct {
 
 // Hooks returns the losses of all hooks, in no order.
 func (r *Record) Hooks(ctx context.Context) (all []OfHook, err error) {
-	_ = r.update(ctx) // a store that cannot write still has the earlier counts
+	r.updateBriefly(ctx)
 	records, err := r.tally.All(ctx, hooks)
 	for key, record := range records {
 		name, _ := hex.DecodeString(strings.TrimPrefix(key, hooks))

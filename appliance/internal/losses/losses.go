@@ -62,8 +62,12 @@ type Record struct {
 	tally   *tally.Tally[counts]
 	fetches fetches
 
-	turn  chan struct{}            // has an element while the record is brought up to date, and guards the rest
-	quiet map[did.ID]time.Duration // the store's age until which no mail of a listed owner begins to run out
+	updating turn
+
+	inspecting turn               // guards inspected
+	inspected  map[did.ID]waiting // of the listed owners
+
+	retries map[did.ID]retry // of warnings that have failed; only WarnOwners uses it
 }
 
 // New returns the record in a store. Run keeps it up to date.
@@ -73,7 +77,10 @@ func New(o Options) *Record {
 	m.Limits[tally.Known] = tally.Limit{Max: 4096, Keep: Keep}
 	m.Limits[tally.Listed] = tally.Limit{Max: 1 << 17, Keep: Keep}
 	m.Limits[tally.Total] = tally.Limit{Keep: 100 * 365 * day}
-	return &Record{Options: o, tally: tally.New(m, nil), fetches: fetches{changed: make(chan struct{}, 1)}, turn: make(chan struct{}, 1)}
+	return &Record{
+		Options: o, tally: tally.New(m, nil), fetches: fetches{changed: make(chan struct{}, 1)},
+		updating: make(turn, 1), inspecting: make(turn, 1),
+	}
 }
 
 func (r *Record) isListed(owner string) bool { return r.Owners != nil && r.Owners.Names(did.ID(owner)) }
@@ -116,9 +123,7 @@ func namesOf(owner did.ID) []string {
 
 // Of returns the losses of an owner.
 func (r *Record) Of(ctx context.Context, owner did.ID) (status.Losses, error) {
-	if err := r.update(ctx); err != nil {
-		return status.Losses{}, err
-	}
+	r.updateBriefly(ctx)
 	var sum counts
 	for _, name := range append(namesOf(owner), mailbox.ArchiveOf(string(owner))) {
 		c, err := r.tally.Get(ctx, keyOf(name))
@@ -133,6 +138,9 @@ func (r *Record) Of(ctx context.Context, owner did.ID) (status.Losses, error) {
 // All returns the totals, without the webhooks that are about to expire. After an error they may lack a part.
 func (r *Record) All(ctx context.Context) (status.AllLosses, error) {
 	errUpdate := r.update(ctx)
+	if IsDown(errUpdate) {
+		return status.AllLosses{}, errUpdate
+	}
 	all, err := r.totals(ctx)
 	if err != nil {
 		return all, err
@@ -165,8 +173,7 @@ func (r *Record) Run(ctx context.Context) {
 	defer g.Wait()
 	g.Go(func() { r.tally.Run(ctx, savePause) })
 	g.Go(func() { r.keepFetches(ctx) })
-	// A warning is late by at most a quarter of the time that is left.
-	tick := time.NewTicker(min(max(r.ShortestTTL/28, time.Second), 5*time.Minute))
+	tick := time.NewTicker(r.interval())
 	defer tick.Stop()
 	log := lossLog{log: r.Log}
 	log.tell(r.totals(ctx))
@@ -185,5 +192,12 @@ func (r *Record) Run(ctx context.Context) {
 
 // Close saves what is still in memory, also on a full disk. Call it after Run and the last request.
 func (r *Record) Close(ctx context.Context) error {
+	// The counts matter more than the fetches, which may take all the time that ctx has. If they fail here, they are tried again.
+	_ = r.tally.Save(ctx)
 	return errors.Join(r.saveFetches(ctx), r.tally.Close(ctx))
+}
+
+// IsDown reports whether an error means that the store's server does not answer. Further calls would each wait for it.
+func IsDown(err error) bool {
+	return errors.Is(err, storage.ErrUnavailable) && !errors.Is(err, storage.ErrNotReplicated)
 }

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"slices"
 	"strings"
@@ -33,14 +35,15 @@ type world struct {
 	clock    *clock.Fake
 	store    *bolt.Store
 	warnings []string
+	tries    int  // of warnings
 	deaf     bool // the owner's URL accepts nothing
 }
 
-func newWorld(t *testing.T) *world {
+func newWorld(t *testing.T, mailboxCap int64) *world {
 	w := &world{t: t, clock: clock.NewFake(time.Now())}
 	o := storagetest.Options(w.clock)
 	o.MessageTTL, o.ListExpired = ttl, true
-	o.Caps = storage.Caps{RecipientBytes: 1 << 20, TotalBytes: 1 << 30, RecipientMessages: 20, TotalMessages: 1 << 20}
+	o.Caps = storage.Caps{RecipientBytes: 1 << 20, TotalBytes: 1 << 30, RecipientMessages: mailboxCap, TotalMessages: 1 << 20}
 	var err error
 	w.store, err = bolt.OpenMemory(bolt.Options{Options: o})
 	w.must(err)
@@ -49,6 +52,7 @@ func newWorld(t *testing.T) *world {
 		Rows: w.store.Rows(), Mail: w.store.Mailbox(), RemoveExpired: w.store.Mailbox().RemoveExpired,
 		Owners: owners.New([]did.ID{ann}), Caps: o.Caps, ShortestTTL: ttl, LongestTTL: ttl, Now: w.clock.Now, Log: slog.New(slog.DiscardHandler),
 		Warn: func(_ context.Context, mailbox, text string) bool {
+			w.tries++
 			if !w.deaf {
 				w.warnings = append(w.warnings, mailbox+": "+text)
 			}
@@ -105,7 +109,7 @@ func (w *world) pass(d time.Duration) {
 }
 
 func TestOnlyUnreadMailWithItsWholeLifeIsALossOfAListedOwner(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, 20)
 	w.deposit(storage.Envelope{}, ann)
 	w.fetch(ann)
 	w.restart()
@@ -126,7 +130,7 @@ func TestOnlyUnreadMailWithItsWholeLifeIsALossOfAListedOwner(t *testing.T) {
 }
 
 func TestAnOwnerIsWarnedOnceAtTheLastSeventh(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, 20)
 	w.deposit(storage.Envelope{}, ann, stranger)
 	w.pass(5 * time.Hour)
 	w.deposit(storage.Envelope{}, ann)
@@ -156,7 +160,7 @@ func TestAnOwnerIsWarnedOnceAtTheLastSeventh(t *testing.T) {
 }
 
 func TestShortenedAndFetchedMailRaisesNoWarning(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, 20)
 	w.deposit(storage.Envelope{}, ann)
 	w.fetch(ann)
 	w.restart()
@@ -186,10 +190,17 @@ func TestTheLifeOfAMessageIsMeasured(t *testing.T) {
 }
 
 func TestAMailboxIsFullUntilItIsEmptied(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, 20)
 	w.MailRefused(ann) // an envelope that no mailbox can hold
 	if all := w.all(); all.Full.Count != 0 || all.Listed.Refused.Count != 1 {
 		t.Errorf("an empty mailbox: %+v", all)
+	}
+	for range 5 {
+		w.deposit(storage.Envelope{TTL: time.Minute, Shortened: true}, ann)
+	}
+	w.clock.Advance(time.Second)
+	if w.MailRefused(ann); w.all().Full.Count != 0 {
+		t.Errorf("a mailbox with short-lived junk: %+v", w.all().Full)
 	}
 	var ids []string
 	for range 5 {
@@ -200,17 +211,17 @@ func TestAMailboxIsFullUntilItIsEmptied(t *testing.T) {
 	if all := w.all(); all.Full.Count != 0 {
 		t.Errorf("only a stranger's mailbox has refused mail since: %+v", all.Full)
 	}
-	if w.MailRefused(ann); w.all().Full.Count != 2 {
+	if w.MailRefused(ann); w.all().Full.Count != 3 {
 		t.Errorf("a full mailbox: %+v", w.all().Full)
 	}
 	_, err := w.store.Mailbox().Remove(t.Context(), ann, ids)
-	if w.must(err); w.all().Full.Count != 0 || w.of(ann).Refused.Count != 2 {
+	if w.must(err); w.all().Full.Count != 0 || w.of(ann).Refused.Count != 3 {
 		t.Errorf("after the removal: %+v, and the owner sees %+v", w.all().Full, w.of(ann))
 	}
 }
 
 func TestJunkPushesOutNoListedOwnerAndNoHook(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, 20)
 	w.MailRefused(ann)
 	w.HookRefused(storage.Hook{1}, 503, true)
 	const junk = 5000
@@ -239,7 +250,7 @@ func TestJunkPushesOutNoListedOwnerAndNoHook(t *testing.T) {
 }
 
 func TestMailThatIsRemovedAfterItsFetchLeavesNoRecord(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, 20)
 	ids := w.deposit(storage.Envelope{}, ann)
 	w.fetch(ann)
 	_, err := w.store.Mailbox().Remove(t.Context(), ann, ids)
@@ -253,7 +264,7 @@ func TestMailThatIsRemovedAfterItsFetchLeavesNoRecord(t *testing.T) {
 }
 
 func TestTheRefusalsThatTheReleaseCountedAreKept(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, 20)
 	hook := storage.Hook{7}
 	row := fmt.Appendf(nil, `[{"hook":%q,"status":413,"count":5,"last":1700000000000,"until":604800000000000}]`, base64.StdEncoding.EncodeToString(hook[:]))
 	w.must(w.Rows.Change(t.Context(), storage.RowChange{Set: []storage.Row{{Key: "#turned away/0102030405060708", Value: row}}}))
@@ -273,5 +284,58 @@ func TestTheLogTellsOfNewLossesOnceAnHour(t *testing.T) {
 	}
 	if got := text.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, `WARN msg="webhook deliveries have expired before they were fetched" count=3`) {
 		t.Errorf("the log is %q", got)
+	}
+}
+
+func TestAWarningThatFailsIsTriedLessAndLessOften(t *testing.T) {
+	w := newWorld(t, 20)
+	w.deaf = true
+	w.deposit(storage.Envelope{}, ann)
+	w.clock.Advance(6 * day)
+	for range day / w.interval() {
+		w.must(w.WarnOwners(t.Context()))
+		w.clock.Advance(w.interval())
+	}
+	if w.tries != 11 {
+		t.Errorf("%d tries in the last day, want 11: after 0, 5, 15, 35, 75, 155 and 315 minutes, and then every four hours", w.tries)
+	}
+}
+
+// countedLists counts the lists of mail.
+type countedLists struct {
+	*bolt.Mailbox
+	n int
+}
+
+func (c *countedLists) List(ctx context.Context, recipient, after string) iter.Seq2[storage.Message, error] {
+	c.n++
+	return c.Mailbox.List(ctx, recipient, after)
+}
+
+func TestALargeMailboxIsNotReadForEachStatus(t *testing.T) {
+	w := newWorld(t, largeMailbox)
+	for range largeMailbox {
+		w.deposit(storage.Envelope{}, ann)
+	}
+	lists := &countedLists{Mailbox: w.store.Mailbox()}
+	w.Mail = lists
+	w.clock.Advance(6 * day)
+	for i := range int64(10) {
+		if got, want := w.all().ExpiringMail, (status.Expiring{Count: largeMailbox, SecondsLeft: 24*3600 - i}); got != want || lists.n != 1 {
+			t.Fatalf("%+v after %d lists, want %+v after one", got, lists.n, want)
+		}
+		w.clock.Advance(time.Second)
+	}
+	if w.fetch(ann); w.all().ExpiringMail.Count != 0 {
+		t.Errorf("after a fetch: %+v", w.all().ExpiringMail)
+	}
+}
+
+func TestAnOwnerSeesItsLossesWhileTheStoreCannotSweep(t *testing.T) {
+	w := newWorld(t, 20)
+	w.MailRefused(ann)
+	w.RemoveExpired = func(context.Context) error { return storage.ErrBroken }
+	if _, err := w.All(t.Context()); !errors.Is(err, storage.ErrBroken) || w.of(ann).Refused.Count != 1 {
+		t.Errorf("the operator gets %v, and the owner %+v", err, w.of(ann))
 	}
 }

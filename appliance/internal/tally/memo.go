@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/storage/table"
 )
 
-// Rank says whose a record is. Each rank has room of its own, so that strangers cannot take the room of others.
+// Rank is the standing of the owner of a record. Each rank has room of its own, so that strangers cannot take the room of others.
 type Rank uint8
 
 // The ranks, lowest first.

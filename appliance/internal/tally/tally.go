@@ -5,6 +5,7 @@
 package tally
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -212,7 +213,9 @@ func (t *Tally[T]) write(ctx context.Context, events func(*table.Tx) []Record[T]
 	if err != nil {
 		return err
 	}
-	return t.memo.table().Update(ctx, func(tx *table.Tx) error {
+	var witness storage.Row // a row that the transaction changes
+	err = t.memo.table().Update(ctx, func(tx *table.Tx) error {
+		witness = storage.Row{}
 		var added [ranks]int64
 		takeRoom := func(r Rank) bool {
 			var n int64
@@ -224,13 +227,28 @@ func (t *Tally[T]) write(ctx context.Context, events func(*table.Tx) []Record[T]
 			return true
 		}
 		add := func(e Record[T]) bool {
-			return t.memo.change(tx, now, e.Key, e.Rank, func(old T) T { return old.Then(e.Value).Stored() }, takeRoom)
+			before := tx.Len()
+			hasRoom := t.memo.change(tx, now, e.Key, e.Rank, func(old T) T { return old.Then(e.Value).Stored() }, takeRoom)
+			if witness.Key == "" && tx.Len() > before {
+				witness.Key = t.memo.Prefix + e.Key
+			}
+			return hasRoom
 		}
 		for _, e := range events(tx) {
 			if !add(e) && t.rest != nil {
 				add(t.rest(e.Value))
 			}
 		}
+		if witness.Key != "" {
+			witness.Value = tx.GetBytes(witness.Key)
+		}
 		return nil
 	})
+	// A server may have made a change that it does not confirm. Its events would count twice if they were written again.
+	if errors.Is(err, storage.ErrUnavailable) && witness.Value != nil {
+		if stored, _ := t.memo.Rows.Get(ctx, witness.Key); bytes.Equal(stored, witness.Value) {
+			return nil
+		}
+	}
+	return err
 }

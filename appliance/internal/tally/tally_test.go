@@ -29,6 +29,7 @@ type disk struct {
 	clock  *clock.Fake
 	writes atomic.Int64
 	full   atomic.Bool
+	doubt  func(made error) error // if not nil, it returns the result of a change that was made
 }
 
 func (d *disk) Change(ctx context.Context, c storage.RowChange) error {
@@ -38,7 +39,11 @@ func (d *disk) Change(ctx context.Context, c storage.RowChange) error {
 		}
 		d.writes.Add(1)
 	}
-	return d.Rows.Change(ctx, c)
+	err := d.Rows.Change(ctx, c)
+	if d.doubt != nil {
+		return d.doubt(err)
+	}
+	return err
 }
 
 func newDisk(t *testing.T) *disk {
@@ -235,6 +240,17 @@ func TestADamagedRecordIsReplaced(t *testing.T) {
 	tally := d.tally()
 	want(t, tally, "x", 0)
 	tally.Add(one("x", Stranger))
+	must(t, tally.Save(t.Context()))
+	want(t, d.tally(), "x", 1)
+}
+
+func TestAWriteThatIsNotConfirmedCountsOnce(t *testing.T) {
+	d := newDisk(t)
+	tally := d.tally()
+	tally.Add(one("x", Listed))
+	d.doubt = func(error) error { return storage.ErrNotReplicated }
+	must(t, tally.Save(t.Context()))
+	d.doubt = nil
 	must(t, tally.Save(t.Context()))
 	want(t, d.tally(), "x", 1)
 }

@@ -25,7 +25,7 @@ func (s MailboxShow) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.Leave = true
+	p.Leave, p.Relay.Peek = true, true
 	p.Store = messageList{os.Stdout, p.Owner.DID()}
 	var losses status.Losses
 	p.Relay = p.Relay.WithLosses(func(l status.Losses) { losses = l })
