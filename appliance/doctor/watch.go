@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/alert"
@@ -17,6 +19,9 @@ type Watch struct {
 
 	TorProxy string // host and port of Tor's SOCKS5 proxy, for onion URLs; may be ""
 	OnlyTor  bool   // all URLs outside the own network are called through TorProxy, or not at all
+	// Proxy, if not nil, chooses the proxy for a URL outside the own network, like that of an http.Transport. For a call
+	// through TorProxy, it supplies only the login.
+	Proxy func(*http.Request) (*url.URL, error)
 
 	StateFile string // remembers what was posted, so that a restart repeats nothing; its folder must exist
 	Name      string // the first line of each post, such as "holdmail pull on laptop"
@@ -43,7 +48,7 @@ func (w Watch) Once(ctx context.Context) error { return w.watcher().Once(ctx, ti
 
 func (w Watch) watcher() *alert.Watcher {
 	return alert.New(alert.Options{
-		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, TorProxy: w.TorProxy, OnlyTor: w.OnlyTor,
+		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, TorProxy: w.TorProxy, OnlyTor: w.OnlyTor, Proxy: w.Proxy,
 		StateFile: w.StateFile, Name: w.Name, Log: w.Log, Posted: w.Posted,
 		Check: func(ctx context.Context, _ time.Time) (found []alert.Problem, complete bool) {
 			for _, f := range w.Check(ctx) {

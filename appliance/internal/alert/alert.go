@@ -8,6 +8,8 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net/http"
+	"net/url"
 	"sync"
 	"time"
 
@@ -41,6 +43,9 @@ type Options struct {
 
 	TorProxy string // host and port of Tor's SOCKS5 proxy; may be ""
 	OnlyTor  bool   // URLs outside the own network are called through Tor, or not at all
+	// Proxy, if not nil, chooses the proxy for a URL outside the own network, like that of an http.Transport. For a call
+	// through TorProxy, it supplies only the login.
+	Proxy func(*http.Request) (*url.URL, error)
 
 	StateFile string // remembers what was posted; "" keeps that in memory
 	Name      string // of the sender, for the first line of each post

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -48,19 +49,34 @@ func newCaller(o Options, address, what string) *caller {
 	c := &caller{url: address, what: what, log: o.Log}
 	client := notify.LocalClient()
 	transport := client.Transport.(*http.Transport)
-	switch kind := status.KindOf(address); {
-	case kind == status.Onion, o.OnlyTor && kind != status.LocalNetwork && kind != status.ThisMachine:
+	kind := status.KindOf(address)
+	near := kind == status.LocalNetwork || kind == status.ThisMachine
+	switch {
+	case kind == status.Onion, o.OnlyTor && !near:
 		c.calls.Tor, c.calls.NoProxy = true, o.TorProxy == ""
-		// The proxy looks up the name. With a login of their own, these calls share no circuit with other programs.
-		transport.Proxy = http.ProxyURL(&url.URL{Scheme: "socks5h", Host: o.TorProxy, User: url.UserPassword("holdmail", what)})
+		transport.Proxy = http.ProxyURL(&url.URL{Scheme: "socks5h", Host: o.TorProxy, User: socksLogin(o, address, what)}) // it looks up the name
 		client.Timeout = torTimeout
 	case isMulticastName(address):
 		transport.DialContext = (&lan.Dialer{Timeout: dialTimeout}).DialContext
 	case o.OnlyTor:
 		transport.DialContext = (&net.Dialer{Control: refusePublic}).DialContext
+	case !near:
+		transport.Proxy = o.Proxy
 	}
 	c.notifier = notify.New(notify.Options{Client: client})
 	return c
+}
+
+// socksLogin returns the login that o.Proxy has for o.TorProxy. Without one, the calls get a login of their own, so that
+// they share no circuit with other programs.
+func socksLogin(o Options, address, what string) *url.Userinfo {
+	if r, err := http.NewRequest(http.MethodGet, address, nil); err == nil && o.Proxy != nil {
+		proxy, _ := o.Proxy(r) // nil after an error
+		if proxy != nil && proxy.User != nil && net.JoinHostPort(proxy.Hostname(), cmp.Or(proxy.Port(), "1080")) == o.TorProxy {
+			return proxy.User
+		}
+	}
+	return url.UserPassword("holdmail", what)
 }
 
 func isMulticastName(address string) bool {

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/url"
 	"testing"
 )
 
@@ -67,6 +69,30 @@ func TestALocalNameMustHaveALocalAddress(t *testing.T) {
 	for address, want := range map[string]error{"192.168.1.20:80": nil, "[::1]:80": nil, "93.184.216.34:80": errPublic} {
 		if got := refusePublic("tcp", address, nil); got != want {
 			t.Errorf("refusePublic(%s) = %v, want %v", address, got, want)
+		}
+	}
+}
+
+func TestAProxyCarriesOnlyCallsThatLeaveTheOwnNetwork(t *testing.T) {
+	asked := make(chan string, 2)
+	proxy := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { asked <- r.Host }))
+	defer proxy.Close()
+	through := http.ProxyURL(&url.URL{Scheme: "http", Host: proxy.Listener.Addr().String()})
+	for _, address := range []string{newService(t).url, "http://push.invalid/topic"} {
+		if err := Test(t.Context(), Options{AlertURL: address, Proxy: through}); err != nil {
+			t.Fatalf("%s: %v", address, err)
+		}
+	}
+	if len(asked) != 1 || <-asked != "push.invalid" {
+		t.Error("want one call through the proxy, for push.invalid")
+	}
+}
+
+func TestASocksProxyGetsOnlyItsOwnLogin(t *testing.T) {
+	through := http.ProxyURL(&url.URL{Scheme: "socks5", Host: "proxy.invalid", User: url.UserPassword("ann", "secret")})
+	for proxy, want := range map[string]string{"proxy.invalid:1080": "ann:secret", "127.0.0.1:9050": "holdmail:alerts"} {
+		if got := socksLogin(Options{TorProxy: proxy, Proxy: through}, "https://push.invalid/topic", "alerts").String(); got != want {
+			t.Errorf("the login for %s is %q, want %q", proxy, got, want)
 		}
 	}
 }
