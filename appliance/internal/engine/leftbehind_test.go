@@ -193,6 +193,18 @@ func TestOnlyMailSinceACopyIsLeftBehind(t *testing.T) {
 	u.run(b, "~/a 1+1", 0)
 }
 
+func TestMailBetweenAMigrationAndACopyIsLeftBehind(t *testing.T) {
+	u, a, b := twoFolders(t)
+	c := u.settings("HOLDMAIL_DATA=~/c")
+	u.run(a, "", 1)
+	u.migrate(a, b)
+	u.run(b, "", 2)
+	u.must(os.CopyFS(c.DataFolder, os.DirFS(b.DataFolder)))
+	u.run(c, "", 0)
+	u.must(os.RemoveAll(b.DataFolder))
+	u.run(a, "~/c 2+2", 0)
+}
+
 func TestAFormerStoreThatIsNoProblem(t *testing.T) {
 	t.Run("expired", func(t *testing.T) {
 		u, a, b := twoFolders(t)

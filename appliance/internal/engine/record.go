@@ -43,7 +43,7 @@ type usedStore struct {
 	Origin storage.Origin `json:"origin,omitzero"`
 	TTL    time.Duration  `json:"ttl"` // the longest of its mail and deliveries
 
-	First time.Time `json:"first,omitzero"` // start with it
+	First time.Time `json:"first,omitzero"` // start with it, or with the store that it is a copy of
 	Left  time.Time `json:"left,omitzero"`  // the first start without it
 	// Shared is how far it is the same as another file, if one of the two is a copy of the other.
 	Shared *positions `json:"shared,omitempty"`

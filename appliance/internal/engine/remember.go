@@ -93,6 +93,9 @@ func (r *record) follow(past []usedStore, c config.Config, now time.Time) {
 			u.Left = now
 			if u.Origin == r.Current.Origin && u.Origin != (storage.Origin{}) {
 				u.Copied = noted == u.Name
+				if !u.First.IsZero() && r.Current.First.Equal(now) { // a copy has the mail of its original
+					r.Current.First = u.First
+				}
 				if !u.Copied { // a relay that goes back and forth between two copies has parted them earlier
 					u.Shared = shared
 				}
