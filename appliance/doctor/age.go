@@ -31,7 +31,8 @@ func (f *findings) age(h HomeComputer, queue pull.RelayStatus, s PullStatus) {
 	case ttl > 0:
 		f.ok("the relay keeps deliveries for %s, and holdmail pull accepts them for %s", hookage.Text(ttl), hookage.Text(maxAge))
 	case queue.KeyID != "":
-		f.ok("holdmail pull accepts deliveries for %s (HOLDMAIL_PULL_MAX_AGE); the relay does not report how long it keeps them", hookage.Text(maxAge))
+		f.hint("check that HOLDMAIL_HOOK_TTL at the relay is not longer",
+			"holdmail pull accepts deliveries for %s (HOLDMAIL_PULL_MAX_AGE); the relay does not report how long it keeps them", hookage.Text(maxAge))
 	}
 	if s.Forgotten > 0 {
 		f.wrong("ask their senders to resend them. If your program tolerates duplicates, stop holdmail pull instead, and fetch them with an empty ledger: "+

@@ -43,7 +43,6 @@ func TestHomeAcceptsAnAgeThatIsLongEnough(t *testing.T) {
 		"for 7d, and holdmail pull accepts them for 7d":   func(h *home) { h.ttl = 7 * oneDay },
 		"for 30d, and holdmail pull accepts them for 30d": func(h *home) { h.ttl, h.maxAge = 30*oneDay, 30*oneDay },
 		"for 30d, and holdmail pull accepts them for 60d": func(h *home) { h.ttl, h.pull.MaxAge = 30*oneDay, 60*oneDay },
-		"does not report how long it keeps them":          func(*home) {},
 	} {
 		h := newHome(t)
 		change(h)
@@ -51,5 +50,15 @@ func TestHomeAcceptsAnAgeThatIsLongEnough(t *testing.T) {
 		if len(wrong(found)) > 0 || !slices.ContainsFunc(found, func(f doctor.Finding) bool { return strings.Contains(f.Text, want) }) {
 			t.Errorf("got %+v\nwant nothing wrong, and %q", found, want)
 		}
+	}
+}
+
+func TestHomeGivesAHintIfTheRelayDoesNotReportItsTime(t *testing.T) {
+	found := newHome(t).check(t)
+	isHint := func(f doctor.Finding) bool {
+		return f.Hint != "" && strings.Contains(f.Text, "does not report how long")
+	}
+	if len(wrong(found)) > 0 || !slices.ContainsFunc(found, isHint) {
+		t.Errorf("got %+v\nwant nothing wrong, and a hint", found)
 	}
 }

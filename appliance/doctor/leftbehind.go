@@ -9,6 +9,6 @@ func (f *findings) leftBehind(all []status.LeftBehind) {
 		if l.Problem != "" { // to dismiss this must not hide mail that is found later
 			subject = "no access to "
 		}
-		f.wrong(l.Remedy+". If you do not need that mail, run holdmail doctor --dismiss", "%s", l.Summary()).about(subject + l.Store).lastAt(l.Since)
+		f.wrong(l.Remedy+". If you do not need that mail, run sudo holdmail doctor --dismiss", "%s", l.Summary()).about(subject + l.Store).lastAt(l.Since)
 	}
 }

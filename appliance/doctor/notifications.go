@@ -16,6 +16,11 @@ func (f *findings) notifications(all []status.Notifications) {
 		switch {
 		case n.Failing > 0 && n.Of == status.ListedURLs:
 			f.wrong(notificationAdvice(n.Reason), "notifications fail for %d of the owners on the list: %s%s", n.Failing, n.Reason, held)
+		case n.Failing > 0:
+			f.hint("wallets have set these URLs, so only their owners can correct them", "%s; the last failure: %s%s", n.Summary(), n.Reason, held)
+		case n.Sent == 0 && n.Of == status.ListedURLs:
+			f.hint("the next mail for such an owner tests its URL", "no notification has reached the URL of an owner since the start%s", held)
+		case n.Sent == 0:
 		case n.Failed > 0:
 			f.ok("%s; the last failure: %s%s", n.Summary(), n.Reason, held)
 		default:

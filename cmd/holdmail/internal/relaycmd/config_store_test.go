@@ -43,6 +43,9 @@ func TestConfigCheckNamesTheMailThatARestartWouldLeave(t *testing.T) {
 	if got := check("new").Problems; len(got) != 1 || !strings.Contains(got[0], old.DataFolder) {
 		t.Errorf("with mail, the problems are %q", got)
 	}
+	if got := mailAtRestart(t.Context(), check("new").Config); len(got) != 1 || !got[0].Wrong() {
+		t.Errorf("with mail, doctor finds %+v, want one problem", got)
+	}
 	if got := check("old").Problems; got != nil {
 		t.Errorf("without a change, the problems are %q", got)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
@@ -34,14 +35,24 @@ func (r *relayReport) dismiss(ctx context.Context) error {
 		return errors.New("the running relay is too old to dismiss anything: upgrade and restart it")
 	}
 	unsaved, err := control.Dismiss(ctx, r.socket, all)
+	if err != nil && len(doctor.Dismiss(r.shown())) == 0 { // a user who may only look has asked for nothing new
+		return nil
+	}
 	if err != nil {
-		return fmt.Errorf("dismissing at the relay: %w", cli.Interrupted(ctx, err))
+		return fmt.Errorf("dismissing at the relay: %w%s", cli.Interrupted(ctx, err), sudoAdvice())
 	}
 	if unsaved != "" {
 		cli.Warn("a restart of the relay may undo this, because it cannot be saved: %s", terminal.Line(unsaved))
 	}
 	r.dismissed = all
 	return nil
+}
+
+func sudoAdvice() string {
+	if os.Geteuid() == 0 {
+		return ""
+	}
+	return "; try it with sudo"
 }
 
 // endDismissals makes the dismissed checks that work count again.

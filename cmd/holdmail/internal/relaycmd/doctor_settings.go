@@ -27,7 +27,7 @@ func settingsOfRunning(ctx context.Context, s cli.RelaySocket, socket string) (i
 	}
 	loaded, err := relay.WithoutCallerEnv().Load()
 	if errors.Is(err, fs.ErrPermission) {
-		return relay, []doctor.Finding{{Text: relay.File + " is not checked, because only root can read it"}}
+		return relay, []doctor.Finding{unreadableSettings(relay.File)}
 	}
 	if err == nil {
 		err = checkNamedFiles(loaded.Config)
@@ -37,10 +37,28 @@ func settingsOfRunning(ctx context.Context, s cli.RelaySocket, socket string) (i
 	if err != nil {
 		return relay, append(all, doctor.Finding{Text: "the relay will not start again: " + err.Error(), Do: "correct " + relay.File})
 	}
+	all = append(all, mailAtRestart(ctx, loaded.Config)...)
 	for _, text := range notInForce(running, loaded.Config) {
 		all = append(all, doctor.Finding{Text: text, Do: restartAdvice(relay, running)})
 	}
 	return relay, all
+}
+
+func unreadableSettings(file string) doctor.Finding {
+	return doctor.Finding{Text: file + " is not checked, because only root can read it", Hint: "run sudo holdmail doctor"}
+}
+
+// mailAtRestart returns the mail that a restart would leave behind. It must come before the advice to restart.
+func mailAtRestart(ctx context.Context, c config.Config) (all []doctor.Finding) {
+	next := config.Loaded{Config: c}
+	checkRestartKeepsMail(ctx, &next)
+	for _, p := range next.Problems {
+		all = append(all, doctor.Finding{Text: p, Do: "do that before you restart the relay"})
+	}
+	for _, w := range next.Warnings {
+		all = append(all, doctor.Finding{Text: w, Hint: "after the restart, holdmail doctor counts the mail that is left behind"})
+	}
+	return all
 }
 
 func fileProblems(loaded config.Loaded) (all []doctor.Finding) {
