@@ -56,8 +56,12 @@ func (f *findings) space(s status.Store) {
 	raise := "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES if the disk has space, or keep mail for fewer people: see HOLDMAIL_MAILBOXES"
 	switch {
 	case s.Disk != nil && s.Disk.FreeBytes <= s.Disk.FloorBytes:
-		f.wrong("delete files that you do not need, or move the mail to a larger disk with HOLDMAIL_DATA",
-			"the disk with %s is full, so new mail is refused", s.File)
+		when := ""
+		if s.Problem == "" {
+			when = " once the free space in that file is used up"
+		}
+		f.wrong("delete files that you do not need, or move the mail to a larger disk with sudo holdmail setup --data FOLDER, which sets HOLDMAIL_DATA",
+			"the disk with %s is full, so new mail is refused%s", s.File, when)
 	case s.Redis != nil && s.Redis.Shortfall:
 		f.wrong(status.ShortfallAdvice, "new mail is refused: %s", s.Problem)
 	case s.Server != "" && s.Problem != "" && !strings.Contains(s.Problem, storage.ErrFull.Error()):
