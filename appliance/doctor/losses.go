@@ -11,7 +11,7 @@ const (
 	lostFor = 90 * 24 * time.Hour
 	hintFor = 7 * 24 * time.Hour
 
-	thenDismiss = "; then run holdmail doctor --dismiss"
+	thenDismiss = "; then run sudo holdmail doctor --dismiss"
 	fetchAtHome = "run holdmail doctor on the home computer, to find out why it does not fetch them"
 )
 
