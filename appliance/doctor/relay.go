@@ -53,7 +53,8 @@ func (f *findings) clock(s status.Snapshot) {
 
 func (f *findings) space(s status.Store) {
 	before := len(*f)
-	raise := "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES if the disk has space, or keep mail for fewer people: see HOLDMAIL_MAILBOXES"
+	const raise = "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES if the disk has space, or keep mail for fewer people: see HOLDMAIL_MAILBOXES"
+	const raiseCount = "raise HOLDMAIL_MAX_MESSAGES, or keep mail for fewer people: see HOLDMAIL_MAILBOXES"
 	switch {
 	case s.Disk != nil && s.Disk.FreeBytes <= s.Disk.FloorBytes:
 		when := ""
@@ -66,13 +67,14 @@ func (f *findings) space(s status.Store) {
 		f.wrong(status.ShortfallAdvice, "new mail is refused: %s", s.Problem)
 	case s.Server != "" && s.Problem != "" && !strings.Contains(s.Problem, storage.ErrFull.Error()):
 		f.wrong("check that the Redis server runs and is configured as docs/redis.md says", "new mail is refused: %s", s.Problem)
+	case strings.Contains(s.Problem, storage.ErrFull.Error()) && isFullerByCount(s):
+		f.wrong(raiseCount, "new mail is refused: %s", s.Problem)
 	case s.Problem != "":
 		f.wrong(raise+"; the log of the relay says more", "new mail is refused: %s", s.Problem)
 	case isNearlyFull(s.Bytes, s.MaxBytes):
 		f.wrong(raise, "mail takes %d%% of its limit; at 100%% the relay refuses new mail", percent(s.Bytes, s.MaxBytes))
 	case isNearlyFull(s.Messages, s.MaxMessages):
-		f.wrong("raise HOLDMAIL_MAX_MESSAGES, or keep mail for fewer people: see HOLDMAIL_MAILBOXES",
-			"the number of messages is at %d%% of its limit; at 100%% the relay refuses new mail", percent(s.Messages, s.MaxMessages))
+		f.wrong(raiseCount, "the number of messages is at %d%% of its limit; at 100%% the relay refuses new mail", percent(s.Messages, s.MaxMessages))
 	}
 	if s.Damaged > 0 {
 		f.wrong("check the disk, and see docs/backup.md: holdmail salvage copies what can be read",
@@ -92,6 +94,11 @@ func (f *findings) space(s status.Store) {
 	if len(*f) == before {
 		f.ok("there is space for new mail")
 	}
+}
+
+// isFullerByCount reports whether the number of messages is nearer to its limit than their size.
+func isFullerByCount(s status.Store) bool {
+	return s.MaxMessages > 0 && s.MaxBytes > 0 && percent(s.Messages, s.MaxMessages) > percent(s.Bytes, s.MaxBytes)
 }
 
 // percent returns used in percent of max, which must not be 0.
@@ -114,7 +121,7 @@ func (f *findings) gatekeeper(g *status.Gatekeeper) {
 		f.hint("anybody can ask for such a DID; if you use Archon, start the Gatekeeper and set ARCHON_GATEKEEPER_URL, which makes this a problem",
 			"a client has asked for a DID that needs a Gatekeeper, and the Gatekeeper does not answer: %s", g.Problem)
 	case g.Problem != "":
-		f.wrong("start the Gatekeeper, correct ARCHON_GATEKEEPER_URL, or remove gatekeeper from HOLDMAIL_RESOLVERS if you do not need it",
+		f.wrong("start the Gatekeeper, correct ARCHON_GATEKEEPER_URL, or remove gatekeeper from HOLDMAIL_RESOLVERS if you do not need it; the next fetch for such a DID tests it",
 			"owners of some DIDs cannot fetch their mail, because the Gatekeeper does not answer: %s", g.Problem)
 	default:
 		f.ok("the Gatekeeper answers at %s", g.URL)
@@ -154,7 +161,7 @@ func (f *findings) copies(s status.Snapshot) {
 		case t.Unlisted && isOpen(s):
 			f.hint(notListed, found, t.Name, t.Waiting, t.Failed, t.Reason)
 		default:
-			f.wrong("check that it runs and has room for this mail, or have its owner change the delivery policy: holdmail policy show says more",
+			f.wrong("check that it runs and has room for this mail, or have its owner change the delivery policy: holdmail policy show says more; the next copy tests it",
 				found, t.Name, t.Waiting, t.Failed, t.Reason).about(t.Name)
 		}
 	}

@@ -1,0 +1,358 @@
+package appliance
+
+import (
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"net/netip"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/engine"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// fault is one thing that breaks.
+type fault struct {
+	name        string
+	problem, do string // parts of what doctor says
+	storesNone  bool   // the relay can store no mail meanwhile, so there is no heartbeat
+	// story starts a healthy relay. It returns how to break it, and how to do what doctor advises.
+	story func(r *watchedRelay) (breakIt, remedy func())
+}
+
+// aWhile has the hourly call of the addresses, and the round that confirms its result.
+const aWhile = 70 * time.Minute
+
+func TestEachFaultCausesOneAlertAndItsRemedyEndsIt(t *testing.T) {
+	t.Setenv("GODEBUG", "x509usefallbackroots=1") // for publicAuthority
+	for _, f := range slices.Concat(mailFaults(), webhookFaults(), addressFaults(), machineFaults(), serviceFaults()) {
+		t.Run(f.name, func(t *testing.T) {
+			t.Parallel()
+			r := newWatchedRelay(t)
+			breakIt, remedy := f.story(r)
+			r.wantQuiet("before the fault", time.Minute, true)
+
+			breakIt()
+			found := r.problems()
+			if len(found) != 1 || !strings.Contains(found[0].Text, f.problem) || !strings.Contains(found[0].Do, f.do) {
+				t.Fatalf("doctor finds %+v, want only %q with the remedy %q", found, f.problem, f.do)
+			}
+			r.wantNoSecret(found[0].Text + found[0].Do)
+			r.wantPost("Problem: ", f.problem, "\nWhat to do: "+found[0].Do)
+			r.wantQuiet("while the fault lasts", aWhile, !f.storesNone)
+
+			remedy()
+			if found := r.problems(); len(found) > 0 {
+				t.Fatalf("after the remedy doctor finds %+v, want no problem", found)
+			}
+			r.wantPost("Resolved: ", f.problem)
+			r.wantQuiet("after the end", aWhile, true)
+		})
+	}
+}
+
+// wantPost expects one post within aWhile, about one problem, with all the parts.
+func (r *watchedRelay) wantPost(parts ...string) {
+	r.t.Helper()
+	posts := r.watch(aWhile)
+	if len(posts) != 1 || strings.Count(posts[0], "\n\n") != 1 {
+		r.t.Fatalf("the posts are %q, want one about one problem, with %q", posts, parts)
+	}
+	for _, part := range parts {
+		if !strings.Contains(posts[0], part) {
+			r.t.Errorf("the post is %q, want %q in it", posts[0], part)
+		}
+	}
+	r.wantNoSecret(posts[0])
+}
+
+// wantQuiet expects no post for the time d.
+func (r *watchedRelay) wantQuiet(when string, d time.Duration, heartbeats bool) {
+	r.t.Helper()
+	r.push.take(heartbeatTopic)
+	if posts := r.watch(d); len(posts) > 0 {
+		r.t.Fatalf("%s the posts are %q, want none", when, posts)
+	}
+	if got := len(r.push.take(heartbeatTopic)); got > 0 != heartbeats {
+		r.t.Errorf("%s there are %d heartbeats, want any = %t", when, got, heartbeats)
+	}
+}
+
+func (r *watchedRelay) wantNoSecret(text string) {
+	r.t.Helper()
+	owner := strings.TrimPrefix(string(r.owner.DID()), "did:key:")
+	for _, secret := range []string{"did:", owner, hookID, hookHash(), r.home.key.Token(), alertTopic[1:], heartbeatTopic[1:], ownerTopic[1:]} {
+		if strings.Contains(text, secret) {
+			r.t.Errorf("%q contains %q", text, secret)
+		}
+	}
+}
+
+// waitForProblem waits for what the relay does in the background, until doctor finds a problem or none.
+func (r *watchedRelay) waitForProblem(want bool) {
+	r.t.Helper()
+	waitUntil(r.t, "the figures show the result", func() bool {
+		return slices.ContainsFunc(doctor.Relay(r.status()), doctor.Finding.Wrong) == want
+	})
+}
+
+func mailFaults() []fault {
+	return []fault{{
+		name: "mail is about to expire", problem: "owners on the list that are about to expire: 1", do: "have the owners fetch their mail",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.start()
+			r.mailOwner()
+			r.clock.Advance(6*day - time.Hour)
+			return func() { r.clock.Advance(time.Hour) }, func() {
+				warnings := slices.DeleteFunc(r.push.take(ownerTopic), func(text string) bool { return !strings.Contains(text, "expires") })
+				if len(warnings) != 1 {
+					r.t.Errorf("the owner's warnings are %q, want one", warnings)
+				}
+				r.read()
+			}
+		},
+	}, {
+		name: "mail has expired", problem: "owners on the list that expired before they were fetched: 1", do: "doctor --dismiss",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.start()
+			r.mailOwner()
+			return func() { r.clock.Advance(8 * day) }, r.dismiss
+		},
+	}, {
+		name: "a mailbox is full", problem: "the mailbox of an owner on the list is full", do: "have the owner fetch and remove the mail",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.config.Caps.RecipientMessages = 20
+			r.start()
+			return func() { r.fill(r.owner.DID(), 100) }, r.read
+		},
+	}, {
+		name: "the store has no bytes left", problem: "new mail is refused", do: "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES", storesNone: true,
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.config.Caps.TotalBytes = 1 << 20
+			r.start()
+			return func() { r.fill(r.owner.DID(), 100<<10, 2<<10) }, func() { r.config.Caps.TotalBytes *= 2; r.start() }
+		},
+	}, {
+		name: "the store has no messages left", problem: "new mail is refused", do: "raise HOLDMAIL_MAX_MESSAGES", storesNone: true,
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.config.Caps.TotalMessages = 10
+			r.start()
+			return func() { r.fill(r.owner.DID(), 100) }, func() { r.config.Caps.TotalMessages *= 2; r.start() }
+		},
+	}, {
+		name: "mail is left behind", problem: "mail is left behind in", do: "holdmail migrate",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.start()
+			r.mailOwner()
+			former := engine.DataFile(r.config)
+			return func() { r.config.DataFolder = filepath.Join(r.folder, "other"); r.start() }, func() {
+				r.stop()
+				_, err := Migrate(r.t.Context(), r.config, Migration{From: Mail{File: former}, To: Mail{File: engine.DataFile(r.config)}})
+				r.must(err)
+				r.start()
+				if got := r.status().Store.Messages; got != 1 {
+					r.t.Errorf("the relay has %d messages, want 1", got)
+				}
+			}
+		},
+	}}
+}
+
+func webhookFaults() []fault {
+	startWithDelivery := func(r *watchedRelay) {
+		r.start()
+		r.home.register()
+		r.home.send("first")
+	}
+	return []fault{{
+		name: "webhooks are not fetched", problem: "waiting for more than a day", do: "on the home computer",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			startWithDelivery(r)
+			return func() { r.clock.Advance(day) }, func() { r.pull() }
+		},
+	}, {
+		name: "webhooks are about to expire", problem: "webhook deliveries that are about to expire: 1", do: "on the home computer",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.config.Webhook.TTL = 21 * time.Hour // after a day there would be a second problem
+			startWithDelivery(r)
+			return func() { r.clock.Advance(18 * time.Hour) }, func() { r.pull() }
+		},
+	}, {
+		name: "webhooks have expired", problem: "webhook deliveries that expired before they were fetched: 1", do: "doctor --dismiss",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			startWithDelivery(r)
+			return func() { r.clock.Advance(8 * day) }, r.dismiss
+		},
+	}, {
+		name: "webhooks are refused", problem: "webhook deliveries that were refused for lack of room: 1", do: "doctor --dismiss",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.config.Webhook.Caps.HookDeliveries = 1
+			startWithDelivery(r)
+			return func() { r.home.send("second") }, func() { r.pull(); r.dismiss() }
+		},
+	}}
+}
+
+// behindProxy gives the relay the address of a proxy as its public URL, and returns that address and the proxy's handler.
+func (r *watchedRelay) behindProxy() (address string, proxy http.HandlerFunc) {
+	relay, err := url.Parse(r.config.PublicURL)
+	r.must(err)
+	address = unusedAddress(r.t)
+	r.config.PublicURL = "http://" + address
+	return address, httputil.NewSingleHostReverseProxy(relay).ServeHTTP
+}
+
+// startWithTor starts the relay with an onion address beside its public one.
+func (r *watchedRelay) startWithTor() *fakeTor {
+	tor := &fakeTor{address: unusedAddress(r.t), service: unusedAddress(r.t)}
+	tor.start(r.t)
+	r.config.OnionName, r.config.TorProxy, r.config.Onion.Listen, r.config.Onion.Circuits = strings.Repeat("a", 56)+".onion", tor.address, tor.service, false
+	r.start()
+	r.backUp()
+	return tor
+}
+
+func addressFaults() []fault {
+	// A restart spares the wait for the relay's next look at the files.
+	restartWithChain := func(r *watchedRelay) { r.installCertificate(publicAuthority()); r.start() }
+	return []fault{{
+		name: "the public address is dead", problem: "connection refused", do: "check that this address leads to the relay",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			address, proxy := r.behindProxy()
+			r.start()
+			return serveAt(r.t, address, proxy), func() { serveAt(r.t, address, proxy) }
+		},
+	}, {
+		name: "the proxy asks for a password", problem: "asks for a password", do: "turn the login off",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			var login atomic.Bool
+			address, proxy := r.behindProxy()
+			serveAt(r.t, address, func(w http.ResponseWriter, request *http.Request) {
+				if login.Load() {
+					w.Header().Set("WWW-Authenticate", "Basic")
+					w.WriteHeader(http.StatusUnauthorized)
+					return
+				}
+				proxy(w, request)
+			})
+			r.start()
+			return func() { login.Store(true) }, func() { login.Store(false) }
+		},
+	}, {
+		name: "the certificate lacks its chain", problem: "comes without its chain", do: "put the full chain",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			restartWithChain(r)
+			return func() { r.installCertificate(); r.start() }, func() { restartWithChain(r) }
+		},
+	}, {
+		name: "the certificate expires", problem: "has not been renewed", do: "cert.pem and its key",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			restartWithChain(r)
+			return func() { r.clock.Advance(80 * day) }, func() { restartWithChain(r) }
+		},
+	}, {
+		name: "the onion address is dead", problem: "the call through Tor has failed", do: "holdmail tor --test",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			tor := r.startWithTor()
+			return func() { tor.unpublished.Store(true) }, func() { tor.unpublished.Store(false) }
+		},
+	}, {
+		name: "Tor does not run", problem: "Tor cannot be reached", do: "start Tor",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			tor := r.startWithTor()
+			return tor.stop, func() { tor.start(r.t) }
+		},
+	}}
+}
+
+func machineFaults() []fault {
+	return []fault{{
+		name: "the disk is full", problem: "is full, so new mail is refused", do: "delete files", storesNone: true,
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.start()
+			floor := r.config.DiskFloor // stands for the free space, which all tests share
+			return func() {
+				r.config.DiskFloor = 1 << 60
+				r.start()
+				r.fill(r.owner.DID(), 100<<10, 2<<10) // the database has some room of its own
+			}, func() { r.config.DiskFloor = floor; r.start() }
+		},
+	}, {
+		name: "the clock is not synchronised", problem: "the clock is not synchronised", do: "timedatectl set-ntp true",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.start()
+			return func() { r.clock.SetSynced(false) }, func() { r.clock.SetSynced(true) }
+		},
+	}, {
+		name: "a backup has failed", problem: "backup has failed: no space left on device", do: "run the same holdmail backup command again",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.start()
+			r.backUp()
+			return func() {
+				run := status.BackupResult{Kind: status.WholeBackup, Failed: r.clock.Now(), Cause: "no space left on device"}
+				r.must(control.BackupEnded(r.t.Context(), r.config.ControlSocket, run))
+			}, r.backUp
+		},
+	}, {
+		name: "backups have stopped", problem: "backups were made every day, but none since", do: "find out why cron",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.start()
+			for range 3 {
+				r.backUp()
+				r.clock.Advance(day)
+			}
+			return func() { r.clock.Advance(3 * day) }, r.backUp
+		},
+	}}
+}
+
+// loopback lets a relay deliver to the servers of a test.
+func loopback() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} }
+
+func serviceFaults() []fault {
+	return []fault{{
+		name: "the Gatekeeper does not answer", problem: "the Gatekeeper does not answer", do: "the next fetch for such a DID tests it",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			address := unusedAddress(r.t)
+			gatekeeper := func(w http.ResponseWriter, _ *http.Request) {
+				http.Error(w, `{"error":"DID not found"}`, http.StatusNotFound)
+			}
+			stop := serveAt(r.t, address, gatekeeper)
+			r.config.Gatekeeper, r.config.Mailboxes.File = "http://"+address, ""
+			r.start()
+			return func() { stop(); r.fetchAs("did:cid:ann") }, func() { serveAt(r.t, address, gatekeeper); r.fetchAs("did:cid:bob") }
+		},
+	}, {
+		name: "notifications fail", problem: "notifications fail for 1 of the owners on the list: the URL answered 403", do: "the next mail tests it",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.start()
+			refuse := func(on bool) { r.push.refusesOwner.Store(on); r.mailOwner(); r.waitForProblem(on) }
+			return func() { refuse(true) }, func() { refuse(false) }
+		},
+	}, {
+		name: "copies keep failing", problem: "keep failing, 0 are waiting and 2 have failed", do: "check that it runs and has room",
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			var refuses atomic.Bool
+			other := serveHTTPS(r.t, func(w http.ResponseWriter, _ *http.Request) {
+				if refuses.Load() {
+					w.WriteHeader(http.StatusRequestEntityTooLarge)
+					return
+				}
+				io.WriteString(w, `{"ids":["copy"]}`)
+			})
+			r.config.DeliverPrivate = loopback()
+			r.start()
+			r.copyTo(other, r.owner)
+			return func() { refuses.Store(true); r.mailOwner(); r.mailOwner(); r.waitForProblem(true) },
+				func() { refuses.Store(false); r.mailOwner(); r.waitForProblem(false) }
+		},
+	}}
+}
