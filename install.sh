@@ -15,6 +15,9 @@ Installs holdmail, or upgrades it, and starts it:
   as root, without systemd   /usr/local/bin/holdmail
   as any other user          ~/.local/bin/holdmail, as a user service
 
+With sudo, it takes over the relay of the user who calls it, with its mail and settings,
+unless the machine has a relay with mail or settings.
+
 In a checkout, the script builds the source code, and downloads Go 1.26 if there is none.
 In an unpacked release, it uses the binary there. Elsewhere it downloads a release.
 
@@ -51,6 +54,7 @@ change() {
 
 # cleanup also starts a relay that the script has stopped, however the script ends.
 cleanup() {
+	[ $undo = no ] || restore_files
 	[ -z "$work" ] || rm -rf "$work"
 	[ $dry = yes ] || rm -f "$bin/holdmail.new" # still there after a failure
 	[ $stopped = no ] || manager start holdmail
@@ -154,7 +158,10 @@ fetch() { # fetch FILE
 install_binary() {
 	change mkdir -p "$bin"
 	change install -m 0755 "$files/holdmail" "$bin/holdmail.new"
-	if [ $service = yes ] && [ -e "$bin/holdmail" ] && ! cmp -s "$files/holdmail" "$bin/holdmail"; then
+	[ $service = no ] || check_other_relays
+	if [ $takeover = yes ]; then
+		save_files
+	elif [ $service = yes ] && [ -e "$bin/holdmail" ] && ! cmp -s "$files/holdmail" "$bin/holdmail"; then
 		change check_settings
 		try_on_database
 	fi
@@ -162,6 +169,85 @@ install_binary() {
 	change sync
 	change mv -f "$bin/holdmail.new" "$bin/holdmail"
 	[ $dry = yes ] || say "installed $bin/holdmail"
+}
+
+# check_other_relays asks the new version whether the relay of the user behind sudo is to be taken
+# over, and whether another relay has the port. The exit codes are those of its package takeover.
+check_other_relays() {
+	if [ $dry = yes ]; then
+		say "would check the port and, with sudo, take over the user's relay if the machine has none with mail or settings"
+		return
+	fi
+	status=0
+	other_relays=$(with_settings "$bin/holdmail.new" --take-over check) || status=$?
+	[ $status -ne 11 ] || die "nothing was changed"
+	[ $status -ne 10 ] || takeover=yes
+	[ $status -lt 128 ] || die "the check for other relays was interrupted, and nothing was changed"
+}
+
+# takeover_files lists what is written before a takeover is final. The drop-ins are last, because
+# one of them keeps the service from starting meanwhile.
+takeover_files() {
+	say "$bin/holdmail" "$settings/holdmail.env" "$settings/not-restored" "$units/multi-user.target.wants/holdmail.service" \
+		"$units/holdmail.service" "$units/holdmail-backup.service" "$units/holdmail-backup.timer" "$units/holdmail.service.d"
+}
+
+copy_if_there() { # copy_if_there FROM TO
+	if [ -e "$1" ] || [ -L "$1" ]; then cp -a "$1" "$2"; fi
+}
+
+save_files() {
+	mkdir "$work/before"
+	for path in $(takeover_files); do
+		copy_if_there "$path" "$work/before/$(say "$path" | tr / _)"
+	done
+	undo=yes
+}
+
+restore_files() {
+	trap '' HUP INT TERM PIPE
+	for path in $(takeover_files); do
+		rm -rf "$path" "$path.new"
+		copy_if_there "$work/before/$(say "$path" | tr / _)" "$path"
+	done
+	rmdir "$settings" 2>/dev/null || true # not empty
+	manager daemon-reload
+	sync
+}
+
+# take_over leaves signals to the program, which either finishes or undoes its changes.
+take_over() {
+	! manager is-active --quiet holdmail || stopped=yes
+	trap : HUP INT TERM PIPE
+	status=0
+	"$bin/holdmail" --take-over run || status=$?
+	[ $status -ne 12 ] || die "the takeover failed, and everything is as before"
+	undo=no stopped=no
+	trap 'exit 1' HUP INT TERM PIPE
+	[ $status -eq 0 ] || die "the takeover is not finished, and the user's data folder is unchanged: run this command again"
+}
+
+# check_taken_over keeps a user from starting a second relay with the old copy of the mail. Once the
+# machine's service is gone, the user's relay gets its settings back.
+check_taken_over() {
+	[ "$(id -u)" -ne 0 ] && [ $pull = no ] && [ -z "$prefix" ] || return 0
+	[ -e "$settings/holdmail.env.taken-over" ] && [ ! -e "$settings/holdmail.env" ] || return 0
+	[ ! -e /etc/systemd/system/holdmail.service ] ||
+		die "the machine's service has taken over your relay: upgrade it with sudo sh install.sh"
+	say "your relay goes on with the mail and the settings that it had before the machine's service took it over"
+	change mv "$settings/holdmail.env.taken-over" "$settings/holdmail.env"
+}
+
+# briefly runs a command. If it succeeds, only the lines of its output that match a pattern are printed.
+briefly() { # briefly PATTERN COMMAND...
+	pattern=$1
+	shift
+	if "$@" >"$work/output" 2>&1; then
+		grep -E "$pattern" "$work/output" || true
+	else
+		cat "$work/output"
+		return 1
+	fi
 }
 
 # install_help installs the manual page, and completions for bash, zsh and fish.
@@ -192,7 +278,7 @@ try_on_database() {
 	say "testing the new version on a copy of the mail; the relay is stopped meanwhile"
 	[ $dry = yes ] || stopped=yes
 	change manager stop holdmail
-	change in_data_folder "$bin/holdmail.new" check holdmail.db ||
+	change briefly 'messages: ' in_data_folder "$bin/holdmail.new" check holdmail.db ||
 		die "the new version cannot use this relay's mail, so the old version stays"
 	change in_data_folder cp -p holdmail.db holdmail.db.backup || {
 		rm -f "$data/holdmail.db.backup"
@@ -254,7 +340,7 @@ install_unit() { # install_unit FILE UNIT SETTINGS
 # admit_operator lets the user behind sudo see the status of a new relay. It needs a group
 # that is this user's alone, as Debian makes them.
 admit_operator() {
-	[ "$(id -u)" -eq 0 ] && [ "${SUDO_USER:-root}" != root ] && [ ! -e "$units/holdmail.service" ] || return 0
+	[ "$(id -u)" -eq 0 ] && [ "${SUDO_USER:-root}" != root ] && [ $upgrade = no ] || return 0
 	[ "$(id -gn "$SUDO_USER")" = "$SUDO_USER" ] || return 0
 	[ $dry = yes ] || sed "s/@GROUP@/$(id -g "$SUDO_USER")/" "$files/systemd/operator.conf" >"$work/operator.conf"
 	change install -D -m 0644 "$work/operator.conf" "$units/holdmail.service.d/operator.conf"
@@ -269,6 +355,8 @@ start_failure() {
 }
 
 install_service() {
+	upgrade=no
+	[ ! -e "$units/holdmail.service" ] || [ $takeover = yes ] || upgrade=yes
 	admit_operator
 	unit=holdmail.service
 	[ "$(id -u)" -eq 0 ] || unit=holdmail-user.service
@@ -281,32 +369,52 @@ install_service() {
 		change install -m 0644 "$files/systemd/holdmail-backup.service" "$files/systemd/holdmail-backup.timer" "$units/"
 	fi
 	change manager daemon-reload
+	if [ $takeover = yes ]; then
+		take_over
+		install_help
+	fi
 	change manager enable --quiet holdmail
 	stopped=no
 	[ ! -e "$units/holdmail.service.d/restore-is-unfinished.conf" ] ||
 		die "holdmail is installed, but a restore was interrupted: run holdmail restore again"
-	change manager restart holdmail ||
+	[ $takeover = yes ] || change manager restart holdmail ||
 		die "the relay does not start: $(start_failure); see $log"
-	change with_settings "$bin/holdmail" selftest || die "the relay runs, but its selftest fails; see $log"
+	shown=.
+	[ $upgrade = no ] || shown='^(PASS|warn|     )'
+	change briefly "$shown" with_settings "$bin/holdmail" selftest || die "the relay runs, but its selftest fails; see $log"
 	[ $dry = no ] || return 0
 	address=$(hostname -I 2>/dev/null | cut -d ' ' -f 1) || address=
 	certificate=$(setting "$bin/holdmail" HOLDMAIL_TLS_CERT)
 	address=http${certificate:+s}://${address:-127.0.0.1}:$(setting "$bin/holdmail" ARCHON_DIDCOMM_PORT)
 	public=$(setting "$bin/holdmail" HOLDMAIL_PUBLIC_URL)
-	say
+	[ $upgrade = yes ] || say
 	say "address:   ${public:-$address}"
-	say "settings:  $settings/holdmail.env"
-	say "log:       $log"
-	say
-	if [ "$(id -u)" -eq 0 ]; then
-		say "make the relay reachable from everywhere, through Tor:  sudo $bin/holdmail tor --write"
-		say "back up the relay to a disk every night:   sudo $bin/holdmail setup --backups FOLDER"
-	else
-		say "keep the relay running after you log out:  loginctl enable-linger"
+	if [ $upgrade = no ]; then
+		say "settings:  $settings/holdmail.env"
+		say "log:       $log"
+		say
+		say "create an address to send and read mail:   $bin/holdmail identity new --relay URL"
+		say "or an identity that only fetches mail:     $bin/holdmail identity new"
 	fi
-	say "show or change a setting:                  $bin/holdmail config"
-	say "create an address to send and read mail:   $bin/holdmail identity new --relay URL"
-	say "or an identity that only fetches mail:     $bin/holdmail identity new"
+	advise
+	[ -z "$other_relays" ] || say "$other_relays"
+}
+
+# advise names the next step, if something is not set up.
+advise() {
+	if [ "$(id -u)" -ne 0 ]; then
+		if [ ! -e "/var/lib/systemd/linger/$(id -un)" ]; then
+			say "the relay stops when you log out; to start it at boot:  sudo sh install.sh   (without root: loginctl enable-linger)"
+		elif [ $upgrade = no ]; then
+			say "for Tor and nightly backups, make it the machine's service:  sudo sh install.sh"
+		fi
+		return
+	fi
+	missing=
+	[ -n "$public$certificate$(setting "$bin/holdmail" HOLDMAIL_ONION_NAME)$(setting "$bin/holdmail" HOLDMAIL_TRUSTED_PROXIES)" ] || missing=", an address for others"
+	[ -e "$settings/backup.json" ] || manager is-enabled --quiet holdmail-backup.timer || missing="$missing, backups"
+	[ -n "$(setting "$bin/holdmail" HOLDMAIL_ALERT_URL)" ] || missing="$missing, alerts"
+	[ -z "$missing" ] || say "set up ${missing#, }:  sudo holdmail setup"
 }
 
 # The user service needs settings, so this function does not start it.
@@ -365,6 +473,7 @@ uninstall() {
 	done
 	[ ! -e "$units/holdmail-backup.timer" ] || change manager disable --quiet --now holdmail-backup.timer
 	[ "$(id -u)" -ne 0 ] || remove_onion_service
+	[ "$(id -u)" -ne 0 ] || give_program_back
 	change rm -rf "$bin/holdmail" "$units/holdmail.service" "$units/holdmail-pull.service" \
 		"$units/holdmail-backup.service" "$units/holdmail-backup.timer" \
 		"$units/holdmail.service.d/retries.conf" "$units/holdmail.service.d/tor.conf" "$units/holdmail.service.d/operator.conf"
@@ -380,6 +489,14 @@ uninstall() {
 	if [ "$(id -u)" -eq 0 ] && [ -e /usr/bin/holdmail ] && [ $service = yes ]; then
 		change manager enable --quiet --now holdmail
 	fi
+}
+
+# give_program_back replaces the link that a takeover has left in the home folder of the user behind
+# sudo by a copy, which that user's holdmail pull and wallet still need.
+give_program_back() {
+	own=$(getent passwd "${SUDO_USER:-root}" | cut -d : -f 6)/.local/bin/holdmail
+	[ "$(readlink "$own")" = "$bin/holdmail" ] && [ -e "$own" ] || return 0
+	change setpriv --reuid "${SUDO_USER:-root}" --regid "$(id -g "${SUDO_USER:-root}")" --clear-groups cp --remove-destination "$bin/holdmail" "$own" || true
 }
 
 remove_help() {
@@ -419,14 +536,14 @@ purge() {
 	fi
 	if [ "$(id -u)" -eq 0 ]; then
 		drop_ins=$units/holdmail.service.d
-		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail "$onion_key" /var/lib/tor/holdmail.replaced-* \
-			"$drop_ins/data.conf" "$drop_ins/ports.conf" "$drop_ins/restored.conf" "$drop_ins/restore-is-unfinished.conf" \
+		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail /var/lib/private/holdmail.incomplete "$onion_key" /var/lib/tor/holdmail.replaced-* \
+			"$drop_ins/data.conf" "$drop_ins/ports.conf" "$drop_ins/restored.conf" "$drop_ins/restore-is-unfinished.conf" "$drop_ins/takeover.conf" \
 			"$drop_ins"/*.conf.replaced* "$units/holdmail-backup.service.d/whole.conf" \
 			/var/lib/holdmail-backup.result /var/lib/systemd/timers/stamp-holdmail-backup.timer
 		change rmdir "$drop_ins" "$units/holdmail-backup.service.d" 2>/dev/null || true # missing, or with files of others
 		[ ! -d /var/lib/holdmail-backups ] || say "kept: the backups in /var/lib/holdmail-backups"
 	else
-		change rm -f "$settings/holdmail.env" "$settings/pull.env"
+		change rm -f "$settings/holdmail.env" "$settings/holdmail.env.taken-over" "$settings/pull.env"
 		[ ! -d "$settings" ] || change rmdir "$settings" 2>/dev/null || say "kept: the keys in $settings, which cannot be recreated"
 	fi
 }
@@ -483,6 +600,7 @@ check_package() {
 # a download of it is cut off.
 main() {
 	run=no pull=no remove=no purge=no dry=no prefix='' work='' stopped=no foreground=no
+	takeover=no undo=no other_relays=''
 	while [ $# -gt 0 ]; do
 		case $1 in
 		--run) run=yes ;;
@@ -512,13 +630,14 @@ main() {
 		exit 0
 	fi
 
+	check_taken_over
 	trap cleanup EXIT
 	trap 'exit 1' HUP INT TERM PIPE
 	work=$(mktemp -d)
 	find_files
 	[ $pull = no ] || service=no
 	install_binary
-	install_help
+	[ $takeover = yes ] || install_help
 	if [ $pull = yes ]; then
 		install_pull
 	elif [ $service = yes ]; then

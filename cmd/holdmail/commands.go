@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/takeover"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/torcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
 )
@@ -69,6 +70,9 @@ func commandGroups() kong.Groups {
 func run(ctx context.Context, args []string) int {
 	if len(args) == 0 {
 		args = []string{"--help"}
+	}
+	if args[0] == takeover.Flag {
+		return takeover.Main(ctx, args[1:])
 	}
 	command, err := parserFor(args[0]).Parse(args)
 	if err != nil {

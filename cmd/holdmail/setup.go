@@ -47,6 +47,9 @@ func (s setup) Run(ctx context.Context) error {
 	case s.Data == "" && s.Pull == "":
 		return errors.New("the value of the flag is empty: see holdmail setup --help")
 	}
+	if err := s.Candidates().CheckTakenOver(); err != nil && s.Data != "" {
+		return err
+	}
 	if !installed.SystemdRuns() {
 		return errors.New("this machine does not run systemd: set HOLDMAIL_DATA for the relay, and start holdmail pull yourself")
 	}

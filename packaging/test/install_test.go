@@ -34,7 +34,7 @@ func TestOneCommandInstallsTheRelease(t *testing.T) {
 		t.Logf("%s: installed in %v", b.release, time.Since(start).Round(100*time.Millisecond))
 		for _, want := range []string{
 			"PASS\n", "address:   http://127.0.0.1:4236\n", "settings:  /etc/holdmail/holdmail.env\n",
-			"sudo /usr/local/bin/holdmail tor --write\n", "/usr/local/bin/holdmail identity new\n",
+			"set up an address for others, backups, alerts:  sudo holdmail setup\n", "/usr/local/bin/holdmail identity new\n",
 		} {
 			if !strings.Contains(out, want) {
 				t.Errorf("the installer does not print %q:\n%s", want, out)
@@ -150,7 +150,10 @@ func TestTheInstallerSaysWhyTheRelayDoesNotStart(t *testing.T) {
 	b := boot(t, "trixie")
 	b.run(t, "systemd-run --unit other systemd-socket-activate -l 4236 cat")
 	b.await(t, recovery, "ss -lnt | grep -q :4236")
-	b.fails(t, unpack+"sh install.sh", "the relay does not start: listening on 0.0.0.0:4236: bind: address already in use; see journalctl -u holdmail\n")
+	b.fails(t, unpack+"sh install.sh", "another relay or program is using port 4236")
+	b.run(t, "test ! -e /usr/local/bin/holdmail; test ! -e /etc/holdmail")
+	b.write(t, settingsFile, "ARCHON_BIND_ADDRESS=192.0.2.1\n")
+	b.fails(t, unpack+"sh install.sh", "the relay does not start: listening on 192.0.2.1:4236: bind: cannot assign requested address; see journalctl -u holdmail\n")
 }
 
 func TestAFullDiskKeepsNoPartOfTheBinary(t *testing.T) {
@@ -167,7 +170,7 @@ func TestAnUpgradeThatIsInterruptedStartsTheRelayAgain(t *testing.T) {
 	t.Parallel()
 	b := boot(t, "bookworm")
 	install(t, b)
-	b.run(t, "cd /root/holdmail; "+newer+"env --default-signal=PIPE sh install.sh | sed /PASS/q; "+selftest)
+	b.run(t, "cd /root/holdmail; "+newer+"env --default-signal=PIPE sh install.sh | sed /^testing/q; "+selftest)
 }
 
 // deposit makes an identity, and deposits an envelope for it.

@@ -33,6 +33,9 @@ func (b Backup) Run(ctx context.Context, version cli.Version) error {
 	case b.File == "-" && cli.IsTerminal(os.Stdout):
 		return errors.New("cannot write a backup to a terminal: redirect the output, or name a file")
 	}
+	if err := b.Candidates().CheckTakenOver(); err != nil && b.Nightly {
+		return err
+	}
 	// A reader that has gone, such as ssh, must cause an error instead of killing the command.
 	brokenPipe := make(chan os.Signal, 1)
 	signal.Notify(brokenPipe, syscall.SIGPIPE)

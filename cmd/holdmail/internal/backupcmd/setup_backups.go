@@ -42,6 +42,9 @@ func (f NightlyFlags) Given() bool {
 
 // SetUpBackups configures the timer to write whole backups to a folder, and makes the first one.
 func (f NightlyFlags) SetUpBackups(ctx context.Context, s cli.ServiceSettings, folder string) error {
+	if err := s.Candidates().CheckTakenOver(); err != nil {
+		return fmt.Errorf("%w; without root, let cron run holdmail backup --whole --recipient PUBLIC-KEY --keep 7 FOLDER", err)
+	}
 	relay, err := findWhole(ctx, s, "")
 	if err != nil {
 		return err

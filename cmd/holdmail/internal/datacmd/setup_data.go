@@ -62,6 +62,9 @@ func MoveMail(ctx context.Context, folder, envFile string) error {
 
 // planMove finds both folders. It changes nothing.
 func planMove(ctx context.Context, folder, envFile string) (m move, err error) {
+	if err := installed.Find(envFile).CheckTakenOver(); err != nil {
+		return m, err
+	}
 	m.relay = installed.Find(envFile).Installation().AsSystemService()
 	if m.relay.Kind != installed.OfSystem || !m.relay.HasService() {
 		return m, errors.New("holdmail is not installed as a system service: stop the relay, move its files, and set " + dataSetting)

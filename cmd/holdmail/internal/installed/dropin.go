@@ -17,6 +17,7 @@ const (
 	RetriesDropIn    DropIn = "retries.conf"           // has lines that only a newer systemd knows
 	RestoredDropIn   DropIn = "restored.conf"          // contains what a restore has recovered from the owner's drop-ins
 	UnfinishedDropIn DropIn = doctor.UnfinishedRestore // keeps it from starting with a part of a backup
+	TakeoverDropIn   DropIn = "takeover.conf"          // keeps it from starting with a part of a user's relay
 	NightlyDropIn    DropIn = "whole.conf"             // of holdmail-backup; sorts after override.conf, which may have an older command
 )
 
@@ -29,6 +30,7 @@ var dropIns = map[DropIn]struct{ generated bool }{
 	RetriesDropIn:    {generated: true},
 	RestoredDropIn:   {},
 	UnfinishedDropIn: {},
+	TakeoverDropIn:   {generated: true},
 	NightlyDropIn:    {},
 }
 

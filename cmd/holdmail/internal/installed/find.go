@@ -19,7 +19,7 @@ type Candidates []Relay
 func Find(file string) Candidates {
 	byHand := Relay{ByHand, "", CallerVariables()}
 	own := Relay{OfUser, ownFile(), CallerVariables()}
-	system := Relay{OfSystem, SystemFile(), serviceVariables()}
+	system := SystemRelay()
 
 	path, err := filepath.Abs(file)
 	named := file != "" && err == nil && path != DefaultFile && path != system.File
@@ -37,6 +37,9 @@ func Find(file string) Candidates {
 	return Candidates{byHand, system}
 }
 
+// SystemRelay returns the installation of the machine. It need not exist.
+func SystemRelay() Relay { return Relay{OfSystem, SystemFile(), serviceVariables()} }
+
 func prefersOwn(own, system Relay) bool {
 	if system.isPresent() {
 		return !isRoot() && paths.Exists(own.File)
@@ -50,7 +53,7 @@ func relayOfSudoCaller() (Relay, bool) {
 	if !sudo || !isRoot() {
 		return Relay{}, false
 	}
-	theirs := Relay{OfUser, filepath.Join(home, ".config/holdmail/holdmail.env"), Variables{"HOME": home}}
+	theirs := RelayOfUser(home)
 	stat, err := os.Lstat(theirs.File)
 	return theirs, err == nil && stat.Mode().IsRegular()
 }

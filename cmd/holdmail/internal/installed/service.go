@@ -57,7 +57,7 @@ func (r Relay) MayChange() error {
 		return nil
 	}
 	if all := Find("").installations(); all[0].Kind == OfSystem && len(all) > 1 && !paths.Exists(r.File) {
-		return errors.New("the relay was installed for one user: run this without sudo")
+		return errors.New("the relay was installed for one user: run this without sudo, or first " + TakeoverStep)
 	}
 	if !isRoot() {
 		return errors.New("run this as root (sudo)")

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 )
@@ -16,6 +17,7 @@ type Unit struct {
 	name   string // as systemctl takes it, where ".service" may be left out
 	folder string // with the files that an administrator adds
 	ofUser bool
+	owner  *syscall.Credential // of a user's unit, if root calls systemctl
 }
 
 // SystemUnit returns a unit of the machine, such as holdmail-pull or holdmail-backup.timer.
@@ -121,7 +123,12 @@ func (u Unit) systemctl(ctx context.Context, args ...string) (string, error) {
 	if u.ofUser {
 		args = append([]string{"--user"}, args...)
 	}
-	out, err := exec.CommandContext(ctx, systemctlProgram(), args...).CombinedOutput()
+	cmd := exec.CommandContext(ctx, systemctlProgram(), args...)
+	if u.owner != nil {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: u.owner}
+		cmd.Dir, cmd.Env = "/", []string{fmt.Sprint("XDG_RUNTIME_DIR=/run/user/", u.owner.Uid)}
+	}
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("systemctl %s: %w\n%s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
 	}

@@ -37,7 +37,9 @@ type planner struct {
 }
 
 // Plan decides where the content of a backup goes. It changes nothing.
-func (r Relay) Plan(backup Content) (Plan, error) {
+func (r Relay) Plan(backup Content) (Plan, error) { return r.plan(backup, (*planner).dataFolder) }
+
+func (r Relay) plan(backup Content, chooseFolder func(*planner)) (Plan, error) {
 	text, ok := backup.Files[settingsEntry]
 	if !ok {
 		return Plan{}, errors.New("the backup has no settings")
@@ -52,7 +54,7 @@ func (r Relay) Plan(backup Content) (Plan, error) {
 		p.note("%s (%s)", m.What, m.Why)
 	}
 	p.settings(text)
-	p.dataFolder()
+	chooseFolder(&p)
 	p.data()
 	p.namedFiles()
 	p.credential()

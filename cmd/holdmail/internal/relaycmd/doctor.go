@@ -122,7 +122,7 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 		r := relayReport{dismissed: snapshot.Dismissed, socket: used, old: snapshot.Instance == ""}
 		snapshot.Dismissed = nil // the report applies them
 		found := slices.Concat(inFile, doctor.Relay(snapshot), doctor.Address(ctx, snapshot))
-		r.found = doctor.InFile(relay.File, found)
+		r.found = append(doctor.InFile(relay.File, found), atBoot(relay)...)
 		return r, nil
 	}
 	if !errors.Is(err, cli.ErrNoRelay) {
@@ -143,5 +143,5 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 	if installed.ParseVariables(loaded.Environ).Has("HOLDMAIL_DATA") {
 		stopped.Folder = c.DataFolder
 	}
-	return relayReport{found: append(fileProblems(loaded), doctor.InFile(relay.File, doctor.Stopped(stopped))...)}, nil
+	return relayReport{found: slices.Concat(fileProblems(loaded), doctor.InFile(relay.File, doctor.Stopped(stopped)), atBoot(relay))}, nil
 }

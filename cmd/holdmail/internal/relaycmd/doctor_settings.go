@@ -103,3 +103,12 @@ func restartAdvice(relay installed.Relay, running control.Settings) string {
 	}
 	return relay.RestartCommand() + "; a flag or a variable of the environment overrides the file"
 }
+
+// atBoot returns a hint if a user's relay will not start at boot.
+func atBoot(relay installed.Relay) []doctor.Finding {
+	text, remedy := relay.BootProblem()
+	if text == "" {
+		return nil
+	}
+	return []doctor.Finding{{Text: text, Hint: remedy}}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/appliance/torrc"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 )
 
 const (
@@ -42,6 +43,10 @@ func (s Setup) Validate() error {
 // Run prints the lines for the torrc and the address. The flags decide what else it
 // does.
 func (s Setup) Run(ctx context.Context) error {
+	// A Tor with another torrc can serve a user's relay.
+	if err := s.Candidates().CheckTakenOver(); err != nil && s.Write && s.Torrc == SystemTorrc {
+		return err
+	}
 	c, err := s.config()
 	if err != nil {
 		return err
@@ -68,6 +73,9 @@ func (s Setup) config() (config.Config, error) {
 	loaded, err := s.Installation().Load()
 	if err == nil && loaded.Config.Onion.Listen == "" {
 		err = fmt.Errorf("the relay does not listen for Tor: set HOLDMAIL_ONION_LISTEN in %s to the path of a socket, or to a port such as 127.0.0.1:4237", s.Installation().File)
+		if s.Candidates().CheckTakenOver() != nil {
+			err = fmt.Errorf("%w; or %s, and then sudo holdmail tor --write", err, installed.TakeoverStep)
+		}
 	}
 	return loaded.Config, cli.AsRoot(err)
 }
