@@ -382,6 +382,7 @@ install_service() {
 	shown=.
 	[ $upgrade = no ] || shown='^(PASS|warn|     )'
 	change briefly "$shown" with_settings "$bin/holdmail" selftest || die "the relay runs, but its selftest fails; see $log"
+	resume_backups
 	[ $dry = no ] || return 0
 	address=$(hostname -I 2>/dev/null | cut -d ' ' -f 1) || address=
 	certificate=$(setting "$bin/holdmail" HOLDMAIL_TLS_CERT)
@@ -421,12 +422,10 @@ advise() {
 install_pull() {
 	install_unit holdmail-pull.service holdmail-pull.service pull.env
 	change manager daemon-reload 2>/dev/null || true # fails in a shell without a login session
-	say "settings of holdmail pull:     $settings/pull.env"
-	say "create a setup code:           $bin/holdmail pair"
-	say "create a URL for a webhook:    $bin/holdmail hook new github"
-	say "start now and at each login:   systemctl --user enable --now holdmail-pull"
-	say "keep it running after logout:  loginctl enable-linger"
-	say "or run it as a system service: sudo $bin/holdmail setup --pull $(id -un)"
+	say "create a setup code:           $bin/holdmail pair --relay URL"
+	say "give it to the relay, there:   sudo holdmail setup --home CODE"
+	say "create a URL for a webhook:    $bin/holdmail hook new github --to exec:SCRIPT"
+	say "start the service:             $bin/holdmail setup --pull"
 }
 
 # restart_pull restarts the services of holdmail pull that run the binary that was replaced.
@@ -466,7 +465,36 @@ run_in_foreground() {
 
 # --- uninstall
 
+# remove_other_pulls removes the services of holdmail pull that run this binary outside $units: the machine's for a user,
+# and those of the users for root.
+remove_other_pulls() {
+	if [ "$(id -u)" -ne 0 ]; then
+		unit=/etc/systemd/system/holdmail-pull.service
+		[ -e $unit ] && systemctl show --property ExecStart holdmail-pull 2>/dev/null | grep -qF "path=$(readlink -f "$bin/holdmail") " || return 0
+		change sudo sh -c "systemctl disable --quiet --now holdmail-pull && rm $unit && systemctl daemon-reload" ||
+			die "a service of the machine runs $bin/holdmail, so nothing was removed: as root, run systemctl disable --now holdmail-pull and rm $unit"
+		return
+	fi
+	getent passwd | while IFS=: read -r _ _ uid gid _ home _; do
+		unit=$home/.config/systemd/user/holdmail-pull.service
+		grep -qs -D skip "^ExecStart=$bin/holdmail " "$unit" || continue
+		change setpriv --reuid "$uid" --regid "$gid" --clear-groups env -i XDG_RUNTIME_DIR="/run/user/$uid" sh -c \
+			"systemctl --user stop holdmail-pull 2>/dev/null; rm -f \"\$@\"" sh "$unit" "${unit%/*}/default.target.wants/holdmail-pull.service" ||
+			say "cannot remove $unit"
+	done
+}
+
+# resume_backups turns the nightly backups on if they were on when holdmail was uninstalled. The package uses the same mark.
+resume_backups() {
+	[ -e "$settings/resume-backups" ] || return 0
+	change manager enable --quiet --now holdmail-backup.timer || return 0 # systemctl has said why, and doctor reports it
+	change rm "$settings/resume-backups"
+	[ $dry = yes ] || say "nightly backups are on again"
+}
+
 uninstall() {
+	remove_other_pulls
+	[ ! -L "$units/timers.target.wants/holdmail-backup.timer" ] || [ ! -d "$settings" ] || change touch "$settings/resume-backups"
 	data=$(data_folder)
 	for unit in holdmail holdmail-pull; do
 		[ ! -e "$units/$unit.service" ] || change manager disable --quiet --now $unit
@@ -488,6 +516,7 @@ uninstall() {
 	# The unit of the script has hidden the Debian package's unit, which now takes over.
 	if [ "$(id -u)" -eq 0 ] && [ -e /usr/bin/holdmail ] && [ $service = yes ]; then
 		change manager enable --quiet --now holdmail
+		resume_backups
 	fi
 }
 

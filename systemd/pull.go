@@ -11,13 +11,16 @@ import (
 var pullService string
 
 // PullService returns a unit that runs holdmail pull for a user as a service of the machine. It is
-// otherwise like the service of a user, holdmail-pull.service.
+// otherwise like the service of a user, holdmail-pull.service. For the user "", it returns that service.
 func PullService(user, program string) string {
+	text := strings.Replace(pullService, "%h/.local/bin/holdmail", command(program), 1)
+	if user == "" {
+		return text
+	}
 	return strings.NewReplacer(
 		"[Service]\n", "[Service]\nUser="+strings.ReplaceAll(user, "%", "%%")+"\n",
-		"%h/.local/bin/holdmail", command(program),
-		"default.target", "multi-user.target",
-	).Replace(pullService)
+		"\nWantedBy=default.target", "\nWantedBy=multi-user.target",
+	).Replace(text)
 }
 
 // command returns the start of a command line that runs a program. systemd expands no variable in the name of a

@@ -15,3 +15,10 @@ func TestThePullServiceOfTheMachineRunsAsTheUser(t *testing.T) {
 		}
 	}
 }
+
+func TestThePullServiceOfAUserNamesNoUser(t *testing.T) {
+	unit := systemd.PullService("", "/opt/holdmail")
+	if strings.Contains(unit, "User=") || !strings.Contains(unit, "\nExecStart=/opt/holdmail pull\n") || !strings.Contains(unit, "\nWantedBy=default.target\n") {
+		t.Errorf("got\n%s\nwant a user's unit that runs /opt/holdmail", unit)
+	}
+}

@@ -119,8 +119,8 @@ func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus,
 	address := "HOLDMAIL_PULL_RELAY in " + h.Files.Settings
 	switch {
 	case errors.Is(err, pull.ErrToken), errors.Is(err, pull.ErrOtherKey), errors.Is(err, pull.ErrNoWebhooks):
-		f.wrong("set CONCH_RELAY_SETUP at the relay to the code that holdmail pair --show prints here for "+h.Files.Key+
-			", and restart the relay; or correct "+address, "%v", err).about("setup code")
+		f.wrong("at the relay, run sudo holdmail setup --home with the code that holdmail pair --show prints here for "+h.Files.Key+
+			", which sets CONCH_RELAY_SETUP; or correct "+address, "%v", err).about("setup code")
 	case err != nil:
 		f.wrong(callAdvice(err, address), "%v", err).about("relay")
 	default:

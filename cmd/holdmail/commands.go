@@ -50,9 +50,9 @@ type commands struct {
 	Pull     homecmd.Pull                 `cmd:"" group:"home" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
 	Payload  relaycmd.OpenPayloadCommands `cmd:"" group:"operator" name:"openpayload" help:"List and remove the OpenPayload DIDs of the relay on this machine, and create tokens for live receive."`
 	Doctor   relaycmd.Doctor              `cmd:"" group:"any" help:"Find out what is wrong with the relay on this machine, or why webhook deliveries do not arrive, and what to do."`
-	Setup    setup                        `cmd:"" group:"any" help:"Set up HTTPS, a list of owners, a home computer, nightly backups, another disk for the mail, or holdmail pull as a system service."`
+	Setup    setup                        `cmd:"" group:"any" help:"Set up HTTPS, a list of owners, a home computer, nightly backups, another disk for the mail, or holdmail pull as a service."`
 	Tor      torcmd.Setup                 `cmd:"" group:"operator" help:"Make this relay reachable through Tor, and print its address."`
-	Version  showVersion                  `cmd:"" group:"any" help:"Print the version."`
+	Version  showVersion                  `cmd:"" group:"any" help:"Print the version, as --version does."`
 }
 
 // commandGroups has the headings of the help, which say who uses the commands.
@@ -68,9 +68,7 @@ func commandGroups() kong.Groups {
 // run runs the sub-command that args name and returns the exit code. Without args it
 // prints the help.
 func run(ctx context.Context, args []string) int {
-	if len(args) == 0 {
-		args = []string{"--help"}
-	}
+	args = spellOut(args)
 	if args[0] == takeover.Flag {
 		return takeover.Main(ctx, args[1:])
 	}
@@ -119,7 +117,7 @@ func parserOf[T commands | serveCommand](grammar *T) *kong.Kong {
 		kong.Name("holdmail"),
 		kong.Description("Holds encrypted mail and webhook deliveries for people who are not online."),
 		kong.Vars{"torrc": torcmd.SystemTorrc},
-		cli.Spellings(), config.HelpGroups(), commandGroups(),
+		cli.Spellings(), config.HelpGroups(), commandGroups(), kong.Help(printHelp),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}))
 	if err != nil {
 		panic(err) // a bug in commands

@@ -16,9 +16,9 @@ import (
 // setup changes how systemd runs holdmail on this machine.
 type setup struct {
 	Data    string   `xor:"what" required:"" placeholder:"FOLDER" help:"Move the relay's mail to this folder, which may be on another disk."`
-	Pull    string   `xor:"what" required:"" placeholder:"USER" help:"Run holdmail pull for this user from boot, not only while the user is logged in."`
+	Pull    string   `xor:"what" required:"" placeholder:"USER" help:"Run holdmail pull as a service for this user, or without a name for you. With sudo it is a service of the machine, which runs from boot."`
 	HTTPS   string   `xor:"what" required:"" name:"https" placeholder:"DOMAIN" help:"Serve HTTPS for this domain, with a certificate from Let's Encrypt."`
-	Close   []string `xor:"what" required:"" placeholder:"DID" help:"Keep mail only for these owners, and for owners who are already on the list."`
+	Close   []string `xor:"what" required:"" placeholder:"DID" help:"Keep mail only for these owners, by DID or by the name of a contact, and for owners who are already on the list."`
 	Home    string   `xor:"what" required:"" placeholder:"CODE" help:"Accept webhooks for the home computer with this setup code, which holdmail pair prints there."`
 	Backups string   `xor:"what" required:"" placeholder:"FOLDER" help:"Create an encrypted backup of the whole relay in this folder, now and every night."`
 	Alerts  string   `xor:"what" required:"" placeholder:"URL" help:"Post the relay's problems to this URL, such as a topic of ntfy, and send a test now."`
@@ -53,7 +53,7 @@ func (s setup) Run(ctx context.Context) error {
 	if !installed.SystemdRuns() {
 		return errors.New("this machine does not run systemd: set HOLDMAIL_DATA for the relay, and start holdmail pull yourself")
 	}
-	if os.Geteuid() != 0 {
+	if os.Geteuid() != 0 && s.Pull == "" {
 		return errors.New("run this as root (sudo)")
 	}
 	if s.Pull != "" {

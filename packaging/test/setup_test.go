@@ -46,7 +46,7 @@ func TestTheHomeComputerPullsWithoutALogin(t *testing.T) {
 	b.run(t, "useradd --create-home ann")
 	out := b.runAs(t, "ann", unpackHere+"sh install.sh --pull")
 	const program = "/home/ann/.local/bin/holdmail"
-	if !strings.Contains(out, program+" pair\n") {
+	if !strings.Contains(out, program+" pair --relay URL\n") {
 		t.Errorf("the installer does not say how to make a setup code:\n%s", out)
 	}
 	code := b.runAs(t, "ann", program+" pair 2>hints; grep -q '"+program+" hook new' hints")

@@ -54,7 +54,7 @@ func savedKinds(t *testing.T) []savedKind {
 			show: `$H mailbox deny did:cid:bob --file $F && $H mailbox allow did:cid:ann --file $F && awk '$1 ~ /did/ {print $1, $2}' $F`, want: "did:cid:ann https://ntfy.example/a#b\n"},
 		{name: "hooks", file: "hooks", text: "a b deadline=3s\nc\n", comments: true, show: `$H hook list --hooks $F`, want: "a /hooks/b\nc /hooks/c\n"},
 		{name: "secrets", file: "secrets", text: "whsec_a\nwhsec_b\n", comments: true,
-			show: `$H hook new a --verify stripe --secret-file $F --hooks h >/dev/null && cat h-secrets/a`, want: "whsec_a\nwhsec_b\n"},
+			show: `$H hook new a --verify stripe --secret-file $F --hooks h --relay https://relay.example >/dev/null && cat h-secrets/a`, want: "whsec_a\nwhsec_b\n"},
 		{name: "stored secrets", file: "h-secrets/a", text: "whsec_a\n", comments: true,
 			show: `echo a b verify=stripe >h; echo whsec_b | $H hook secret a --keep-old --hooks h && cat $F`, want: "whsec_b\nwhsec_a\n"},
 		{name: "policy", file: "policy.json", text: policy, json: true, show: `$H policy check $F`, want: `Gr\u00fc\u00dfe`},

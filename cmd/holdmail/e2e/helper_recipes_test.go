@@ -41,9 +41,11 @@ func (r recipe) makeHook(t testing.TB, h *homeComputer, replace ...string) strin
 	t.Helper()
 	make := h.holdmail("sh", "-c", strings.NewReplacer(replace...).Replace(r.block(t, "holdmail hook new")))
 	make.Env = append(make.Env, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
-	printed, err := make.CombinedOutput()
+	var log strings.Builder
+	make.Stderr = &log
+	printed, err := make.Output()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, printed)
+		t.Fatalf("%v\n%s%s", err, printed, &log)
 	}
 	return strings.TrimSpace(string(printed))
 }

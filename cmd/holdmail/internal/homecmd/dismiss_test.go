@@ -33,7 +33,7 @@ func TestADismissalLastsUntilTheNextEvent(t *testing.T) {
 	d := Check{homeFlags: f}
 	dismiss := func(wantExpired bool) {
 		t.Helper()
-		found, err := d.Findings(t.Context())
+		found, err := d.Findings(t.Context(), false)
 		if err != nil || slices.ContainsFunc(found, func(f doctor.Finding) bool { return strings.Contains(f.Text, "expired") }) != wantExpired {
 			t.Fatalf("got %+v, %v; want expired deliveries = %v", found, err, wantExpired)
 		}

@@ -28,11 +28,11 @@ func (d *Check) BeforeResolve(command *kong.Context) error { return d.load(comma
 
 // HasSettings reports whether this computer is meant to fetch webhooks.
 func (d Check) HasSettings() bool {
-	return d.Relay != "" || len(d.file.problems) > 0 && paths.Exists(d.file.Name)
+	return d.Relay != "" || d.isPaired() || len(d.file.problems) > 0 && paths.Exists(d.file.Name)
 }
 
 // Findings checks this home computer, and leaves out what is dismissed. It makes no connection if it could miss its proxy.
-func (d Check) Findings(ctx context.Context) ([]doctor.Finding, error) {
+func (d Check) Findings(ctx context.Context, besideRelay bool) ([]doctor.Finding, error) {
 	var found []doctor.Finding
 	stops := false
 	for _, p := range d.file.problems {
@@ -41,6 +41,9 @@ func (d Check) Findings(ctx context.Context) ([]doctor.Finding, error) {
 	}
 	if stops {
 		return found, nil
+	}
+	if d.Relay == "" && d.isPaired() {
+		return append(found, d.relayIsUnset(besideRelay)), nil
 	}
 	others, err := d.check(ctx)
 	if err != nil && len(found) > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // Hooks are the commands for the file of hooks, and for the log of deliveries.
@@ -89,6 +90,9 @@ func (n hookNew) add(ctx context.Context, path string, h pull.Hook) error {
 		return err
 	}
 	n.tellPull(ctx)
+	if n.Relay == "" {
+		warnOfNoRelay()
+	}
 	if _, err := fmt.Println(h.URL(n.Relay)); err != nil || !asks {
 		return err
 	}
@@ -97,6 +101,10 @@ func (n hookNew) add(ctx context.Context, path string, h pull.Hook) error {
 	}
 	n.tellPull(ctx)
 	return nil
+}
+
+func warnOfNoRelay() {
+	cli.Warn("no relay is set, so this is only the path of the URL; run %[1]s pair --relay URL, and %[1]s hook list prints the whole URL", cli.ProgramName())
 }
 
 // hook returns a new hook with the options that the flags name.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -85,26 +86,36 @@ func appendLine(path, line string) error {
 	return durable.SyncNames(filepath.Dir(path))
 }
 
-// writeLine appends line to f on a line of its own, and syncs f.
+// writeLine appends line to f on a line of its own, and syncs f. After a failure it cuts off what it has written, because
+// a part of a line can be a valid hook with a short id, or without its options.
 func writeLine(f *os.File, line string) error {
-	newline, err := missingNewline(f)
+	// The lock keeps that cut away from the line of another command. Some file systems have no locks.
+	_ = syscall.Flock(int(f.Fd()), syscall.LOCK_EX)
+	before, err := f.Stat()
 	if err != nil {
 		return err
 	}
-	if _, err := f.WriteString(newline + line + "\n"); err != nil {
+	newline, err := missingNewline(f, before.Size())
+	if err != nil {
 		return err
 	}
-	return f.Sync()
+	_, err = f.WriteString(newline + line + "\n")
+	if err == nil {
+		err = f.Sync()
+	}
+	if err != nil {
+		return errors.Join(err, f.Truncate(before.Size()))
+	}
+	return nil
 }
 
 // missingNewline returns a newline if the last line of the file does not end with one.
-func missingNewline(f *os.File) (string, error) {
-	stat, err := f.Stat()
-	if err != nil || stat.Size() == 0 {
-		return "", err
+func missingNewline(f *os.File, size int64) (string, error) {
+	if size == 0 {
+		return "", nil
 	}
 	last := make([]byte, 1)
-	if _, err := f.ReadAt(last, stat.Size()-1); err != nil || last[0] == '\n' {
+	if _, err := f.ReadAt(last, size-1); err != nil || last[0] == '\n' {
 		return "", err
 	}
 	return "\n", nil

@@ -12,11 +12,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 )
 
 // Pair makes the key for webhook deliveries.
 type Pair struct {
 	pullSettings
+	Relay       string `placeholder:"URL" help:"Save the URL of the relay in ~/.config/holdmail/pull.env. An existing key stays."`
 	File        string `placeholder:"FILE" env:"HOLDMAIL_PULL_KEY" help:"Key file; the default is ~/.config/holdmail/relay.json."`
 	Show        bool   `help:"Print the setup code of the existing key."`
 	Adopt       bool   `help:"Bind the existing key to this computer, after it was restored or moved from another computer."`
@@ -60,6 +63,12 @@ func (p Pair) Validate() error {
 	if p.Adopt && (p.Show || p.PostQuantum) {
 		return errors.New("--adopt keeps the existing key as it is; leave --show and --post-quantum out")
 	}
+	if p.Relay == "" {
+		return nil
+	}
+	if err := CheckRelay(p.Relay); err != nil {
+		return fmt.Errorf("--relay: %w", err)
+	}
 	return nil
 }
 
@@ -74,26 +83,43 @@ func (p Pair) Run() error {
 	if err != nil {
 		return err
 	}
+	if p.Relay != "" {
+		if err := p.saveRelay(p.Relay); err != nil {
+			return err
+		}
+	}
 	if p.Adopt {
 		return p.adopt(path)
 	}
 	if _, err := fmt.Println(k.Setup().Code()); err != nil {
 		return err
 	}
-	settings, err := p.settingsFile()
-	if err != nil {
-		return err
-	}
+	p.printNextSteps(path, k)
+	return nil
+}
+
+func (p Pair) printNextSteps(path string, k seal.Key) {
 	fmt.Fprintf(os.Stderr, `
-This is the setup code for %[1]s, %[4]s. It is not a secret. Give it to the relay:
+This is the setup code for %s, %s. It is not a secret. Give it to the relay:
     sudo holdmail setup --home <the code>
 or, for a relay without a service:
     CONCH_RELAY_SETUP=<the code> holdmail serve
-Then, on this computer, set HOLDMAIL_PULL_RELAY and HOLDMAIL_PULL_TO in %[2]s, and run
-    %[3]s hook new github
-    %[3]s pull
-`, path, settings, cli.ProgramName(), k)
-	return nil
+Then, on this computer, run
+`, path, k)
+	var steps []string
+	if p.Relay == "" && !p.knowsRelay() {
+		steps = append(steps, "pair --relay <the URL of the relay>")
+	}
+	start := "pull"
+	if installed.SystemdRuns() {
+		start = "setup --pull"
+	}
+	for _, step := range append(steps, "hook new github --to <the URL of your program, or exec:/path/of/a/script>", start) {
+		fmt.Fprintln(os.Stderr, "   ", cli.ProgramName(), step)
+	}
+	if p.Relay != "" && p.File != "" && !p.file.gives(ownPrefix+"KEY", p.File) {
+		cli.Warn("the service finds this key only if HOLDMAIL_PULL_KEY in %s names it", p.file.Name)
+	}
 }
 
 func (p Pair) adopt(path string) error {
@@ -107,9 +133,9 @@ The relay will accept only the hooks that holdmail hook list prints here. Start 
 	return err
 }
 
-// key makes the key at path, or opens it for --show and --adopt.
+// key makes the key at path, or opens it for --show and --adopt. With --relay, it does whichever is needed.
 func (p Pair) key(path string) (seal.Key, error) {
-	if p.Show || p.Adopt {
+	if p.Show || p.Adopt || p.Relay != "" && !p.PostQuantum && paths.IsTaken(path) {
 		return openKey(path)
 	}
 	if p.File == "" {

@@ -42,7 +42,7 @@ func TestPullOnceAlertsOnceAndShowsAFailure(t *testing.T) {
 		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
 			t.Errorf("run %d has posted %q, want %q", i, got, tt.want)
 		}
-		found, err := d.Findings(t.Context())
+		found, err := d.Findings(t.Context(), false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,20 +4,43 @@ import (
 	"fmt"
 	"os"
 	"os/user"
+	"path/filepath"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 )
 
-// restartPull returns the command that restarts the service of holdmail pull: the system service, if
-// holdmail setup --pull has created one, or else the user service.
+const pullUnitName = "holdmail-pull"
+
+// pullUnit returns the unit that runs holdmail pull as a service of the machine.
+func pullUnit() installed.Unit { return installed.SystemUnit(pullUnitName) }
+
+// restartPull returns the command that restarts the service of holdmail pull, or that sets one up.
 func restartPull() string {
-	if paths.Exists(pullUnit().File()) {
+	system, _ := durable.TextFile{Path: pullUnit().File()}.Read() // a unit that cannot be read counts as missing
+	folder, _ := os.UserConfigDir()
+	ownIsEnabled := paths.IsTaken(filepath.Join(folder, "systemd/user/default.target.wants", pullUnitName+".service"))
+	switch {
+	case system != "" && !ownIsEnabled && (os.Geteuid() == 0 || unitUser(system) == Caller()):
 		return "sudo systemctl restart holdmail-pull"
+	case installed.SystemdRuns() && !ownIsEnabled:
+		return cli.ProgramName() + " setup --pull"
 	}
 	return "systemctl --user restart holdmail-pull"
+}
+
+// unitUser returns the name of the user in the text of a unit, or "".
+func unitUser(text string) (name string) {
+	for _, line := range config.Variables(text) {
+		if value, ok := strings.CutPrefix(line, "User="); ok {
+			name = value
+		}
+	}
+	return name
 }
 
 // becomePullUser makes root use the files of the user for whom this machine runs holdmail pull.
@@ -25,20 +48,14 @@ func (s *pullSettings) becomePullUser() error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
-	unit, err := durable.TextFile{Path: pullUnit().File()}.Read()
-	if err != nil {
+	text, err := durable.TextFile{Path: pullUnit().File()}.Read()
+	if err != nil || unitUser(text) == "" {
 		return err
 	}
-	for _, line := range config.Variables(unit) {
-		name, ok := strings.CutPrefix(line, "User=")
-		if !ok {
-			continue
-		}
-		account, err := user.Lookup(name)
-		if err != nil {
-			return fmt.Errorf("%s: %w", pullUnit().File(), err)
-		}
-		s.home = account.HomeDir
+	account, err := user.Lookup(unitUser(text))
+	if err != nil {
+		return fmt.Errorf("%s: %w", pullUnit().File(), err)
 	}
+	s.home = account.HomeDir
 	return nil
 }

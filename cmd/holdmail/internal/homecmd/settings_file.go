@@ -108,7 +108,7 @@ func (f *settingsFile) checkValue(e config.Entry) error {
 		return f.errorAt(e, checkProxy(e.Name, e.Value))
 	case e.Name == alertVariable:
 		return f.errorAt(e, checkAlertURL(e.Value))
-	case e.Name == ownPrefix+"RELAY", e.Name == ownPrefix+"TO" && !strings.HasPrefix(e.Value, "exec:"):
+	case e.Name == relayVariable, e.Name == ownPrefix+"TO" && !strings.HasPrefix(e.Value, "exec:"):
 		if err := config.CheckURL(e.Value); err != nil {
 			f.note(f.errorAt(e, fmt.Errorf("the URL is mistyped: %w", err)), false)
 		}

@@ -18,6 +18,7 @@ type Unit struct {
 	folder string // with the files that an administrator adds
 	ofUser bool
 	owner  *syscall.Credential // of a user's unit, if root calls systemctl
+	env    []string            // more variables for systemctl
 }
 
 // SystemUnit returns a unit of the machine, such as holdmail-pull or holdmail-backup.timer.
@@ -76,9 +77,17 @@ func (u Unit) Reload(ctx context.Context) error { return u.run(ctx, "reload-or-r
 // Enable makes the unit start with the machine.
 func (u Unit) Enable(ctx context.Context) error { return u.run(ctx, "enable", "--quiet", u.name) }
 
+// Disable undoes Enable. It does not stop the unit.
+func (u Unit) Disable(ctx context.Context) error { return u.run(ctx, "disable", "--quiet", u.name) }
+
 // ResetStartLimit makes systemd forget how often the unit was started.
 func (u Unit) ResetStartLimit(ctx context.Context) {
 	_ = u.run(ctx, "reset-failed", u.name) // fails if the unit was never started
+}
+
+// IsEnabled reports whether the unit is set to start by itself.
+func (u Unit) IsEnabled(ctx context.Context) bool {
+	return u.run(ctx, "is-enabled", "--quiet", u.name) == nil
 }
 
 // IsActive reports whether the unit is running.
@@ -128,6 +137,7 @@ func (u Unit) systemctl(ctx context.Context, args ...string) (string, error) {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: u.owner}
 		cmd.Dir, cmd.Env = "/", []string{fmt.Sprint("XDG_RUNTIME_DIR=/run/user/", u.owner.Uid)}
 	}
+	cmd.Env = append(cmd.Environ(), u.env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("systemctl %s: %w\n%s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))

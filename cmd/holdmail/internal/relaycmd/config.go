@@ -67,19 +67,19 @@ func (c configShow) Run(ctx context.Context) error {
 	return err
 }
 
-// print lists the defaults first, so that the settings that were changed stay on the screen.
+// print lists the changed settings first, and the defaults after an empty line.
 func (c configShow) print(settings control.Settings) error {
 	if c.JSON {
 		return json.NewEncoder(terminal.JSON(os.Stdout)).Encode(settings)
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	for _, defaults := range []bool{true, false} {
+	for _, defaults := range []bool{false, true} {
 		for _, s := range settings.Values {
 			if (s.From == config.FromDefault) == defaults {
 				fmt.Fprintf(table, "%s=%s\t# %s\n", terminal.Line(s.Name), terminal.Text(s.Value), terminal.Text(s.From))
 			}
 		}
-		if defaults {
+		if !defaults && slices.ContainsFunc(settings.Values, func(s control.Setting) bool { return s.From != config.FromDefault }) {
 			fmt.Fprintln(table)
 		}
 	}

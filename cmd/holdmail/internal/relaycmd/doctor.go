@@ -44,7 +44,7 @@ func (d Doctor) Run(ctx context.Context) error {
 	var all []doctor.Finding
 	if home {
 		var err error
-		if all, err = d.Findings(ctx); err != nil {
+		if all, err = d.Findings(ctx, relay != nil); err != nil {
 			return err
 		}
 	}

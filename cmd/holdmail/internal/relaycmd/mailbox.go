@@ -43,7 +43,7 @@ func (f listFlags) path() (string, error) {
 type mailboxAllow struct {
 	listFlags
 	Notify string   `placeholder:"URL" help:"URL that the relay calls when mail for the owner arrives."`
-	Owners []string `arg:"" name:"did" help:"DIDs of the owners, or * for everyone."`
+	Owners []string `arg:"" name:"did" help:"DIDs of the owners, names of your contacts, or * for everyone."`
 }
 
 // Run returns once the list is on the disk.
@@ -52,13 +52,17 @@ func (a mailboxAllow) Run() error {
 	if err != nil {
 		return err
 	}
-	return cli.AsRoot(owners.AllowAll(path, a.Owners, a.Notify))
+	ids, err := resolveNames(a.Owners)
+	if err != nil {
+		return err
+	}
+	return cli.AsRoot(owners.AllowAll(path, ids, a.Notify))
 }
 
 // mailboxDeny removes owners from the list.
 type mailboxDeny struct {
 	listFlags
-	Owners []string `arg:"" name:"did" help:"DIDs of the owners, or * for everyone who is not on the list."`
+	Owners []string `arg:"" name:"did" help:"DIDs of the owners, names of your contacts, or * for everyone who is not on the list."`
 }
 
 // Run returns once the list is on the disk.
@@ -67,7 +71,11 @@ func (d mailboxDeny) Run() error {
 	if err != nil {
 		return err
 	}
-	return cli.AsRoot(owners.DenyAll(path, d.Owners))
+	ids, err := resolveNames(d.Owners)
+	if err != nil {
+		return err
+	}
+	return cli.AsRoot(owners.DenyAll(path, ids))
 }
 
 // mailboxList prints the list.

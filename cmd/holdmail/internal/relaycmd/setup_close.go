@@ -17,8 +17,13 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 )
 
-// CloseRelay makes a relay keep mail only for the owners on its list, and adds owners to that list.
+// CloseRelay makes a relay keep mail only for the owners on its list, and adds owners to that list. Each is a DID or
+// the name of a contact.
 func CloseRelay(ctx context.Context, relay installed.Relay, added []string) error {
+	added, err := resolveNames(added)
+	if err != nil {
+		return fmt.Errorf("--close: %w", err)
+	}
 	for i, owner := range added {
 		added[i] = strings.TrimSpace(owner)
 		if !strings.HasPrefix(added[i], "did:") {

@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 )
 
@@ -45,10 +46,13 @@ func AddHome(ctx context.Context, relay installed.Relay, code string) error {
 		address = cmp.Or(address, s.AddressOf(status.LocalNetwork))
 	}
 	address = terminal.Text(strings.TrimSuffix(cmp.Or(address, after.LocalURL()), after.BasePath))
-	if home.IsConch() {
+	switch {
+	case home.IsConch():
 		fmt.Println("give Conch this address of the relay:", address)
-	} else {
-		fmt.Printf("at home, set HOLDMAIL_PULL_RELAY=%s in ~/.config/holdmail/pull.env, and run holdmail hook new NAME\n", address)
+	case homecmd.CheckRelay(address) != nil:
+		fmt.Printf("a home computer on another machine cannot use %s: first run sudo holdmail setup --https DOMAIN, or sudo holdmail tor --write\n", address)
+	default:
+		fmt.Printf("at home, if you have not yet: holdmail pair --relay %s\nthen: holdmail hook new NAME, and holdmail setup --pull\n", address)
 	}
 	return nil
 }

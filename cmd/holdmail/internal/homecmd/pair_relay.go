@@ -1,0 +1,90 @@
+package homecmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+const (
+	relayVariable = ownPrefix + "RELAY"
+	torProxy      = "127.0.0.1:9050"
+)
+
+// CheckRelay returns an error if holdmail pull would not fetch from a URL, even with Tor's proxy.
+func CheckRelay(address string) error {
+	if err := config.CheckURL(address); err != nil {
+		return fmt.Errorf("want a URL such as https://relay.example: %w", err)
+	}
+	_, err := pull.NewRelay(address, "", torProxy)
+	return err
+}
+
+// saveRelay writes the URL of the relay to the settings file, and keeps the other lines. An onion service also gets Tor's
+// proxy, unless the file names a proxy.
+func (s pullSettings) saveRelay(address string) error {
+	path, err := s.settingsFile()
+	if err != nil {
+		return err
+	}
+	address = strings.TrimRight(address, "/")
+	socks, _ := s.file.Lookup(socksVariable)
+	addsProxy := isOnion(address) && socks.Value == ""
+	err = editPrivate(path, func(text string) string {
+		if addsProxy {
+			text = config.SetVariable(text, socksVariable, torProxy)
+		}
+		return config.SetVariable(text, relayVariable, address)
+	})
+	if err != nil {
+		return fmt.Errorf("saving the URL of the relay: %w", err)
+	}
+	fmt.Fprintf(os.Stderr, "%s=%s is in %s\n", relayVariable, address, path)
+	if addsProxy {
+		fmt.Fprintf(os.Stderr, "%s=%s is there too, so Tor must run on this computer\n", socksVariable, torProxy)
+	}
+	warnOfRelay(address)
+	return nil
+}
+
+func warnOfRelay(address string) {
+	if other, set := os.LookupEnv(relayVariable); set && strings.TrimRight(other, "/") != address {
+		cli.Warn("%s in the environment of this shell overrides the file: unset it", relayVariable)
+	}
+	if base, cut := strings.CutSuffix(address, "/didcomm"); cut {
+		cli.Warn("a URL that ends in /didcomm is usually for mail; for webhooks, run %s pair --relay %s", cli.ProgramName(), base)
+	}
+}
+
+func isOnion(address string) bool {
+	u, err := url.Parse(address)
+	return err == nil && onion.Is(u.Hostname())
+}
+
+// editPrivate edits a text file. Only the owner can read a file that it creates.
+func editPrivate(path string, change func(text string) string) error {
+	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+		return durable.TextFile{Path: path}.Edit(change)
+	}
+	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+		return err
+	}
+	return durable.CreateFile(path, []byte(change("")), 0o600)
+}
+
+// knowsRelay reports whether the environment or the settings file names a relay.
+func (s pullSettings) knowsRelay() bool {
+	e, _ := s.file.Lookup(relayVariable)
+	return cmp.Or(os.Getenv(relayVariable), e.Value) != ""
+}
