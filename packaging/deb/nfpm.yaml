@@ -31,6 +31,7 @@ contents:
   - { src: share/fish/vendor_completions.d/holdmail.fish, dst: /usr/share/fish/vendor_completions.d/holdmail.fish, file_info: { mode: 0644 } }
   - { src: README.md, dst: /usr/share/doc/holdmail/README.md, file_info: { mode: 0644 } }
   - { src: copyright, dst: /usr/share/doc/holdmail/copyright, file_info: { mode: 0644 } }
+  - { src: NOTICES.gz, dst: /usr/share/doc/holdmail/NOTICES.gz, file_info: { mode: 0644 } }
   - { src: changelog.gz, dst: /usr/share/doc/holdmail/changelog.gz, file_info: { mode: 0644 } }
   - { src: lintian-overrides, dst: /usr/share/lintian/overrides/holdmail, file_info: { mode: 0644 } }
 scripts:

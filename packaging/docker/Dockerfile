@@ -1,10 +1,11 @@
-# The image has the static binary, the certificate authorities and an empty data folder.
+# The image has the static binary, the certificate authorities, their licences and an empty data folder.
 # The script "context" beside this file prepares the folder from which it is built.
 FROM scratch
 ARG TARGETARCH
 ARG TARGETVARIANT
 COPY ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY holdmail-$TARGETARCH$TARGETVARIANT /holdmail
+COPY doc-$TARGETARCH$TARGETVARIANT /usr/share/doc
 # A new volume takes its owner from this folder.
 COPY --chown=65532:65532 data /data
 

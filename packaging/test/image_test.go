@@ -19,6 +19,9 @@ for platform in linux/arm64 linux/arm/v7 linux/arm/v6 linux/amd64; do
 	images build --quiet --format docker --isolation chroot --platform $platform --tag holdmail "$0/context"
 done
 files=$(images mount "$(images from holdmail)")
+grep -q 'The Go Authors' "$files/usr/share/doc/holdmail/NOTICES"
+test -s "$files/usr/share/doc/holdmail/LICENSE"
+test -s "$files/usr/share/doc/ca-certificates/copyright"
 holdmail() { chroot --userspec 65532:65532 "$files" /holdmail "$@"; }
 
 export HOLDMAIL_DATA=/data
