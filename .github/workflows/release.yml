@@ -1,4 +1,4 @@
-# Publishes a release for each tag such as v1.2.0: the files of "make dist", and an image.
+# Publishes a release for each tag such as v1.2.0: the files of "make dist", an image and the Umbrel app.
 name: release
 on:
   push:
@@ -15,11 +15,11 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       IMAGE: ghcr.io/${{ github.repository }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the version comes from the tag
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.26"
           check-latest: true
@@ -34,5 +34,10 @@ jobs:
           docker buildx create --use
           docker buildx build --push --platform linux/amd64,linux/arm64,linux/arm/v7,linux/arm/v6 \
             --tag "$IMAGE:$GITHUB_REF_NAME" --tag "$IMAGE:latest" image
+      - name: make the Umbrel app, with the digests of its images
+        run: |
+          packaging/umbrel/package "${GITHUB_REF_NAME#v}" "$RUNNER_TEMP/holdmail"
+          tar -czf dist/holdmail-umbrel.tar.gz -C "$RUNNER_TEMP" holdmail
+          (cd dist && sha256sum holdmail-umbrel.tar.gz >>SHA256SUMS)
       - name: publish the files
         run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --generate-notes

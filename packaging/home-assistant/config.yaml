@@ -3,7 +3,7 @@ version: "2"
 slug: holdmail
 description: Receives webhooks that a holdmail relay keeps while this machine is off
 url: https://github.com/holdmail/holdmail/blob/main/docs/webhooks-home.md
-arch: [aarch64, amd64, armhf, armv7]
+arch: [aarch64, amd64]
 # holdmail pull gives a running delivery ten seconds to finish, and then records the answer.
 timeout: 30
 # A copy of the journal is whole only while the add-on is stopped. The relay keeps webhooks meanwhile.

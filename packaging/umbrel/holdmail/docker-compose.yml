@@ -1,3 +1,4 @@
+# packaging/umbrel/package fills in the version of a release and the digests of both images.
 version: "3.7"
 
 services:

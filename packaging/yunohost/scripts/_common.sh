@@ -16,7 +16,8 @@ prepare_settings() {
 }
 
 # keep_authorization stops the portal from removing Basic credentials, which a webhook's program at home checks. The
-# relay trusts no header of the portal.
+# relay trusts no header of the portal. nginx must be reloaded afterwards.
 keep_authorization() {
 	ynh_app_setting_set --key=protect_against_basic_auth_spoofing --value=false
+	yunohost app ssowatconf # the portal reads a file that is generated from the settings
 }
