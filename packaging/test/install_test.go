@@ -264,7 +264,7 @@ func TestTwoBuildsGiveTheSameBytes(t *testing.T) {
 	t.Parallel()
 	copied := filepath.Join(t.TempDir(), "copy")
 	build := exec.CommandContext(t.Context(), "sh", "-euc", `
-export VERSION=$(git describe --tags --always --dirty) SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
+export VERSION=$(packaging/version) SOURCE_DATE_EPOCH=$(packaging/version --time)
 umask 077
 mkdir "$0"
 git ls-files -z | tar -c --null -T - | tar -x --no-same-permissions -C "$0"

@@ -66,10 +66,11 @@ ynh_backup() { test -e "$1"; echo "$1" >>../declared; }
 ynh_restore_everything() { tar -xPf ../declared.tar; }
 ynh_exec_as_app() { "$@"; }
 ynh_app_setting_set() { echo "$*" >>"$root/app-settings"; }
+yunohost() { echo "$*" >>"$root/app-settings"; }
 ynh_safe_rm() { rm -r "$1"; }
 ynh_die() { echo "$*"; exit 1; }
 for name in ynh_print_info ynh_print_warn ynh_script_progression ynh_systemctl ynh_setup_source ynh_config_add_systemd \
-	ynh_config_add_nginx systemctl yunohost chown; do eval "$name() { :; }"; done
+	ynh_config_add_nginx systemctl chown; do eval "$name() { :; }"; done
 `
 
 // yunohost is a machine with the app, whose files are below root.
@@ -96,7 +97,7 @@ func TestYunoHostArchivesARelayUnderLoad(t *testing.T) {
 	putFile(t, y.root+"/etc/nginx/conf.d/example.org.d/mail.conf", "")
 	putFile(t, y.root+"/etc/systemd/system/mail.service", "")
 	for _, script := range []string{"install", "upgrade"} {
-		y.run(t, script, t.TempDir(), `grep -e '--key=protect_against_basic_auth_spoofing --value=false' $root/app-settings; rm $root/app-settings`)
+		y.run(t, script, t.TempDir(), `grep -A 1 -e '--key=protect_against_basic_auth_spoofing --value=false' $root/app-settings | grep -x 'app ssowatconf'; rm $root/app-settings`)
 	}
 	mustRun(t, exec.Command("install", "-D", binary, y.root+"/app/holdmail"))
 	putFile(t, r.Dir+"/owners", ann.DID+"\n"+bob.DID+"\n")
