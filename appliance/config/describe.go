@@ -33,6 +33,7 @@ func describe(c Config, flags Flags, env, places map[string]string) (all []Setti
 		from := FromFlag
 		switch {
 		case isFlag:
+			text = Unquoted(s.env, text)
 		case env[s.env] != "":
 			text, from = env[s.env], cmp.Or(places[s.env], FromEnvironment)
 		case s.env == "CONCH_RELAY_SETUP" && c.Webhook.On():

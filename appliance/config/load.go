@@ -23,7 +23,7 @@ var ErrInvalid = errors.New("wrong settings")
 // is changed, with a warning. The error is ErrInvalid, and names every invalid value and every
 // conflict between given settings.
 func Load(flags Flags, environ []string) (c Config, warnings []string, err error) {
-	return loadFrom(flags, parseEnviron(environ), nil)
+	return loadFrom(flags, unquotedEnviron(environ), nil)
 }
 
 // loadFrom is like Load. Parameter places names the line of each variable that comes from a file.
@@ -59,7 +59,7 @@ func inPlaces(err error, places map[string]string) error {
 
 // ControlSocket returns Config.ControlSocket for an environment in which other settings may be wrong.
 func ControlSocket(environ []string) string {
-	return tolerant(Flags{}, parseEnviron(environ), nil).ControlSocket
+	return tolerant(Flags{}, unquotedEnviron(environ), nil).ControlSocket
 }
 
 // tolerant returns the values of the valid settings.
@@ -77,7 +77,9 @@ func (c *Config) parse(flags Flags, env, places map[string]string) (given, inval
 	spare := settings(new(Config)) // for isPath, which must not write to c
 	for i, s := range settings(c) {
 		text, isFlag := flags.value(i)
-		if !isFlag {
+		if isFlag {
+			text = Unquoted(s.env, text)
+		} else {
 			text = cmp.Or(env[s.env], s.defaultValue)
 		}
 		given[s.env] = isFlag || env[s.env] != ""

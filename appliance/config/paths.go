@@ -95,6 +95,11 @@ func environmentPath(name, text, home string) (path, warning string) {
 		text, _ = expand(text, home)
 	}
 	switch {
+	case quotedPattern().MatchString(text):
+		warning = fmt.Sprintf("%s is %q: the quotes are part of the path, because files are kept under that name in the working folder; "+
+			"to use the path inside the quotes, stop the relay and move the files there", name, text)
+	case strings.Trim(text, `"'`) != text:
+		warning = fmt.Sprintf("%s is %q: the quote is part of the path", name, text)
 	case commentPattern().MatchString(text):
 		warning = fmt.Sprintf("%s is %q: the # and everything after it are part of the path, not a comment", name, text)
 	case variablePattern().MatchString(text):

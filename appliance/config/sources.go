@@ -88,7 +88,7 @@ var authoritiesPattern = lazy.Regexp(`^SSL_CERT_(FILE|DIR)$`)
 
 func (s Sources) merge() merged {
 	f, outside := s.File, parseEnviron(s.Environ)
-	m := merged{env: maps.Clone(outside), places: map[string]string{}, refused: map[string]error{}}
+	m := merged{env: unquotedEnviron(s.Environ), places: map[string]string{}, refused: map[string]error{}}
 	problem := func(line int, cause string) { m.problems = append(m.problems, f.Place(line)+": "+cause) }
 	for _, p := range f.Problems {
 		problem(p.Line, p.Cause)
@@ -102,7 +102,7 @@ func (s Sources) merge() merged {
 		}
 		newer, _ := lastEntry(f.literal[0], e.Name)
 		older, _ := lastEntry(f.literal[1], e.Name)
-		if !slices.Contains([]string{"", newer.Value, older.Value, e.Value}, outside[e.Name]) {
+		if !slices.Contains([]string{"", newer.Value, older.Value, e.Value}, outside[e.Name]) && m.env[e.Name] != e.Value {
 			problem(e.Line, e.Name+" has no effect, because the environment has another value")
 			continue
 		}

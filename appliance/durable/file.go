@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // CreateFile writes data to a new file. It returns fs.ErrExist, wrapped, if path
@@ -22,6 +23,9 @@ func CreateFile(path string, data []byte, mode fs.FileMode) error {
 
 // ReplaceFile writes data to the file at path, which may exist. The file is always
 // complete: after a crash it has either the old contents or the new ones.
+//
+// A file that is mounted by itself is changed in place. A full disk leaves its old contents, but a power cut during the
+// one write may mix both. Errors of the system then say that the file is a mount.
 func ReplaceFile(path string, data []byte, mode fs.FileMode) error {
 	return ReplaceFileIf(path, data, mode, nil)
 }
@@ -30,7 +34,20 @@ func ReplaceFile(path string, data []byte, mode fs.FileMode) error {
 // and calls check with its name. If check returns an error, ReplaceFileIf removes the
 // new file and returns that error. check may change the file's owner.
 func ReplaceFileIf(path string, data []byte, mode fs.FileMode, check func(candidate string) error) error {
-	return putFile(path, data, mode, check, os.Rename)
+	if isMount(path) {
+		return replaceMount(path, data, mode, check)
+	}
+	return putFile(path, data, mode, check, func(candidate, path string) error {
+		err := os.Rename(candidate, path)
+		if !errors.Is(err, syscall.EBUSY) { // which is how an older Linux tells of a mount
+			return err
+		}
+		stat, err := os.Stat(candidate)
+		if err != nil {
+			return err
+		}
+		return changeInPlace(path, data, stat.Mode().Perm())
+	})
 }
 
 // putFile writes a file beside path, and calls rename once the file is on the disk.
@@ -62,7 +79,7 @@ func RemoveUnfinished(folder string, names ...string) error {
 	for _, f := range files {
 		unfinished := func(name string) bool { return strings.HasPrefix(f.Name(), candidatePrefix(name)) }
 		if slices.ContainsFunc(names, unfinished) {
-			err = errors.Join(err, os.Remove(filepath.Join(folder, f.Name())))
+			err = errors.Join(err, os.RemoveAll(filepath.Join(folder, f.Name())))
 		}
 	}
 	return err

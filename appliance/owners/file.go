@@ -1,12 +1,14 @@
 package owners
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"io/fs"
 	"iter"
 	"log/slog"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -24,9 +26,11 @@ type File struct {
 
 	mu      sync.Mutex // guards the rest; held while the file is read
 	list    List
-	read    fs.FileInfo // of the file that list was read from
-	checked time.Time   // when the file was last checked
-	problem string      // that was logged last, or "" if the file was valid at the last check
+	read    fs.FileInfo       // of the file that list was read from
+	sum     [sha256.Size]byte // of its text
+	settled bool              // whether the file was read again after it was first seen so
+	checked time.Time         // when the file was last checked
+	problem string            // that was logged last, or "" if the file was valid at the last check
 }
 
 // OpenFile reads the list in the file at path.
@@ -47,10 +51,11 @@ func (f *File) List() List {
 		return f.list
 	}
 	f.checked = time.Now()
-	if now, err := os.Stat(f.path); err == nil && unchanged(f.read, now) {
+	if now, err := os.Stat(f.path); err == nil && f.settled && unchanged(f.read, now) {
 		f.problem = ""
 		return f.list
 	}
+	before := f.sum
 	if err := f.load(); err != nil {
 		if err.Error() != f.problem {
 			f.log.Warn("the list of owners cannot be read; keeping the old list", "cause", err)
@@ -59,7 +64,9 @@ func (f *File) List() List {
 		return f.list
 	}
 	f.problem = ""
-	f.log.Info("list of owners reloaded", "owners", f.list.Len())
+	if f.sum != before {
+		f.log.Info("list of owners reloaded", "owners", f.list.Len())
+	}
 	return f.list
 }
 
@@ -78,12 +85,15 @@ func (f *File) Len() int { return f.List().Len() }
 // All calls All of the present list.
 func (f *File) All() iter.Seq[did.ID] { return f.List().All() }
 
+// unchanged also compares the time of the inode's last change, which cp -p cannot set back.
 func unchanged(old, now fs.FileInfo) bool {
-	return os.SameFile(old, now) && old.Size() == now.Size() && old.ModTime().Equal(now.ModTime())
+	return os.SameFile(old, now) && old.Size() == now.Size() && old.ModTime().Equal(now.ModTime()) &&
+		old.Sys().(*syscall.Stat_t).Ctim == now.Sys().(*syscall.Stat_t).Ctim
 }
 
 // load replaces the list with that in the file. It takes the time of the last change before it
-// reads, so that a later change is found at the next check.
+// reads, so that a later change is found at the next check. A change in place may keep the size and fall into the
+// same tick of the file system's clock, so each version of the file is read twice.
 func (f *File) load() error {
 	file, err := os.Open(f.path)
 	if err != nil {
@@ -98,6 +108,11 @@ func (f *File) load() error {
 	if err != nil {
 		return err
 	}
+	sum := sha256.Sum256(text)
+	if f.read != nil && sum == f.sum {
+		f.read, f.settled = stat, unchanged(f.read, stat)
+		return nil
+	}
 	list, err := Parse(text)
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.path, err)
@@ -105,7 +120,7 @@ func (f *File) load() error {
 	for _, warning := range f.list.warnings(text) {
 		f.log.Warn("an entry of the list of owners is probably wrong", "file", f.path, "cause", warning)
 	}
-	f.list, f.read = list, stat
+	f.list, f.read, f.sum, f.settled = list, stat, sum, false
 	return nil
 }
 

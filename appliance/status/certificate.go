@@ -17,6 +17,19 @@ type Certificate struct {
 	Limited bool `json:"limited,omitempty"`
 	// Unreached means that the last order did not get as far as the ACME server.
 	Unreached bool `json:"unreached,omitempty"`
+
+	// Renewal is nil for a certificate from files, without a certificate, and from older relays.
+	Renewal *Renewal `json:"renewal,omitempty"`
+}
+
+// Renewal says when the relay replaces a certificate, and what the ACME server has said about that (RFC 9773).
+type Renewal struct {
+	Serial     string    `json:"serial"`               // of the certificate, in hexadecimal
+	Due        bool      `json:"due,omitempty"`        // an order is running, or waits for its next try
+	Time       time.Time `json:"time"`                 // at which the renewal is planned
+	Suggested  time.Time `json:"suggested,omitzero"`   // the time chosen in the server's window; zero without a window
+	Asked      time.Time `json:"asked,omitzero"`       // when the server was last asked about this certificate
+	Unanswered string    `json:"unanswered,omitempty"` // why that got no valid answer; "" also if the server offers none
 }
 
 // Overdue reports whether the certificate should have been renewed: less than a sixth of its lifetime is left, and

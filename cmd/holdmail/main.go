@@ -15,6 +15,7 @@ import (
 )
 
 func main() {
+	unquoteEnvironment()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	// The first signal shuts the program down gracefully. stop restores the default
 	// handling, so a later signal ends it at once. stop is delayed, because one signal may

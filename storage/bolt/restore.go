@@ -174,7 +174,9 @@ func (r *Restoration) Replace() (kept string, err error) {
 	if kept, err = r.keepPresent(); err != nil {
 		return "", err
 	}
-	if err := os.Rename(r.prepared, r.path); err != nil {
+	if err := os.Rename(r.prepared, r.path); errors.Is(err, syscall.EBUSY) {
+		return kept, fmt.Errorf("%s is a mount, which cannot be replaced: mount its folder instead", r.path)
+	} else if err != nil {
 		return kept, err
 	}
 	return kept, durable.SyncNames(filepath.Dir(r.path))

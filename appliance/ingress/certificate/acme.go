@@ -33,7 +33,7 @@ type ACMEOptions struct {
 }
 
 // ACME provides certificates from an ACME server. It orders missing ones, and renews each
-// after two thirds of its lifetime.
+// after two thirds of its lifetime, or earlier if the server suggests that (RFC 9773).
 //
 // Package autocert is not used, for four reasons: it refuses a stored certificate that
 // has expired according to the clock, its timers do not notice a correction of the clock,
@@ -44,14 +44,18 @@ type ACME struct {
 	folder     folder
 	log        *slog.Logger
 	challenges *challenges
-	order      func(ctx context.Context, domain string) (pair []byte, err error) // see orderer.order
-	wallClock  func() time.Time                                                  // may jump; delays are measured with the monotonic clock
+	order      func(ctx context.Context, domain, replaces string) (pair []byte, err error)  // see orderer.order
+	ask        func(context.Context, *x509.Certificate) (renewalInfo, time.Duration, error) // see orderer.renewalInfo
+	wallClock  func() time.Time                                                             // may jump; delays are measured with the monotonic clock
 
 	wake chan struct{} // has an element after TryNow
 
 	mu      sync.RWMutex // guards the rest
 	pairs   map[string]*tls.Certificate
-	retries map[string]retry // by domain, from the start of an order until one succeeds
+	retries map[string]retry            // by domain, from the start of an order until one succeeds
+	advice  map[string]advice           // by domain, about its present certificate
+	early   map[string]early            // by domain; it may describe an older certificate
+	forced  map[string]*tls.Certificate // by domain, the certificate in use at the last ReplaceNow
 }
 
 // OpenACME reads the stored certificates. It logs those that cannot be used and treats
@@ -67,11 +71,16 @@ func OpenACME(o ACMEOptions) *ACME {
 		wallClock:  time.Now,
 		pairs:      map[string]*tls.Certificate{},
 		retries:    map[string]retry{},
+		advice:     map[string]advice{},
+		early:      map[string]early{},
+		forced:     map[string]*tls.Certificate{},
 	}
-	a.order = (&orderer{o, a.folder, a.challenges, newTransport(o.CA)}).order
+	server := &orderer{o, a.folder, a.challenges, newTransport(o.CA)}
+	a.order, a.ask = server.order, server.renewalInfo
 	for _, domain := range a.domains {
 		a.load(domain)
 		a.loadRetry(domain)
+		a.loadEarly(domain)
 	}
 	return a
 }
@@ -133,6 +142,7 @@ func (a *ACME) Run(ctx context.Context) {
 		}
 		next := checkDelay
 		for _, domain := range a.domains {
+			a.askIfDue(ctx, domain)
 			next = min(next, a.renewIfDue(ctx, domain))
 		}
 		timer.Reset(next)
@@ -142,7 +152,8 @@ func (a *ACME) Run(ctx context.Context) {
 // renewIfDue orders a certificate for domain if it is time to do so. It returns the delay
 // until the next check.
 func (a *ACME) renewIfDue(ctx context.Context, domain string) (next time.Duration) {
-	if delay := untilDue(a.pair(domain), a.wallClock()); delay > 0 {
+	p := a.plan(domain)
+	if delay := p.untilDue(a.wallClock()); delay > 0 {
 		if delay > checkDelay { // otherwise the clock may be wrong
 			a.forget(domain)
 		}
@@ -151,39 +162,27 @@ func (a *ACME) renewIfDue(ctx context.Context, domain string) (next time.Duratio
 	if delay := a.retry(domain).left(a.wallClock()); delay > 0 {
 		return delay
 	}
-	a.begin(domain)
-	err := a.renew(ctx, domain)
-	delay := untilDue(a.pair(domain), a.wallClock())
+	a.begin(domain, p)
+	err := a.renew(ctx, domain, p)
+	delay := plan{pair: a.pair(domain)}.untilDue(a.wallClock())
 	switch {
 	case ctx.Err() != nil:
 		return checkDelay
 	case err == nil && delay > 0:
 		a.forget(domain)
-		return delay
+		return 0 // to ask about the new certificate
 	case err == nil:
 		err = errors.New("the new certificate has already expired: the clock of this machine is wrong")
 	}
 	return a.fail(domain, err)
 }
 
-// untilDue returns the time until pair must be renewed. A certificate that is not valid
-// yet is not due: authorities do not issue such certificates, so the clock must be wrong.
-func untilDue(pair *tls.Certificate, now time.Time) time.Duration {
-	if pair == nil {
-		return 0
-	}
-	start, end := pair.Leaf.NotBefore, pair.Leaf.NotAfter
-	if now.Before(start) {
-		return checkDelay
-	}
-	return end.Add(-end.Sub(start) / 3).Sub(now)
-}
-
-// renew orders a certificate for domain, starts to use it, and stores it.
-func (a *ACME) renew(ctx context.Context, domain string) error {
+// renew orders a certificate for domain in place of the certificate of old, starts to use it, and stores it.
+func (a *ACME) renew(ctx context.Context, domain string, old plan) error {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
-	text, err := a.order(ctx, domain)
+	advised := old.isAdvised(a.wallClock())
+	text, err := a.order(ctx, domain, old.replaces())
 	if err != nil {
 		return err
 	}
@@ -194,8 +193,16 @@ func (a *ACME) renew(ctx context.Context, domain string) error {
 	if err != nil {
 		return err
 	}
+	serial := plan{pair: pair}.serial()
+	if old.pair != nil && serial == old.serial() {
+		return errors.New("the server has returned the certificate that is in use")
+	}
+	if advised {
+		a.noteEarly(domain, serial, old)
+	}
 	a.mu.Lock()
 	a.pairs[domain] = pair
+	delete(a.advice, domain)
 	a.mu.Unlock()
 	a.log.Info("new certificate", "domain", domain, "until", pair.Leaf.NotAfter)
 	if err := a.folder.storePair(domain, text); err != nil {

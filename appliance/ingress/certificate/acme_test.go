@@ -32,7 +32,7 @@ func (m *machine) start(t testing.TB) (a *ACME, stop func()) {
 	t.Helper()
 	a = OpenACME(ACMEOptions{Domains: []string{domain}, Folder: m.folder, Log: slog.New(slog.DiscardHandler)})
 	a.wallClock = func() time.Time { return time.Now().Add(time.Duration(m.offset.Load())) }
-	a.order = func(context.Context, string) ([]byte, error) {
+	a.order = func(context.Context, string, string) ([]byte, error) {
 		m.orders.Add(1)
 		if m.down.Load() {
 			return nil, errors.New("connection refused")

@@ -24,13 +24,18 @@ func (a *ACME) Failure(domain string) (f Failure, failed bool) {
 	return Failure{r.Cause, r.Failed, now.Add(r.left(now)), r.elapsed(now) < r.ServerWait, r.Unreached > 0}, true
 }
 
-// TryNow makes Run repeat the failed orders at once, except those that the server has forbidden for now.
+// TryNow makes Run ask the server for its renewal information at once, and repeat the failed orders, except those that
+// the server has forbidden for now.
 func (a *ACME) TryNow() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for domain, r := range a.retries {
 		r.Delay = 0
 		a.retries[domain] = r
+	}
+	for domain, v := range a.advice {
+		v.next = time.Time{}
+		a.advice[domain] = v
 	}
 	select {
 	case a.wake <- struct{}{}:
@@ -62,8 +67,11 @@ func (a *ACME) loadRetry(domain string) {
 }
 
 // begin records the start of an order, in case it has no end.
-func (a *ACME) begin(domain string) {
+func (a *ACME) begin(domain string, p plan) {
 	r := a.retry(domain)
+	if p.wanted || p.isEarly(a.wallClock()) {
+		r.Replaces = p.serial()
+	}
 	r.Unfinished++
 	a.keep(domain, r)
 }

@@ -67,6 +67,26 @@ func (f folder) storeRetry(domain string, r retry) error {
 
 func (f folder) removeRetry(domain string) error { return os.Remove(f.file(domain + retrySuffix)) }
 
+// early returns the record of the last early renewal for domain, or an error that wraps fs.ErrNotExist.
+func (f folder) early(domain string) (e early, err error) {
+	text, err := os.ReadFile(f.file(domain + earlySuffix))
+	if err != nil {
+		return e, err
+	}
+	err = json.Unmarshal(text, &e)
+	return e, err
+}
+
+const earlySuffix = ".early.json"
+
+func (f folder) storeEarly(domain string, e early) error {
+	text, err := json.Marshal(e)
+	if err != nil {
+		return err
+	}
+	return f.write(domain+earlySuffix, text)
+}
+
 // account returns the private key of the account. The first call generates and stores the
 // key.
 func (f folder) account() (crypto.Signer, error) {

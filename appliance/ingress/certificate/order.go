@@ -18,6 +18,8 @@ import (
 	"golang.org/x/crypto/acme"
 )
 
+const userAgent = "holdmail"
+
 // orderer orders certificates from an ACME server.
 type orderer struct {
 	ACMEOptions
@@ -27,13 +29,14 @@ type orderer struct {
 }
 
 // order obtains a certificate for domain. It returns a new key and the certificate chain
-// as one PEM text. It accepts the terms of service of the ACME server.
-func (o *orderer) order(ctx context.Context, domain string) ([]byte, error) {
+// as one PEM text. It accepts the terms of service of the ACME server. replaces is the
+// certificateID of the old certificate, or "".
+func (o *orderer) order(ctx context.Context, domain, replaces string) ([]byte, error) {
 	client, err := o.register(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%w with %s: %w", errRegistering, o.Directory, err)
 	}
-	order, err := o.prove(ctx, client, domain)
+	order, err := o.prove(ctx, client, domain, replaces)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +67,7 @@ func (o *orderer) register(ctx context.Context) (*acme.Client, error) {
 		DirectoryURL: o.Directory,
 		HTTPClient:   &http.Client{Transport: o.transport},
 		RetryBackoff: repeatRequest,
-		UserAgent:    "holdmail",
+		UserAgent:    userAgent,
 	}
 	account := &acme.Account{}
 	if o.Email != "" {
@@ -83,21 +86,21 @@ func newTransport(ca *x509.CertPool) *http.Transport {
 		Proxy:             http.ProxyFromEnvironment,
 		TLSClientConfig:   &tls.Config{RootCAs: ca, MinVersion: tls.VersionTLS12},
 		ForceAttemptHTTP2: true,
-		IdleConnTimeout:   30 * time.Second, // the next order is months away
+		IdleConnTimeout:   30 * time.Second, // the next request is hours away
 	}
 }
 
 // prove returns an order for which the server has verified the control of domain. It uses
 // a new order for each type of challenge, because a failed challenge invalidates its
 // order.
-func (o *orderer) prove(ctx context.Context, client *acme.Client, domain string) (*acme.Order, error) {
+func (o *orderer) prove(ctx context.Context, client *acme.Client, domain, replaces string) (*acme.Order, error) {
 	types := []string{"tls-alpn-01"}
 	if o.HTTP {
 		types = append(types, "http-01")
 	}
 	var errs []error
 	for _, challengeType := range types {
-		order, err := o.proveBy(ctx, client, challengeType, domain)
+		order, err := o.proveBy(ctx, client, challengeType, domain, replaces)
 		if err == nil {
 			return order, nil
 		}
@@ -111,8 +114,8 @@ func (o *orderer) prove(ctx context.Context, client *acme.Client, domain string)
 }
 
 // proveBy creates an order and completes one type of challenge for it.
-func (o *orderer) proveBy(ctx context.Context, client *acme.Client, challengeType, domain string) (*acme.Order, error) {
-	order, err := client.AuthorizeOrder(ctx, acme.DomainIDs(domain))
+func (o *orderer) proveBy(ctx context.Context, client *acme.Client, challengeType, domain, replaces string) (*acme.Order, error) {
+	order, err := newOrder(ctx, client, domain, replaces)
 	if err != nil {
 		return nil, err
 	}

@@ -31,14 +31,16 @@ type retry struct {
 	Failed     time.Time     `json:"failed"`
 	Delay      time.Duration `json:"delayNanoseconds"`      // that this package chose, from Failed
 	ServerWait time.Duration `json:"serverWaitNanoseconds"` // that the server demanded, from Failed
+	// Replaces is the serial number of the certificate in use, if the orders began before its usual time. It keeps them
+	// and their delays going after a restart.
+	Replaces string `json:"replaces,omitempty"`
 
 	known time.Time // since when this process knows of the failure, by the monotonic clock
 }
 
 // after returns the state after another failure. pair is the certificate in use, or nil.
 func (r retry) after(err error, pair *tls.Certificate, now time.Time) retry {
-	cause := strings.Join(strings.Fields(err.Error()), " ")
-	r.Cause = strings.ToValidUTF8(cause[:min(len(cause), maxCause)], "")
+	r.Cause = causeOf(err)
 	r.Failed, r.known, r.Unfinished = now.Round(0), time.Now(), 0
 	r.ServerWait = min(serverWait(err), maxServerWait)
 	if isUnreached(err) {
@@ -55,6 +57,14 @@ func (r retry) after(err error, pair *tls.Certificate, now time.Time) retry {
 		r.Delay = min(r.Delay, max(pair.Leaf.NotAfter.Sub(now)/3, urgentDelay))
 	}
 	return r
+}
+
+func causeOf(err error) string { return shortened(err.Error()) }
+
+// shortened returns a text from the server as one line of limited length.
+func shortened(text string) string {
+	text = strings.Join(strings.Fields(text), " ")
+	return strings.ToValidUTF8(text[:min(len(text), maxCause)], "")
 }
 
 // doubled returns the delay after the given number of failures.

@@ -41,7 +41,7 @@ type refuser struct {
 
 func (r *refuser) start(t testing.TB, setup string) (a *ACME, stop func()) {
 	a = OpenACME(ACMEOptions{Domains: []string{domain}, Folder: r.folder, Setup: setup, Log: slog.New(slog.DiscardHandler)})
-	a.order = func(ctx context.Context, _ string) ([]byte, error) {
+	a.order = func(ctx context.Context, _, _ string) ([]byte, error) {
 		r.mu.Lock()
 		r.orders = append(r.orders, time.Now())
 		r.mu.Unlock()
@@ -171,7 +171,7 @@ func TestARateLimitEndsTheOrderAtOnce(t *testing.T) {
 		t.Errorf("%d orders, and the next in %v; want one, and 12 minutes", orders.Load(), delay)
 	}
 	server.Close()
-	if _, err := a.order(t.Context(), domain); !isUnreached(err) {
+	if _, err := a.order(t.Context(), domain, ""); !isUnreached(err) {
 		t.Errorf("without a server: %v, want an order that did not reach it", err)
 	}
 }

@@ -35,6 +35,7 @@ type Set struct {
 	files    *certificate.Files // nil for ACME
 	keeper   *certificate.ACME  // nil for certificates in files
 	http01   net.Listener       // for HTTP-01 challenges; nil if that port is off
+	signals  chan os.Signal     // the operator's requests, which wait here until Renew runs; nil for certificates in files
 	log      *slog.Logger
 }
 
@@ -73,14 +74,15 @@ func openACME(c config.Config, log *slog.Logger) (*Set, error) {
 		Log:       log,
 	})
 	all := &Set{settings: c.HTTPS, tls: serverTLS(keeper.Certificate, keeper.Protocols()...), keeper: keeper, log: log}
-	if c.HTTPS.ChallengePort == 0 {
-		return all, nil
+	if c.HTTPS.ChallengePort != 0 {
+		address := net.JoinHostPort(c.BindAddress, strconv.Itoa(int(c.HTTPS.ChallengePort)))
+		var err error
+		if all.http01, err = ingress.ListenHTTP01(address); err != nil {
+			return nil, err
+		}
 	}
-	address := net.JoinHostPort(c.BindAddress, strconv.Itoa(int(c.HTTPS.ChallengePort)))
-	var err error
-	if all.http01, err = ingress.ListenHTTP01(address); err != nil {
-		return nil, err
-	}
+	all.signals = make(chan os.Signal, 2)
+	signal.Notify(all.signals, syscall.SIGUSR1, syscall.SIGUSR2)
 	return all, nil
 }
 
@@ -111,7 +113,8 @@ func (c *Set) TLSConfig() *tls.Config {
 	return c.tls
 }
 
-// Renew renews certificates and answers HTTP-01 challenges until ctx ends. SIGUSR1 repeats failed orders at once.
+// Renew renews certificates and answers HTTP-01 challenges until ctx ends. SIGUSR1 asks the ACME server and repeats
+// failed orders at once. SIGUSR2 also replaces the certificates that are not due.
 func (c *Set) Renew(ctx context.Context) {
 	if c == nil || c.keeper == nil {
 		return
@@ -132,21 +135,33 @@ func (c *Set) Renew(ctx context.Context) {
 		g.Go(func() { _ = server.Serve(c.http01) }) // returns after Close
 		defer server.Close()
 	}
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGUSR1)
-	defer close(signals)
-	defer signal.Stop(signals)
-	g.Go(func() {
-		for range signals {
-			c.keeper.TryNow()
-		}
-	})
+	g.Go(func() { c.followSignals(ctx) })
 	c.keeper.Run(ctx)
 }
 
-// Close closes the port for challenges.
+// followSignals passes the operator's requests on until ctx ends.
+func (c *Set) followSignals(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case s := <-c.signals:
+			if s == syscall.SIGUSR2 {
+				c.keeper.ReplaceNow()
+			} else {
+				c.keeper.TryNow()
+			}
+		}
+	}
+}
+
+// Close stops listening for signals, and closes the port for challenges.
 func (c *Set) Close() error {
-	if c == nil || c.http01 == nil {
+	if c == nil || c.keeper == nil {
+		return nil
+	}
+	signal.Stop(c.signals)
+	if c.http01 == nil {
 		return nil
 	}
 	if err := c.http01.Close(); !errors.Is(err, net.ErrClosed) {

@@ -57,6 +57,10 @@ func (c *Set) Status() (all []status.Certificate) {
 	}
 	for _, domain := range c.settings.Domains {
 		s := status.Certificate{Domain: domain}
+		// The plan is read first, so that the serial number of a new certificate never comes with the old dates.
+		if r := c.keeper.Renewal(domain); r.Serial != "" {
+			s.Renewal = new(status.Renewal(r))
+		}
 		if leaf := c.ordered(domain); leaf != nil {
 			s.Starts, s.Expires = new(leaf.NotBefore), new(leaf.NotAfter)
 		}

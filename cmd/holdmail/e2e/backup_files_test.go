@@ -41,7 +41,7 @@ func TestEveryFileOfARelayHasARowAndComesBack(t *testing.T) {
 	})
 	t.Run("ACME", func(t *testing.T) {
 		r := newACMERelay(t)
-		r.useACMEServer(t, startACME(t, acmeOptions{tlsPort: portOf(t, r), httpPort: freePort(t), life: time.Hour}))
+		r.useACMEServer(t, startACME(t, acmeOptions{tlsPort: portOf(t, r), httpPort: freePort(t), life: usualLife}))
 		settings := r.useSettings(t)
 		r.start(t)
 		checkFiles(t, r, settings, "acme", "acme-ca.pem")

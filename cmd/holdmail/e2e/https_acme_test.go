@@ -36,7 +36,7 @@ func TestACMECertificateSurvivesARestart(t *testing.T) {
 			t.Parallel()
 			http := freePort(t)
 			r := newACMERelay(t)
-			o := acmeOptions{tlsPort: portOf(t, r), httpPort: http, life: time.Hour}
+			o := acmeOptions{tlsPort: portOf(t, r), httpPort: http, life: usualLife}
 			if kind == "http-01" {
 				r.Env = append(r.Env, "HOLDMAIL_ACME_HTTP_PORT="+http)
 				o.tlsPort = freePort(t) // no server there
@@ -74,7 +74,7 @@ func TestACMECertificateSurvivesARestart(t *testing.T) {
 func TestAFailedOrderIsShownAndRepeatedOnDemand(t *testing.T) {
 	t.Parallel()
 	r, outside := newACMERelay(t, "HOLDMAIL_CONTROL="+filepath.Join(t.TempDir(), "s")), freePort(t)
-	r.useACMEServer(t, startACME(t, acmeOptions{tlsPort: outside, httpPort: freePort(t), life: time.Hour}))
+	r.useACMEServer(t, startACME(t, acmeOptions{tlsPort: outside, httpPort: freePort(t), life: usualLife}))
 	r.spawn(t)
 	r.logs(t, "ordering a certificate failed")
 	r.stop(t)
@@ -88,7 +88,7 @@ func TestAFailedOrderIsShownAndRepeatedOnDemand(t *testing.T) {
 		t.Errorf("with the port still closed: %v\n%s", err, out)
 	}
 	forwardPort(t, outside, portOf(t, r))
-	if out := mustRun(t, r.command("status", "--renew")); !strings.Contains(out, "m left") || strings.Contains(out, "failed") {
+	if out := mustRun(t, r.command("status", "--renew")); !strings.Contains(out, " left") || strings.Contains(out, "failed") {
 		t.Errorf("with the port open:\n%s", out)
 	}
 	r.stop(t)

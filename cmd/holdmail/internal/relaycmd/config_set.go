@@ -55,6 +55,7 @@ func (c configSet) withHome(name, value string) (string, error) {
 	if !config.IsPath(name) {
 		return value, nil
 	}
+	value = config.Unquoted(name, value)
 	file, _ := config.ParseFile(c.Installation().File, nil) // an empty file is valid
 	return file.Path(config.Entry{Name: name, Value: value})
 }

@@ -3,6 +3,7 @@ package relaycmd
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -17,7 +18,8 @@ type Status struct {
 	cli.RelaySocket
 	JSON  bool `name:"json" help:"Print one line of JSON."`
 	Watch bool `help:"Print the status again every two seconds, until Ctrl-C."`
-	Renew bool `help:"First make the relay retry a failed certificate order, and wait for the result."`
+	Renew bool `help:"First make the relay ask the ACME server whether its certificate must be replaced, or retry a failed order, and wait for the result."`
+	Force bool `help:"With --renew, replace the certificate even if it is fresh."`
 }
 
 // watchInterval is the time between two snapshots.
@@ -25,10 +27,13 @@ const watchInterval = 2 * time.Second
 
 // Run asks the relay once, or until ctx ends.
 func (s Status) Run(ctx context.Context, version cli.Version) error {
+	if s.Force && !s.Renew {
+		return errors.New("--force needs --renew")
+	}
 	sockets := s.Sockets()
-	first := askStatus
+	first, renew := askStatus, renewal{force: s.Force}
 	if s.Renew {
-		first = renewCertificates
+		first = renew.run
 	}
 	snapshot, err := cli.AskRelay(ctx, sockets, first)
 	if err != nil {
@@ -41,7 +46,7 @@ func (s Status) Run(ctx context.Context, version cli.Version) error {
 	case s.Watch:
 		return s.watch(ctx, sockets, version)
 	case s.Renew:
-		return renewalError(snapshot.Certificates)
+		return renew.report(os.Stderr, snapshot)
 	default:
 		return nil
 	}

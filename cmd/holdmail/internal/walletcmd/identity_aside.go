@@ -1,10 +1,12 @@
 package walletcmd
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/durable"
@@ -21,7 +23,9 @@ func setAside(file string) error {
 	for n := 1; paths.IsTaken(aside) || paths.IsTaken(mailOf(aside)); n++ {
 		aside = fmt.Sprintf("%s-old-%d.json", strings.TrimSuffix(file, ".json"), n)
 	}
-	if err := os.Rename(file, aside); err != nil {
+	if err := os.Rename(file, aside); errors.Is(err, syscall.EBUSY) {
+		return fmt.Errorf("%s is a mount, which cannot be set aside: mount its folder instead", file)
+	} else if err != nil {
 		return err
 	}
 	cli.Warn("the previous identity is now %s: pass that file to --identity to get its mail", aside)
