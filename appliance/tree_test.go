@@ -55,7 +55,7 @@ func layers() [][]string {
 		{"cmd/holdmail/internal/cli", "cmd/holdmail/internal/installed/installedtest", "cmd/holdmail/internal/recovery"},
 		{"cmd/holdmail/internal/walletcmd/carrier", "cmd/holdmail/internal/walletcmd/letter"},
 		{"cmd/holdmail/internal/datacmd", "cmd/holdmail/internal/homecmd", "cmd/holdmail/internal/torcmd", "cmd/holdmail/internal/walletcmd"},
-		{"cmd/holdmail/internal/backupcmd", "cmd/holdmail/internal/takeover", "cmd/holdmail/internal/relaycmd"},
+		{"cmd/holdmail/internal/backupcmd", "cmd/holdmail/internal/guide", "cmd/holdmail/internal/takeover", "cmd/holdmail/internal/relaycmd"},
 		{"cmd/holdmail", "cmd/holdmail/e2e"},
 		// The deprecated packages are last, so that the program cannot import them.
 		{"appliance/delivery", "appliance/identity", "appliance/pairing", "appliance/pickup", "appliance/pull/ledger", "appliance/seal", "storage/memory"},

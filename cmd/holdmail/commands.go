@@ -50,7 +50,7 @@ type commands struct {
 	Pull     homecmd.Pull                 `cmd:"" group:"home" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
 	Payload  relaycmd.OpenPayloadCommands `cmd:"" group:"operator" name:"openpayload" help:"List and remove the OpenPayload DIDs of the relay on this machine, and create tokens for live receive."`
 	Doctor   relaycmd.Doctor              `cmd:"" group:"any" help:"Find out what is wrong with the relay on this machine, or why webhook deliveries do not arrive, and what to do."`
-	Setup    setup                        `cmd:"" group:"any" help:"Set up HTTPS, a list of owners, a home computer, nightly backups, another disk for the mail, or holdmail pull as a service."`
+	Setup    setup                        `cmd:"" group:"any" help:"Set up the relay by answering questions. With a flag, set up HTTPS, a list of owners, a home computer, nightly backups, another disk for the mail, or holdmail pull as a service."`
 	Tor      torcmd.Setup                 `cmd:"" group:"operator" help:"Make this relay reachable through Tor, and print its address."`
 	Version  showVersion                  `cmd:"" group:"any" help:"Print the version, as --version does."`
 }

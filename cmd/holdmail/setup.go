@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/backupcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/datacmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/guide"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycmd"
@@ -15,20 +19,35 @@ import (
 
 // setup changes how systemd runs holdmail on this machine.
 type setup struct {
-	Data    string   `xor:"what" required:"" placeholder:"FOLDER" help:"Move the relay's mail to this folder, which may be on another disk."`
-	Pull    string   `xor:"what" required:"" placeholder:"USER" help:"Run holdmail pull as a service for this user, or without a name for you. With sudo it is a service of the machine, which runs from boot."`
-	HTTPS   string   `xor:"what" required:"" name:"https" placeholder:"DOMAIN" help:"Serve HTTPS for this domain, with a certificate from Let's Encrypt."`
-	Close   []string `xor:"what" required:"" placeholder:"DID" help:"Keep mail only for these owners, by DID or by the name of a contact, and for owners who are already on the list."`
-	Home    string   `xor:"what" required:"" placeholder:"CODE" help:"Accept webhooks for the home computer with this setup code, which holdmail pair prints there."`
-	Backups string   `xor:"what" required:"" placeholder:"FOLDER" help:"Create an encrypted backup of the whole relay in this folder, now and every night."`
-	Alerts  string   `xor:"what" required:"" placeholder:"URL" help:"Post the relay's problems to this URL, such as a topic of ntfy, and send a test now."`
+	Data    string   `xor:"what" placeholder:"FOLDER" help:"Move the relay's mail to this folder, which may be on another disk."`
+	Pull    string   `xor:"what" placeholder:"USER" help:"Run holdmail pull as a service for this user, or without a name for you. With sudo it is a service of the machine, which runs from boot."`
+	HTTPS   string   `xor:"what" name:"https" placeholder:"DOMAIN" help:"Serve HTTPS for this domain, with a certificate from Let's Encrypt."`
+	Close   []string `xor:"what" placeholder:"DID" help:"Keep mail only for these owners, by DID or by the name of a contact, and for owners who are already on the list."`
+	Home    string   `xor:"what" placeholder:"CODE" help:"Accept webhooks for the home computer with this setup code, which holdmail pair prints there."`
+	Backups string   `xor:"what" placeholder:"FOLDER" help:"Create an encrypted backup of the whole relay in this folder, now and every night."`
+	Alerts  string   `xor:"what" placeholder:"URL" help:"Post the relay's problems to this URL, such as a topic of ntfy, and send a test now."`
 	relaycmd.HTTPSFlags
 	backupcmd.NightlyFlags
 	cli.ServiceSettings
 }
 
-// Run makes the change, or returns an error and changes nothing.
-func (s setup) Run(ctx context.Context) error {
+// Run makes the change that the flags name. Without such a flag, it asks on the terminal.
+func (s setup) Run(ctx context.Context, line *kong.Context) error {
+	if slices.ContainsFunc(line.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name != "env-file" }) {
+		return s.change(ctx)
+	}
+	if cli.IsTerminal(os.Stdin) && cli.IsTerminal(os.Stdout) {
+		return guide.Run(ctx, s.ServiceSettings)
+	}
+	line.Stdout = os.Stderr
+	if err := line.PrintUsage(false); err != nil {
+		return err
+	}
+	return errors.New("the questions need a terminal, so nothing was changed: run this in a terminal, or give one of the flags above")
+}
+
+// change makes the change, or returns an error and changes nothing.
+func (s setup) change(ctx context.Context) error {
 	switch {
 	case s.Backups == "" && s.NightlyFlags.Given():
 		return errors.New("--keep, --recipient, --new-key, --same-disk and --service-dir can only be used with --backups")

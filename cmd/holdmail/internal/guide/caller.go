@@ -1,0 +1,76 @@
+package guide
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"syscall"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+)
+
+// caller is the person at the terminal.
+type caller struct {
+	folder  string              // with the identity files
+	home    string              // only with viaSudo
+	viaSudo *syscall.Credential // nil if this process runs as that person
+}
+
+// findCaller returns the user who has called sudo, or else the user of this process.
+func findCaller() (caller, error) {
+	account, err := user.Lookup(os.Getenv("SUDO_USER"))
+	if err != nil || os.Geteuid() != 0 {
+		file, err := cli.DefaultFile("", "identity.json")
+		return caller{folder: filepath.Dir(file)}, err
+	}
+	uid, errUser := strconv.ParseUint(account.Uid, 10, 32)
+	gid, errGroup := strconv.ParseUint(account.Gid, 10, 32)
+	if err := errors.Join(errUser, errGroup); err != nil {
+		return caller{}, fmt.Errorf("looking up the user %s: %w", account.Username, err)
+	}
+	home := installed.Path(account.HomeDir)
+	return caller{filepath.Join(home, ".config", "holdmail"), home, &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}, nil
+}
+
+// own makes a command run as the caller, so that its files belong to the caller.
+func (c caller) own(cmd *exec.Cmd) {
+	if c.viaSudo != nil {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: c.viaSudo}
+		cmd.Env = append(os.Environ(), "HOME="+c.home, "XDG_CONFIG_HOME="+filepath.Dir(c.folder), "SUDO_USER=")
+	}
+}
+
+// identity returns the zero value if the caller has no identity.
+func (c caller) identity() (savedIdentity, error) {
+	saved, err := openIdentity(filepath.Join(c.folder, "identity.json"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return saved, nil
+	}
+	return saved, err
+}
+
+// earlierIdentities returns the identities that were set aside, as far as they can be read.
+func (c caller) earlierIdentities() (all []savedIdentity) {
+	names, _ := fs.Glob(os.DirFS(c.folder), "identity-old-*.json") // the pattern is valid
+	for _, name := range names {
+		if saved, err := openIdentity(filepath.Join(c.folder, name)); err == nil {
+			all = append(all, saved)
+		}
+	}
+	return all
+}
+
+func openIdentity(file string) (savedIdentity, error) {
+	opened, err := identity.Open(file)
+	if err != nil {
+		return savedIdentity{}, err
+	}
+	return savedIdentity{file, opened.DID()}, nil
+}

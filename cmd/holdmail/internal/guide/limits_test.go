@@ -1,0 +1,66 @@
+package guide
+
+import (
+	"strings"
+	"testing"
+)
+
+// offered returns the offer for a machine, and makes it the machine's settings.
+func offered(t *testing.T, f *fake) (offer, state) {
+	t.Helper()
+	before, err := f.State(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := familyLimits(before)
+	f.settings = append(f.settings, o.set...)
+	after, err := f.State(t.Context())
+	if err != nil {
+		t.Fatalf("the relay refuses %q: %v", o.set, err)
+	}
+	return o, after
+}
+
+func TestLimitsFitTheDiskAndWhatIsSet(t *testing.T) {
+	for _, tt := range []struct {
+		name, setting          string
+		free, stored           int64 // MiB
+		is32Bit                bool
+		upload, mailbox, total int64 // MiB
+	}{
+		{name: "a large disk", free: 500_000, upload: 20, mailbox: 256, total: 2048},
+		{name: "an SD card", free: 4000, upload: 20, mailbox: 256, total: 768},
+		{name: "a 32-bit board", free: 500_000, is32Bit: true, upload: 20, mailbox: 192, total: 384},
+		{name: "a small disk", free: 300, upload: 20, mailbox: 32, total: 64},
+		{name: "a small disk with much mail", free: 300, stored: 100, upload: 20, mailbox: 128, total: 256},
+		{name: "a full disk", free: 100, upload: 5, mailbox: 16, total: 256},
+		{name: "no disk", free: -1, upload: 20, mailbox: 128, total: 256},
+		{name: "an upload limit", setting: "ARCHON_DIDCOMM_UPLOAD_LIMIT=1mb", free: 4000, upload: 1, mailbox: 256, total: 768},
+		{name: "a mailbox", setting: "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=8mb", free: 4000, upload: 5, mailbox: 8, total: 768},
+		{name: "a total", setting: "ARCHON_DIDCOMM_MAX_TOTAL_BYTES=100mb", free: 4000, upload: 20, mailbox: 50, total: 100},
+		{name: "a memory budget", setting: "HOLDMAIL_MEMORY_BUDGET=32mb", free: 4000, upload: 5, mailbox: 256, total: 768},
+		{name: "a common budget", setting: "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=48mb", free: 4000, upload: 20, mailbox: 256, total: 768},
+		{name: "a lifetime", setting: "HOLDMAIL_OWNER_TTL=90d", free: 4000, upload: 20, mailbox: 256, total: 768},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := newFake(t, append(strings.Fields(tt.setting), "HOLDMAIL_MAILBOXES="+friend)...)
+			f.state.freeBytes, f.state.running.Store.Bytes, f.state.is32Bit = tt.free*mib, tt.stored*mib, tt.is32Bit
+			o, after := offered(t, f)
+			want := [3]int64{tt.upload * mib, tt.mailbox * mib, tt.total * mib}
+			for _, s := range []state{o.state, after} { // as shown, and as in force
+				if got := [3]int64{s.UploadLimit, s.Caps.RecipientBytes, s.Caps.TotalBytes}; got != want || s.OwnerTTL < familyTTL {
+					t.Errorf("%q gives %d and %v, want %d and 30 days", o.set, got, s.OwnerTTL, want)
+				}
+			}
+			if name, _, ok := strings.Cut(tt.setting, "="); ok && strings.Contains(strings.Join(o.set, " "), name) {
+				t.Errorf("%q changes %s", o.set, name)
+			}
+			if after.MemoryBudget > 64*mib {
+				t.Errorf("the memory budget is %d, want at most 64 MiB for a small board", after.MemoryBudget)
+			}
+			if again := familyLimits(after).set; again != nil {
+				t.Errorf("a second run offers %q, want nothing", again)
+			}
+		})
+	}
+}

@@ -1,0 +1,91 @@
+package guide
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/owners"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+)
+
+// owners asks who gets mail.
+func (d *dialogue) owners(ctx context.Context, s state) error {
+	d.heading("Who gets mail?")
+	d.say("The relay is %s.", status.Access{Open: !s.closed, Owners: s.list.Len()}.Summary())
+	if !s.closed {
+		d.say("A closed relay refuses new mail for all who are not on its list, so strangers cannot use your disk.")
+		d.say("Anyone can still write to those on the list. Mail that waits already stays, and can be fetched.")
+		if yes, err := d.confirm(ctx, "Close the relay?", false); !yes {
+			return err
+		}
+	}
+	if err := d.addUser(ctx, s); err != nil {
+		return err
+	}
+	return d.addOthers(ctx)
+}
+
+// addUser offers to list the user's identity, and the earlier ones to which friends may still write.
+func (d *dialogue) addUser(ctx context.Context, s state) error {
+	if s.identity.id == "" || s.closed && s.list.Names(s.identity.id) {
+		return nil
+	}
+	if yes, err := d.confirm(ctx, "Put your own identity on the list?", !s.closed || d.newIdentity); !yes {
+		return err
+	}
+	ids := []string{string(s.identity.id)}
+	for _, old := range s.earlier {
+		if !s.closed && status.KindOf(old.relay()) != status.ThisMachine {
+			d.say("Friends may still write to %s, so it goes on the list too.", old.file)
+			ids = append(ids, string(old.id))
+		}
+	}
+	return d.allow(ctx, s, ids...)
+}
+
+// addOthers adds each owner with a command of its own, so that a typo costs only one answer.
+func (d *dialogue) addOthers(ctx context.Context) error {
+	for {
+		s, err := d.machine.State(ctx)
+		if err != nil {
+			return err
+		}
+		owner, err := d.ask(ctx, "Another owner, as a DID or a contact's name (Enter if there is none):", checkOwner)
+		if err != nil {
+			return err
+		}
+		if owner == "" {
+			if !s.closed {
+				d.say("The relay stays open, because nobody is on the list. Run this again when you have a DID.")
+			}
+			return nil
+		}
+		switch err := d.allow(ctx, s, owner); {
+		case errors.Is(err, errFailed):
+			d.say("That has failed. Try again, or go on with Enter.")
+		case err != nil:
+			return err
+		}
+	}
+}
+
+func checkOwner(answer string) error {
+	switch {
+	case answer == owners.Everyone || strings.Contains(answer, ","):
+		return errors.New("name one owner at a time")
+	case strings.HasPrefix(answer, "did:"):
+		_, err := contacts.ParseDID(answer)
+		return err
+	}
+	return nil
+}
+
+// allow adds owners to the list, and closes the relay if it is open.
+func (d *dialogue) allow(ctx context.Context, s state, added ...string) error {
+	if s.closed && s.Mailboxes.File != "" {
+		return d.step(ctx, append([]string{"mailbox", "allow"}, added...)...)
+	}
+	return d.step(ctx, "setup", "--close", strings.Join(added, ","))
+}

@@ -1,0 +1,152 @@
+package guide
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+const listenEverywhere = "ARCHON_BIND_ADDRESS=0.0.0.0"
+
+// reach asks how others reach the relay.
+func (d *dialogue) reach(ctx context.Context, s state) error {
+	d.heading("How do others reach the relay?")
+	d.say("  1  Tor: needs no domain and no open port; your friends need Tor too")
+	d.say("  2  a domain of yours, with HTTPS: port 443 must lead to this machine")
+	d.say("  3  a proxy that has HTTPS already, such as nginx or Caddy")
+	d.say("  4  only this network")
+	question := "Choose 1 to 4 (Enter skips):"
+	if s.address() != "" {
+		d.say("The address is %s. DIDs that contain it work only as long as it does.", s.address())
+		question = "Choose 1 to 4 (Enter keeps the address):"
+	}
+	ways := map[string]func(context.Context, state) error{"1": d.byTor, "2": d.byDomain, "3": d.byProxy, "4": d.byNetwork}
+	answer, err := d.ask(ctx, question, func(answer string) error {
+		switch {
+		case ways[answer] == nil:
+			return errors.New("answer 1, 2, 3 or 4")
+		case (answer == "3" || answer == "4") && s.HTTPS.On():
+			return errors.New("the relay's port speaks only HTTPS: first remove HOLDMAIL_ACME_DOMAIN or the certificate files with holdmail config unset")
+		}
+		return nil
+	})
+	if answer == "" {
+		return err
+	}
+	return ways[answer](ctx, s)
+}
+
+func (d *dialogue) byTor(ctx context.Context, _ state) error { return d.step(ctx, "tor", "--write") }
+
+func (d *dialogue) byDomain(ctx context.Context, s state) error {
+	domain, err := d.ask(ctx, "Domain, such as mail.example.org (Enter skips):", func(answer string) error {
+		return config.CheckEntered("HOLDMAIL_ACME_DOMAIN", bareDomain(answer))
+	})
+	if domain == "" {
+		return err
+	}
+	if !s.HTTPS.AcceptTerms {
+		if yes, err := d.confirm(ctx, "Do you accept the terms of Let's Encrypt, https://letsencrypt.org/repository/?", false); !yes {
+			d.say("Without that there is no certificate, so the address stays as it is.")
+			return err
+		}
+	}
+	if cli.IsThisMachine(s.BindAddress) {
+		if yes, err := d.confirm(ctx, "The relay listens only on this machine. Open its port to the network?", false); !yes {
+			return err
+		}
+		if err := d.step(ctx, "config", "set", listenEverywhere); err != nil {
+			return err
+		}
+	}
+	return d.step(ctx, "setup", "--https", bareDomain(domain), "--accept-terms")
+}
+
+// bareDomain returns the domain in an answer that may be a URL.
+func bareDomain(answer string) string {
+	return strings.TrimRight(strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(answer), "https://"), "http://"), "/.")
+}
+
+func (d *dialogue) byProxy(ctx context.Context, s state) error {
+	url, err := d.ask(ctx, "Public URL of the proxy, such as https://mail.example.org (Enter skips):", func(answer string) error {
+		if !strings.HasPrefix(answer, "https://") {
+			return errors.New("want a URL that begins with https://, because senders use plain http only in their own network")
+		}
+		return config.CheckEntered("HOLDMAIL_PUBLIC_URL", answer)
+	})
+	if url == "" {
+		return err
+	}
+	set, err := d.proxySettings(ctx, s)
+	if err != nil {
+		return err
+	}
+	if err := d.step(ctx, slices.Concat([]string{"config", "set", "HOLDMAIL_PUBLIC_URL=" + url}, set)...); err != nil {
+		return err
+	}
+	d.say("Let the proxy pass requests on to port %d of this machine: docs/proxy.md has the lines for nginx and Caddy.", s.Port)
+	return nil
+}
+
+// proxySettings asks where the proxy is, and returns the settings that trust it.
+func (d *dialogue) proxySettings(ctx context.Context, s state) (set []string, err error) {
+	question := "IP address of the proxy (Enter if it runs on this machine):"
+	if len(s.TrustedProxies) > 0 {
+		question = "IP address of the proxy (Enter keeps the trusted proxies):"
+	}
+	proxy, err := d.ask(ctx, question, func(answer string) error {
+		if _, err := netip.ParseAddr(answer); err != nil {
+			return errors.New("want an IP address, such as 192.168.1.2")
+		}
+		return nil
+	})
+	switch {
+	case err != nil || proxy == "" && len(s.TrustedProxies) > 0:
+		return nil, err
+	case proxy == "" || cli.IsThisMachine(proxy):
+		set = []string{"HOLDMAIL_TRUSTED_PROXIES=127.0.0.1,::1"}
+		if !s.isSet("ARCHON_BIND_ADDRESS") {
+			set = append(set, "ARCHON_BIND_ADDRESS=127.0.0.1")
+		}
+		return set, nil
+	}
+	return withOpenPort(s, "HOLDMAIL_TRUSTED_PROXIES="+proxy), nil
+}
+
+func (d *dialogue) byNetwork(ctx context.Context, s state) error {
+	found := cli.HostOf(s.running.AddressOf(status.LocalNetwork))
+	question := "Name or IP address of this machine in your network (Enter skips):"
+	if found != "" {
+		question = "Name or IP address of this machine in your network [" + found + "]:"
+	}
+	urlOf := func(host string) string { return "http://" + net.JoinHostPort(host, strconv.Itoa(int(s.Port))) }
+	d.say("The address becomes part of each DID, so let your router always give this machine the same one.")
+	host, err := d.ask(ctx, question, func(answer string) error {
+		if config.CheckEntered("HOLDMAIL_PUBLIC_URL", urlOf(answer)) != nil || strings.Contains(answer, "/") || status.KindOf(urlOf(answer)) != status.LocalNetwork {
+			return errors.New("want a private address such as 192.168.1.5, or a name such as pi.local, without a port")
+		}
+		return nil
+	})
+	host = cmp.Or(host, found)
+	if err != nil || host == "" {
+		return err
+	}
+	return d.step(ctx, slices.Concat([]string{"config", "set"}, withOpenPort(s, "HOLDMAIL_PUBLIC_URL="+urlOf(host)))...)
+}
+
+// withOpenPort returns a setting, and with it the one that lets other machines connect if they cannot.
+func withOpenPort(s state, setting string) []string {
+	if cli.IsThisMachine(s.BindAddress) {
+		return []string{setting, listenEverywhere}
+	}
+	return []string{setting}
+}

@@ -1,0 +1,75 @@
+package guide
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/owners"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+)
+
+// state is what is set on a machine.
+type state struct {
+	config.Config
+	running status.Snapshot // empty if the relay does not answer
+	list    owners.List
+	closed  bool
+
+	identity    savedIdentity   // of the user; empty if there is none
+	identityErr error           // why the user's identity file cannot be read
+	earlier     []savedIdentity // that identity new --replace has set aside
+
+	hasTimer  bool // for nightly backups
+	nightly   recovery.Nightly
+	freeBytes int64 // on the disk of the database; -1 if unknown, or if the mail is not kept in a file
+	is32Bit   bool
+}
+
+// savedIdentity is an identity file of the user.
+type savedIdentity struct {
+	file string
+	id   did.ID
+}
+
+// relay returns the address in the DID, or "".
+func (i savedIdentity) relay() string {
+	for _, service := range did.PeerServices(i.id) {
+		if at := slices.IndexFunc(service.Endpoints, cli.IsHTTP); at >= 0 {
+			return service.Endpoints[at]
+		}
+	}
+	return ""
+}
+
+// address returns the address of the relay that reaches the most friends, or "" if none is set.
+func (s state) address() string {
+	if s.OnionName != "" && isPrivate(s.PublicURL) {
+		return "http://" + s.OnionName + s.BasePath
+	}
+	return s.Endpoint()
+}
+
+// anyAddress is like address, and falls back to where the relay listens.
+func (s state) anyAddress() string {
+	return cmp.Or(s.address(), s.running.AddressOf(status.LocalNetwork), strings.TrimSuffix(s.LocalURL(), s.BasePath)+s.BasePath)
+}
+
+// isAddressed reports whether the user's DID contains the relay's address.
+func (s state) isAddressed() bool { return carrier.SameRelay(s.identity.relay(), s.address()) }
+
+// isSet reports whether the owner has given a setting a value.
+func (s state) isSet(name string) bool {
+	return slices.ContainsFunc(s.Settings, func(v config.Setting) bool { return v.Name == name && v.From != config.FromDefault })
+}
+
+// isPrivate reports whether a URL is out of reach from the Internet.
+func isPrivate(url string) bool {
+	kind := status.KindOf(url)
+	return kind == status.LocalNetwork || kind == status.ThisMachine
+}
