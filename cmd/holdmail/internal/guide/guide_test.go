@@ -14,7 +14,7 @@ import (
 const (
 	friend = "did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK"
 	family = "config set HOLDMAIL_OWNER_TTL=30d ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=256mb " +
-		"ARCHON_DIDCOMM_UPLOAD_LIMIT=20mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=128mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=64mb"
+		"ARCHON_DIDCOMM_UPLOAD_LIMIT=20mb HOLDMAIL_MEMORY_BUDGET=64mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=128mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=64mb"
 	// everything answers each question of a new relay. /proc stands for another disk.
 	everything = "1|y|y||" + friend + "||y|/proc/backups||https://ntfy.example/secret"
 )

@@ -14,8 +14,9 @@ const (
 
 	familyTTL = 30 * 24 * time.Hour
 	// photoUpload holds a file of 10 MiB, which grows to 17.8 MiB: it is in base64 in the message, and the encrypted
-	// message is in base64 again. The relay fits its memory budget to this limit.
+	// message is in base64 again.
 	photoUpload = 20 * mib
+	photoMemory = 64 * mib // for receiving and storing photoUpload; the relay would raise its default with a warning
 	// One network may fill a quarter of a mailbox. Of familyMailbox that is three photos, for which sourceBudget pays at once.
 	familyMailbox = 256 * mib
 	sourceBudget  = 64 * mib
@@ -77,6 +78,9 @@ func familyLimits(s state) offer {
 	if o.hasRoomForPhoto() {
 		o.raise("ARCHON_DIDCOMM_UPLOAD_LIMIT", &o.UploadLimit, photoUpload)
 	}
+	if o.UploadLimit > s.UploadLimit && config.MinMemory(o.Config) <= photoMemory {
+		o.raise("HOLDMAIL_MEMORY_BUDGET", &o.MemoryBudget, photoMemory)
+	}
 	if o.UploadLimit >= photoUpload && o.RateLimit {
 		o.raiseBudgets()
 	}
@@ -107,7 +111,7 @@ func (o *offer) hasRoomForPhoto() bool {
 func (o *offer) raiseBudgets() {
 	o.raise("ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES", &o.DepositGlobal, commonBudget)
 	o.raise("ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES", &o.DepositPerSource, min(sourceBudget, o.DepositGlobal))
-	if o.OnionName != "" {
+	if o.OnionName != "" || o.Onion.Listen != "" {
 		o.raise("HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES", &o.Onion.DepositGlobal, commonBudget)
 	}
 }
