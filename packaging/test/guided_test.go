@@ -95,12 +95,29 @@ func (s session) ended(code string, want ...string) string {
 	if got := prompt.FindStringSubmatch(out)[1]; got != code {
 		s.t.Fatalf("got the exit code %s, want %s", got, code)
 	}
+	s.contains(out, want)
+	return out
+}
+
+// healthy is like ended, for a command that ends with doctor. A box has this machine's clock, which doctor may fault.
+func (s session) healthy(want ...string) string {
+	s.t.Helper()
+	out := s.until("")
+	ofClock := strings.Count(out, "\nWRONG the clock is not synchronised")
+	if code := prompt.FindStringSubmatch(out)[1]; code != fmt.Sprint(ofClock) || strings.Count(out, "\nWRONG") != ofClock {
+		s.t.Errorf("got the exit code %s, want no problem but that of the clock:\n%s", code, out)
+	}
+	s.contains(out, append(want, "the relay is closed"))
+	return out
+}
+
+func (s session) contains(out string, want []string) {
+	s.t.Helper()
 	for _, text := range want {
 		if !strings.Contains(out, text) {
 			s.t.Errorf("the output lacks %q:\n%s", text, out)
 		}
 	}
-	return out
 }
 
 // run types a command that must succeed.
@@ -135,7 +152,8 @@ echo "PS1='[\$?] ann$ '" >>/home/ann/.profile; head -c 10485760 /dev/urandom >/h
 
 func TestANewUserGoesFromTheREADMEToAFinishedRelay(t *testing.T) {
 	t.Parallel()
-	b := bootWithCheckout(t, "bookworm", goDownloads(t))
+	b := bootWithCheckout(t, "bookworm", outside(t, "go env GOROOT"))
+	b.run(t, "ln -s /srv/go /usr/local/go; sed -i /HOLDMAIL_GO_DOWNLOADS/d /etc/environment") // saves two downloads of Go
 	prepareHome(t, b)
 	b.runAs(t, "ann", warmCache+"; sudo sh -c '"+warmCache+"'")
 	var screen strings.Builder
@@ -168,7 +186,8 @@ func TestANewUserGoesFromTheREADMEToAFinishedRelay(t *testing.T) {
 	s = b.login(t, &screen)
 	s.run(readEarlier, "  | Hello, me\n")
 	s.run("holdmail read", "  | A photo\n", "photo.jpg (10485760 bytes)")
-	s.run("sudo holdmail doctor")
+	s.press("sudo holdmail doctor\n")
+	s.healthy()
 }
 
 // answerTheQuestions leaves the set-up once, and then finishes it. It returns the command for the first identity's mail.
@@ -198,7 +217,7 @@ func answerTheQuestions(t *testing.T, s session) (readEarlier string) {
 		t.Errorf("the recovery key is not shown:\n%s", shown)
 	}
 	s.answer("URL of ntfy", "http://127.0.0.1:82/cgi-bin/topic")
-	out := s.ended("0", "    http://192.168.7.2:4236/didcomm\n", "    did:peer:2.", "█", "$ sudo holdmail doctor\n")
+	out := s.healthy("    http://192.168.7.2:4236/didcomm\n", "    did:peer:2.", "█", "$ sudo holdmail doctor\n")
 	_, rest, _ := strings.Cut(out, "your earlier identity: ")
 	readEarlier, _, _ = strings.Cut(rest, "\n")
 	return readEarlier
@@ -215,7 +234,7 @@ func checkSecondRun(t *testing.T, b box, s session) {
 			t.Errorf("the URL for alerts is shown:\n%s", shown)
 		}
 	}
-	s.ended("0")
+	s.healthy()
 	b.fails(t, "yes 1 | holdmail setup", "--backups=FOLDER")
 	if after := b.run(t, settings); after != before {
 		t.Errorf("got the settings and the process %q, want %q", after, before)
