@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -68,7 +69,7 @@ func (m *move) stage(ctx context.Context, staged string) error {
 const maxDepth = 16
 
 // copyFolder copies files and folders, and what links lead to, because the service cannot read the user's home. It leaves
-// out sockets, and the records of the stores, by which the service would report the old folder as mail left behind.
+// out sockets, and what staysBehind names.
 func (m *move) copyFolder(ctx context.Context, from, to string, depth int) error {
 	if depth > maxDepth {
 		return fmt.Errorf("%s is too deep: remove the link that leads to its own folder", from)
@@ -82,7 +83,7 @@ func (m *move) copyFolder(ctx context.Context, from, to string, depth int) error
 		return err
 	}
 	for _, e := range entries {
-		if depth == 0 && slices.Contains(append(config.Notes(), config.StoresName, "lost+found"), e.Name()) {
+		if depth == 0 && staysBehind(e.Name()) {
 			continue
 		}
 		if err := m.copyEntry(ctx, filepath.Join(from, e.Name()), filepath.Join(to, e.Name()), depth); err != nil {
@@ -91,6 +92,16 @@ func (m *move) copyFolder(ctx context.Context, from, to string, depth int) error
 	}
 	return nil
 }
+
+// staysBehind reports whether an entry of the data folder is not for the machine's service. By the records of the
+// stores, the service would report the old folder as mail left behind.
+func staysBehind(name string) bool {
+	return isOfPull(name) || slices.Contains(append(config.Notes(), config.StoresName, "lost+found"), name)
+}
+
+// isOfPull reports whether a file belongs to holdmail pull, which shares its default folder with a user's relay.
+// Its ledger is locked while it runs.
+func isOfPull(name string) bool { return strings.HasPrefix(name, "pull-") }
 
 func (m *move) copyEntry(ctx context.Context, from, to string, depth int) error {
 	var info fs.FileInfo

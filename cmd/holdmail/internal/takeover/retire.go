@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
@@ -52,16 +53,19 @@ func (m *move) retireFiles() error {
 // finish cleans up after the start of the machine's service, and reports. A failure here is only a warning.
 func (m *move) finish(ctx context.Context) {
 	c := m.from.loaded.Config
-	failed := errors.Join(m.removeReplaced(), m.from.user.do(m.removeProgram), m.connectTor(ctx))
+	var old string
+	failed := errors.Join(m.removeReplaced(), m.connectTor(ctx), m.from.user.do(func() error {
+		old = oldFolderNote(c.DataFolder)
+		return m.removeProgram()
+	}))
 	if m.state != "" {
 		failed = errors.Join(failed, m.from.service().ReloadFiles(ctx))
 	}
 	fmt.Printf("the machine's service has the mail and the settings of %s, whose own service is off\n", m.from.user.name)
-	notes := append([]string{"the old data folder stays, and is not used any more: " + c.DataFolder}, m.Moved...)
+	notes := append([]string{old}, m.Moved...)
 	if c.DataFolder != c.StateFolder {
 		notes = append(notes, "the data folder is "+installed.StateFolder()+"; for another disk, run sudo holdmail setup --data NEW-FOLDER")
-	}
-	if m.Settings == "" {
+	} else if m.Settings == "" {
 		notes = append(notes, "there were no settings to take over: if you started the relay with flags, set them with sudo holdmail config set")
 	}
 	for _, text := range m.NotBack {
@@ -71,6 +75,15 @@ func (m *move) finish(ctx context.Context) {
 	if failed != nil {
 		cli.Warn("%v", failed)
 	}
+}
+
+// oldFolderNote says whether the user still needs the old data folder.
+func oldFolderNote(folder string) string {
+	entries, _ := os.ReadDir(folder) // none if it is missing
+	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return isOfPull(e.Name()) }) {
+		return "keep the old data folder, because holdmail pull has its files there: " + folder
+	}
+	return "the old data folder stays, and is not used any more: " + folder
 }
 
 // removeProgram removes the user's unit, and replaces the user's program by a link to the machine's. The old program would
