@@ -432,12 +432,29 @@ install_pull() {
 restart_pull() {
 	[ -z "$prefix" ] || return 0
 	! pulls --user || restart_with systemctl --user restart holdmail-pull
+	restart_callers_pull
 	pulls --system || return 0
 	if [ "$(id -u)" -eq 0 ]; then
 		restart_with systemctl restart holdmail-pull
 	else
 		restart_with sudo systemctl restart holdmail-pull
 	fi
+}
+
+# restart_callers_pull restarts the service of the user behind sudo, which may reach the binary through a link.
+restart_callers_pull() {
+	[ "$(id -u)" -eq 0 ] && [ "${SUDO_USER:-root}" != root ] || return 0
+	callers_manager is-active --quiet holdmail-pull 2>/dev/null || return 0
+	program=$(callers_manager show --property ExecStart holdmail-pull | sed -n 's/^ExecStart={ path=\([^;]*\) ; .*/\1/p')
+	[ "$(readlink -f "$program")" = "$(readlink -f "$bin/holdmail")" ] || return 0
+	say "restarting holdmail pull"
+	change callers_manager restart holdmail-pull ||
+		die "the new version is installed, but holdmail pull does not run it yet: run systemctl --user restart holdmail-pull"
+}
+
+callers_manager() {
+	setpriv --reuid "$SUDO_USER" --regid "$(id -g "$SUDO_USER")" --clear-groups \
+		env -i PATH="$PATH" XDG_RUNTIME_DIR="/run/user/$(id -u "$SUDO_USER")" systemctl --user "$@"
 }
 
 pulls() { # pulls --user|--system
