@@ -139,7 +139,7 @@ func TestCommonSetUpsNeedNoEditor(t *testing.T) {
 	b.run(t, `export HOME=/root; holdmail setup --close "$(holdmail identity show)" | grep 'closed: it keeps mail for 1 owner'; `+isClosed+`; holdmail policy show`)
 	fetch(t, b, "")
 	b.run(t, `for home in /root/a /root/b /root/a; do holdmail setup --home "$(HOME=$home holdmail pair --show || HOME=$home holdmail pair)" >/root/said; done
-grep 'home computers in all: 2' /root/said; grep HOLDMAIL_PULL_RELAY=https://mail.example.org /root/said`)
+grep 'home computers in all: 2' /root/said; grep 'pair --relay https://mail.example.org' /root/said`)
 }
 
 func TestCommandsFindTheRelayOfAUser(t *testing.T) {
