@@ -67,7 +67,8 @@ type Record struct {
 	inspecting turn               // guards inspected
 	inspected  map[did.ID]waiting // of the listed owners
 
-	retries map[did.ID]retry // of warnings that have failed; only WarnOwners uses it
+	warning turn             // guards retries
+	retries map[did.ID]retry // of warnings that have failed
 }
 
 // New returns the record in a store. Run keeps it up to date.
@@ -79,7 +80,7 @@ func New(o Options) *Record {
 	m.Limits[tally.Total] = tally.Limit{Keep: 100 * 365 * day}
 	return &Record{
 		Options: o, tally: tally.New(m, nil), fetches: fetches{changed: make(chan struct{}, 1)},
-		updating: make(turn, 1), inspecting: make(turn, 1),
+		updating: make(turn, 1), inspecting: make(turn, 1), warning: make(turn, 1),
 	}
 }
 

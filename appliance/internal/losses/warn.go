@@ -15,9 +15,12 @@ type retry struct {
 }
 
 // WarnOwners tells each listed owner once that its mail is about to expire. The next warning is about mail that has arrived
-// after this one. After a failure the pause doubles, so that a wrong URL does not use up the limit of a service. Calls must
-// not overlap.
+// after this one. After a failure the pause doubles, so that a wrong URL does not use up the limit of a service.
 func (r *Record) WarnOwners(ctx context.Context) error {
+	return r.warning.do(ctx, func() error { return r.warnOwners(ctx) })
+}
+
+func (r *Record) warnOwners(ctx context.Context) error {
 	all, err := r.runningOut(ctx)
 	if err != nil {
 		return err
