@@ -39,7 +39,8 @@ func npmInstallIn(folder string) error {
 	case err != nil && !os.IsNotExist(err):
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	// The timeout only ends an npm that hangs. It needs half a minute of a processor, which it shares with all other tests.
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Minute)
 	defer cancel()
 	npm := exec.CommandContext(ctx, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
 	npm.Dir = folder
