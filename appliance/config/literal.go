@@ -48,6 +48,9 @@ func (s Sources) keepMailOf(entries []Entry, m *merged) (changed map[string]stri
 			changed[name] = literal.Value
 		}
 	}
+	if len(changed) == 0 {
+		return nil
+	}
 	if folder := changed["HOLDMAIL_DATA"]; folder != "" && !filepath.IsAbs(folder) {
 		changed["HOLDMAIL_DATA"] = filepath.Join(s.File.StartFolder(), folder)
 	}
@@ -58,7 +61,7 @@ func (s Sources) keepMailOf(entries []Entry, m *merged) (changed map[string]stri
 	if from == to { // with Redis, the data folder has certificates and the owners
 		from, to = literal.DataFolder, meant.DataFolder
 	}
-	if len(changed) == 0 || from == to && refused == nil || !s.hasUsed(literal, meant) {
+	if from == to && refused == nil || !s.hasUsed(literal, meant) {
 		return nil
 	}
 	names := slices.Sorted(maps.Keys(changed))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/alecthomas/kong"
 
@@ -76,12 +77,23 @@ func run(ctx context.Context, args []string) int {
 	if err != nil {
 		return cli.Fail(fmt.Errorf("%w; see %s --help", err, namedCommand(err)))
 	}
-	// kong binds a value by its concrete type. The nil pointer names the interface that the Run methods ask for.
-	command.BindTo(ctx, (*context.Context)(nil))
-	if err := command.Run(cli.LinkedVersion(version)); err != nil {
+	if err := runnerOf(command)(ctx); err != nil {
 		return cli.Fail(err)
 	}
 	return 0
+}
+
+// runnerOf returns a function that calls the method Run of the parsed command.
+func runnerOf(command *kong.Context) func(context.Context) error {
+	// Called by kong, a relay would keep kong's model in memory for as long as it runs.
+	if relay, ok := reflect.TypeAssert[serve](command.Selected().Target); ok {
+		return func(ctx context.Context) error { return relay.Run(ctx, cli.LinkedVersion(version)) }
+	}
+	return func(ctx context.Context) error {
+		// kong binds a value by its concrete type. The nil pointer names the interface that the Run methods ask for.
+		command.BindTo(ctx, (*context.Context)(nil))
+		return command.Run(cli.LinkedVersion(version))
+	}
 }
 
 // namedCommand returns the command that the rejected command line names, as far as it could be parsed.

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"runtime"
 	"slices"
 	"testing"
+	"weak"
 
 	"github.com/alecthomas/kong"
 )
@@ -16,4 +18,17 @@ func TestARelayBuildsOnlyTheModelOfServe(t *testing.T) {
 	if !slices.EqualFunc(own[0].Flags, all[0].Flags, same) {
 		t.Errorf("got the flags %v, want %v", own[0].Flags, all[0].Flags)
 	}
+}
+
+func TestARunningRelayDoesNotKeepTheModel(t *testing.T) {
+	command, err := parserFor("serve").Parse([]string{"serve"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	model, run := weak.Make(command.Selected()), runnerOf(command)
+	runtime.GC()
+	if model.Value() != nil {
+		t.Error("the function that runs the relay keeps the model of the command line")
+	}
+	runtime.KeepAlive(run)
 }
