@@ -51,7 +51,7 @@ func layers() [][]string {
 		{"appliance/openpayload/relay", "appliance/internal/engine", "appliance/internal/certificates"},
 		{"appliance/api/payloads", "appliance/internal/addresses", "appliance/internal/notifications", "appliance/internal/permissions"},
 		{"appliance"},
-		{"cmd/holdmail/internal/installed", "cmd/holdmail/internal/walletcmd/pack", "cmd/holdmail/internal/walletcmd/contacts", "cmd/holdmail/internal/walletcmd/inbox"},
+		{"cmd/holdmail/internal/installed", "cmd/holdmail/internal/walletcmd/pack", "cmd/holdmail/internal/walletcmd/contacts", "cmd/holdmail/internal/walletcmd/inbox", "cmd/holdmail/internal/walletcmd/outbox"},
 		{"cmd/holdmail/internal/cli", "cmd/holdmail/internal/installed/installedtest", "cmd/holdmail/internal/recovery"},
 		{"cmd/holdmail/internal/walletcmd/carrier", "cmd/holdmail/internal/walletcmd/letter"},
 		{"cmd/holdmail/internal/datacmd", "cmd/holdmail/internal/homecmd", "cmd/holdmail/internal/torcmd", "cmd/holdmail/internal/walletcmd"},

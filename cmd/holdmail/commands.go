@@ -39,6 +39,7 @@ type commands struct {
 	Identity walletcmd.Identities         `cmd:"" group:"owner" help:"Create or import an identity that can receive mail, or show its DID."`
 	Send     walletcmd.Send               `cmd:"" group:"owner" help:"Encrypt a message for a DID or a contact, and send it to their relay."`
 	Read     walletcmd.Read               `cmd:"" group:"owner" help:"Fetch your messages, keep them on this computer, and print them."`
+	Outbox   walletcmd.Outbox             `cmd:"" group:"owner" help:"List or cancel the letters that \"holdmail send\" has not delivered yet."`
 	Contact  walletcmd.Contacts           `cmd:"" group:"owner" help:"Give names to the DIDs of your friends."`
 	Deposit  walletcmd.Deposit            `cmd:"" group:"owner" help:"Deposit an encrypted envelope at a relay."`
 	Deliver  walletcmd.Deliver            `cmd:"" group:"owner" help:"Ask a relay to deliver an encrypted envelope to another relay."`

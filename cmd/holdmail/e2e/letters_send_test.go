@@ -112,6 +112,7 @@ func TestAnArchonIdentityIsLookedUpThroughTheRelay(t *testing.T) {
 	ann.must(t, "send", string(bob.DID), "from Archon")
 	bob.reads(t, "from Archon")
 	ann.fails(t, 75, "cannot be looked up", "send", "did:cid:ann", "x")
+	ann.must(t, "outbox", "--cancel", "all")
 	ann.fails(t, 1, "DID not found", "send", "did:cid:nobody", "x", "--gatekeeper", node.URL)
 
 	imported, err := identity.Open(ann.path("identity.json"))

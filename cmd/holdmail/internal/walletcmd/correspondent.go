@@ -14,10 +14,15 @@ import (
 // frugalGC is the garbage collector's percentage in send and read, where each layer of encoding leaves a copy of a message.
 const frugalGC = 25
 
-// correspondentFlags are the flags of send and read.
-type correspondentFlags struct {
+// mailFlags find an identity and its mail.
+type mailFlags struct {
 	Identity string `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
 	Mail     string `placeholder:"FOLDER" help:"Folder for the identity's mail; the default is the path of the identity file, with .mail instead of .json."`
+}
+
+// correspondentFlags are the flags of send and read.
+type correspondentFlags struct {
+	mailFlags
 	contactsFlag
 	Socks      string `placeholder:"HOST:PORT" help:"SOCKS5 proxy for all calls that leave your network. Without it, only onion addresses use a proxy: Tor's."`
 	Gatekeeper string `placeholder:"URL" help:"Archon node that looks up a did:cid; the default is your relay's node."`

@@ -8,11 +8,13 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
+	"sync"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 )
 
 // Read fetches, keeps and prints the messages of an identity.
@@ -46,9 +48,26 @@ func (r Read) Validate() error {
 	return cmp.Or(enteredRelays(r.Relay), r.correspondentFlags.Validate())
 }
 
-// Run prints the earlier messages that the flags ask for, and then the new ones.
+// Run prints the mail, and tries the letters in the outbox again.
 func (r Read) Run(ctx context.Context) error {
 	debug.SetGCPercent(frugalGC)
+	p := r.postman()
+	if r.Follow {
+		var running sync.WaitGroup
+		defer running.Wait()
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		running.Go(func() { p.follow(ctx) })
+		return r.print(ctx)
+	}
+	err := r.print(ctx)
+	p.offline = r.Offline || len(r.Numbers) > 0
+	p.retry(ctx, func(outbox.Letter) bool { return true })
+	return err
+}
+
+// print prints the earlier messages that the flags ask for, and then the new ones.
+func (r Read) print(ctx context.Context) error {
 	owner, err := openAddress(r.Identity)
 	if err != nil {
 		return err

@@ -1,7 +1,6 @@
 package walletcmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,12 +10,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 )
 
 // Send encrypts a message and sends it.
@@ -26,7 +27,7 @@ type Send struct {
 	Attach    []string       `sep:"none" placeholder:"FILE" help:"File to send with the text. Repeat the flag for several."`
 	Anonymous bool           `help:"Hide the sender from the recipient. This needs no identity."`
 	Via       string         `placeholder:"URL" help:"URL of your relay, to have it deliver the message."`
-	Retry     config.Seconds `default:"10" placeholder:"SECONDS" help:"Total time to wait between retries if the relay is down or busy; the default is ${default}."`
+	Retry     config.Seconds `default:"10" placeholder:"SECONDS" help:"Total time to wait between retries if the relay is down or busy, before the message goes into the outbox; the default is ${default}."`
 	correspondentFlags
 }
 
@@ -44,36 +45,29 @@ func (s Send) Validate() error {
 	return s.correspondentFlags.Validate()
 }
 
-// Run prints one line once the recipient's relay has the message.
+// Run prints one line once the recipient's relay has the message. It also tries the letters in the outbox again.
 func (s Send) Run(ctx context.Context) error {
 	debug.SetGCPercent(frugalGC)
 	to, err := s.recipient()
 	if err != nil {
 		return err
 	}
-	sender, err := s.sender(to)
+	c, err := s.courier(ctx, to)
 	if err != nil {
 		return err
 	}
-	directory := carrier.Directory{Network: sender.Network, Gatekeeper: s.Gatekeeper, Own: sender.Own, Private: sender.Private}
-	lookup := func(id did.ID) (did.Party, error) { return directory.Party(ctx, id) }
-	party, err := lookup(to.DID)
-	if err != nil {
-		return cli.Interrupted(ctx, lookupError(fmt.Errorf("the recipient's DID cannot be looked up: %w", err)))
+	o := outgoing{courier: c, to: to}
+	o.party, o.unknown = c.party(to.DID)
+	if o.unknown != nil && (ctx.Err() != nil || cli.ExitCode(o.unknown) != cli.ExitLater) {
+		return cli.Interrupted(ctx, o.unknown)
 	}
-	if len(party.Routes) == 0 {
-		return errors.New("this DID has no endpoint, so no relay is known for it: ask the recipient for a DID created with \"holdmail identity new --relay URL\"")
-	}
-	d, err := readDraft(ctx, s.Text, s.Attach)
-	if err != nil {
+	if o.draft, err = readDraft(ctx, s.Text, s.Attach); err != nil {
 		return err
 	}
-	if err := s.sendOnce(ctx, sender, party, d, lookup); err != nil {
+	if o.mail, err = s.inbox(); err != nil {
 		return err
 	}
-	warnOfLoopback(sender, to.DID)
-	_, err = fmt.Println("sent to", cmp.Or(to.Name, string(to.DID)))
-	return err
+	return o.send(ctx, s.postman())
 }
 
 // warnOfLoopback warns if the sender's own relay may have taken a message for a friend who has made an address with
@@ -106,32 +100,38 @@ func (s Send) recipient() (contacts.Contact, error) {
 	return known, err
 }
 
-// sender returns the ways to a recipient. An anonymous message goes through the sender's relay only on request, because
-// that relay learns who has sent it.
-func (s Send) sender(to contacts.Contact) (carrier.Sender, error) {
-	sender := carrier.Sender{Network: carrier.NewNetwork(s.Socks), Private: s.Private || to.Private, Patience: time.Duration(s.Retry) * time.Second, Pause: pause}
-	if s.Anonymous {
-		sender.Network = sender.Apart()
-	}
-	var err error
-	if !s.Anonymous {
-		sender.Identity, err = openAddress(s.Identity)
-	} else if sender.Identity, err = openIdentity(s.Identity); errors.Is(err, fs.ErrNotExist) && s.Identity == "" && s.Via == "" {
-		return sender, nil
-	}
+// courier returns the courier for the way that the flags choose.
+func (s Send) courier(ctx context.Context, to contacts.Contact) (courier, error) {
+	self, err := s.self()
 	if err != nil {
-		return sender, err
+		return courier{}, err
 	}
-	sender.Own = relaysOf(sender.Identity)
+	way := outbox.Way{Anonymous: s.Anonymous, Private: s.Private || to.Private, Socks: s.Socks, Gatekeeper: s.Gatekeeper, Proxied: hasHTTPSProxy()}
+	if self != nil {
+		way.Own = relaysOf(self)
+	}
 	if s.Via != "" {
 		via, err := carrier.ParseRelay(s.Via)
-		sender.Via = via.String()
-		return sender, err
+		if err != nil {
+			return courier{}, err
+		}
+		way.Via = via.String()
 	}
-	if len(sender.Own) > 0 && !s.Anonymous && s.Socks == "" {
-		sender.Fallback = sender.Own[0]
+	c := newCourier(ctx, way, self)
+	c.Patience, c.Pause = time.Duration(s.Retry)*time.Second, pause
+	return c, nil
+}
+
+// self returns the identity of the sender. An anonymous sender may have none.
+func (s Send) self() (*identity.Identity, error) {
+	if !s.Anonymous {
+		return openAddress(s.Identity)
 	}
-	return sender, nil
+	self, err := openIdentity(s.Identity)
+	if errors.Is(err, fs.ErrNotExist) && s.Identity == "" && s.Via == "" {
+		return nil, nil
+	}
+	return self, err
 }
 
 // pause waits before a retry, and tells a person why.

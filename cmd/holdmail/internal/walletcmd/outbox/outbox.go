@@ -1,0 +1,134 @@
+// Package outbox keeps the letters that send has not delivered yet, and remembers for a while what became of them.
+//
+// A letter is one file: a line of JSON, and then its envelope. The time of the file is when the letter got its state.
+// The package neither opens nor sends an envelope.
+package outbox
+
+import (
+	"bufio"
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+)
+
+// State says what is to happen to a letter, or what has happened.
+type State string
+
+const (
+	// Started means that send is at work on the letter or, if nobody has its lock, that send was interrupted.
+	Started State = "started"
+	// Waiting means that later commands try the letter again.
+	Waiting State = "waiting"
+	// Sent means that a later command has delivered the letter. Its envelope is gone.
+	Sent State = "sent"
+	// GivenUp means that the letter was refused or has waited too long. Its envelope is gone.
+	GivenUp State = "given up"
+)
+
+const (
+	// TTL is how long a letter stays in a state other than Sent.
+	TTL = 7 * 24 * time.Hour
+	// sentTTL is how long the same text counts as a repeat of a letter that is Sent.
+	sentTTL = 24 * time.Hour
+)
+
+// Way has all that decides who learns of a letter on its way.
+type Way struct {
+	Anonymous  bool     `json:"anonymous,omitzero"`
+	Private    bool     `json:"private,omitzero"`
+	Socks      string   `json:"socks,omitzero"`
+	Via        string   `json:"via,omitzero"`
+	Gatekeeper string   `json:"gatekeeper,omitzero"`
+	Proxied    bool     `json:"proxied,omitzero"` // HTTPS_PROXY was set; its URL may contain a password
+	Own        []string `json:"own,omitzero"`     // the sender's relays
+}
+
+// Letter describes an envelope in an Outbox.
+type Letter struct {
+	ID    string    `json:"-"`
+	Since time.Time `json:"-"` // when it got its state
+	Size  int64     `json:"-"` // of the envelope
+
+	State    State    `json:"state"`
+	Identity did.ID   `json:"identity,omitzero"` // of the sender, if there is one; also for an anonymous letter
+	To       did.ID   `json:"to"`
+	Name     string   `json:"name,omitzero"` // of the contact
+	Way      Way      `json:"way"`
+	Keys     [][]byte `json:"keys,omitzero"`   // of the recipient, when the letter was packed
+	Draft    bool     `json:"draft,omitzero"`  // the recipient's keys were unknown, so it is encrypted for Identity
+	Reason   string   `json:"reason,omitzero"` // why it waits, or was given up
+}
+
+// IsOpen reports whether the letter may still be delivered.
+func (l Letter) IsOpen() bool { return l.State == Started || l.State == Waiting }
+
+// Until returns when the state of the letter ends.
+func (l Letter) Until() time.Time {
+	if l.State == Sent {
+		return l.Since.Add(sentTTL)
+	}
+	return l.Since.Add(TTL)
+}
+
+// IsExpired reports whether the time of the letter in its state is over.
+func (l Letter) IsExpired() bool { return time.Now().After(l.Until()) }
+
+// Outbox is the path of a folder with letters. Several processes may use it at the same time.
+type Outbox string
+
+// In returns the Outbox in the folder with the mail of an identity.
+func In(mail string) Outbox { return Outbox(filepath.Join(mail, "outbox")) }
+
+// ID returns the id of the letter with this digest.
+func ID(digest [sha256.Size]byte) string { return hex.EncodeToString(digest[:]) }
+
+// IDs returns the ids of the letters, and of those that a killed command has not finished saving.
+func (o Outbox) IDs() (ids []string, err error) {
+	files, err := os.ReadDir(string(o))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, f := range files {
+		id := strings.TrimSuffix(f.Name(), lockSuffix)
+		if digest, err := hex.DecodeString(id); err == nil && len(digest) == sha256.Size {
+			ids = append(ids, id)
+		}
+	}
+	return slices.Compact(ids), err
+}
+
+// Letter returns a letter without its envelope, and takes no lock. The error is fs.ErrNotExist if there is none.
+func (o Outbox) Letter(id string) (Letter, error) {
+	f, err := os.Open(o.path(id))
+	if err != nil {
+		return Letter{}, err
+	}
+	defer f.Close()
+	stat, err := f.Stat()
+	if err != nil {
+		return Letter{}, err
+	}
+	line, err := bufio.NewReader(f).ReadBytes('\n')
+	l := Letter{ID: id, Since: stat.ModTime(), Size: stat.Size() - int64(len(line))}
+	if err := cmp.Or(err, json.Unmarshal(line, &l)); err != nil {
+		return Letter{}, fmt.Errorf("%s is damaged: %w", f.Name(), err)
+	}
+	isWhole := l.IsOpen() && l.Size > 0 || l.State == Sent || l.State == GivenUp
+	if !isWhole || l.To == "" {
+		return Letter{}, fmt.Errorf("%s is damaged, or from a later release", f.Name())
+	}
+	return l, nil
+}
+
+func (o Outbox) path(name string) string { return filepath.Join(string(o), name) }

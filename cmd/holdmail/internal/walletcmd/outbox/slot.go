@@ -1,0 +1,109 @@
+package outbox
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"syscall"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+const lockSuffix = ".lock"
+
+// ErrBusy means that another command is at work on a letter.
+var ErrBusy = errors.New("another command is sending this letter")
+
+// Slot is the locked place of one letter, which may be empty.
+type Slot struct {
+	box  Outbox
+	id   string
+	lock *os.File
+}
+
+// Lock returns the slot for an id, or ErrBusy. The lock ends with Unlock, or with the process.
+func (o Outbox) Lock(id string) (*Slot, error) {
+	if err := durable.MakeFolder(string(o)); err != nil {
+		return nil, err
+	}
+	for {
+		lock, err := os.OpenFile(o.path(id+lockSuffix), os.O_RDWR|os.O_CREATE, 0o600)
+		if err != nil {
+			return nil, err
+		}
+		err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		s := &Slot{box: o, id: id, lock: lock}
+		if err == nil && s.inPlace() == nil {
+			durable.RemoveUnfinished(string(o), id) // what stays only takes room
+			return s, nil
+		}
+		lock.Close()
+		if errors.Is(err, syscall.EWOULDBLOCK) {
+			return nil, ErrBusy
+		}
+		if err != nil {
+			return nil, fmt.Errorf("locking %s: %w", lock.Name(), err)
+		}
+		// The last holder has removed the file between the open and the lock.
+	}
+}
+
+// inPlace returns an error unless the locked file is still in the outbox, which "identity new --replace" may rename.
+func (s *Slot) inPlace() error {
+	locked, err := s.lock.Stat()
+	named, namedErr := os.Stat(s.lock.Name())
+	if err != nil || namedErr != nil || !os.SameFile(locked, named) {
+		return fmt.Errorf("%s was moved meanwhile", s.box)
+	}
+	return nil
+}
+
+// Unlock ends the use of the slot.
+func (s *Slot) Unlock() {
+	if s.inPlace() == nil {
+		os.Remove(s.lock.Name()) // one that stays is used again
+	}
+	s.lock.Close()
+}
+
+// Load returns the letter and its envelope. The error is fs.ErrNotExist if the slot is empty.
+func (s *Slot) Load() (Letter, []byte, error) {
+	l, err := s.box.Letter(s.id)
+	if err != nil {
+		return Letter{}, nil, err
+	}
+	saved, err := os.ReadFile(s.box.path(s.id))
+	_, envelope, _ := bytes.Cut(saved, []byte("\n"))
+	return l, envelope, err
+}
+
+// Save puts a letter into the slot. It is on the disk when Save returns nil.
+func (s *Slot) Save(l Letter, envelope []byte) error {
+	line, err := json.Marshal(l)
+	if err != nil {
+		return err
+	}
+	if err := s.inPlace(); err != nil {
+		return err
+	}
+	return durable.ReplaceFileIf(s.box.path(s.id), bytes.Join([][]byte{line, envelope}, []byte("\n")), 0o600, func(candidate string) error {
+		os.Chtimes(candidate, l.Since, l.Since) // if that fails, the file has the time at which it was saved
+		return nil
+	})
+}
+
+// Remove empties the slot. A power cut does not bring the letter back.
+func (s *Slot) Remove() error {
+	if err := s.inPlace(); err != nil {
+		return err
+	}
+	if err := os.Remove(s.box.path(s.id)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return durable.SyncNames(string(s.box))
+}

@@ -1,0 +1,227 @@
+package walletcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+)
+
+// maxQueues is how many queues are tried at the same time. Each has a letter in memory.
+const maxQueues = 4
+
+var (
+	errOffline  = errors.New("this command sends nothing")
+	errNewKeys  = errors.New("the recipient has changed their keys, and could not open it")
+	errNoSender = errors.New("the identity that has written it is missing: name its file with --identity")
+)
+
+// queue is the letters that wait for one recipient on one way, oldest first.
+type queue []entry
+
+// delay is what is left of a queue after a try.
+type delay struct {
+	left  queue
+	why   error
+	asked time.Duration // the pause that the relay wants
+}
+
+func (e entry) queueName() string { return fmt.Sprint(e.box, e.Identity, e.To, e.Way) }
+
+// retry tries the chosen letters again, and tells what became of them. It never fails.
+func (p postman) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
+	if ctx.Err() != nil {
+		return
+	}
+	queues, notes := p.sort(chosen)
+	cli.WarnEach(notes)
+	var running sync.WaitGroup
+	turns := make(chan struct{}, maxQueues)
+	for _, q := range queues {
+		turns <- struct{}{}
+		running.Go(func() {
+			defer func() { <-turns }()
+			if d := p.tryQueue(ctx, q); len(d.left) > 0 && ctx.Err() == nil {
+				cli.Warn("%s", d)
+			}
+		})
+	}
+	running.Wait()
+}
+
+// sort ends the chosen letters whose time is over. It returns those that wait, and a note for each that needs its sender.
+func (p postman) sort(chosen func(outbox.Letter) bool) (queues []queue, notes []string) {
+	places := map[string]int{}
+	for _, e := range p.entries() {
+		switch {
+		case !chosen(e.Letter):
+		case e.err != nil:
+			notes = append(notes, p.damageText(e))
+		case e.IsExpired():
+			if err := expire(e); err != nil {
+				notes = append(notes, fmt.Sprintf("%s has expired, and cannot be removed from the outbox: %v", e, err))
+			}
+		case e.State == outbox.Started && isInterrupted(e):
+			notes = append(notes, p.interruptionText(e))
+		case e.State == outbox.Waiting:
+			if _, ok := places[e.queueName()]; !ok {
+				places[e.queueName()] = len(queues)
+				queues = append(queues, nil)
+			}
+			i := places[e.queueName()]
+			queues[i] = append(queues[i], e)
+		}
+	}
+	return queues, notes
+}
+
+// isInterrupted reports whether the send of a letter has ended without a result.
+func isInterrupted(e entry) bool {
+	if isBusy(e.box, e.ID) {
+		return false
+	}
+	l, err := e.box.Letter(e.ID) // it may have finished just now
+	return err == nil && l.State == outbox.Started
+}
+
+// withSlot calls f with the slot of an entry, unless another command has changed the entry or is at work on it.
+func withSlot(e entry, f func(slot *outbox.Slot, envelope []byte) error) error {
+	slot, err := e.box.Lock(e.ID)
+	if errors.Is(err, outbox.ErrBusy) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer slot.Unlock()
+	l, envelope, err := slot.Load()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case l.State != e.State || l.Draft != e.Draft || !l.Since.Equal(e.Since):
+		return nil
+	}
+	return f(slot, envelope)
+}
+
+func expire(e entry) error {
+	return withSlot(e, func(slot *outbox.Slot, _ []byte) error {
+		switch e.State {
+		case outbox.Started:
+			giveUp(slot, e, "it was interrupted, and not repeated within seven days")
+		case outbox.Waiting:
+			giveUp(slot, e, "it has waited for seven days; at first, "+e.Reason)
+		default:
+			return slot.Remove()
+		}
+		return nil
+	})
+}
+
+// tryQueue tries the letters in their order. After a failure it tries only much smaller ones, for which a mailbox may
+// still have room, so that a relay that is off costs few tries.
+func (p postman) tryQueue(ctx context.Context, q queue) (d delay) {
+	below := int64(math.MaxInt64)
+	for _, e := range q {
+		if e.Size >= below || ctx.Err() != nil {
+			d.left = append(d.left, e)
+			continue
+		}
+		err := p.heldBack(e.Letter)
+		if err == nil {
+			err = withSlot(e, func(slot *outbox.Slot, envelope []byte) error { return p.tryLetter(ctx, slot, e, envelope, &d.asked) })
+		}
+		if err != nil {
+			d.left, d.why, below = append(d.left, e), err, e.Size/2
+		}
+	}
+	return d
+}
+
+// heldBack returns an error if a try would reveal more than the first one has, or more than the present command allows.
+func (p postman) heldBack(l outbox.Letter) error {
+	switch {
+	case p.offline:
+		return errOffline
+	case l.Way.Socks != "" || isForNeighbour(l):
+		return nil
+	case p.socks != "":
+		return errors.New("it was sent without --socks, so only a command without that flag tries it")
+	case l.Way.Proxied && !hasHTTPSProxy():
+		return errors.New("it was sent with HTTPS_PROXY, so only a command with that variable tries it")
+	}
+	return nil
+}
+
+// isForNeighbour reports whether no call for a letter leaves the sender's network.
+func isForNeighbour(l outbox.Letter) bool {
+	called := endpointsIn(l.To)
+	if len(called) > 0 && l.Way.Via != "" {
+		called = []string{l.Way.Via}
+	}
+	return len(called) > 0 && !slices.ContainsFunc(called, func(address string) bool { return !cli.IsNear(cli.HostOf(address)) })
+}
+
+// tryLetter tries once. It returns an error if the letter is to wait on, and then sets asked.
+func (p postman) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, envelope []byte, asked *time.Duration) error {
+	c := newCourier(ctx, e.Way, p.sender(e.Identity))
+	if c.Identity == nil && e.Identity != "" {
+		return errNoSender
+	}
+	// Send hands the wish of the relay only to Pause, which ends the call instead of waiting.
+	c.Patience = math.MaxInt64
+	c.Pause = func(_ context.Context, d time.Duration, why error) error {
+		*asked = d
+		return why
+	}
+	party, err := c.party(e.To)
+	if err != nil { // only the recipient's relay can refuse a letter
+		return err
+	}
+	if e.Draft {
+		if envelope, err = c.reseal(envelope, party); err != nil {
+			return err
+		}
+		e.Draft, e.Keys = false, keysOf(party)
+		if err := slot.Save(e.Letter, envelope); err != nil {
+			return err
+		}
+	}
+	err = errNewKeys
+	if hasKeys(party, e.Keys) {
+		err = c.deliver(ctx, party, envelope)
+	}
+	switch {
+	case err == nil:
+		tell("%s has been sent from the outbox", e)
+		finish(slot, e, outbox.Sent, "")
+	case ctx.Err() != nil || cli.ExitCode(err) == cli.ExitLater || carrier.MayWorkElsewhere(err):
+		return err
+	default:
+		giveUp(slot, e, err.Error())
+	}
+	return nil
+}
+
+// giveUp tells the sender before it drops the envelope, so that a kill can repeat the news but not lose it.
+func giveUp(slot *outbox.Slot, e entry, reason string) {
+	cli.Warn("%s is given up, and may not have arrived: %s", e, reason)
+	finish(slot, e, outbox.GivenUp, reason)
+}
+
+func finish(slot *outbox.Slot, e entry, state outbox.State, reason string) {
+	ended := outbox.Letter{State: state, Since: time.Now(), Identity: e.Identity, To: e.To, Name: e.Name, Reason: reason}
+	if err := slot.Save(ended, nil); err != nil {
+		cli.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)
+	}
+}
