@@ -6,19 +6,15 @@ import (
 	"io"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
 const (
-	// margin begins each line of a sender's text, so that none can pass for a line of the program.
-	margin     = "  | "
 	timeLayout = "2006-01-02 15:04:05 MST"
 	// lateAfter is how far the sender's time may be from the arrival time before both are shown.
 	lateAfter = 10 * time.Minute
-	tabWidth  = 4
 )
 
 // Print writes the letter for a person, with times in a zone. With columns above 0 it breaks longer lines itself, because
@@ -97,49 +93,3 @@ func word(text string) string {
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(terminal.Text(text)), " ") }
-
-func printText(out *bufio.Writer, text string, columns int) {
-	for line := range strings.Lines(text) {
-		out.WriteString(margin)
-		column := len(margin)
-		for _, c := range visible(strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r")) {
-			if columns > 0 && c == '\t' {
-				out.WriteString(strings.Repeat(" ", max(0, min(tabWidth, columns-column))))
-				column += tabWidth
-				continue
-			}
-			column += width(c)
-			if columns > 2*len(margin) && column > columns {
-				out.WriteString("\n" + margin)
-				column = len(margin) + width(c)
-			}
-			out.WriteRune(c)
-		}
-		out.WriteByte('\n')
-	}
-}
-
-// visible escapes what terminal.Text does, apart from the spaces and joiners that other scripts and emoji need.
-func visible(line string) string {
-	const nonJoiner, joiner = '\u200c', '\u200d'
-	var b strings.Builder
-	start, last := 0, ' '
-	for i, c := range line {
-		if c != ' ' && unicode.Is(unicode.Zs, c) || (c == joiner || c == nonJoiner) && last > unicode.MaxASCII && unicode.IsPrint(last) {
-			b.WriteString(terminal.Text(line[start:i]))
-			b.WriteRune(c)
-			start = i + len(string(c))
-		}
-		last = c
-	}
-	b.WriteString(terminal.Text(line[start:]))
-	return b.String()
-}
-
-// width returns how many columns a character may take at most. Wide ones begin with Hangul.
-func width(c rune) int {
-	if c >= 0x1100 {
-		return 2
-	}
-	return 1
-}

@@ -1,0 +1,49 @@
+package letter_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+)
+
+const wales = "\U0001f3f4\U000e0067\U000e0062\U000e0077\U000e006c\U000e0073\U000e007f"
+
+func wantText(t *testing.T, text string, columns int, want string) {
+	t.Helper()
+	_, got, _ := strings.Cut(printed(t, letter.Letter{Text: &text}, columns), " UTC\n")
+	if want = "  | " + strings.ReplaceAll(want, "\n", "\n  | ") + "\n\n"; got != want {
+		t.Errorf("%+q is printed as %+q, want %+q", text, got, want)
+	}
+}
+
+func TestOrdinaryTextIsPrintedAsItIs(t *testing.T) {
+	for _, text := range []string{
+		"สวัสดี\u200bครับ", "Zucker\u00addose", "Auf\u200clage", "1\u2060€", "ᠬᠠᠷ\u180eᠠ", "\u06dd١", "\uf8ff",
+		wales + wales, "1\ufe0f\u20e3", "❤\ufe0f\u200d🔥", "\U0001fac6", "🧑\u200d\U0001faef\u200d🧑",
+	} {
+		wantText(t, text, 0, text)
+	}
+}
+
+func TestWhatCanCommandOrReorderTheTerminalIsLeftOutOrEscaped(t *testing.T) {
+	for text, want := range map[string]string{
+		"\ufeffa\u200e\u200f\u061cb":         "ab",
+		"\u202a+1 555\u202c \u2068Ann\u2069": "+1 555 Ann",
+		"a\u202egpj\u202d":                   `a\u202egpj\u202d`,
+		"\x1b\u009b\x9b\u2028\u206e\uffff":   `\x1b\u009b\x9b\u2028\u206e\uffff`,
+		"a\U000e0068\U000e0080":              `a\U000e0068\U000e0080`,
+		wales + "\U000e0068":                 wales + `\U000e0068`,
+		"\U0001f3f4\U000e0020\U000e007f":     "\U0001f3f4" + `\U000e0020\U000e007f`,
+	} {
+		wantText(t, text, 0, want)
+	}
+}
+
+func TestALineIsBrokenBetweenClusters(t *testing.T) {
+	wantText(t, "abcdef"+wales, 20, "abcdef\n"+wales)
+	wantText(t, "abc👩\u200d👧", 10, "abc\n👩\u200d👧")
+	wantText(t, "🇩🇪🇫🇷", 10, "🇩🇪\n🇫🇷")
+	wantText(t, "abcdee\u0301", 10, "abcde\ne\u0301")
+	wantText(t, strings.Repeat("👩\u200d", 3), 10, "👩\u200d👩\n\u200d👩\u200d")
+}
