@@ -24,6 +24,9 @@ type Party struct {
 	Signing   []NamedKey     // at most 16 of authentication, without keys of unsupported kinds
 	Routes    []Route        // at most 16
 
+	// HasV1Service is true if the document has a service for DIDComm v1, which is not among the routes.
+	HasV1Service bool
+
 	aliases map[string]string // the fragments that some libraries use, and the ones that they stand for
 }
 
@@ -53,7 +56,7 @@ func ParseParty(document []byte, id ID) (Party, error) {
 }
 
 func (d partyDocument) party(id ID) Party {
-	p := Party{ID: id, Routes: parseRoutes(d.Services, id)}
+	p := Party{ID: id, Routes: parseRoutes(d.Services, id), HasV1Service: slices.ContainsFunc(d.Services, isV1Service)}
 	for _, m := range d.methods(d.Agreement, id) {
 		p.Agreement = append(p.Agreement, m.agreementKey(m.ID))
 	}

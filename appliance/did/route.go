@@ -72,3 +72,31 @@ func isDIDComm(serviceType string) bool { return serviceType == didCommType || s
 func isVersion2(accept string) bool {
 	return strings.HasPrefix(accept, didCommProfile) || accept == "application/didcomm-encrypted+json"
 }
+
+// isV1Service reports whether a service is for DIDComm v1, by its type (Aries RFC 0067) or by a profile that it accepts.
+func isV1Service(text json.RawMessage) bool {
+	var s struct {
+		Type     json.RawMessage `json:"type"`
+		Accept   []string        `json:"accept"`
+		Endpoint json.RawMessage `json:"serviceEndpoint"`
+	}
+	if json.Unmarshal(text, &s) != nil {
+		return false
+	}
+	for _, endpoint := range values(s.Endpoint) {
+		var e endpointObject
+		if json.Unmarshal(endpoint, &e) == nil {
+			s.Accept = append(s.Accept, e.Accept...)
+		}
+	}
+	return slices.ContainsFunc(texts(s.Type), isV1Type) || slices.ContainsFunc(s.Accept, isVersion1)
+}
+
+func isV1Type(serviceType string) bool {
+	return serviceType == "did-communication" || serviceType == "IndyAgent"
+}
+
+// isVersion1 reports whether an entry of accept stands for DIDComm v1.
+func isVersion1(accept string) bool {
+	return strings.HasPrefix(accept, "didcomm/aip") || strings.HasPrefix(accept, "didcomm/v1")
+}
