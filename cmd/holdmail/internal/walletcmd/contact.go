@@ -39,7 +39,14 @@ type contactAdd struct {
 
 // Run saves the contact, and prints nothing but warnings.
 func (a contactAdd) Run() error {
-	c, err := contacts.New(a.Name, a.DID, a.Private)
+	if contacts.IsDID(a.Name) {
+		return fmt.Errorf("%.70q is not a name: the name comes first, as in holdmail contact add NAME DID", a.Name)
+	}
+	id, err := cli.ParseDID(a.DID)
+	if err != nil {
+		return err
+	}
+	c, err := contacts.New(a.Name, id, a.Private)
 	if err != nil {
 		return err
 	}
@@ -47,7 +54,14 @@ func (a contactAdd) Run() error {
 	if err != nil {
 		return err
 	}
-	return contacts.Add(file, c)
+	before, _ := contacts.Read(file) // Add reports the error
+	if err := contacts.Add(file, c); err != nil {
+		return err
+	}
+	if old, _ := before.Named(c.Name); old.Private && !c.Private {
+		cli.Warn("%s has lost the mark private: to keep it, add the contact again with --private", c.Name)
+	}
+	return nil
 }
 
 // endpointsIn returns the URLs that a DID itself contains for its mail.

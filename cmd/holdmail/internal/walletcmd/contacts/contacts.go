@@ -10,14 +10,10 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 // privateMark follows the DID of a Contact with Private.
 const privateMark = "private"
-
-// nameForm matches names that cannot be mistaken for a DID, a flag, a comment or a remark of the program.
-var nameForm = lazy.Regexp(`^[\pL\pN][\pL\pM\pN._@'+ -]{0,63}$`)
 
 // Contact is a DID with a name.
 type Contact struct {
@@ -26,23 +22,10 @@ type Contact struct {
 	Private bool // its relay may be in the user's own network
 }
 
-// New returns a contact. It returns an error if the name is not allowed or the DID is mistyped.
-func New(name, id string, private bool) (Contact, error) {
-	name = strings.Join(strings.Fields(name), " ")
-	if !nameForm().MatchString(name) {
-		return Contact{}, fmt.Errorf("%.70q is not a name: want up to 64 letters, digits, spaces and ._@'+-, with a letter or digit first", name)
-	}
-	parsed, err := ParseDID(id)
-	return Contact{name, parsed, private}, err
-}
-
-// ParseDID parses a DID that a person has typed or pasted.
-func ParseDID(text string) (did.ID, error) {
-	id, err := did.Parse(strings.TrimSpace(text))
-	if err != nil {
-		return "", fmt.Errorf("%.70q is not a DID: want one such as did:peer:2..., without # and spaces", text)
-	}
-	return id, id.CheckForm()
+// New returns a contact. It returns an error if the name is not allowed.
+func New(name string, id did.ID, private bool) (Contact, error) {
+	name, err := parseName(name)
+	return Contact{name, id, private}, err
 }
 
 // String returns the contact as a line of the file.
@@ -56,23 +39,51 @@ func (c Contact) String() string {
 // parse parses a line without its comment.
 func parse(entry string) (Contact, error) {
 	words := strings.Fields(entry)
-	at := slices.IndexFunc(words, func(word string) bool { return strings.HasPrefix(word, "did:") })
+	at := slices.IndexFunc(words, IsDID)
 	if at < 1 {
 		return Contact{}, errors.New("want a name, a space and a DID")
 	}
-	rest := strings.Join(words[at+1:], " ")
-	if rest != "" && !strings.EqualFold(rest, privateMark) {
-		return Contact{}, fmt.Errorf("only the word %s or a comment with # may follow the DID", privateMark)
+	name, rest := strings.Join(words[:at], " "), words[at:]
+	private := strings.EqualFold(rest[len(rest)-1], privateMark)
+	if private {
+		rest = rest[:len(rest)-1]
 	}
-	return New(strings.Join(words[:at], " "), words[at], rest != "")
+	id, err := parseStored(rest)
+	if err != nil {
+		return Contact{}, err
+	}
+	return New(name, id, private)
+}
+
+// parseStored parses the words of a line that are its DID. Nobody would see a warning, so a DID that is in doubt
+// must be written exactly.
+func parseStored(words []string) (did.ID, error) {
+	text := strings.Join(words, " ")
+	id, warning, err := ParseDID(text)
+	if err == nil && warning != "" && string(id) != text {
+		return "", errors.New("the full stop may be part of the DID: write the whole DID, and nothing around it")
+	}
+	if _, _, errOfFirst := ParseDID(words[0]); err != nil && errOfFirst == nil {
+		return "", fmt.Errorf("only the word %s or a comment with # may follow the DID", privateMark)
+	}
+	return id, err
 }
 
 // List is the contacts in the order of their file.
 type List []Contact
 
-// Named returns the contact with a name. Case does not matter.
+// Named returns the contact with a name. Case does not matter, nor does the way in which an accent or an apostrophe is
+// encoded. If the list has a name in two encodings, each finds its own contact.
 func (l List) Named(name string) (Contact, bool) {
-	name = strings.Join(strings.Fields(name), " ")
+	name = singleSpaced(name)
+	if c, ok := l.spelled(name); ok {
+		return c, true
+	}
+	return l.first(func(c Contact) bool { return sameName(c.Name, name) })
+}
+
+// spelled returns the contact whose name differs from name only in case.
+func (l List) spelled(name string) (Contact, bool) {
 	return l.first(func(c Contact) bool { return strings.EqualFold(c.Name, name) })
 }
 

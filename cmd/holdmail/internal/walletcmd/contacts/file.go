@@ -41,7 +41,7 @@ func (l *List) add(entry string) error {
 	if err != nil {
 		return err
 	}
-	switch earlier, ok := l.Named(c.Name); {
+	switch earlier, ok := l.spelled(c.Name); {
 	case !ok:
 		*l = append(*l, c)
 	case earlier.DID != c.DID || earlier.Private != c.Private:
@@ -59,7 +59,7 @@ func Add(path string, c Contact) error {
 			return nil, fmt.Errorf("%s already has a different DID: remove that contact first, or choose another name", old.Name)
 		case known:
 			return func(text string) string {
-				return changeLines(text, c.Name, func(line string) string { return durable.ReplaceEntry(line, c.String()) })
+				return changeLines(text, old, func(line string) string { return durable.ReplaceEntry(line, c.String()) })
 			}, nil
 		}
 		return func(text string) string {
@@ -78,16 +78,16 @@ func Remove(path, name string) error {
 		if !ok {
 			return nil, fmt.Errorf("no contact has the name %.70q", name)
 		}
-		return func(text string) string { return changeLines(text, c.Name, func(string) string { return "" }) }, nil
+		return func(text string) string { return changeLines(text, c, func(string) string { return "" }) }, nil
 	})
 }
 
-// changeLines replaces the lines of the contact with a name.
-func changeLines(text, name string, change func(line string) string) string {
+// changeLines replaces the lines of a contact.
+func changeLines(text string, old Contact, change func(line string) string) string {
 	var changed strings.Builder
 	for line := range strings.Lines(text) {
 		entry, _ := durable.CutComment(line)
-		if c, err := parse(entry); err == nil && strings.EqualFold(c.Name, name) {
+		if c, err := parse(entry); err == nil && c.DID == old.DID && sameName(c.Name, old.Name) {
 			line = change(line)
 		}
 		changed.WriteString(line)
