@@ -76,8 +76,9 @@ func run(ctx context.Context, args []string) int {
 	}
 	command, err := parserFor(args[0]).Parse(args)
 	if err != nil {
-		return cli.Fail(fmt.Errorf("%w; see %s --help", err, namedCommand(err)))
+		return cli.Fail(fmt.Errorf("%w%s; see %s --help", err, rightForm(err), namedCommand(err)))
 	}
+	cli.WarnEach(argumentWarnings(command))
 	if err := runnerOf(command)(ctx); err != nil {
 		return cli.Fail(err)
 	}

@@ -61,6 +61,9 @@ func readDraft(ctx context.Context, text *string, files []string) (d draft, err 
 		return d, errNotText
 	case strings.TrimSpace(d.text) == "" && len(files) == 0:
 		return d, errors.New("the message is empty: give a text, send one to standard input, or use --attach")
+	case text == nil && len(files) > 0 && d.text != "":
+		// In a loop over a list of files, standard input is the rest of that list.
+		cli.Warn(`the text (%d bytes) is taken from standard input; give - as the text if you mean that, or "" to send no text, as in a "while read" loop`, len(d.text))
 	}
 	return d, nil
 }
