@@ -36,6 +36,7 @@ func (b Backup) Run(ctx context.Context, version cli.Version) error {
 	if err := b.Candidates().CheckTakenOver(); err != nil && b.Nightly {
 		return err
 	}
+	warnOfKeyAsFile(b.File)
 	// A reader that has gone, such as ssh, must cause an error instead of killing the command.
 	brokenPipe := make(chan os.Signal, 1)
 	signal.Notify(brokenPipe, syscall.SIGPIPE)

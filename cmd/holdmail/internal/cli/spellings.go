@@ -42,10 +42,18 @@ func (switchMapper) Decode(from *kong.DecodeContext, target reflect.Value) error
 	return nil
 }
 
-// decodeString changes the name of a choice to the letter case in which the command declares it.
+// decodeString changes the name of a choice to the letter case in which the command declares it, and unwraps a pasted DID.
 func decodeString(from *kong.DecodeContext, target reflect.Value) error {
-	if err := from.Scan.PopValueInto("string", target.Addr().Interface()); err != nil || from.Value.Enum == "" {
+	if err := from.Scan.PopValueInto("string", target.Addr().Interface()); err != nil {
 		return err
+	}
+	if from.Value.Tag.Has("did") {
+		id, err := UnwrapDID(target.String())
+		target.SetString(id)
+		return err
+	}
+	if from.Value.Enum == "" {
+		return nil
 	}
 	for _, choice := range from.Value.EnumSlice() {
 		if strings.EqualFold(choice, target.String()) {

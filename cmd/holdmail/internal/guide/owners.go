@@ -5,9 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 )
 
 // owners asks who gets mail.
@@ -52,7 +50,8 @@ func (d *dialogue) addOthers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		owner, err := d.ask(ctx, "Another owner, as a DID or a contact's name (Enter if there is none):", checkOwner)
+		var answer ownerAnswer
+		owner, err := d.ask(ctx, "Another owner, as a DID or a contact's name (Enter if there is none):", answer.check)
 		if err != nil {
 			return err
 		}
@@ -62,24 +61,13 @@ func (d *dialogue) addOthers(ctx context.Context) error {
 			}
 			return nil
 		}
-		switch err := d.allow(ctx, s, owner); {
+		switch err := d.allow(ctx, s, answer.owner); {
 		case errors.Is(err, errFailed):
 			d.say("That has failed. Try again, or go on with Enter.")
 		case err != nil:
 			return err
 		}
 	}
-}
-
-func checkOwner(answer string) error {
-	switch {
-	case answer == owners.Everyone || strings.Contains(answer, ","):
-		return errors.New("name one owner at a time")
-	case strings.HasPrefix(answer, "did:"):
-		_, err := contacts.ParseDID(answer)
-		return err
-	}
-	return nil
 }
 
 // allow adds owners to the list, and closes the relay if it is open.

@@ -43,7 +43,7 @@ func (f listFlags) path() (string, error) {
 type mailboxAllow struct {
 	listFlags
 	Notify string   `placeholder:"URL" help:"URL that the relay calls when mail for the owner arrives."`
-	Owners []string `arg:"" name:"did" help:"DIDs of the owners, names of your contacts, or * for everyone."`
+	Owners []string `arg:"" name:"did" did:"" help:"DIDs of the owners, names of your contacts, or * for everyone."`
 }
 
 // Run returns once the list is on the disk.
@@ -69,6 +69,9 @@ type mailboxDeny struct {
 func (d mailboxDeny) Run() error {
 	path, err := d.path()
 	if err != nil {
+		return err
+	}
+	if err := unwrapUnlisted(path, d.Owners); err != nil {
 		return err
 	}
 	ids, err := resolveNames(d.Owners)

@@ -27,7 +27,7 @@ func (l listDIDs) Run(ctx context.Context) error {
 
 // removeDID removes a DID from the directory.
 type removeDID struct {
-	DID string `arg:"" name:"did" help:"The DID."`
+	DID string `arg:"" name:"did" did:"" help:"The DID."`
 	cli.RelaySocket
 }
 
@@ -40,7 +40,7 @@ func (r removeDID) Run(ctx context.Context) error {
 
 // liveToken makes a token for live receive.
 type liveToken struct {
-	DID string `arg:"" name:"did" help:"The DID."`
+	DID string `arg:"" name:"did" did:"" help:"The DID."`
 	cli.RelaySocket
 }
 

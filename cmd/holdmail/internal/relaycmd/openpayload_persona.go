@@ -29,7 +29,7 @@ func (l listPersonas) Run(ctx context.Context) error {
 // addPersona adds or renews a DNS persona.
 type addPersona struct {
 	Name string      `arg:"" name:"name" help:"The domain name, such as example.com."`
-	DID  string      `arg:"" name:"did" help:"The DID that operates the persona."`
+	DID  string      `arg:"" name:"did" did:"" help:"The DID that operates the persona."`
 	Days config.Days `default:"365" placeholder:"DAYS" help:"Days until the persona expires, or a duration such as 52w. The default is ${default}."`
 	cli.RelaySocket
 }

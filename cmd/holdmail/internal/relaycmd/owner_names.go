@@ -35,9 +35,9 @@ func resolveNames(typed []string) ([]string, error) {
 		}
 		c, ok := list.Named(name)
 		if !ok {
-			return nil, fmt.Errorf("%.70s: want a DID, or the name of a contact in %s", terminal.Line(name), path)
+			return nil, fmt.Errorf("%.70s: want a DID, or the name of a contact in %s", terminal.Text(name), path)
 		}
-		fmt.Printf("%s is %s\n", terminal.Line(c.Name), terminal.Line(string(c.DID)))
+		fmt.Printf("%s is %s\n", terminal.Text(c.Name), terminal.Line(string(c.DID)))
 		resolved[i] = string(c.DID)
 	}
 	return resolved, nil

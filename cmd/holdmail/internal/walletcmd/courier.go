@@ -46,10 +46,7 @@ func (c courier) party(to did.ID) (did.Party, error) {
 	if err != nil {
 		return party, lookupError(fmt.Errorf("the recipient's DID cannot be looked up: %w", err))
 	}
-	if len(party.Routes) == 0 {
-		return party, errors.New("this DID has no endpoint, so no relay is known for it: ask the recipient for a DID created with \"holdmail identity new --relay URL\"")
-	}
-	return party, nil
+	return party, checkRoutes(party)
 }
 
 // from returns the sender that a letter names, or "".

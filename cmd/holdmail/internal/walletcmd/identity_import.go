@@ -15,7 +15,7 @@ const maxKey = 64 << 10
 
 // identityImport saves the key of an existing DID.
 type identityImport struct {
-	DID     string `arg:"" name:"did" help:"The DID. It may be followed by # and the name of the key that senders encrypt for."`
+	DID     string `arg:"" name:"did" did:"" help:"The DID. It may be followed by # and the name of the key that senders encrypt for."`
 	Key     string `placeholder:"FILE" help:"File with the private key that signs for the DID: a JWK, an Ed25519 key in PEM, 64 hex digits, or the recovery phrase of an Archon wallet. The default is standard input."`
 	Account uint32 `placeholder:"NUMBER" help:"With a recovery phrase: the account of the identity, as the wallet shows it; the default is 0."`
 	Index   uint32 `placeholder:"NUMBER" help:"With a recovery phrase: the index of the identity, as the wallet shows it; the default is 0."`

@@ -30,7 +30,7 @@ func (r identityRelays) Run() error {
 		return err
 	}
 	if r.None || len(r.URLs) > 0 {
-		if err := identity.SetRelays(file, r.URLs); err != nil {
+		if err := r.replace(file); err != nil {
 			return err
 		}
 	}

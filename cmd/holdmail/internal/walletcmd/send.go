@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"runtime/debug"
-	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -52,6 +51,7 @@ func (s Send) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.warnOfText(to)
 	c, err := s.courier(ctx, to)
 	if err != nil {
 		return err
@@ -80,26 +80,6 @@ func warnOfLoopback(sender carrier.Sender, to did.ID) {
 	}
 }
 
-// recipient returns the contact that To names. For a DID it may have no name.
-func (s Send) recipient() (contacts.Contact, error) {
-	list, err := s.readContacts()
-	if strings.HasPrefix(strings.TrimSpace(s.To), "did:") {
-		if err != nil {
-			cli.Warn("%v", err)
-		}
-		id, err := contacts.ParseDID(s.To)
-		if known, ok := list.Of(id); ok && err == nil && (known.DID == id || id.IsShort()) {
-			return known, nil
-		}
-		return contacts.Contact{DID: id}, err
-	}
-	known, ok := list.Named(s.To)
-	if err == nil && !ok {
-		err = fmt.Errorf("%.70q is neither a DID nor a contact: \"holdmail contact add NAME DID\" adds one", s.To)
-	}
-	return known, err
-}
-
 // courier returns the courier for the way that the flags choose.
 func (s Send) courier(ctx context.Context, to contacts.Contact) (courier, error) {
 	self, err := s.self()
@@ -125,7 +105,7 @@ func (s Send) courier(ctx context.Context, to contacts.Contact) (courier, error)
 // self returns the identity of the sender. An anonymous sender may have none.
 func (s Send) self() (*identity.Identity, error) {
 	if !s.Anonymous {
-		return openAddress(s.Identity)
+		return s.openSender()
 	}
 	self, err := openIdentity(s.Identity)
 	if errors.Is(err, fs.ErrNotExist) && s.Identity == "" && s.Via == "" {
