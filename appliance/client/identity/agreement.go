@@ -2,11 +2,8 @@ package identity
 
 import (
 	"crypto/ecdh"
-	"crypto/ed25519"
-	"crypto/rand"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -14,28 +11,6 @@ import (
 
 // archonAgreementKey is the name that Archon's wallets give to the key for DIDComm.
 const archonAgreementKey = "#key-agreement-1"
-
-// NewAddress returns an identity with new Ed25519 and X25519 keys. Its did:peer:2 contains both, and the endpoint of its
-// relay, which is also its list of relays. It is not saved.
-func NewAddress(endpoint string) (*Identity, error) {
-	public, signing, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		return nil, fmt.Errorf("creating a key: %w", err)
-	}
-	agreement, err := ecdh.X25519().GenerateKey(rand.Reader)
-	if err != nil {
-		return nil, fmt.Errorf("creating a key: %w", err)
-	}
-	key, err := newPrivateKey(did.Ed25519, signing.Seed())
-	if err != nil {
-		return nil, err
-	}
-	id, err := did.Parse(string(did.PeerAddress(agreement.PublicKey(), public, endpoint)))
-	if err != nil {
-		return nil, errors.New("the endpoint is too long for a DID")
-	}
-	return &Identity{id: id, keyID: string(id) + did.AddressKey, key: key, agreement: agreement, relays: []string{endpoint}}, nil
-}
 
 // AgreementKey returns the X25519 key that opens the identity's mail, whose id is KeyID. It returns nil if the identity
 // has only a key that signs.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
@@ -29,12 +30,14 @@ type file struct {
 
 	Agreement *jwk `json:"agreementKeyJwk,omitempty"` // the key of KeyID
 	Former    *jwk `json:"formerAgreementKeyJwk,omitempty"`
+
+	Phrase string `json:"phrase,omitempty"` // from which the keys of an address follow
 }
 
 // Save saves the identity in a new file, with mode 0600. It returns fs.ErrExist, wrapped, if
 // path exists. Once it returns nil the file survives a crash.
 func (i *Identity) Save(path string) error {
-	b, err := json.MarshalIndent(file{i.id, i.keyID, i.key.jwk(), i.relays, agreementJWK(i.agreement), agreementJWK(i.former)}, "", "  ")
+	b, err := json.MarshalIndent(file{i.id, i.keyID, i.key.jwk(), i.relays, agreementJWK(i.agreement), agreementJWK(i.former), i.phrase}, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -78,6 +81,16 @@ func read(path string) ([]byte, error) {
 	return text, nil
 }
 
+// isFile reports whether a text is meant as an identity file. It may be a damaged one.
+func isFile(text string) bool {
+	return strings.HasPrefix(strings.TrimSpace(text), "{") && (strings.Contains(text, `"privateKeyJwk"`) || strings.Contains(text, `"did"`)) && !isJWK(text)
+}
+
+func isJWK(text string) bool {
+	var j jwk
+	return json.Unmarshal([]byte(text), &j) == nil && j.Type != ""
+}
+
 // parse reads the contents of an identity file. Its errors never contain the key.
 func parse(b []byte) (*Identity, error) {
 	var f file
@@ -111,6 +124,6 @@ func parse(b []byte) (*Identity, error) {
 			return nil, err
 		}
 	}
-	i.relays = f.Relays
+	i.relays, i.phrase = f.Relays, f.Phrase
 	return i, nil
 }

@@ -25,6 +25,7 @@ type Identity struct {
 	former    *ecdh.PrivateKey // of an Archon phrase, or nil
 
 	relays []string // in the order of the file
+	phrase string   // of an address; may be ""
 }
 
 // New returns an identity with a new secp256k1 key and its did:key. It is not saved.

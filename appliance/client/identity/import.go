@@ -28,11 +28,18 @@ func (e TextError) Unwrap() error { return e.error }
 // secret is the signing key: a JWK, an Ed25519 key in PEM, 64 hex digits, or the recovery phrase of a
 // wallet, in which position tells the key. Hex digits are a secp256k1 key unless the DID contains a key
 // on another curve. The text may be saved in any way that durable.DecodeText reads. Except for a JWK, it may have comments.
-// A phrase also gives the AgreementKey, unless the DID contains its keys.
+// A phrase also gives the AgreementKey, unless the DID contains its keys. For a DID from NewAddress it must be the
+// phrase of that address.
+//
+// secret may also be the contents of an identity file. Only then may name be "".
 //
 // If the DID contains its public key, Import checks that both belong together. For other
 // DIDs, such as did:cid, only a relay can tell. Import's errors never contain the key.
 func Import(name string, secret []byte, position Position) (*Identity, error) {
+	text, undecoded := durable.DecodeText(secret)
+	if undecoded == nil && isFile(text) {
+		return importFile(name, text)
+	}
 	id, err := did.OfKeyID(name)
 	if err != nil {
 		return nil, fmt.Errorf("%w: want one such as did:cid:..., or the id of one of its keys", err)
@@ -40,13 +47,15 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 	if err := id.CheckForm(); err != nil {
 		return nil, err
 	}
-	text, err := durable.DecodeText(secret)
-	if err != nil {
-		return nil, TextError{err}
+	if undecoded != nil {
+		return nil, TextError{undecoded}
 	}
 	key, words, err := parseKey(id, text, position)
 	if err != nil {
 		return nil, TextError{err}
+	}
+	if public, _, _ := publicKey(id); words != nil && id.Method() == "peer" && public.Curve == did.Ed25519 {
+		return recoverDID(id, words)
 	}
 	keyID := name
 	if _, fragment, _ := strings.Cut(name, "#"); fragment == "" {
@@ -61,19 +70,35 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 	return i, err
 }
 
-// parseKey also returns the words, if text is a recovery phrase.
-func parseKey(id did.ID, text string, position Position) (key privateKey, words []string, err error) {
-	if strings.HasPrefix(strings.TrimSpace(text), "{") {
-		key, err = parseJWK([]byte(text))
-		return key, nil, err
+// importFile returns the identity in the text of an identity file. It must be the one with this name, unless that is "".
+func importFile(name, text string) (*Identity, error) {
+	i, err := parse([]byte(text))
+	if err != nil {
+		return nil, TextError{fmt.Errorf("this identity file is damaged: %w", err)}
 	}
+	if name != "" && name != string(i.id) && name != i.KeyID() {
+		return nil, TextError{errors.New("this identity file belongs to another DID")}
+	}
+	return i, nil
+}
+
+func withoutComments(text string) string {
 	var lines []string
 	for line := range strings.Lines(text) {
 		if entry, _ := durable.CutComment(line); entry != "" {
 			lines = append(lines, entry)
 		}
 	}
-	text = strings.Join(lines, "\n")
+	return strings.Join(lines, "\n")
+}
+
+// parseKey also returns the words, if text is a recovery phrase.
+func parseKey(id did.ID, text string, position Position) (key privateKey, words []string, err error) {
+	if strings.HasPrefix(strings.TrimSpace(text), "{") {
+		key, err = parseJWK([]byte(text))
+		return key, nil, err
+	}
+	text = withoutComments(text)
 	if block, _ := pem.Decode([]byte(text)); block != nil {
 		key, err = parsePEM(block)
 		return key, nil, err

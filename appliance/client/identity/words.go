@@ -34,25 +34,45 @@ func phraseWords(text string) (words []string) {
 	return words
 }
 
+// phraseOf returns the words for 16 to 32 bytes of entropy (BIP 39).
+func phraseOf(entropy []byte) []string {
+	sumBits, hash := len(entropy)/4, sha256.Sum256(entropy)
+	bits := new(big.Int).SetBytes(append(slices.Clip(entropy), hash[0]))
+	bits.Rsh(bits, uint(8-sumBits))
+	list, words := strings.Fields(english), make([]string, 3*sumBits)
+	for i := range slices.Backward(words) {
+		words[i] = list[new(big.Int).And(bits, big.NewInt(1<<bitsPerWord-1)).Int64()]
+		bits.Rsh(bits, bitsPerWord)
+	}
+	return words
+}
+
 // checkPhrase returns an error unless words are a recovery phrase in English with the right checksum (BIP 39). Any
 // other words would give a key, too, but not the wallet's key. The error does not contain them.
 func checkPhrase(words []string) error {
+	_, err := entropyOf(words)
+	return err
+}
+
+// entropyOf is the inverse of phraseOf. Its errors are described at checkPhrase.
+func entropyOf(words []string) ([]byte, error) {
 	if len(words) < 12 || len(words) > 24 || len(words)%3 != 0 {
-		return fmt.Errorf("want a recovery phrase of 12 to 24 words, in steps of three, not %d", len(words))
+		return nil, fmt.Errorf("want a recovery phrase of 12 to 24 words, in steps of three, not %d", len(words))
 	}
 	list, bits := strings.Fields(english), new(big.Int)
 	for i, word := range words {
 		n, found := slices.BinarySearch(list, word)
 		if !found {
-			return fmt.Errorf("word %d of the recovery phrase is mistyped: it is not in the English word list", i+1)
+			return nil, fmt.Errorf("word %d of the recovery phrase is mistyped: it is not in the English word list", i+1)
 		}
 		bits.Lsh(bits, bitsPerWord).Or(bits, big.NewInt(int64(n)))
 	}
 	sumBits := len(words) / 3 // one for each four bytes before them
 	sum := new(big.Int).And(bits, big.NewInt(1<<sumBits-1)).Uint64()
-	hash := sha256.Sum256(bits.Rsh(bits, uint(sumBits)).FillBytes(make([]byte, 4*sumBits)))
+	entropy := bits.Rsh(bits, uint(sumBits)).FillBytes(make([]byte, 4*sumBits))
+	hash := sha256.Sum256(entropy)
 	if uint64(hash[0]>>(8-sumBits)) != sum {
-		return errors.New("the checksum of the recovery phrase is wrong: check the words and their order")
+		return nil, errors.New("the checksum of the recovery phrase is wrong: check the words and their order")
 	}
-	return nil
+	return entropy, nil
 }

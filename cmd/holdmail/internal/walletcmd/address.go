@@ -49,10 +49,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	if survey.IsClosed(ctx, created.DID()) {
 		cli.Warn("this relay keeps mail only for a list of owners; its operator must run: sudo holdmail mailbox allow %s", created.DID())
 	}
-	if n.QR {
-		return printQR(string(created.DID()))
-	}
-	return nil
+	return n.finish(created)
 }
 
 // warnOfReach warns if friends cannot reach the relay.

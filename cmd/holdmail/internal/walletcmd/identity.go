@@ -16,8 +16,8 @@ import (
 // Identities are the sub-commands of holdmail identity.
 type Identities struct {
 	New    identityNew    `cmd:"" help:"Create an identity, save its key in a new file, and print its DID."`
-	Import identityImport `cmd:"" help:"Save the key of an existing DID in a new file, so that the other commands can use it."`
-	Show   identityShow   `cmd:"" help:"Print the DID of an identity."`
+	Import identityImport `cmd:"" help:"Save an existing identity in a new file, from its recovery phrase, its key, or a copy of its file."`
+	Show   identityShow   `cmd:"" help:"Print the DID of an identity, or its recovery phrase."`
 	Relays identityRelays `cmd:"" help:"Set or print the relays that \"holdmail read\" and \"holdmail fetch\" call for an identity."`
 }
 
@@ -45,8 +45,17 @@ func (n identityNew) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := saveIdentity(created, n.File); err != nil || !n.QR {
+	if err := saveIdentity(created, n.File); err != nil {
 		return err
+	}
+	return n.finish(created)
+}
+
+// finish prints what follows the DID of a new identity.
+func (n identityNew) finish(created *identity.Identity) error {
+	adviseCopy(created, n.File)
+	if !n.QR {
+		return nil
 	}
 	return printQR(string(created.DID()))
 }
@@ -79,11 +88,19 @@ func saveIdentity(i *identity.Identity, path string) error {
 	return err
 }
 
-// identityShow prints the DID or the key id of an identity.
+// identityShow prints the DID, the key id or the recovery phrase of an identity.
 type identityShow struct {
-	File string `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
-	Kid  bool   `help:"Print the key id that senders write into an envelope, instead of the DID."`
-	QR   bool   `name:"qr" help:"Also print it as a QR code."`
+	File   string `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
+	Kid    bool   `help:"Print the key id that senders write into an envelope, instead of the DID."`
+	QR     bool   `name:"qr" help:"Also print it as a QR code."`
+	Phrase bool   `help:"Print the recovery phrase of an address, instead of the DID. Keep it secret."`
+}
+
+func (s identityShow) Validate() error {
+	if s.Phrase && (s.Kid || s.QR) {
+		return errors.New("--phrase goes with neither --kid nor --qr")
+	}
+	return nil
 }
 
 // Run prints one line, and perhaps its QR code.
@@ -91,6 +108,9 @@ func (s identityShow) Run() error {
 	owner, err := openIdentity(s.File)
 	if err != nil {
 		return err
+	}
+	if s.Phrase {
+		return printPhrase(owner, s.File)
 	}
 	line := string(owner.DID())
 	if s.Kid {

@@ -1,0 +1,129 @@
+package identity
+
+import (
+	"crypto/ecdh"
+	"crypto/ed25519"
+	"crypto/hkdf"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+// The derivation of an address from its recovery phrase must never change: docs/cli.md describes it.
+const (
+	entropyBytes  = 16 // twelve words
+	signingInfo   = "holdmail address Ed25519"
+	agreementInfo = "holdmail address X25519"
+)
+
+// ErrOtherRelay means that a valid recovery phrase was not made for an address at any of the given endpoints.
+var ErrOtherRelay = errors.New("the recovery phrase does not belong to an address at this relay")
+
+// NewAddress returns an identity with a new recovery phrase, and the Ed25519 and X25519 keys that follow from it. Its
+// did:peer:2 contains both, and the endpoint of its relay, which is also its list of relays. It is not saved.
+func NewAddress(endpoint string) (*Identity, error) {
+	if _, err := addressOf(nil, endpoint); err != nil { // before the search, which takes longer for a longer endpoint
+		return nil, err
+	}
+	entropy := make([]byte, entropyBytes)
+	for {
+		rand.Read(entropy)
+		if isFor(entropy, endpoint) {
+			return addressOf(phraseOf(entropy), endpoint)
+		}
+	}
+}
+
+// isFor reports whether the entropy of a phrase was chosen for an endpoint. One in 65,536 fits by chance. A mistyped URL
+// would otherwise give another DID, without any error.
+func isFor(entropy []byte, endpoint string) bool {
+	sum := sha256.Sum256(append(slices.Clip(entropy), endpoint...))
+	return sum[0] == 0 && sum[1] == 0
+}
+
+// Recover returns the identity that NewAddress has made with a recovery phrase, for one of the endpoints. The phrase
+// may be written as for Import. The error is a TextError if it is not valid, and ErrOtherRelay if no endpoint fits. It
+// never contains the phrase.
+func Recover(phrase []byte, endpoints ...string) (*Identity, error) {
+	text, err := durable.DecodeText(phrase)
+	if err != nil {
+		return nil, TextError{err}
+	}
+	if isFile(text) {
+		return nil, TextError{errors.New("this is an identity file, which names its relay itself")}
+	}
+	words := phraseWords(strings.ToLower(withoutComments(text)))
+	if words == nil {
+		return nil, TextError{errors.New("want a recovery phrase of 12 words")}
+	}
+	return recoverAt(words, endpoints)
+}
+
+func recoverAt(words, endpoints []string) (*Identity, error) {
+	entropy, err := entropyOf(words)
+	if err != nil {
+		return nil, TextError{err}
+	}
+	for _, endpoint := range endpoints {
+		if isFor(entropy, endpoint) {
+			return addressOf(words, endpoint)
+		}
+	}
+	return nil, ErrOtherRelay
+}
+
+// recoverDID returns the identity of an address, if the words are its recovery phrase.
+func recoverDID(id did.ID, words []string) (*Identity, error) {
+	var endpoints []string
+	for _, service := range did.PeerServices(id) {
+		endpoints = append(endpoints, service.Endpoints...)
+	}
+	i, err := recoverAt(words, endpoints)
+	if err != nil || i.id != id {
+		return nil, errors.New("the recovery phrase does not belong to the DID")
+	}
+	return i, nil
+}
+
+// addressOf returns the identity with the keys of a phrase, at an endpoint.
+func addressOf(words []string, endpoint string) (*Identity, error) {
+	seed, err := seedOf(words)
+	if err != nil {
+		return nil, err
+	}
+	signing, errSigning := hkdf.Key(sha256.New, seed, nil, signingInfo, keyBytes)
+	private, errAgreement := hkdf.Key(sha256.New, seed, nil, agreementInfo, keyBytes)
+	if err := errors.Join(errSigning, errAgreement); err != nil {
+		return nil, err
+	}
+	key, err := newPrivateKey(did.Ed25519, signing)
+	if err != nil {
+		return nil, err
+	}
+	agreement, err := ecdh.X25519().NewPrivateKey(private)
+	if err != nil {
+		return nil, err
+	}
+	id, err := did.Parse(string(did.PeerAddress(agreement.PublicKey(), ed25519.PublicKey(key.public.Point), endpoint)))
+	if err != nil {
+		return nil, errors.New("the endpoint is too long for a DID")
+	}
+	return &Identity{
+		id: id, keyID: string(id) + did.AddressKey, key: key, agreement: agreement, relays: []string{endpoint}, phrase: strings.Join(words, " "),
+	}, nil
+}
+
+// Phrase returns the recovery phrase of an address. It returns "" if the identity has none, or one that would not
+// recover it. The phrase of a wallet is never kept.
+func (i *Identity) Phrase() string {
+	recovered, err := recoverDID(i.id, strings.Fields(i.phrase))
+	if err != nil {
+		return ""
+	}
+	return recovered.phrase
+}
