@@ -31,7 +31,8 @@ type Envelope struct {
 	// copy counts with the size of the note and NoteGrowth, besides the size of the body.
 	Note []byte
 
-	Extras []Extra // the copies that the owners can do without
+	Extras []Extra  // the copies that the owners can do without
+	Listed []string // the recipients whose owners are on the relay's list: see Shares
 }
 
 // Extra names a copy of an envelope that is not the only one for its owner: see Shares.
@@ -83,6 +84,7 @@ type Caps struct {
 type Shares struct {
 	Source        Totals // one source, in all mailboxes
 	SourceMailbox Totals // one source, in one mailbox
+	ListedMailbox Totals // the same for a recipient in Envelope.Listed; zero means SourceMailbox
 	Onion         Totals // all clients that come through Tor, in all mailboxes
 	OnionMailbox  Totals // all clients that come through Tor, in one mailbox
 	NewOwners     Totals // mail for owners that were not known when it arrived

@@ -105,8 +105,11 @@ func (s *Service) settle(ctx context.Context, d delivery, c storage.Settlement) 
 		}
 	}
 	mark(c.Extras)
-	for _, e := range c.Add {
+	for i, e := range c.Add {
 		mark(e.Extras)
+		if listed {
+			c.Add[i].Listed = e.Recipients
+		}
 	}
 	_, err := d.queue.outbox.Notes.Settle(ctx, d.ID, c)
 	if c.Extras == nil || !mailbox.IsFull(err) {

@@ -169,8 +169,12 @@ func (s *Service) batchOf(ctx context.Context, packed []byte, all []copies) (b b
 		e := &b.envelopes[at]
 		b.first = append(b.first, position{at, len(e.Recipients)})
 		e.Recipients = append(e.Recipients, c.names...)
+		listed := s.Owners != nil && s.Owners.Names(did.ID(c.mailbox))
+		if listed {
+			e.Listed = append(e.Listed, c.names...)
+		}
 		for _, name := range c.extra {
-			e.Extras = append(e.Extras, storage.Extra{Recipient: name, Listed: s.Owners != nil && s.Owners.Names(did.ID(c.mailbox))})
+			e.Extras = append(e.Extras, storage.Extra{Recipient: name, Listed: listed})
 		}
 		b.relayed += int64(c.relays)
 	}

@@ -60,3 +60,18 @@ func TestOnlyOwnersOnTheListKeepMailLonger(t *testing.T) {
 		t.Errorf("TTL %v for bob, %v for both, %v for ann; want 0, 0 and an hour", r.added[0].TTL, r.added[1].TTL, r.added[2].TTL)
 	}
 }
+
+func TestTheStoreLearnsWhichRecipientsAreOnTheList(t *testing.T) {
+	list, err := owners.Parse([]byte("did:cid:ann\n*"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &recorder{}
+	s := &mailbox.Service{Store: r, MaxRecipients: 3, Owners: list}
+	if _, err := s.Deposit(t.Context(), []byte(general("did:cid:bob#1", "did:cid:ann#1")), mailbox.Labels{}); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := r.added[0].Listed, []string{"did:cid:ann"}; !slices.Equal(got, want) {
+		t.Errorf("Listed = %q, want %q", got, want)
+	}
+}

@@ -40,6 +40,9 @@ func (s *Store) newDeposit(envelopes []storage.Envelope) (*deposit, error) {
 		a := addition{ttl: e.TTL, from: s.shareOf(e.Source), body: e.Body, checksum: checksum(e.Body), note: e.Note, room: noteRoom(e.Note)}
 		a.owners, a.persons = distinctOwners(e.Recipients)
 		a.extras, a.shortened = extrasOf(e.Extras), e.Shortened
+		for _, name := range e.Listed {
+			a.listed = append(a.listed, ownerOf(name))
+		}
 		d.additions[i] = a
 	}
 	return d, nil

@@ -164,7 +164,7 @@ func (l *recordLog) makeSpace(a addition, shares []share, size int64) error {
 	}
 	full := l.checkCaps(a, size)
 	if full == nil && shares != nil {
-		full = l.checkShares(a.owners, shares, size)
+		full = l.checkShares(a, shares, size)
 	}
 	return l.unlessExpiredLeft(full)
 }

@@ -75,6 +75,7 @@ type addition struct {
 	owners   []owner
 	persons  []owner          // that the owners of mail belong to; nil for mail that counts towards no share
 	extras   map[owner]extra  // of mail
+	listed   []owner          // of mail: see storage.Envelope
 	computer storage.Computer // of a delivery
 	received time.Time
 	ttl      time.Duration // zero means the TTL of the log

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"slices"
 
 	"go.etcd.io/bbolt"
 
@@ -250,9 +251,9 @@ func (l *recordLog) sharesOf(a addition) []share {
 	return shares
 }
 
-// checkShares returns storage.ErrFull if a record of size bytes for each of owners, which count
+// checkShares returns storage.ErrFull if a record of size bytes for each owner of a, which count
 // towards shares, would exceed a share.
-func (l *recordLog) checkShares(owners []owner, shares []share, size int64) error {
+func (l *recordLog) checkShares(a addition, shares []share, size int64) error {
 	var toNew int64
 	for _, s := range shares {
 		if s&toNewOwner != 0 {
@@ -271,18 +272,23 @@ func (l *recordLog) checkShares(owners []owner, shares []share, size int64) erro
 		return nil
 	}
 	store, mailbox := l.shares.limits.Source, l.shares.limits.SourceMailbox
+	listed := cmp.Or(l.shares.limits.ListedMailbox, mailbox)
 	if from == fromOnion {
-		store, mailbox = l.shares.limits.Onion, l.shares.limits.OnionMailbox
+		store, mailbox, listed = l.shares.limits.Onion, l.shares.limits.OnionMailbox, l.shares.limits.OnionMailbox
 	}
-	n := int64(len(owners))
+	n := int64(len(a.owners))
 	if !within(plus(*held, n*size, n), store) {
 		return fmt.Errorf("the share of one source: %w", storage.ErrFull)
 	}
-	if within(plus(*held, size, 1), mailbox) {
-		return nil // even if all of it is in one mailbox
-	}
-	for _, o := range owners {
-		if err := l.checkMailboxShare(o, from, size, mailbox); err != nil {
+	for _, o := range a.owners {
+		limit := mailbox
+		if slices.Contains(a.listed, o) {
+			limit = listed
+		}
+		if within(plus(*held, size, 1), limit) {
+			continue // even if all of it is in this mailbox
+		}
+		if err := l.checkMailboxShare(o, from, size, limit); err != nil {
 			return err
 		}
 	}

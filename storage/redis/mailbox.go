@@ -141,14 +141,15 @@ func (m *Mailbox) deposit(ctx context.Context, envelopes []storage.Envelope) (ar
 		return nil, nil, err
 	}
 	caps, shares := m.store.opts.Caps, m.store.opts.Shares
-	limits := appendNumber(make([]byte, 0, 19*8), m.store.clockSlack().Milliseconds())
+	limits := appendNumber(make([]byte, 0, 21*8), m.store.clockSlack().Milliseconds())
 	for _, t := range []storage.Totals{
 		{Bytes: caps.TotalBytes, Messages: caps.TotalMessages}, {Bytes: caps.RecipientBytes, Messages: caps.RecipientMessages},
 		shares.Source, shares.SourceMailbox, shares.Onion, shares.OnionMailbox, shares.NewOwners, shares.Extras, shares.StrangerExtras,
+		cmp.Or(shares.ListedMailbox, shares.SourceMailbox),
 	} {
 		limits = appendNumber(appendNumber(limits, t.Bytes), int64(t.Messages))
 	}
-	args = append(make([]any, 0, 3+13*len(envelopes)), limits, len(envelopes))
+	args = append(make([]any, 0, 3+14*len(envelopes)), limits, len(envelopes))
 	for _, e := range envelopes {
 		to := distinct(e.Recipients)
 		if len(to) == 0 {
@@ -171,7 +172,7 @@ func (m *Mailbox) deposit(ctx context.Context, envelopes []storage.Envelope) (ar
 			if err != nil {
 				return nil, nil, fmt.Errorf("the name of a mailbox: %w", err)
 			}
-			args = append(args, name, quoted, extraIn(e.Extras, name))
+			args = append(args, name, quoted, extraIn(e.Extras, name), slices.Contains(e.Listed, name))
 		}
 		recipients = append(recipients, len(to))
 	}

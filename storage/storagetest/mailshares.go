@@ -109,6 +109,32 @@ func testSourceShare(t *testing.T, open Open) {
 		b.wantKept(deposit(body("10", 900), "ann"))
 		b.totals()
 	})
+	t.Run("of the mailbox of a listed owner", func(t *testing.T) { testListedShare(t, open) })
+}
+
+func testListedShare(t *testing.T, open Open) {
+	usual := storage.Totals{Bytes: 1000, Messages: 9}
+	deposit := func(b *fixture, from storage.Source, size int, recipients ...string) error {
+		e := storage.Envelope{Recipients: recipients, Body: []byte(body("x", size)), Source: from, Listed: []string{"listed"}}
+		_, err := b.Mail.Add(b.Context(), e)
+		return err
+	}
+	network, tor := storage.Source{Name: "network"}, storage.Source{Onion: true}
+	b := open.open(t, func(o *storage.Options) {
+		o.Shares.SourceMailbox, o.Shares.OnionMailbox, o.Shares.ListedMailbox = usual, usual, storage.Totals{Bytes: 1500, Messages: 9}
+	})
+	b.wantKept(deposit(b, network, 700, "listed", "ann"))
+	b.wantFull(deposit(b, network, 700, "listed", "ann"))
+	b.wantKept(deposit(b, network, 700, "bob", "listed"))
+	b.wantFull(deposit(b, network, 101, "listed"))
+	b.wantKept(deposit(b, network, 100, "listed"))
+	b.wantKept(deposit(b, tor, 700, "listed"))
+	b.wantFull(deposit(b, tor, 700, "listed"))
+	b.totals()
+
+	b = open.open(t, func(o *storage.Options) { o.Shares.SourceMailbox = usual })
+	b.wantKept(deposit(b, network, 700, "listed"))
+	b.wantFull(deposit(b, network, 700, "listed"))
 }
 
 func testKnownOwners(t *testing.T, open Open) {

@@ -23,7 +23,10 @@ func shares(c config.Config) storage.Shares {
 			Messages: max(c.Caps.RecipientMessages*n/of, 1),
 		}
 	}
-	s := storage.Shares{Source: all(1, 8), SourceMailbox: mailbox(1, 4), NewOwners: all(3, 4), Extras: all(1, 4), StrangerExtras: all(1, 8)}
+	s := storage.Shares{
+		Source: all(1, 8), SourceMailbox: mailbox(1, 4), NewOwners: all(3, 4), Extras: all(1, 4), StrangerExtras: all(1, 8),
+		ListedMailbox: mailbox(3, 8), // more photos fit, and two networks still cannot fill the mailbox
+	}
 	if c.PublicURL != "" || c.OnionName == "" {
 		s.Onion, s.OnionMailbox = all(1, 4), mailbox(1, 2)
 	}

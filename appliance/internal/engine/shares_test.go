@@ -149,3 +149,9 @@ func TestPriceOfFillingAMailbox(t *testing.T) {
 		t.Errorf("%d sources fill a mailbox; want at least 4", n)
 	}
 }
+
+func TestANetworkMayFillThreeEighthsOfAListedMailbox(t *testing.T) {
+	if got, want := shares(defaults(t)).ListedMailbox, (storage.Totals{Bytes: 6 << 20, Messages: 3750}); got != want {
+		t.Errorf("the share is %+v, want %+v", got, want)
+	}
+}

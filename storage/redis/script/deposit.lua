@@ -3,10 +3,10 @@ local known_limits = {}
 local function read_limits()
   local packed = text()
   if not known_limits[packed] then
-    local n = {struct.unpack('>ddddddddddddddddddd', packed)}
+    local n = {struct.unpack('>ddddddddddddddddddddd', packed)}
     local function at(i) return {bytes = n[i], messages = n[i + 1]} end
     known_limits[packed] = {slack = n[1], all = at(2), mailbox = at(4), source = at(6), source_mailbox = at(8), onion = at(10),
-      onion_mailbox = at(12), new = at(14), extras = at(16), stranger_extras = at(18)}
+      onion_mailbox = at(12), new = at(14), extras = at(16), stranger_extras = at(18), listed_mailbox = at(20)}
   end
   return known_limits[packed]
 end
@@ -17,7 +17,7 @@ local function read_envelopes()
   for i = 1, number() do
     local e = {size = number(), ttl = number(), from = source_of(text(), text()), received = text(), rest = text(), room = number(), note = text(),
       shortened = text() == '1', to = {}}
-    for j = 1, number() do e.to[j] = {name = text(), json = text(), as = text(), new = false} end
+    for j = 1, number() do e.to[j] = {name = text(), json = text(), as = text(), listed = text() == '1', new = false} end
     all[i] = e
   end
   return all
@@ -38,7 +38,8 @@ local function admit(e, limits)
   if e.from ~= '' and not within('holdmail:totals', e.from .. ' ', n * e.size, n, source) then return 'holdmail:expiry' end
   for _, r in ipairs(e.to) do
     if not within(totals_key(r.name), '', e.size, 1, limits.mailbox) then return order_key(r.name) end
-    if e.from ~= '' and not within(totals_key(r.name), e.from .. ' ', e.size, 1, mailbox) then return order_key(r.name) end
+    local share = r.listed and e.from ~= 'onion' and limits.listed_mailbox or mailbox
+    if e.from ~= '' and not within(totals_key(r.name), e.from .. ' ', e.size, 1, share) then return order_key(r.name) end
   end
   for _, r in ipairs(e.to) do
     r.extra = r.as ~= '' and extra_for(r.as, not r.new) or nil
