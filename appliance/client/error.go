@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/internal/retryafter"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
@@ -47,6 +48,11 @@ type Error struct {
 	Code       string        // what programs tell the error by; "" for most errors
 	Revision   uint64        // of a delivery policy, if the error is about its revision
 	RetryAfter time.Duration // how long the relay asks to wait; 0 if it does not say
+
+	// Limit names what has made a relay refuse an envelope: "upload", "policy" or "space", as in docs/protocol.md. It is ""
+	// if that is unknown. After a delivery with the status 502 it is a limit of the other relay.
+	Limit      string
+	LimitBytes int64 // of the largest envelope; 0 if it is unknown
 }
 
 // Error quotes the beginning of the relay's message, because that text is not trusted.
@@ -90,6 +96,8 @@ func errorOf(res *http.Response, b []byte) *Error {
 	if wait := retryafter.Of(res.Header); wait < math.MaxInt32*time.Second { // a longer one means nothing
 		e.RetryAfter = wait
 	}
+	limit := posting.Answer{Status: res.StatusCode, Body: b, Err: e}.Limit(res.Header)
+	e.Limit, e.LimitBytes = limit.Name, limit.Bytes
 	var body struct {
 		Error, Reason, Code string
 		Revision            uint64

@@ -83,7 +83,8 @@ func (s *Service) decide(e incoming, name string, records []storage.PolicyRecord
 	own := s.parse(storage.PolicyScope{Recipient: name}, records[0])
 	c := policy.Choose(persona, own, policy.Constraints{}, policy.Message{Recipient: name, Tag: e.Tag})
 	if exceeds(e.size, c.Constraints.MaxEnvelopeBytes) || exceeds(e.size, c.Constraints.MaxMessageBytes) {
-		return mailbox.Decision{Refused: &mailbox.Refusal{Code: mailbox.EnvelopeTooLarge}}
+		envelope, message := c.Constraints.MaxEnvelopeBytes, c.Constraints.MaxMessageBytes
+		return mailbox.Decision{Refused: &mailbox.Refusal{Code: mailbox.EnvelopeTooLarge, MaxBytes: min(cmp.Or(envelope, message), cmp.Or(message, envelope))}}
 	}
 	ttl := c.Constraints.Retention(e.TTL)
 	d := mailbox.Decision{TTL: ttl}

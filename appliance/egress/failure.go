@@ -1,6 +1,10 @@
 package egress
 
-import "time"
+import (
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/posting"
+)
 
 // Party is the part of a delivery that failed.
 type Party string
@@ -22,6 +26,7 @@ type Failure struct {
 	Message    string        // one sentence for the client; it never contains an address
 	Status     int           // from the relay; 0 without an answer
 	RetryAfter time.Duration // from the relay; 0 if it did not ask for any
+	Limit      posting.Limit // that the relay has named
 	Cause      error         // for the log, since it may contain addresses; may be nil
 }
 

@@ -69,8 +69,9 @@ var ErrRefused = errors.New("the recipient's delivery policy refuses this envelo
 
 // Refusal says why a delivery policy refuses an envelope.
 type Refusal struct {
-	Code   string // one of those below
-	Reason uint16 // that the recipient gives, for PolicyRejected
+	Code     string // one of those below
+	Reason   uint16 // that the recipient gives, for PolicyRejected
+	MaxBytes int64  // of an envelope, for EnvelopeTooLarge; 0 if it is unknown
 }
 
 // The codes of refusals. Senders may rely on them.

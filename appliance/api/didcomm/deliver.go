@@ -33,10 +33,11 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 	}
 	ids, err := a.Outbound.Deliver(r.Context(), endpoint, packed, limits(a.DeliverLimits, r)...)
 	if f, ok := errors.AsType[*egress.Failure](err); ok {
+		f.Limit.Set(w.Header())
 		return failedDelivery(endpoint, f)
 	}
 	if err != nil {
-		return refusedBy(err)
+		return refusedBy(w, err)
 	}
 	if next {
 		w.Header().Set("Cache-Control", "no-store")

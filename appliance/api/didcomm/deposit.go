@@ -13,7 +13,7 @@ import (
 func (a *API) deposit(status int, archive bool) api.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		start := time.Now()
-		if err := a.checkDeclaredSize(r); err != nil {
+		if err := a.checkDeclaredSize(w, r); err != nil {
 			return err
 		}
 		body, err := api.Body(r, a.UploadLimit)
@@ -34,7 +34,7 @@ func (a *API) deposit(status int, archive bool) api.Handler {
 		}
 		ids, err := a.Mailbox.Deposit(r.Context(), packed, labels)
 		if err != nil {
-			return refusedBy(err)
+			return refusedBy(w, err)
 		}
 		request.Of(r).Traffic.Deposited()
 		return api.JSON(w, status, deposited{IDs: ids, Recipient: labels.Recipient})

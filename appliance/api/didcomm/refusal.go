@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 )
 
@@ -21,20 +22,22 @@ func refusal(status int, code, message string) *api.Error {
 	return &api.Error{Status: status, Message: message, Body: coded{Error: message, Code: code}}
 }
 
-func tooLarge() *api.Error {
+// tooLarge returns the response to an envelope of more than the maxBytes that its recipient allows.
+func tooLarge(w http.ResponseWriter, maxBytes int64) *api.Error {
+	posting.Limit{Name: posting.Policy, Bytes: maxBytes}.Set(w.Header())
 	return refusal(http.StatusRequestEntityTooLarge, mailbox.EnvelopeTooLarge, "the envelope is larger than its recipient allows")
 }
 
 // refusedBy returns the response to a deposit that the recipients' policies refuse. It returns all other
 // errors unchanged.
-func refusedBy(err error) error {
+func refusedBy(w http.ResponseWriter, err error) error {
 	r, ok := errors.AsType[*mailbox.Refusal](err)
 	if !ok {
 		return err
 	}
 	switch r.Code {
 	case mailbox.EnvelopeTooLarge:
-		return tooLarge()
+		return tooLarge(w, r.MaxBytes)
 	case mailbox.PersonaNotActive:
 		return refusal(http.StatusNotFound, r.Code, "the recipient has no such persona")
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/notify/subscription"
 	"github.com/holdmail/holdmail/appliance/outbound"
@@ -30,7 +31,7 @@ func (a *API) Rules() []api.Rule {
 		{Is: auth.ErrSignature, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrSignature.Error()}},
 		{Is: resolve.ErrUnreachable, Answer: unavailable("the DID cannot be resolved now", 10*time.Second)},
 		{Is: storage.ErrInvalidID, Answer: api.Error{Status: http.StatusBadRequest, Message: "after is not an id of this mailbox"}},
-		{Is: storage.ErrFull, Answer: tooMany("mailbox full")},
+		{Is: storage.ErrFull, Answer: tooMany(posting.MailboxFull)},
 		{Is: storage.ErrTooManyChallenges, Answer: tooMany(storage.ErrTooManyChallenges.Error())},
 		{Is: storage.ErrDiskFull, Answer: unavailable(storage.ErrDiskFull.Error(), time.Minute)},
 		{Is: storage.ErrMemoryFull, Answer: unavailable(storage.ErrMemoryFull.Error(), time.Minute)},

@@ -24,7 +24,7 @@ const maxSizeDocument = 64 << 10
 //
 // A relay with a list of owners reads the body first: strangers could otherwise find out which personas
 // its owners have.
-func (a *API) checkDeclaredSize(r *http.Request) error {
+func (a *API) checkDeclaredSize(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("persona")
 	if name == "" || a.Policies == nil || a.Serves != nil || !isPacked(r.Header.Get("Content-Type")) || r.Header.Get("Content-Encoding") != "" {
 		return nil
@@ -37,7 +37,7 @@ func (a *API) checkDeclaredSize(r *http.Request) error {
 	if err != nil || largest == 0 || r.ContentLength <= largest {
 		return err
 	}
-	e := tooLarge()
+	e := tooLarge(w, largest)
 	e.Close = true
 	return e
 }

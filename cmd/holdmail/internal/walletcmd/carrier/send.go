@@ -30,6 +30,9 @@ type Sender struct {
 	Fallback string             // the relay that delivers to onion addresses if this machine has no Tor, or ""
 	Private  bool               // allows all endpoints in the sender's network
 	Patience time.Duration      // the sum of the pauses between tries
+	// Unwrapped is the size of the recipient's own envelope, in bytes, if Send gets it inside forwards for mediators. Less
+	// fits then.
+	Unwrapped int
 	// Pause waits between two tries. It returns early, with the cause, if ctx ends.
 	Pause func(ctx context.Context, d time.Duration, why error) error
 }
@@ -57,11 +60,12 @@ func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) erro
 // try posts the envelope once. wait is how long the other side asks to wait before the next try.
 func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) (wait time.Duration, err error) {
 	theirs := "the recipient's relay at " + terminal.Line(endpoint)
+	size := messageSize{posted: int64(len(envelope)), unwrapped: int64(s.Unwrapped)}
 	via := s.Via
 	if via == "" {
 		err = s.post(ctx, endpoint, envelope)
 		if !errors.Is(err, ErrNoTor) || s.Fallback == "" {
-			return explain(theirs, len(envelope), err)
+			return explain(theirs, size, err)
 		}
 		via = s.Fallback
 	}
@@ -72,7 +76,7 @@ func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) (wait
 		status := passedOn().FindStringSubmatch(refused.Message)
 		if status != nil {
 			n, _ := strconv.Atoi(status[1])
-			return explain(theirs, len(envelope), &client.Error{Status: n, RetryAfter: refused.RetryAfter})
+			return explainPassedOn(theirs, size, &client.Error{Status: n, RetryAfter: refused.RetryAfter, Limit: refused.Limit, LimitBytes: refused.LimitBytes})
 		}
 		if noTor == nil {
 			return refused.RetryAfter, cli.Temporary(fmt.Errorf("%s cannot be reached by your relay: %s", theirs, terminal.Line(refused.Message)))
@@ -82,9 +86,9 @@ func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) (wait
 		return 0, cli.Temporary(fmt.Errorf("%s cannot be reached: %w (your relay did not deliver either: %s)", theirs, noTor, terminal.Line(refused.Message)))
 	}
 	if err != nil && noTor != nil && !answered {
-		return explain(theirs, len(envelope), noTor)
+		return explain(theirs, size, noTor)
 	}
-	return explain("your relay at "+via, len(envelope), err)
+	return explain("your relay at "+via, size, err)
 }
 
 func (s Sender) deliver(ctx context.Context, via, endpoint string, envelope []byte) error {
@@ -98,8 +102,17 @@ func (s Sender) deliver(ctx context.Context, via, endpoint string, envelope []by
 	return err
 }
 
+// explainPassedOn is like explain for a refusal of which the sender's relay has passed on only a part. An older relay
+// does not tell a full mailbox from a spent budget.
+func explainPassedOn(relay string, size messageSize, refused *client.Error) (wait time.Duration, _ error) {
+	if refused.Status == http.StatusTooManyRequests && refused.Limit == "" {
+		return refused.RetryAfter, cli.Temporary(fmt.Errorf("%s cannot take the message now (%s): it is busy, or the mailbox is full until the recipient reads the mail", relay, answer(refused)))
+	}
+	return explain(relay, size, refused)
+}
+
 // explain returns the error of a call to a relay as a sentence for the sender.
-func explain(relay string, size int, err error) (wait time.Duration, _ error) {
+func explain(relay string, size messageSize, err error) (wait time.Duration, _ error) {
 	refused, answered := errors.AsType[*client.Error](err)
 	reason, isForbidden := errors.AsType[forbidden](err)
 	switch {
@@ -116,9 +129,12 @@ func explain(relay string, size int, err error) (wait time.Duration, _ error) {
 	case !answered:
 		return 0, fmt.Errorf("%s did not take the message: %w", relay, err)
 	case refused.Status == http.StatusRequestEntityTooLarge:
-		return 0, fmt.Errorf("the message is too large for %s: encrypted, it is %d bytes", relay, size)
+		return 0, fmt.Errorf("the message is too large for %s: encrypted, it is %d bytes; %s", relay, size.posted, size.whatFits(refused))
 	case !client.Temporary(err):
 		return 0, fmt.Errorf("%s refused the message (%s)", relay, answer(refused))
+	case refused.Limit == "space": // its Retry-After only keeps programs from trying too often
+		return refused.RetryAfter, cli.Temporary(fmt.Errorf("%s has no room for the message until the recipient reads the mail that waits (429: mailbox full); "+
+			"a smaller one may fit, and its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES", relay))
 	case refused.RetryAfter > 0:
 		return refused.RetryAfter, cli.Temporary(fmt.Errorf("%s cannot take the message now (%s), and asks to wait %v", relay, answer(refused), refused.RetryAfter))
 	}

@@ -59,7 +59,7 @@ func TestSendFollowsTheAnswers(t *testing.T) {
 		{name: "a relay of Archon", replies: []reply{{404, "", ""}, {200, "", `{"ids":["a"]}`}}},
 		{name: "busy for a while", replies: []reply{{429, "4", ""}, {503, "", ""}, {202, "", ""}}, pauses: []time.Duration{4 * s, 2 * s}},
 		{name: "always busy", replies: []reply{{503, "", ""}}, pauses: []time.Duration{s, 2 * s, 4 * s}, code: 75, reason: "now (503 Service Unavailable)"},
-		{name: "busy for long", replies: []reply{{429, "60", `{"error":"mailbox full"}`}}, code: 75, reason: "(429: mailbox full), and asks to wait 1m0s"},
+		{name: "busy for long", replies: []reply{{429, "60", `{"error":"Rate limit exceeded"}`}}, code: 75, reason: "(429: Rate limit exceeded), and asks to wait 1m0s"},
 		{name: "refused", replies: []reply{{403, "", `{"error":"no\u001b\n"}`}}, code: 1, reason: `refused the message (403: no\x1b\n)`},
 		{name: "a web page", replies: []reply{{200, "", "<html>"}}, code: 1, reason: "does not come from a relay"},
 		{name: "a redirect", replies: []reply{{307, "", ""}}, code: 1, reason: "307"},
