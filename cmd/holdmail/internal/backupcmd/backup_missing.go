@@ -55,3 +55,6 @@ func keyFolders() (folders []string) {
 	}
 	return folders
 }
+
+// identityAdvice goes with each whole backup. An identity may be on any computer, and restored mail is useless without it.
+const identityAdvice = "No backup has your identity, which opens the mail. It needs a copy of its own: see holdmail identity show --phrase"

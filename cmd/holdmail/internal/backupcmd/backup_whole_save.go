@@ -104,6 +104,7 @@ func readBack(f *os.File, want []byte) error {
 }
 
 func (w *wholeBackup) printMissing() {
+	fmt.Fprintln(os.Stderr, identityAdvice) // before the list, which firstBackup repeats
 	if len(w.Manifest.Missing) > 0 {
 		fmt.Fprintln(os.Stderr, "Not in the backup:")
 	}

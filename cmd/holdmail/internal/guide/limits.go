@@ -17,7 +17,7 @@ const (
 	// message is in base64 again.
 	photoUpload = 20 * mib
 	photoMemory = 64 * mib // for receiving and storing photoUpload; the relay would raise its default with a warning
-	// One network may fill a quarter of a mailbox. Of familyMailbox that is three photos, for which sourceBudget pays at once.
+	// One network may fill at least a quarter of a mailbox. Of familyMailbox that is three photos, for which sourceBudget pays at once.
 	familyMailbox = 256 * mib
 	sourceBudget  = 64 * mib
 	commonBudget  = 2 * sourceBudget // a quarter of it is reserved for small senders

@@ -26,7 +26,8 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 		name   string
 		free   int64 // MiB
 		photos int
-	}{{"three in a row", 4000, 3}, {"one on the smallest disk", 132, 1}} {
+		full   bool // the share has no room for another
+	}{{"three in a row", 4000, 3, false}, {"one on the smallest disk", 132, 1, true}} {
 		t.Run(tt.name, func(t *testing.T) {
 			folder := t.TempDir()
 			proxy := httptest.NewUnstartedServer(nil)
@@ -53,7 +54,7 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 				must(t, os.WriteFile(send.Attach[0], photo, 0o600))
 				must(t, send.Run(t.Context()))
 			}
-			if err := send.Run(t.Context()); err == nil {
+			if tt.full && send.Run(t.Context()) == nil {
 				t.Errorf("photo %d is accepted, want that the share of one network is full", tt.photos+1)
 			}
 

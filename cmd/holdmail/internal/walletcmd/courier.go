@@ -118,6 +118,7 @@ func hasKeys(to did.Party, keys [][]byte) bool {
 // error: a temporary failure, else a refusal, else the reason why the first route is unusable.
 func (c courier) deliver(ctx context.Context, to did.Party, envelope []byte) error {
 	var later, refused, unusable error
+	c.Unwrapped = len(envelope)
 	for _, route := range to.Routes {
 		endpoint, wrapped, err := pack.Wrap(envelope, to.ID, route, c.lookup)
 		if err != nil {
