@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 
@@ -40,7 +41,7 @@ func NewNetwork(socks string) Network {
 }
 
 // Relay returns a client for a relay that the user has chosen. If address is a public name of this machine's relay,
-// the client connects locally.
+// the client connects locally. An http address on this machine stays valid when its relay changes to HTTPS.
 func (n Network) Relay(ctx context.Context, address string) (*client.Client, error) {
 	if !cli.IsThisMachine(cli.HostOf(address)) {
 		relay := n.here(ctx, address)
@@ -48,7 +49,23 @@ func (n Network) Relay(ctx context.Context, address string) (*client.Client, err
 			return relay, nil
 		}
 	}
-	return n.remote(address)
+	relay, err := n.remote(address)
+	if err == nil && IsPlainLoopback(address) {
+		relay.HTTP.Transport = &loopbackTransport{plain: relay.HTTP.Transport.(*http.Transport), network: n, address: address}
+	}
+	return relay, err
+}
+
+// HasRelay reports whether anything shows that this machine has a relay.
+func (n Network) HasRelay() bool { return n.hasRelay }
+
+// IsHere reports whether the relay of this machine answers and has this address.
+func (n Network) IsHere(ctx context.Context, address string) bool {
+	relay := n.here(ctx, address)
+	if relay != nil {
+		relay.HTTP.CloseIdleConnections()
+	}
+	return relay != nil
 }
 
 // here returns a client for the relay of this machine if it answers and has this address, and otherwise nil.
@@ -59,6 +76,11 @@ func (n Network) here(ctx context.Context, address string) *client.Client {
 	local, err := installed.Listening()
 	if err != nil {
 		return nil
+	}
+	if wasHere(address, local) {
+		if relay := n.afterHTTPS(ctx, address); relay != nil {
+			return relay
+		}
 	}
 	relay, err := installed.Client(local)
 	if err != nil {
