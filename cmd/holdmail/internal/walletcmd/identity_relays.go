@@ -2,11 +2,9 @@ package walletcmd
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 )
 
 // identityRelays sets or prints the relays of an identity.
@@ -40,7 +38,7 @@ func (r identityRelays) Run() error {
 	}
 	relays := relaysOf(owner)
 	for _, named := range addressRelays(owner) {
-		if !slices.ContainsFunc(relays, func(listed string) bool { return carrier.SameRelay(listed, named) }) {
+		if !isListed(relays, named) {
 			cli.Warn("senders write to %s, which is in the DID and not in this list: mail that stays there is not fetched", named)
 		}
 	}

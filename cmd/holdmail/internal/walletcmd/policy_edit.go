@@ -44,16 +44,21 @@ type policyForwardTo struct {
 	To string `arg:"" name:"relay" did:"" help:"URL of the other relay, or a DID that has one."`
 }
 
-// Run returns once the relay has the new policy.
+// Run returns once the relay has the new policy, and the identity has the other relay on its list.
 func (f policyForwardTo) Run(ctx context.Context) error {
 	var moved account
-	err := f.edit(ctx, func(a account, d *simple.Delivery) error {
-		next, err := f.find(ctx, a, f.To, policy.Forward)
+	var next policy.Target
+	err := f.edit(ctx, func(a account, d *simple.Delivery) (err error) {
+		next, err = f.find(ctx, a, f.To, policy.Forward)
 		d.Forward, moved = &next, a
 		return err
 	})
-	if err != nil || moved.persona != "" {
+	if err != nil {
 		return err
+	}
+	f.addRelay(ctx, moved, next)
+	if moved.persona != "" {
+		return nil
 	}
 	return moved.printStaying(ctx, f.To)
 }
@@ -182,6 +187,6 @@ func (a account) hasName(ctx context.Context, id did.ID) bool {
 	if a.relay.Audience == policy.Here {
 		return false // it has no DID
 	}
-	own, err := a.relay.Services(ctx, a.address)
+	own, err := a.relay.Services(ctx, a.relay.URL())
 	return err == nil && own.DID == id
 }

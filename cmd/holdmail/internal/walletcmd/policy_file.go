@@ -64,7 +64,11 @@ func (s policySet) Run(ctx context.Context) error {
 		return err
 	}
 	last.Record = *r.Record
-	return a.set(ctx, last)
+	if err := a.set(ctx, last); err != nil {
+		return err
+	}
+	s.warnOfUnread(a, last.Policy)
+	return nil
 }
 
 // checkScope returns an error if p is not for the mail of the account.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -20,6 +22,7 @@ type collector struct {
 	inbox     inbox.Inbox
 	relays    []string // none means the relay of this machine
 	maxAnswer int64
+	source    source
 }
 
 // addresses returns the URL of each relay. "" stands for the relay of this machine.
@@ -44,7 +47,7 @@ func (c collector) connect(ctx context.Context, address string) (relay *client.C
 }
 
 // collect fetches from all relays at once. It calls show after each, so a relay that is slow holds up no other mail.
-// Warnings of losses come last, where the mail does not push them off the screen.
+// Warnings come last, where the mail does not push them off the screen.
 func (c collector) collect(ctx context.Context, show func() error) error {
 	addresses, err := c.addresses()
 	if err != nil {
@@ -52,8 +55,10 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	}
 	errs, done := make([]error, len(addresses)), make(chan struct{})
 	losses := make([]*status.Losses, len(addresses))
+	notices := make([][]string, len(addresses))
+	var running sync.WaitGroup
 	for i, address := range addresses {
-		go func() {
+		running.Go(func() {
 			relay, err := c.connect(ctx, address)
 			errs[i] = err
 			if err == nil {
@@ -61,19 +66,24 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 				errs[i] = c.fetch(ctx, relay, c.inbox.Store(), 0)
 			}
 			done <- struct{}{}
-		}()
+			if errs[i] == nil {
+				notices[i], _ = c.notices(ctx, address)
+			}
+		})
 	}
 	for range addresses {
 		<-done
 		if err == nil && ctx.Err() == nil {
-			err = show()
+			err = c.hold(show)
 		}
 	}
+	running.Wait()
 	for i, l := range losses {
 		if l != nil {
 			c.warnOfNewLosses(addresses[i], *l)
 		}
 	}
+	cli.WarnEach(append(slices.Concat(notices...), c.savedForOld()...))
 	switch {
 	case err != nil || ctx.Err() != nil:
 		return cmp.Or(context.Cause(ctx), err)

@@ -26,28 +26,47 @@ const (
 	lossesInterval = 5 * time.Minute
 )
 
-// follow fetches mail and calls show until ctx ends, which is no error. Only a failure of show ends it earlier.
-func (c collector) follow(ctx context.Context, show func() error) error {
+// follow fetches mail and calls show until ctx ends, which is no error. Only a failure of show and errReplaced end it
+// earlier.
+func (c collector) follow(ctx context.Context, show func() error) (err error) {
+	var w warnings
+	w.update("saved", c.savedForOld(), true)
+	for err == nil && ctx.Err() == nil {
+		c, err = c.followList(ctx, show, &w)
+	}
+	return err
+}
+
+// followList is like follow, and also returns when the list of relays has changed, with a collector for the new list.
+func (c collector) followList(ctx context.Context, show func() error, w *warnings) (collector, error) {
 	addresses, err := c.addresses()
 	if err != nil {
-		return err
+		return c, err
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	fetched := make(chan struct{}, 1)
+	fetched <- struct{}{} // for what an earlier read has saved
 	for _, address := range addresses {
 		running.Go(func() { c.watch(ctx, address, fetched) })
+		running.Go(func() { c.watchNotices(ctx, address, w) })
 	}
+	look := time.NewTicker(fileInterval)
+	defer look.Stop()
 	for {
-		if err := show(); err != nil && ctx.Err() == nil && !errors.Is(err, inbox.ErrBusy) {
-			return err
-		}
 		select {
 		case <-ctx.Done():
-			return nil
+			return c, nil
+		case <-look.C:
+			if next, changed, err := c.reload(w); changed || err != nil {
+				return next, err
+			}
 		case <-fetched:
+			if err := c.hold(show); err != nil && ctx.Err() == nil && !errors.Is(err, inbox.ErrBusy) {
+				return c, err
+			}
 		}
 	}
 }
@@ -80,6 +99,9 @@ func (c collector) watch(ctx context.Context, address string, fetched chan<- str
 		select {
 		case fetched <- struct{}{}:
 		default:
+		}
+		if errors.Is(err, errReplaced) {
+			return
 		}
 		if errors.Is(err, client.ErrTooMany) {
 			err = nil

@@ -24,7 +24,7 @@ func (c collector) warnOfNewLosses(address string, counted status.Losses) {
 	if shown == before { // both have their times in UTC
 		return
 	}
-	if err := c.inbox.KeepShownLosses(mailbox, shown); err != nil {
+	if err := c.holdToWrite(func() error { return c.inbox.KeepShownLosses(mailbox, shown) }); err != nil {
 		cli.Warn("losses may be reported again, because they cannot be saved: %v", err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 )
 
 const (
@@ -104,4 +106,9 @@ func joinErrors(relays []string, errs []error, verb string) error {
 	default:
 		return cli.Temporary(fmt.Errorf("%d of %d relays failed, %s again later: %s", len(failed), len(relays), verb, strings.Join(failed, "; ")))
 	}
+}
+
+// isListed reports whether a list has a relay, in any spelling.
+func isListed(relays []string, address string) bool {
+	return slices.ContainsFunc(relays, func(listed string) bool { return listed == address || carrier.SameRelay(listed, address) })
 }

@@ -1,0 +1,74 @@
+package walletcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+)
+
+// errFound ends a fetch at its first message.
+var errFound = errors.New("there is a message")
+
+// oldIdentities returns the identities that were set aside for the owner.
+func (c collector) oldIdentities() []oldIdentity {
+	if c.source.file == "" {
+		return nil
+	}
+	return slices.DeleteFunc(asidesOf(c.source.file), func(old oldIdentity) bool { return old.DID() == c.owner.DID() })
+}
+
+// savedForOld returns a notice for each old identity with mail that was fetched and never printed.
+func (c collector) savedForOld() (notices []string) {
+	for _, old := range c.oldIdentities() {
+		if old.AgreementKey() != nil && inbox.Inbox(mailOf(old.file)).HasNew() {
+			notices = append(notices, "mail for an old address of yours was saved and not printed; to see it, run: "+c.source.command(old, ""))
+		}
+	}
+	return notices
+}
+
+// waitingForOld returns a notice for each old identity that has mail at a relay, if that is one of the owner's. The
+// error is that of a call that failed.
+func (c collector) waitingForOld(ctx context.Context, address string) (notices []string, failed error) {
+	if c.source.fixedRelays && !isListed(relaysOf(c.owner), address) {
+		return nil, nil
+	}
+	for _, old := range c.oldIdentities() {
+		found, err := c.hasMail(ctx, address, old)
+		if found {
+			notices = append(notices, fmt.Sprintf("mail for an old address of yours waits at %s; to get it, run: %s", relayName(address), c.source.command(old, address)))
+		}
+		if client.Temporary(err) {
+			failed = err
+		}
+	}
+	return notices, failed
+}
+
+// hasMail reports whether a relay has mail for an old identity, and leaves it there as unread. The call shares neither
+// a connection nor a Tor circuit with those of another identity.
+func (c collector) hasMail(ctx context.Context, address string, old oldIdentity) (bool, error) {
+	c.Network = c.Apart()
+	relay, err := c.connect(ctx, address)
+	if err != nil {
+		return false, err
+	}
+	defer relay.HTTP.CloseIdleConnections()
+	relay.Peek, relay.MaxEnvelope = true, 1<<10 // the beginning of an envelope is enough
+	// The relay must not get a proof that it could use at another relay of the old identity.
+	theirs := relaysOf(old.Identity)
+	relay.NamedOnly = address != "" && !cli.IsThisMachine(cli.HostOf(address)) && (len(theirs) != 1 || !isListed(theirs, address))
+	proof, err := relay.Prove(ctx, old.Identity)
+	if err == nil {
+		err = relay.Receive(ctx, proof, 0, func(client.Message) error { return errFound })
+	}
+	if errors.Is(err, errFound) || errors.Is(err, client.ErrTooLong) {
+		return true, nil
+	}
+	return false, err
+}
