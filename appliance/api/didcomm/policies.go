@@ -3,6 +3,7 @@ package didcomm
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"iter"
 	"net/http"
 
@@ -24,6 +25,9 @@ type Policies interface {
 	// revision of r is the last one plus one, and storage.ErrFull if r would exceed a cap.
 	SetPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error
 }
+
+// errNoProof is how a relay with a list of owners asks for a proof.
+var errNoProof = badRequest("did, challenge, signature and audience are required, because this relay is for the owners on its list")
 
 // policyRoutes returns the calls for delivery policies.
 func (a *API) policyRoutes() []api.Route {
@@ -60,6 +64,10 @@ type policyAnswer struct {
 func (a *API) policy(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Cache-Control", "no-store")
 	record, err := a.requestedPolicy(r)
+	if errors.Is(err, errNoProof) {
+		// Each read asks this first. As an *api.Error, holdmail status would list it among the refused requests.
+		return api.JSON(w, http.StatusBadRequest, map[string]string{"error": errNoProof.Message})
+	}
 	if err != nil {
 		return policyError(err)
 	}
@@ -126,7 +134,7 @@ func (a *API) policyReader(r *http.Request) (did.ID, error) {
 // provenReader returns the owner on the list that has made a proof.
 func (a *API) provenReader(r *http.Request, p auth.Proof) (did.ID, error) {
 	if p.DID == "" || p.Challenge == "" || p.Signature == "" || p.Audience == "" {
-		return "", badRequest("did, challenge, signature and audience are required, because this relay is for the owners on its list")
+		return "", errNoProof
 	}
 	redeemed, err := a.Verifier.Redeem(r.Context(), p)
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -46,6 +45,9 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 		return err
 	}
 	warnOfReach(at, survey)
+	if n.Replace {
+		adviseOnOldAddresses(ctx, file, n.Socks)
+	}
 	if survey.IsClosed(ctx, created.DID()) {
 		cli.Warn("this relay keeps mail only for a list of owners; its operator must run: sudo holdmail mailbox allow %s", created.DID())
 	}
@@ -88,9 +90,10 @@ func relaysOf(owner *identity.Identity) []string {
 	return addressRelays(owner)
 }
 
-// isOwnRelay reports whether owner has an address, and mail at this relay. All commands reach such a relay as read does.
+// isOwnRelay reports whether owner has mail at this relay, and either has an address or calls it with http on this machine.
+// All commands reach such a relay as read does.
 func isOwnRelay(owner *identity.Identity, address string) bool {
-	return len(addressRelays(owner)) > 0 && slices.Contains(relaysOf(owner), address)
+	return (len(addressRelays(owner)) > 0 || carrier.IsPlainLoopback(address)) && isListed(relaysOf(owner), address)
 }
 
 // clientOf returns a client for the relay at which owner has mail.

@@ -25,7 +25,7 @@ func (d Deliver) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	relay, err := cli.RelayFlags{URL: d.Via, Socks: d.Socks}.Client()
+	relay, err := clientOf(ctx, sender, cli.RelayFlags{URL: d.Via, Socks: d.Socks})
 	if err != nil {
 		return err
 	}

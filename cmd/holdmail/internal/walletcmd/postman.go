@@ -3,10 +3,7 @@ package walletcmd
 import (
 	"errors"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
@@ -39,12 +36,8 @@ func (p postman) files() []string {
 		return nil
 	}
 	files := []string{p.identityFile}
-	folder, name := filepath.Split(strings.TrimSuffix(p.identityFile, ".json"))
-	others, _ := os.ReadDir(filepath.Clean(folder)) // it may not exist
-	for _, f := range others {
-		if strings.HasPrefix(f.Name(), name+"-old-") && strings.HasSuffix(f.Name(), ".json") {
-			files = append(files, filepath.Join(folder, f.Name()))
-		}
+	for _, old := range asidesOf(p.identityFile) {
+		files = append(files, old.file)
 	}
 	return files
 }

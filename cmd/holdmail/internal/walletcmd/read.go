@@ -88,6 +88,7 @@ func (r Read) print(ctx context.Context) error {
 	if len(c.relays) == 0 {
 		c.relays = relaysOf(owner)
 	}
+	c.source = r.source()
 	d := r.newDisplay(ctx, c)
 	for _, e := range earlier {
 		if err := cmp.Or(context.Cause(ctx), d.show(e)); err != nil {

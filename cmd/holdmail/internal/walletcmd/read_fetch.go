@@ -15,7 +15,7 @@ import (
 
 // fetch saves and acknowledges the mail at one relay.
 func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox.Store, wait time.Duration) error {
-	p := pickup.Pickup{Relay: relay, Owner: c.owner, Store: store, Wait: wait}
+	p := pickup.Pickup{Relay: relay, Owner: c.owner, Store: c.held(store), Wait: wait}
 	err := pickup.RunAll(ctx, []pickup.Pickup{p}, relayTimeout)[0]
 	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk {
 		return fmt.Errorf("mail stays at the relay, because it cannot be saved: %w", err)
