@@ -32,14 +32,15 @@ const (
 
 // door is a proxy in front of a relay that fails on request.
 type door struct {
-	URL     string
+	*httptest.Server
 	state   atomic.Int32
 	posts   atomic.Int32  // of envelopes
 	stalled chan struct{} // tells that a sender is waiting
 }
 
 // newDoor returns a door that is open. It leads to the relay at target, which may start later.
-func newDoor(t testing.TB, target string) *door {
+// serve is httptest.NewServer or NewTLSServer.
+func newDoor(t testing.TB, target string, serve func(http.Handler) *httptest.Server) *door {
 	t.Helper()
 	to, err := url.Parse(target)
 	if err != nil {
@@ -47,7 +48,7 @@ func newDoor(t testing.TB, target string) *door {
 	}
 	d, proxy := &door{stalled: make(chan struct{}, 100)}, httputil.NewSingleHostReverseProxy(to)
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+	d.Server = serve(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		state := doorState(d.state.Load())
 		isEnvelope := req.Method == http.MethodPost && req.Header.Get("Content-Type") == pack.MediaType
 		body, _ := io.ReadAll(req.Body)
@@ -73,8 +74,7 @@ func newDoor(t testing.TB, target string) *door {
 			panic(http.ErrAbortHandler)
 		}
 	}))
-	t.Cleanup(server.Close)
-	d.URL = server.URL
+	t.Cleanup(d.Close)
 	return d
 }
 

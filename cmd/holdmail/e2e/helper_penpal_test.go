@@ -36,9 +36,9 @@ func newPenPal(t testing.TB, env ...string) *penPal {
 }
 
 // at makes the person's address.
-func (p *penPal) at(t testing.TB, relay string) *penPal {
+func (p *penPal) at(t testing.TB, relay string, flags ...string) *penPal {
 	t.Helper()
-	p.DID = did.ID(strings.TrimSpace(p.must(t, "identity", "new", "--relay", relay)))
+	p.DID = did.ID(strings.TrimSpace(p.must(t, append([]string{"identity", "new", "--relay", relay}, flags...)...)))
 	return p
 }
 

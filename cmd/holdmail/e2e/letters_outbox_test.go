@@ -30,7 +30,7 @@ type friends struct {
 func newFriends(t *testing.T) friends {
 	t.Helper()
 	r := startRelay(t)
-	d := newDoor(t, r.URL)
+	d := newDoor(t, r.URL, httptest.NewServer)
 	f := friends{ann: newPenPal(t).at(t, r.URL), bob: newPenPal(t).at(t, d.URL), relay: r, door: d}
 	f.ann.must(t, "contact", "add", "bob", string(f.bob.DID))
 	return f
