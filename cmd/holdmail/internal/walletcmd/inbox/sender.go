@@ -2,7 +2,9 @@ package inbox
 
 import (
 	"crypto/ecdh"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -25,7 +27,7 @@ type keptKey struct {
 }
 
 // KeepSender saves the keys with which an entry was opened. It then opens without a network, also after the sender has
-// changed them.
+// changed them. An entry may have several senders, because each forward has its own.
 func (in Inbox) KeepSender(e Entry, sender did.Party) error {
 	kept := keptSender{DID: sender.ID}
 	for _, k := range sender.Agreement {
@@ -43,14 +45,13 @@ func (in Inbox) KeepSender(e Entry, sender did.Party) error {
 	if err := durable.MakeFolder(in.path(sendersFolder)); err != nil {
 		return err
 	}
-	return durable.ReplaceFile(in.path(sendersFolder, e.ID), text, 0o600)
+	return durable.ReplaceFile(in.senderFile(e, sender.ID), text, 0o600)
 }
 
 // Sender returns the keys that KeepSender has saved for an entry, if they belong to id.
 func (in Inbox) Sender(e Entry, id did.ID) (sender did.Party, ok bool) {
-	var kept keptSender
-	text, err := os.ReadFile(in.path(sendersFolder, e.ID))
-	if err != nil || json.Unmarshal(text, &kept) != nil || kept.DID != id {
+	kept := readSender(in.senderFile(e, id))
+	if kept.DID != id {
 		return did.Party{}, false
 	}
 	sender.ID = id
@@ -68,4 +69,23 @@ func (in Inbox) Sender(e Entry, id did.ID) (sender did.Party, ok bool) {
 		}
 	}
 	return sender, true
+}
+
+// senderFile returns the path of the keys of one sender. Only the first sender of an entry has the entry's name.
+func (in Inbox) senderFile(e Entry, id did.ID) string {
+	first := in.path(sendersFolder, e.ID)
+	if kept := readSender(first); kept.DID == "" || kept.DID == id {
+		return first
+	}
+	sum := sha256.Sum256([]byte(id))
+	return fmt.Sprintf("%s-%x", first, sum[:8])
+}
+
+// readSender returns a sender without a DID if the file is missing or damaged.
+func readSender(path string) (kept keptSender) {
+	text, err := os.ReadFile(path)
+	if err != nil || json.Unmarshal(text, &kept) != nil {
+		return keptSender{}
+	}
+	return kept
 }

@@ -43,8 +43,12 @@ type Opener struct {
 // The letter is valid with an error too, which says that something could not be saved.
 func (o *Opener) Open(e inbox.Entry) (Letter, error) {
 	l := Letter{Number: e.Number, New: e.IsNew(), Arrived: e.Arrived.UTC().Truncate(time.Millisecond), Envelope: e.SeenAt}
-	var lookedUp *did.Party
-	opened, err := o.decrypt(e, &lookedUp)
+	envelope, err := readFile(e.Path, o.MaxBytes)
+	if err != nil {
+		l.Error = err.Error()
+		return l, nil
+	}
+	opened, lookedUp, err := o.decrypt(e, envelope)
 	if unknown, ok := errors.AsType[*pack.SenderError](err); ok {
 		l.Claimed = string(unknown.Sender)
 		err = fmt.Errorf("it needs the key of its sender: %w; \"holdmail read --look-up %d\" asks for it", unknown.Err, e.Number)
@@ -53,21 +57,26 @@ func (o *Opener) Open(e inbox.Entry) (Letter, error) {
 		l.Error = err.Error()
 		return l, nil
 	}
-	if lookedUp != nil {
-		err = o.Inbox.KeepSender(e, *lookedUp)
-	}
+	err = o.keepSenders(e, lookedUp)
 	o.setSender(&l, opened)
 	l.setContent(opened.Message)
 	return l, cmp.Or(o.attach(&l, e, opened.Message.Attachments), err)
 }
 
-// decrypt opens the envelope of an entry. It sets lookedUp if it has needed Lookup.
-func (o *Opener) decrypt(e inbox.Entry, lookedUp **did.Party) (pack.Opened, error) {
-	envelope, err := readFile(e.Path, o.MaxBytes)
+// IsBasic reports whether the envelope of an entry opens, and has a basic message. It saves the keys that it has looked
+// up, so that Open needs no second lookup.
+func (o *Opener) IsBasic(e inbox.Entry, envelope []byte) bool {
+	opened, lookedUp, err := o.decrypt(e, envelope)
 	if err != nil {
-		return pack.Opened{}, err
+		return false
 	}
-	return pack.Open(envelope, o.Secrets, func(id did.ID) (did.Party, error) {
+	o.keepSenders(e, lookedUp) // after a failure, Open tries again and reports it
+	return opened.Message.Type == pack.BasicType
+}
+
+// decrypt opens the envelope of an entry. It also returns the senders for which it has needed Lookup.
+func (o *Opener) decrypt(e inbox.Entry, envelope []byte) (opened pack.Opened, lookedUp []did.Party, err error) {
+	opened, err = pack.Open(envelope, o.Secrets, func(id did.ID) (did.Party, error) {
 		if kept, ok := o.Inbox.Sender(e, id); ok {
 			return kept, nil
 		}
@@ -77,10 +86,20 @@ func (o *Opener) decrypt(e inbox.Entry, lookedUp **did.Party) (pack.Opened, erro
 		party, err := id.Party()
 		if errors.Is(err, did.ErrElsewhere) {
 			party, err = o.Lookup(id)
-			*lookedUp = &party
+			lookedUp = append(lookedUp, party)
 		}
 		return party, err
 	})
+	return opened, lookedUp, err
+}
+
+func (o *Opener) keepSenders(e inbox.Entry, senders []did.Party) error {
+	for _, sender := range senders {
+		if err := o.Inbox.KeepSender(e, sender); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func readFile(path string, maxBytes int64) ([]byte, error) {

@@ -17,6 +17,10 @@ const (
 
 var errLongRoute = because(ErrRoute, "it leads through more than three mediators")
 
+type forwardBody struct {
+	Next string `json:"next"` // a DID or a key id
+}
+
 // hop is a mediator that opens one forward.
 type hop struct {
 	name string // its DID or key id, as the mediator before it knows it
@@ -126,7 +130,7 @@ func lookUpMediator(name string, lookup Lookup) (did.Party, error) {
 
 // forward returns an envelope that asks the mediator to pass envelope on to next.
 func (h hop) forward(envelope []byte, next string) ([]byte, error) {
-	body, err := encode(map[string]string{"next": next})
+	body, err := encode(forwardBody{next})
 	if err != nil {
 		return nil, err
 	}
@@ -134,6 +138,19 @@ func (h hop) forward(envelope []byte, next string) ([]byte, error) {
 		ID: uuid.NewString(), Type: forwardType, To: []string{string(h.did)}, Body: body,
 		Attachments: []Attachment{{MediaType: MediaType, Content: envelope, JSON: true}}, // Veramo reads no base64 here
 	}, h.keys)
+}
+
+// forwardedTo returns the envelope in a forward whose next recipient is id. It returns nil for any other message,
+// and for a forward that has not exactly one attachment.
+func (m Message) forwardedTo(id did.ID) []byte {
+	if m.Type != forwardType || len(m.Attachments) != 1 {
+		return nil
+	}
+	body, err := decode[forwardBody](m.Body, "the body")
+	if err != nil || !owns(id, body.Next) {
+		return nil
+	}
+	return m.Attachments[0].Content
 }
 
 func isHTTP(r did.Route) bool {

@@ -1,6 +1,7 @@
 package pack
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -40,7 +41,10 @@ type opener struct {
 }
 
 // Open decrypts an envelope with one of secrets. It opens at most anoncrypt, authcrypt and a signature, in
-// this order. It calls lookup at most once, for the sender of an envelope that is addressed to one of secrets.
+// this order. It calls lookup at most once for an envelope, and only if that is addressed to one of secrets.
+//
+// If the message is a forward to the same recipient, Open returns the content of the envelope in it, through at
+// most three forwards. The sender of a forward proves nothing about that content.
 //
 // Its errors are a *SenderError, ErrMalformed, ErrVersion1, ErrUnsupported, ErrNotForUs, ErrDecrypt and
 // ErrFalseSender.
@@ -48,11 +52,21 @@ func Open(envelope []byte, secrets []Secret, lookup Lookup) (Opened, error) {
 	if len(envelope) > maxEnvelope {
 		return Opened{}, because(ErrMalformed, "the envelope is larger than 256 MiB")
 	}
-	o := opener{secrets: secrets, lookup: lookup}
-	if err := o.open(envelope, []string{anoncrypt, authcrypt}); err != nil {
-		return Opened{}, err
+	for forwards := range maxForwards + 1 {
+		o := opener{secrets: secrets, lookup: lookup}
+		err := o.open(envelope, []string{anoncrypt, authcrypt})
+		if err != nil && forwards > 0 {
+			err = fmt.Errorf("in a forward: %w", err)
+		}
+		if err != nil {
+			return Opened{}, err
+		}
+		envelope = o.Message.forwardedTo(o.recipient)
+		if envelope == nil {
+			return o.Opened, nil
+		}
 	}
-	return o.Opened, nil
+	return Opened{}, because(ErrMalformed, "it is inside more than three forwards")
 }
 
 // open opens an envelope with one of the allowed algorithms, and all that is in it.
