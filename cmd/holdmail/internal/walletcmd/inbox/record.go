@@ -35,7 +35,7 @@ func (in Inbox) recorded() (entries []Entry, err error) {
 // that is recorded, and back in new/ after a crash, would be deleted as a copy.
 func (in Inbox) record(recorded []Entry) error {
 	seen, err := in.Seen()
-	if err := cmp.Or(err, durable.SyncNames(in.path(seenFolder)), durable.SyncNames(in.path(newFolder))); err != nil {
+	if err := cmp.Or(err, in.syncNames()); err != nil {
 		return err
 	}
 	known := make(map[string]bool, len(recorded))
@@ -54,4 +54,12 @@ func (in Inbox) record(recorded []Entry) error {
 	}
 	_, err = f.Write(names)
 	return cmp.Or(err, f.Close())
+}
+
+// syncNames makes the name of each entry durable, in seen/ or in new/.
+func (in Inbox) syncNames() error {
+	if err := durable.SyncNames(in.path(seenFolder)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return durable.SyncNames(in.path(newFolder))
 }

@@ -1,56 +1,118 @@
 package inbox
 
 import (
+	"cmp"
+	"crypto/sha256"
 	"os"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 // Store returns a store for one pickup. It takes no lock, so neither a slow relay nor a slow reader holds up another
 // pickup: the copies of an envelope have one name, and ShowNew drops those that come late.
-func (in Inbox) Store() *Store {
-	s := &Store{files: files{inbox: in}}
-	s.Store = pickup.NewOnce(&s.files, nil)
-	return s
-}
+func (in Inbox) Store() *Store { return &Store{inbox: in} }
 
-// Store is a pickup.Store that saves envelopes as new entries.
+// Store is a pickup.Store that saves envelopes as new entries. It gives each a file, with the time at which it arrived at
+// the relay. It is not safe for concurrent use.
 type Store struct {
-	pickup.Store
-	files files
+	inbox   Inbox
+	known   map[string]bool // ids of the entries that were shown or written; nil before the first message
+	batch   batch
+	written int       // files
+	last    time.Time // of the last file
+	unsure  bool      // a name may not be on the disk yet
+	syncErr error     // the first; after a failed sync, the next one may succeed without the data
 }
 
-// Used reports whether Save was called.
-func (s *Store) Used() bool { return !s.files.last.IsZero() }
+// Used reports whether the Store has saved an envelope that the inbox did not have.
+func (s *Store) Used() bool { return s.written > 0 }
 
-// files gives each message a file, with the time at which it arrived at the relay.
-type files struct {
-	inbox Inbox
-	last  time.Time // of the last file
+// Save implements pickup.Store.
+func (s *Store) Save(m client.Message) error {
+	_, _, err := s.Add(m)
+	return err
 }
 
-// Save implements pickup.Store. The id of m must come from a pickup.Once.
-func (f *files) Save(m client.Message) error {
+// Add is like Save. It also returns the entry, with only its ID, and whether the inbox lacked it. It writes nothing for
+// an envelope that the inbox has, or has shown.
+func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
+	if err := cmp.Or(s.syncErr, s.begin()); err != nil {
+		return Entry{}, false, err
+	}
+	e.ID = idOf(m.Envelope)
+	if s.known[e.ID] {
+		return e, false, nil
+	}
+	s.unsure = true // also if another process has written the file
+	path := s.inbox.path(newFolder, e.ID)
+	if stat, err := os.Lstat(path); err == nil && stat.Mode().IsRegular() && stat.Size() == int64(len(m.Envelope)) {
+		return e, false, nil
+	}
+	if err := s.batch.add(path, m.Envelope, s.arrival(m)); err != nil {
+		return Entry{}, false, err
+	}
+	s.known[e.ID] = true
+	s.written++
+	// Batches start small and double, so that a slow relay's first messages can be shown before its answer ends.
+	if s.batch.isFull() || 2*len(s.batch.files) > s.written {
+		s.syncErr = s.batch.commit()
+	}
+	return e, true, s.syncErr
+}
+
+// Sync implements pickup.Store. All later calls return its first error.
+func (s *Store) Sync() error {
+	if s.syncErr != nil || !s.unsure {
+		return s.syncErr
+	}
+	s.unsure = false
+	s.syncErr = s.batch.commit()
+	if s.syncErr == nil {
+		s.syncErr = s.inbox.syncNames()
+	}
+	return s.syncErr
+}
+
+// begin prepares for the first message.
+func (s *Store) begin() error {
+	if s.known != nil {
+		return nil
+	}
+	if err := durable.MakeFolder(s.inbox.path(newFolder)); err != nil {
+		return err
+	}
+	removeAbandoned(s.inbox.path(newFolder), time.Now())
+	recorded, err := s.inbox.recorded()
+	if err != nil {
+		return err
+	}
+	s.known = make(map[string]bool, len(recorded))
+	for _, e := range recorded {
+		s.known[e.ID] = true
+	}
+	return nil
+}
+
+// arrival returns the time for the file of m.
+func (s *Store) arrival(m client.Message) time.Time {
 	at := m.Received
 	if at.Unix() <= 0 || at.After(time.Now().AddDate(1, 0, 0)) { // the relay does not say, or says nonsense
 		at = time.Now()
 	}
-	behind := f.last.Sub(at)
+	behind := s.last.Sub(at)
 	if behind >= 0 && behind < time.Millisecond {
-		at = f.last.Add(time.Microsecond) // a relay counts milliseconds, and its order must stay
+		at = s.last.Add(time.Microsecond) // a relay counts milliseconds, and its order must stay
 	}
-	f.last = at
-	if err := durable.MakeFolder(f.inbox.path(newFolder)); err != nil {
-		return err
-	}
-	return durable.ReplaceFileIf(f.inbox.path(newFolder, m.ID), []byte(m.Envelope), 0o600, func(candidate string) error {
-		os.Chtimes(candidate, at, at) // if that fails, the file has the time at which it was saved
-		return nil
-	})
+	s.last = at
+	return at
 }
 
-// Sync implements pickup.Store. Save has left nothing to do.
-func (f *files) Sync() error { return nil }
+// idOf returns the name of an envelope. It ignores the id that a relay has chosen, which could be another message's.
+func idOf(envelope string) string {
+	sum := sha256.Sum256([]byte(envelope))
+	return uuid.NewHash(sha256.New(), uuid.Nil, sum[:], 8).String()
+}

@@ -1,0 +1,122 @@
+package inbox
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/did"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func namesIn(t *testing.T, folder string) (names []string) {
+	t.Helper()
+	files, err := os.ReadDir(folder)
+	check(t, err)
+	for _, f := range files {
+		names = append(names, f.Name())
+	}
+	return names
+}
+
+func TestABacklogIsSavedWholeAndInOrder(t *testing.T) {
+	in := Inbox(t.TempDir())
+	store := in.Store()
+	var want, got []string
+	for i := range 3*maxBatchFiles + 5 {
+		want = append(want, fmt.Sprint(i))
+		check(t, store.Save(client.Message{Envelope: want[i], Received: time.UnixMilli(1e12)}))
+	}
+	check(t, store.Sync())
+	check(t, in.ShowNew(t.Context(), func(e Entry) error {
+		content, err := os.ReadFile(e.Path)
+		got = append(got, string(content))
+		return err
+	}))
+	if left := namesIn(t, in.path(newFolder)); !slices.Equal(got, want) || len(left) > 0 {
+		t.Errorf("shown are %v, and %v is left; want %v", got, left, want)
+	}
+}
+
+func TestAnEnvelopeThatComesAgainIsNotWritten(t *testing.T) {
+	in := Inbox(t.TempDir())
+	add := func(when string, want bool) {
+		t.Helper()
+		store := in.Store()
+		_, added, err := store.Add(client.Message{Envelope: "a"})
+		check(t, err)
+		check(t, store.Sync())
+		if added != want || store.Used() != want {
+			t.Errorf("%s: added = %t and Used = %t, want %t", when, added, store.Used(), want)
+		}
+	}
+	add("at first", true)
+	add("while it is new", false)
+	check(t, in.ShowNew(t.Context(), func(Entry) error { return nil }))
+	add("once it is shown", false)
+}
+
+func TestAFailedBatchFailsEachSync(t *testing.T) {
+	in := Inbox(t.TempDir())
+	store := in.Store()
+	for _, envelope := range []string{"a", "b"} {
+		check(t, store.Save(client.Message{Envelope: envelope}))
+	}
+	check(t, store.batch.files[0].file.Close()) // so that it cannot be synced
+	if first, second := store.Sync(), store.Sync(); first == nil || second == nil {
+		t.Errorf("Sync = %v, then %v; want errors", first, second)
+	}
+	if got, want := namesIn(t, in.path(newFolder)), []string{idOf("a")}; !slices.Equal(got, want) {
+		t.Errorf("the folder has %v, want %v", got, want)
+	}
+}
+
+func TestOnlyOldUnfinishedFilesAreRemoved(t *testing.T) {
+	in := Inbox(t.TempDir())
+	store := in.Store()
+	for _, envelope := range []string{"a", "b"} {
+		check(t, store.Save(client.Message{Envelope: envelope, Received: time.UnixMilli(1e12)}))
+	}
+	check(t, store.batch.files[0].finish())
+	for age, want := range []int{2, 1} {
+		removeAbandoned(in.path(newFolder), time.Now().Add(time.Duration(age)*2*abandonedAfter))
+		if got := namesIn(t, in.path(newFolder)); len(got) != want || !slices.Contains(got, idOf("a")) {
+			t.Errorf("the folder has %v, want %d files with the finished one", got, want)
+		}
+	}
+}
+
+// The names in existing inboxes are those of a pickup.Once.
+func TestTheNameOfAnEnvelopeIsStable(t *testing.T) {
+	path := t.TempDir()
+	folder, err := pickup.OpenFolder(path, os.Stdout)
+	check(t, err)
+	check(t, pickup.NewOnce(folder, nil).Save(client.Message{Envelope: "a"}))
+	check(t, folder.Close())
+	if want := namesIn(t, path)[0]; idOf("a") != want {
+		t.Errorf("idOf = %s, want %s", idOf("a"), want)
+	}
+}
+
+func TestAnEntryKeepsSeveralSenders(t *testing.T) {
+	in, e := Inbox(t.TempDir()), Entry{ID: idOf("a")}
+	senders := []did.ID{"did:cid:mediator", "did:cid:ann", "did:cid:mediator"}
+	for _, id := range senders {
+		check(t, in.KeepSender(e, did.Party{ID: id}))
+	}
+	for _, id := range append(senders, "did:cid:other") {
+		if _, ok := in.Sender(e, id); ok != slices.Contains(senders, id) {
+			t.Errorf("Sender(%s) = %t", id, ok)
+		}
+	}
+}
