@@ -2,10 +2,26 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 )
+
+// ErrLongAnswer means that an answer is longer than Client.MaxAnswer. The messages that were complete
+// by then were passed on.
+var ErrLongAnswer = errors.New("the answer is longer than the limit")
+
+// longAnswer is ErrLongAnswer with the limit, in bytes.
+type longAnswer int64
+
+func (a longAnswer) Error() string {
+	return fmt.Sprintf("the answer is longer than %d bytes", int64(a))
+}
+
+// Unwrap returns ErrLongAnswer.
+func (longAnswer) Unwrap() error { return ErrLongAnswer }
 
 // Message is one message of a mailbox.
 type Message struct {
@@ -17,19 +33,20 @@ type Message struct {
 // Receive fetches the mail of the DID that p proves, oldest first, and leaves it at the
 // relay. It calls save for each message as soon as it is complete, so it holds one
 // message at a time. If save returns an error, Receive stops and returns that error. It
-// returns ErrTooMany if there are more messages than c.MaxMessages, and ErrTooLong if one
-// is longer than c.MaxEnvelope.
+// returns ErrTooMany if there are more messages than c.MaxMessages, ErrTooLong if one is
+// longer than c.MaxEnvelope, and ErrLongAnswer if all together are longer than c.MaxAnswer.
 //
 // If the mailbox is empty, the relay waits for a message for up to wait, in whole
 // seconds up to 60. A relay that cannot wait answers at once.
 func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save func(Message) error) error {
 	r, err := jsonRequest("/api/v1/messages/fetch", struct {
 		Proof
-		Wait    int64 `json:"wait,omitempty"`
-		Archive bool  `json:"archive,omitempty"`
-		Losses  bool  `json:"losses,omitempty"`
-		Peek    bool  `json:"peek,omitempty"`
-	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek})
+		Wait    int64  `json:"wait,omitempty"`
+		Archive bool   `json:"archive,omitempty"`
+		Losses  bool   `json:"losses,omitempty"`
+		Peek    bool   `json:"peek,omitempty"`
+		After   string `json:"after,omitempty"`
+	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.After})
 	if err != nil {
 		return err
 	}

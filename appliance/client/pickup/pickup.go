@@ -24,10 +24,14 @@ const acknowledgeTimeout = 10 * time.Second
 // keeps those bytes, and the message stays at the relay.
 var ErrTaken = errors.New("it has other content")
 
+// ErrLeave is what a Store returns for a message that it has saved, and that must stay at the
+// relay. Run does not return it.
+var ErrLeave = errors.New("the message stays at the relay")
+
 // Store saves messages.
 type Store interface {
 	// Save saves one message. It returns ErrTaken, wrapped, if the Store has other bytes
-	// under the same id.
+	// under the same id, and ErrLeave if the message must not be acknowledged.
 	Save(client.Message) error
 	// Sync returns nil once all saved messages are as durable as the Store can make them.
 	Sync() error
@@ -65,6 +69,8 @@ func (p Pickup) Run(ctx context.Context) error {
 		switch {
 		case err == nil:
 			saved = append(saved, m.ID)
+		case errors.Is(err, ErrLeave):
+			return nil
 		case errors.Is(err, ErrTaken):
 			taken = cmp.Or(taken, err)
 			return nil // the other messages can still be saved
@@ -81,7 +87,7 @@ func (p Pickup) Run(ctx context.Context) error {
 	if !p.Leave {
 		unacknowledged = p.acknowledge(ctx, saved)
 	}
-	if errors.Is(err, client.ErrTooMany) {
+	if errors.Is(err, client.ErrTooMany) || errors.Is(err, client.ErrLongAnswer) {
 		return cmp.Or(taken, unacknowledged, err) // the next fetch returns others only if these are gone
 	}
 	return cmp.Or(err, taken, unacknowledged)

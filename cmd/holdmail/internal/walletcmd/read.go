@@ -24,11 +24,13 @@ type Read struct {
 	Last        int         `placeholder:"COUNT" help:"First print this many of the earlier messages."`
 	Offline     bool        `help:"Do not use the network; print only what is on this computer."`
 	Follow      bool        `help:"Wait for further messages until Ctrl-C."`
+	Keep        bool        `help:"Leave all messages at the relay. Each is still printed once."`
+	Archive     bool        `help:"Read the archive instead of the mailbox, and remove nothing; see \"holdmail policy archive\"."`
 	JSON        bool        `name:"json" help:"Print each message as a line of JSON."`
 	Attachments string      `placeholder:"FOLDER" help:"Folder to save attachments in; the default is one folder per message inside the --mail folder."`
 	LookUp      bool        `help:"Look up the key of a sender such as a did:web, whose host then learns your IP address."`
 	Relay       []string    `sep:"none" placeholder:"URL" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
-	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of a relay's answer; the default is ${default}."`
+	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of one answer of a relay; more mail comes in several. The default is ${default}."`
 	correspondentFlags
 }
 
@@ -44,6 +46,8 @@ func (r Read) Validate() error {
 		return errors.New("want either numbers, or --all, --last and --follow")
 	case r.Offline && (r.Follow || r.LookUp):
 		return errors.New("--follow and --look-up need the network: leave out --offline")
+	case r.Archive && (r.Offline || len(r.Numbers) > 0):
+		return errors.New("--archive fetches from the relay: leave out --offline and numbers")
 	}
 	return cmp.Or(enteredRelays(r.Relay), r.correspondentFlags.Validate())
 }
@@ -85,6 +89,7 @@ func (r Read) print(ctx context.Context) error {
 		return err
 	}
 	c := collector{Network: carrier.NewNetwork(r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer)}
+	c.fetchState = fetchState{read: r, places: &places{}}
 	if len(c.relays) == 0 {
 		c.relays = relaysOf(owner)
 	}
@@ -110,6 +115,9 @@ func (r Read) print(ctx context.Context) error {
 	}
 	if err == nil && d.shown == 0 && !r.JSON {
 		fmt.Fprintln(os.Stderr, nothingNew(len(seen)))
+	}
+	if err == nil && r.Archive && c.places.isEmpty() {
+		cli.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
 	}
 	return cmp.Or(err, d.unsaved)
 }

@@ -29,6 +29,12 @@ type display struct {
 }
 
 func (r Read) newDisplay(ctx context.Context, c collector) *display {
+	d := r.displayWithoutContacts(ctx, c)
+	d.readContacts()
+	return d
+}
+
+func (r Read) displayWithoutContacts(ctx context.Context, c collector) *display {
 	d := &display{flags: r, opener: letter.Opener{Inbox: c.inbox, Secrets: secretsOf(c.owner), Folder: r.Attachments, MaxBytes: c.maxAnswer}}
 	d.opener.AllFiles = len(r.Numbers) > 0
 	directory := carrier.Directory{Network: c.Network, Gatekeeper: r.Gatekeeper, Own: c.relays, Private: r.Private}
@@ -44,7 +50,6 @@ func (r Read) newDisplay(ctx context.Context, c collector) *display {
 		}
 		return party, err
 	}
-	d.readContacts()
 	return d
 }
 

@@ -5,18 +5,42 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 )
 
-// fetch saves and acknowledges the mail at one relay.
+// One fetch ends after maxAnswers, so that a relay cannot fill the disk. An answer that was cut at a limit below
+// usualAnswer counts as that part of one.
+const (
+	maxAnswers  = 16
+	usualAnswer = 64 << 20 // bytes
+)
+
+// fetchState is what all fetches of one read share.
+type fetchState struct {
+	read   Read
+	places *places // may be nil
+}
+
+// fetch saves the mail at one relay, and acknowledges what may be removed. A fetch that waits begins after the messages
+// that the last one has left there.
 func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox.Store, wait time.Duration) error {
-	p := pickup.Pickup{Relay: relay, Owner: c.owner, Store: c.held(store), Wait: wait}
-	err := pickup.RunAll(ctx, []pickup.Pickup{p}, relayTimeout)[0]
+	mailbox := string(c.owner.DID()) + " " + relay.URL()
+	from := c.places.take(mailbox, wait > 0, time.Now())
+	s := c.newSorter(ctx, store, from.after)
+	err := c.fetchAnswers(ctx, *relay, s, wait)
+	if err == nil {
+		c.places.put(mailbox, place{s.after, from.since})
+	}
+	if s.forWallet > 0 {
+		fmt.Fprintf(os.Stderr, "holdmail: new messages that stay at the relay for your wallet: %d\n", s.forWallet)
+	}
 	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk {
 		return fmt.Errorf("mail stays at the relay, because it cannot be saved: %w", err)
 	}
@@ -27,4 +51,40 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 		err = fmt.Errorf("the relay of this machine does not answer, either locally or at its onion address (%w)", err)
 	}
 	return explain(err, "read")
+}
+
+// fetchAnswers calls the relay until an answer is complete.
+func (c collector) fetchAnswers(ctx context.Context, relay client.Client, s *sorter, wait time.Duration) error {
+	relay.Archive = c.read.Archive
+	relay.Peek = isOfWallet(c.owner) // the owner is warned if the wallet does not fetch its mail
+	for room := int64(maxAnswers * usualAnswer); ; wait = 0 {
+		relay.After = s.after
+		removed := s.removed
+		p := pickup.Pickup{Relay: &relay, Owner: c.owner, Store: s, Wait: wait}
+		err := pickup.RunAll(ctx, []pickup.Pickup{p}, relayTimeout)[0]
+		switch {
+		case errors.Is(err, client.ErrTooMany):
+			room -= usualAnswer
+		case errors.Is(err, client.ErrLongAnswer):
+			room -= min(relay.MaxAnswer, usualAnswer)
+		default:
+			return err
+		}
+		stuck := s.removed == removed && s.after == relay.After
+		if stuck || room <= 0 {
+			return unfinishedFetch(err, stuck || s.after != "")
+		}
+	}
+}
+
+// unfinishedFetch explains the limit that has ended a fetch. lasting means that the next fetch would end there too. The
+// result is not ErrTooMany, which follow does not report.
+func unfinishedFetch(limit error, lasting bool) error {
+	switch {
+	case !lasting:
+		return cli.Temporary(fmt.Errorf("%v: read again for the rest", limit))
+	case errors.Is(limit, client.ErrLongAnswer):
+		return fmt.Errorf("%v: raise --max-answer", limit)
+	}
+	return fmt.Errorf("%v: remove some with your wallet or with \"holdmail remove\"", limit)
 }
