@@ -12,73 +12,79 @@ import (
 
 const (
 	maxBatchFiles = 64
-	maxBatchBytes = 8 << 20
+	maxBatchBytes = 1 << 20
 
 	// unfinishedMark is in the name of a file that is not known to be on the disk.
 	unfinishedMark = ".new-"
-	// abandonedAfter is longer than any fetch keeps a file in a batch.
+	// abandonedAfter is longer than it takes to write a batch.
 	abandonedAfter = time.Hour
 )
 
-// batch has files that are written, and get their names once they are on the disk. They are synced at the same time, so
-// that the file system can commit them together. One syncfs would also wait for the data of all other programs, and
-// does not reach a FUSE disk.
-type batch struct {
-	files []unfinished
-	bytes int
+// batch has the envelopes that wait in memory to be written together.
+type batch []pending
+
+// pending is an envelope of a batch.
+type pending struct {
+	id, envelope string
+	arrived      time.Time
 }
 
-// unfinished is an open file with a temporary name.
-type unfinished struct {
-	file    *os.File
-	path    string // its final name
-	arrived time.Time
-}
-
-// add writes a file, which commit moves to path. After an error the batch is as before.
-func (b *batch) add(path, content string, arrived time.Time) error {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+unfinishedMark)
-	if err != nil {
-		return err
+func (b batch) isFull() bool {
+	bytes := 0
+	for _, p := range b {
+		bytes += len(p.envelope)
 	}
-	if _, err := f.WriteString(content); err != nil {
+	return len(b) >= maxBatchFiles || bytes >= maxBatchBytes
+}
+
+// write gives each envelope a file in folder. The files get their names in their order, once all are on the disk. After
+// an error some may be missing. It does not sync the folder.
+func (b batch) write(folder string) (err error) {
+	var files []*os.File
+	for _, p := range b {
+		var f *os.File
+		if f, err = p.create(folder); err != nil {
+			break
+		}
+		files = append(files, f)
+	}
+	failed := syncAndClose(files)
+	for i, f := range files {
+		if failed == nil {
+			failed = os.Rename(f.Name(), filepath.Join(folder, b[i].id))
+		}
+		if failed != nil {
+			os.Remove(f.Name())
+		}
+	}
+	return cmp.Or(err, failed)
+}
+
+// create writes the envelope to a file with a temporary name, and leaves it open.
+func (p pending) create(folder string) (*os.File, error) {
+	f, err := os.CreateTemp(folder, "."+p.id+unfinishedMark)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := f.WriteString(p.envelope); err != nil {
 		f.Close()
 		os.Remove(f.Name())
-		return err
+		return nil, err
 	}
-	b.files, b.bytes = append(b.files, unfinished{f, path, arrived}), b.bytes+len(content)
-	return nil
+	os.Chtimes(f.Name(), p.arrived, p.arrived) // if that fails, the file has the time at which it was saved
+	return f, nil
 }
 
-func (b *batch) isFull() bool { return len(b.files) >= maxBatchFiles || b.bytes >= maxBatchBytes }
-
-// commit syncs the files, names them in their order, and empties the batch. From the first error on, it removes them
-// instead. It does not sync the folder.
-func (b *batch) commit() (err error) {
-	errs := make([]error, len(b.files))
+// syncAndClose syncs all files at the same time, so that the file system can commit them together. One syncfs would
+// also wait for the data of all other programs, and does not reach a FUSE disk.
+func syncAndClose(files []*os.File) error {
+	errs := make([]error, len(files))
 	var syncing sync.WaitGroup
-	for i, u := range b.files {
-		syncing.Go(func() { errs[i] = u.finish() })
+	for i, f := range files {
+		syncing.Go(func() { errs[i] = cmp.Or(f.Sync(), f.Close()) })
 	}
 	syncing.Wait()
-	for i, u := range b.files {
-		err = cmp.Or(err, errs[i])
-		if err == nil {
-			err = os.Rename(u.file.Name(), u.path)
-		}
-		if err != nil {
-			os.Remove(u.file.Name())
-		}
-	}
-	*b = batch{}
-	return err
-}
-
-// finish syncs and closes the file.
-func (u unfinished) finish() error {
-	os.Chtimes(u.file.Name(), u.arrived, u.arrived) // if that fails, the file has the time at which it was saved
-	err := u.file.Sync()
-	return cmp.Or(err, u.file.Close())
+	return cmp.Or(errs...)
 }
 
 // removeAbandoned removes the unfinished files that crashes have left in a folder. Their messages were not acknowledged.

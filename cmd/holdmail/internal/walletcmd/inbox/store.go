@@ -14,22 +14,28 @@ import (
 
 // Store returns a store for one pickup. It takes no lock, so neither a slow relay nor a slow reader holds up another
 // pickup: the copies of an envelope have one name, and ShowNew drops those that come late.
-func (in Inbox) Store() *Store { return &Store{inbox: in} }
+func (in Inbox) Store() *Store {
+	return &Store{inbox: in, Guard: func(write func() error) error { return write() }}
+}
 
 // Store is a pickup.Store that saves envelopes as new entries. It gives each a file, with the time at which it arrived at
 // the relay. It is not safe for concurrent use.
 type Store struct {
+	// Guard runs each write to the inbox, or refuses it with an error.
+	Guard func(write func() error) error
+
 	inbox   Inbox
-	known   map[string]bool // ids of the entries that were shown or written; nil before the first message
+	known   map[string]bool // ids of the entries that were shown or added; nil before the first message
+	used    bool
 	batch   batch
-	written int       // files
+	written int       // files since the last Sync
 	last    time.Time // of the last file
 	unsure  bool      // a name may not be on the disk yet
-	syncErr error     // the first; after a failed sync, the next one may succeed without the data
+	failed  error     // of the first write; the envelopes that it has dropped must not be acknowledged
 }
 
 // Used reports whether the Store has saved an envelope that the inbox did not have.
-func (s *Store) Used() bool { return s.written > 0 }
+func (s *Store) Used() bool { return s.used }
 
 // Save implements pickup.Store.
 func (s *Store) Save(m client.Message) error {
@@ -40,7 +46,7 @@ func (s *Store) Save(m client.Message) error {
 // Add is like Save. It also returns the entry, with only its ID, and whether the inbox lacked it. It writes nothing for
 // an envelope that the inbox has, or has shown.
 func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
-	if err := cmp.Or(s.syncErr, s.begin()); err != nil {
+	if err := cmp.Or(s.failed, s.begin()); err != nil {
 		return Entry{}, false, err
 	}
 	e.ID = idOf(m.Envelope)
@@ -52,38 +58,43 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 	if stat, err := os.Lstat(path); err == nil && stat.Mode().IsRegular() && stat.Size() == int64(len(m.Envelope)) {
 		return e, false, nil
 	}
-	if err := s.batch.add(path, m.Envelope, s.arrival(m)); err != nil {
-		return Entry{}, false, err
-	}
-	s.known[e.ID] = true
-	s.written++
+	s.known[e.ID], s.used = true, true
+	s.batch = append(s.batch, pending{e.ID, m.Envelope, s.arrival(m)})
 	// Batches start small and double, so that a slow relay's first messages can be shown before its answer ends.
-	if s.batch.isFull() || 2*len(s.batch.files) > s.written {
-		s.syncErr = s.batch.commit()
+	if s.batch.isFull() || len(s.batch) > s.written {
+		s.failed = s.Guard(s.writeBatch)
 	}
-	return e, true, s.syncErr
+	return e, true, s.failed
 }
 
-// Sync implements pickup.Store. All later calls return its first error.
+// Sync implements pickup.Store. Once a write has failed, it always returns that error.
 func (s *Store) Sync() error {
-	if s.syncErr != nil || !s.unsure {
-		return s.syncErr
+	if s.failed != nil || !s.unsure {
+		return s.failed
 	}
-	s.unsure = false
-	s.syncErr = s.batch.commit()
-	if s.syncErr == nil {
-		s.syncErr = s.inbox.syncNames()
+	s.failed = s.Guard(func() error {
+		if err := s.writeBatch(); err != nil {
+			return err
+		}
+		return s.inbox.syncNames()
+	})
+	s.unsure, s.written = false, 0
+	return s.failed
+}
+
+func (s *Store) writeBatch() error {
+	b := s.batch
+	s.batch, s.written = nil, s.written+len(b)
+	if err := durable.MakeFolder(s.inbox.path(newFolder)); err != nil {
+		return err
 	}
-	return s.syncErr
+	return b.write(s.inbox.path(newFolder))
 }
 
 // begin prepares for the first message.
 func (s *Store) begin() error {
 	if s.known != nil {
 		return nil
-	}
-	if err := durable.MakeFolder(s.inbox.path(newFolder)); err != nil {
-		return err
 	}
 	removeAbandoned(s.inbox.path(newFolder), time.Now())
 	recorded, err := s.inbox.recorded()

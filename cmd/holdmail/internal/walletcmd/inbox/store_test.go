@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -72,22 +73,31 @@ func TestAFailedBatchFailsEachSync(t *testing.T) {
 	for _, envelope := range []string{"a", "b"} {
 		check(t, store.Save(client.Message{Envelope: envelope}))
 	}
-	check(t, store.batch.files[0].file.Close()) // so that it cannot be synced
+	check(t, os.Mkdir(in.path(newFolder, idOf("b")), 0o700)) // which no file can replace
 	if first, second := store.Sync(), store.Sync(); first == nil || second == nil {
 		t.Errorf("Sync = %v, then %v; want errors", first, second)
 	}
-	if got, want := namesIn(t, in.path(newFolder)), []string{idOf("a")}; !slices.Equal(got, want) {
-		t.Errorf("the folder has %v, want %v", got, want)
+	if got := namesIn(t, in.path(newFolder)); len(got) != 2 || !slices.Contains(got, idOf("a")) {
+		t.Errorf("the folder has %v, want the first file and no unfinished one", got)
+	}
+}
+
+func TestAGuardCanRefuseEachWrite(t *testing.T) {
+	in, refused := Inbox(t.TempDir()), errors.New("refused")
+	store := in.Store()
+	store.Guard = func(func() error) error { return refused }
+	saveErr, syncErr := store.Save(client.Message{Envelope: "a"}), store.Sync()
+	if got := namesIn(t, string(in)); saveErr != refused || syncErr != refused || len(got) > 0 {
+		t.Errorf("Save = %v, Sync = %v, and the inbox has %v; want two refusals and nothing", saveErr, syncErr, got)
 	}
 }
 
 func TestOnlyOldUnfinishedFilesAreRemoved(t *testing.T) {
 	in := Inbox(t.TempDir())
-	store := in.Store()
-	for _, envelope := range []string{"a", "b"} {
-		check(t, store.Save(client.Message{Envelope: envelope, Received: time.UnixMilli(1e12)}))
-	}
-	check(t, store.batch.files[0].finish())
+	check(t, in.Store().Save(client.Message{Envelope: "a", Received: time.UnixMilli(1e12)}))
+	unfinished, err := pending{idOf("b"), "b", time.UnixMilli(1e12)}.create(in.path(newFolder))
+	check(t, err)
+	check(t, unfinished.Close())
 	for age, want := range []int{2, 1} {
 		removeAbandoned(in.path(newFolder), time.Now().Add(time.Duration(age)*2*abandonedAfter))
 		if got := namesIn(t, in.path(newFolder)); len(got) != want || !slices.Contains(got, idOf("a")) {
