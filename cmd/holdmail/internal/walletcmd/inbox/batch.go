@@ -2,6 +2,7 @@ package inbox
 
 import (
 	"cmp"
+	"crypto/rand"
 	"os"
 	"path/filepath"
 	"strings"
@@ -62,7 +63,8 @@ func (b batch) write(folder string) (err error) {
 
 // create writes the envelope to a file with a temporary name, and leaves it open.
 func (p pending) create(folder string) (*os.File, error) {
-	f, err := os.CreateTemp(folder, "."+p.id+unfinishedMark)
+	// O_NONBLOCK changes nothing for a regular file, and saves package os four system calls.
+	f, err := os.OpenFile(filepath.Join(folder, "."+p.id+unfinishedMark+rand.Text()), os.O_WRONLY|os.O_CREATE|os.O_EXCL|syscall.O_NONBLOCK, 0o600)
 	if err != nil {
 		return nil, err
 	}

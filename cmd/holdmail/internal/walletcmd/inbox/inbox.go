@@ -68,8 +68,12 @@ func (in Inbox) parseSeen(name string) (Entry, bool) {
 // ShowNew calls show for each new entry, oldest first. An entry stays new until show has returned nil for it. It stops
 // at the first error. It returns ErrBusy if another process shows entries for long.
 func (in Inbox) ShowNew(ctx context.Context, show func(Entry) error) error {
-	if waiting, err := in.waiting(); err != nil || len(waiting) == 0 {
+	files, err := os.ReadDir(in.path(newFolder))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
+	}
+	if !slices.ContainsFunc(files, func(f fs.DirEntry) bool { return isEnvelope(f, f.Name()) }) {
+		return nil
 	}
 	folder, err := in.lock(ctx)
 	if err != nil {
@@ -121,7 +125,7 @@ func (in Inbox) list(folder string, parse func(name string) (Entry, bool)) (entr
 	}
 	for _, f := range files {
 		e, ok := parse(f.Name())
-		if !ok || uuid.Validate(e.ID) != nil || !f.Type().IsRegular() {
+		if !ok || !isEnvelope(f, e.ID) {
 			continue
 		}
 		if stat, err := f.Info(); err == nil { // another process may have moved it
@@ -130,6 +134,10 @@ func (in Inbox) list(folder string, parse func(name string) (Entry, bool)) (entr
 		}
 	}
 	return entries, err
+}
+
+func isEnvelope(f fs.DirEntry, id string) bool {
+	return uuid.Validate(id) == nil && f.Type().IsRegular()
 }
 
 // lock waits until no other process shows new mail.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -20,6 +21,9 @@ const (
 	maxFiles       = 100  // of one message
 	maxOfStrangers = 1000 // in an hour, of all messages that are not proved to be from a contact
 )
+
+// maxParties is how many senders an Opener keeps in memory.
+const maxParties = 32
 
 // ErrNotLookedUp is what Opener.Lookup returns for a sender that it may not look up.
 var ErrNotLookedUp = errors.New("the sender was not looked up")
@@ -37,6 +41,7 @@ type Opener struct {
 
 	ofStrangers int // files in the hour from countedFrom
 	countedFrom time.Time
+	parties     map[did.ID]did.Party // of the last senders
 }
 
 // Open returns the letter in an entry, and saves its attachments. An envelope that does not open is a letter with Error.
@@ -81,9 +86,9 @@ func (o *Opener) decrypt(e inbox.Entry, envelope []byte) (opened pack.Opened, lo
 			return kept, nil
 		}
 		if c, ok := o.Contacts.Of(id); ok && id.IsShort() && !c.DID.IsShort() {
-			return c.DID.Party()
+			return o.partyIn(c.DID)
 		}
-		party, err := id.Party()
+		party, err := o.partyIn(id)
 		if errors.Is(err, did.ErrElsewhere) {
 			party, err = o.Lookup(id)
 			lookedUp = append(lookedUp, party)
@@ -91,6 +96,22 @@ func (o *Opener) decrypt(e inbox.Entry, envelope []byte) (opened pack.Opened, lo
 		return party, err
 	})
 	return opened, lookedUp, err
+}
+
+// partyIn is like id.Party, and remembers the result: checking the keys of a DID takes a third of the time of a message.
+func (o *Opener) partyIn(id did.ID) (did.Party, error) {
+	if party, ok := o.parties[id]; ok {
+		return party, nil
+	}
+	party, err := id.Party()
+	if err != nil {
+		return party, err
+	}
+	if o.parties == nil || len(o.parties) == maxParties {
+		o.parties = map[did.ID]did.Party{}
+	}
+	o.parties[id] = party
+	return party, nil
 }
 
 func (o *Opener) keepSenders(e inbox.Entry, senders []did.Party) error {
@@ -103,7 +124,7 @@ func (o *Opener) keepSenders(e inbox.Entry, senders []did.Party) error {
 }
 
 func readFile(path string, maxBytes int64) ([]byte, error) {
-	f, err := os.Open(path)
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the flag saves package os four system calls
 	if err != nil {
 		return nil, err
 	}
