@@ -97,7 +97,7 @@ func (a *answer) Read(p []byte) (int, error) {
 	a.timer.Pause() // saving a message may take long
 	if int64(n) > a.left {
 		n, a.left = int(a.left), 0
-		return n, fmt.Errorf("the answer is longer than %d bytes", a.max)
+		return n, longAnswer(a.max)
 	}
 	a.left -= int64(n)
 	if err != nil && err != io.EOF {

@@ -71,6 +71,8 @@ type Client struct {
 	// Peek tells the relay that a fetch does not put the mail into its owner's hands for good. Mail that stays at the relay
 	// then still counts as unread, so that the owner is warned before it expires.
 	Peek bool
+	// After, if it is not "", is the id of the message after which a fetch begins. The reference service ignores it.
+	After string
 
 	base     string
 	proxied  bool          // set by Through

@@ -17,6 +17,7 @@ import (
 
 // collector fetches the mail of an identity from all its relays into its inbox.
 type collector struct {
+	fetchState
 	carrier.Network
 	owner     *identity.Identity
 	inbox     inbox.Inbox
