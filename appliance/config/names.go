@@ -3,7 +3,9 @@ package config
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
@@ -12,12 +14,18 @@ import (
 const FileVariable = "HOLDMAIL_ENV_FILE"
 
 // Names returns the variables of all settings, in the order of the help.
-func Names() (all []string) {
+func Names() (all []string) { return slices.Clone(knownNames().variables) }
+
+// names are the variables and the flags of all settings, in the same order.
+type names struct{ variables, flags []string }
+
+// knownNames spares each unknown variable the table of settings.
+var knownNames = sync.OnceValue(func() (n names) {
 	for _, s := range settings(new(Config)) {
-		all = append(all, s.env)
+		n.variables, n.flags = append(n.variables, s.env), append(n.flags, s.flag)
 	}
-	return all
-}
+	return n
+})
 
 // Name returns the variable of a setting that is named by its variable or its flag, in any case. The error names the
 // nearest one.
@@ -31,12 +39,11 @@ func Name(typed string) (string, error) {
 }
 
 func find(name string) (setting, bool) {
-	for _, s := range settings(new(Config)) {
-		if s.env == name {
-			return s, true
-		}
+	i := slices.Index(knownNames().variables, name)
+	if i < 0 {
+		return setting{}, false
 	}
-	return setting{}, false
+	return settings(new(Config))[i], true
 }
 
 func notASetting(name string) string {
@@ -53,51 +60,61 @@ func nearestSetting(name string) string {
 	for _, prefix := range []string{"--", "holdmail-", "archon-", "didcomm-", "conch-"} {
 		guess = strings.TrimPrefix(guess, prefix)
 	}
-	flags, variables := []string{}, map[string]string{}
-	for _, s := range settings(new(Config)) {
-		flags, variables[s.flag] = append(flags, s.flag), s.env
+	known := knownNames()
+	if near := Nearest(guess, known.flags); near != "" {
+		return known.variables[slices.Index(known.flags, near)]
 	}
-	if near := Nearest(guess, flags); near != "" {
-		return variables[near]
-	}
-	return Nearest(name, Names())
+	return Nearest(name, known.variables)
 }
 
 // Nearest returns the known name that is most like a misspelt one, or "" if all differ in more than a fifth of their
 // letters, and in more than one. Case does not count.
 func Nearest(name string, known []string) (nearest string) {
-	if len(name) > 200 {
+	if len(name) > maxNameBytes {
 		return ""
 	}
 	least := max(len(name)/5, 1) + 1
 	for _, k := range known {
-		if d := distance(strings.ToUpper(name), strings.ToUpper(k)); d < least {
+		if d := distance(name, k, least); d < least {
 			nearest, least = k, d
 		}
 	}
 	return nearest
 }
 
-// distance returns how many bytes must be added, removed, replaced or exchanged with the next to make b of a.
-func distance(a, b string) int {
-	d := make([][]int, len(a)+1)
-	for i := range d {
-		d[i] = make([]int, len(b)+1)
-		for j := range d[i] {
+// maxNameBytes is the length of the longest name that is compared with others.
+const maxNameBytes = 200
+
+// distance returns how many bytes must be added, removed, replaced or exchanged with the next to make b of a, or limit if
+// that is less. Case does not count.
+func distance(a, b string, limit int) int {
+	if len(a)-len(b) >= limit || len(b)-len(a) >= limit || len(a) > maxNameBytes {
+		return limit
+	}
+	// Row j has the distances between b[:j] and each start of a. It depends on the two rows before it.
+	var rows [3][maxNameBytes + 1]int16
+	for j := 0; j <= len(b); j++ {
+		row, last, earlier := &rows[j%3], &rows[(j+2)%3], &rows[(j+1)%3]
+		for i := 0; i <= len(a); i++ {
 			switch {
 			case i == 0 || j == 0:
-				d[i][j] = i + j
-			case a[i-1] == b[j-1]:
-				d[i][j] = d[i-1][j-1]
-			case i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1]:
-				d[i][j] = 1 + min(d[i-2][j-2], d[i-1][j], d[i][j-1])
+				row[i] = int16(i + j)
+			case sameLetter(a[i-1], b[j-1]):
+				row[i] = last[i-1]
+			case i > 1 && j > 1 && sameLetter(a[i-1], b[j-2]) && sameLetter(a[i-2], b[j-1]):
+				row[i] = 1 + min(earlier[i-2], row[i-1], last[i])
 			default:
-				d[i][j] = 1 + min(d[i-1][j-1], d[i-1][j], d[i][j-1])
+				row[i] = 1 + min(last[i-1], row[i-1], last[i])
 			}
 		}
+		if int(slices.Min(row[:len(a)+1])) >= limit { // no later row has a lower minimum
+			return limit
+		}
 	}
-	return d[len(a)][len(b)]
+	return min(int(rows[len(b)%3][len(a)]), limit)
 }
+
+func sameLetter(a, b byte) bool { return a == b || a^b == 0x20 && 'a' <= a|0x20 && a|0x20 <= 'z' }
 
 // programPattern matches the variables that Go and the libraries read.
 var programPattern = lazy.Regexp(`^(GO[A-Z]+|TZ|TMPDIR|HOME|PATH|LANG|LC_\w+|XDG_\w+|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY|(https?|no)_proxy)$`)
@@ -123,8 +140,8 @@ func misspelt(name string, inFile bool) (warning string) {
 	case ours, inFile && !programPattern().MatchString(name):
 		return notASetting(name)
 	}
-	for _, known := range Names() {
-		if distance(name, known) <= 1 {
+	for _, known := range knownNames().variables {
+		if distance(name, known, 2) <= 1 {
 			return notASetting(name)
 		}
 	}

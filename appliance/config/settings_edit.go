@@ -12,7 +12,7 @@ import (
 // one counts, or adds a line. Comments and all other lines stay. The result is UTF-8, with lines that end in \n.
 func SetVariable(text, name, value string) string {
 	text, assignment := plainText(text), name+"="+quote(value)
-	all := scan(text, typed)
+	all := slices.Collect(scan(text, typed))
 	for _, s := range slices.Backward(all) {
 		if s.assigns && s.name == name {
 			// systemd takes a comment after the value for a part of it.
@@ -28,12 +28,15 @@ func SetVariable(text, name, value string) string {
 // RemoveVariable removes every assignment with a name from the text of a File. It is otherwise like SetVariable.
 func RemoveVariable(text, name string) string {
 	text = plainText(text)
-	for _, s := range slices.Backward(scan(text, typed)) {
+	var kept strings.Builder
+	next := 0
+	for s := range scan(text, typed) {
 		if s.assigns && s.name == name {
-			text = text[:s.start] + s.comment(text) + text[min(s.end+1, len(text)):]
+			kept.WriteString(text[next:s.start] + s.comment(text))
+			next = min(s.end+1, len(text))
 		}
 	}
-	return text
+	return kept.String() + text[next:]
 }
 
 // plainText decodes a text if possible, and ends its last line.

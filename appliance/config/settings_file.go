@@ -64,15 +64,16 @@ func readSaved(path string) ([]byte, error) {
 
 // ParseFile is like ReadFile for a file with the given contents.
 func ParseFile(path string, saved []byte) (File, error) {
-	f := File{Name: path, home: homeOf(path), literal: [2][]Entry{literalEntries(string(saved), newSystemd), literalEntries(string(saved), oldSystemd)}}
+	f := File{Name: path, home: homeOf(path)}
 	if len(saved) > maxFileBytes {
 		return f, fmt.Errorf("%w: %s is too long: want at most %d bytes", ErrInvalid, path, maxFileBytes)
 	}
+	f.literal = [2][]Entry{literalEntries(string(saved), newSystemd), literalEntries(string(saved), oldSystemd)}
 	text, err := durable.DecodeText(saved)
 	if err != nil {
 		return f, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 	}
-	for _, s := range scan(text, typed) {
+	for s := range scan(text, typed) {
 		if len(s.value) > maxEntryBytes {
 			return f, fmt.Errorf("%w: %s is too long: want at most %d bytes", ErrInvalid, f.Place(s.line), maxEntryBytes)
 		}
@@ -106,6 +107,15 @@ func lastEntry(all []Entry, name string) (last Entry, found bool) {
 	return last, found
 }
 
+// lastEntries returns the entry that counts for each name.
+func lastEntries(all []Entry) map[string]Entry {
+	last := map[string]Entry{}
+	for _, e := range all {
+		last[e.Name] = e
+	}
+	return last
+}
+
 // Variables returns the assignments in the text of a File, in the form of os.Environ.
 func Variables(text string) (environ []string) {
 	f, _ := ParseFile("", []byte(text)) // ReadFile reports what is not text
@@ -120,7 +130,7 @@ func literalEntries(saved string, d dialect) (all []Entry) {
 	if strings.ContainsRune(saved, 0) {
 		return nil
 	}
-	for _, s := range scan(saved, d) {
+	for s := range scan(saved, d) {
 		if s.assigns && !utf8.ValidString(s.name+"="+s.value) {
 			return nil
 		}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"iter"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -33,18 +34,22 @@ type scanner struct {
 	dialect dialect
 	literal bool // the dialect is one of systemd
 	at      int
+	parts   []byte // of the value that is being read
 }
 
-func scan(text string, d dialect) (all []statement) {
-	s := scanner{text: text, dialect: d, literal: d != typed}
-	for line := 1; s.at < len(text); s.at++ {
-		next := statement{line: line, start: s.at}
-		s.statement(&next)
-		next.end = s.at
-		all = append(all, next)
-		line += 1 + strings.Count(text[next.start:next.end], "\n")
+func scan(text string, d dialect) iter.Seq[statement] {
+	return func(yield func(statement) bool) {
+		s := scanner{text: text, dialect: d, literal: d != typed}
+		for line := 1; s.at < len(text); s.at++ {
+			next := statement{line: line, start: s.at}
+			s.statement(&next)
+			next.end = s.at
+			if !yield(next) {
+				return
+			}
+			line += 1 + strings.Count(text[next.start:next.end], "\n")
+		}
 	}
-	return all
 }
 
 // statement reads up to the end of a line.
@@ -65,6 +70,7 @@ func (s *scanner) statement(st *statement) {
 	if assigns {
 		s.at++
 		s.value(st)
+		st.value, s.parts = string(s.parts), s.parts[:0]
 	}
 }
 
@@ -97,7 +103,7 @@ func (s *scanner) quoted(st *statement) {
 		switch c := s.text[s.at]; {
 		case c == quote:
 			s.at++
-			st.value += string(part)
+			s.parts = append(s.parts, part...)
 			return
 		case c != '\\' || quote == '\'':
 			part = append(part, c)
@@ -118,7 +124,7 @@ func (s *scanner) quoted(st *statement) {
 		s.at += len(line)
 		part = []byte(strings.TrimFunc(line, s.isBlank))
 	}
-	st.value += string(part)
+	s.parts = append(s.parts, part...)
 }
 
 // unquoted reads up to the end of the line or a comment, and leaves out the blanks before that.
@@ -145,7 +151,7 @@ func (s *scanner) unquoted(st *statement, afterBlank bool) {
 			kept, st.valueEnd = len(part), s.at
 		}
 	}
-	st.value += string(part[:kept])
+	s.parts = append(s.parts, part[:kept]...)
 }
 
 func (s *scanner) skipBlanks() (skipped bool) {

@@ -93,15 +93,15 @@ func (s Sources) merge() merged {
 	for _, p := range f.Problems {
 		problem(p.Line, p.Cause)
 	}
+	last, literal := lastEntries(f.Entries), [2]map[string]Entry{lastEntries(f.literal[0]), lastEntries(f.literal[1])}
 	for _, e := range f.Entries {
-		if last, _ := f.Lookup(e.Name); last != e {
+		if last[e.Name] != e {
 			continue
 		}
 		if warning := misspelt(e.Name, true); warning != "" {
 			problem(e.Line, warning)
 		}
-		newer, _ := lastEntry(f.literal[0], e.Name)
-		older, _ := lastEntry(f.literal[1], e.Name)
+		newer, older := literal[0][e.Name], literal[1][e.Name]
 		if !slices.Contains([]string{"", newer.Value, older.Value, e.Value}, outside[e.Name]) && m.env[e.Name] != e.Value {
 			problem(e.Line, e.Name+" has no effect, because the environment has another value")
 			continue

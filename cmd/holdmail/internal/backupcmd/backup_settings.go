@@ -2,12 +2,14 @@ package backupcmd
 
 import (
 	"context"
+	"maps"
 	"path/filepath"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 )
 
 // resolvedPaths returns the absolute form of each relative or abbreviated path in a settings file, by variable.
@@ -32,18 +34,22 @@ func resolvedPaths(path string, loaded config.Loaded) map[string]string {
 // add adds the variables that have a value, unless the settings have them already.
 func (r *wholeRelay) add(v installed.Variables) {
 	present := installed.FileVariables(r.Settings)
-	for _, name := range v.Names() {
-		if v[name] != "" && !present.Has(name) {
-			r.Settings = config.SetVariable(r.Settings, name, v[name])
-		}
-	}
+	added := maps.Clone(v)
+	maps.DeleteFunc(added, func(name, value string) bool { return value == "" || present.Has(name) })
+	r.Settings = recovery.AddVariables(r.Settings, added)
 }
 
 // set adds variables to the settings, or replaces their values.
 func (r *wholeRelay) set(v installed.Variables) {
+	present, added := installed.FileVariables(r.Settings), installed.Variables{}
 	for _, name := range v.Names() {
-		r.Settings = config.SetVariable(r.Settings, name, v[name])
+		if !present.Has(name) {
+			added[name] = v[name]
+		} else if present[name] != v[name] {
+			r.Settings = config.SetVariable(r.Settings, name, v[name])
+		}
 	}
+	r.Settings = recovery.AddVariables(r.Settings, added)
 }
 
 // addRunning adds the settings that only the running relay knows, such as the flags that a script gives it.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
@@ -44,6 +45,9 @@ func (r Relay) plan(backup Content, chooseFolder func(*planner)) (Plan, error) {
 	if !ok {
 		return Plan{}, errors.New("the backup has no settings")
 	}
+	if err := backup.checkSizes(); err != nil {
+		return Plan{}, err
+	}
 	if _, err := config.ParseFile(settingsEntry, text); err != nil {
 		return Plan{}, fmt.Errorf("the backup cannot be used: %w", err)
 	}
@@ -65,6 +69,19 @@ func (r Relay) plan(backup Content, chooseFolder func(*planner)) (Plan, error) {
 	p.Private = p.Private || hasPassword(p.Settings) // it may have been in another file
 	p.unit()
 	return p.Plan, nil
+}
+
+// maxSettingsBytes limits the files of a backup that are parsed like settings, which takes many times their size.
+const maxSettingsBytes = 1 << 20
+
+// checkSizes returns an error if such a file is too long. config.ParseFile checks the settings file itself.
+func (c Content) checkSizes() error {
+	for entry, text := range c.Files {
+		if len(text) > maxSettingsBytes && (entry == nightlyEntry || entry == credentialEntry || strings.HasPrefix(entry, dropInEntries)) {
+			return fmt.Errorf("the backup cannot be used: %q is too long: want at most %d bytes", entry, maxSettingsBytes)
+		}
+	}
+	return nil
 }
 
 func (p *planner) note(format string, values ...any) {

@@ -22,29 +22,57 @@ var (
 
 // settings takes over the settings that are safe, and that mean the same on this machine.
 func (p *planner) settings(text []byte) {
-	p.Settings = string(text)
-	if !plainText().Match(text) {
-		p.Settings = ""
-		for _, name := range slices.Sorted(maps.Keys(p.old)) {
-			p.Settings = config.SetVariable(p.Settings, name, p.old[name])
-		}
+	plain := plainText().Match(text)
+	if !plain {
 		p.Moved = append(p.Moved, "the settings are rewritten; their old text, with its comments, is in "+p.forReading(settingsEntry, text))
 	}
+	// These variables are left out, or have their value on this machine. They are collected, because each edit of the
+	// text reads all of it.
+	replaced := installed.Variables{}
 	for _, name := range slices.Sorted(maps.Keys(p.old)) {
 		value := p.old[name]
 		why := p.objection(name, value)
 		if why != "" && value != p.present[name] {
-			p.keepPresent(name)
+			replaced[name] = p.present[name]
 			p.note("the setting %s, because %s: see %s", name, why, p.forReading(settingsEntry, text))
 		} else if value == "" && !harmless().MatchString(name) {
-			p.remove(name)
+			replaced[name] = ""
 		}
 	}
 	for _, name := range p.backup.Manifest.Omitted {
 		if p.present[name] != "" {
-			p.keepPresent(name)
+			replaced[name] = p.present[name]
 		}
 	}
+	p.Settings = p.settingsWithout(replaced, string(text), plain)
+	maps.DeleteFunc(replaced, func(_, value string) bool { return value == "" })
+	p.Settings = AddVariables(p.Settings, replaced)
+}
+
+// settingsWithout returns the settings of the backup without some variables. Only a plain text keeps its comments.
+func (p *planner) settingsWithout(gone installed.Variables, text string, plain bool) string {
+	if !plain {
+		kept := maps.Clone(p.old)
+		maps.DeleteFunc(kept, func(name, _ string) bool { return gone.Has(name) })
+		return AddVariables("", kept)
+	}
+	var kept strings.Builder
+	for line := range strings.Lines(text) {
+		if name, _, _ := strings.Cut(line, "="); !gone.Has(name) {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String()
+}
+
+// AddVariables adds variables to the text of a settings file that has none of them.
+func AddVariables(text string, v installed.Variables) string {
+	var all strings.Builder
+	for _, name := range v.Names() {
+		all.WriteString(config.SetVariable(text, name, v[name]))
+		text = ""
+	}
+	return all.String() + text
 }
 
 // objection returns why a setting of a backup must not be used, or "".
@@ -72,14 +100,6 @@ func (p *planner) mayListenAt(path string) bool {
 	}
 	_, err := os.Stat(filepath.Dir(path))
 	return err == nil && filepath.Dir(path) != installed.RuntimeFolder()
-}
-
-// keepPresent leaves a setting as it is on this machine.
-func (p *planner) keepPresent(name string) {
-	p.remove(name)
-	if value := p.present[name]; value != "" {
-		p.set(name, value)
-	}
 }
 
 func (p *planner) set(name, value string) {

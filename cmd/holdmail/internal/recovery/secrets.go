@@ -19,12 +19,12 @@ var secretValue = lazy.Regexp(`://.*[@?]|=`)
 // settingsWithoutSecrets returns the settings that are certainly not secret, and the names of the others. It drops
 // comments and unknown variables, which may contain old or misspelt secrets.
 func settingsWithoutSecrets(text string) (public string, omitted []string) {
-	all := installed.FileVariables(text)
+	all, known := installed.FileVariables(text), config.Names()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		value := all[name]
 		switch {
 		case value == "":
-		case name == setupVariable || config.IsSecretURL(name) || !slices.Contains(config.Names(), name) || secretValue().MatchString(value) && name != ownersVariable:
+		case name == setupVariable || config.IsSecretURL(name) || !slices.Contains(known, name) || secretValue().MatchString(value) && name != ownersVariable:
 			omitted = append(omitted, name)
 		default:
 			public = config.SetVariable(public, name, value)

@@ -73,8 +73,10 @@ func allMadeAnew(text string) bool {
 // limitsIn returns the lines of drop-ins that limit memory and open files.
 func limitsIn(text string) (lines string) {
 	limits := map[string]string{}
-	for _, m := range limitLine().FindAllStringSubmatch(text, -1) {
-		limits[m[1]] = m[2]
+	for line := range strings.Lines(text) {
+		if m := limitLine().FindStringSubmatch(line); m != nil {
+			limits[m[1]] = m[2]
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
 		lines += name + "=" + limits[name] + "\n"
@@ -92,7 +94,7 @@ func (p *planner) unit() {
 			continue
 		}
 		text := p.backup.Files[entry]
-		all += string(text) + "\n"
+		all += limitsIn(string(text))
 		if !allMadeAnew(string(text)) && !p.hasDropIn(name, text) {
 			p.note("the drop-in %s, because it could run programs: read %s, and add what you need with systemctl edit holdmail", name, p.forReading(name, text))
 		}
