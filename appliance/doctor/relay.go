@@ -19,6 +19,7 @@ func Relay(s status.Snapshot) []Finding {
 	var f findings
 	f.clock(s)
 	f.space(s.Store)
+	f.copyOnWrite(s.Store)
 	f.failover(s.Store)
 	f.leftBehind(s.LeftBehind)
 	f.access(s)

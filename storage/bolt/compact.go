@@ -110,7 +110,7 @@ var errBusy = errors.New("mail arrives too fast: compaction will be retried late
 
 // create creates the new file beside the old one, with the same owner and permissions.
 func (c *compaction) create() (err error) {
-	f, err := os.CreateTemp(filepath.Dir(c.path), filepath.Base(c.path)+temporary)
+	f, err := createBeside(c.path)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/internal/disk"
 	"github.com/holdmail/holdmail/storage/ids"
 )
 
@@ -26,7 +27,7 @@ func create(path string) error {
 		return err
 	}
 	folder := filepath.Dir(path)
-	f, err := os.CreateTemp(folder, filepath.Base(path)+temporary)
+	f, err := createBeside(path)
 	if err != nil {
 		return err
 	}
@@ -49,6 +50,15 @@ func create(path string) error {
 // temporary is added to the name of a store while it is created.
 const temporary = ".new-*"
 
+// createBeside creates an empty file with a temporary name, for a store that is to be at path.
+func createBeside(path string) (*os.File, error) {
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+temporary)
+	if err == nil {
+		disk.WriteInPlace(f) // removals must work on a full disk
+	}
+	return f, err
+}
+
 // MakeTemporaryFolder creates a folder beside the store at path, which must be closed. The caller
 // removes it. If a power cut prevents that, the next Open of the store does.
 func MakeTemporaryFolder(path string) (string, error) {
@@ -67,9 +77,17 @@ func removeTemporary(path string) {
 	}
 }
 
-// initialize makes the empty file at path an empty store.
+// initialize makes the empty or missing file at path an empty store.
 func initialize(path string) error {
-	db, err := bbolt.Open(path, 0o600, boltOptions())
+	o := boltOptions()
+	o.OpenFile = func(name string, flag int, mode os.FileMode) (*os.File, error) {
+		f, err := os.OpenFile(name, flag, mode)
+		if err == nil {
+			disk.WriteInPlace(f)
+		}
+		return f, err
+	}
+	db, err := bbolt.Open(path, 0o600, o)
 	if err != nil {
 		return err
 	}

@@ -147,7 +147,7 @@ func TestDepositsLeaveTheDiskFloorFree(t *testing.T) {
 	if err := unix.Statfs(disk, &st); err != nil {
 		t.Fatal(err)
 	}
-	if left := int64(st.Bavail) * int64(st.Bsize); left < o.DiskFloor || left > o.DiskFloor+2*diskspace.MinGrowth {
+	if left := int64(st.Bavail) * int64(st.Frsize); left < o.DiskFloor || left > o.DiskFloor+2*diskspace.MinGrowth {
 		t.Errorf("deposits left %d bytes of the disk free; the floor is %d", left, o.DiskFloor)
 	}
 }

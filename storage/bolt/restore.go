@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/internal/disk"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
@@ -92,12 +93,12 @@ func (r *Restoration) copy(backup string) error {
 // copyBeside copies a file to a temporary name beside path. The caller renames or removes the copy, also after an error.
 func copyBeside(path string, from *os.File) (name string, err error) {
 	folder := filepath.Dir(path)
-	to, err := os.CreateTemp(folder, filepath.Base(path)+temporary)
+	to, err := createBeside(path)
 	if err != nil {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
-	if _, err := io.Copy(to, from); err != nil {
+	if _, err := io.Copy(disk.Unshared(to), from); err != nil {
 		return to.Name(), err
 	}
 	if err := giveToOwner(to, folder); err != nil {

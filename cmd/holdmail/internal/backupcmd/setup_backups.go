@@ -111,10 +111,10 @@ func (f NightlyFlags) backupFolder(relay wholeRelay, named string) (folder, disk
 		return "", "", fmt.Errorf("the timer cannot write to %s: name a folder on another disk, such as /mnt/usb/backups", folder)
 	case strings.HasPrefix(folder+"/", data+"/"):
 		return "", "", fmt.Errorf("backups in the data folder %s would be lost with the mail: choose another folder, preferably on another disk", data)
-	case disk == "/" && !f.SameDisk:
+	case paths.OnSystemDisk(folder) && !f.SameDisk:
 		return "", "", fmt.Errorf("%s is on the system disk, and would be lost with it: mount another disk first, or add --same-disk if you copy the backups elsewhere", folder)
 	}
-	if disk != "/" && paths.SameDisk(disk, data) {
+	if !paths.OnSystemDisk(folder) && paths.SameDisk(disk, data) {
 		fmt.Println("The backups are on the same disk as the mail, so keep a copy elsewhere.")
 	}
 	return folder, disk, durable.MakeFolder(folder)

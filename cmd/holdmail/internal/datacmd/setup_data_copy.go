@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/internal/disk"
 )
 
 // incompleteName is the staging folder inside the target. If it exists, an earlier copy was interrupted.
@@ -109,7 +110,10 @@ func (m move) stage(ctx context.Context, names []string, incomplete string) erro
 	if err := os.Mkdir(incomplete, 0o700); err != nil {
 		return err
 	}
-	args := []string{"--archive", "--target-directory", incomplete}
+	if err := m.prepareDatabase(names, incomplete); err != nil {
+		return err
+	}
+	args := []string{"--archive", "--reflink=never", "--target-directory", incomplete}
 	for _, name := range names {
 		args = append(args, filepath.Join(m.from, name))
 	}
@@ -120,6 +124,21 @@ func (m move) stage(ctx context.Context, names []string, incomplete string) erro
 		return err
 	}
 	return cli.Run(ctx, "sync", "--file-system", incomplete)
+}
+
+// prepareDatabase creates the empty file that cp fills with the database, because only an empty file can lose
+// copy-on-write.
+func (m move) prepareDatabase(names []string, incomplete string) error {
+	old, err := os.Lstat(filepath.Join(m.from, config.DatabaseName))
+	if err != nil || !old.Mode().IsRegular() || !slices.Contains(names, config.DatabaseName) {
+		return nil
+	}
+	f, err := os.OpenFile(filepath.Join(incomplete, config.DatabaseName), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	disk.WriteInPlace(f)
+	return f.Close()
 }
 
 // correctLinks rewrites the links in a copy, so that they still lead to the same files, or to their copies, once the old

@@ -7,7 +7,6 @@ package diskspace
 import (
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
 
+	"github.com/holdmail/holdmail/internal/disk"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
@@ -186,14 +186,10 @@ func (d *Space) CheckDisk(bytes int64) error {
 func (d *Space) DiskFree() (free int64, limited bool, err error) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	var st unix.Statfs_t
-	if err := unix.Fstatfs(int(d.file.Fd()), &st); err != nil {
+	if free, limited, err = disk.Free(d.file); err != nil {
 		return 0, false, fmt.Errorf("reading the disk's free space: %w", err)
 	}
-	if st.Blocks == 0 {
-		return 0, false, nil
-	}
-	return int64(min(st.Bavail, math.MaxInt64/uint64(st.Bsize))) * int64(st.Bsize), true, nil
+	return free, limited, nil
 }
 
 // allocate extends the file and allocates disk blocks for the new part.

@@ -5,9 +5,12 @@ import (
 
 	"go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/internal/disk"
 )
 
-// Open opens a bbolt file with a CommitAborter as its logger. It also returns the file that bbolt has opened.
+// Open opens a bbolt file with a CommitAborter as its logger. It also returns the file that bbolt has opened. A new file
+// has no copy-on-write.
 func Open(path string, o bbolt.Options) (db *bbolt.DB, f *os.File, err error) {
 	openFile := o.OpenFile
 	if openFile == nil {
@@ -15,6 +18,9 @@ func Open(path string, o bbolt.Options) (db *bbolt.DB, f *os.File, err error) {
 	}
 	o.OpenFile = func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
 		f, err = openFile(name, flag, mode)
+		if err == nil && flag&os.O_CREATE != 0 {
+			disk.WriteInPlace(f)
+		}
 		return f, err
 	}
 	aborter := NewCommitAborter(path)
