@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
@@ -45,16 +46,37 @@ func nextPath(folder, series string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, old := range all {
-		_ = os.Remove(pathOf(folder, old.Number, series) + incomplete) // there is none, as a rule
+	entries, _ := os.ReadDir(folder) // List has read it
+	for _, e := range entries {
+		name, left := strings.CutSuffix(e.Name(), incomplete)
+		if m := numbered().FindStringSubmatch(name); left && m != nil && m[2] == series {
+			_ = os.Remove(filepath.Join(folder, e.Name())) // it only takes space
+		}
 	}
-	path := pathOf(folder, append(all, Numbered{})[0].Number+1, series)
+	return validPath(folder, append(all, Numbered{})[0].Number+1, series)
+}
+
+// NumberAbove makes sure that a backup in a folder gets a number above last, and returns that number. A caller that
+// remembers the last number thereby keeps the order when backups are moved away. It returns 0 for a backup with a name of
+// its own. It must come before Finish.
+func (b *File) NumberAbove(last int) (int, error) {
+	if !b.numbered {
+		return 0, nil
+	}
+	number, _ := strconv.Atoi(numbered().FindStringSubmatch(filepath.Base(b.path))[1]) // validPath has checked it
+	number = max(number, last+1)
+	path, err := validPath(filepath.Dir(b.path), number, b.series)
+	if err != nil {
+		return 0, err
+	}
+	b.path = path
+	return number, nil
+}
+
+func validPath(folder string, number int, series string) (string, error) {
+	path := filepath.Join(folder, fmt.Sprintf("holdmail-%04d%s", number, series))
 	if !numbered().MatchString(filepath.Base(path)) {
 		return "", fmt.Errorf("%s is not a valid backup name: use another folder", path)
 	}
 	return path, nil
-}
-
-func pathOf(folder string, number int, series string) string {
-	return filepath.Join(folder, fmt.Sprintf("holdmail-%04d%s", number, series))
 }

@@ -87,6 +87,7 @@ func (b Backup) save(ctx context.Context, relay foundRelay, to *backups.File) er
 	if err != nil {
 		return err
 	}
+	takeNumber(relay.folder, to)
 	path, err := to.Finish()
 	if err != nil {
 		return fmt.Errorf("saving the backup: %w", err)
@@ -111,6 +112,7 @@ func (b Backup) print(ctx context.Context, relay foundRelay) error {
 	if err != nil {
 		return err
 	}
+	takeNumber(relay.folder, nil)
 	printMissing(relay.folder, b.NamedFile())
 	return relay.saved(ctx, bytes)
 }

@@ -86,6 +86,9 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 		}
 		defer file.Close()
 	}
+	if err := w.addNumber(relay.Config.DataFolder, file); err != nil {
+		return err
+	}
 	done, err := w.addMail(ctx, found, relay)
 	if err != nil {
 		return cli.Interrupted(ctx, err)
@@ -94,6 +97,9 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 	size, err := w.save(ctx, file, relay.Config.DataFolder)
 	if err != nil {
 		return cli.Interrupted(ctx, fmt.Errorf("saving the backup: %w", err))
+	}
+	if file == nil {
+		takeNumber(relay.Config.DataFolder, nil)
 	}
 	w.printMissing()
 	if w.lacks != nil {

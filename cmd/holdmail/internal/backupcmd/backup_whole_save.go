@@ -68,6 +68,7 @@ func (w *wholeBackup) save(ctx context.Context, file *backups.File, dataFolder s
 	if err := readBack(file.File, sum.Sum(nil)); err != nil {
 		return 0, err
 	}
+	takeNumber(dataFolder, file)
 	path, err := file.Finish()
 	if err != nil {
 		return 0, err

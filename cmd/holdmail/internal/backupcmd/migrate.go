@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance"
@@ -44,6 +45,9 @@ func (m Migrate) Run(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		return cli.Interrupted(ctx, explainMigration(err))
+	}
+	if !from.isRedis() && !to.isRedis() {
+		carryNumbers(filepath.Dir(from.File), filepath.Dir(to.File))
 	}
 	m.print(r, from, to)
 	warnAboveCaps(r.Held, c)

@@ -103,6 +103,8 @@ func (s *restoration) write(ctx context.Context, mail preparedMail) error {
 	if _, err := (recovery.Relay{Config: s.Config, Settings: s.Settings}).GiveFiles(); err != nil {
 		return err
 	}
+	carryNumbers(s.relay.Config.DataFolder, s.Config.DataFolder)
+	s.source.continueNumbers(s.Config.DataFolder, s.backup.Manifest.Number)
 	return appliance.RecordWholeBackup(s.Config, status.Backup{Time: s.backup.Manifest.Time, Bytes: s.size}, s.backup.Manifest.Onion)
 }
 

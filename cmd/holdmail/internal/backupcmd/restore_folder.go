@@ -2,6 +2,7 @@ package backupcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,30 +17,50 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 )
 
-// findInFolder returns the paths of the newest backup in the folder and of its predecessor, which is "" if there is none.
-func (r Restore) findInFolder(ctx context.Context) (path, older string, err error) {
+// openInFolder opens the newest backup in the folder, and gets its key.
+func (r Restore) openInFolder(ctx context.Context) (s source, err error) {
 	all, err := backups.List(r.File)
 	if err != nil {
-		return "", "", err
+		return s, err
 	}
 	candidates := recovery.Newest(all)
 	if len(candidates) == 0 {
-		return "", "", noBackupIn(r.File)
+		return s, noBackupIn(r.File)
 	}
-	chosen, err := r.choose(ctx, candidates)
+	newest, err := r.choose(ctx, candidates)
 	if err != nil {
-		return "", "", err
+		return s, err
 	}
-	if i := slices.IndexFunc(all, func(b backups.Numbered) bool { return b.Series == chosen.Series && b.Number < chosen.Number }); i >= 0 {
-		older = all[i].Path
+	series := slices.DeleteFunc(slices.Clone(all), func(b backups.Numbered) bool { return b.Series != newest.Series })
+	if s, err = r.open(ctx, sourceIn(series, 0)); err != nil {
+		return s, err
+	}
+	chosen, err := r.confirmNewest(ctx, series, s.keys)
+	if err != nil {
+		return s, errors.Join(err, s.file.Close())
+	}
+	if chosen > 0 {
+		other := sourceIn(series, chosen)
+		other.keys = s.keys
+		s.file.Close() // it was only read
+		return r.open(ctx, other)
 	}
 	if len(candidates) == 1 {
-		fmt.Println("the newest backup is", chosen.Path)
-		if all[0] != chosen {
+		fmt.Println("the newest backup is", newest.Path)
+		if all[0] != newest {
 			fmt.Printf("%s is newer, but less complete\n", all[0].Path)
 		}
 	}
-	return chosen.Path, older, nil
+	return s, nil
+}
+
+// sourceIn returns backup i of a series, which is not open yet.
+func sourceIn(series []backups.Numbered, i int) source {
+	s := source{path: series[i].Path}
+	if i+1 < len(series) {
+		s.older = series[i+1].Path
+	}
+	return s
 }
 
 // noBackupIn returns the error for a folder without backups. It looks one level down, because people often name the mount
@@ -71,16 +92,23 @@ func (r Restore) choose(ctx context.Context, newest []backups.Numbered) (backups
 		}
 	}
 	several := fmt.Sprintf("%s has backups of %d installations. The newest backup of each, most recent first:%s", r.File, len(newest), list)
+	i, err := askWhich(ctx, several, len(newest))
+	return newest[i], err
+}
+
+// askWhich shows a text that ends in a numbered list of n backups, and returns the index of the chosen one, or 0 with an
+// error. Without a terminal, the error says how to choose.
+func askWhich(ctx context.Context, text string, n int) (int, error) {
 	if !cli.IsTerminal(os.Stdin) {
-		return backups.Numbered{}, fmt.Errorf("%s\nWhich one? Name its file; --dry-run shows what is in it", several)
+		return 0, fmt.Errorf("%s\nWhich one? Name its file; --dry-run shows what is in it", text)
 	}
-	answer, err := ask(ctx, several+"\nWhich one? ")
+	answer, err := ask(ctx, text+"\nWhich one? ")
 	if err != nil {
-		return backups.Numbered{}, err
+		return 0, err
 	}
-	n, err := strconv.Atoi(strings.TrimSpace(answer))
-	if err != nil || n < 1 || n > len(newest) {
-		return backups.Numbered{}, fmt.Errorf("the answer must be a number from 1 to %d; nothing was changed", len(newest))
+	chosen, err := strconv.Atoi(strings.TrimSpace(answer))
+	if err != nil || chosen < 1 || chosen > n {
+		return 0, fmt.Errorf("the answer must be a number from 1 to %d; nothing was changed", n)
 	}
-	return newest[n-1], nil
+	return chosen - 1, nil
 }

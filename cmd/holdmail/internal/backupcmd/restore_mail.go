@@ -40,6 +40,11 @@ func (r Restore) restoreMail(ctx context.Context, from source) (err error) {
 	if err != nil {
 		return err
 	}
+	var recorded *int
+	if prepared.Known { // the backup is of this store, so the data folder has its numbers
+		recorded = new(0)
+	}
+	from.continueNumbers(c.DataFolder, recorded)
 	fmt.Printf("restored in %s; start the relay now\n", c.DataFolder)
 	if had && !prepared.Known {
 		fmt.Println(undelivered(kept))

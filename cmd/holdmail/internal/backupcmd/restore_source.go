@@ -28,25 +28,29 @@ func (r Restore) openSource(ctx context.Context) (s source, err error) {
 	if whole.HasRecoveryKey(r.File) || whole.HasRecoveryKey(r.Key) {
 		return s, errors.New("other users can see a command line, so the recovery key must not be in it: type it when you are asked, or name a file with --key")
 	}
-	s.path = r.File
-	if s.path == "-" {
-		s.path, s.file = "standard input", os.Stdin
-	} else if folder, err := os.Stat(r.File); err == nil && folder.IsDir() {
-		if s.path, s.older, err = r.findInFolder(ctx); err != nil {
-			return s, cli.AsRoot(err)
-		}
+	if r.File == "-" {
+		s, err = r.open(ctx, source{path: "standard input", file: os.Stdin})
+	} else if folder, errStat := os.Stat(r.File); errStat == nil && folder.IsDir() {
+		s, err = r.openInFolder(ctx)
+	} else {
+		s, err = r.open(ctx, source{path: r.File})
 	}
+	return s, cli.AsRoot(err)
+}
+
+// open adds to a source what it lacks: its file, its kind and its keys.
+func (r Restore) open(ctx context.Context, s source) (_ source, err error) {
 	if s.file == nil {
 		if s.file, err = os.Open(s.path); err != nil {
-			return s, cli.AsRoot(err)
+			return s, err
 		}
 	}
 	err = s.readKind(ctx)
-	if err == nil && s.kind == whole.Encrypted {
+	if err == nil && s.kind == whole.Encrypted && s.keys == nil {
 		s.keys, err = r.readKeys(ctx, s.file)
 	}
 	if err != nil {
-		return s, errors.Join(cli.AsRoot(err), s.file.Close())
+		return s, errors.Join(err, s.file.Close())
 	}
 	return s, nil
 }

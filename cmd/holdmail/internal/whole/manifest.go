@@ -37,6 +37,9 @@ type Manifest struct {
 	Messages     int64     `json:"messages"`
 	Onion        string    `json:"onion,omitempty"` // onion name whose key is in the backup
 
+	// Number is the number in the backup's name, or else the last one before it. It is nil if that is unknown.
+	Number *int `json:"number,omitempty"`
+
 	DataFolder string `json:"dataFolder"`
 	DataDisk   string `json:"dataDisk"` // where the disk of DataFolder was mounted
 	DataID     string `json:"dataId"`   // recognises that folder on another machine
@@ -68,6 +71,20 @@ type Files map[string][]byte
 // HasDatabase reports whether the backup has mail.
 func (m Manifest) HasDatabase() bool {
 	return len(m.Entries) > 0 && m.Entries[len(m.Entries)-1].Name == Database
+}
+
+// LastNumber returns Number, or 0 if that is unknown.
+func (m Manifest) LastNumber() int {
+	if m.Number == nil {
+		return 0
+	}
+	return *m.Number
+}
+
+// MayFollow reports whether anything suggests that a backup is newer than another: a later time, a higher number, or
+// another installation, whose numbers and clock do not compare.
+func (m Manifest) MayFollow(other Manifest) bool {
+	return m.Time.After(other.Time) || m.LastNumber() > other.LastNumber() || m.Installation != other.Installation
 }
 
 // validate returns an error if the entries cannot be read safely.

@@ -63,12 +63,8 @@ type Reader struct {
 // Open reads the manifest and the small files, and checks them. The backup is known to be complete only when Finish has
 // returned nil. The keys matter only if it is encrypted. The error may be ErrWrongKey or ErrDamaged.
 func Open(from io.Reader, keys []RecoveryKey) (*Reader, error) {
-	content, err := decrypt(bufio.NewReader(from), keys)
+	r, err := begin(from, keys)
 	if err != nil {
-		return nil, err
-	}
-	r := &Reader{Files: Files{}, content: content, archive: tar.NewReader(content)}
-	if err := r.readManifest(); err != nil {
 		return nil, err
 	}
 	for _, e := range r.Manifest.Entries {
@@ -82,6 +78,25 @@ func Open(from io.Reader, keys []RecoveryKey) (*Reader, error) {
 		r.Files[e.Name] = file.Bytes()
 	}
 	return r, nil
+}
+
+// ReadManifest is like Open, but reads only the manifest.
+func ReadManifest(from io.Reader, keys []RecoveryKey) (Manifest, error) {
+	r, err := begin(from, keys)
+	if err != nil {
+		return Manifest{}, err
+	}
+	return r.Manifest, nil
+}
+
+// begin reads up to the end of the manifest.
+func begin(from io.Reader, keys []RecoveryKey) (*Reader, error) {
+	content, err := decrypt(bufio.NewReader(from), keys)
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{Files: Files{}, content: content, archive: tar.NewReader(content)}
+	return r, r.readManifest()
 }
 
 func decrypt(from *bufio.Reader, keys []RecoveryKey) (io.Reader, error) {

@@ -1,0 +1,123 @@
+package recovery
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/backups"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+)
+
+const (
+	// numberFile is in the data folder. It has the highest number that a backup has got, and is empty if that is unknown.
+	numberFile = "backup.number"
+	// recordFile is in a data folder of which a backup was made. Release 3035efd writes it, but no numberFile.
+	recordFile = "backup.json"
+
+	// aboveUnknown is where the numbers continue if the last one is unknown. Nightly backups reach it after 27 years.
+	aboveUnknown = 10_000
+	// maxForeign is the highest number that is taken over from a folder or a backup. Names have at most nine digits, so
+	// a stray file could otherwise use up all numbers.
+	maxForeign = 100_000_000
+)
+
+// Numbers numbers the backups of an installation, so that no number repeats in whichever folder. It never creates the
+// data folder.
+type Numbers struct {
+	Folder string // the data folder
+}
+
+// Last returns the highest number that a backup has got, or 0 if none has. It reports false if there were backups whose
+// numbers are unknown.
+func (n Numbers) Last() (number int, known bool) {
+	if !paths.IsTaken(filepath.Join(n.Folder, numberFile)) {
+		return 0, !paths.IsTaken(filepath.Join(n.Folder, recordFile))
+	}
+	text, _ := readIn(n.Folder, numberFile) // what cannot be read is no number
+	number, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err != nil || number < 0 || number > 9*maxForeign {
+		return 0, false
+	}
+	return number, true
+}
+
+// Plan gives a backup in a folder the next number, and returns it. The number stays free until Take, so a backup that
+// fails uses none. For a backup with a name of its own, Plan returns 0.
+func (n Numbers) Plan(file *backups.File) (int, error) {
+	last, known := n.Last()
+	number, err := file.NumberAbove(last)
+	if !known && number == 1 { // the earlier backups are elsewhere
+		return file.NumberAbove(aboveUnknown)
+	}
+	return number, err
+}
+
+// Take records the number of a backup, and must come before its Finish. It changes the number if another backup has taken
+// it since Plan. The file is nil for standard output. After an error the backup can still be finished.
+func (n Numbers) Take(file *backups.File) (err error) {
+	defer n.lock()()
+	number := 0
+	if file != nil {
+		if number, err = n.Plan(file); err != nil {
+			return err
+		}
+	}
+	if last, _ := n.Last(); number > 0 && (number <= maxForeign || number == last+1) {
+		return n.save(fmt.Sprintln(number))
+	}
+	_ = n.begin() // without it the numbers only begin higher
+	return nil
+}
+
+// Continue makes the numbers go on above the last number of another installation, such as one that is restored. They never
+// go back.
+func (n Numbers) Continue(other int, known bool) error {
+	known = known && other <= maxForeign
+	last, lastKnown := n.Last()
+	switch {
+	case known && other > 0 && !lastKnown:
+		return n.save(fmt.Sprintln(max(other, aboveUnknown)))
+	case known && other > last:
+		return n.save(fmt.Sprintln(other))
+	case !known && last == 0:
+		return n.save("")
+	}
+	return n.begin()
+}
+
+// begin records that no number is used yet, if that is so. After a backup, recordFile would suggest otherwise.
+func (n Numbers) begin() error {
+	if _, known := n.Last(); !known || paths.IsTaken(filepath.Join(n.Folder, numberFile)) {
+		return nil
+	}
+	return n.save("0\n")
+}
+
+// save writes a file that the relay's user can read even if root has written it.
+func (n Numbers) save(text string) error {
+	if n.Folder == "" {
+		return os.ErrNotExist
+	}
+	return durable.ReplaceFile(filepath.Join(n.Folder, numberFile), []byte(text), 0o644)
+}
+
+// lock keeps other backups from taking a number. It gives up after some seconds, because a backup matters more.
+func (n Numbers) lock() (unlock func()) {
+	folder, err := os.OpenFile(n.Folder, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return func() {}
+	}
+	for range 1000 {
+		if syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != syscall.EWOULDBLOCK {
+			break
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	return func() { folder.Close() }
+}
