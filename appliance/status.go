@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/internal/disk"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -131,7 +132,7 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 		}
 	}
 	if s.File != "" {
-		s.Disk = &status.Disk{FreeBytes: found.DiskFree, FloorBytes: c.DiskFloor}
+		s.Disk = &status.Disk{FreeBytes: found.DiskFree, FloorBytes: c.DiskFloor, CopyOnWrite: disk.CopiesOnWrite(s.File)}
 	}
 	return s
 }

@@ -142,6 +142,8 @@ func Size(bytes int64) string {
 type Disk struct {
 	FreeBytes  int64 `json:"freeBytes"`
 	FloorBytes int64 `json:"floorBytes"` // that mail leaves to others
+	// CopyOnWrite means that the file is on btrfs and needs new blocks for each write, so removals fail on a full disk.
+	CopyOnWrite bool `json:"copyOnWrite,omitempty"`
 }
 
 // OpenPayload is what a relay keeps for the clients of OpenPayload.

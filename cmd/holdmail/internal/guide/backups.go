@@ -45,7 +45,7 @@ func (d *dialogue) backupCommand(ctx context.Context, question string) ([]string
 			return nil, err
 		}
 		args := []string{"setup", "--backups", folder}
-		if paths.MountPoint(paths.Resolve(folder)) != "/" {
+		if !paths.OnSystemDisk(paths.Resolve(folder)) {
 			return args, nil
 		}
 		yes, err := d.confirm(ctx, "That is on the system disk, and would be lost with it. Use it anyway?", false)

@@ -12,8 +12,6 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -21,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
+	"github.com/holdmail/holdmail/internal/disk"
 )
 
 // host is the real machine. It runs each command as a process of its own, so that the command does exactly what it does
@@ -74,9 +73,8 @@ func (h host) State(ctx context.Context) (s state, err error) {
 	s.hasTimer = h.relay.Kind == installed.OfSystem && h.relay.HasService()
 	s.nightly, _ = recovery.ReadNightly() // setup --backups reports a damaged file
 	s.freeBytes, s.is32Bit = -1, strconv.IntSize == 32
-	var disk unix.Statfs_t
-	if s.Engine == "bolt" && unix.Statfs(s.DataFolder, &disk) == nil {
-		s.freeBytes = int64(disk.Bavail) * int64(disk.Bsize)
+	if free, limited, _ := disk.FreeAt(s.DataFolder); s.Engine == "bolt" && limited {
+		s.freeBytes = free
 	}
 	return s, nil
 }

@@ -20,6 +20,7 @@ type settingsFile struct {
 	flags    map[string]*kong.Flag // of all commands, by their variables
 	values   map[string]string     // that take the place of the environment's
 	problems []problem
+	lastLine map[string]int // of each variable in the file
 }
 
 // problem is a mistake in the file or the environment. Its text says where it is.
@@ -38,6 +39,10 @@ func readSettings(path string, command *kong.Context) *settingsFile {
 	}
 	for _, p := range file.Problems {
 		f.note(fmt.Errorf("%s: %s", f.Place(p.Line), p.Cause), f.mayHideProxy(p))
+	}
+	f.lastLine = map[string]int{}
+	for _, e := range file.Entries {
+		f.lastLine[e.Name] = e.Line
 	}
 	for _, e := range append(environment(), file.Entries...) {
 		if !f.checkName(e) || !f.isInForce(e, command) {
@@ -80,8 +85,7 @@ func (f *settingsFile) isInForce(e config.Entry, command *kong.Context) bool {
 		return false
 	}
 	_, inEnvironment := os.LookupEnv(e.Name)
-	last, _ := f.Lookup(e.Name)
-	return e.Line == 0 || !inEnvironment && last == e
+	return e.Line == 0 || !inEnvironment && f.lastLine[e.Name] == e.Line
 }
 
 // take checks the value of an entry, and keeps it unless it is wrong.

@@ -72,10 +72,11 @@ func (r Relay) load(file config.File, isEmpty func(config.Config) (bool, error))
 
 // WithProblems adds the problems of the file to an error of its settings, since one of them may be the cause.
 func WithProblems(err error, loaded config.Loaded) error {
+	all := []error{err}
 	for _, p := range loaded.Problems {
-		err = errors.Join(err, errors.New(p))
+		all = append(all, errors.New(p))
 	}
-	return err
+	return errors.Join(all...)
 }
 
 // Sockets returns where the operator's socket of the relay may be.

@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
+	"github.com/holdmail/holdmail/internal/disk"
 )
 
 // readFlags open a file for reading. O_NONBLOCK keeps a named pipe in its place from blocking the command.
@@ -138,9 +139,12 @@ func copyFile(ctx context.Context, from *os.File, to string) error {
 	if err != nil {
 		return err
 	}
+	if filepath.Base(to) == config.DatabaseName {
+		disk.WriteInPlace(copied)
+	}
 	for err == nil {
 		if err = ctx.Err(); err == nil {
-			_, err = io.CopyN(copied, from, 8<<20)
+			_, err = io.CopyN(disk.Unshared(copied), from, 8<<20)
 		}
 	}
 	if errors.Is(err, io.EOF) {
