@@ -1,11 +1,15 @@
 // Package durable creates and replaces small files, such as keys and lists, and folders, and puts
 // larger files in place, so that they survive a crash. Once a function returns nil, its result is on the disk.
 //
+// It decides what works on a disk that lacks a feature, such as chmod or the sync of a folder. There a result is as
+// durable as the disk can make it, and only SyncNames accepts no less than a real sync.
+//
 // It does not store mail: package storage/bolt does.
 package durable
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,9 +20,19 @@ import (
 
 // CreateFile writes data to a new file. It returns fs.ErrExist, wrapped, if path
 // exists. The file is always complete: after a crash it has all of data, or it does not
-// exist.
+// exist. If mode is for the owner alone and the disk cannot keep others out, CreateFile fails before it writes data.
 func CreateFile(path string, data []byte, mode fs.FileMode) error {
-	return putFile(path, data, mode, nil, renameNew)
+	err := putFile(path, data, func(f *os.File) error { return setModeStrictly(f, mode) }, nil, renameNew)
+	if errors.Is(err, errExposed) {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return err
+}
+
+// CreateDocument is like CreateFile with mode 0600, for a file that has no key. On a disk without file permissions, it
+// has the mode that all files have there.
+func CreateDocument(path string, data []byte) error {
+	return putFile(path, data, func(f *os.File) error { return tryMode(f, 0o600) }, nil, renameNew)
 }
 
 // ReplaceFile writes data to the file at path, which may exist. The file is always
@@ -37,7 +51,7 @@ func ReplaceFileIf(path string, data []byte, mode fs.FileMode, check func(candid
 	if isMount(path) {
 		return replaceMount(path, data, mode, check)
 	}
-	return putFile(path, data, mode, check, func(candidate, path string) error {
+	return putFile(path, data, func(f *os.File) error { return setMode(f, mode) }, check, func(candidate, path string) error {
 		err := os.Rename(candidate, path)
 		if !errors.Is(err, syscall.EBUSY) { // which is how an older Linux tells of a mount
 			return err
@@ -51,7 +65,7 @@ func ReplaceFileIf(path string, data []byte, mode fs.FileMode, check func(candid
 }
 
 // putFile writes a file beside path, and calls rename once the file is on the disk.
-func putFile(path string, data []byte, mode fs.FileMode, check func(string) error, rename func(from, to string) error) error {
+func putFile(path string, data []byte, chmod func(*os.File) error, check func(string) error, rename func(from, to string) error) error {
 	folder, name := filepath.Split(path)
 	f, err := os.CreateTemp(filepath.Clean(folder), candidatePrefix(name))
 	if err != nil {
@@ -61,13 +75,13 @@ func putFile(path string, data []byte, mode fs.FileMode, check func(string) erro
 		return err
 	}
 	defer os.Remove(f.Name()) // does nothing once the file is renamed
-	if err := finish(f, data, mode, check); err != nil {
+	if err := finish(f, data, chmod, check); err != nil {
 		return err
 	}
 	if err := rename(f.Name(), path); err != nil {
 		return err
 	}
-	return SyncNames(filepath.Dir(path))
+	return syncFolderAt(filepath.Dir(path))
 }
 
 // candidatePrefix is what the name of a new file begins with until it gets its own name.
@@ -85,12 +99,13 @@ func RemoveUnfinished(folder string, names ...string) error {
 	return err
 }
 
-// finish writes, checks, syncs and closes a new file.
-func finish(f *os.File, data []byte, mode fs.FileMode, check func(name string) error) error {
-	_, err := f.Write(data)
-	if err == nil {
-		err = f.Chmod(mode) // whatever the umask
+// finish gives a new file its mode, and then writes, checks, syncs and closes it.
+func finish(f *os.File, data []byte, chmod func(*os.File) error, check func(name string) error) error {
+	if err := chmod(f); err != nil {
+		_, _ = f.WriteString("\n") // rclone stores an empty file only after the close, even if it was removed since
+		return errors.Join(err, f.Close())
 	}
+	_, err := f.Write(data)
 	if err == nil && check != nil {
 		err = check(f.Name())
 	}

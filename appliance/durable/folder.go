@@ -2,6 +2,7 @@ package durable
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -19,7 +20,7 @@ func MakeFolder(path string) error {
 		return err
 	}
 	for _, folder := range changed {
-		if err := SyncNames(folder); err != nil {
+		if err := syncFolderAt(folder); err != nil {
 			return err
 		}
 	}
@@ -40,11 +41,15 @@ func parentsOfMissing(path string) (parents []string) {
 }
 
 // SyncNames syncs the entries of a folder: the files that were created, renamed or
-// removed in it.
+// removed in it. It fails on a disk that cannot do that, as a live database must.
 func SyncNames(folder string) error {
 	d, err := os.Open(folder)
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.Sync(), d.Close())
+	err = d.Sync()
+	if lacksCall(err) {
+		err = fmt.Errorf("the disk cannot sync a folder, so a power cut could lose a file: %w", err)
+	}
+	return errors.Join(err, d.Close())
 }

@@ -54,7 +54,7 @@ func checkElsewhere(path string, data []byte, mode fs.FileMode, check func(strin
 	if err != nil {
 		return 0, err
 	}
-	if err := finish(f, data, mode, check); err != nil {
+	if err := finish(f, data, func(f *os.File) error { return setMode(f, mode) }, check); err != nil {
 		return 0, err
 	}
 	stat, err := os.Stat(f.Name())

@@ -15,13 +15,13 @@ func MoveNew(from, to string) error {
 	if err := renameNew(from, to); err != nil {
 		return err
 	}
-	return SyncNames(filepath.Dir(to))
+	return syncFolderAt(filepath.Dir(to))
 }
 
 // renameNew renames a file unless the new name exists.
 func renameNew(from, to string) error {
 	err := unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
-	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) { // the file system lacks RENAME_NOREPLACE
+	if lacksCall(err) { // the file system lacks RENAME_NOREPLACE
 		return renameByLink(from, to)
 	}
 	if err != nil {

@@ -42,7 +42,7 @@ func SaveAttachment(folder, wanted string, content []byte) (string, error) {
 		if err == nil {
 			continue
 		}
-		if err := durable.CreateFile(path, content, 0o600); !errors.Is(err, fs.ErrExist) {
+		if err := durable.CreateDocument(path, content); !errors.Is(err, fs.ErrExist) {
 			return path, err
 		}
 	}

@@ -1,0 +1,91 @@
+package durable
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// This file decides which errors mean that a disk lacks a feature, and what can be done without it. Any other error,
+// such as EIO or ENOSPC, is a failure on every disk.
+
+func isAny(err error, causes ...error) bool {
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+}
+
+// lacksCall reports whether the file system does not implement a call.
+func lacksCall(err error) bool { return isAny(err, errors.ErrUnsupported, unix.EINVAL) }
+
+// refuses reports whether the file system does not allow a call on a file that this process has just created.
+func refuses(err error) bool {
+	return lacksCall(err) || isAny(err, fs.ErrPermission, unix.ESPIPE, unix.EBUSY, unix.ETXTBSY, unix.EBADF, unix.ENODEV)
+}
+
+// SyncFolder makes the entries of an open folder as durable as its disk can. Unlike SyncNames, it accepts a disk that
+// cannot sync a folder, as some network shares cannot, and syncs the whole file system instead.
+func SyncFolder(folder *os.File) error {
+	err := folder.Sync()
+	if !lacksCall(err) {
+		return err
+	}
+	if err := unix.Syncfs(int(folder.Fd())); err != nil && !lacksCall(err) {
+		return &fs.PathError{Op: "sync", Path: folder.Name(), Err: err}
+	}
+	return nil
+}
+
+// syncFolderAt is like SyncFolder for a path.
+func syncFolderAt(path string) error {
+	folder, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(SyncFolder(folder), folder.Close())
+}
+
+// setMode gives a new file its mode, whatever the umask. If the disk refuses chmod, the mode that the file has must do: it
+// grants all that the wanted one grants, and a private file is private.
+func setMode(f *os.File, mode fs.FileMode) error {
+	refusal := f.Chmod(mode)
+	if !refuses(refusal) {
+		return refusal
+	}
+	file, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if has := file.Mode().Perm(); has&mode != mode || !isPrivate(has) && mode&0o004 == 0 {
+		return fmt.Errorf("the disk cannot change file permissions from %04o to %04o: %w", has, mode, refusal)
+	}
+	return nil
+}
+
+// errExposed means that a disk gives other users access to a file, whatever mode is asked for.
+var errExposed = errors.New("the disk lacks file permissions, so other users could read the file: choose another disk, or mount this one with umask=077")
+
+// setModeStrictly is like setMode, and also returns errExposed for a disk that ignores chmod.
+func setModeStrictly(f *os.File, mode fs.FileMode) error {
+	errMode := setMode(f, mode)
+	file, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if isPrivate(mode) && !isPrivate(file.Mode()) {
+		return errExposed
+	}
+	return errMode
+}
+
+// tryMode is like setMode, but accepts any mode that the disk imposes.
+func tryMode(f *os.File, mode fs.FileMode) error {
+	if err := f.Chmod(mode); !refuses(err) {
+		return err
+	}
+	return nil
+}
+
+func isPrivate(mode fs.FileMode) bool { return mode&0o077 == 0 }
