@@ -1,5 +1,5 @@
 // Package backups keeps backups in files. A backup is complete or has no name yet, it never replaces
-// another file, and only its owner can read it.
+// another file, and only its owner can read it if its disk has file permissions.
 //
 // The backups in a folder have numbers, because the clock of a small board may be wrong: the newest one
 // always has the highest. The package does not know what is in a backup.
@@ -24,6 +24,7 @@ type File struct {
 	folder   *os.File // locked, so that one backup at a time is written there
 	numbered bool
 	series   string
+	written  bool // it is synced, and closed for writing
 }
 
 // Create begins a backup at path, which must not exist. If path is a folder, the backup is a file in it
@@ -79,15 +80,31 @@ func (b *File) checkNew() error {
 	return nil
 }
 
-// Finish gives the backup its name and returns its path. Once it returns nil, the backup is on the disk.
+// Finish gives the backup its name and returns its path. Once it returns nil, the backup is on the disk, and can only be
+// read.
 func (b *File) Finish() (path string, err error) {
-	if err := errors.Join(b.File.Sync(), b.checkNew()); err != nil {
+	if err := errors.Join(b.endWriting(), b.checkNew()); err != nil {
 		return "", err
 	}
-	if err := durable.MoveNew(b.File.Name(), b.path); err != nil {
+	if err := durable.MoveNew(b.path+incomplete, b.path); err != nil {
 		return "", err
+	}
+	if f, err := openToRead(b.path); err == nil { // a disk may be for writing only
+		b.File = f
 	}
 	return b.path, nil
+}
+
+// endWriting syncs and closes the file. A network disk may send it only then, and may refuse to read or rename it before.
+func (b *File) endWriting() error {
+	if b.written {
+		return nil
+	}
+	if err := errors.Join(b.File.Sync(), b.File.Close()); err != nil {
+		return err
+	}
+	b.written = true
+	return nil
 }
 
 // Keep removes the oldest numbered backups of this one's series, so that the newest n are left.
@@ -108,8 +125,14 @@ func (b *File) Keep(n int) error {
 // Close removes the backup if it is not finished.
 func (b *File) Close() (err error) {
 	if b.File != nil {
-		err = b.File.Close()
-		if errRemove := os.Remove(b.File.Name()); !errors.Is(errRemove, fs.ErrNotExist) { // after Finish
+		// rclone stores an empty file only after the close, even if it was removed since.
+		if file, err := b.File.Stat(); err == nil && file.Size() == 0 && !b.written {
+			_, _ = b.File.WriteString("\n")
+		}
+		if err = b.File.Close(); errors.Is(err, fs.ErrClosed) {
+			err = nil
+		}
+		if errRemove := os.Remove(b.path + incomplete); !errors.Is(errRemove, fs.ErrNotExist) { // after Finish
 			err = errors.Join(err, errRemove)
 		}
 	}
