@@ -25,6 +25,7 @@ type File struct {
 	numbered bool
 	series   string
 	written  bool // it is synced, and closed for writing
+	finished bool // it has its name
 }
 
 // Create begins a backup at path, which must not exist. If path is a folder, the backup is a file in it
@@ -86,9 +87,10 @@ func (b *File) Finish() (path string, err error) {
 	if err := errors.Join(b.endWriting(), b.checkNew()); err != nil {
 		return "", err
 	}
-	if err := durable.MoveNew(b.path+incomplete, b.path); err != nil {
+	if err := durable.MoveNew(b.File.Name(), b.path); err != nil {
 		return "", err
 	}
+	b.finished = true
 	if f, err := openToRead(b.path); err == nil { // a disk may be for writing only
 		b.File = f
 	}
@@ -124,20 +126,27 @@ func (b *File) Keep(n int) error {
 
 // Close removes the backup if it is not finished.
 func (b *File) Close() (err error) {
-	if b.File != nil {
-		// rclone stores an empty file only after the close, even if it was removed since.
-		if file, err := b.File.Stat(); err == nil && file.Size() == 0 && !b.written {
-			_, _ = b.File.WriteString("\n")
-		}
-		if err = b.File.Close(); errors.Is(err, fs.ErrClosed) {
-			err = nil
-		}
-		if errRemove := os.Remove(b.path + incomplete); !errors.Is(errRemove, fs.ErrNotExist) { // after Finish
-			err = errors.Join(err, errRemove)
-		}
+	switch {
+	case b.finished:
+		b.File.Close() // it is open for reading at most
+	case b.File != nil:
+		err = b.discard()
 	}
 	if b.folder != nil {
 		err = errors.Join(err, b.folder.Close())
 	}
 	return err
+}
+
+// discard closes and removes an unfinished backup.
+func (b *File) discard() error {
+	// rclone stores an empty file only after the close, even if it was removed since.
+	if file, err := b.File.Stat(); err == nil && file.Size() == 0 {
+		_, _ = b.File.WriteString("\n")
+	}
+	b.File.Close() // nothing in it is kept
+	if err := os.Remove(b.File.Name()); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }

@@ -26,10 +26,10 @@ func (b *File) ReadBack(want []byte) error {
 	if err := b.endWriting(); err != nil {
 		return err
 	}
-	got, err := sumOf(b.path + incomplete)
+	got, err := sumOf(b.File.Name())
 	for try := 1; try < readTries && mayBeOpen(err); try++ {
 		time.Sleep(readPause)
-		got, err = sumOf(b.path + incomplete)
+		got, err = sumOf(b.File.Name())
 	}
 	if err != nil {
 		return fmt.Errorf("the disk cannot read back what was written: %w", err)

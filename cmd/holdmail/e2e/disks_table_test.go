@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -91,4 +92,29 @@ func TestADiskErrorIsNotTakenForALack(t *testing.T) {
 	if _, err := os.Stat(disk + "/holdmail-0001.db"); err != nil {
 		t.Errorf("a failed backup has removed the one before: %v", err)
 	}
+}
+
+func TestABackupOnADiskWithoutLocksIsRead(t *testing.T) {
+	t.Parallel()
+	d, backup := newDiskTrial(t, ""), filepath.Join(t.TempDir(), "mail.db")
+	mustRun(t, d.relay.command("backup", backup))
+	for _, args := range [][]string{{"restore", backup}, {"salvage", backup, backup + ".new"}} {
+		r := newRelay(t)
+		r.Run = []string{"strace", "-f", "-qq", "-P", backup, "-e", "trace=flock", "-e", "inject=flock:error=ENOLCK", binary}
+		if said := mustRun(t, r.command(args...)); !strings.Contains(said, "INJECTED") {
+			t.Errorf("no lock of %s was refused:\n%s", args[0], said)
+		}
+	}
+}
+
+func TestADatabaseOnAnRcloneMountIsNotCalledDamaged(t *testing.T) {
+	t.Parallel()
+	d, r := newDiskTrial(t, ""), newRelay(t, "HOLDMAIL_CONTROL="+filepath.Join(t.TempDir(), "control"))
+	r.Dir = faultdisk.Rclone(t)
+	database := filepath.Join(r.Dir, "holdmail.db")
+	mustRun(t, d.relay.command("backup", database))
+	if _, stderr, code := outcomeOf(t, r.command("serve")); code != 78 || !strings.Contains(stderr, "cannot change a file in place") {
+		t.Errorf("serve exits with %d and says %q, want 78 and what the disk lacks", code, stderr)
+	}
+	d.wantRestored(t, database, "")
 }
