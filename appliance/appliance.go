@@ -132,6 +132,7 @@ func newWithClock(ctx context.Context, c config.Config, log *slog.Logger, machin
 func (a *Appliance) open() (err error) {
 	c := a.config
 	engine.RemoveUnfinished(c, a.log)
+	engine.WarnIfReadable(c, a.log)
 	if a.certificates, err = certificates.Open(c, a.log); err != nil {
 		return err
 	}

@@ -26,6 +26,9 @@ func create(path string) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
+	if err := checkDisk(path); err != nil {
+		return err
+	}
 	folder := filepath.Dir(path)
 	f, err := createBeside(path)
 	if err != nil {

@@ -32,6 +32,9 @@ func explainRefusal(path string, err error) error {
 	advice := ""
 	switch {
 	case errors.Is(err, errDamaged), errors.Is(err, errFormat), errors.Is(err, pages.ErrForeign):
+		if lack := checkInPlace(path); lack != nil { // such a disk makes a whole file look damaged
+			return &Refusal{lack, otherDisk}
+		}
 		advice = `: check the disk, and restore a backup, or copy what can be read with "holdmail salvage"`
 	case errors.Is(err, unix.EROFS):
 		advice = ": the disk is mounted read-only, which a disk error may have caused; see dmesg, and mount it for writing"

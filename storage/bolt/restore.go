@@ -55,6 +55,9 @@ func (r *Restoration) prepare(ctx context.Context, backup string, o Options) (er
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	if err := checkDisk(r.path); err != nil {
+		return err
+	}
 	if err := r.copy(backup); err != nil {
 		return fmt.Errorf("copying the backup: %w", err)
 	}
@@ -81,7 +84,7 @@ func openClosed(path string) (*os.File, error) {
 
 // copy copies the backup into the folder of the store, for the owner of that folder.
 func (r *Restoration) copy(backup string) error {
-	from, err := openClosed(backup)
+	from, err := openToCopy(backup)
 	if err != nil {
 		return err
 	}

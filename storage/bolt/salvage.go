@@ -46,7 +46,7 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 	if err != nil {
 		return done, err
 	}
-	old, err := openClosed(from)
+	old, err := openToCopy(from)
 	if err != nil {
 		return done, err
 	}
@@ -58,6 +58,9 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 	s.findHead()
 	if err := s.readVersion(); err != nil {
 		return done, err
+	}
+	if err := checkInPlace(to); err != nil {
+		return done, fmt.Errorf("%w: salvage to another disk, and copy the result", err)
 	}
 	folder, err := MakeTemporaryFolder(to)
 	if err != nil {
@@ -86,7 +89,8 @@ func giveFileToOwner(path, folder string) error {
 	if err != nil {
 		return err
 	}
-	if err := giveToOwner(f, folder); err != nil {
+	// A network disk may refuse that, and the file is complete anyway.
+	if err := giveToOwner(f, folder); err != nil && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, errors.ErrUnsupported) {
 		return errors.Join(err, f.Close())
 	}
 	return errors.Join(f.Sync(), f.Close())

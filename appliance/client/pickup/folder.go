@@ -112,7 +112,7 @@ func (f *Folder) Sync() error {
 	if len(f.saved) == 0 {
 		return nil
 	}
-	if err := f.lock.Sync(); err != nil {
+	if err := durable.SyncFolder(f.lock); err != nil {
 		return err
 	}
 	for _, id := range f.saved {

@@ -3,7 +3,6 @@ package pickup
 import (
 	"errors"
 	"io/fs"
-	"os"
 )
 
 const (
@@ -48,17 +47,9 @@ func (h *History) add(digests []digest) error {
 	if h == nil || len(digests) == 0 {
 		return nil
 	}
-	file, err := h.folder.root.OpenFile(historyFile, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
 	var data []byte
 	for _, d := range digests {
 		data = append(data, d[:]...)
 	}
-	_, err = file.Write(data)
-	if err == nil {
-		err = file.Sync()
-	}
-	return errors.Join(err, file.Close(), h.folder.lock.Sync())
+	return h.folder.appendTo(historyFile, data)
 }

@@ -7,6 +7,7 @@
 //	contract_  what each HTTP call answers
 //	clients_   browsers and other people's libraries
 //	crash_     killed relays, full disks and disk errors
+//	disks_     what works on the disks that people have
 //	clocks_    wrong clocks, as on boards without a clock chip
 //	soak_      everything at the same time, for minutes or hours
 //	power_     power cuts

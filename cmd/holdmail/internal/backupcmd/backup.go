@@ -93,6 +93,7 @@ func (b Backup) save(ctx context.Context, relay foundRelay, to *backups.File) er
 		return fmt.Errorf("saving the backup: %w", err)
 	}
 	fmt.Printf("%s (%s)\n", path, status.Size(bytes))
+	cli.WarnIfReadable(path)
 	if paths.SameDisk(relay.folder, path) {
 		fmt.Fprintln(os.Stderr, "It is on the same disk as the mail, so keep a copy elsewhere.")
 	}

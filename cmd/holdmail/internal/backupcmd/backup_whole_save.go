@@ -1,16 +1,12 @@
 package backupcmd
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/appliance/backups"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -65,7 +61,7 @@ func (w *wholeBackup) save(ctx context.Context, file *backups.File, dataFolder s
 	if err := whole.Write(io.MultiWriter(untilDone{ctx}, to, sum, count), w.Manifest, w.Files, w.database, w.keys); err != nil || file == nil {
 		return size, err
 	}
-	if err := readBack(file.File, sum.Sum(nil)); err != nil {
+	if err := file.ReadBack(sum.Sum(nil)); err != nil {
 		return 0, err
 	}
 	takeNumber(dataFolder, file)
@@ -75,6 +71,9 @@ func (w *wholeBackup) save(ctx context.Context, file *backups.File, dataFolder s
 	}
 	show.Clear()
 	fmt.Printf("%s (%s)\n", path, status.Size(size))
+	if w.keys == nil {
+		cli.WarnIfReadable(path)
+	}
 	if paths.SameDisk(dataFolder, path) {
 		fmt.Fprintln(os.Stderr, "It is on the same disk as the mail, so keep a copy elsewhere.")
 	}
@@ -87,22 +86,6 @@ type untilDone struct{ ctx context.Context }
 
 // Write implements io.Writer.
 func (u untilDone) Write(p []byte) (int, error) { return len(p), u.ctx.Err() }
-
-// readBack reads a file again from the disk, and returns an error unless it has the given SHA-256.
-func readBack(f *os.File, want []byte) error {
-	if err := f.Sync(); err != nil {
-		return err
-	}
-	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) // otherwise the kernel answers from its cache
-	sum := sha256.New()
-	if _, err := io.Copy(sum, io.NewSectionReader(f, 0, 1<<62)); err != nil {
-		return err
-	}
-	if !bytes.Equal(sum.Sum(nil), want) {
-		return fmt.Errorf("the disk of %s returned different data than was written: replace the disk", filepath.Dir(f.Name()))
-	}
-	return nil
-}
 
 func (w *wholeBackup) printMissing() {
 	fmt.Fprintln(os.Stderr, identityAdvice) // before the list, which firstBackup repeats

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -90,7 +91,9 @@ func (s *restoration) write(ctx context.Context, mail preparedMail) error {
 		if err != nil {
 			return err
 		}
-		s.kept(filepath.Join(s.Config.DataFolder, config.DatabaseName), kept)
+		path := filepath.Join(s.Config.DataFolder, config.DatabaseName)
+		s.kept(path, kept)
+		cli.WarnIfReadable(path)
 		if mail.Known {
 			printReturning(mail.Restoration)
 		} else if mail.had {
@@ -115,6 +118,9 @@ func sameStore(a, b config.Config) bool {
 func (s *restoration) put(folder, name string, text []byte, mode fs.FileMode) error {
 	kept, err := recovery.Put(folder, name, text, mode)
 	s.kept(filepath.Join(folder, name), kept)
+	if err == nil && mode == 0o600 {
+		cli.WarnIfReadable(filepath.Join(folder, name))
+	}
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance"
@@ -45,6 +46,7 @@ func (r Restore) restoreMail(ctx context.Context, from source) (err error) {
 		recorded = new(0)
 	}
 	from.continueNumbers(c.DataFolder, recorded)
+	cli.WarnIfReadable(filepath.Join(c.DataFolder, config.DatabaseName))
 	fmt.Printf("restored in %s; start the relay now\n", c.DataFolder)
 	if had && !prepared.Known {
 		fmt.Println(undelivered(kept))

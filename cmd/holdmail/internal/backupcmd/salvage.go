@@ -37,6 +37,7 @@ func (s Salvage) Run(ctx context.Context) error {
 		return cli.Interrupted(ctx, explainSalvage(err))
 	}
 	printSalvaged(done)
+	cli.WarnIfReadable(s.New)
 	fmt.Printf("To use %s, run: holdmail restore %s\n", s.New, s.New)
 	if lost > 0 {
 		fmt.Fprintf(os.Stderr, "holdmail: warning: some of %s cannot be read, as listed above; a backup may have it\n", s.Old)

@@ -45,7 +45,7 @@ func (f Fetch) Run(ctx context.Context) error {
 	if f.Out == "" {
 		return f.run(ctx, relays, pickups, pickup.Lines{Out: os.Stdout}, nil)
 	}
-	folder, err := pickup.OpenFolder(f.Out, os.Stdout)
+	folder, err := pickup.OpenFolder(f.Out, &savedPaths{})
 	if err != nil {
 		return cli.CallError(err)
 	}

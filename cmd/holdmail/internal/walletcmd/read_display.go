@@ -24,6 +24,7 @@ type display struct {
 	flags   Read
 	opener  letter.Opener
 	wasted  time.Duration // by lookups that have failed
+	warned  bool          // of an attachment that other users can read
 	shown   int
 	unsaved error // the first error of saving a part of a message
 }
@@ -74,6 +75,9 @@ func (d *display) show(e inbox.Entry) error {
 	l, err := d.opener.Open(e)
 	if err != nil {
 		d.unsaved = cmp.Or(d.unsaved, fmt.Errorf("part of message %d was not saved; run \"holdmail read %[1]d\" to retry: %w", e.Number, err))
+	}
+	for _, a := range l.Attachments {
+		d.warned = d.warned || a.Path != "" && cli.WarnIfReadable(a.Path)
 	}
 	d.shown++
 	if d.flags.JSON {

@@ -33,7 +33,7 @@ type fetchState struct {
 func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox.Store, wait time.Duration) error {
 	mailbox := string(c.owner.DID()) + " " + relay.URL()
 	from := c.places.take(mailbox, wait > 0, time.Now())
-	s := c.newSorter(ctx, store, from.after)
+	s := c.newSorter(ctx, c.held(store), from.after)
 	err := c.fetchAnswers(ctx, *relay, s, wait)
 	if err == nil {
 		c.places.put(mailbox, place{s.after, from.since})

@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 )
 
 // errReplaced means that the identity file has another identity than at the start of a read, or is gone.
@@ -71,17 +70,7 @@ func (c collector) holdToWrite(write func() error) error {
 }
 
 // held returns a store that saves and syncs nothing once the identity is replaced, so that the mail stays at the relay.
-func (c collector) held(store pickup.Store) pickup.Store { return heldStore{store, c} }
-
-type heldStore struct {
-	store     pickup.Store
-	collector collector
+func (c collector) held(store *inbox.Store) *inbox.Store {
+	store.Guard = c.holdToWrite
+	return store
 }
-
-// Save implements pickup.Store.
-func (s heldStore) Save(m client.Message) error {
-	return s.collector.holdToWrite(func() error { return s.store.Save(m) })
-}
-
-// Sync implements pickup.Store.
-func (s heldStore) Sync() error { return s.collector.hold(s.store.Sync) }

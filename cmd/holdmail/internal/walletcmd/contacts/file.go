@@ -118,7 +118,7 @@ func edit(path string, plan func(List) (change func(text string) string, err err
 		return err
 	}
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
-		return durable.CreateFile(path, []byte(change("")), 0o600)
+		return durable.CreateDocument(path, []byte(change("")))
 	}
 	return durable.TextFile{Path: path}.Edit(change)
 }

@@ -58,8 +58,16 @@ func (in Inbox) record(recorded []Entry) error {
 
 // syncNames makes the name of each entry durable, in seen/ or in new/.
 func (in Inbox) syncNames() error {
-	if err := durable.SyncNames(in.path(seenFolder)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := syncFolder(in.path(seenFolder)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return durable.SyncNames(in.path(newFolder))
+	return syncFolder(in.path(newFolder))
+}
+
+func syncFolder(path string) error {
+	folder, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(durable.SyncFolder(folder), folder.Close())
 }
