@@ -18,8 +18,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/internal/disk"
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // counters count what a relay reports about itself and no other part of it counts.
@@ -132,7 +132,7 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 		}
 	}
 	if s.File != "" {
-		s.Disk = &status.Disk{FreeBytes: found.DiskFree, FloorBytes: c.DiskFloor, CopyOnWrite: disk.CopiesOnWrite(s.File)}
+		s.Disk = &status.Disk{FreeBytes: found.DiskFree, FloorBytes: c.DiskFloor, CopyOnWrite: boltfile.CopiesOnWrite(s.File)}
 	}
 	return s
 }

@@ -9,8 +9,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/holdmail/holdmail/internal/disk/disktest"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/internal/disk/disktest"
 )
 
 // The files that a store is made from stay on the disk, so it must share no blocks with them.

@@ -15,10 +15,10 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/internal/disk"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/internal/disk"
 )
 
 // Restoration is a backup that was checked and can take the place of a store.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/internal/disk/disktest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/disktest"
 )
 
 func TestDoctorsCommandEndsCopyOnWrite(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
-	"github.com/holdmail/holdmail/internal/disk"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // incompleteName is the staging folder inside the target. If it exists, an earlier copy was interrupted.
@@ -137,7 +137,7 @@ func (m move) prepareDatabase(names []string, incomplete string) error {
 	if err != nil {
 		return err
 	}
-	disk.WriteInPlace(f)
+	boltfile.WriteInPlace(f)
 	return f.Close()
 }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
-	"github.com/holdmail/holdmail/internal/disk"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // host is the real machine. It runs each command as a process of its own, so that the command does exactly what it does
@@ -73,7 +73,7 @@ func (h host) State(ctx context.Context) (s state, err error) {
 	s.hasTimer = h.relay.Kind == installed.OfSystem && h.relay.HasService()
 	s.nightly, _ = recovery.ReadNightly() // setup --backups reports a damaged file
 	s.freeBytes, s.is32Bit = -1, strconv.IntSize == 32
-	if free, limited, _ := disk.FreeAt(s.DataFolder); s.Engine == "bolt" && limited {
+	if free, limited, _ := boltfile.FreeAt(s.DataFolder); s.Engine == "bolt" && limited {
 		s.freeBytes = free
 	}
 	return s, nil

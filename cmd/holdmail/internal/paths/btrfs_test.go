@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/disktest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
-	"github.com/holdmail/holdmail/internal/disk/disktest"
 )
 
 func TestAnotherSubvolumeIsTheSameDisk(t *testing.T) {

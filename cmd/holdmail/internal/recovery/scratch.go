@@ -16,7 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
-	"github.com/holdmail/holdmail/internal/disk"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 const scratchPrefix = ".holdmail-scratch-"
@@ -101,7 +101,7 @@ func (s *Scratch) Path() string { return s.inFolder() + "/" + config.DatabaseNam
 
 // Write implements io.Writer.
 func (s *Scratch) Write(p []byte) (int, error) {
-	if free, limited, _ := disk.Free(s.folder); limited && free-s.floor < int64(len(p)) {
+	if free, limited, _ := boltfile.FreeAt(s.folder.Name()); limited && free-s.floor < int64(len(p)) {
 		return 0, &fs.PathError{Op: "copying the mail to", Path: s.parent.Name(), Err: syscall.ENOSPC}
 	}
 	return s.file.Write(p)

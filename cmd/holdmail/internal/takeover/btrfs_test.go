@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/internal/disk/disktest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/disktest"
 )
 
 func TestACopiedDatabaseChangesOnAFullBtrfs(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
-	"github.com/holdmail/holdmail/internal/disk"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // readFlags open a file for reading. O_NONBLOCK keeps a named pipe in its place from blocking the command.
@@ -140,11 +140,11 @@ func copyFile(ctx context.Context, from *os.File, to string) error {
 		return err
 	}
 	if filepath.Base(to) == config.DatabaseName {
-		disk.WriteInPlace(copied)
+		boltfile.WriteInPlace(copied)
 	}
 	for err == nil {
 		if err = ctx.Err(); err == nil {
-			_, err = io.CopyN(disk.Unshared(copied), from, 8<<20)
+			_, err = io.CopyN(boltfile.Unshared(copied), from, 8<<20)
 		}
 	}
 	if errors.Is(err, io.EOF) {

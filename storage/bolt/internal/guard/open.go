@@ -6,7 +6,7 @@ import (
 	"go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
 
-	"github.com/holdmail/holdmail/internal/disk"
+	"github.com/holdmail/holdmail/storage/internal/disk"
 )
 
 // Open opens a bbolt file with a CommitAborter as its logger. It also returns the file that bbolt has opened. A new file
