@@ -101,7 +101,7 @@ func (s *Scratch) Path() string { return s.inFolder() + "/" + config.DatabaseNam
 
 // Write implements io.Writer.
 func (s *Scratch) Write(p []byte) (int, error) {
-	if free, limited, _ := boltfile.FreeAt(s.folder.Name()); limited && free-s.floor < int64(len(p)) {
+	if free, limited, _ := boltfile.FreeAt(s.inFolder()); limited && free-s.floor < int64(len(p)) {
 		return 0, &fs.PathError{Op: "copying the mail to", Path: s.parent.Name(), Err: syscall.ENOSPC}
 	}
 	return s.file.Write(p)
