@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
+	"time"
 
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
@@ -183,7 +184,12 @@ func (w *writer) try(tasks []*task, results []error) (failed int, err error) {
 	if err := t.finish(w.store.age); err != nil {
 		return failed, err
 	}
-	return failed, w.sync(tx, pages)
+	began := time.Now()
+	if err := w.sync(tx, pages); err != nil {
+		return failed, err
+	}
+	w.expectCallers(tasks, time.Since(began))
+	return failed, nil
 }
 
 // isRefusal reports whether err means that a task was refused, and has changed nothing.

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.etcd.io/bbolt"
 
@@ -57,7 +58,7 @@ func (t *task) answer(err error) {
 }
 
 // writer does all writing to the file, one commit at a time. A caller that finds the writer idle becomes the leader, and
-// commits its task at once. If others have come meanwhile, a goroutine takes the lead and commits them in batches until
+// commits its task. If others have come meanwhile, a goroutine takes the lead and commits them in batches until
 // none waits, so that many callers share the two syncs of a commit. A waiting caller would be scheduled too late to keep
 // the disk busy. A caller gets the outcome of its task only after the sync.
 type writer struct {
@@ -65,11 +66,13 @@ type writer struct {
 	space *diskspace.Space
 	log   *slog.Logger
 
-	mu      sync.Mutex // guards idle, waiting, leading and closed
+	mu      sync.Mutex // guards idle, waiting, leading, closed and linger
 	idle    *sync.Cond // signalled when the last leader has finished
 	waiting []*task
 	leading bool // there is a leader
 	closed  bool
+	linger  linger
+	came    chan struct{} // wakes a leader that lingers
 
 	limitLogged bool // see shortage; used by the leader only
 
@@ -89,7 +92,7 @@ type writer struct {
 }
 
 func newWriter(s *Store, d *diskspace.Space) *writer {
-	w := &writer{store: s, space: d, log: s.opts.Log}
+	w := &writer{store: s, space: d, log: s.opts.Log, came: make(chan struct{}, 1)}
 	w.idle = sync.NewCond(&w.mu)
 	w.running, w.stop = context.WithCancel(context.Background())
 	return w
@@ -124,6 +127,7 @@ func (w *writer) do(ctx context.Context, t *task) error {
 func (w *writer) run(t *task) error {
 	t.outcome = make(chan error, 1)
 	w.mu.Lock()
+	w.linger.came()
 	switch {
 	case w.closed:
 		w.mu.Unlock()
@@ -131,6 +135,10 @@ func (w *writer) run(t *task) error {
 	case w.leading:
 		w.waiting = append(w.waiting, t)
 		w.mu.Unlock()
+		select {
+		case w.came <- struct{}{}:
+		default:
+		}
 	default:
 		w.leading = true
 		w.mu.Unlock()
@@ -177,7 +185,7 @@ func (w *writer) next() *task {
 func (w *writer) gather(first *task) *batch {
 	b := &batch{}
 	b.add(first)
-	w.fill(b)
+	w.awaitCallers(b)
 	for yields := 0; yields < maxYields && len(b.tasks) < fewTasks && !b.full(); yields++ {
 		runtime.Gosched()
 		w.fill(b)
@@ -185,14 +193,41 @@ func (w *writer) gather(first *task) *batch {
 	return b
 }
 
-// fill moves waiting tasks to b until it is full, or the next one must run alone.
-func (w *writer) fill(b *batch) {
+// awaitCallers fills b for as long as linger says.
+func (w *writer) awaitCallers(b *batch) {
+	waited := false
+	for left := w.fill(b); left > 0; left = w.fill(b) {
+		waited = true
+		select {
+		case <-w.came:
+		case <-time.After(left):
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.linger.end(waited)
+}
+
+// expectCallers tells linger of a commit that has written to the disk.
+func (w *writer) expectCallers(tasks []*task, took time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.linger.committed(tasks, len(w.waiting), took)
+}
+
+// fill moves waiting tasks to b until it is full, or the next one must run alone. It returns how long it is worth waiting
+// for more.
+func (w *writer) fill(b *batch) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for len(w.waiting) > 0 && !b.full() && w.waiting[0].alone == nil {
 		b.add(w.waiting[0])
 		w.waiting = w.waiting[1:]
 	}
+	if len(w.waiting) > 0 || b.full() {
+		return 0
+	}
+	return w.linger.left()
 }
 
 // batch is a set of tasks that are committed together.
