@@ -22,6 +22,9 @@ const roomParts = 64
 func (j *Journal) Expire(now time.Time) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if err := j.commitRecent(); err != nil {
+		return err
+	}
 	var old, entries [][]byte
 	err := j.view(func(tx *bbolt.Tx) error {
 		for key, h := range settled(boltfile.TreeOf(tx, logTree)) {

@@ -35,6 +35,11 @@ type head struct {
 	hook          uint32
 }
 
+// headOf returns the head of an entry that takes so many bytes in the log.
+func headOf(e *Entry, bytes int64) head {
+	return head{waits: e.Waits(), failed: !e.Waits() && e.Failed(), arrived: e.Arrived, bytes: bytes, hook: hookNumber(e.HookHash)}
+}
+
 func parseHead(record []byte) (h head) {
 	if len(record) < headSize {
 		return h

@@ -65,12 +65,16 @@ func open(path string, key seal.Key, limits Limits) (*Journal, error) {
 		return nil, openError(err)
 	}
 	j := &Journal{db: db, facts: facts, limits: limits, ledger: ledger{shares: newShares()}, log: usage{shares: newShares()}}
+	j.recent.file.path = path + resultsSuffix
 	err = j.initialize()
 	if err == nil {
 		err = durable.SyncNames(filepath.Dir(path))
 	}
 	if err == nil {
 		err = j.count()
+	}
+	if err == nil {
+		err = j.recoverRecent()
 	}
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
@@ -146,10 +150,12 @@ func (j *Journal) count() error {
 }
 
 // Close closes the file. It writes the list of free pages, which makes the next Open fast. A full
-// disk may be too full for the list, and the next Open does not need it.
+// disk may be too full for the list and for the recent results. The next Open does not need the list, and finds the results
+// in their file.
 func (j *Journal) Close() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	j.closeRecent()
 	j.db.NoFreelistSync = false
 	_ = j.update(func(tx *bbolt.Tx) error { return boltfile.TreeOf(tx, headTree).Put(schemaKey, []byte{schemaVersion}) })
 	return j.db.Close()

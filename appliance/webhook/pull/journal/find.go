@@ -11,8 +11,9 @@ import (
 // Find returns the delivery with a number. It returns ErrNotFound if the log does not have it
 // any more, or has it from the time of another pairing key.
 func (j *Journal) Find(number uint64) (e Entry, err error) {
+	key, recent := numberKey(number), j.recentResults()
 	err = j.view(func(tx *bbolt.Tx) error {
-		e, err = j.unpack(numberKey(number), boltfile.TreeOf(tx, logTree).Get(numberKey(number)))
+		e, err = j.unpack(key, recent.latest(key, boltfile.TreeOf(tx, logTree).Get(key)))
 		if err != nil {
 			return ErrNotFound
 		}

@@ -1,5 +1,5 @@
 // Package journal keeps, on the home computer, the deliveries that came from the relay and
-// what became of them, in one file.
+// what became of them, in one file. While it works off a backlog, a second file has the latest results.
 //
 // Its log has the deliveries: requests as the relay sealed them, and what each target
 // answered. Old settled deliveries leave the log to make room, and those that wait never do.
@@ -54,6 +54,7 @@ type Journal struct {
 	mu     sync.Mutex // guards the rest; held while writing
 	ledger ledger
 	log    usage
+	recent recent
 }
 
 // MaxAge returns how old a delivery may be when it comes from the relay. The ledger remembers it for longer.

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"time"
@@ -98,10 +99,13 @@ func (j *Journal) Had(digest [32]byte, to string) (had bool, err error) {
 	return had, err
 }
 
-// record writes an entry of the log into the ledger. at is the latest time that the relay or
-// this computer claims.
+// record writes an entry of the log into the ledger. Its age counts from at, or from the
+// time that the relay claims if that is later.
 func (l *ledger) record(tree boltfile.Tree, e *Entry, at time.Time) error {
-	if old := tree.Get(idKey(e.ID)); old == nil || !e.Unverified && (receivedOf(old) == 0 || len(old) != idValueSize) {
+	if e.Received.After(at) {
+		at = e.Received
+	}
+	if lacksID(tree, e) {
 		if err := l.put(tree, idKey(e.ID), idValue(e, at)); err != nil {
 			return err
 		}
@@ -115,6 +119,27 @@ func (l *ledger) record(tree boltfile.Tree, e *Entry, at time.Time) error {
 		}
 	}
 	return nil
+}
+
+// lacksID reports whether the entry for the id of a delivery is missing or out of date.
+func lacksID(tree boltfile.Tree, e *Entry) bool {
+	old := tree.Get(idKey(e.ID))
+	return old == nil || !e.Unverified && (receivedOf(old) == 0 || len(old) != idValueSize)
+}
+
+// isRecorded reports whether record would change nothing but times of expiry.
+func isRecorded(tree boltfile.Tree, e *Entry) bool {
+	for _, digest := range e.Digests {
+		old := tree.Get(digestKey(digest))
+		m := marksOf(old)
+		for _, t := range e.targetsOf(digest) {
+			m = m.update(t)
+		}
+		if old == nil || !bytes.Equal(m, marksOf(old)) {
+			return false
+		}
+	}
+	return !lacksID(tree, e)
 }
 
 func (l *ledger) recordDigest(tree boltfile.Tree, key []byte, targets []Target, at time.Time) error {

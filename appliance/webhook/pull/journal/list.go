@@ -48,11 +48,12 @@ func (j *Journal) list(d direction) iter.Seq2[Entry, error] {
 // page returns the entries that follow the key last, and the key of the last one that it looked
 // at. That is nil at the end of the log.
 func (j *Journal) page(d direction, last []byte) (page []Entry, _ []byte, err error) {
+	recent := j.recentResults()
 	err = j.view(func(tx *bbolt.Tx) error {
 		c := boltfile.TreeOf(tx, logTree).Cursor()
 		key, record := d.start(c, last)
 		for ; key != nil && len(page) < pageEntries; key, record = d.next(c) {
-			last = bytes.Clone(key)
+			last, record = bytes.Clone(key), recent.latest(key, record)
 			if d.onlyWaiting && !parseHead(record).waits {
 				continue
 			}

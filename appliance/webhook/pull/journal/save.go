@@ -22,6 +22,9 @@ const appendFill = 0.95
 func (j *Journal) Save(now time.Time, entries ...*Entry) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if j.saveRecent(now, entries) {
+		return nil
+	}
 	numbers := make([]uint64, len(entries))
 	err := j.change(func(t trees) (err error) {
 		for i, e := range entries {
@@ -52,7 +55,7 @@ func (j *Journal) save(t trees, e *Entry, now time.Time) (number uint64, err err
 		}
 	}
 	key := numberKey(number)
-	h := head{waits: e.Waits(), failed: !e.Waits() && e.Failed(), arrived: e.Arrived, bytes: e.sizeInLog(), hook: hookNumber(e.HookHash)}
+	h := headOf(e, e.sizeInLog())
 	if old := t.log.Get(key); old != nil {
 		h.bytes = parseHead(old).bytes
 		j.log.subtract(parseHead(old))
@@ -67,9 +70,6 @@ func (j *Journal) save(t trees, e *Entry, now time.Time) (number uint64, err err
 	if err := t.log.Put(key, record); err != nil {
 		return 0, err
 	}
-	if e.Received.After(now) {
-		now = e.Received
-	}
 	return number, j.ledger.record(t.ledger, e, now)
 }
 
@@ -79,7 +79,7 @@ func numberKey(number uint64) []byte { return binary.BigEndian.AppendUint64(nil,
 // trees are the parts of the file in a transaction.
 type trees struct{ ledger, log, requests boltfile.Tree }
 
-// change makes the changes of fn in one transaction, and corrects the counts if it fails. The
+// change commits the recent results and the changes of fn in one transaction, and corrects the counts if it fails. The
 // caller holds the lock.
 func (j *Journal) change(fn func(trees) error) error {
 	j.ledger.shares.begin()
@@ -88,8 +88,12 @@ func (j *Journal) change(fn func(trees) error) error {
 	err := j.update(func(tx *bbolt.Tx) error {
 		t := trees{boltfile.TreeOf(tx, ledgerTree), boltfile.TreeOf(tx, logTree), boltfile.TreeOf(tx, requestTree)}
 		t.log.FillPercent, t.requests.FillPercent = appendFill, appendFill
+		if err := j.moveRecent(t); err != nil {
+			return err
+		}
 		return fn(t)
 	})
+	j.recent.committed(err)
 	if err != nil {
 		j.ledger.shares.undo()
 		j.log.shares.undo()

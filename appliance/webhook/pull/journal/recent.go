@@ -1,0 +1,163 @@
+package journal
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"maps"
+	"time"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+)
+
+// recent has the results that are on the disk, but not yet in the log. A commit syncs the disk twice, and a backlog needs a
+// result on the disk after each delivery. Save therefore writes such results to a file of their own, with one sync, and the
+// next commit moves them to the log. The counts of the log include them, and the ledger answers the same without them.
+type recent struct {
+	results results
+	file    resultsFile
+	unsure  bool // the last commit has failed, so the disk may lack what the log shows
+}
+
+// result is a newer record of a delivery that waits in the log.
+type result struct {
+	Number uint64    `json:"number"`
+	Saved  time.Time `json:"saved"`
+	Record []byte    `json:"record"`
+	// Replaces is the SHA-256 of the record in the log. No two records are equal, so a result has no effect once it
+	// is committed, or on another journal.
+	Replaces []byte `json:"replaces"`
+}
+
+func hashOf(record []byte) []byte {
+	sum := sha256.Sum256(record)
+	return sum[:]
+}
+
+func (r result) replaces(record []byte) bool { return string(r.Replaces) == string(hashOf(record)) }
+
+// results has the latest result of each delivery, by its number.
+type results map[uint64]result
+
+// latest returns the record that is valid for a key, given the record in the log.
+func (all results) latest(key, record []byte) []byte {
+	if len(key) != 8 {
+		return record
+	}
+	if r, ok := all[binary.BigEndian.Uint64(key)]; ok && r.replaces(record) {
+		return r.Record
+	}
+	return record
+}
+
+// recentResults returns the results for a reader. It must be called before the reader's transaction begins.
+func (j *Journal) recentResults() results {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return maps.Clone(j.recent.results)
+}
+
+// saveRecent saves entries as recent results, and reports whether it has. Otherwise they need a commit, which also reports
+// a disk that fails. The last results of a backlog get a commit, so that the log of an idle journal is complete.
+func (j *Journal) saveRecent(now time.Time, entries []*Entry) bool {
+	if j.recent.unsure || len(entries) == 0 || j.log.waiting <= int64(len(entries)) || j.log.bytes > j.limits.LogBytes {
+		return false
+	}
+	var saved []result
+	err := j.view(func(tx *bbolt.Tx) error {
+		for _, e := range entries {
+			key := numberKey(e.Number)
+			old := boltfile.TreeOf(tx, logTree).Get(key)
+			if !parseHead(old).waits || !isRecorded(boltfile.TreeOf(tx, ledgerTree), e) {
+				return nil
+			}
+			record, err := j.pack(e, key, headOf(e, parseHead(old).bytes))
+			if err != nil {
+				return err
+			}
+			saved = append(saved, result{e.Number, now, record, hashOf(old)})
+		}
+		return nil
+	})
+	return err == nil && len(saved) == len(entries) && j.recent.file.add(saved) == nil && j.addRecent(saved) == nil
+}
+
+// addRecent takes in and counts the results that belong to the records in the log.
+func (j *Journal) addRecent(saved []result) error {
+	if j.recent.results == nil {
+		j.recent.results = results{}
+	}
+	return j.view(func(tx *bbolt.Tx) error {
+		for _, r := range saved {
+			key := numberKey(r.Number)
+			if old := boltfile.TreeOf(tx, logTree).Get(key); r.replaces(old) {
+				j.log.subtract(parseHead(j.recent.results.latest(key, old)))
+				j.log.add(parseHead(r.Record))
+				j.recent.results[r.Number] = r
+			}
+		}
+		return nil
+	})
+}
+
+// moveRecent writes the recent results into the log, and renews their entries in the ledger.
+func (j *Journal) moveRecent(t trees) error {
+	for number, r := range j.recent.results {
+		key := numberKey(number)
+		if !r.replaces(t.log.Get(key)) {
+			continue
+		}
+		if err := t.log.Put(key, r.Record); err != nil {
+			return err
+		}
+		e, err := j.unpack(key, r.Record)
+		if err != nil {
+			continue // it is of another pairing key
+		}
+		if err := j.ledger.record(t.ledger, &e, r.Saved); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// committed notes the outcome of a transaction that has called moveRecent.
+func (r *recent) committed(err error) {
+	r.unsure = err != nil
+	if err == nil {
+		r.results = nil
+		r.file.rewind()
+	}
+}
+
+// commitRecent commits the recent results, if there are any.
+func (j *Journal) commitRecent() error {
+	if len(j.recent.results) == 0 {
+		return nil
+	}
+	return j.change(func(trees) error { return nil })
+}
+
+// recoverRecent commits the results that a crash has left, and removes their file.
+func (j *Journal) recoverRecent() error {
+	saved, err := j.recent.file.read()
+	if err != nil {
+		return err
+	}
+	if err := j.addRecent(saved); err != nil {
+		return err
+	}
+	if err := j.commitRecent(); err != nil {
+		return err
+	}
+	j.recent.file.remove()
+	return nil
+}
+
+// closeRecent commits the recent results and removes their file. The file stays if the commit fails.
+func (j *Journal) closeRecent() {
+	if wasOpen := j.recent.file.close(); wasOpen && j.commitRecent() == nil {
+		j.recent.file.remove()
+	}
+}
