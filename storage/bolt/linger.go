@@ -14,8 +14,10 @@ const (
 	// lingerCallers is the least number of callers for which a leader lingers. Two may be a lone sender and the work that
 	// the relay does for it.
 	lingerCallers = 3
-	// maxSkipped is the most commits in a row that do not linger because callers have stayed away.
-	maxSkipped = 63
+	// maxSkipped is the most commits in a row that do not linger because it has not paid.
+	maxSkipped = 127
+	// paidInARow is how many waits must pay to end the skipping. A few pay by chance while a small batch grows.
+	paidInARow = 8
 )
 
 // linger decides how long a leader waits for the callers of the last commit to come back with their next tasks. Without
@@ -25,11 +27,12 @@ type linger struct {
 	took    [4]time.Duration // by the last commits
 	ended   time.Time        // the last commit
 	callers int              // of the last commit; 0 if the next one does not wait for them
+	others  int              // tasks that have come during it
 	back    int              // tasks that have come since
 	latest  time.Time        // when the last of these came
 
-	skip, skipped int  // commits that are still not to linger, and how many the last wait in vain has asked for
-	wereBack      bool // most callers, the last time that they were expected
+	skip, skipped int // commits that are still not to linger, and how many the last wait in vain has asked for
+	paid          int // waits in a row
 }
 
 // committed notes a commit before its callers are answered. waiting is the number of tasks that have come during it.
@@ -44,7 +47,7 @@ func (l *linger) committed(tasks []*task, waiting int, took time.Duration) {
 	case l.skip > 0:
 		l.skip--
 	case l.commitTime() >= slowCommit && bytes <= lingerBytes && len(tasks)+waiting >= lingerCallers:
-		l.callers = len(tasks)
+		l.callers, l.others = len(tasks), waiting
 	}
 }
 
@@ -65,26 +68,32 @@ func (l *linger) left() time.Duration {
 		return 0
 	}
 	left := time.Until(l.ended.Add(l.commitTime() * 3 / 4))
-	if l.mostAreBack() {
+	if 4*l.back >= 3*l.callers {
 		return min(left, time.Until(l.latest.Add(l.commitTime()/8)))
 	}
 	return left
 }
 
-func (l *linger) mostAreBack() bool { return 4*l.back >= 3*l.callers }
+// hasPaid reports whether the tasks that are here give a rate that is a tenth higher than with two groups, which
+// take two commits for all.
+func (l *linger) hasPaid() bool {
+	here, all := time.Duration(l.others+l.back), time.Duration(l.others+l.callers)
+	return here*2*l.commitTime()/all > (l.commitTime()+time.Since(l.ended))*11/10
+}
 
-// end notes that the next commit begins. Each wait in vain doubles the number of commits until the next one, so that
-// senders that come only once are rarely delayed. These may look like callers that are back, but not twice in a row.
+// end notes that the next commit begins. Each wait that has not paid doubles the number of commits until the next one.
+// That is the case if callers need the processor for long, or come only once.
 func (l *linger) end(waited bool) {
 	switch {
 	case l.callers == 0:
-	case l.mostAreBack() && l.wereBack:
-		l.skipped = 0
-	case l.mostAreBack():
-		l.wereBack = true
+	case l.hasPaid():
+		l.paid = min(l.paid+1, paidInARow)
+		if l.paid == paidInARow {
+			l.skipped = 0
+		}
 	case waited:
 		l.skipped = min(2*l.skipped+1, maxSkipped)
-		l.skip, l.wereBack = l.skipped, false
+		l.skip, l.paid = l.skipped, 0
 	}
 	l.callers = 0
 }

@@ -1,7 +1,10 @@
 package bolt
 
 import (
+	"math"
+	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -142,5 +145,43 @@ func TestAStallOfAFastDiskDoesNotMakeTheWriterLinger(t *testing.T) {
 	}
 	if left := l.left(); left > 0 {
 		t.Errorf("the writer lingers for %v, want 0", left)
+	}
+}
+
+// pickUps returns how long 16 owners need for 4,000 removals. Before each, an owner makes four calls, which together take
+// one of two processors for about the given time.
+func (s *timedStore) pickUps(work time.Duration) time.Duration {
+	processors, start := make(chan struct{}, 2), time.Now()
+	var done atomic.Int32
+	var g sync.WaitGroup
+	for i := range 16 {
+		g.Go(func() {
+			for rnd := rand.New(rand.NewPCG(uint64(i), 0)); done.Add(1) <= 4000; s.write(0) {
+				for range 4 {
+					processors <- struct{}{}
+					time.Sleep(work/8 + time.Duration(rnd.Int64N(int64(work/4))))
+					<-processors
+				}
+			}
+		})
+	}
+	g.Wait()
+	return time.Since(start)
+}
+
+func TestLingeringSpeedsUpPickupsUnlessTheProcessorIsTheLimit(t *testing.T) {
+	for micros, want := range map[time.Duration]float64{1500: 1.15, 2500: 0.85, 5000: 0.85} {
+		withCommitsOf(t, sdCard, func(t *testing.T, s *timedStore) {
+			work := micros * time.Microsecond
+			with := s.pickUps(work)
+			s.writer.mu.Lock()
+			s.writer.linger = linger{skip: math.MaxInt}
+			s.writer.mu.Unlock()
+			got := s.pickUps(work).Seconds() / with.Seconds()
+			t.Logf("with %v for a pickup, lingering gives %.2f times the rate", work, got)
+			if got < want {
+				t.Errorf("%.2f times the rate, want at least %.2f", got, want)
+			}
+		})
 	}
 }
