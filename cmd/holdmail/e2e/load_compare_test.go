@@ -156,7 +156,10 @@ func (s side) start(t *testing.T, env ...string) *relay {
 // inTurns times n calls of do at each relay. The speed of a machine drifts, so the relays get a tenth of the calls at a
 // time, and take turns in being the first.
 func inTurns(t *testing.T, sides [2]side, relays [2]*relay, conns, n int, do func(c *connection, i int) error) (figures [2]figure) {
-	const parts = 10
+	parts := 10
+	if sides[0].store == onSlowDisk {
+		parts = 2 // a tenth would have so few commits that the first and the last, which are not full, would count
+	}
 	var took, used [2]time.Duration
 	syncs := [2]int{sides[0].syncs(t), sides[1].syncs(t)}
 	connections := [2][]*connection{relays[0].connections(t, conns), relays[1].connections(t, conns)}
