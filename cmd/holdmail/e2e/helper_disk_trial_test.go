@@ -78,7 +78,8 @@ func filesBelow(t *testing.T, folder string) (files []string, readable bool) {
 			return err
 		}
 		file, err := entry.Info()
-		files, readable = append(files, path), readable || err == nil && file.Mode()&0o044 != 0
+		isPublic := entry.Name() == "backup.number" // it has only a number
+		files, readable = append(files, path), readable || err == nil && !isPublic && file.Mode()&0o044 != 0
 		return err
 	})
 	if err != nil {
