@@ -7,7 +7,7 @@
 // answered with 404 and is not handled, as by a program whose workflow is not published.
 
 import { createHash } from 'node:crypto';
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, truncateSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { schemeOf, schemes } from './schemes.mjs';
@@ -82,7 +82,8 @@ function pairs(flat) {
   return flat.flatMap((name, i) => (i % 2 === 0 ? [[name, flat[i + 1]]] : []));
 }
 
-// entries reads a journal and ignores a last line that a kill cut off.
+// entries reads a journal. It removes a last line that a kill cut off, which the next entry would continue.
 function entries(path) {
+  truncateSync(path, readFileSync(path).lastIndexOf('\n') + 1);
   return readFileSync(path, 'utf8').split('\n').slice(0, -1).map((line) => JSON.parse(line));
 }

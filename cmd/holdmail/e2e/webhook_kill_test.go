@@ -5,6 +5,8 @@ package e2e
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/http"
+	"os"
 	"slices"
 	"strconv"
 	"testing"
@@ -251,5 +253,24 @@ func audit(t *testing.T, sent []posted, got []handled, k *killer) {
 	}
 	if k.notNow == 0 || live == 0 || live == len(sent) || k.relays == 0 || k.pulls == 0 || k.others == 0 {
 		t.Error("too little happened to prove anything: want all three killed, answers of 404, and answers that were live and that were not")
+	}
+}
+
+// The kernel ends a write at the edge of a page if the process is killed.
+func TestTheReceiverDropsALineThatAKillCutOff(t *testing.T) {
+	t.Parallel()
+	r := startReceiver(t)
+	r.kill(t)
+	if err := os.WriteFile(r.journal, []byte(`{"id":"wholé"}`+"\n"+`{"id":"cut","url":"/a`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r.start(t)
+	answer, err := http.Get(r.URL + "/next")
+	if err != nil {
+		t.Fatal(err)
+	}
+	answer.Body.Close()
+	if got := r.handled(t); len(got) != 2 || got[0].ID != "wholé" || got[1].URL != "/next" {
+		t.Errorf("the journal has %+v, want the whole entry and the new one", got)
 	}
 }
