@@ -31,7 +31,7 @@ type linger struct {
 	back    int              // tasks that have come since
 	latest  time.Time        // when the last of these came
 
-	skip, skipped int // commits that are still not to linger, and how many the last wait in vain has asked for
+	skip, skipped int // commits that are still not to linger, and how many the next wait in vain adds
 	paid          int // waits in a row
 }
 
@@ -61,13 +61,13 @@ func (l *linger) came() {
 	}
 }
 
-// left returns how much longer the leader should wait. Once most callers are back, the others get little time, because
-// they may have finished.
+// left returns how much longer the leader should wait: at most the time of the commit that the wait can save. Once most
+// callers are back, the others get little time, because they may have finished.
 func (l *linger) left() time.Duration {
 	if l.back >= l.callers {
 		return 0
 	}
-	left := time.Until(l.ended.Add(l.commitTime() * 3 / 4))
+	left := time.Until(l.ended.Add(l.commitTime()))
 	if 4*l.back >= 3*l.callers {
 		return min(left, time.Until(l.latest.Add(l.commitTime()/8)))
 	}
@@ -81,8 +81,8 @@ func (l *linger) hasPaid() bool {
 	return here*2*l.commitTime()/all > (l.commitTime()+time.Since(l.ended))*11/10
 }
 
-// end notes that the next commit begins. Each wait that has not paid doubles the number of commits until the next one.
-// That is the case if callers need the processor for long, or come only once.
+// end notes that the next commit begins. Waits do not pay if callers need the processor for long, or come only once. The
+// first such wait may be chance, and each further one doubles the number of commits until the next.
 func (l *linger) end(waited bool) {
 	switch {
 	case l.callers == 0:
@@ -92,8 +92,8 @@ func (l *linger) end(waited bool) {
 			l.skipped = 0
 		}
 	case waited:
-		l.skipped = min(2*l.skipped+1, maxSkipped)
 		l.skip, l.paid = l.skipped, 0
+		l.skipped = min(2*l.skipped+1, maxSkipped)
 	}
 	l.callers = 0
 }

@@ -79,7 +79,11 @@ func (s *timedStore) busy(callers, bytes int, pause time.Duration) (batch float6
 }
 
 func TestBusyCallersShareOneCommitOnASlowDisk(t *testing.T) {
-	for name, pause := range map[string]time.Duration{"senders": sdCard / 20, "owners, who make other calls between": sdCard * 2 / 3} {
+	for name, pause := range map[string]time.Duration{
+		"senders":                              sdCard / 20,
+		"owners, who make other calls between": sdCard * 2 / 3,
+		"owners at a slow processor":           sdCard * 4 / 5,
+	} {
 		t.Run(name, func(t *testing.T) {
 			withCommitsOf(t, sdCard, func(t *testing.T, s *timedStore) {
 				if batch, _ := s.busy(16, 1<<10, pause); batch < 15 {
@@ -146,6 +150,21 @@ func TestAStallOfAFastDiskDoesNotMakeTheWriterLinger(t *testing.T) {
 	if left := l.left(); left > 0 {
 		t.Errorf("the writer lingers for %v, want 0", left)
 	}
+}
+
+func TestOneWaitInVainDoesNotEndTheLingering(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := linger{took: [4]time.Duration{sdCard, sdCard, sdCard, sdCard}}
+		for round, want := range []time.Duration{sdCard, sdCard, 0, sdCard, 0, 0, 0, sdCard} {
+			l.committed([]*task{{}, {}, {}, {}}, 0, sdCard)
+			left := l.left()
+			if left != want {
+				t.Fatalf("after commit %d the writer lingers for %v, want %v", round+1, left, want)
+			}
+			time.Sleep(left)
+			l.end(left > 0)
+		}
+	})
 }
 
 // pickUps returns how long 16 owners need for 4,000 removals. Before each, an owner makes four calls, which together take
