@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +23,7 @@ func startSOCKS(t testing.TB, service string) (address string, names chan string
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	names = make(chan string, 10)
+	names = make(chan string, 100)
 	go func() {
 		for {
 			conn, err := l.Accept()
@@ -42,11 +43,14 @@ func serveSOCKS(conn net.Conn, service string, names chan<- string) {
 		io.ReadFull(conn, b)
 		return b
 	}
-	read(read(2)[1]) // authentication methods
-	conn.Write([]byte{5, 2})
-	read(read(2)[1]) // user
-	read(read(1)[0]) // password
-	conn.Write([]byte{1, 0})
+	if methods := read(read(2)[1]); slices.Contains(methods, 2) {
+		conn.Write([]byte{5, 2})
+		read(read(2)[1]) // user
+		read(read(1)[0]) // password
+		conn.Write([]byte{1, 0})
+	} else {
+		conn.Write([]byte{5, 0})
+	}
 	names <- string(read(read(5)[4]))
 	read(2) // port
 	if service == "" {

@@ -1,10 +1,15 @@
 package e2e
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -81,4 +86,41 @@ func TestReadReportsARelayThatKeepsNoMailForMe(t *testing.T) {
 			bob.follows(t).prints(t, "mailbox allow "+string(bob.DID))
 		})
 	}
+}
+
+func TestReadSaysWhenItCannotAskAboutAnOldAddress(t *testing.T) {
+	t.Parallel()
+	r := startRelay(t)
+	target, err := url.Parse(r.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var unanswered atomic.Value // the DID that gets no challenge
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if unanswered.Load() == req.URL.Query().Get("did") {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, req)
+	}))
+	defer proxy.Close()
+	bob := newPenPal(t).at(t, proxy.URL)
+	bob.gets(t, r, pack.Basic("", bob.DID, "late", time.Now()), pack.Secret{})
+	unanswered.Store(string(bob.DID))
+	bob.must(t, "identity", "new", "--relay", proxy.URL, "--replace")
+	bob.says(t, 0, []string{"read"}, "may have mail for an old address of yours")
+}
+
+func TestReadNamesARelayThatMustNotGetTheProofOfAnOldAddress(t *testing.T) {
+	t.Parallel()
+	first, nameless := startRelay(t), startRelay(t)
+	tor, _ := startSOCKS(t, strings.TrimPrefix(nameless.URL, "http://"))
+	bob := newPenPal(t, "ARCHON_DIDCOMM_TOR_PROXY="+tor).at(t, first.URL)
+	bob.gets(t, nameless, pack.Basic("", bob.DID, "forwarded", time.Now()), pack.Secret{})
+	bob.must(t, "identity", "relays", first.URL, "http://"+unservedOnionName+"/didcomm")
+	bob.must(t, "identity", "new", "--relay", unservedOnionName, "--replace")
+	said := bob.says(t, 0, []string{"read"}, "is not asked about mail for an old address")
+	_, flags, _ := strings.Cut(said, "run from time to time: holdmail read ")
+	flags, _, _ = strings.Cut(flags, "\n")
+	bob.reads(t, "forwarded", strings.Fields(flags)...)
 }

@@ -302,10 +302,66 @@ func TestTheLettersOfAReplacedIdentityStillGo(t *testing.T) {
 	f := newFriends(t)
 	old := f.ann.DID
 	f.leave(t, "left", "repeated")
-	f.ann.must(t, "identity", "new", "--relay", f.relay.URL, "--replace")
+	f.ann.says(t, 0, []string{"identity", "new", "--relay", f.relay.URL, "--replace"}, "holdmail outbox --identity "+f.ann.path("identity-old-1.json"))
+	f.leave(t, "repeated")
 	f.ann.says(t, 0, toBob("repeated"), "has been sent", "a retry of an earlier message")
-	if l := f.bob.reads(t, "left,repeated")[0]; l.From != old {
-		t.Errorf("the sender is %q, want %q", l.From, old)
+	for _, l := range f.bob.reads(t, "left,repeated") {
+		if l.From != old {
+			t.Errorf("the sender is %q, want %q", l.From, old)
+		}
+	}
+}
+
+func TestARepeatKeepsItsPlaceBeforeNewerLetters(t *testing.T) {
+	t.Parallel()
+	f := newFriends(t)
+	f.leave(t, "1", "2", "3")
+	f.ann.must(t, toBob("2")...)
+	f.bob.reads(t, "1,2,3")
+}
+
+func TestMyRelayStandsInForTorOnlyIfItDidAtFirst(t *testing.T) {
+	t.Parallel()
+	f := newFriends(t)
+	var asked atomic.Int32
+	own := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		asked.Add(1)
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer own.Close()
+	tor, _ := startSOCKS(t, strings.TrimPrefix(f.door.URL, "http://"))
+	noTor, hidden := "127.0.0.1:"+freePort(t), newPenPal(t).at(t, unservedOnionName)
+	f.door.set(doorOff)
+	for first, wantAsked := range map[string]bool{tor: false, noTor: true} {
+		ann := newPenPal(t).at(t, own.URL)
+		ann.env = append(ann.env, "ARCHON_DIDCOMM_TOR_PROXY="+first)
+		ann.says(t, 75, []string{"send", string(hidden.DID), "x", "--retry", "0"}, "waits in the outbox")
+		ann.env = append(ann.env, "ARCHON_DIDCOMM_TOR_PROXY="+noTor)
+		asked.Store(0)
+		ann.says(t, 0, []string{"read", "--relay", f.relay.URL}, "waits in the outbox", "needs Tor")
+		if got := asked.Load() > 0; got != wantAsked {
+			t.Errorf("the second try has called Ann's relay: %v, want %v", got, wantAsked)
+		}
+	}
+}
+
+func TestTheOutboxOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	f := newFriends(t)
+	withoutRoom := func(args ...string) string {
+		cmd := f.ann.command(args...)
+		cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `ulimit -f 0 && exec "$@"`, "sh"}, cmd.Args...)
+		_, said, _ := outcomeOf(t, cmd)
+		return said
+	}
+	f.leave(t, "x")
+	f.door.set(doorOff)
+	if said := withoutRoom(toBob("x")...); !strings.Contains(said, "still waits in the outbox") {
+		t.Errorf("a repeat says %q, want that the letter still waits", said)
+	}
+	f.ann.age(t, 8*24*time.Hour)
+	if said := withoutRoom("read") + withoutRoom("read"); strings.Count(said, "is given up") != 1 || len(f.ann.letters(t)) != 0 {
+		t.Errorf("two reads say %q and leave %q, want the letter given up once, and removed", said, f.ann.letters(t))
 	}
 }
 

@@ -107,6 +107,10 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 			}
 		}
 		cli.WarnEach(old.advice(relays, source{socks: socks}))
+		if slices.ContainsFunc(postman{identityFile: old.file}.entries(), entry.IsOpen) {
+			cli.Warn("letters of the old address are still in its outbox; if you move its files, only a command with their --identity sends them. "+
+				"To list them, run: holdmail outbox --identity %s", terminal.ShellWord(old.file))
+		}
 	}
 }
 

@@ -7,9 +7,11 @@ import (
 	"io/fs"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
@@ -165,6 +167,10 @@ func (p postman) heldBack(l outbox.Letter) error {
 
 // isForNeighbour reports whether no call for a letter leaves the sender's network.
 func isForNeighbour(l outbox.Letter) bool {
+	needsLookup := func(r did.Route) bool { return len(r.RoutingKeys) > 0 || strings.HasPrefix(r.URI, "did:") }
+	if party, err := l.To.Party(); err != nil || slices.ContainsFunc(party.Routes, needsLookup) {
+		return false
+	}
 	called := endpointsIn(l.To)
 	if len(called) > 0 && l.Way.Via != "" {
 		called = []string{l.Way.Via}
@@ -177,6 +183,9 @@ func (p postman) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, enve
 	c := newCourier(ctx, e.Way, p.sender(e.Identity))
 	if c.Identity == nil && e.Identity != "" {
 		return errNoSender
+	}
+	if e.NoFallback {
+		c.Fallback = ""
 	}
 	// Send hands the wish of the relay only to Pause, which ends the call instead of waiting.
 	c.Patience = math.MaxInt64
@@ -221,7 +230,11 @@ func giveUp(slot *outbox.Slot, e entry, reason string) {
 
 func finish(slot *outbox.Slot, e entry, state outbox.State, reason string) {
 	ended := outbox.Letter{State: state, Since: time.Now(), Identity: e.Identity, To: e.To, Name: e.Name, Reason: reason}
-	if err := slot.Save(ended, nil); err != nil {
+	err := slot.Save(ended, nil)
+	if err != nil && state == outbox.GivenUp { // the sender has been told, and a removal needs no room
+		err = slot.Remove()
+	}
+	if err != nil {
 		cli.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)
 	}
 }

@@ -1,11 +1,13 @@
 package walletcmd
 
 import (
+	"encoding/base64"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 )
 
@@ -37,6 +39,23 @@ func TestALetterIsHeldBackWhereATryWouldRevealMore(t *testing.T) {
 				t.Errorf("heldBack = %v, want %q", err, tt.want)
 			}
 		})
+	}
+}
+
+func TestANeighbourBehindAMediatorIsHeldBack(t *testing.T) {
+	const near = `{"t":"dm","s":{"uri":"http://192.168.1.5/didcomm"}}`
+	for services, wantHeld := range map[string]bool{
+		near: false,
+		near + ` {"t":"dm","s":{"uri":"did:web:mediator.example"}}`:                              true,
+		`{"t":"dm","s":{"uri":"http://192.168.1.5/didcomm","r":["did:web:mediator.example#1"]}}`: true,
+	} {
+		to := did.ID("did:peer:2.Ez6LSbysY2xFMRpGMhb7tFTLMpeuPRaqaWM1yECx2AtzE3KCc")
+		for service := range strings.FieldsSeq(services) {
+			to += did.ID(".S" + base64.RawURLEncoding.EncodeToString([]byte(service)))
+		}
+		if err := (postman{socks: "127.0.0.1:9050"}).heldBack(outbox.Letter{To: to}); (err != nil) != wantHeld {
+			t.Errorf("%s: heldBack = %v, want an error: %v", services, err, wantHeld)
+		}
 	}
 }
 

@@ -36,7 +36,11 @@ func (d delay) String() string {
 }
 
 func (p postman) interruptionText(e entry) string {
-	return fmt.Sprintf("%s was interrupted, and may not have arrived: repeat its command to send it, or run: %s", e, p.cancelCommand(e))
+	command := "its command"
+	if e.Way.Proxied {
+		command += " with HTTPS_PROXY"
+	}
+	return fmt.Sprintf("%s was interrupted, and may not have arrived: repeat %s to send it, or run: %s", e, command, p.cancelCommand(e))
 }
 
 func (p postman) damageText(e entry) string {

@@ -68,7 +68,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 			}
 			done <- struct{}{}
 			if errs[i] == nil {
-				notices[i], _ = c.notices(ctx, address)
+				notices[i] = c.noticesOnce(ctx, address)
 			}
 		})
 	}

@@ -50,6 +50,15 @@ func (c collector) notices(ctx context.Context, address string) (notices []strin
 	return append(notices, old...), !client.Temporary(err) && errOld == nil && ctx.Err() == nil
 }
 
+// noticesOnce is like notices for a command that does not ask again.
+func (c collector) noticesOnce(ctx context.Context, address string) []string {
+	notices, sure := c.notices(ctx, address)
+	if !sure && ctx.Err() == nil && len(c.oldIdentities()) > 0 {
+		return append(notices, relayName(address)+" has not answered all questions, so it may have mail for an old address of yours; the next read asks again")
+	}
+	return notices
+}
+
 // policyAt returns the owner's policy at a relay. If the relay is closed to the owner, the error is a 403.
 func (c collector) policyAt(ctx context.Context, address string) (client.PolicyRecord, error) {
 	relay, err := c.connect(ctx, address)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 )
@@ -40,10 +41,14 @@ func (c collector) waitingForOld(ctx context.Context, address string) (notices [
 	}
 	for _, old := range c.oldIdentities() {
 		found, err := c.hasMail(ctx, address, old)
-		if found {
+		switch {
+		case found:
 			notices = append(notices, fmt.Sprintf("mail for an old address of yours waits at %s; to get it, run: %s", relayName(address), c.source.command(old, address)))
-		}
-		if client.Temporary(err) {
+		case errors.Is(err, client.ErrAudience) && isListed(relaysOf(old.Identity), address):
+			notices = append(notices, fmt.Sprintf("%s is not asked about mail for an old address of yours, because it does not call itself by that URL: "+
+				"its operator must set HOLDMAIL_PUBLIC_URL; until then, run from time to time: holdmail read%s --relay %s",
+				address, c.source.flags(old), terminal.ShellWord(address)))
+		case client.Temporary(err):
 			failed = err
 		}
 	}

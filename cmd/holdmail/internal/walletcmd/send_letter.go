@@ -41,16 +41,19 @@ func (o *outgoing) send(ctx context.Context, p postman) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	err := o.prepare()
+	err := o.prepare(ctx, p)
+	isAhead := func(l outbox.Letter) bool {
+		return l.To == o.to.DID && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
+	}
 	if err == nil {
-		p.retry(ctx, func(l outbox.Letter) bool { return l.To == o.to.DID && l.ID != id })
+		p.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && isAhead(l) })
 		err = o.settle(ctx, o.try(ctx))
 	}
 	if o.slot != nil {
 		o.slot.Unlock()
 	}
 	o.draft, o.envelope = draft{}, nil // the other letters need the memory
-	p.retry(ctx, func(l outbox.Letter) bool { return l.To != o.to.DID })
+	p.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isAhead(l) })
 	return err
 }
 
@@ -71,12 +74,15 @@ func (o *outgoing) place(p postman) (outbox.Outbox, string) {
 }
 
 // prepare takes the envelope of an earlier try, or else packs and saves a new one.
-func (o *outgoing) prepare() (err error) {
+func (o *outgoing) prepare(ctx context.Context, p postman) (err error) {
+	earlier := o.loadEarlier()
+	o.keepSender(ctx, p)
 	o.letter = outbox.Letter{State: outbox.Started, Since: time.Now(), To: o.to.DID, Name: o.to.Name, Way: o.way, Keys: keysOf(o.party)}
 	if o.Identity != nil {
 		o.letter.Identity = o.Identity.DID()
 	}
-	if o.takeEarlier() {
+	if o.earlier.State != "" && !o.earlier.Draft && (o.unknown != nil || hasKeys(o.party, o.earlier.Keys)) {
+		o.letter.Keys, o.envelope = o.earlier.Keys, earlier
 		return nil
 	}
 	if o.unknown != nil {
@@ -96,21 +102,31 @@ func (o *outgoing) prepare() (err error) {
 	return nil
 }
 
-// takeEarlier looks for an earlier try, and reports whether it makes a new envelope unnecessary.
-func (o *outgoing) takeEarlier() bool {
+// loadEarlier looks for the try that this one repeats, and returns its envelope.
+func (o *outgoing) loadEarlier() []byte {
 	if o.slot == nil {
-		return false
+		return nil
 	}
 	l, envelope, err := o.slot.Load()
 	if err != nil || l.State == outbox.GivenUp || l.IsExpired() {
-		return false
+		return nil
 	}
 	o.earlier = l
-	if l.Draft || o.unknown == nil && !hasKeys(o.party, l.Keys) {
-		return false
+	return envelope
+}
+
+// keepSender makes a repeat with the identity of the first try and its relays, if that identity was replaced since.
+func (o *outgoing) keepSender(ctx context.Context, p postman) {
+	if !o.earlier.IsOpen() || o.Identity != nil && o.Identity.DID() == o.earlier.Identity {
+		return
 	}
-	o.letter.Keys, o.envelope = l.Keys, envelope
-	return true
+	if self := p.sender(o.earlier.Identity); self != nil {
+		way := o.way
+		way.Own = o.earlier.Way.Own
+		c := newCourier(ctx, way, self)
+		c.Patience, c.Pause = o.Patience, o.Pause
+		o.courier = c
+	}
 }
 
 func (o *outgoing) unsent() inbox.Unsent { return o.mail.Unsent(o.draft.digest(o.from(), o.party)) }
@@ -128,6 +144,8 @@ func (o *outgoing) try(ctx context.Context) error {
 	case o.unknown != nil:
 		return o.unknown
 	}
+	o.letter.NoFallback = true
+	o.OnFallback = func() { o.letter.NoFallback = false }
 	return o.deliver(ctx, o.party, o.envelope)
 }
 
@@ -137,7 +155,7 @@ func (o *outgoing) settle(ctx context.Context, err error) error {
 	case err == nil:
 		return o.confirm()
 	case o.earlier.State == outbox.Waiting && (ctx.Err() != nil || cli.ExitCode(err) != cli.ExitLater):
-		return fmt.Errorf("%w; the letter still waits in the outbox, as it did before", err)
+		return stillWaits(err)
 	case ctx.Err() != nil && o.unkept != nil:
 		return fmt.Errorf("%w; the letter may have arrived, so a repeat may show it twice: %v", err, o.unkept)
 	case ctx.Err() != nil:
@@ -145,6 +163,9 @@ func (o *outgoing) settle(ctx context.Context, err error) error {
 	case cli.ExitCode(err) == cli.ExitLater:
 		o.letter.State, o.letter.Reason = outbox.Waiting, err.Error()
 		o.save()
+		if o.unkept != nil && o.earlier.State == outbox.Waiting {
+			return stillWaits(err)
+		}
 		if o.unkept != nil {
 			return notKept(err, o.unkept)
 		}
@@ -180,6 +201,10 @@ func (o *outgoing) forget() {
 	if err := o.slot.Remove(); err != nil {
 		cli.Warn("the letter stays in the outbox, so the same text would count as a retry of it: %v", err)
 	}
+}
+
+func stillWaits(err error) error {
+	return fmt.Errorf("%w; the letter still waits in the outbox, as it did before", err)
 }
 
 // notKept adds to the error of a try that nothing will try again.

@@ -33,6 +33,8 @@ type Sender struct {
 	// Unwrapped is the size of the recipient's own envelope, in bytes, if Send gets it inside forwards for mediators. Less
 	// fits then.
 	Unwrapped int
+	// OnFallback, if it is not nil, is called before Fallback learns of an envelope.
+	OnFallback func()
 	// Pause waits between two tries. It returns early, with the cause, if ctx ends.
 	Pause func(ctx context.Context, d time.Duration, why error) error
 }
@@ -67,7 +69,9 @@ func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) (wait
 		if !errors.Is(err, ErrNoTor) || s.Fallback == "" {
 			return explain(theirs, size, err)
 		}
-		via = s.Fallback
+		if via = s.Fallback; s.OnFallback != nil {
+			s.OnFallback()
+		}
 	}
 	noTor := err
 	err = s.deliver(ctx, via, endpoint, envelope)

@@ -68,6 +68,9 @@ type Letter struct {
 	Keys     [][]byte `json:"keys,omitzero"`   // of the recipient, when the letter was packed
 	Draft    bool     `json:"draft,omitzero"`  // the recipient's keys were unknown, so it is encrypted for Identity
 	Reason   string   `json:"reason,omitzero"` // why it waits, or was given up
+
+	// NoFallback means that send has tried the letter without asking the sender's relay to stand in for Tor.
+	NoFallback bool `json:"noFallback,omitzero"`
 }
 
 // IsOpen reports whether the letter may still be delivered.
