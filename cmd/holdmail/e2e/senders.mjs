@@ -13,7 +13,6 @@ import { schemes } from './schemes.mjs';
 // The type task in helper_senders_test.go describes these fields.
 const task = JSON.parse(await text(process.stdin));
 const names = Object.keys(schemes);
-const began = Math.floor(Date.now() / 1000);
 
 // forms are the bodies of the senders that use other types than JSON.
 const forms = {
@@ -43,7 +42,7 @@ async function compose(number, scheme) {
   const headers = {
     'content-type': form ? 'application/x-www-form-urlencoded' : 'application/json',
     'test-number': String(number),
-    ...(await schemes[scheme].sign({ id: `msg_${number}`, at: began, url: task.public + path, body })),
+    ...(await schemes[scheme].sign({ id: `msg_${number}`, at: Math.floor(Date.now() / 1000), url: task.public + path, body })),
   };
   if (task.hold && number % task.hold === task.hold - 1) {
     headers['test-hold'] = 'yes';
