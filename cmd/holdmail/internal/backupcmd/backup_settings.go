@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -39,14 +40,18 @@ func (r *wholeRelay) add(v installed.Variables) {
 	r.Settings = recovery.AddVariables(r.Settings, added)
 }
 
-// set adds variables to the settings, or replaces their values.
+// set adds variables to the settings, or replaces their values. A replacement reads the whole text, so an unknown variable,
+// of which there may be any number, gets a later line instead.
 func (r *wholeRelay) set(v installed.Variables) {
 	present, added := installed.FileVariables(r.Settings), installed.Variables{}
+	known := config.Names()
 	for _, name := range v.Names() {
-		if !present.Has(name) {
-			added[name] = v[name]
-		} else if present[name] != v[name] {
+		switch {
+		case present.Has(name) && present[name] == v[name]:
+		case present.Has(name) && slices.Contains(known, name):
 			r.Settings = config.SetVariable(r.Settings, name, v[name])
+		default:
+			added[name] = v[name]
 		}
 	}
 	r.Settings = recovery.AddVariables(r.Settings, added)

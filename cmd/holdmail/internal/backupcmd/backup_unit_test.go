@@ -1,8 +1,11 @@
 package backupcmd
 
 import (
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -38,5 +41,27 @@ func TestTheRelayOfTheMachineNamesNoFileForRootToRead(t *testing.T) {
 	})
 	if want := "HOLDMAIL_MAILBOXES=did:web:ann.example\n"; r.Settings != want || !slices.Equal(r.Unknown, []string{"HOLDMAIL_ACME_CA", "HOLDMAIL_TLS_KEY"}) {
 		t.Errorf("the settings are %q and lack %q, want %q and the two files", r.Settings, r.Unknown, want)
+	}
+}
+
+func TestOverridingUnknownVariablesGrowsLikeTheirNumber(t *testing.T) {
+	cost := func(n int) uint64 {
+		first, second := installed.Variables{}, installed.Variables{}
+		for i := range n {
+			name := fmt.Sprint("OTHER_", i)
+			first[name], second[name] = "1", "2"
+		}
+		r := wholeRelay{Relay: recovery.Relay{Settings: recovery.AddVariables("", first)}}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		r.set(second)
+		runtime.ReadMemStats(&after)
+		if !maps.Equal(installed.FileVariables(r.Settings), second) {
+			t.Errorf("not all of %d variables have their second value", n)
+		}
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	if few, many := cost(200), cost(2000); many > 30*few {
+		t.Errorf("200 allocate %d bytes, and 2,000 allocate %d; want about ten times as much", few, many)
 	}
 }

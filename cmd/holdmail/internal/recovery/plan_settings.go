@@ -65,7 +65,7 @@ func (p *planner) settingsWithout(gone installed.Variables, text string, plain b
 	return kept.String()
 }
 
-// AddVariables adds variables to the text of a settings file that has none of them.
+// AddVariables adds variables to the text of a settings file, and reads it only once. Lines that they override may stay.
 func AddVariables(text string, v installed.Variables) string {
 	var all strings.Builder
 	for _, name := range v.Names() {
