@@ -8,13 +8,21 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
-// HasLaterMail reports whether two closed files are copies of one store, and the store took mail after the second copy
-// and before the first. It reads only a few pages, and reports false if it cannot.
-func HasLaterMail(path, other string) bool {
-	a, errA := positionOf(path)
-	b, errB := positionOf(other)
+// HasLaterMail reports whether two closed files are copies of one store, and whether that store took mail after the
+// second copy and before the first. It reads only a few pages.
+//
+// A store stays the same over a restore, a compaction and a salvage. The target of a migration is another store.
+func HasLaterMail(path, other string) (later, sameStore bool, err error) {
+	a, err := positionOf(path)
+	if err != nil {
+		return false, false, err
+	}
+	b, err := positionOf(other)
+	if err != nil || !bytes.Equal(a.secret, b.secret) {
+		return false, false, err
+	}
 	// The sequence alone does not tell, because each restore continues it at a random place.
-	return errA == nil && errB == nil && bytes.Equal(a.secret, b.secret) && a.sequence > b.sequence && bytes.Compare(a.age, b.age) >= 0
+	return a.sequence > b.sequence && bytes.Compare(a.age, b.age) >= 0, true, nil
 }
 
 // position is where a copy stands in the history of its store.

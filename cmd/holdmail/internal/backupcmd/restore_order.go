@@ -11,8 +11,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/backups"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
-	"github.com/holdmail/holdmail/storage/bolt"
 )
 
 // maxChoices limits the list of backups from which a user chooses.
@@ -24,34 +24,58 @@ type choice struct {
 	text string // what its content says
 }
 
+// comparison is what the contents of a series say about its first backup, which has the highest number.
+type comparison struct {
+	first      choice
+	later      []choice // may be newer than the first; the latest comes first
+	foreign    []choice // the newest backup of each other store
+	unreadable int      // how many could not be compared
+}
+
 // confirmNewest returns the index of the backup to restore in a series, which has the highest number first. It asks if the
-// contents say that another backup is newer, because names can change and clocks can be wrong.
+// contents say that another backup is newer, because names can change and clocks can be wrong. It also asks if there are
+// databases of several stores, because their names do not tell them apart.
 func (r Restore) confirmNewest(ctx context.Context, series []backups.Numbered, keys []whole.RecoveryKey) (int, error) {
-	var choices []choice
+	var c comparison
 	if series[0].Series == backups.Databases {
-		choices = laterDatabases(ctx, series)
+		c = compareDatabases(ctx, series)
 	} else {
-		choices = laterManifests(ctx, series, keys)
+		c = compareManifests(ctx, series, keys)
 	}
-	if len(choices) < 2 || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return 0, context.Cause(ctx)
+	}
+	if c.unreadable > 0 {
+		cli.Warn("%d of the other backups in %s could not be compared with the one that has the highest number: "+
+			"they are unreadable or need another recovery key, and may be newer", c.unreadable, r.File)
+	}
+	choices := slices.Concat([]choice{c.first}, c.foreign, c.later)
+	if len(choices) == 1 {
+		return 0, nil
 	}
 	choices = choices[:min(len(choices), maxChoices)]
 	list := ""
 	for i, c := range choices {
 		list += fmt.Sprintf("\n  %d. %s  %s", i+1, terminal.Text(c.path), c.text)
 	}
-	n, err := askWhich(ctx, fmt.Sprintf("the names and the contents of the backups in %s disagree about which is the newest. "+
-		"The first has the highest number, but a file may have been renamed or replaced, or a clock was wrong:%s", r.File, list), len(choices))
+	n, err := askWhich(ctx, c.doubt(r.File)+list, len(choices))
 	return slices.IndexFunc(series, func(b backups.Numbered) bool { return b.Path == choices[n].path }), err
 }
 
-// laterManifests returns the first backup of a series, and then those whose manifests are not older, the latest first. It
-// leaves out what the keys do not open.
-func laterManifests(ctx context.Context, series []backups.Numbered, keys []whole.RecoveryKey) (choices []choice) {
+// doubt says why the user has to choose.
+func (c comparison) doubt(folder string) string {
+	if len(c.foreign) > 0 {
+		return fmt.Sprintf("%s has backups of %d databases, as after a start with an empty data folder or a migration:", folder, 1+len(c.foreign))
+	}
+	return fmt.Sprintf("the names and the contents of the backups in %s disagree about which is the newest. "+
+		"The first has the highest number, but a file may have been renamed or replaced, or a clock was wrong:", folder)
+}
+
+// compareManifests compares whole backups. Each whose manifest is not older than the first counts as later.
+func compareManifests(ctx context.Context, series []backups.Numbered, keys []whole.RecoveryKey) (c comparison) {
 	first, err := readManifest(series[0].Path, keys)
 	if err != nil { // the restore reports it
-		return nil
+		return c
 	}
 	type dated struct {
 		choice
@@ -61,18 +85,20 @@ func laterManifests(ctx context.Context, series []backups.Numbered, keys []whole
 	var later []dated
 	for _, b := range series[1:] {
 		if ctx.Err() != nil {
-			return nil
+			return c
 		}
-		if m, err := readManifest(b.Path, keys); err == nil && m.MayFollow(first) {
+		if m, err := readManifest(b.Path, keys); err != nil {
+			c.unreadable++
+		} else if m.MayFollow(first) {
 			later = append(later, dated{choice{b.Path, describe(m)}, m.Time, m.LastNumber()})
 		}
 	}
 	slices.SortStableFunc(later, func(a, b dated) int { return cmp.Or(b.time.Compare(a.time), cmp.Compare(b.number, a.number)) })
-	choices = []choice{{series[0].Path, describe(first)}}
+	c.first = choice{series[0].Path, describe(first)}
 	for _, b := range later {
-		choices = append(choices, b.choice)
+		c.later = append(c.later, b.choice)
 	}
-	return choices
+	return c
 }
 
 func readManifest(path string, keys []whole.RecoveryKey) (whole.Manifest, error) {
@@ -90,21 +116,4 @@ func describe(m whole.Manifest) string {
 		text += fmt.Sprint(" as number ", m.LastNumber())
 	}
 	return fmt.Sprintf("%s, messages: %d", text, m.Messages)
-}
-
-// laterDatabases is like laterManifests for databases, which have no manifest.
-func laterDatabases(ctx context.Context, series []backups.Numbered) []choice {
-	choices := []choice{{series[0].Path, "has the highest number"}}
-	for _, b := range series[1:] {
-		if ctx.Err() != nil || !bolt.HasLaterMail(b.Path, series[0].Path) {
-			continue
-		}
-		at := 1
-		for at < len(choices) && !bolt.HasLaterMail(b.Path, choices[at].path) {
-			at++
-		}
-		choices = slices.Insert(choices, at, choice{b.Path, "was made after more mail had arrived"})
-		choices = choices[:min(len(choices), maxChoices)]
-	}
-	return choices
 }
