@@ -87,6 +87,8 @@ func (n Numbers) Continue(other int, known bool) error {
 		return n.save(fmt.Sprintln(other))
 	case !known && last == 0:
 		return n.save("")
+	case !known && last < aboveUnknown:
+		return n.save(fmt.Sprintln(aboveUnknown))
 	}
 	return n.begin()
 }

@@ -87,7 +87,9 @@ func TestNumbersNeverGoBackAfterARestore(t *testing.T) {
 		{"a backup without a number", nil, 0, false, "10001"},
 		{"a forged number", nil, 999_999_999, true, "10001"},
 		{"an older backup", map[string]string{numberFile: "9"}, 5, true, "0010"},
-		{"a backup without a number on the old machine", map[string]string{numberFile: "9"}, 0, false, "0010"},
+		{"a database of this relay", map[string]string{numberFile: "9"}, 0, true, "0010"},
+		{"a backup without a number after one of the new machine", map[string]string{numberFile: "1"}, 0, false, "10001"},
+		{"a backup without a number for the second time", map[string]string{numberFile: "10009"}, 0, false, "10010"},
 		{"an older backup after an upgrade", map[string]string{recordFile: ""}, 5, true, "10001"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
