@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
@@ -129,11 +130,25 @@ func createUnnamed(path string) (*os.File, error) {
 	return f, nil
 }
 
+// openUnnamed opens a database in a file without a name. It duplicates the descriptor, because a disk that finds files by
+// their paths, as network shares do, cannot open such a file again.
+func openUnnamed(f *os.File) (*bbolt.DB, error) {
+	o := boltOptions()
+	o.OpenFile = func(name string, _ int, _ os.FileMode) (*os.File, error) {
+		fd, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+		if err != nil {
+			return nil, os.NewSyscallError("fcntl", err)
+		}
+		return os.NewFile(uintptr(fd), name), nil
+	}
+	return bbolt.Open(f.Name(), 0o600, o)
+}
+
 func (c *copier) fill(ctx context.Context, f *os.File) (err error) {
 	if c.streamed {
 		return c.from(func(from *bbolt.Tx) error { return c.stream(ctx, f, from) })
 	}
-	if c.to, err = bbolt.Open(fmt.Sprint("/proc/self/fd/", f.Fd()), 0o600, boltOptions()); err != nil {
+	if c.to, err = openUnnamed(f); err != nil {
 		return err
 	}
 	c.to.AllocSize = stepBytes
