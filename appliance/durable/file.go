@@ -8,6 +8,7 @@
 package durable
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,7 +23,7 @@ import (
 // exists. The file is always complete: after a crash it has all of data, or it does not
 // exist. If mode is for the owner alone and the disk cannot keep others out, CreateFile fails before it writes data.
 func CreateFile(path string, data []byte, mode fs.FileMode) error {
-	err := putFile(path, data, func(f *os.File) error { return setModeStrictly(f, mode) }, nil, renameNew)
+	err := putFile(path, data, mode, setModeStrictly, nil, renameNew)
 	if errors.Is(err, errExposed) {
 		return fmt.Errorf("%s: %w", path, err)
 	}
@@ -32,42 +33,53 @@ func CreateFile(path string, data []byte, mode fs.FileMode) error {
 // CreateDocument is like CreateFile with mode 0600, for a file that has no key. On a disk without file permissions, it
 // has the mode that all files have there.
 func CreateDocument(path string, data []byte) error {
-	return putFile(path, data, func(f *os.File) error { return tryMode(f, 0o600) }, nil, renameNew)
+	return putFile(path, data, 0o600, SetMode, nil, renameNew)
 }
 
 // ReplaceFile writes data to the file at path, which may exist. The file is always
 // complete: after a crash it has either the old contents or the new ones.
 //
+// On a disk without file permissions or without chmod, the file may get another mode. The caller must warn if other users
+// can read a secret afterwards.
+//
 // A file that is mounted by itself is changed in place. A full disk leaves its old contents, but a power cut during the
 // one write may mix both. Errors of the system then say that the file is a mount.
 func ReplaceFile(path string, data []byte, mode fs.FileMode) error {
-	return ReplaceFileIf(path, data, mode, nil)
+	return replaceFile(path, data, mode, setModeOrGive, nil)
 }
 
 // ReplaceFileIf is like ReplaceFile, but writes the new file beside the old one first
 // and calls check with its name. If check returns an error, ReplaceFileIf removes the
 // new file and returns that error. check may change the file's owner.
+//
+// Other programs may have to read the file, so ReplaceFileIf fails if the disk refuses chmod and the file would grant less
+// than mode.
 func ReplaceFileIf(path string, data []byte, mode fs.FileMode, check func(candidate string) error) error {
+	return replaceFile(path, data, mode, setModeAtLeast, check)
+}
+
+// modeSetter gives a new file its mode, and decides what happens if the disk does not allow that.
+type modeSetter func(*os.File, fs.FileMode) error
+
+func replaceFile(path string, data []byte, mode fs.FileMode, chmod modeSetter, check func(string) error) error {
 	if isMount(path) {
 		return replaceMount(path, data, mode, check)
 	}
-	return putFile(path, data, func(f *os.File) error { return setMode(f, mode) }, check, func(candidate, path string) error {
+	modeInPlace := mode
+	return putFile(path, data, mode, chmod, notingMode(&modeInPlace, check), func(candidate, path string) error {
 		err := os.Rename(candidate, path)
 		if !errors.Is(err, syscall.EBUSY) { // which is how an older Linux tells of a mount
 			return err
 		}
-		stat, err := os.Stat(candidate)
-		if err != nil {
-			return err
-		}
-		return changeInPlace(path, data, stat.Mode().Perm())
+		return changeInPlace(path, data, modeInPlace)
 	})
 }
 
 // putFile writes a file beside path, and calls rename once the file is on the disk.
-func putFile(path string, data []byte, chmod func(*os.File) error, check func(string) error, rename func(from, to string) error) error {
+func putFile(path string, data []byte, mode fs.FileMode, chmod modeSetter, check func(string) error, rename func(from, to string) error) error {
 	folder, name := filepath.Split(path)
-	f, err := os.CreateTemp(filepath.Clean(folder), candidatePrefix(name))
+	// A disk without chmod still accepts the mode of a new file.
+	f, err := os.OpenFile(filepath.Join(folder, candidatePrefix(name)+rand.Text()[:10]), os.O_RDWR|os.O_CREATE|os.O_EXCL, mode.Perm())
 	if err != nil {
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
 			failed.Path = path // the caller does not know the name of the new file
@@ -75,7 +87,7 @@ func putFile(path string, data []byte, chmod func(*os.File) error, check func(st
 		return err
 	}
 	defer os.Remove(f.Name()) // does nothing once the file is renamed
-	if err := finish(f, data, chmod, check); err != nil {
+	if err := finish(f, data, mode, chmod, check); err != nil {
 		return err
 	}
 	if err := rename(f.Name(), path); err != nil {
@@ -100,8 +112,8 @@ func RemoveUnfinished(folder string, names ...string) error {
 }
 
 // finish gives a new file its mode, and then writes, checks, syncs and closes it.
-func finish(f *os.File, data []byte, chmod func(*os.File) error, check func(name string) error) error {
-	if err := chmod(f); err != nil {
+func finish(f *os.File, data []byte, mode fs.FileMode, chmod modeSetter, check func(name string) error) error {
+	if err := chmod(f, mode); err != nil {
 		_, _ = f.WriteString("\n") // rclone stores an empty file only after the close, even if it was removed since
 		return errors.Join(err, f.Close())
 	}

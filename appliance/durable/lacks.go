@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -47,9 +48,37 @@ func syncFolderAt(path string) error {
 	return errors.Join(SyncFolder(folder), folder.Close())
 }
 
-// setMode gives a new file its mode, whatever the umask. If the disk refuses chmod, the mode that the file has must do: it
-// grants all that the wanted one grants, and a private file is private.
-func setMode(f *os.File, mode fs.FileMode) error {
+// SetMode gives a new file its mode, whatever the umask. If the disk refuses chmod, the file keeps the mode that it has, as
+// on a disk that ignores chmod. So the caller must warn if other users can read a secret afterwards.
+func SetMode(f *os.File, mode fs.FileMode) error {
+	if err := f.Chmod(mode); !refuses(err) {
+		return err
+	}
+	return nil
+}
+
+// setModeOrGive is like SetMode. If the file is meant for all users and stays private, it gives the file to the owner of its
+// folder, so that a relay can read what root has recorded for it.
+func setModeOrGive(f *os.File, mode fs.FileMode) error {
+	if err := SetMode(f, mode); err != nil || mode&0o004 == 0 {
+		return err
+	}
+	file, err := f.Stat()
+	if err != nil || file.Mode()&0o004 != 0 {
+		return err
+	}
+	folder, err := os.Stat(filepath.Dir(f.Name()))
+	if err != nil {
+		return err
+	}
+	if err := GiveAway(f, folder); !refuses(err) {
+		return err
+	}
+	return nil
+}
+
+// setModeAtLeast is like SetMode, but fails if the disk refuses chmod and the file grants less than the wanted mode.
+func setModeAtLeast(f *os.File, mode fs.FileMode) error {
 	refusal := f.Chmod(mode)
 	if !refuses(refusal) {
 		return refusal
@@ -58,7 +87,7 @@ func setMode(f *os.File, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
-	if has := file.Mode().Perm(); has&mode != mode || !isPrivate(has) && mode&0o004 == 0 {
+	if has := file.Mode().Perm(); has&mode != mode {
 		return fmt.Errorf("the disk cannot change file permissions from %04o to %04o: %w", has, mode, refusal)
 	}
 	return nil
@@ -67,25 +96,16 @@ func setMode(f *os.File, mode fs.FileMode) error {
 // errExposed means that a disk gives other users access to a file, whatever mode is asked for.
 var errExposed = errors.New("the disk lacks file permissions, so other users could read the file: choose another disk, or mount this one with umask=077")
 
-// setModeStrictly is like setMode, and also returns errExposed for a disk that ignores chmod.
+// setModeStrictly is like setModeOrGive, but returns errExposed if a private file is not private.
 func setModeStrictly(f *os.File, mode fs.FileMode) error {
-	errMode := setMode(f, mode)
-	file, err := f.Stat()
-	if err != nil {
+	if err := setModeOrGive(f, mode); err != nil {
 		return err
 	}
-	if isPrivate(mode) && !isPrivate(file.Mode()) {
+	file, err := f.Stat()
+	if err == nil && isPrivate(mode) && !isPrivate(file.Mode()) {
 		return errExposed
 	}
-	return errMode
-}
-
-// tryMode is like setMode, but accepts any mode that the disk imposes.
-func tryMode(f *os.File, mode fs.FileMode) error {
-	if err := f.Chmod(mode); !refuses(err) {
-		return err
-	}
-	return nil
+	return err
 }
 
 func isPrivate(mode fs.FileMode) bool { return mode&0o077 == 0 }

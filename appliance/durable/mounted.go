@@ -39,7 +39,7 @@ func replaceMount(path string, data []byte, mode fs.FileMode, check func(string)
 	return changeInPlace(path, data, mode)
 }
 
-// checkElsewhere calls check with a file that has the new contents, and returns the mode that this file has afterwards.
+// checkElsewhere calls check with a file that has the new contents, and returns mode, or the one that check has set.
 // The folder of a mount is often read-only, so the folder for temporary files is the second choice.
 func checkElsewhere(path string, data []byte, mode fs.FileMode, check func(string) error) (fs.FileMode, error) {
 	folder, err := os.MkdirTemp(filepath.Dir(path), candidatePrefix(filepath.Base(path)))
@@ -54,14 +54,31 @@ func checkElsewhere(path string, data []byte, mode fs.FileMode, check func(strin
 	if err != nil {
 		return 0, err
 	}
-	if err := finish(f, data, func(f *os.File) error { return setMode(f, mode) }, check); err != nil {
-		return 0, err
+	checked := mode
+	err = finish(f, data, mode, SetMode, notingMode(&checked, check))
+	return checked, err
+}
+
+// notingMode returns a check that also sets *mode if check changes the mode of the candidate. A mode that the candidate's
+// disk has imposed does not count, because a mounted file is on another disk.
+func notingMode(mode *fs.FileMode, check func(string) error) func(string) error {
+	if check == nil {
+		return nil
 	}
-	stat, err := os.Stat(f.Name())
-	if err != nil {
-		return 0, err
+	return func(candidate string) error {
+		before, err := os.Stat(candidate)
+		if err != nil {
+			return err
+		}
+		if err := check(candidate); err != nil {
+			return err
+		}
+		after, err := os.Stat(candidate)
+		if err == nil && after.Mode() != before.Mode() {
+			*mode = after.Mode().Perm()
+		}
+		return err
 	}
-	return stat.Mode().Perm(), nil
 }
 
 // changeInPlace gives a mounted file new contents and a mode. After an error it has the old ones, and it keeps its owner.

@@ -48,11 +48,18 @@ func Listen(path string, mode fs.FileMode, group string) (net.Listener, error) {
 	if err := setGroup(path, gid); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	// The umask may have removed bits.
-	if err := os.Chmod(path, mode); err != nil {
+	if err := completeMode(path, mode); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
+}
+
+// completeMode adds the bits that the umask has removed, if any. Not every disk has chmod.
+func completeMode(path string, mode fs.FileMode) error {
+	if socket, err := os.Stat(path); err == nil && socket.Mode().Perm() == mode {
+		return nil
+	}
+	return os.Chmod(path, mode)
 }
 
 // keepGroup tells chown to leave the group as it is.

@@ -56,7 +56,7 @@ func likeFile(f, other *os.File) error {
 	if err != nil {
 		return err
 	}
-	if err := f.Chmod(st.Mode().Perm()); err != nil {
+	if err := durable.SetMode(f, st.Mode().Perm()); err != nil {
 		return err
 	}
 	return durable.GiveAway(f, st)

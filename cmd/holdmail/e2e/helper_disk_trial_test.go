@@ -223,7 +223,8 @@ func (d *diskTrial) newKey(t *testing.T, folder string) string {
 	return cell
 }
 
-// dataFolder restores a database to the disk, and starts a relay there. If restore refuses, a new relay must refuse too.
+// dataFolder restores a database to the disk, starts a relay there, and backs it up. If restore refuses, a new relay must
+// refuse too.
 func (d *diskTrial) dataFolder(t *testing.T, folder string) string {
 	backup := filepath.Join(t.TempDir(), "mail.db")
 	d.send(t, "restored")
@@ -234,11 +235,40 @@ func (d *diskTrial) dataFolder(t *testing.T, folder string) string {
 	if cell == refuses {
 		return d.cell(t, folder, r.command("serve"))
 	}
+	settings := r.useSettings(t)
+	r.start(t)
+	r.stop(t) // it writes traffic.json
 	r.start(t)
 	d.ann.reads(t, "restored", "--relay", r.URL)
+	mustRun(t, r.command("mailbox", "allow", "--file", filepath.Join(folder, "owners"), string(d.ann.DID)))
+	wholeBackup := backUpDataFolder(t, r, settings)
 	r.stop(t)
 	if got := strings.Contains(r.log.String(), "readable by other users"); got != (cell == warns) {
 		t.Errorf("restore: %s, but the relay logs:\n%s", cell, r.log)
 	}
+	again := newFolderIn(t, folder)
+	said := mustRun(t, restoreCommand(t, wholeBackup, "", again))
+	if got := strings.Contains(said, "traffic.json is readable by other users"); got != (cell == warns) {
+		t.Errorf("the restore of a database: %s, but a whole restore says:\n%s", cell, said)
+	}
+	if _, err := os.Stat(filepath.Join(again, "traffic.json")); err != nil {
+		t.Errorf("a whole restore has left out a file: %v", err)
+	}
 	return cell
+}
+
+// backUpDataFolder rotates both kinds of backups of a running relay, and returns the folder with the whole one.
+func backUpDataFolder(t *testing.T, r *relay, settings string) (folder string) {
+	t.Helper()
+	for _, flags := range [][]string{nil, {"--unencrypted"}} {
+		folder = t.TempDir()
+		for range 2 {
+			said := mustRun(t, r.command(append([]string{"backup", "--env-file", settings, "--keep", "1", folder}, flags...)...))
+			if strings.Contains(said, "is not recorded") {
+				t.Errorf("backup says %q, want its number recorded", said)
+			}
+		}
+		wantFileCount(t, folder, 1)
+	}
+	return folder
 }

@@ -127,7 +127,7 @@ func (f Folder) fill(file *os.File, text []byte, mode fs.FileMode) error {
 			return err
 		}
 	}
-	if err := file.Chmod(mode); err != nil {
+	if err := durable.SetMode(file, mode); err != nil {
 		return err
 	}
 	return file.Sync()
