@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/torrc"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
@@ -42,6 +44,7 @@ func (s *restoration) writeOnion(ctx context.Context) error {
 	}
 	kept, err := recovery.PutOnion(folder, s.Onion)
 	s.kept(folder, kept)
+	cli.WarnIfReadable(filepath.Join(folder, "hs_ed25519_secret_key"))
 	return err
 }
 

@@ -89,6 +89,7 @@ func (n hookNew) add(ctx context.Context, path string, h pull.Hook) error {
 	if err := appendLine(path, h.Line()); err != nil {
 		return err
 	}
+	cli.WarnIfReadable(path) // anyone with the id of a hook can send to it
 	n.tellPull(ctx)
 	if n.Relay == "" {
 		warnOfNoRelay()

@@ -108,6 +108,7 @@ func (f secretFlags) store(ctx context.Context, hooksPath string, h pull.Hook, o
 	if err := writeSecrets(hooksPath, h, all); err != nil {
 		return err
 	}
+	cli.WarnIfReadable(secretsFile(hooksPath, h))
 	warnOfSecrets(name, h, secrets, all)
 	return nil
 }

@@ -48,7 +48,7 @@ func (r Relay) Apply(ctx context.Context, c Change) (config.Loaded, error) {
 	}
 	dropIns := r.DropInsFor(after.Config)
 	maps.Copy(dropIns, c.DropIns)
-	undo, err := r.write(dropIns, text, hasSecret(c.Set))
+	undo, err := r.write(dropIns, text, c.HasSecret())
 	if err != nil {
 		return after, errors.Join(err, undo())
 	}
@@ -82,14 +82,14 @@ func (r Relay) reload(ctx context.Context) error {
 	return r.Restart(ctx)
 }
 
-// hasSecret reports whether a secret URL is set, or the URL of Redis contains a password or parameters that may hold one.
-func hasSecret(set map[string]string) bool {
-	for name, value := range set {
+// HasSecret reports whether a secret URL is set, or the URL of Redis contains a password or parameters that may hold one.
+func (c Change) HasSecret() bool {
+	for name, value := range c.Set {
 		if config.IsSecretURL(name) && value != "" {
 			return true
 		}
 	}
-	return strings.ContainsAny(set["ARCHON_REDIS_URL"], "@?")
+	return strings.ContainsAny(c.Set["ARCHON_REDIS_URL"], "@?")
 }
 
 // Lock waits until no other command changes the relay with a settings file. Apply calls it, and so does a restore, which
@@ -159,16 +159,34 @@ func (r Relay) write(dropIns map[DropIn]string, settings string, secret bool) (u
 	if err != nil {
 		return undo, err
 	}
-	file := durable.TextFile{Path: r.File}
 	if secret {
-		// Check runs on the new file before the rename, so the settings file never has the secret with the old mode.
-		file.Check = func(candidate string) error { return os.Chmod(candidate, 0o600) }
+		err = replaceWithMode(r.File, []byte(settings), 0o600)
+	} else {
+		err = durable.TextFile{Path: r.File}.Replace(settings)
 	}
-	if err := file.Replace(settings); err != nil {
+	if err != nil {
 		return undo, err
 	}
 	steps = append(steps, back)
 	return undo, nil
+}
+
+// replaceWithMode is like durable.TextFile.Replace, but the new file has a mode of its own from the start.
+func replaceWithMode(path string, text []byte, mode fs.FileMode) error {
+	old, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+			return err
+		}
+		return durable.ReplaceFileIf(path, text, mode, nil)
+	}
+	if err != nil {
+		return err
+	}
+	if path, err = filepath.EvalSymlinks(path); err != nil { // replace the target, not the link
+		return err
+	}
+	return durable.ReplaceFileIf(path, text, mode, func(candidate string) error { return durable.CopyOwner(candidate, old) })
 }
 
 // remember returns a function that restores a file's current text and mode, or removes the file if it is missing now.
@@ -181,8 +199,7 @@ func remember(path string) (back func() error, err error) {
 		return nil, err
 	}
 	saved, err := os.ReadFile(path)
-	old := durable.TextFile{Path: path, Check: func(candidate string) error { return os.Chmod(candidate, stat.Mode().Perm()) }}
-	return func() error { return old.Replace(string(saved)) }, err
+	return func() error { return replaceWithMode(path, saved, stat.Mode().Perm()) }, err
 }
 
 func remove(path string) error {

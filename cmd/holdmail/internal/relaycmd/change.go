@@ -55,6 +55,9 @@ func applyChange(ctx context.Context, relay installed.Relay, c installed.Change)
 	}
 	cli.WarnEach(after.Problems)
 	cli.WarnEach(after.Warnings)
+	if c.HasSecret() {
+		cli.WarnIfReadable(relay.File)
+	}
 	fmt.Println("wrote", relay.File)
 	if relay.HasService() {
 		fmt.Println("the relay runs with the new settings")

@@ -56,7 +56,13 @@ func (a mailboxAllow) Run() error {
 	if err != nil {
 		return err
 	}
-	return cli.AsRoot(owners.AllowAll(path, ids, a.Notify))
+	if err := owners.AllowAll(path, ids, a.Notify); err != nil {
+		return cli.AsRoot(err)
+	}
+	if a.Notify != "" { // the URL may be a secret
+		cli.WarnIfReadable(path)
+	}
+	return nil
 }
 
 // mailboxDeny removes owners from the list.
