@@ -49,7 +49,7 @@ func syncFolderAt(path string) error {
 }
 
 // SetMode gives a new file its mode, whatever the umask. If the disk refuses chmod, the file keeps the mode that it has, as
-// on a disk that ignores chmod. So the caller must warn if other users can read a secret afterwards.
+// on a disk that ignores chmod. The caller must warn if other users can read a secret afterwards.
 func SetMode(f *os.File, mode fs.FileMode) error {
 	if err := f.Chmod(mode); !refuses(err) {
 		return err

@@ -71,7 +71,7 @@ func (c comparison) doubt(folder string) string {
 		"The first has the highest number, but a file may have been renamed or replaced, or a clock was wrong:", folder)
 }
 
-// compareManifests compares whole backups. Each whose manifest is not older than the first counts as later.
+// compareManifests compares whole backups. A backup counts as later unless its manifest is older than the first.
 func compareManifests(ctx context.Context, series []backups.Numbered, keys []whole.RecoveryKey) (c comparison) {
 	first, err := readManifest(series[0].Path, keys)
 	if err != nil { // the restore reports it
