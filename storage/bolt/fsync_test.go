@@ -1,0 +1,108 @@
+// For ARM, the tests of this package also run in qemu-user, which refuses seccomp filters.
+
+//go:build amd64 || 386
+
+package bolt
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/holdmail/holdmail/internal/fsynctest"
+	"github.com/holdmail/holdmail/storage"
+)
+
+func TestAChangeSucceedsOnlyOnceItIsSynced(t *testing.T) {
+	fsynctest.Check(t, fsynctest.Case{
+		Name: "a new store",
+		Want: []string{"holdmail.db.new-*", "."},
+		Prepare: func(t *testing.T, folder string) func() error {
+			return func() error { return create(filepath.Join(folder, "holdmail.db")) }
+		},
+	}, fsynctest.Case{
+		Name: "a deposit",
+		Want: []string{"holdmail.db"},
+		Prepare: func(t *testing.T, folder string) func() error {
+			s, err := Open(filepath.Join(folder, "holdmail.db"), smallOptions())
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { s.Close() }) // it may fail after a failed sync
+			return func() error {
+				_, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("mail")})
+				return err
+			}
+		},
+	}, fsynctest.Case{
+		Name: "a removal",
+		Want: []string{"holdmail.db"},
+		Prepare: func(t *testing.T, folder string) func() error {
+			s, err := Open(filepath.Join(folder, "holdmail.db"), smallOptions())
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { s.Close() }) // it may fail after a failed sync
+			ids := s.mustAdd(t, []byte("mail"), "ann")
+			return func() error {
+				_, err := s.Mailbox().Remove(t.Context(), "ann", ids)
+				return err
+			}
+		},
+	}, fsynctest.Case{
+		Name: "a compaction",
+		Want: []string{"holdmail.db?*", "."},
+		Prepare: func(t *testing.T, folder string) func() error {
+			s, err := Open(filepath.Join(folder, "holdmail.db"), smallOptions())
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { s.Close() }) // it may fail after a failed sync
+			s.mustAdd(t, []byte("mail"), "ann")
+			return func() error {
+				_, err := s.Compact(t.Context())
+				return err
+			}
+		},
+	}, fsynctest.Case{
+		Name: "the copy of a backup",
+		Want: []string{"holdmail.db.new-*"},
+		Prepare: func(t *testing.T, folder string) func() error {
+			_, _, backup := backedUp(t)
+			from, err := os.Open(backup)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { from.Close() })
+			return func() error {
+				_, err := copyBeside(filepath.Join(folder, "holdmail.db"), from)
+				return err
+			}
+		},
+	}, fsynctest.Case{
+		Name: "a restore without a store",
+		Want: []string{"."},
+		Prepare: func(t *testing.T, folder string) func() error {
+			_, _, backup := backedUp(t)
+			r := mustPrepare(t, backup, filepath.Join(folder, "holdmail.db"))
+			return func() error {
+				_, err := r.Replace()
+				return err
+			}
+		},
+	}, fsynctest.Case{
+		Name: "a restore in place of a store",
+		Want: []string{"."},
+		Prepare: func(t *testing.T, folder string) func() error {
+			_, _, backup := backedUp(t)
+			if err := create(filepath.Join(folder, "holdmail.db")); err != nil {
+				t.Fatal(err)
+			}
+			r := mustPrepare(t, backup, filepath.Join(folder, "holdmail.db"))
+			return func() error {
+				_, err := r.Replace()
+				return err
+			}
+		},
+	})
+}
