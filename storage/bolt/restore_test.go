@@ -168,6 +168,21 @@ func TestARestoreNeverReplacesAStoreThatARelayHasCreatedMeanwhile(t *testing.T) 
 	}
 }
 
+// A relay removes the prepared copy only after it has created its store.
+func TestARestoreNeverReplacesAStoreThatIsNotOpenYet(t *testing.T) {
+	_, _, backup := backedUp(t)
+	path := filepath.Join(t.TempDir(), "holdmail.db")
+	r := mustPrepare(t, backup, path)
+	must(t, create(path))
+	before := content(t, path)
+	if kept, err := r.Replace(); !errors.Is(err, ErrInUse) {
+		t.Errorf("Replace = %q, %v; want %v", kept, err, ErrInUse)
+	}
+	if !slices.Equal(content(t, path), before) {
+		t.Error("the new store has changed, want it as it was")
+	}
+}
+
 // A relay that starts during a restore may have opened the old file before it was replaced.
 func TestOpenNeverUsesAFileThatWasReplacedMeanwhile(t *testing.T) {
 	path := newStoreFile(t, true)

@@ -1,6 +1,7 @@
 package challenge
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -39,5 +40,44 @@ func TestTableForgetsLimitsWithoutChallenges(t *testing.T) {
 	issue("two", 2)
 	if len(table.usage) != 3 || table.usage["listener"] != 2 {
 		t.Errorf("usage after the rest has expired: %v", table.usage)
+	}
+}
+
+func TestTheNumberOfChallengesIsExact(t *testing.T) {
+	o := storage.Options{Caps: storage.Caps{Challenges: 2}, ChallengeTTL: time.Minute, Clock: clock.NewFake(time.Unix(0, 0))}
+	issued, restored := New(o), New(o)
+	for i, want := range []error{nil, nil, storage.ErrTooManyChallenges} {
+		if got := issued.Issue(t.Context(), fmt.Sprint(i)); !errors.Is(got, want) {
+			t.Errorf("challenge %d: Issue = %v, want %v", i+1, got, want)
+		}
+	}
+	restored.Restore(append(issued.Close(), Saved{Text: "third", TTL: time.Minute}))
+	if got := restored.Close(); len(got) != 2 {
+		t.Errorf("restored are %v, want two", got)
+	}
+}
+
+func TestAChallengeWorksOnceAndUntilItsTimeIsOver(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		for age, want := range map[time.Duration]bool{time.Minute - 1: true, time.Minute: false} {
+			c := clock.NewFake(time.Unix(0, 0))
+			o := storage.Options{Caps: storage.Caps{Challenges: 1}, ChallengeTTL: time.Minute, Clock: c}
+			table := New(o)
+			if err := table.Issue(t.Context(), "text"); err != nil {
+				t.Fatal(err)
+			}
+			c.Advance(time.Second)
+			if restart {
+				saved := table.Close()
+				table = New(o)
+				table.Restore(saved)
+			}
+			c.Advance(age - time.Second)
+			for i, want := range []bool{want, false} {
+				if got, err := table.Consume(t.Context(), "text"); got != want || err != nil {
+					t.Errorf("restart %v, after %v: use %d = %v, %v; want %v", restart, age, i+1, got, err, want)
+				}
+			}
+		}
 	}
 }

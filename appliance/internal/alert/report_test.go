@@ -2,6 +2,7 @@ package alert
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -49,6 +50,43 @@ func TestARefusedPostIsRepeatedUntilItIsAccepted(t *testing.T) {
 				t.Errorf("restart %v: the post is %q, want %q", restart, got, want)
 			}
 			found = nil
+		}
+	}
+}
+
+func TestProblemsThatDidNotFitArePostedAfterAFailure(t *testing.T) {
+	w := newWorld(t)
+	for i := range 10 {
+		w.problems = append(w.problems, Problem{Key: fmt.Sprint(i), Text: strings.Repeat("full ", 100), Do: "delete files"})
+	}
+	w.options.Posted = func(error) { w.answer(http.StatusForbidden) } // so the second post fails
+	w.restart()
+	w.pass(time.Minute)
+	first := strings.Count(strings.Join(w.take(), ""), "Problem: ")
+	w.watcher.options.Posted = nil
+	w.answer(http.StatusOK)
+	w.pass(time.Hour)
+	if later := strings.Count(strings.Join(w.take(), ""), "Problem: "); first == 0 || later == 0 || first+later != 10 {
+		t.Errorf("%d problems are posted at first and %d later, want some each time and 10 in all", first, later)
+	}
+}
+
+func TestRemindersAndEndsComeAtTheirTimes(t *testing.T) {
+	now := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	for _, tt := range []struct {
+		name   string
+		record record
+		after  time.Duration
+		want   event
+	}{
+		{"a reminder", record{Told: now, found: 2}, 7 * 24 * time.Hour, lasts},
+		{"a reminder after the clock was set back", record{Told: now.AddDate(1, 0, 0), Behind: now, found: 2}, 7 * 24 * time.Hour, lasts},
+		{"the end after one return", record{Told: now, Gone: now, Returns: 1, missed: 2}, time.Hour, ended},
+		{"the end after two returns", record{Told: now, Gone: now, Returns: 2, missed: 2}, 24 * time.Hour, ended},
+	} {
+		at := now.Add(tt.after)
+		if early, got := tt.record.due(at.Add(-time.Second), confirmations), tt.record.due(at, confirmations); early != nothing || got != tt.want {
+			t.Errorf("%s: the events are %d just before %v and %d then, want %d and %d", tt.name, early, tt.after, got, nothing, tt.want)
 		}
 	}
 }

@@ -1,0 +1,100 @@
+package pull
+
+import (
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
+)
+
+// idlePull returns a Pull that does not run, with a log of 1 MiB.
+func idlePull(t *testing.T) *Pull {
+	t.Helper()
+	key, err := seal.NewKey(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j, err := journal.Open(filepath.Join(t.TempDir(), "journal.db"), key, journal.Limits{LedgerBytes: 1 << 20, LogBytes: 1 << 20, LogAge: time.Hour})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { j.Close() })
+	p := New(nil, key, nil, j, slog.New(slog.DiscardHandler))
+	p.stop = func() {}
+	return p
+}
+
+// addWaiting adds a delivery of size bytes that waits, and is not saved.
+func (p *Pull) addWaiting(id, hookHash string, size int) *job {
+	j := &job{entry: journal.Entry{
+		ID: id, HookHash: hookHash, Received: p.Now(), Arrived: p.Now(), Sealed: make([]byte, size),
+		Targets: []journal.Target{{State: journal.Waiting}},
+	}}
+	p.addJob(j)
+	return j
+}
+
+func TestADeliveryAndItsRepeatAreAcknowledgedOnlyOnceItIsSaved(t *testing.T) {
+	for _, tt := range []struct {
+		name        string
+		live, fails bool
+		want        []string
+	}{
+		{name: "saved", want: []string{"d1", "d1"}},
+		{name: "the commit fails", fails: true},
+		{name: "the sender waits for an answer", live: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			p := idlePull(t)
+			j := p.addWaiting("d1", "hook", 10)
+			j.live = tt.live
+			p.save(j, func() {
+				if !tt.live {
+					p.acknowledge("d1", nil)
+				}
+			})
+			repeat := func(when string, want []string) {
+				t.Helper()
+				if known, err := p.acknowledgeKnown("d1"); !known || err != nil || !slices.Equal(p.acks.ids, want) {
+					t.Errorf("%s the commit: known = %v, %v, and %q are acknowledged; want true and %q", when, known, err, p.acks.ids, want)
+				}
+			}
+			repeat("before", nil)
+			if tt.fails {
+				p.Journal.Close()
+			}
+			p.commit()
+			if (p.failure != nil) != tt.fails {
+				t.Errorf("the failure is %v, want one: %v", p.failure, tt.fails)
+			}
+			repeat("after", tt.want)
+		})
+	}
+}
+
+func TestOneHookGetsExactlyHalfOfTheRoom(t *testing.T) {
+	const half = 1 << 19
+	for _, tt := range []struct {
+		name  string
+		taken room // by the hook
+		size  int64
+		want  error
+	}{
+		{"half of the log", room{jobs: 1, bytes: half - 100}, 100, nil},
+		{"a byte more", room{jobs: 1, bytes: half - 100}, 101, journal.ErrLogFull},
+		{"one large delivery", room{}, half + 1, nil},
+		{"half of the deliveries", room{jobs: 9_999}, 1, nil},
+		{"a delivery more", room{jobs: 10_000}, 1, journal.ErrLogFull},
+	} {
+		p := idlePull(t)
+		p.rooms["hook"] = tt.taken
+		if got, other := p.fits("hook", tt.size), p.fits("other", tt.size); !errors.Is(got, tt.want) || other != nil {
+			t.Errorf("%s: fits = %v, and %v for another hook; want %v and nil", tt.name, got, other, tt.want)
+		}
+	}
+}
