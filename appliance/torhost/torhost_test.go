@@ -31,7 +31,13 @@ func me(t testing.TB) torhost.User {
 	return lookup(t, who.Username)
 }
 
-func another(t testing.TB) torhost.User { t.Helper(); return lookup(t, "nobody") }
+func another(t testing.TB) torhost.User {
+	t.Helper()
+	if me(t).Name == "nobody" {
+		return lookup(t, "daemon")
+	}
+	return lookup(t, "nobody")
+}
 
 func lookup(t testing.TB, name string) torhost.User {
 	t.Helper()
