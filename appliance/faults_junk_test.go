@@ -1,3 +1,5 @@
+//go:build slow
+
 package appliance
 
 import (
@@ -21,7 +23,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
-func TestStrangersJunkRaisesNoAlertInThirtyDays(t *testing.T) {
+func TestStrangersJunkRaisesNoAlert(t *testing.T) {
 	for name, listed := range map[string]bool{"without a list": false, "with a list": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -32,7 +34,8 @@ func TestStrangersJunkRaisesNoAlertInThirtyDays(t *testing.T) {
 			}
 			s := startAmongStrangers(r)
 			// Strangers visit six times a day. Three rounds follow each visit, and the clock skips the others, which take long.
-			const days, visits, rounds, watched = 30, 6, 3, 15 * time.Minute
+			const visits, rounds, watched = 6, 3, 15 * time.Minute
+			days := sized(9, 30) // mail expires after seven
 			for d := range days {
 				r.mailOwner()
 				for range visits {

@@ -4,52 +4,11 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 )
-
-// With the default memory budget the relay refuses some of the deliveries at first. Their senders try
-// again when Retry-After says so.
-func TestManyLargeDeliveriesAllArrive(t *testing.T) {
-	const senders = 200
-	c := testConfig(t)
-	c.Webhook.Caps.Bytes, c.Webhook.Caps.HookBytes = 1<<30, 1<<30
-	r := startWebhooks(t, c)
-	defer r.stop()
-	body := strings.Repeat("x", 1<<20)
-	start := time.Now()
-	var g sync.WaitGroup
-	for range senders {
-		g.Go(func() {
-			for time.Since(start) < patience {
-				answer, err := http.Post(r.url+"/hooks/"+hookID, "text/plain", strings.NewReader(body))
-				if err != nil {
-					continue // the relay refused the delivery before it had read the body
-				}
-				answer.Body.Close()
-				if answer.StatusCode == http.StatusOK {
-					return
-				}
-				after, err := strconv.Atoi(answer.Header.Get("Retry-After"))
-				if answer.StatusCode != http.StatusServiceUnavailable || err != nil {
-					t.Errorf("%s, Retry-After %q; want 200, or 503 and a time", answer.Status, answer.Header.Get("Retry-After"))
-					return
-				}
-				time.Sleep(time.Duration(after) * time.Second)
-			}
-		})
-	}
-	g.Wait()
-	t.Logf("%d deliveries in %v", senders, time.Since(start))
-	var status struct{ Depth int }
-	r.callFromHome("GET", "/relay/v1/status", "", http.StatusOK, &status)
-	if status.Depth < senders {
-		t.Errorf("%d deliveries arrived within %v, want %d", status.Depth, patience, senders)
-	}
-}
 
 // Attackers use nearly all connections, for unknown hooks, wrong tokens and bodies that never arrive.
 func TestTheHomeComputerIsServedDuringAnAttack(t *testing.T) {

@@ -89,26 +89,6 @@ func TestARequestByHTTP2IsReceivedLikeAnyOther(t *testing.T) {
 	}
 }
 
-// The limits are those that docs/webhooks.md recommends for large bodies. JSON escapes each quote, so
-// this body needs twice its size.
-func TestALargeBodyIsReceivedIfTheLimitsAllowIt(t *testing.T) {
-	c := testConfig(t)
-	c.Webhook.MaxBody, c.Webhook.Caps.Bytes, c.MemoryBudget = 25<<20, 400<<20, 256<<20
-	c.Webhook.Caps.HookBytes = c.Webhook.Caps.Bytes / 4
-	r := startWebhooks(t, c)
-	defer r.stop()
-	body := strings.Repeat(`"`, 25<<20)
-	if got := r.send(body); got.StatusCode != http.StatusOK {
-		t.Fatalf("a body at the limit: %s, want 200", got.Status)
-	}
-	if got := r.receive(); string(got.Body) != body {
-		t.Errorf("received another body, of %d bytes; want the %d bytes that were sent", len(got.Body), len(body))
-	}
-	if got := r.send(body + `"`); got.StatusCode != http.StatusRequestEntityTooLarge {
-		t.Errorf("one byte above the limit: %s, want 413", got.Status)
-	}
-}
-
 // Some senders sign the URL that they call. If the settings have no public URL, it is put together
 // from the request and the headers of a trusted proxy.
 func TestTheHomeComputerReceivesTheURLThatTheSenderCalled(t *testing.T) {

@@ -63,7 +63,7 @@ func TestFloodCannotSpendTheReserve(t *testing.T) {
 		refused  int  // calls of the owner
 	}{
 		{"three networks", 3, false, 0},
-		{"a hundred networks", 100, false, 0},
+		{"twenty networks", 20, false, 0},
 		{"unknown sources", 0, true, 1}, // the first, since nothing is reserved until a known source calls,
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -349,14 +349,3 @@ func (w *world) sent(name string) func() bool {
 		return true
 	}
 }
-
-// fill stores many envelopes with the same decision.
-func (w *world) fill(to, body string, d mailbox.Decision, count int) {
-	w.Helper()
-	e := storage.Envelope{Recipients: []string{mailbox.OutboxOf(to)}, Body: []byte(body), Note: d.Job}
-	for some := range slices.Chunk(slices.Repeat([]storage.Envelope{e}, count), 500) {
-		if _, err := w.store.Mailbox().AddAll(w.Context(), some); err != nil {
-			w.Fatal(err)
-		}
-	}
-}

@@ -98,40 +98,6 @@ func wantReads(t testing.TB, what string, reads *atomic.Int64, most int64) {
 	}
 }
 
-func TestABacklogIsReadOnceAndDrainsWithFewReads(t *testing.T) {
-	const copies = 3 * maxQueues * 4
-	for name, plan := range map[string]policy.Action{"copy": copyTo("friend.example"), "forward": forwardTo("friend.example")} {
-		for _, owners := range []int{1, 3 * maxQueues} {
-			t.Run(fmt.Sprint(name, " for ", owners), func(t *testing.T) {
-				simulate(t, func(w simulated) {
-					reads := w.countReads()
-					names := w.backlog(plan, owners, copies/owners)
-					w.pass(time.Minute)
-					reads.Store(0)
-
-					// A try reads the first note of a queue, and twice more if it saves for how long that has waited.
-					w.pass(4 * time.Minute)
-					wantReads(w, "idling", reads, int64(owners)*4*5)
-
-					figures(w, w.service)
-					reads.Store(0)
-					wantFigures(w, w.service, copies, 0)
-					if r, err := w.service.ReportFor(w.Context(), names[0]); err != nil || r.Targets[0].Waiting != int64(copies/owners) {
-						w.Errorf("the report of an owner is %+v, %v", r, err)
-					}
-					wantReads(w, "a report", reads, 0)
-
-					w.friend.status.Store(http.StatusOK)
-					w.restart()
-					w.pass(2 * time.Minute)
-					wantFigures(w, w.service, 0, 0)
-					wantReads(w, "draining", reads, 4*copies) // for the index, the request and its result, and perhaps for the index again
-				})
-			})
-		}
-	}
-}
-
 func TestAReportReadsOnlyWhatHasChanged(t *testing.T) {
 	simulate(t, func(w simulated) {
 		reads := w.countReads()

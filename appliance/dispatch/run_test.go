@@ -2,9 +2,7 @@ package dispatch
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"runtime"
 	"slices"
@@ -263,50 +261,6 @@ func TestNothingIsSentAfterItsExpiry(t *testing.T) {
 	w.eventually("the other one is sent", w.sent(ann))
 	wantBodies(t, "the friend", w.others["friend"].got(), "long")
 	wantBodies(t, "the mailbox", w.bodies(ann), "long")
-}
-
-// switched is a Sender that reaches all relays at once or none.
-type switched struct {
-	up   atomic.Bool
-	sent atomic.Int64
-}
-
-func (s *switched) Send(_ context.Context, _ egress.Endpoint, e outbound.Stored, _ ...quota.Limit) error {
-	if !s.up.Load() {
-		return &egress.Failure{Party: egress.Host, Message: "down"}
-	}
-	s.sent.Add(1)
-	_, err := e.Body.WriteTo(io.Discard)
-	return err
-}
-
-func (*switched) Load(context.Context, outbound.Stored, func([]byte) error, ...quota.Limit) error {
-	return errors.New("nothing returns to a mailbox")
-}
-
-func TestManyEnvelopesNeedLittleMemory(t *testing.T) {
-	const owners, each = 20, 500
-	w, network := newWorld(t, "friend"), new(switched)
-	w.wrapSend = func(Sender) Sender { return network }
-	w.open()
-	body := strings.Repeat("x", 1000)
-	for i := range owners {
-		owner := fmt.Sprint(ann, i)
-		w.setPlan(owner, copyTo("friend"), nil)
-		w.fill(owner, body, w.decide(owner, body, mailbox.Labels{}), each)
-	}
-	before, goroutines := heap(), runtime.NumGoroutine()
-	w.run()
-	key := w.service.keyOf("", service{DID: "did:web:friend", ID: "did:web:friend#relay", Type: policy.Store}).everyone()
-	w.eventually("three tries", func() bool { return w.service.delays.of(key, 1<<20).tries >= 3 })
-	if grown := heap() - before; grown > 2<<20 {
-		t.Errorf("%d waiting envelopes take %d bytes", owners*each, grown)
-	}
-	if more := runtime.NumGoroutine() - goroutines; more > 3*slots+2 {
-		t.Errorf("%d more goroutines", more)
-	}
-	network.up.Store(true)
-	w.eventually("they leave", func() bool { return network.sent.Load() > 100 })
 }
 
 func heap() int64 {

@@ -34,19 +34,22 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"holdmail": main})
 }
 
-// The scripts run this program as a user does at a shell.
-func TestScripts(t *testing.T) {
+// These scripts need only Go and the base system.
+func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
+
+// runScripts runs the scripts in a folder. They use this program as a user does at a shell.
+func runScripts(t *testing.T, folder string) {
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	files, err := filepath.Glob(scriptFiles)
-	if err != nil {
-		t.Fatal(err)
+	goSettings := map[string]string{}
+	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOFLAGS", "GOPROXY"} {
+		goSettings[name] = goEnv(t, name)
 	}
 	machines := t.TempDir()
 	testscript.Run(t, testscript.Params{
-		Files:               files,
+		Dir:                 folder,
 		RequireUniqueNames:  true,
 		RequireExplicitExec: true,
 		Setup: func(env *testscript.Env) error {
@@ -58,8 +61,8 @@ func TestScripts(t *testing.T) {
 			env.Setenv("ARCHON_BIND_ADDRESS", "127.0.0.1")
 			env.Setenv("ARCHON_DIDCOMM_PORT", freePort(t))
 			env.Setenv("OTHER_PORT", freePort(t)) // for scripts with two relays
-			for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOFLAGS", "GOPROXY"} {
-				env.Setenv(name, goEnv(t, name))
+			for name, value := range goSettings {
+				env.Setenv(name, value)
 			}
 			return nil
 		},

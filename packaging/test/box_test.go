@@ -1,7 +1,7 @@
 //go:build box
 
 // Package test installs and runs the relay on real Debian systems, which debian-box boots
-// in a moment. Its tests need root, and have the build tag "box".
+// in a moment. Its tests need root, and have the build tag box. Most also have the tag long.
 package test
 
 import (
@@ -14,7 +14,7 @@ import (
 )
 
 // releases returns the Debian releases to test on. Systemd knows RestartSteps only on the second.
-func releases() []string { return []string{"bookworm", "trixie"} }
+func releases() []string { return sized([]string{"bookworm"}, []string{"bookworm", "trixie"}) }
 
 // onEachRelease runs a test on a fresh box of each release.
 func onEachRelease(t *testing.T, test func(*testing.T, box)) {

@@ -89,7 +89,7 @@ func TestTheCommandsOfTheREADMEWork(t *testing.T) {
 	t.Parallel()
 	downloads := goDownloads(t)
 	install, _, later := readmeCommands(t)
-	for _, tt := range []struct {
+	machines := []struct {
 		release, sudo string
 		oldGo, newGo  bool
 	}{
@@ -99,7 +99,8 @@ func TestTheCommandsOfTheREADMEWork(t *testing.T) {
 		{"trixie", "sudo ", false, false},
 		{"trixie", "", true, false},
 		{"trixie", "sudo ", true, true},
-	} {
+	}
+	for _, tt := range sized(machines[:1], machines) {
 		t.Run(fmt.Sprintf("%s %sold=%t new=%t", tt.release, tt.sudo, tt.oldGo, tt.newGo), func(t *testing.T) {
 			t.Parallel()
 			var packages []string
@@ -126,24 +127,4 @@ func TestTheCommandsOfTheREADMEWork(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestAFailedDownloadOfGoNamesTheNextStep(t *testing.T) {
-	t.Parallel()
-	b := boot(t, "trixie")
-	serve(t, b) // a checkout must not fall back on this release
-	outside(t, `mkdir "$1"; cp --parents install.sh go.mod packaging/with-go "$1"`, b.path("root/source"))
-	const install = "HOLDMAIL_GO_DOWNLOADS=file:///root sh /root/source/install.sh"
-	archive := regexp.MustCompile(`/root/go1\S+\.tar\.gz`).FindString(b.run(t, install+" --dry-run; test ! -e /root/.cache"))
-
-	b.fails(t, install, archive+".sha256 cannot be downloaded.\nCheck the network")
-	b.write(t, archive, "no archive")
-	for _, sum := range []string{"", "<html>", strings.Repeat("0", 64)} {
-		b.write(t, archive+".sha256", sum)
-		b.fails(t, install, "is damaged: its checksum is not the one in")
-	}
-	b.fails(t, "sha256sum "+archive+" >"+archive+".sha256; "+install, "cannot be unpacked.\nMake room")
-	b.fails(t, "rm /usr/bin/curl; "+install, "Run sudo apt install curl ca-certificates, or install Go 1.26 in /usr/local/go")
-	b.fails(t, "chmod o+w /root/source; "+install, "run chmod -R o-w")
-	b.run(t, `test ! -e /usr/local/bin/holdmail; test -z "$(ls /root/.cache/holdmail)"`)
 }

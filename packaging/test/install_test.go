@@ -1,4 +1,4 @@
-//go:build box
+//go:build box && long
 
 package test
 
@@ -6,53 +6,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
-	"time"
 )
-
-// unpack unpacks the release in /root/holdmail.
-const unpack = "tar -xzf $DIST/holdmail-linux-amd64.tar.gz -C /root; cd /root/holdmail; "
-
-// newer changes the unpacked binary to one that differs and works.
-const newer = "echo >>holdmail; "
-
-// install installs the relay as a service, with the binary of the release, and starts it.
-func install(t *testing.T, b box) string {
-	t.Helper()
-	return b.run(t, unpack+"sh install.sh")
-}
-
-// files prints all files of the box that an installation may change.
-const files = "find /etc /usr /opt /root /home /var/lib /mnt -path /var/lib/systemd -prune -o ! -name '.*lock' ! -name '*-' -print | sort"
-
-func TestOneCommandInstallsTheRelease(t *testing.T) {
-	onEachRelease(t, func(t *testing.T, b box) {
-		serve(t, b)
-		start := time.Now()
-		out := b.run(t, "curl -fsSL $HOLDMAIL_RELEASES/install.sh | sh")
-		t.Logf("%s: installed in %v", b.release, time.Since(start).Round(100*time.Millisecond))
-		for _, want := range []string{
-			"PASS\n", "address:   http://127.0.0.1:4236\n", "settings:  /etc/holdmail/holdmail.env\n",
-			"set up an address for others, backups, alerts:  sudo holdmail setup\n", "/usr/local/bin/holdmail identity new\n",
-		} {
-			if !strings.Contains(out, want) {
-				t.Errorf("the installer does not print %q:\n%s", want, out)
-			}
-		}
-		b.fails(t, "env -u HOLDMAIL_RELEASES sh <$DIST/install.sh", "nothing to install") // it was built without an address
-		if warnings := b.run(t, "systemd-analyze verify holdmail.service 2>&1; journalctl --quiet --grep 'Unknown [k]ey' || true"); warnings != "" {
-			t.Errorf("%s warns about the unit:\n%s", b.release, warnings)
-		}
-	})
-}
-
-// serve serves the release in the box, as the project's site does.
-func serve(t *testing.T, b box) {
-	t.Helper()
-	b.run(t, "systemd-run --quiet /bin/busybox httpd -f -p 127.0.0.1:80 -h $DIST")
-	b.await(t, recovery, "curl -fs -o /dev/null $HOLDMAIL_RELEASES/SHA256SUMS")
-}
 
 func TestADamagedDownloadIsNotInstalled(t *testing.T) {
 	t.Parallel()
@@ -89,27 +46,6 @@ func TestAUserInstallsAUserService(t *testing.T) {
 }
 
 const unpackHere = "tar -xzf $DIST/holdmail-linux-amd64.tar.gz; cd holdmail; "
-
-func TestAnUpgradeKeepsMailAndSettings(t *testing.T) {
-	onEachRelease(t, func(t *testing.T, b box) {
-		install(t, b)
-		deposit(t, b)
-		b.run(t, "echo ARCHON_DIDCOMM_PORT=4300 >>/etc/holdmail/holdmail.env; systemctl restart holdmail")
-		settings := b.run(t, "cat /etc/holdmail/holdmail.env")
-
-		out := b.run(t, "cd /root/holdmail; "+newer+"sh install.sh")
-		for _, want := range []string{"messages: 1 (", "backup: /var/lib/private/holdmail/holdmail.db.backup\n", "address:   http://127.0.0.1:4300\n"} {
-			if !strings.Contains(out, want) {
-				t.Errorf("the upgrade does not print %q:\n%s", want, out)
-			}
-		}
-		b.run(t, "cmp /usr/local/bin/holdmail /root/holdmail/holdmail; test -s /var/lib/private/holdmail/holdmail.db.backup")
-		if now := b.run(t, "cat /etc/holdmail/holdmail.env"); now != settings {
-			t.Errorf("the upgrade changed the settings to\n%s", now)
-		}
-		fetch(t, b, "http://127.0.0.1:4300")
-	})
-}
 
 func TestABrokenUpgradeLeavesTheOldRelayRunning(t *testing.T) {
 	t.Parallel()
@@ -173,22 +109,6 @@ func TestAnUpgradeThatIsInterruptedStartsTheRelayAgain(t *testing.T) {
 	b.run(t, "cd /root/holdmail; "+newer+"env --default-signal=PIPE sh install.sh | sed /^testing/q; "+selftest)
 }
 
-// deposit makes an identity, and deposits an envelope for it.
-func deposit(t *testing.T, b box) {
-	t.Helper()
-	b.run(t, `export HOME=/root; holdmail identity new
-kid=$(holdmail identity show --kid)
-echo '{"protected":"e30","ciphertext":"c2VhbGVk","recipients":[{"header":{"kid":"'$kid'"}}]}' | holdmail deposit`)
-}
-
-// fetch fetches the envelope of deposit.
-func fetch(t *testing.T, b box, relay string) {
-	t.Helper()
-	if out := b.run(t, "export HOME=/root; holdmail fetch "+relay); !strings.Contains(out, "c2VhbGVk") {
-		t.Errorf("fetched %q, want the deposited envelope", out)
-	}
-}
-
 func TestUninstallKeepsMailAndPurgeKeepsNothing(t *testing.T) {
 	t.Parallel()
 	b := boot(t, "trixie", "tor")
@@ -230,25 +150,6 @@ func TestUninstallKeepsMailAndPurgeKeepsNothing(t *testing.T) {
 	}
 }
 
-func TestTheDebianPackage(t *testing.T) {
-	onEachRelease(t, func(t *testing.T, b box) {
-		before := b.run(t, files)
-		b.run(t, "dpkg -i $DIST/holdmail_amd64.deb; holdmail selftest; systemctl is-enabled holdmail")
-		if warnings := b.run(t, "systemd-analyze verify holdmail.service 2>&1"); warnings != "" {
-			t.Errorf("%s warns about the unit:\n%s", b.release, warnings)
-		}
-		b.fails(t, "sh $DIST/install.sh", "use apt")
-		deposit(t, b)
-		b.run(t, "echo ARCHON_DIDCOMM_PORT=4300 >>/etc/holdmail/holdmail.env; dpkg -i $DIST/holdmail_amd64.deb")
-		fetch(t, b, "http://127.0.0.1:4300")
-		b.run(t, "dpkg --remove holdmail; grep -q 4300 /etc/holdmail/holdmail.env; test -s /var/lib/private/holdmail/holdmail.db; ! systemctl is-active holdmail")
-		b.run(t, "dpkg --purge holdmail; rm -r /root/.config")
-		if after := b.run(t, files); after != before {
-			t.Errorf("files before the installation:\n%s\nafter the removal:\n%s", before, after)
-		}
-	})
-}
-
 func TestThePackagesFollowDebiansPolicy(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"amd64", "arm64", "armhf"} {
@@ -280,4 +181,24 @@ installed/bin/holdmail version`, copied)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Errorf("the second build: %v\n%s", err, out)
 	}
+}
+
+func TestAFailedDownloadOfGoNamesTheNextStep(t *testing.T) {
+	t.Parallel()
+	b := boot(t, "trixie")
+	serve(t, b) // a checkout must not fall back on this release
+	outside(t, `mkdir "$1"; cp --parents install.sh go.mod packaging/with-go "$1"`, b.path("root/source"))
+	const install = "HOLDMAIL_GO_DOWNLOADS=file:///root sh /root/source/install.sh"
+	archive := regexp.MustCompile(`/root/go1\S+\.tar\.gz`).FindString(b.run(t, install+" --dry-run; test ! -e /root/.cache"))
+
+	b.fails(t, install, archive+".sha256 cannot be downloaded.\nCheck the network")
+	b.write(t, archive, "no archive")
+	for _, sum := range []string{"", "<html>", strings.Repeat("0", 64)} {
+		b.write(t, archive+".sha256", sum)
+		b.fails(t, install, "is damaged: its checksum is not the one in")
+	}
+	b.fails(t, "sha256sum "+archive+" >"+archive+".sha256; "+install, "cannot be unpacked.\nMake room")
+	b.fails(t, "rm /usr/bin/curl; "+install, "Run sudo apt install curl ca-certificates, or install Go 1.26 in /usr/local/go")
+	b.fails(t, "chmod o+w /root/source; "+install, "run chmod -R o-w")
+	b.run(t, `test ! -e /usr/local/bin/holdmail; test -z "$(ls /root/.cache/holdmail)"`)
 }

@@ -1,19 +1,10 @@
-//go:build box
+//go:build box && long
 
 package test
 
 import (
-	"strings"
 	"testing"
-	"time"
 )
-
-// recovery is how long the relay may take to start after the problem is over. Two tries are
-// at most a minute apart, and the rest is for a busy machine.
-const recovery = 3 * time.Minute
-
-// selftest tests that the relay accepts mail.
-const selftest = "/usr/local/bin/holdmail selftest"
 
 // tries succeeds once systemd has restarted the relay more often than its default limit allows.
 const tries = `test "$(systemctl show --value -p NRestarts holdmail)" -ge 5`
@@ -22,17 +13,6 @@ func TestTheRelayMayBeRestartedOften(t *testing.T) {
 	onEachRelease(t, func(t *testing.T, b box) {
 		install(t, b)
 		b.run(t, "for i in 1 2 3 4 5 6 7 8; do systemctl restart holdmail; done; "+selftest)
-	})
-}
-
-func TestAKilledRelayStartsAgain(t *testing.T) {
-	onEachRelease(t, func(t *testing.T, b box) {
-		install(t, b)
-		for _, signal := range []string{"KILL", "TERM", "SEGV"} {
-			before := strings.TrimSpace(b.run(t, "systemctl show --value -p MainPID holdmail"))
-			b.run(t, "kill -s "+signal+" "+before)
-			b.await(t, recovery, "test ! -e /proc/"+before+"; "+selftest)
-		}
 	})
 }
 

@@ -55,7 +55,7 @@ func TestOneChangedBitIsFoundInEveryKind(t *testing.T) {
 			keys = [][]byte{schemaKey, secretKey, clockKey, totalsKey, hookTotalsKey, computersKey, policiesSinceKey, headSumKey}
 		}
 		for _, key := range keys {
-			for at := 0; ; at += 1 + at/8 { // all of the first bytes, which say what follows
+			for at := 0; ; at += 1 + at/sized(1, 8) { // most often in the first bytes, which say what follows
 				damaged, ok := flip(t, raw, k, key, at)
 				if !ok && at == 0 {
 					t.Errorf("the %s have no value %s", k.name, key)

@@ -187,7 +187,7 @@ func TestSalvageNamesWhatAChangedBitInAPageCosts(t *testing.T) {
 	raw, err := os.ReadFile(s.path)
 	must(t, err)
 	used := pagesInUse(t, s)
-	for seed := range damageRounds() {
+	for _, seed := range damageSeeds() {
 		random := rand.New(rand.NewPCG(seed, 26))
 		page, at := used[random.IntN(len(used))], []int{10, random.IntN(64), random.IntN(1024)}[seed%3]
 		damaged := bytes.Clone(raw)

@@ -57,8 +57,7 @@ func TestNotesAndPoliciesAreNotInTheRootPage(t *testing.T) {
 	}
 }
 
-// TestKilledWhileSettling kills a process that moves mail from an outbox to a mailbox. HOLDMAIL_TEST_EXEC is
-// the emulator that the process needs, if any.
+// TestKilledWhileSettling kills a process that moves mail from an outbox to a mailbox.
 func TestKilledWhileSettling(t *testing.T) {
 	const variable = "HOLDMAIL_TEST_SETTLE"
 	if path := os.Getenv(variable); path != "" {
@@ -68,8 +67,7 @@ func TestKilledWhileSettling(t *testing.T) {
 	sent := map[string]bool{} // what the processes have reported
 	const rounds, settled = 8, 25
 	for range rounds {
-		command := append(strings.Fields(os.Getenv("HOLDMAIL_TEST_EXEC")), os.Args[0], "-test.run=^TestKilledWhileSettling$")
-		cmd := exec.Command(command[0], command[1:]...)
+		cmd := exec.Command(os.Args[0], "-test.run=^TestKilledWhileSettling$")
 		cmd.Env = append(os.Environ(), variable+"="+path)
 		out, err := cmd.StdoutPipe()
 		if err != nil {

@@ -238,7 +238,7 @@ func TestRandomDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	older := changed(t, raw)
-	for seed := range damageRounds() {
+	for _, seed := range damageSeeds() {
 		random := rand.New(rand.NewPCG(seed, 16))
 		path := filepath.Join(t.TempDir(), "holdmail.db")
 		if err := os.WriteFile(path, corrupt(random, bytes.Clone(raw), older), 0o600); err != nil {
@@ -282,7 +282,7 @@ func TestRandomDamageOfARunningStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	older := changed(t, raw)
-	for seed := range damageRounds() {
+	for _, seed := range damageSeeds() {
 		random := rand.New(rand.NewPCG(seed, 17))
 		s := mustOpenCopy(t, raw)
 		now, err := os.ReadFile(s.path)
@@ -329,7 +329,7 @@ func TestPagesInAWrongPlaceCostOnlyWhatWasThere(t *testing.T) {
 	whole := mustOpenCopy(t, raw)
 	defer whole.Close()
 	used := pagesInUse(t, whole)
-	for seed := range damageRounds() {
+	for _, seed := range damageSeeds() {
 		random := rand.New(rand.NewPCG(seed, 18))
 		place, other := used[random.IntN(len(used))], used[random.IntN(len(used))]
 		page := bytes.Clone(raw[other*pageBytes:][:pageBytes])
@@ -375,12 +375,16 @@ func useDamaged(t *testing.T, s *Store, seed uint64, letters map[string][]byte) 
 	_ = s.Close()
 }
 
-// damageRounds returns how many files a test damages.
-func damageRounds() uint64 {
-	if n, err := strconv.ParseUint(os.Getenv("HOLDMAIL_DAMAGES"), 10, 32); err == nil {
-		return n
+// damageSeeds returns a seed for each file that a test damages. HOLDMAIL_DAMAGES sets their number.
+func damageSeeds() (seeds []uint64) {
+	files, err := strconv.ParseUint(os.Getenv("HOLDMAIL_DAMAGES"), 10, 32)
+	if err != nil {
+		files = sized[uint64](9, 100)
 	}
-	return 40
+	for n := range files {
+		seeds = append(seeds, firstSeed()+n)
+	}
+	return seeds
 }
 
 // changed returns the file after some more mail, which shares most pages with it.

@@ -24,10 +24,11 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 
-var histories = flag.Uint64("histories", 100, "number of histories; the seed of each is its name")
+var histories = flag.Uint64("histories", sized[uint64](12, 100), "number of histories; the seed of each is its name")
 
 func TestAnAcceptedMessageIsFetchable(t *testing.T) {
-	for seed := range *histories {
+	for n := range *histories {
+		seed := firstSeed() + n
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {

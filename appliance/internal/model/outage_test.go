@@ -25,7 +25,8 @@ const (
 
 // Mail arrives at one small relay, whose policies name two others. These are away for longer than a message lives.
 func TestOutagesCostNoMail(t *testing.T) {
-	for seed := range *histories / 2 {
+	for n := range *histories / 2 {
+		seed := firstSeed() + n
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {

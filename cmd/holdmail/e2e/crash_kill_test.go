@@ -17,17 +17,15 @@ import (
 // got no answer may be unknown.
 func TestKilledRelayKeepsAcknowledgedMail(t *testing.T) {
 	t.Parallel()
-	const rounds = 52
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	s := &killTest{relay: newRelay(t), ledger: newLedger(), rnd: rand.New(rand.NewPCG(seed, 0))}
+	rounds := sized(8, 52)
+	s := &killTest{relay: newRelay(t), ledger: newLedger(), rnd: rand.New(rand.NewPCG(seed(), 0))}
 	for range 6 {
 		s.wallets = append(s.wallets, newWallet(t))
 	}
 	answerless := 0
 	acknowledged := func() int { return s.ledger.count(kept) + s.ledger.count(gone) }
 	enough := func() bool { return acknowledged() >= 10*rounds && answerless >= rounds/2 }
-	for round := 0; round < rounds || !enough() && round < 4*rounds; round++ { // more on a slow machine
+	for round := 0; round < rounds || !enough() && round < 200; round++ { // more on a slow machine
 		if round%2 == 1 {
 			s.killOpening(t)
 		}

@@ -1,3 +1,5 @@
+//go:build slow
+
 package e2e
 
 import (
@@ -129,6 +131,7 @@ func runSaved(t *testing.T, file, saved, command string) (output string, err err
 }
 
 func TestEachKindOfFileInEachWayToSaveIt(t *testing.T) {
+	t.Parallel()
 	for _, k := range savedKinds(t) {
 		t.Run(k.name, func(t *testing.T) {
 			clean, err := runSaved(t, k.file, k.text, k.show)

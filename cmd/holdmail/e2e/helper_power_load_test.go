@@ -32,6 +32,7 @@ type poweredRelay struct {
 	brief    wallet   // its mail expires after a second
 	hooks    []string // ids, each for one webhook, so that its delivery can be recognised
 	parcels  *parcels
+	loads    int // so far; each has its own random numbers
 
 	spent      []spentChallenge
 	registered int    // when the owner of the parcels was in the directory
@@ -114,14 +115,14 @@ func (p *poweredRelay) spend(t testing.TB, challenge string) {
 func (p *poweredRelay) load(t testing.TB, work func() (left int, reason string)) {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
-	seed := uint64(p.disk.Now())
+	p.loads++
 	var clients sync.WaitGroup
 	for n, client := range []func(*rand.Rand) error{
 		p.send, p.send, p.send, p.collect, p.sendBriefly, p.sendWebhook, p.collectWebhooks, p.backUp,
 		p.sendParcel, p.sendParcel, p.collectParcels,
 	} {
+		rnd := rand.New(rand.NewPCG(seed(), uint64(100*p.loads+n)))
 		clients.Go(func() {
-			rnd := rand.New(rand.NewPCG(seed, uint64(n)))
 			for ctx.Err() == nil {
 				if err := client(rnd); err != nil {
 					t.Errorf("under load: %v", err)

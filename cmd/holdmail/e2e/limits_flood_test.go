@@ -25,7 +25,7 @@ const floodWave = time.Second
 // memory limit, keeps answering a client that behaves well, and its totals are
 // right in the end.
 func TestFloodOfRequestsLeavesMemoryBounded(t *testing.T) {
-	for _, budgets := range []string{"on", "off"} {
+	for _, budgets := range sized([]string{"on"}, []string{"on", "off"}) {
 		t.Run("budgets "+budgets, func(t *testing.T) {
 			f := newFlood(t, budgets)
 			reader := f.watch(t)

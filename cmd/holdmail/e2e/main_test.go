@@ -29,8 +29,8 @@
 //	load_      relays under load: several on a Redis server, and two versions in turns
 //	helper_    what the tests share: a relay, a wallet, a home computer, a disk
 //
-// Tests that take long, or need root or other programs than Go, have the build tag slow. "make check" runs them.
-// The reports of "make load" and "make compare" also need the build tag load.
+// docs/dev/testing.md describes the build tags slow and long. The reports of "make load" and "make compare" also need
+// the build tag load.
 package e2e
 
 import (
@@ -79,7 +79,7 @@ func buildAndRun(m *testing.M) int {
 	// Node 18, which Debian 12 has, lacks the global crypto, and tries only one address of localhost.
 	os.Setenv("NODE_OPTIONS", "--experimental-global-webcrypto --dns-result-order=ipv4first")
 	// Most of these tests wait more than they compute.
-	if err := flag.Set("test.parallel", "6"); err != nil {
+	if err := flag.Set("test.parallel", "8"); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}

@@ -21,7 +21,7 @@ import (
 // be true after the next start. HOLDMAIL_E2E_CUTS is the number of cuts.
 func TestPowerCuts(t *testing.T) {
 	t.Parallel()
-	cuts := 20
+	cuts := sized(12, 100)
 	if n := os.Getenv("HOLDMAIL_E2E_CUTS"); n != "" {
 		var err error
 		if cuts, err = strconv.Atoi(n); err != nil {
@@ -30,7 +30,7 @@ func TestPowerCuts(t *testing.T) {
 	}
 	const cutsPerLoad = 100
 	for done := 0; done < cuts; done += cutsPerLoad {
-		powerCuts(t, uint64(done), min(cutsPerLoad, cuts-done))
+		powerCuts(t, seed()+uint64(done), min(cutsPerLoad, cuts-done))
 	}
 }
 

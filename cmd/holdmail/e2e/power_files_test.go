@@ -165,7 +165,7 @@ func (w *workshop) release(t testing.TB, version string) string {
 // cutPower checks the files after n power cuts. They come after the first two commands, which only prepare the disk.
 func (w *workshop) cutPower(t *testing.T, n int) {
 	t.Helper()
-	rnd := rand.New(rand.NewPCG(1, 2))
+	rnd := rand.New(rand.NewPCG(seed(), 2))
 	c := faultdisk.NewCutter(w.disk)
 	for _, at := range c.Moments(rnd, n, w.states[2].at, c.End()) {
 		content := c.Cut(at, rnd)

@@ -47,7 +47,7 @@ func TestPowerCutsLoseNoLetter(t *testing.T) {
 		t.Fatalf("read has saved %d envelopes, want %d", len(want), backlog)
 	}
 
-	rnd, c := rand.New(rand.NewPCG(1, 2)), faultdisk.NewCutter(disk)
+	rnd, c := rand.New(rand.NewPCG(seed(), 2)), faultdisk.NewCutter(disk)
 	moments := append(c.Moments(rnd, 15, start, c.End()), acknowledged, c.End())
 	slices.Sort(moments)
 	for _, at := range moments {

@@ -26,7 +26,7 @@ func TestPowerCutsDuringAMigration(t *testing.T) {
 	}
 	r, migrate := newRelay(t), []string{"migrate", "--from", m.server.URL, "--to", filepath.Join(m.disk.Dir, "data")}
 	mustRun(t, r.command(migrate...))
-	m.cutPower(t, 8, 0)
+	m.cutPower(t, sized(2, 8), 0)
 
 	remove := r.command(append(migrate, "--remove-source")...)
 	if err := remove.Start(); err != nil {
@@ -40,7 +40,7 @@ func TestPowerCutsDuringAMigration(t *testing.T) {
 	remove.Process.Kill()
 	remove.Wait()
 	t.Logf("%v keys are left at the server", m.server.Do(t, "DBSIZE"))
-	m.cutPower(t, 4, removing)
+	m.cutPower(t, sized(1, 4), removing)
 }
 
 // redisToDisk is a migration from a Redis server to a recorded disk.
@@ -54,7 +54,7 @@ type redisToDisk struct {
 // cutPower cuts the power n times after a position of the record, and migrates again.
 func (m *redisToDisk) cutPower(t *testing.T, n, from int) {
 	t.Helper()
-	rnd := rand.New(rand.NewPCG(uint64(from), 0))
+	rnd := rand.New(rand.NewPCG(seed(), 0))
 	c := faultdisk.NewCutter(m.disk)
 	for _, at := range c.Moments(rnd, n, from, c.End()) {
 		content := c.Cut(at, rnd)

@@ -40,7 +40,7 @@ func TestPowerCutsLeaveTheResultsOfPull(t *testing.T) {
 		starts[i] = <-begun
 	}
 
-	rnd, c := rand.New(rand.NewPCG(1, 2)), faultdisk.NewCutter(disk)
+	rnd, c := rand.New(rand.NewPCG(seed(), 2)), faultdisk.NewCutter(disk)
 	for _, at := range c.Moments(rnd, cuts, starts[1], starts[backlog-1]) {
 		content := c.Cut(at, rnd)
 		started, _ := slices.BinarySearch(starts, at+1)

@@ -1,18 +1,15 @@
-//go:build slow
+//go:build long
 
 package e2e
 
 import (
 	"math/rand/v2"
 	"testing"
-	"time"
 )
 
 // TestWebhooksSurviveKillsOfSeveralRelays is TestWebhooksSurviveKills with three relays behind a load balancer.
 func TestWebhooksSurviveKillsOfSeveralRelays(t *testing.T) {
 	t.Parallel()
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
 	h := newHomeComputer(t)
 	c := startCluster(t, "nginx", h.relay.Env[len(h.relay.Env)-1], // the setup code
 		"HOLDMAIL_HOOK_MAX_DELIVERIES=6000", "HOLDMAIL_HOOK_ADDRESS_DELIVERIES=6000", "HOLDMAIL_HOOK_ADDRESS_BYTES=33554432")
@@ -21,6 +18,6 @@ func TestWebhooksSurviveKillsOfSeveralRelays(t *testing.T) {
 		hooks[scheme] = h.addHook(t, scheme)
 	}
 	c.serve(t, h, hooks["line"])
-	k := &killer{home: h, victims: c.relays, rnd: rand.New(rand.NewPCG(seed, 0)), held: map[string]bool{}}
+	k := &killer{home: h, victims: c.relays, rnd: rand.New(rand.NewPCG(seed(), 0)), held: map[string]bool{}}
 	k.besiegeTwice(t, hooks)
 }

@@ -1,4 +1,4 @@
-//go:build slow
+//go:build long
 
 package e2e
 
@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,7 +43,7 @@ type soak struct {
 // TestSoak puts a mixed load on a relay for minutes or hours, in rounds. In each round something bad happens.
 // After each, everything that was acknowledged must be there.
 //
-// HOLDMAIL_E2E_SOAK is how long, such as 2h; the default is three minutes. HOLDMAIL_E2E_SEED repeats
+// HOLDMAIL_E2E_SOAK is how long, such as 2h; the default is three minutes. RAPID_SEED repeats
 // the events of another run.
 func TestSoak(t *testing.T) {
 	t.Parallel()
@@ -52,12 +51,8 @@ func TestSoak(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("HOLDMAIL_E2E_SEED"), "16"), 10, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("the seed is %d", seed)
-	s := newSoak(t, seed)
+	t.Logf("the seed is %d", seed())
+	s := newSoak(t, seed())
 	events := s.events()
 	for round := 0; round < len(events) || time.Since(s.started) < length; round++ {
 		if round%len(events) == 0 {

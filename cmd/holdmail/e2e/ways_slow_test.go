@@ -6,9 +6,11 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -48,19 +50,6 @@ func TestWaysInFromAnotherMachine(t *testing.T) {
 			checkContract(t, openEntrance(t, w, twoMachines(t)))
 		})
 	}
-}
-
-// A client of an onion service has no address, so this way needs no second machine.
-func TestWaysInThroughTor(t *testing.T) {
-	t.Parallel()
-	s := loopbackSite()
-	s.transport = newCurlTransport
-	checkContract(t, openEntrance(t, way{open: func(t testing.TB, e *entrance) {
-		socket := filepath.Join(filepath.Dir(e.socket), "onion.sock")
-		tor := startTor(t, "unix:"+socket, "HiddenServiceExportCircuitID haproxy")
-		e.set("HOLDMAIL_ONION_LISTEN="+socket, "HOLDMAIL_ONION_NAME="+tor.Onion)
-		e.origin, e.socks = tor.url(), tor.Socks
-	}}, s))
 }
 
 func TestWaysInCarryAnEnvelopeOfALibraryOverAKill(t *testing.T) {
@@ -127,4 +116,86 @@ func (e *entrance) startFront(t testing.TB, cmd *exec.Cmd) {
 			t.Logf("%s wrote:\n%s", cmd.Args[0], front.log)
 		}
 	})
+}
+
+func TestWaysInTakeAnEnvelopeAtARaisedLimit(t *testing.T) {
+	t.Parallel()
+	w := goWays()[2]
+	https := w.open
+	w.open = func(t testing.TB, e *entrance) {
+		https(t, e)
+		e.set("ARCHON_DIDCOMM_UPLOAD_LIMIT=66mb") // above the default budget of all sources
+	}
+	e := openEntrance(t, w, loopbackSite())
+	other := e.from("11.22.55.66")
+	if _, err := other.deposit(envelope(2<<20, "somebody else uses the relay too", newWallet(t))); err != nil {
+		t.Fatal(err)
+	}
+	if out := e.newUser(t).run(t, "selftest", "--largest", e.outside.URL); strings.Contains(out, "warn") {
+		t.Errorf("selftest warns:\n%s", out)
+	}
+}
+
+func TestSelftestFindsTheMistakesOfAProxy(t *testing.T) {
+	t.Parallel()
+	atEndpoint := func(r *http.Request) bool { return r.URL.Path == "/didcomm" }
+	isLarge := func(r *http.Request) bool { return r.ContentLength > 1<<20 }
+	endsWith := func(end string) func(*http.Request) bool {
+		return func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, end) }
+	}
+	for _, tt := range []struct {
+		name   string
+		takes  func(*http.Request) bool // the requests that the proxy answers itself
+		status int
+		code   int
+		says   string
+	}{
+		{"no mistake", endsWith("/nothing"), 0, 0, "ok    send the largest envelope"},
+		{"no route for the endpoint", atEndpoint, 404, 0, "/didcomm gets 404"},
+		{"an empty 200 at the endpoint", atEndpoint, 200, 1, "the answer is 200, but nothing was stored"},
+		{"a redirect at the endpoint", atEndpoint, 301, 1, "answered 301"},
+		{"a limit of 1 MB", isLarge, 413, 1, "the relay takes 5242880 bytes, but something in front of it answers 413"},
+		{"a firewall", endsWith("/messages"), 403, 1, "deposit an envelope: the relay answered 403"},
+		{"no fetches", endsWith("/fetch"), 502, 1, "prove control and fetch: the relay answered 502"},
+	} {
+		for kind, owners := range map[string]string{"open": "", "closed": newWallet(t).DID} {
+			if kind == "closed" && tt.name == "no fetches" {
+				continue // a closed relay has nothing to fetch
+			}
+			t.Run(tt.name+", "+kind, func(t *testing.T) {
+				r := startRelay(t, "HOLDMAIL_MAILBOXES="+owners)
+				passOn := proxyTo(t, r)
+				proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+					if tt.takes(q) {
+						w.WriteHeader(tt.status)
+					} else {
+						passOn(w, q)
+					}
+				}))
+				defer proxy.Close()
+				stdout, stderr, code := outcomeOf(t, newPenPal(t).command("selftest", "--largest", proxy.URL+"/didcomm"))
+				if code != tt.code || !strings.Contains(stdout+stderr, tt.says) {
+					t.Errorf("selftest exits with %d, want %d and %q:\n%s%s", code, tt.code, tt.says, stdout, stderr)
+				}
+				wantNoTrace(t, r)
+			})
+		}
+	}
+}
+
+// wantNoTrace fails the test if the relay has mail, or has counted a refusal.
+func wantNoTrace(t testing.TB, r *relay) {
+	t.Helper()
+	out, _ := r.command("status", "--json").Output() // its exit code reports problems of the relay
+	var s struct {
+		Store    struct{ Messages *int }
+		Refusals []struct{ Reason string }
+		History  struct{ TotalRefusals *int }
+	}
+	if err := json.Unmarshal(out, &s); err != nil || s.Store.Messages == nil || s.History.TotalRefusals == nil {
+		t.Fatalf("status prints %s, %v", out, err)
+	}
+	if *s.Store.Messages != 0 || len(s.Refusals) != 0 || *s.History.TotalRefusals != 0 {
+		t.Errorf("the relay has %d messages, and has counted %d refusals: %v", *s.Store.Messages, *s.History.TotalRefusals, s.Refusals)
+	}
 }

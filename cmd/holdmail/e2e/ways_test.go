@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"net"
-	"strings"
 	"testing"
 	"time"
 )
@@ -43,32 +42,14 @@ func goWays() []way {
 }
 
 // TestWaysIn needs no root, so a PROXY header gives the client its public address. TestWaysInFromAnotherMachine
-// has all ways, in network namespaces.
+// has all ways, in network namespaces, so the short form here has only HTTP/2.
 func TestWaysIn(t *testing.T) {
 	t.Parallel()
-	for _, w := range goWays() {
+	for _, w := range sized(goWays()[2:3], goWays()) {
 		t.Run(w.name, func(t *testing.T) {
 			t.Parallel()
 			checkContract(t, openEntrance(t, w, loopbackSite()))
 		})
-	}
-}
-
-func TestWaysInTakeAnEnvelopeAtARaisedLimit(t *testing.T) {
-	t.Parallel()
-	w := goWays()[2]
-	https := w.open
-	w.open = func(t testing.TB, e *entrance) {
-		https(t, e)
-		e.set("ARCHON_DIDCOMM_UPLOAD_LIMIT=66mb") // above the default budget of all sources
-	}
-	e := openEntrance(t, w, loopbackSite())
-	other := e.from("11.22.55.66")
-	if _, err := other.deposit(envelope(2<<20, "somebody else uses the relay too", newWallet(t))); err != nil {
-		t.Fatal(err)
-	}
-	if out := e.newUser(t).run(t, "selftest", "--largest", e.outside.URL); strings.Contains(out, "warn") {
-		t.Errorf("selftest warns:\n%s", out)
 	}
 }
 

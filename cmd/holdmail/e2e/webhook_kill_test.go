@@ -16,12 +16,7 @@ import (
 // killedMessages is how many webhooks TestWebhooksSurviveKills sends. The last
 // killedTrickle of them come slowly. The receiver holds the answer to one in
 // killedHold.
-func killedMessages() int {
-	if raced {
-		return 1500 // the race detector makes everything slower
-	}
-	return 5000
-}
+func killedMessages() int { return sized(1000, 5000) }
 
 const (
 	killedTrickle = 250
@@ -32,23 +27,16 @@ const (
 )
 
 // closedTime is how long the receiver answers 404.
-func closedTime() time.Duration {
-	if raced {
-		return 5 * time.Second
-	}
-	return time.Minute
-}
+func closedTime() time.Duration { return sized(5*time.Second, time.Minute) }
 
 // TestWebhooksSurviveKills sends webhooks while it kills the relay, pull and the
 // receiver again and again: first a flood, which the relay queues, then a few at a
 // time, whose senders get the receiver's answer. In the middle of the flood the
-// receiver answers 404 for a minute. Every webhook that was answered with a 2xx is
+// receiver answers 404 for a while. Every webhook that was answered with a 2xx is
 // handled. It is handled twice only if a process was killed after the work and before
 // the record of it, and then with the same id.
 func TestWebhooksSurviveKills(t *testing.T) {
 	t.Parallel()
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
 	h := newHomeComputer(t, "HOLDMAIL_HOOK_MAX_DELIVERIES=6000", "HOLDMAIL_HOOK_ADDRESS_DELIVERIES=6000", "HOLDMAIL_HOOK_ADDRESS_BYTES=33554432")
 	h.relay.start(t)
 	hooks := map[string]string{}
@@ -57,7 +45,7 @@ func TestWebhooksSurviveKills(t *testing.T) {
 	}
 	h.start(t, hooks["line"])
 
-	k := &killer{home: h, victims: []*relay{h.relay}, rnd: rand.New(rand.NewPCG(seed, 0)), held: map[string]bool{}}
+	k := &killer{home: h, victims: []*relay{h.relay}, rnd: rand.New(rand.NewPCG(seed(), 0)), held: map[string]bool{}}
 	k.besiegeTwice(t, hooks)
 	h.stop(t)
 	h.relay.stop(t)

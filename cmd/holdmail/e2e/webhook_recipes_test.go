@@ -99,22 +99,6 @@ func TestRecipeForN8n(t *testing.T) {
 	}
 }
 
-// The flow runs in Node-RED 4.
-func TestRecipeForNodeRED(t *testing.T) {
-	t.Parallel()
-	r := readRecipe(t, "Node-RED")
-	program := newNodeRED(t, r.block(t, `"http in"`))
-	h, path := followRecipe(t, r, "http://127.0.0.1:1880", program.URL)
-	h.deliver(t, path, `{"text":"before it runs"}`, "Content-Type", "application/json")
-	program.spawn(t)
-	eventually(t, 3*time.Minute, func() (bool, string) {
-		program.alive(t)
-		h.alive(t)
-		return strings.Contains(program.log.String(), "{ text: 'before it runs' }"), program.log.String() + "\n" + h.log.String()
-	})
-	h.drained(t)
-}
-
 // pull checks GitHub's signature, and the program pulls a Git repository.
 func TestRecipeForAProgram(t *testing.T) {
 	t.Parallel()

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 
@@ -71,10 +70,6 @@ func newTestMachine(t *testing.T, caller string) testMachine {
 	return m
 }
 
-func (m testMachine) all() []testRelay {
-	return []testRelay{m.system, m.own, m.named, m.byHand, m.elsewhere}
-}
-
 // install writes the settings file of a relay, and gives it a database.
 func (r testRelay) install(t *testing.T) {
 	if r.file != "" {
@@ -116,27 +111,4 @@ func (r testRelay) run(t *testing.T) {
 	var serving sync.WaitGroup
 	serving.Go(func() { server.Serve(t.Context()) })
 	t.Cleanup(serving.Wait)
-}
-
-// nameOf returns the name of the relay with a file, a data folder, a socket or a port. A "+" marks the port that a
-// running relay has reported.
-func (m testMachine) nameOf(value string) string {
-	value = strings.TrimPrefix(strings.TrimPrefix(value, Root), "127.0.0.1:")
-	switch value {
-	case "":
-		return "-"
-	case "4236":
-		return "default"
-	case "/var/lib/holdmail":
-		return "state"
-	}
-	for _, r := range m.all() {
-		switch value {
-		case r.file, r.data, r.socket, r.data + "/control.sock", fmt.Sprint(r.port):
-			return r.name
-		case fmt.Sprint(r.port + runningOffset):
-			return r.name + "+"
-		}
-	}
-	return value
 }

@@ -1,4 +1,4 @@
-//go:build slow
+//go:build long
 
 package e2e
 
@@ -6,8 +6,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // nodeRED is a Node-RED of the version in node-red/package.json.
@@ -40,3 +42,19 @@ func newNodeRED(t testing.TB, flow string) *nodeRED {
 
 // installNodeRED runs once, whichever tests need it at the same time.
 var installNodeRED = sync.OnceValue(func() error { return npmInstallIn("node-red") })
+
+// The flow runs in Node-RED 4.
+func TestRecipeForNodeRED(t *testing.T) {
+	t.Parallel()
+	r := readRecipe(t, "Node-RED")
+	program := newNodeRED(t, r.block(t, `"http in"`))
+	h, path := followRecipe(t, r, "http://127.0.0.1:1880", program.URL)
+	h.deliver(t, path, `{"text":"before it runs"}`, "Content-Type", "application/json")
+	program.spawn(t)
+	eventually(t, 3*time.Minute, func() (bool, string) {
+		program.alive(t)
+		h.alive(t)
+		return strings.Contains(program.log.String(), "{ text: 'before it runs' }"), program.log.String() + "\n" + h.log.String()
+	})
+	h.drained(t)
+}

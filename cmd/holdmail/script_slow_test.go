@@ -1,0 +1,8 @@
+//go:build slow
+
+package main
+
+import "testing"
+
+// These scripts need programs such as curl, git or Tor.
+func TestSlowScripts(t *testing.T) { runScripts(t, "testdata/script-slow") }
