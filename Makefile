@@ -1,4 +1,4 @@
-.PHONY: build dist test box stock bench compare load soak powercuts check
+.PHONY: build dist test long stress box stock bench compare load soak powercuts check
 
 GO = sh packaging/with-go go
 
@@ -14,10 +14,20 @@ dist:
 test:
 	sh .ci/test $(TESTFLAGS)
 
-# The tests of the installation and the service, on real Debian systems that run in
+# Every test in its full form, with a new seed: for a release, and for changes to storage or packaging.
+# SEED=1 repeats the seed of another run.
+long:
+	RAPID_SEED=$(SEED) bash .ci/run --long
+
+# The tests of "make test", three times beside a busy process for each core, to find those that fail by chance.
+# RUNS=10, BUSY=16 and TESTFLAGS='-tags slow -run Kill' change that.
+stress:
+	RAPID_SEED=$(SEED) sh .ci/stress $(or $(RUNS),3) $(or $(BUSY),$(shell nproc)) $(TESTFLAGS)
+
+# All tests of the installation and the service, on real Debian systems that run in
 # folders of this machine.
 box:
-	bash .ci/run prepare boxes
+	bash .ci/run --long prepare boxes
 
 # Both commands of the README on a stock Debian 12 and 13, with a transcript.
 stock: dist
@@ -45,14 +55,14 @@ load:
 # its disk is full, its clock is wrong and so on. It prints the figures and draws the chart in docs/dev/performance.md.
 # SEED=1 repeats the events of another run.
 soak:
-	HOLDMAIL_E2E_SOAK=$(if $(MINUTES),$(MINUTES)m,$(or $(HOURS),1)h) HOLDMAIL_E2E_SEED=$(or $(SEED),$(shell date +%s)) \
-	HOLDMAIL_E2E_CHART=$(CURDIR)/docs/images/soak.svg $(GO) test -tags slow -run TestSoak -count 1 -timeout 0 -v ./cmd/holdmail/e2e
+	HOLDMAIL_E2E_SOAK=$(if $(MINUTES),$(MINUTES)m,$(or $(HOURS),1)h) RAPID_SEED=$(or $(SEED),$(shell date +%s)) \
+	HOLDMAIL_E2E_CHART=$(CURDIR)/docs/images/soak.svg $(GO) test -tags slow,long -run TestSoak -count 1 -timeout 0 -v ./cmd/holdmail/e2e
 
 # Cuts the power of a relay under load again and again, and checks its mail after each cut.
 powercuts:
 	sh .ci/prepare
 	HOLDMAIL_E2E_CUTS=$(or $(CUTS),1000) $(GO) test -tags slow -run 'TestPowerCuts$$' -count 1 -timeout 6h -v ./cmd/holdmail/e2e
 
-# All checks that a change must pass, the slow tests included.
+# The checks that a change must pass.
 check:
 	bash .ci/run
