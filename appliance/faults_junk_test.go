@@ -1,4 +1,4 @@
-//go:build slow
+//go:build long
 
 package appliance
 
@@ -23,7 +23,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
-func TestStrangersJunkRaisesNoAlert(t *testing.T) {
+func TestStrangersJunkRaisesNoAlertInThirtyDays(t *testing.T) {
 	for name, listed := range map[string]bool{"without a list": false, "with a list": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -34,8 +34,7 @@ func TestStrangersJunkRaisesNoAlert(t *testing.T) {
 			}
 			s := startAmongStrangers(r)
 			// Strangers visit six times a day. Three rounds follow each visit, and the clock skips the others, which take long.
-			const visits, rounds, watched = 6, 3, 15 * time.Minute
-			days := sized(9, 30) // mail expires after seven
+			const days, visits, rounds, watched = 30, 6, 3, 15 * time.Minute
 			for d := range days {
 				r.mailOwner()
 				for range visits {

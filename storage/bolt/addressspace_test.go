@@ -1,4 +1,4 @@
-//go:build slow
+//go:build long
 
 package bolt
 
@@ -26,7 +26,7 @@ func TestALargeStoreIn2GiB(t *testing.T) {
 		return
 	}
 	program := filepath.Join(t.TempDir(), "test")
-	build := exec.Command("go", "test", "-c", "-tags", "slow", "-o", program)
+	build := exec.Command("go", "test", "-c", "-tags", "slow,long", "-o", program)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOARCH="+cmp.Or(map[string]string{"amd64": "386", "arm64": "arm"}[runtime.GOARCH], runtime.GOARCH))
 	run := exec.Command("sh", "-c", `ulimit -v 2097152 && exec "$@"`, "sh", program, "-test.v", "-test.run=^TestALargeStoreIn2GiB$")
 	run.Env = append(os.Environ(), variable+"=1")

@@ -153,7 +153,7 @@ func TestManyProblemsMakeFewPostsThatFit(t *testing.T) {
 	for i := range 100 {
 		w.problems = append(w.problems, Problem{Key: fmt.Sprint(i), Text: fmt.Sprint("copies fail for relay ", i), Do: "start it"})
 	}
-	w.pass(day)
+	w.pass(2 * time.Hour)
 	posts := w.take()
 	if n := strings.Count(strings.Join(posts, ""), "Problem: "); len(posts) != 2 || n != 101 {
 		t.Errorf("%d posts with %d problems, want 2 with 101", len(posts), n)

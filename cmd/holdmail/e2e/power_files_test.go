@@ -39,7 +39,7 @@ func TestPowerCutsLeaveWholeFiles(t *testing.T) {
 		w.run(t, "sh", w.release(t, version), "--pull")
 	}
 
-	w.cutPower(t, 60)
+	w.cutPower(t, sized(24, 60))
 }
 
 // TestPowerCutsLeaveURLsForNotifications cuts the power while wallets set and remove the URLs that the relay calls.

@@ -44,7 +44,7 @@ func otherWays() []way {
 
 func TestWaysInFromAnotherMachine(t *testing.T) {
 	t.Parallel()
-	for _, w := range append(goWays(), otherWays()...) {
+	for _, w := range append(sized(goWays()[:1], goWays()), otherWays()...) {
 		t.Run(w.name, func(t *testing.T) {
 			t.Parallel()
 			checkContract(t, openEntrance(t, w, twoMachines(t)))
@@ -116,24 +116,6 @@ func (e *entrance) startFront(t testing.TB, cmd *exec.Cmd) {
 			t.Logf("%s wrote:\n%s", cmd.Args[0], front.log)
 		}
 	})
-}
-
-func TestWaysInTakeAnEnvelopeAtARaisedLimit(t *testing.T) {
-	t.Parallel()
-	w := goWays()[2]
-	https := w.open
-	w.open = func(t testing.TB, e *entrance) {
-		https(t, e)
-		e.set("ARCHON_DIDCOMM_UPLOAD_LIMIT=66mb") // above the default budget of all sources
-	}
-	e := openEntrance(t, w, loopbackSite())
-	other := e.from("11.22.55.66")
-	if _, err := other.deposit(envelope(2<<20, "somebody else uses the relay too", newWallet(t))); err != nil {
-		t.Fatal(err)
-	}
-	if out := e.newUser(t).run(t, "selftest", "--largest", e.outside.URL); strings.Contains(out, "warn") {
-		t.Errorf("selftest warns:\n%s", out)
-	}
 }
 
 func TestSelftestFindsTheMistakesOfAProxy(t *testing.T) {

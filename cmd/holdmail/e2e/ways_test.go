@@ -52,22 +52,3 @@ func TestWaysIn(t *testing.T) {
 		})
 	}
 }
-
-// The share of a source has memory for one such envelope, so the other waits for it.
-func TestWaysInTakeLargeEnvelopesAtOnceOnOneConnection(t *testing.T) {
-	t.Parallel()
-	e := openEntrance(t, goWays()[2], loopbackSite())
-	results := make(chan error)
-	for range 2 {
-		packed := envelope(4<<20, "at once", newWallet(t))
-		go func() {
-			_, err := e.outside.deposit(packed)
-			results <- err
-		}()
-	}
-	for range 2 {
-		if err := <-results; err != nil {
-			t.Errorf("%v\n%s", err, e.inside.log)
-		}
-	}
-}

@@ -1,6 +1,0 @@
-//go:build slow && !long
-
-package appliance
-
-// sized chooses how much a test does: its full form with the build tag long, and else its short form.
-func sized[T any](short, _ T) T { return short }
