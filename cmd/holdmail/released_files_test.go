@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -42,13 +43,14 @@ func TestReleasedFilesOpen(t *testing.T) {
 			if err != nil || lines != string(text) {
 				t.Errorf("hooks = %+v, %v; want %s", hooks, err, text)
 			}
-			wantReleasedDelivery(t, releasedCopy(t, folder, "pull-ledger.db.gz"), key, delivery)
+			recordsForgotten := !slices.Contains([]string{"b7397e1", "d9ae65e", "3035efd"}, filepath.Base(folder))
+			wantReleasedDelivery(t, releasedCopy(t, folder, "pull-ledger.db.gz"), key, delivery, recordsForgotten)
 		})
 	}
 }
 
 // wantReleasedDelivery checks that a journal remembers a delivery, and that all of its log can be decrypted.
-func wantReleasedDelivery(t testing.TB, path string, key seal.Key, id string) {
+func wantReleasedDelivery(t testing.TB, path string, key seal.Key, id string, recordsForgotten bool) {
 	t.Helper()
 	j, err := journal.Open(path, key, journal.Limits{LedgerBytes: 1 << 20, LogBytes: 1 << 20, LogAge: journal.Keep})
 	if err != nil {
@@ -58,9 +60,12 @@ func wantReleasedDelivery(t testing.TB, path string, key seal.Key, id string) {
 	if seen, err := j.Seen(id); err != nil || !seen {
 		t.Errorf("Seen = %v, %v; want true", seen, err)
 	}
-	// The release has not recorded what it forgot. That can be anything before its oldest entry, and nothing after it.
+	// If the release has not recorded what it forgot, that can be anything before its oldest entry, and nothing after it.
 	later := time.Now().AddDate(50, 0, 0)
-	if got := j.Forgotten(later, later); got.Year() < 2025 || got.After(later.AddDate(-1, 0, 0)) {
+	switch got := j.Forgotten(later, later); {
+	case recordsForgotten && got.Year() > 1970:
+		t.Errorf("Forgotten = %v, want nothing", got)
+	case !recordsForgotten && (got.Year() < 2025 || got.After(later.AddDate(-1, 0, 0))):
 		t.Errorf("Forgotten = %v, want the time of the oldest entry", got)
 	}
 	for e, err := range j.Oldest() {

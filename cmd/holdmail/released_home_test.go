@@ -49,12 +49,15 @@ func TestReleasedMailFolderOpens(t *testing.T) {
 
 func TestReleasedUnsentEnvelopeIsSentUnchanged(t *testing.T) {
 	forReleasesWith(t, "config.tar.gz", func(t *testing.T, h releasedHome) {
-		unsent, err := filepath.Glob(h.config("identity.mail/unsent/*"))
+		unsent, err := filepath.Glob(h.config("identity.mail/*/" + strings.Repeat("[0-9a-f]", 64)))
 		if err != nil || len(unsent) != 1 {
 			t.Fatalf("unsent = %v, %v; want one file", unsent, err)
 		}
 		want := releasedFile(t, "", unsent[0])
-		must(t, os.Chtimes(unsent[0], time.Now(), time.Now())) // it is kept for a day
+		if filepath.Base(filepath.Dir(unsent[0])) == "outbox" { // release 3035efd has the folder unsent
+			_, want, _ = bytes.Cut(want, []byte("\n"))
+		}
+		must(t, os.Chtimes(unsent[0], time.Now(), time.Now())) // it expires by this time
 		friend := startOnionRelay(t)
 		h.run(t, "send", "Aunt May", "Not sent yet", "--socks", friend.proxy)
 		if got := friend.next(t); !bytes.Equal(got.body, want) {
@@ -101,6 +104,7 @@ func TestReleasedHookSecretsVerify(t *testing.T) {
 type releasedHome struct {
 	release string // folder of the fixtures
 	path    string
+	env     []string // further variables for the commands
 }
 
 // forReleasesWith runs a test for each release that has a file.
@@ -121,7 +125,7 @@ func newReleasedHome(t testing.TB, release string) releasedHome {
 	path, err := os.MkdirTemp("", "home") // t.TempDir is too long for a socket
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(path) })
-	h := releasedHome{release, path}
+	h := releasedHome{release: release, path: path}
 	h.write(t, "relay.env", nil)
 	for _, name := range []string{"identity.json", "relay.json", "hooks"} {
 		h.write(t, ".config/holdmail/"+name, releasedFile(t, release, name))
@@ -132,6 +136,19 @@ func newReleasedHome(t testing.TB, release string) releasedHome {
 		}
 	}
 	return h
+}
+
+// unpack replaces the files of the home folder with those in an archive of the release. They get the present time, so
+// that none has expired. Each pair of texts is a replacement in the files that are not databases.
+func (h releasedHome) unpack(t testing.TB, archive string, oldNew ...string) {
+	t.Helper()
+	must(t, os.RemoveAll(h.config("identity.mail")))
+	for name, f := range untar(t, releasedFile(t, h.release, archive)) {
+		if filepath.Ext(name) != ".db" {
+			f.contents = []byte(strings.NewReplacer(oldNew...).Replace(string(f.contents)))
+		}
+		must(t, os.Chtimes(h.write(t, name, f.contents), time.Now(), time.Now()))
+	}
 }
 
 func (h releasedHome) config(name string) string {
@@ -156,18 +173,24 @@ func (h releasedHome) firstHook(t testing.TB) string {
 // run returns what a command prints. The variables keep it away from the relay of this machine.
 func (h releasedHome) run(t testing.TB, args ...string) []byte {
 	t.Helper()
-	var stderr bytes.Buffer
-	c := exec.CommandContext(t.Context(), "holdmail", args...)
-	c.Dir, c.Stderr = h.path, &stderr
-	c.Env = []string{
-		"HOME=" + h.path, "HOLDMAIL_DATA=" + h.path + "/data", "HOLDMAIL_ENV_FILE=" + h.path + "/relay.env",
-		"TZ=UTC", "GORACE=atexit_sleep_ms=0",
-	}
-	stdout, err := c.Output()
+	stdout, stderr, err := h.try(t, args...)
 	if err != nil {
-		t.Fatalf("%s: %v\n%s%s", c, err, stdout, &stderr)
+		t.Fatalf("holdmail %q: %v\n%s%s", args, err, stdout, stderr)
 	}
 	return stdout
+}
+
+// try is like run, for a command that may fail or warn.
+func (h releasedHome) try(t testing.TB, args ...string) (stdout, stderr []byte, err error) {
+	var warnings bytes.Buffer
+	c := exec.CommandContext(t.Context(), "holdmail", args...)
+	c.Dir, c.Stderr = h.path, &warnings
+	c.Env = append([]string{
+		"HOME=" + h.path, "HOLDMAIL_DATA=" + h.path + "/data", "HOLDMAIL_ENV_FILE=" + h.path + "/relay.env",
+		"TZ=UTC", "GORACE=atexit_sleep_ms=0",
+	}, h.env...)
+	stdout, err = c.Output()
+	return stdout, warnings.Bytes(), err
 }
 
 // recorded returns the JSON values that the release has printed for a command.
@@ -179,6 +202,15 @@ func (h releasedHome) recorded(t testing.TB, file, command string) []any {
 		t.Fatalf("%s has nothing for %s", file, command)
 	}
 	return all[command]
+}
+
+// recordedLines returns the lines of text that the release has printed for a command.
+func (h releasedHome) recordedLines(t testing.TB, file, command string) (lines []string) {
+	t.Helper()
+	for _, line := range h.recorded(t, file, command) {
+		lines = append(lines, line.(string))
+	}
+	return lines
 }
 
 func (h releasedHome) wantRecorded(t testing.TB, file, command string, printed []byte) {

@@ -72,6 +72,15 @@ func TestReleasedRedisKeysAge(t *testing.T) {
 	})
 }
 
+func TestReleasedRedisKeysHaveTheNotificationURL(t *testing.T) {
+	forReleasesWith(t, "used.json", func(t *testing.T, h releasedHome) {
+		store, err := redis.Open(redis.Options{Options: storagetest.Options(clock.NewFake(time.Now())), URL: h.startRedis(t), CopyBytes: 1 << 20})
+		must(t, err)
+		defer store.Close()
+		h.wantNotificationURL(t, "redis.json", store.Peers().Document("notify urls"))
+	})
+}
+
 // startRedis returns the URL of a server with the keys of the release. A line of redis.txt is a command with quoted
 // arguments.
 func (h releasedHome) startRedis(t testing.TB) string {

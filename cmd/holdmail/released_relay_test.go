@@ -31,6 +31,7 @@ import (
 // These are as in testdata/released/write.sh.
 const (
 	releasedURL        = "https://relay.example"
+	releasedOnion      = "http://lbtgmztgmztgmztgmztgmztgmztgmztgmztgmztgmztgmztgmztmn5ad.onion"
 	releasedPayloadDID = "did:openpayload:NYQUUvnBTReX2kV2Fccqo9"
 	releasedUUID       = "00000000-0000-4000-8000-00000000000" // without its last digit
 )
@@ -167,11 +168,12 @@ func (h releasedHome) serve(t testing.TB, settings ...string) string {
 	t.Helper()
 	key, err := pairing.Open(h.config("relay.json"))
 	must(t, err)
-	c, _, err := config.Load(config.Flags{}, append([]string{
+	loaded, err := config.Sources{Environ: append([]string{
 		"HOLDMAIL_DATA=" + h.path + "/data", "ARCHON_BIND_ADDRESS=127.0.0.1", "HOLDMAIL_PAGE=off", "HOLDMAIL_OPENPAYLOAD=on",
 		"HOLDMAIL_PUBLIC_URL=" + releasedURL, "CONCH_RELAY_SETUP=" + key.Setup().Code(),
-	}, settings...))
+	}, settings...)}.Load()
 	must(t, err)
+	c := loaded.Config
 	c.Port = 0
 	relay, err := appliance.New(t.Context(), c, slog.New(slog.DiscardHandler))
 	must(t, err)
@@ -215,17 +217,23 @@ type posting struct {
 
 func startOnionRelay(t testing.TB) onionRelay {
 	posted := make(chan posting, 16)
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	proxy := startSocksProxy(t, func(w http.ResponseWriter, r *http.Request) {
 		if body, err := io.ReadAll(r.Body); err == nil && r.Method == http.MethodPost {
 			posted <- posting{r.Header, body}
 		}
 		w.Header().Set("Content-Type", "application/json")
 		io.WriteString(w, `{"ids":["`+releasedUUID+`f"]}`)
-	}))
+	})
+	return onionRelay{proxy, posted}
+}
+
+// startSocksProxy returns the address of a proxy behind which a handler answers for all names.
+func startSocksProxy(t testing.TB, handler http.HandlerFunc) string {
+	server := httptest.NewUnstartedServer(handler)
 	server.Listener = socksListener{server.Listener}
 	server.Start()
 	t.Cleanup(server.Close)
-	return onionRelay{server.Listener.Addr().String(), posted}
+	return server.Listener.Addr().String()
 }
 
 // next waits for an envelope.

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Has the program of a release write its fixtures, and records what it prints about them.
 #
-#     sudo bash write.sh PROGRAM FOLDER [home] [redis] [database] [whole]
+#     sudo bash write.sh PROGRAM FOLDER [home] [redis] [database] [whole] [wallet] [used] [results] [moved] [sentinels] [nightly]
 #
+# The parts from wallet on need release 9e60005 or later. The parts used and nightly need the recovery key of whole.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
 #
@@ -27,19 +28,26 @@ elif [ "$(id -u)" -eq 0 ]; then
 	mount --bind /srv/machine-id /etc/machine-id
 	hostname ann-pi
 	ip link set lo up
+	# A notification URL needs a public address and port 443. Here both are local, and no packet can leave.
+	echo '11.0.0.1 push.example' >/srv/hosts
+	mount --bind /srv/hosts /etc/hosts
+	ip route add local 11.0.0.1 dev lo src 127.0.0.1
+	echo 443 >/proc/sys/net/ipv4/ip_unprivileged_port_start
 	env -i -C /home/ann HOME=/home/ann PATH=/srv/bin:/usr/bin:/usr/sbin unshare --pid --fork \
 		setpriv --reuid 1000 --regid 1000 --clear-groups bash /srv/bin/write.sh "${@:3}" 3<&-
 	exec cp -r --no-preserve=mode /srv/out/. /proc/self/fd/3/
 fi
 
 out=/srv/out config=~/.config/holdmail url=http://127.0.0.1:4236 public=https://relay.example
-friend=http://lbtgmztgmztgmztgmztgmztgmztgmztgmztgmztgmztgmztgmztmn5ad.onion/didcomm
+onion=http://lbtgmztgmztgmztgmztgmztgmztgmztgmztgmztgmztgmztgmztmn5ad.onion
+friend=$onion/didcomm
 # friend_did has only a service with that endpoint.
 friend_did=did:peer:2.S$(printf '{"t":"dm","s":{"uri":"%s"}}' $friend | basenc --base64url -w0 | tr -d =)
 payload_did=did:openpayload:NYQUUvnBTReX2kV2Fccqo9
+state=~/.local/state/holdmail
 
 await() {
-	for _ in {1..600}; do
+	for _ in {1..900}; do
 		if "$@" >/dev/null 2>&1; then return; fi
 		sleep 0.1
 	done
@@ -54,6 +62,14 @@ start() {
 	await call $url/health
 }
 stop() { kill "$1" && wait "$1"; }
+pack() { tar --format=pax --numeric-owner --sort=name -c "${@:2}" | gzip -9n >"$out/$1"; }
+
+# new_home removes what earlier parts have left, and installs the identity and the pairing.
+new_home() {
+	find ~ /srv/holdmail -mindepth 1 -delete 2>/dev/null || true
+	mkdir -p "$config" /srv/holdmail
+	install -m 600 $out/{identity.json,relay.json} "$config"
+}
 
 # record FILE NAME COMMAND... adds the JSON values that a command prints to a file, as a list.
 record() {
@@ -143,9 +159,8 @@ deposit() {
 # fill_relay NAME SETTING... starts a relay, gives it records of each kind, and records them in NAME.json.
 fill_relay() {
 	local ann bob
-	rm -rf ~/.config ~/.local /srv/holdmail bob.json
-	mkdir -p "$config" /srv/holdmail
-	install -m 600 $out/{identity.json,relay.json,hooks} "$config"
+	new_home
+	install -m 600 $out/hooks "$config"
 	[ ! -e $out/config.tar.gz ] || tar -C "$config" -xf $out/config.tar.gz hooks-secrets
 	ann=$(holdmail identity show) bob=$(holdmail identity new --file bob.json)
 	printf '%s\n' "$ann" "$bob https://ntfy.example/bob" $payload_did >/srv/holdmail/owners
@@ -164,7 +179,8 @@ fill_relay() {
 	await prints deadletter holdmail fetch $url --keep
 	stop "$relay"
 
-	start
+	start_push
+	SSL_CERT_FILE=~/push.pem start
 	deposit plain "$ann"
 	deposit group "$ann $bob"
 	deposit labelled "$ann" $url --tag Legal --ttl 24h
@@ -183,6 +199,45 @@ fill_relay() {
 	record "$1.json" persona holdmail policy show --relay $url --json --persona old
 	record "$1.json" resolve call $url/resolve/$payload_did
 	record "$1.json" personas call $url/personas/compliance
+	if call -X OPTIONS $url/api/v1/notify; then
+		holdmail identity new --relay $public --file dan.json >>/srv/holdmail/owners
+		await set_notify_url ''
+		await grep -E '^[0-9]{8}' pushed
+		record "$1.json" notify set_notify_url "$(grep -oE '^[0-9]{8}' pushed)"
+	fi
+	kill "$push"
+}
+
+# start_push plays a push service, which writes what it gets to the file pushed.
+start_push() {
+	openssl req -x509 -newkey ed25519 -noenc -subj /CN=push.example -addext subjectAltName=DNS:push.example \
+		-keyout push.key -out push.pem 2>/dev/null
+	python3 -c 'import http.server, ssl
+class Handler(http.server.BaseHTTPRequestHandler):
+	def do_POST(self):
+		with open("pushed", "ab") as f: f.write(self.rfile.read(int(self.headers["Content-Length"])) + b"\n")
+		self.send_response(204); self.end_headers()
+server, tls = http.server.HTTPServer(("", 443), Handler), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+tls.load_cert_chain("push.pem", "push.key")
+server.socket = tls.wrap_socket(server.socket, server_side=True)
+server.serve_forever()' 2>push.log &
+	push=$!
+	await call --cacert push.pem https://push.example -d ready
+}
+
+# set_notify_url CODE sets Dan's notification URL as a wallet does, and prints the answer with his DID and the URL.
+set_notify_url() {
+	local did proof
+	did=$(holdmail identity show --file dan.json)
+	proof=$(call "$url/api/v1/challenge?did=$did")
+	jq -j '"holdmail pickup\n\(.audience)\n\(.challenge)"' <<<"$proof" >signed
+	{
+		basenc --base16 -d <<<302E020100300506032B657004220420 # PKCS 8 for Ed25519
+		jq -r '.privateKeyJwk.d + "="' dan.json | basenc --base64url -d
+	} >dan.der
+	jq --arg did "$did" --arg code "$1" --arg s "$(openssl pkeyutl -sign -rawin -inkey dan.der -in signed | basenc --base16 -w0)" \
+		'. + {did: $did, signature: $s, url: "https://push.example/dan", code: $code}' <<<"$proof" >request
+	call $url/api/v1/notify -d @request | jq --slurpfile request request '. + ($request[0] | {did, url})'
 }
 
 sign() {
@@ -281,6 +336,190 @@ write_whole() {
 	stop "$relay"
 	sed -i '1i ARCHON_DIDCOMM_DB=redis' relay.env
 	"${backup[@]}" $out/without-mail.tar.age
+}
+
+# start_proxy plays Tor's proxy. Behind it, posts to /alerts go to the file alerts, and all other calls to the relay.
+start_proxy() {
+	python3 -c 'import http.client, http.server
+class Handler(http.server.BaseHTTPRequestHandler):
+	def handle(self):
+		read = self.rfile.read
+		read(read(2)[1]); self.wfile.write(b"\5\0")
+		read(read(5)[4] + 2); self.wfile.write(b"\5\0\0\1\0\0\0\0\0\0")
+		super().handle()
+	def do_POST(self):
+		body, status, answer = self.rfile.read(int(self.headers["Content-Length"] or 0)), 200, b""
+		if self.path == "/alerts":
+			with open("alerts", "ab") as f: f.write(body + b"\n")
+		else:
+			relay = http.client.HTTPConnection("127.0.0.1", 4236)
+			relay.request(self.command, self.path, body, self.headers)
+			response = relay.getresponse()
+			status, answer = response.status, response.read()
+		self.send_response(status); self.send_header("Content-Type", "application/json")
+		self.send_header("Content-Length", len(answer)); self.end_headers(); self.wfile.write(answer)
+	do_GET = do_PUT = do_POST
+http.server.ThreadingHTTPServer(("127.0.0.1", 9050), Handler).serve_forever()' 2>proxy.log &
+	proxy=$!
+	await curl -sf --socks5-hostname 127.0.0.1:9050 $onion/alerts
+	rm alerts
+}
+
+lines() { jq -R . "$@"; }
+
+# write_wallet leaves a letter in each state.
+write_wallet() {
+	local may sender send=(holdmail send --socks 127.0.0.1:9050 --retry 0)
+	new_home
+	may=$(holdmail identity new --relay $friend --file may.json)
+	holdmail contact add May "$may"
+	holdmail contact add Joe "$(holdmail identity new --relay $friend --file joe.json)"
+	echo "$may" >owners
+	"${send[@]}" May 'Sent later' || [ $? -eq 75 ]
+	"${send[@]}" Joe 'Refused later' || [ $? -eq 75 ]
+	start_proxy
+	ARCHON_DIDCOMM_DB=memory HOLDMAIL_MAILBOXES=~/owners start
+	"${send[@]}" May 'Sent at once'
+	stop "$relay"
+	kill -STOP "$proxy"
+	"${send[@]}" Joe 'Interrupted' &
+	sender=$!
+	await grep -r '"state":"started"' "$config/identity.mail/outbox"
+	stop $sender || true
+	kill -9 "$proxy"
+	wait "$proxy" || true
+	"${send[@]}" May 'Waits' || [ $? -eq 75 ]
+	"${send[@]}" May 'Waits without a name' --anonymous || [ $? -eq 75 ]
+	"${send[@]}" did:cid:bagaaieraxdxq4fm2kjh6yqjxjor3t2idczkmxd4v7in4u353fa6m6sms2pnq 'A draft' --gatekeeper $onion || [ $? -eq 75 ]
+	record wallet.json outbox lines <(holdmail outbox)
+	record wallet.json phrase lines <(holdmail identity show --phrase)
+	cp may.json "$config"
+	pack wallet.tar.gz .config/holdmail/{contacts,identity.mail,may.json}
+}
+
+# write_used saves a home folder with a relay, a wallet and pull, which have had losses and problems. Of the problems of
+# the relay and of pull, the earlier ones are dismissed and the later ones are posted. The relay takes 45 seconds to post.
+write_used() {
+	local ann pull=(--relay "$onion" --socks 127.0.0.1:9050 --exec /bin/false --any-computer)
+	new_home
+	ann=$(holdmail identity show)
+	echo "$ann" >owners
+	CONCH_RELAY_SETUP=$(holdmail pair --show)
+	export CONCH_RELAY_SETUP HOLDMAIL_DATA=~/data HOLDMAIL_MAILBOXES=~/owners HOLDMAIL_HOOK_MAX_BODY=10
+	holdmail hook new shop
+	holdmail hook new door
+	start_proxy
+	start --owner-ttl 1s --hook-ttl 1s --max-recipient-messages 1
+	holdmail pull "${pull[@]}" --once
+	deposit expires "$ann"
+	if deposit refused "$ann"; then return 1; fi
+	sleep 2
+	stop "$relay"
+
+	start
+	await prints 'mail: 1 expired' holdmail status
+	holdmail read --relay $onion --socks 127.0.0.1:9050 2>warnings
+	grep '1 message expired' warnings
+	grep '1 deposit was refused' warnings
+	mkdir backups
+	: >torrc
+	tor --hush -f torrc --DisableNetwork 1 --SocksPort 0 --DataDirectory ~/tor --HiddenServiceDir ~/onion --HiddenServicePort 80 &
+	await test -s onion/hostname
+	kill $!
+	holdmail backup --keep 2 backups
+	holdmail backup --whole --keep 2 --service-dir onion --recipient "$(age-keygen -y $out/recovery-key.txt)" backups
+	age --decrypt --identity $out/recovery-key.txt backups/*.age | tar -x manifest.json
+	record used.json manifest cat manifest.json
+	if holdmail backup /srv/missing/mail.db; then return 1; fi
+	call "$(hook shop)" -d 'more than ten bytes' || true
+	holdmail doctor relay --dismiss || true
+	holdmail doctor home "${pull[@]}" --dismiss || true
+
+	if holdmail backup --whole /srv/missing/relay.tar; then return 1; fi
+	call "$(hook door)" -d 'more than ten bytes' || true
+	holdmail pull "${pull[@]}" --once --alert-url $onion/alerts
+	record used.json pullAlerts lines <(grep ^Problem alerts)
+	rm alerts
+	stop "$relay"
+	HOLDMAIL_ALERT_URL=$onion/alerts ARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:9050 start
+	await grep told data/alerts.json
+	record used.json alerts lines <(grep ^Problem alerts)
+	record used.json status holdmail status --json
+	stop "$relay"
+	stop "$proxy" || true
+	pack used.tar.gz .config/holdmail/{hooks,identity.mail} .local data owners
+}
+
+# write_results kills pull while the result of a delivery is only in the file beside the journal.
+write_results() {
+	local pull body
+	new_home
+	holdmail hook new shop
+	printf '#!/bin/sh\ngrep -q first || { touch hangs; exec sleep 600; }\n' >program
+	chmod +x program
+	CONCH_RELAY_SETUP=$(holdmail pair --show) ARCHON_DIDCOMM_DB=memory start
+	holdmail pull --relay $url --exec ~/program --once
+	for body in first second third; do call "$(hook shop)" -d $body; done
+	holdmail pull --relay $url --exec ~/program &
+	pull=$!
+	await test -e hangs -a -s "$state/pull-ledger.db-results"
+	kill -9 $pull
+	wait $pull || true
+	stop "$relay"
+	pack results.tar.gz .config/holdmail/hooks .local/state/holdmail/pull-ledger.db{,-results}
+	record results.json log holdmail hook log --json
+}
+
+# write_moved saves the records of a relay that has left a message behind in an earlier data folder.
+write_moved() {
+	new_home
+	HOLDMAIL_DATA=~/old start
+	deposit left "$(holdmail identity show)"
+	stop "$relay"
+	export HOLDMAIL_DATA=~/data
+	: >relay.env
+	start --env-file relay.env # only a relay with a settings file writes store.txt
+	await prints leftBehind holdmail status --json
+	stop "$relay"
+	pack moved.tar.gz .local old data
+}
+
+# write_sentinels gives the relay one of two Sentinels.
+write_sentinels() {
+	local port
+	new_home
+	redis-server --bind 127.0.0.1 --port 6380 --save '' >/dev/null &
+	for port in 26379 26380; do
+		printf 'port %s\nbind 127.0.0.1\nsentinel monitor mymaster 127.0.0.1 6380 2\n' $port >$port.conf
+		redis-server $port.conf --sentinel >/dev/null &
+	done
+	await prints 26380 redis-cli -p 26379 sentinel sentinels mymaster
+	HOLDMAIL_DATA=~/data ARCHON_DIDCOMM_DB=redis ARCHON_REDIS_URL=redis-sentinel://127.0.0.1:26379#mymaster start
+	await grep 26380 data/sentinels.json
+	stop "$relay"
+	cp data/sentinels.json $out
+}
+
+# write_nightly sets up backups as the root of a user namespace, where a script stands for systemd.
+write_nightly() {
+	new_home
+	mkdir bin
+	cat >bin/systemctl <<-'END'
+		#!/bin/sh
+		case "$*" in *restart*holdmail-backup*) exec holdmail backup --nightly ;; esac
+	END
+	chmod +x bin/systemctl
+	cat >nightly.sh <<-'END'
+		for folder in /etc /mnt /run /var/lib; do mount -t tmpfs none $folder; done
+		mkdir -p /etc/holdmail /etc/systemd/system /run/systemd/system /var/lib/holdmail /mnt/usb
+		mount -t tmpfs none /mnt/usb
+		echo HOLDMAIL_DATA=/var/lib/holdmail >/etc/holdmail/holdmail.env
+		touch /etc/systemd/system/holdmail.service /etc/systemd/system/holdmail-backup.service /etc/systemd/system/holdmail-backup.timer
+		timeout 2 holdmail serve --data /var/lib/holdmail || true
+		holdmail setup --backups /mnt/usb/backups --keep 3 --recipient "$1"
+		cp /etc/holdmail/backup.json /srv/out/nightly.json
+	END
+	PATH=~/bin:$PATH unshare --map-root-user --mount sh -e nightly.sh "$(age-keygen -y $out/recovery-key.txt)"
 }
 
 python3 -c 'import ctypes; exit(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512)) != 5)' ||

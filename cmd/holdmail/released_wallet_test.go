@@ -1,0 +1,156 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestReleasedPhraseGivesTheSameIdentity(t *testing.T) {
+	forReleasesWith(t, "wallet.json", func(t *testing.T, h releasedHome) {
+		phrase := h.recordedLines(t, "wallet.json", "phrase")[0]
+		if got := h.run(t, "identity", "show", "--phrase"); string(got) != phrase+"\n" {
+			t.Errorf("phrase = %q; want %q", got, phrase)
+		}
+		must(t, os.Remove(h.config("identity.json")))
+		h.env = []string{"HTTPS_PROXY=socks5://" + startSocksProxy(t, http.NotFound)} // import looks for the relay
+		h.run(t, "identity", "import", "--relay", releasedURL, "--key", h.write(t, "phrase.txt", []byte(phrase)))
+		want := strings.Fields(string(releasedFile(t, h.release, "printed.txt")))[0]
+		if got := h.run(t, "identity", "show"); string(got) != want+"\n" {
+			t.Errorf("DID = %s; want %s", got, want)
+		}
+		h.wantRecorded(t, "home.json", "read", h.run(t, "read", "--all", "--offline", "--json"))
+	})
+}
+
+// The outbox has a letter in each state, an anonymous one, and a draft for a DID that could not be looked up.
+func TestReleasedOutboxIsListed(t *testing.T) {
+	forReleasesWith(t, "wallet.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "wallet.tar.gz")
+		want := withoutTimes(h.recordedLines(t, "wallet.json", "outbox")[1:])
+		if got := withoutTimes(strings.Split(strings.TrimSpace(string(h.run(t, "outbox"))), "\n")[1:]); !slices.Equal(got, want) {
+			t.Errorf("outbox:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		}
+	})
+}
+
+// withoutTimes returns the sorted rows of holdmail outbox without their times, and with single spaces.
+func withoutTimes(rows []string) (rest []string) {
+	for _, row := range rows {
+		rest = append(rest, strings.Join(slices.DeleteFunc(strings.Fields(row), func(word string) bool {
+			_, notDate := time.Parse(time.DateOnly, word)
+			_, notTime := time.Parse("15:04", word)
+			return notDate == nil || notTime == nil
+		}), " "))
+	}
+	slices.Sort(rest)
+	return rest
+}
+
+func TestReleasedWaitingLettersAreSentUnchanged(t *testing.T) {
+	forReleasesWith(t, "wallet.tar.gz", func(t *testing.T, h releasedHome) {
+		send, posted := h.openWallet(t, "")
+		want := h.envelopes(t, "waiting")
+		if len(want) != 2 {
+			t.Fatalf("%d letters wait; want 2", len(want))
+		}
+		send("May", "A new letter")
+		got := posted()
+		if len(got) != 3 || !slices.Contains(got, want[0]) || !slices.Contains(got, want[1]) {
+			t.Errorf("send has posted %q; want its own letter and %q", got, want)
+		}
+	})
+}
+
+func TestReleasedLettersAreNotDoubledByARepeat(t *testing.T) {
+	forReleasesWith(t, "wallet.tar.gz", func(t *testing.T, h releasedHome) {
+		send, posted := h.openWallet(t, "")
+		want := slices.Concat(h.envelopes(t, "waiting"), h.envelopes(t, "started"))
+		send("May", "Sent later")
+		send("Joe", "Interrupted")
+		slices.Sort(want)
+		if got := posted(); !slices.Equal(got, want) {
+			t.Errorf("the repeats have posted %q; want the interrupted letter and those that wait, %q", got, want)
+		}
+	})
+}
+
+func TestReleasedDraftIsSentOnceItsRecipientIsFound(t *testing.T) {
+	const did = "did:cid:bagaaieraxdxq4fm2kjh6yqjxjor3t2idczkmxd4v7in4u353fa6m6sms2pnq"
+	forReleasesWith(t, "wallet.tar.gz", func(t *testing.T, h releasedHome) {
+		// The recipient has May's keys.
+		var may map[string]json.RawMessage
+		must(t, json.Unmarshal(untar(t, releasedFile(t, h.release, "wallet.tar.gz"))[".config/holdmail/may.json"].contents, &may))
+		var key struct{ X string }
+		must(t, json.Unmarshal(may["agreementKeyJwk"], &key))
+		send, posted := h.openWallet(t, `{"didDocument":{"id":"`+did+`","keyAgreement":["`+did+`#key-1"],
+			"verificationMethod":[{"id":"`+did+`#key-1","controller":"`+did+`","type":"JsonWebKey2020",
+				"publicKeyJwk":{"kty":"OKP","crv":"X25519","x":"`+key.X+`"}}],
+			"service":[{"id":"`+did+`#didcomm","type":"DIDCommMessaging","serviceEndpoint":"`+releasedOnion+`/didcomm"}]}}`)
+		send("May", "A new letter")
+		got := posted()
+		i := slices.IndexFunc(got, func(envelope string) bool { return strings.Contains(envelope, did) })
+		if i < 0 {
+			t.Fatalf("send has posted %q; want a letter for %s", got, did)
+		}
+
+		may["did"], may["kid"] = json.RawMessage(`"`+did+`"`), json.RawMessage(`"`+did+`#key-1"`)
+		text, err := json.Marshal(may)
+		must(t, err)
+		reader := h.write(t, "carol.json", text)
+		h.write(t, "carol.mail/new/"+releasedUUID+"1", []byte(got[i]))
+		if shown := h.run(t, "read", "--offline", "--identity", reader); !bytes.Contains(shown, []byte("A draft")) {
+			t.Errorf("the recipient reads:\n%s\nwant the text of the draft", shown)
+		}
+	})
+}
+
+// openWallet unpacks the outbox, with another proxy in the place of Tor's. Behind that are a relay that accepts each envelope,
+// and a Gatekeeper with one answer, which fails if that is "". posted returns the sorted envelopes that the relay has got.
+func (h releasedHome) openWallet(t testing.TB, resolved string) (send func(to, text string), posted func() []string) {
+	t.Helper()
+	envelopes := make(chan string, 16)
+	proxy := startSocksProxy(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		switch body, err := io.ReadAll(r.Body); {
+		case err == nil && r.Method == http.MethodPost:
+			envelopes <- string(body)
+			io.WriteString(w, `{"ids":["`+releasedUUID+`f"]}`)
+		case resolved == "":
+			w.WriteHeader(http.StatusServiceUnavailable)
+		default:
+			io.WriteString(w, resolved)
+		}
+	})
+	h.unpack(t, "wallet.tar.gz", `"socks":"127.0.0.1:9050"`, `"socks":"`+proxy+`"`)
+	send = func(to, text string) { h.run(t, "send", to, text, "--socks", proxy) }
+	return send, func() []string { return drain(envelopes) }
+}
+
+// envelopes returns those of the release's letters in a state, except drafts.
+func (h releasedHome) envelopes(t testing.TB, state string) (all []string) {
+	t.Helper()
+	for name, f := range untar(t, releasedFile(t, h.release, "wallet.tar.gz")) {
+		head, envelope, _ := strings.Cut(string(f.contents), "\n")
+		if filepath.Base(filepath.Dir(name)) == "outbox" && strings.Contains(head, `"state":"`+state+`"`) && !strings.Contains(head, `"draft":true`) {
+			all = append(all, envelope)
+		}
+	}
+	return all
+}
+
+// drain returns the sorted texts that are in a channel now.
+func drain(texts chan string) (all []string) {
+	for len(texts) > 0 {
+		all = append(all, <-texts)
+	}
+	slices.Sort(all)
+	return all
+}
