@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/internal/fsynctest"
+	"github.com/holdmail/holdmail/storage/fsynctest"
 )
 
 func TestAFileIsSyncedBeforeItGetsItsNameAndTheFolderAfterwards(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/holdmail/holdmail/internal/fsynctest"
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/fsynctest"
 )
 
 func TestAChangeSucceedsOnlyOnceItIsSynced(t *testing.T) {

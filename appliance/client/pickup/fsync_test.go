@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/internal/fsynctest"
+	"github.com/holdmail/holdmail/storage/fsynctest"
 )
 
 func TestAFolderSyncsItsFilesAndTheirNames(t *testing.T) {

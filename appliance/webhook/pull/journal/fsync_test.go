@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
-	"github.com/holdmail/holdmail/internal/fsynctest"
+	"github.com/holdmail/holdmail/storage/fsynctest"
 )
 
 func TestTheJournalAndItsResultsAreSynced(t *testing.T) {

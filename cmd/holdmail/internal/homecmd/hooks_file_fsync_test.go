@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/holdmail/holdmail/internal/fsynctest"
+	"github.com/holdmail/holdmail/storage/fsynctest"
 )
 
 func TestANewHookIsSynced(t *testing.T) {

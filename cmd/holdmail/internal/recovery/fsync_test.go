@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/holdmail/holdmail/internal/fsynctest"
+	"github.com/holdmail/holdmail/storage/fsynctest"
 )
 
 func TestARestoredFileIsSyncedAndSoIsTheOneThatItReplaces(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
-	"github.com/holdmail/holdmail/internal/fsynctest"
+	"github.com/holdmail/holdmail/storage/fsynctest"
 )
 
 func TestSavingAndRemovingALetterAreSynced(t *testing.T) {
