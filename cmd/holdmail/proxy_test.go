@@ -1,20 +1,19 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"log"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 )
 
 // proxyKey is the key of the *proxy that a script started last.
@@ -37,19 +36,11 @@ func startProxy(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	p := &proxy{after: after, stall: args[0] == "stall", reached: make(chan struct{})}
 	*ts.Value(proxyKey{}).(**proxy) = p
-	relay := &url.URL{Scheme: "http", Host: "127.0.0.1:" + ts.Getenv("ARCHON_DIDCOMM_PORT")}
-	server := httptest.NewServer(&httputil.ReverseProxy{
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(relay)
-			// A server closes the body of a request when it begins to answer. Read the body
-			// first, or the transport may fail because it has not reached the end.
-			body, _ := io.ReadAll(r.In.Body)
-			r.Out.Body = io.NopCloser(bytes.NewReader(body))
-		},
-		FlushInterval:  -1, // immediately
-		ModifyResponse: p.spoil,
-		ErrorLog:       log.New(io.Discard, "", 0), // all its errors are intended
-	})
+	passOn := proxytest.To("http://127.0.0.1:" + ts.Getenv("ARCHON_DIDCOMM_PORT"))
+	passOn.FlushInterval = -1 // immediately
+	passOn.ModifyResponse = p.spoil
+	passOn.ErrorLog = log.New(io.Discard, "", 0) // all its errors are intended
+	server := httptest.NewServer(passOn)
 	ts.Defer(func() { server.CloseClientConnections(); server.Close() })
 	ts.Setenv("PROXY", server.URL)
 }

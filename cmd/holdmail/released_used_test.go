@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httputil"
-	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/notify/subscription"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 )
 
@@ -118,10 +117,7 @@ func TestReleasedPullRepeatsNoAlertAndNoWarning(t *testing.T) {
 func (h releasedHome) serveUsed(t testing.TB, settings ...string) (way []string, alerts chan string) {
 	t.Helper()
 	h.unpack(t, "used.tar.gz")
-	address, err := url.Parse(h.serve(t, append(settings, "HOLDMAIL_PUBLIC_URL=", "HOLDMAIL_MAILBOXES="+h.path+"/owners")...))
-	must(t, err)
-	relay := httputil.NewSingleHostReverseProxy(address)
-	relay.Transport = &http.Transport{DisableKeepAlives: true}
+	relay := proxytest.To(h.serve(t, append(settings, "HOLDMAIL_PUBLIC_URL=", "HOLDMAIL_MAILBOXES="+h.path+"/owners")...))
 	alerts = make(chan string, 16)
 	proxy := startSocksProxy(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/alerts" {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 )
 
 // replyWith returns a handler that gives one answer.
@@ -21,7 +23,7 @@ func replyWith(status int, mediaType, body string) http.HandlerFunc {
 
 func TestDeliverFindsWhereAnEndpointTakesEnvelopes(t *testing.T) {
 	t.Parallel()
-	closed := proxyTo(t, startRelay(t, "HOLDMAIL_MAILBOXES="+newWallet(t).DID))
+	closed := proxytest.To(startRelay(t, "HOLDMAIL_MAILBOXES="+newWallet(t).DID).URL).ServeHTTP
 	missing, accepted := replyWith(404, "text/html", "<html>"), replyWith(202, "", "")
 	const both, below, itself = "below itself", "below", "itself"
 	for _, tt := range []struct {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 )
 
 // effect is something that a line of pull.env changes in the output of a shell script.
@@ -112,7 +113,7 @@ func newHomeWithPrograms(t *testing.T) homeWithPrograms {
 	ca := newCertificateAuthority(t)
 	return homeWithPrograms{h, hook, strings.NewReplacer(
 		"@RELAY", h.relay.URL, "@APP", app.URL, "@CLOSED", freePort(t), "@AUTHORITY", filepath.Dir(ca.File),
-		"@TLS_RELAY", serveSignedBy(t, ca, proxyTo(t, h.relay)), "@TLS_APP", serveSignedBy(t, ca, answer),
+		"@TLS_RELAY", serveSignedBy(t, ca, proxytest.To(h.relay.URL)), "@TLS_APP", serveSignedBy(t, ca, answer),
 	).Replace}
 }
 

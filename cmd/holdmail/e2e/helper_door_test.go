@@ -5,8 +5,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
 )
 
@@ -42,11 +41,7 @@ type door struct {
 // serve is httptest.NewServer or NewTLSServer.
 func newDoor(t testing.TB, target string, serve func(http.Handler) *httptest.Server) *door {
 	t.Helper()
-	to, err := url.Parse(target)
-	if err != nil {
-		t.Fatal(err)
-	}
-	d, proxy := &door{stalled: make(chan struct{}, 100)}, httputil.NewSingleHostReverseProxy(to)
+	d, proxy := &door{stalled: make(chan struct{}, 100)}, proxytest.To(target)
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
 	d.Server = serve(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		state := doorState(d.state.Load())

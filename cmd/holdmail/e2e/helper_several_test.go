@@ -7,14 +7,13 @@ import (
 	"io"
 	"log"
 	"net/http"
-	"net/http/httputil"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -54,11 +53,7 @@ func startCounted(t *testing.T, ca *certificateAuthority) *countedRelay {
 	l := listenLocally(t)
 	_, port, _ := strings.Cut(l.Addr().String(), ":")
 	c := &countedRelay{port: port, relay: startRelay(t, "HOLDMAIL_PUBLIC_URL=https://localhost:"+port)}
-	behind, err := url.Parse(c.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	proxy := httputil.NewSingleHostReverseProxy(behind)
+	proxy := proxytest.To(c.URL)
 	proxy.ErrorLog = log.New(io.Discard, "", 0) // senders are killed
 	serveTLS(t, l, ca.issue(t, "localhost"), func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {

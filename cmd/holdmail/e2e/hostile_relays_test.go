@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 )
 
 // thief is a hostile relay at http://thief.example. It passes the challenges of another relay on as its
@@ -88,7 +90,7 @@ func TestFetchFromSeveralRelaysGivesNoneAccessToAnother(t *testing.T) {
 			}
 			// The thief knows the id, as a relay does that has sent the message on.
 			h := &thief{victim: honest.URL, name: name, answer: fmt.Sprintf(`{"messages":[{"id":%q,"message":"junk"}]}`, strings.TrimSpace(id))}
-			proxy := hostProxy(t, map[string]http.Handler{"thief.example": h, "honest.example": proxyTo(t, honest)})
+			proxy := hostProxy(t, map[string]http.Handler{"thief.example": h, "honest.example": proxytest.To(honest.URL)})
 			u.env = []string{"HTTP_PROXY=" + proxy}
 			out, code := u.run(t, "fetch", "--relay", "http://thief.example", "--relay", "http://honest.example", "--out", "mail")
 			named := name == "http://thief.example/didcomm"

@@ -3,8 +3,6 @@ package e2e
 import (
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
 )
 
@@ -91,17 +90,14 @@ func TestReadReportsARelayThatKeepsNoMailForMe(t *testing.T) {
 func TestReadSaysWhenItCannotAskAboutAnOldAddress(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t)
-	target, err := url.Parse(r.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	passOn := proxytest.To(r.URL)
 	var unanswered atomic.Value // the DID that gets no challenge
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if unanswered.Load() == req.URL.Query().Get("did") {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, req)
+		passOn.ServeHTTP(w, req)
 	}))
 	defer proxy.Close()
 	bob := newPenPal(t).at(t, proxy.URL)

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"os"
 	"slices"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
 )
 
@@ -143,8 +143,7 @@ func TestFollowWaitsBehindKeptMail(t *testing.T) {
 	bob, printed := newPenPal(t).at(t, r.URL), &output{}
 	var mu sync.Mutex // guards afters
 	var afters []string
-	target, _ := url.Parse(r.URL)
-	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy := proxytest.To(r.URL)
 	proxy.ErrorHandler = func(http.ResponseWriter, *http.Request, error) {} // read ends in the middle of a call
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		body, _ := io.ReadAll(req.Body)

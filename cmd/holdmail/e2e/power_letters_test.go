@@ -7,8 +7,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 )
 
 // TestPowerCutsLoseNoLetter cuts the power while read saves and prints a backlog. No envelope is ever incomplete, and
@@ -28,8 +27,7 @@ func TestPowerCutsLoseNoLetter(t *testing.T) {
 	bob.getsBacklog(t, r, "mail", backlog, 500)
 	removals := make(chan int, 1)
 	var first sync.Once
-	target, _ := url.Parse(r.URL)
-	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy := proxytest.To(r.URL)
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if strings.HasSuffix(req.URL.Path, "/remove") {
 			first.Do(func() { removals <- disk.Now() })

@@ -16,6 +16,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 )
 
 // otherWays returns the ways that need other programs. nginx and Caddy have the configuration of the docs, with
@@ -146,7 +148,7 @@ func TestSelftestFindsTheMistakesOfAProxy(t *testing.T) {
 			}
 			t.Run(tt.name+", "+kind, func(t *testing.T) {
 				r := startRelay(t, "HOLDMAIL_MAILBOXES="+owners)
-				passOn := proxyTo(t, r)
+				passOn := proxytest.To(r.URL).ServeHTTP
 				proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 					if tt.takes(q) {
 						w.WriteHeader(tt.status)

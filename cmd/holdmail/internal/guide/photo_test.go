@@ -7,8 +7,8 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
 )
 
@@ -38,11 +39,11 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 			f := newFake(t, "HOLDMAIL_DATA="+folder, "HOLDMAIL_MAILBOXES="+string(owner.DID()), "HOLDMAIL_TRUSTED_PROXIES=127.0.0.1")
 			f.state.freeBytes = tt.free * mib
 			_, s := offered(t, f)
-			relay := serve(t, s.Config)
-			proxy.Config.Handler = &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-				r.SetURL(relay)
-				r.Out.Header.Set("X-Forwarded-For", "93.184.216.34") // budgets and shares apply only to public addresses
-			}}
+			relay := proxytest.To(serve(t, s.Config).String())
+			proxy.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				r.RemoteAddr = "93.184.216.34:1234" // budgets and shares apply only to public addresses
+				relay.ServeHTTP(w, r)
+			})
 			proxy.Start()
 
 			photo := make([]byte, 10*mib)
