@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
 )
 
@@ -84,9 +85,18 @@ func (p *poweredRelay) checkAfter(t testing.TB, cut int, content faultdisk.Conte
 	}
 	after.kill(t)
 	checkRecount(t, after.relay)
-	if left, err := filepath.Glob(filepath.Join(after.Dir, "*.new-*")); len(left) > 0 || err != nil {
+	left, err := filepath.Glob(filepath.Join(after.Dir, "*.new-*"))
+	if left = slices.DeleteFunc(left, isUnfinishedByCommand); len(left) > 0 || err != nil {
 		t.Errorf("the next start has left %v, %v", left, err)
 	}
+}
+
+// isUnfinishedByCommand reports whether a file is the new version of one that a command writes, such as backup. The
+// relay must not remove it, because the command may still run.
+func isUnfinishedByCommand(path string) bool {
+	return slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool {
+		return !f.ByRelay && strings.HasPrefix(filepath.Base(path), "."+f.Name+".new-")
+	})
 }
 
 // checkBackups checks that every backup that has a name is complete.
