@@ -193,6 +193,14 @@ func (w *world) run() {
 	}
 }
 
+// restartWith starts another relay while the runner is stopped, for tests of the order. A relay that returns between
+// the tries of two envelopes gets the second one first.
+func (w *world) restartWith(name string) {
+	w.end()
+	w.others[name].start(w)
+	w.run()
+}
+
 func (w *world) close() {
 	w.Helper()
 	if w.end != nil {

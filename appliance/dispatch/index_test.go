@@ -146,7 +146,7 @@ func TestNotesWithoutRoomInTheIndexAreSentAndCounted(t *testing.T) {
 	w.run()
 	w.eventually("the mail of another owner is sent", w.sent(bob))
 	wantFigures(t, w.service, 30, 0)
-	w.others["friend"].start(t)
+	w.restartWith("friend")
 	w.eventually("all are sent", w.sent(ann))
 	wantBodies(t, "the friend", w.others["friend"].got(), want...)
 	wantFigures(t, w.service, 0, 0)

@@ -50,9 +50,7 @@ func TestACopyArrivesWhenTheOtherRelayReturns(t *testing.T) {
 	key := w.service.keyOf(ann, service{DID: "did:web:friend", ID: "did:web:friend#relay", Type: policy.Store})
 	w.eventually("three tries", func() bool { return w.service.delays.of(key, 1<<20).tries >= 3 })
 	wantBodies(t, "the outbox", w.bodies(mailbox.OutboxOf(ann)), "one", "two")
-	w.end() // a relay that returns between the tries of two envelopes gets the second one first
-	w.others["friend"].start(t)
-	w.run()
+	w.restartWith("friend")
 	w.eventually("both copies arrive", w.sent(ann))
 	wantBodies(t, "the friend", w.others["friend"].got(), "one", "two")
 	wantBodies(t, "the mailbox", w.bodies(ann), "one", "two")
