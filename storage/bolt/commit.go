@@ -32,13 +32,15 @@ func (w *writer) commit(tasks []*task) {
 }
 
 // current returns the tasks that are still to be committed. It answers the others: tasks
-// with a context that has ended, and all tasks if the store is broken.
+// with a context that has ended, deposits if the file is gone, and all tasks if the store is broken.
 func (w *writer) current(tasks []*task) []*task {
 	current := tasks[:0]
 	for _, t := range tasks {
 		switch broken := w.broken.Load(); {
 		case broken != nil:
 			t.answer(broken.err)
+		case w.gone.Load() && !t.frees():
+			t.answer(errGone{})
 		case t.ctx.Err() != nil:
 			t.answer(t.ctx.Err())
 		default:
@@ -232,7 +234,7 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 		}
 		return err
 	}
-	w.committed = id
+	w.committed, w.synced = id, time.Now()
 	w.warn(w.space.Measure(db))
 	w.freeList = pages.Head{}
 	return nil

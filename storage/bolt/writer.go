@@ -80,9 +80,11 @@ type writer struct {
 
 	// Number of the last successful commit, or 0 if the file may be another one. Used by the leader only.
 	committed int
+	synced    time.Time  // of the last successful commit since Open; used by the leader only
 	freeList  pages.Head // of the list of free pages; zero if the file has none
 
 	broken   atomic.Pointer[failure] // nil while the store can write
+	gone     atomic.Bool             // the last Probe has not found the file at its path
 	failures failureLog
 	repairs  sync.WaitGroup
 	running  context.Context // ends when the store is closed
@@ -276,6 +278,9 @@ func (w *writer) ready() error {
 	}
 	if broken := w.broken.Load(); broken != nil {
 		return broken.err
+	}
+	if w.gone.Load() {
+		return errGone{}
 	}
 	return w.space.Ready((commitPages + 16) * pageBytes)
 }

@@ -1,0 +1,40 @@
+package bolt
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/holdmail/holdmail/storage"
+)
+
+// recentCommit is how long a commit stands for a Probe.
+const recentCommit = 10 * time.Second
+
+// errGone is a storage.ErrBroken. The open file can still be written, but the next start would not find its mail.
+type errGone struct{}
+
+func (errGone) Error() string {
+	return "the database file has been removed or replaced, or its disk is no longer mounted"
+}
+func (errGone) Unwrap() error { return storage.ErrBroken }
+
+// Probe tests that mail would reach the disk: it checks that the file is still at its path, and makes a commit of two
+// pages unless one has just succeeded. A failed commit has the same effects as that of a deposit. While the file is not at
+// its path, the store refuses deposits, and mail can be fetched and removed.
+func (s *Store) Probe(ctx context.Context) error {
+	w := s.writer
+	err := w.do(ctx, &task{work: func(t *txn) error {
+		err := isFileAt(w.space.File(), s.path)
+		w.gone.Store(errors.Is(err, fs.ErrNotExist) || errors.Is(err, errReplaced))
+		if time.Since(w.synced) < recentCommit {
+			return nil
+		}
+		return t.tx.Bucket(headBucket).Put(clockKey, s.age.Save())
+	}})
+	if err == nil && w.gone.Load() {
+		return errGone{}
+	}
+	return err
+}
