@@ -5,14 +5,15 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/doctor"
-	"github.com/holdmail/holdmail/appliance/internal/alert"
+	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -20,7 +21,7 @@ import (
 func startUnwatched(t *testing.T, c config.Config, change func(*status.Snapshot)) (relay *Appliance) {
 	t.Helper()
 	_, stop := start(t, c, func(a *Appliance) {
-		relay, a.alerts.run, a.alerts.booted = a, func(context.Context) {}, time.Time{}
+		relay, a.alerts.run, a.problems.Booted = a, func(context.Context) {}, time.Time{}
 		a.figures = func(ctx context.Context) status.Snapshot {
 			s := a.snapshot(ctx)
 			change(&s)
@@ -60,53 +61,62 @@ func TestTheRelayPostsItsProblemsAndSendsHeartbeats(t *testing.T) {
 	}
 }
 
-func TestWhatTakesAWhileAfterABootIsUnsureUntilThen(t *testing.T) {
-	c := testConfig(t)
-	c.AlertURL = "http://127.0.0.1/unused"
-	a := startUnwatched(t, c, func(s *status.Snapshot) {
-		s.ClockSynced, s.Certificates = false, []status.Certificate{{Domain: "relay.invalid"}}
-	})
-	now := a.counters.started
-	a.alerts.booted = now
-	for at, want := range map[time.Time]int{now: 2, now.Add(settleTime): 0} {
-		found, _ := a.checkFigures(t.Context(), at)
-		if unsure := slices.DeleteFunc(found, func(p alert.Problem) bool { return !p.Unsure }); len(unsure) != want {
-			t.Errorf("unsure after %v: %+v, want %d", at.Sub(now), unsure, want)
-		}
-	}
-	if found, complete := a.checkAddresses(t.Context(), now); found != nil || complete {
-		t.Errorf("checkAddresses = %v, %t; want no test before there is a certificate", found, complete)
-	}
-}
-
-func TestOnlyProblemsOfTheStoreAreShared(t *testing.T) {
-	c := testConfig(t)
-	c.AlertURL = "http://127.0.0.1/unused"
-	a := startUnwatched(t, c, func(s *status.Snapshot) { s.ClockSynced, s.Store.Messages = false, s.Store.MaxMessages })
-	found, _ := a.checkFigures(t.Context(), time.Now())
-	shared := slices.DeleteFunc(found, func(p alert.Problem) bool { return !p.Shared })
-	if len(shared) != 1 || !strings.Contains(shared[0].Text, "number of messages") {
-		t.Errorf("shared problems = %+v, want the number of messages", shared)
-	}
-}
-
 func TestAnOnionRelayWithoutAProxySaysThatItSendsNothing(t *testing.T) {
 	c := testConfig(t)
 	c.OnionName, c.AlertURL = strings.Repeat("a", 56)+".onion", "https://push.invalid/topic"
-	a := startUnwatched(t, c, func(*status.Snapshot) {})
-	saysSo := func(f doctor.Finding) bool { return f.Wrong() && strings.Contains(f.Text, "no alert can be sent") }
-	if found := doctor.Relay(a.snapshot(t.Context())); !slices.ContainsFunc(found, saysSo) {
-		t.Errorf("findings = %+v, want one about alerts", found)
+	c.Mailboxes.File = filepath.Join(t.TempDir(), "owners")
+	if err := owners.Allow(c.Mailboxes.File, "did:cid:ann", "https://push.invalid/ann"); err != nil {
+		t.Fatal(err)
+	}
+	found := startUnwatched(t, c, func(*status.Snapshot) {}).problems.Status(t.Context()).Problems
+	for _, want := range []string{"no alert can be sent", "notifications to the URLs of owners cannot be sent"} {
+		if !slices.ContainsFunc(found, func(p status.Problem) bool { return strings.Contains(p.Text, want) }) {
+			t.Errorf("problems = %+v, want %q", found, want)
+		}
 	}
 	if got, want := alertOptions(c).Name, "holdmail relay "+c.OnionName; got != want {
 		t.Errorf("name = %q, want %q", got, want)
 	}
 }
 
-func TestAFullDiskStopsTheHeartbeat(t *testing.T) {
+func TestOnlyARelayWithoutAnotherPublicAddressHidesBehindTor(t *testing.T) {
+	onion := strings.Repeat("a", 56) + ".onion"
+	for _, tt := range []struct {
+		onion, public, domain string
+		want                  bool
+	}{
+		{onion: onion, want: true},
+		{onion: onion, public: "http://pi.lan:4236", want: true},
+		{onion: onion, public: "https://192.168.1.20", domain: "pi.home.arpa", want: true},
+		{public: "http://" + onion, want: true},
+		{onion: onion, public: "https://relay.example"},
+		{onion: onion, domain: "relay.example"},
+		{public: "http://pi.lan:4236"},
+		{},
+	} {
+		c := config.Config{OnionName: tt.onion, PublicURL: tt.public}
+		c.HTTPS.Domains = strings.Fields(tt.domain)
+		if got := wayOut(c).OnlyTor; got != tt.want {
+			t.Errorf("%+v: OnlyTor = %t", tt, got)
+		}
+	}
+}
+
+func TestAFullRelayStopsItsHeartbeatAndCanBeFetchedFrom(t *testing.T) {
 	c := testConfig(t)
 	c.DiskFloor = 1 << 50
-	if a := startUnwatched(t, c, func(*status.Snapshot) {}); a.canStoreMail(t.Context()) || a.alerts.watcher != nil {
-		t.Errorf("canStoreMail = %t with the watcher %v, want false and none", a.canStoreMail(t.Context()), a.alerts.watcher)
+	a := startUnwatched(t, c, func(*status.Snapshot) {})
+	relay, err := client.New("http://" + a.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if a.canStoreMail(t.Context()) || relay.Health(t.Context()) == nil {
+		t.Error("the relay says that it can store mail")
+	}
+	if err := relay.FetchHealth(t.Context()); err != nil {
+		t.Errorf("FetchHealth = %v, want nil", err)
+	}
+	if err := a.stores.Close(); err != nil || relay.FetchHealth(t.Context()) == nil {
+		t.Errorf("FetchHealth = nil after the store was closed (%v), want an error", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,7 +30,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/garbage"
 	"github.com/holdmail/holdmail/appliance/internal/losses"
 	"github.com/holdmail/holdmail/appliance/internal/notifications"
+	"github.com/holdmail/holdmail/appliance/internal/outgoing"
 	"github.com/holdmail/holdmail/appliance/internal/permissions"
+	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/page"
@@ -80,7 +83,8 @@ type Appliance struct {
 	webhooks      []homeComputer
 	openPayload   *openPayload // nil if it is off
 	handler       http.Handler
-	figures       func(context.Context) status.Snapshot
+	figures       func(context.Context) status.Snapshot // without the problems
+	problems      *problems.Collector
 	alerts        alerts
 	page          *page.Server
 	metrics       net.Listener    // nil if there are no figures for Prometheus
@@ -142,7 +146,7 @@ func (a *Appliance) open() (err error) {
 	if a.owners, err = openOwners(c, a.log); err != nil {
 		return err
 	}
-	if a.notifications, err = notifications.Open(c, a.owners, ownHost(c), a.stores, a.log); err != nil {
+	if a.notifications, err = notifications.Open(c, a.owners, ownHost(c), wayOut(c), a.stores, a.log); err != nil {
 		return fmt.Errorf("reading the URLs for notifications: %w", err)
 	}
 	if a.webhooks, err = openWebhooks(c, a.stores, a.connections); err != nil {
@@ -168,8 +172,9 @@ func (a *Appliance) open() (err error) {
 	a.dispatch = a.newDispatch()
 	a.handler = a.newHandler()
 	a.figures = status.InTurn(a.snapshot)
+	a.problems = a.newProblems()
 	a.alerts = a.newAlerts()
-	a.page = page.New(page.Options{Listen: c.Page, Group: c.ControlGroup, Status: a.figures, Log: a.log})
+	a.page = page.New(page.Options{Listen: c.Page, Group: c.ControlGroup, Status: a.problems.Status, Log: a.log})
 	a.metrics = a.openMetrics()
 	a.control = a.openControl()
 	return nil
@@ -249,6 +254,7 @@ func (a *Appliance) background() []func(context.Context) {
 		a.certificates.Renew,
 		a.notifications.Run,
 		a.alerts.run,
+		a.problems.Run,
 		a.dispatch.Run,
 		a.stores.Peers.Run,
 		a.watchMailboxes,
@@ -337,6 +343,9 @@ func (a *Appliance) logStart() {
 	}
 	if c.NodeURL != "" {
 		a.log.Info("passing the calls of wallets on to an Archon node", "url", c.NodeURL)
+	}
+	if slices.ContainsFunc(a.notifications.Status(), func(n status.Notifications) bool { return n.NoProxy }) {
+		outgoing.WarnOfNoProxy(a.log, "notifications")
 	}
 	if a.openPayload != nil {
 		a.log.Info("answering the calls of OpenPayload", "url", a.openPayload.url(), "live", c.OpenPayload.Live)

@@ -42,7 +42,7 @@ func TestStrangersJunkRaisesNoAlertInThirtyDays(t *testing.T) {
 					s.pulled += r.pull()
 					posts := r.watch(watched)
 					r.clock.Advance(day/visits - watched)
-					if found := r.problems(); len(posts)+len(found) > 0 {
+					if found := r.doctor(); len(posts)+len(found) > 0 {
 						t.Fatalf("on day %d the posts are %q and doctor finds %+v, want neither", d+1, posts, found)
 					}
 				}

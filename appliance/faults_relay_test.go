@@ -59,6 +59,7 @@ func newWatchedRelay(t *testing.T) *watchedRelay {
 	c.DataFolder, c.ControlSocket = filepath.Join(folder, "data"), filepath.Join(folder, "control")
 	c.StateFolder, c.Mailboxes.File = c.DataFolder, filepath.Join(folder, "owners")
 	c.AlertURL, c.HeartbeatURL = r.push.URL+alertTopic, r.push.URL+heartbeatTopic
+	c.Page = "127.0.0.1:0"
 	c.RateLimit, c.NotifyInterval = false, time.Millisecond // both go by the real time
 	r.owner = r.newIdentity()
 	r.must(owners.Allow(c.Mailboxes.File, string(r.owner.DID()), r.push.URL+ownerTopic))
@@ -80,7 +81,7 @@ func (r *watchedRelay) start(changes ...func(*Appliance)) {
 	r.stop()
 	a, err := newWithClock(r.t.Context(), r.config, slog.New(slog.DiscardHandler), r.clock)
 	r.must(err)
-	a.alerts.run, a.alerts.booted = func(context.Context) {}, time.Time{}
+	a.alerts.run, a.problems.Booted = func(context.Context) {}, time.Time{}
 	if !a.expectsGatekeeper() {
 		a.resolvers.gatekeeper.Resolver = noGatekeeper{}
 	}
@@ -129,8 +130,8 @@ func (r *watchedRelay) status() status.Snapshot {
 	return s
 }
 
-// problems returns what holdmail doctor finds wrong.
-func (r *watchedRelay) problems() []doctor.Finding {
+// doctor returns what holdmail doctor finds wrong.
+func (r *watchedRelay) doctor() []doctor.Finding {
 	r.t.Helper()
 	s := r.status()
 	return slices.DeleteFunc(append(doctor.Relay(s), doctor.Address(r.t.Context(), s)...), func(f doctor.Finding) bool { return !f.Wrong() })
@@ -139,7 +140,7 @@ func (r *watchedRelay) problems() []doctor.Finding {
 // dismiss does what holdmail doctor --dismiss does.
 func (r *watchedRelay) dismiss() {
 	r.t.Helper()
-	_, err := control.Dismiss(r.t.Context(), r.config.ControlSocket, doctor.Dismiss(r.problems()))
+	_, err := control.Dismiss(r.t.Context(), r.config.ControlSocket, doctor.Dismiss(r.doctor()))
 	r.must(err)
 }
 

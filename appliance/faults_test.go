@@ -1,11 +1,15 @@
 package appliance
 
 import (
+	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/http/httputil"
 	"net/netip"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
+	"github.com/holdmail/holdmail/appliance/metrics"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -23,6 +28,8 @@ import (
 type fault struct {
 	name        string
 	problem, do string // parts of what doctor says
+	event       bool   // it is never resolved
+	ofOwner     bool   // doctor names the listed owner
 	storesNone  bool   // the relay can store no mail meanwhile, so there is no heartbeat
 	// story starts a healthy relay. It returns how to break it, and how to do what doctor advises.
 	story func(r *watchedRelay) (breakIt, remedy func())
@@ -31,7 +38,7 @@ type fault struct {
 // aWhile has the hourly call of the addresses, and the round that confirms its result.
 const aWhile = 70 * time.Minute
 
-func TestEachFaultCausesOneAlertAndItsRemedyEndsIt(t *testing.T) {
+func TestEachFaultIsInAllFourViewsUntilItsRemedy(t *testing.T) {
 	t.Setenv("GODEBUG", "x509usefallbackroots=1") // for publicAuthority
 	for _, f := range slices.Concat(mailFaults(), webhookFaults(), addressFaults(), machineFaults(), serviceFaults()) {
 		t.Run(f.name, func(t *testing.T) {
@@ -41,20 +48,25 @@ func TestEachFaultCausesOneAlertAndItsRemedyEndsIt(t *testing.T) {
 			r.wantQuiet("before the fault", time.Minute, true)
 
 			breakIt()
-			found := r.problems()
+			found := r.doctor()
 			if len(found) != 1 || !strings.Contains(found[0].Text, f.problem) || !strings.Contains(found[0].Do, f.do) {
 				t.Fatalf("doctor finds %+v, want only %q with the remedy %q", found, f.problem, f.do)
 			}
 			r.wantNoSecret(found[0].Text + found[0].Do)
 			r.wantPost("Problem: ", f.problem, "\nWhat to do: "+found[0].Do)
+			r.wantShown(found)
+			r.wantOwner(f.ofOwner)
 			r.wantQuiet("while the fault lasts", aWhile, !f.storesNone)
 
 			remedy()
-			if found := r.problems(); len(found) > 0 {
+			if found := r.doctor(); len(found) > 0 {
 				t.Fatalf("after the remedy doctor finds %+v, want no problem", found)
 			}
-			r.wantPost("Resolved: ", f.problem)
+			if !f.event {
+				r.wantPost("Resolved: ", f.problem)
+			}
 			r.wantQuiet("after the end", aWhile, true)
+			r.wantShown(nil)
 		})
 	}
 }
@@ -72,6 +84,65 @@ func (r *watchedRelay) wantPost(parts ...string) {
 		}
 	}
 	r.wantNoSecret(posts[0])
+}
+
+// wantShown expects the problems of doctor on the status page and in the metrics.
+func (r *watchedRelay) wantShown(found []doctor.Finding) {
+	r.t.Helper()
+	ask := func(method, address, secret string) string {
+		request, err := http.NewRequest(method, address, nil)
+		r.must(err)
+		request.Header.Set("Authorization", "Bearer "+secret)
+		answer, err := r.home.client.Do(request)
+		r.must(err)
+		defer answer.Body.Close()
+		text, err := io.ReadAll(answer.Body)
+		r.must(err)
+		return string(text)
+	}
+	link, err := r.page.Link()
+	r.must(err)
+	address, secret, _ := strings.Cut(link, "/#")
+	var page struct {
+		Session string
+		Status  status.Snapshot
+	}
+	r.must(json.Unmarshal([]byte(ask("POST", address+"/session", secret)), &page))
+	state := ask("GET", address+"/state", page.Session)
+	r.must(json.Unmarshal([]byte(state), &page))
+	same := func(p status.Problem, f doctor.Finding) bool {
+		return p.Kind == f.Kind && p.Subject == f.Subject && p.Remedy == f.Do && r.clock.Now().Sub(p.Checked) < 10*time.Minute
+	}
+	if !slices.EqualFunc(page.Status.Problems, found, same) {
+		r.t.Errorf("the page has %+v, want %+v", page.Status.Problems, found)
+	}
+	figures := httptest.NewRecorder() // the relay's own handler keeps its answer for some seconds of real time
+	metrics.NewHandler(r.problems.Status).ServeHTTP(figures, httptest.NewRequest("GET", "/metrics", nil))
+	want := []string{fmt.Sprintf("\nholdmail_problems %d\n", len(found))}
+	for _, f := range found {
+		want = append(want, fmt.Sprintf("\nholdmail_problem_checked_time_seconds{kind=%q,subject=%q} ", f.Kind, f.Subject))
+	}
+	for _, line := range want {
+		if !strings.Contains(figures.Body.String(), line) {
+			r.t.Errorf("the metrics lack %q", line)
+		}
+	}
+	r.wantNoSecret(state + figures.Body.String())
+}
+
+// wantOwner expects that the only problem names the listed owner to those who may see DIDs, or nobody.
+func (r *watchedRelay) wantOwner(named bool) {
+	r.t.Helper()
+	var want []string
+	if named {
+		want = []string{string(r.owner.DID())}
+	}
+	s, err := control.Examine(r.t.Context(), r.config.ControlSocket)
+	r.must(err)
+	if len(s.Problems) != 1 || !slices.Equal(s.Problems[0].Owners, want) {
+		r.t.Errorf("the problems are %+v, want one with the owners %q", s.Problems, want)
+	}
+	r.wantNoSecret(marshal(r.t, r.examine(r.t.Context(), false)))
 }
 
 // wantQuiet expects no post for the time d.
@@ -106,7 +177,7 @@ func (r *watchedRelay) waitForProblem(want bool) {
 
 func mailFaults() []fault {
 	return []fault{{
-		name: "mail is about to expire", problem: "owners on the list that are about to expire: 1", do: "have the owners fetch their mail",
+		name: "mail is about to expire", problem: "owners on the list that are about to expire: 1", do: "have the owners fetch their mail", ofOwner: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.start()
 			r.mailOwner()
@@ -120,18 +191,25 @@ func mailFaults() []fault {
 			}
 		},
 	}, {
-		name: "mail has expired", problem: "owners on the list that expired before they were fetched: 1", do: "doctor --dismiss",
+		name: "mail has expired", problem: "owners on the list that expired before they were fetched: 1", do: "doctor --dismiss", event: true, ofOwner: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.start()
 			r.mailOwner()
 			return func() { r.clock.Advance(8 * day) }, r.dismiss
 		},
 	}, {
-		name: "a mailbox is full", problem: "the mailbox of an owner on the list is full", do: "have the owner fetch and remove the mail",
+		name: "a mailbox is full", problem: "the mailbox of an owner on the list is full", do: "have the owner fetch and remove the mail", ofOwner: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.config.Caps.RecipientMessages = 20
 			r.start()
 			return func() { r.fill(r.owner.DID(), 100) }, r.read
+		},
+	}, {
+		name: "a mailbox is full until its limit is raised", problem: "the mailbox of an owner on the list is full", do: "or raise", ofOwner: true,
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.config.Caps.RecipientMessages = 20
+			r.start()
+			return func() { r.fill(r.owner.DID(), 100) }, func() { r.config.Caps.RecipientMessages = 30; r.start() }
 		},
 	}, {
 		name: "the store has no bytes left", problem: "new mail is refused", do: "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES", storesNone: true,
@@ -186,13 +264,13 @@ func webhookFaults() []fault {
 			return func() { r.clock.Advance(18 * time.Hour) }, func() { r.pull() }
 		},
 	}, {
-		name: "webhooks have expired", problem: "webhook deliveries that expired before they were fetched: 1", do: "doctor --dismiss",
+		name: "webhooks have expired", problem: "webhook deliveries that expired before they were fetched: 1", do: "doctor --dismiss", event: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			startWithDelivery(r)
 			return func() { r.clock.Advance(8 * day) }, r.dismiss
 		},
 	}, {
-		name: "webhooks are refused", problem: "webhook deliveries that were refused for lack of room: 1", do: "doctor --dismiss",
+		name: "webhooks are refused", problem: "webhook deliveries that were refused for lack of room: 1", do: "doctor --dismiss", event: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.config.Webhook.Caps.HookDeliveries = 1
 			startWithDelivery(r)
@@ -286,6 +364,18 @@ func machineFaults() []fault {
 			}, func() { r.config.DiskFloor = floor; r.start() }
 		},
 	}, {
+		name: "the disk has gone", problem: "holdmail.db cannot be written", do: "connected and mounted", storesNone: true,
+		story: func(r *watchedRelay) (breakIt, remedy func()) {
+			r.start()
+			file, away := engine.DataFile(r.config), filepath.Join(r.folder, "away")
+			move := func(from, to string) {
+				r.must(os.Rename(from, to))
+				_, err := control.Examine(r.t.Context(), r.config.ControlSocket)
+				r.must(err)
+			}
+			return func() { move(file, away) }, func() { move(away, file) }
+		},
+	}, {
 		name: "the clock is not synchronised", problem: "the clock is not synchronised", do: "timedatectl set-ntp true",
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.start()
@@ -331,14 +421,14 @@ func serviceFaults() []fault {
 			return func() { stop(); r.fetchAs("did:cid:ann") }, func() { serveAt(r.t, address, gatekeeper); r.fetchAs("did:cid:bob") }
 		},
 	}, {
-		name: "notifications fail", problem: "notifications fail for 1 of the owners on the list: the URL answered 403", do: "the next mail tests it",
+		name: "notifications fail", problem: "notifications fail for 1 of the owners on the list: the URL answered 403", do: "the next mail tests it", ofOwner: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.start()
 			refuse := func(on bool) { r.push.refusesOwner.Store(on); r.mailOwner(); r.waitForProblem(on) }
 			return func() { refuse(true) }, func() { refuse(false) }
 		},
 	}, {
-		name: "copies keep failing", problem: "keep failing, 0 are waiting and 2 have failed", do: "check that it runs and has room",
+		name: "a copy has failed", problem: "that have failed: 1", do: "check that it runs and has room", event: true, ofOwner: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			var refuses atomic.Bool
 			other := serveHTTPS(r.t, func(w http.ResponseWriter, _ *http.Request) {
@@ -351,8 +441,7 @@ func serviceFaults() []fault {
 			r.config.DeliverPrivate = loopback()
 			r.start()
 			r.copyTo(other, r.owner)
-			return func() { refuses.Store(true); r.mailOwner(); r.mailOwner(); r.waitForProblem(true) },
-				func() { refuses.Store(false); r.mailOwner(); r.waitForProblem(false) }
+			return func() { refuses.Store(true); r.mailOwner(); r.waitForProblem(true) }, r.dismiss
 		},
 	}}
 }

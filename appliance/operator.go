@@ -36,7 +36,8 @@ func (a *Appliance) openControl() *control.Server {
 	server, err := control.Open(control.Options{
 		Socket:      c.ControlSocket,
 		Group:       c.ControlGroup,
-		Status:      a.figures,
+		Status:      a.problems.Status,
+		Examine:     a.examine,
 		Link:        a.pageLink,
 		Settings:    settings,
 		Backups:     a.stores.Backups(c),
@@ -91,7 +92,7 @@ func (a *Appliance) openMetrics() net.Listener {
 // serveMetrics answers Prometheus until ctx ends.
 func (a *Appliance) serveMetrics(ctx context.Context) {
 	if a.metrics != nil {
-		operator.Serve(ctx, a.metrics, metrics.NewHandler(a.figures), a.log)
+		operator.Serve(ctx, a.metrics, metrics.NewHandler(a.problems.Status), a.log)
 	}
 }
 
@@ -104,5 +105,7 @@ func (a *Appliance) pageLink() (control.Link, error) {
 	if err != nil {
 		return control.Link{}, fmt.Errorf("the status page cannot be opened; HOLDMAIL_PAGE sets another place: %w", err)
 	}
+	a.problems.Watch()
+	a.problems.Refresh()
 	return control.Link{URL: url, Listen: a.config.Page}, nil
 }

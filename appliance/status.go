@@ -76,7 +76,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		Tor:           torStatus(ctx, c),
 		Certificates:  a.certificates.Status(),
 		Notifications: a.notifications.Status(),
-		Alerts:        a.alerts.status(),
+		Alerts:        a.alerts.watcher.Status(),
 		History:       a.counters.traffic.History(),
 		Refusals:      a.counters.refusals.LastHour(),
 	}
@@ -97,9 +97,12 @@ func (a *Appliance) access() *status.Access {
 // storeStatus describes the mail and the file that it is in.
 func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 	c := a.config
-	found, err := a.stores.Figures.Figures(ctx)
-	if err == nil {
-		err = a.stores.Mailbox.Ready(ctx)
+	found, errFigures := a.stores.Figures.Figures(ctx)
+	err := errFigures
+	if err == nil || a.stores.Server == nil { // a file that cannot be read any more has first failed to be written
+		if errReady := a.stores.Mailbox.Ready(ctx); err == nil || isFailure(errReady) {
+			err = errReady
+		}
 	}
 	if errors.Is(err, storage.ErrPartlyDamaged) { // Damaged says so
 		err = nil
@@ -118,6 +121,7 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 		Policies:    status.PolicyRoom{Records: found.Policies.Records, Bytes: found.Policies.Bytes, MaxBytes: found.Policies.MaxBytes, Evicted: found.Policies.Evicted},
 		Damaged:     found.Damaged,
 		Problem:     text(err),
+		Failing:     isFailure(err),
 
 		WriteFailures: found.WriteFailures,
 		LastFailure:   moment(found.LastFailure),
@@ -131,10 +135,16 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 			s.Redis.Warnings = append(s.Redis.Warnings, advice.Problem+": "+advice.Remedy)
 		}
 	}
-	if s.File != "" {
+	if s.File != "" && errFigures == nil {
 		s.Disk = &status.Disk{FreeBytes: found.DiskFree, FloorBytes: c.DiskFloor, CopyOnWrite: boltfile.CopiesOnWrite(s.File)}
 	}
 	return s
+}
+
+// isFailure reports whether an error of the store means that it does not work, as opposed to lacking room.
+func isFailure(err error) bool {
+	works := []error{nil, storage.ErrFull, storage.ErrFullForNewOwners, storage.ErrDiskFull, storage.ErrMemoryFull, storage.ErrPartlyDamaged}
+	return !slices.ContainsFunc(works, func(other error) bool { return errors.Is(err, other) })
 }
 
 func (a *Appliance) gatekeeperStatus() *status.Gatekeeper {

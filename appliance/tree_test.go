@@ -19,7 +19,7 @@ const module = "github.com/holdmail/holdmail"
 // lower layers.
 func layers() [][]string {
 	return [][]string{
-		{"storage/fsynctest", "storage/internal/disk", "storage/internal/disk/disktest", "cmd/holdmail/internal/disktest", "cmd/holdmail/internal/proxytest", "appliance/internal/garbage", "appliance/internal/lazy", "cmd/holdmail/internal/lazy", "cmd/holdmail/internal/paths"},
+		{"storage/fsynctest", "storage/internal/disk", "storage/internal/disk/disktest", "cmd/holdmail/internal/disktest", "cmd/holdmail/internal/proxytest", "appliance/internal/garbage", "appliance/internal/kinds", "appliance/internal/lazy", "cmd/holdmail/internal/lazy", "cmd/holdmail/internal/paths"},
 		{"ratelimit/quota", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookage", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/onion", "cmd/holdmail/internal/whole", "appliance/internal/retryafter", "appliance/internal/posting", "appliance/internal/earlyanswer", "cmd/holdmail/e2e/internal/poll"},
 		{
 			"appliance/client/idle", "appliance/internal/runnable", "appliance/did", "appliance/internal/spelling", "appliance/torrc",
@@ -30,6 +30,7 @@ func layers() [][]string {
 			"appliance/backups", "appliance/internal/dismissals", "appliance/status", "appliance/unixsocket",
 			"cmd/holdmail/e2e/internal/faultdisk", "cmd/holdmail/e2e/internal/tornet",
 		},
+		{"appliance/internal/outgoing"},
 		{"appliance/webhook/pull/internal/signature", "storage/bolt/pages", "appliance/internal/backupstate", "storage/table", "appliance/operator", "appliance/request", "appliance/owners", "appliance/policy", "appliance/notify", "appliance/notify/subscription"},
 		{"storage/bolt/internal/changes", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "storage/bolt/internal/pagecache", "storage/bolt/internal/stream"},
 		{"storage/bolt/boltfile"},
@@ -47,6 +48,7 @@ func layers() [][]string {
 			"appliance/openpayload/live", "appliance/openpayload/parcel", "storage/bolt", "storage/internal/policywork", "storage/redis",
 		},
 		{"appliance/auth", "appliance/config", "appliance/openpayload/directory", "appliance/doctor", "appliance/client/pickup", "appliance/services", "appliance/webhook/pull/program"},
+		{"appliance/internal/problems"},
 		{"appliance/api/didcomm", "appliance/dispatch", "appliance/metrics", "appliance/page", "appliance/openpayload/proof"},
 		{"appliance/openpayload/relay", "appliance/internal/engine", "appliance/internal/certificates"},
 		{"appliance/api/payloads", "appliance/internal/addresses", "appliance/internal/notifications", "appliance/internal/permissions"},

@@ -19,11 +19,16 @@ import (
 const envelopeType = "application/didcomm-encrypted+json"
 
 // Health returns nil if the relay is ready.
-func (c *Client) Health(ctx context.Context) error {
+func (c *Client) Health(ctx context.Context) error { return c.health(ctx, "/health") }
+
+// FetchHealth returns nil if mail can be fetched, even if the relay has no room for more. For an older relay it is Health.
+func (c *Client) FetchHealth(ctx context.Context) error { return c.health(ctx, "/health?for=fetch") }
+
+func (c *Client) health(ctx context.Context, path string) error {
 	var answer struct {
 		Ready bool `json:"ready"`
 	}
-	if err := c.get(ctx, "/health", &answer); err != nil {
+	if err := c.get(ctx, path, &answer); err != nil {
 		return err
 	}
 	if !answer.Ready {

@@ -41,6 +41,7 @@ func RelayFiles() []RelayFile {
 		{Name: "traffic.json", Entry: "data/traffic.json", ByRelay: true, MarksRun: true,
 			Description: "the history for the charts of the [status page](status.md)"},
 		{Name: "alerts.json", ByRelay: true, Description: "the [alerts](alerts.md) that were posted, so that a restart does not repeat them"},
+		{Name: "failed-start.json", ByRelay: true, Description: "the [alert about a failed start](alerts.md#a-relay-that-cannot-start), if the data folder could not record it. It is in the default data folder"},
 		{Name: "dismissed.json", ByRelay: true, Description: "what [`holdmail doctor --dismiss`](troubleshooting.md#dismiss-a-problem) has cleared"},
 		{Name: "sentinels.json", ByRelay: true, Description: "the [Redis Sentinels](redis.md#sentinel) that the relay has discovered"},
 		{Name: StoresName, ByRelay: true, Description: "a folder that names the stores in use and [those before them](database.md#mail-that-is-left-behind). It stays in the default data folder, if the relay can write there"},

@@ -23,6 +23,13 @@ func Status(ctx context.Context, socket string) (s status.Snapshot, err error) {
 	return s, err
 }
 
+// Examine is like Status, and makes the relay test its store first. For root and the user of the relay, the problems name
+// their owners. An older relay does neither.
+func Examine(ctx context.Context, socket string) (s status.Snapshot, err error) {
+	err = call(ctx, socket, http.MethodGet, statusPath+"?examine", &s)
+	return s, err
+}
+
 // InForce asks the relay at a socket for its settings. It returns the same errors as Status.
 func InForce(ctx context.Context, socket string) (s Settings, err error) {
 	err = call(ctx, socket, http.MethodGet, settingsPath, &s)

@@ -59,10 +59,14 @@ func userOf(conn net.Conn) (user peer) {
 // but no mail.
 func forOwner(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if r.RemoteAddr != "0" && r.RemoteAddr != strconv.Itoa(os.Geteuid()) {
+		if !isOwner(r) {
 			http.Error(w, "only root and the user of the relay can do this", http.StatusForbidden)
 			return
 		}
 		next(w, r)
 	}
+}
+
+func isOwner(r *http.Request) bool {
+	return r.RemoteAddr == "0" || r.RemoteAddr == strconv.Itoa(os.Geteuid())
 }

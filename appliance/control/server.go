@@ -17,9 +17,11 @@ import (
 
 // Options configure a Server.
 type Options struct {
-	Socket    string // absolute path
-	Group     string // whose members may open the socket, by name or number; "" for none
-	Status    func(context.Context) status.Snapshot
+	Socket string // absolute path
+	Group  string // whose members may open the socket, by name or number; "" for none
+	Status func(context.Context) status.Snapshot
+	// Examine, if not nil, is like Status after a test of the store. withOwners says whether the caller may see DIDs.
+	Examine   func(ctx context.Context, withOwners bool) status.Snapshot
 	Link      func() (Link, error) // the error is for the operator
 	Settings  Settings
 	Backups   Backups
@@ -91,8 +93,14 @@ func (s *Server) Close() error {
 }
 
 func (s *Server) answerStatus(w http.ResponseWriter, r *http.Request) {
+	var snapshot status.Snapshot
+	if s.options.Examine != nil && r.URL.Query().Has("examine") {
+		snapshot = s.options.Examine(r.Context(), isOwner(r))
+	} else {
+		snapshot = s.options.Status(r.Context())
+	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(s.options.Status(r.Context())) // fails if the client has gone
+	_ = json.NewEncoder(w).Encode(snapshot) // fails if the client has gone
 }
 
 func (s *Server) answerSettings(w http.ResponseWriter, _ *http.Request) {

@@ -143,6 +143,9 @@ func (s *Service) report(ctx context.Context, mailbox string, r *status.Routes, 
 		if t.Reason != reasonOmitted || t.Failed > 0 {
 			target := t.reported()
 			target.Unlisted = mailbox == "" && target.Failing && record.Rank != tally.Listed
+			if mailbox == "" && record.Rank == tally.Listed {
+				target.FailedForListed = target.Failed
+			}
 			targets[key] = target
 		}
 	}

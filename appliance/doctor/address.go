@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -74,14 +75,16 @@ func certificateFor(s status.Snapshot, a status.Address) *status.Certificate {
 	return nil
 }
 
-const untested = "the address %s (%s) is not tested, because %s"
+func (f *findings) untested(a status.Address, why, advice string) {
+	f.hint(advice, "the address %s (%s) is not tested, because %s", a.URL, a.Kind, why).of(kinds.AddressUnreachable).about(a.URL)
+}
 
 func (f *findings) address(ctx context.Context, s status.Snapshot, a status.Address) {
 	switch {
 	case a.Kind == status.Onion && (s.Tor == nil || s.Tor.Proxy == ""):
-		f.hint("set ARCHON_DIDCOMM_TOR_PROXY to the SOCKS port of Tor, or run sudo holdmail tor --test", untested, a.URL, a.Kind, "the relay has no Tor proxy")
+		f.untested(a, "the relay has no Tor proxy", "set ARCHON_DIDCOMM_TOR_PROXY to the SOCKS port of Tor, or run sudo holdmail tor --test")
 	case a.Kind == status.Onion && s.Tor.ProxyProblem != "":
-		f.hint("run holdmail doctor again when Tor works", untested, a.URL, a.Kind, "the Tor proxy does not answer")
+		f.untested(a, "the Tor proxy does not answer", "run holdmail doctor again when Tor works")
 	default:
 		if self, err := callRelay(ctx, s, a); err != nil {
 			f.unreached(s, a, err)
@@ -113,11 +116,11 @@ func (f *findings) unreached(s status.Snapshot, a status.Address, err error) {
 	c, own := routeOf(s, a).explain(err), certificateFor(s, a)
 	switch {
 	case a.Kind == status.UnixSocket && errors.Is(err, fs.ErrPermission):
-		f.hint("run sudo holdmail doctor", untested, a.URL, a.Kind, "this user may not open it")
+		f.untested(a, "this user may not open it", "run sudo holdmail doctor")
 	case statusOf(err) == http.StatusTooManyRequests: // strangers can cause that
-		f.hint("run holdmail doctor again later", untested, a.URL, a.Kind, "the server there is busy (429)")
+		f.untested(a, "the server there is busy (429)", "run holdmail doctor again later")
 	case c.ofCertificate && own != nil && (own.Expires == nil || own.Expires.Before(s.Time)): // Relay reports that
-		f.hint("run holdmail doctor again when it has one", untested, a.URL, a.Kind, "the relay has no valid certificate for it")
+		f.untested(a, "the relay has no valid certificate for it", "run holdmail doctor again when it has one")
 	default:
 		f.fails(s, a, c)
 	}
@@ -133,7 +136,7 @@ func (f *findings) fails(s status.Snapshot, a status.Address, c cause) {
 	if c.unconnected {
 		c.do += "; if it works from elsewhere, sudo holdmail doctor --dismiss turns this check into a hint"
 	}
-	f.wrong(c.do, format, a.URL, a.Kind, c.why).about(a.URL).Optional = c.unconnected
+	f.wrong(kinds.AddressUnreachable, c.do, format, a.URL, a.Kind, c.why).about(a.URL).Optional = c.unconnected
 }
 
 // routeOf returns what is known about the way from an address to the relay.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hookage"
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
@@ -23,10 +24,10 @@ func (f *findings) age(h HomeComputer, queue pull.RelayStatus, s PullStatus) {
 	switch {
 	case s.TooOld > 0:
 		refusedAt := cmp.Or(s.MaxAge, maxAge)
-		f.wrong(h.raiseMaxAge(max(ttl, neededAge(queue, refusedAt)))+"; the deliveries wait at the relay until they expire",
+		f.wrong(kinds.TooOld, h.raiseMaxAge(max(ttl, neededAge(queue, refusedAt)))+"; the deliveries wait at the relay until they expire",
 			"holdmail pull: deliveries that stay at the relay because they are older than %s: %d", hookage.Text(refusedAt), s.TooOld)
 	case ttl > maxAge:
-		f.wrong(h.raiseMaxAge(ttl), "the relay keeps deliveries for %s (HOLDMAIL_HOOK_TTL), but holdmail pull accepts none older than %s",
+		f.wrong(kinds.MaxAgeShort, h.raiseMaxAge(ttl), "the relay keeps deliveries for %s (HOLDMAIL_HOOK_TTL), but holdmail pull accepts none older than %s",
 			hookage.Text(ttl), hookage.Text(maxAge))
 	case ttl > 0:
 		f.ok("the relay keeps deliveries for %s, and holdmail pull accepts them for %s", hookage.Text(ttl), hookage.Text(maxAge))
@@ -35,7 +36,7 @@ func (f *findings) age(h HomeComputer, queue pull.RelayStatus, s PullStatus) {
 			"holdmail pull accepts deliveries for %s (HOLDMAIL_PULL_MAX_AGE); the relay does not report how long it keeps them", hookage.Text(maxAge))
 	}
 	if s.Forgotten > 0 {
-		f.wrong("ask their senders to resend them. If your program tolerates duplicates, stop holdmail pull instead, and fetch them with an empty ledger: "+
+		f.wrong(kinds.Forgotten, "ask their senders to resend them. If your program tolerates duplicates, stop holdmail pull instead, and fetch them with an empty ledger: "+
 			"holdmail pull --once --state NEW_FOLDER --max-age "+hookage.Text(max(ttl, neededAge(queue, maxAge)))+
 			". It fetches new deliveries too, so keep that folder until no delivery waits in it",
 			"holdmail pull: deliveries that stay at the relay because the ledger has forgotten their time, so they could be replays: %d", s.Forgotten)

@@ -1,8 +1,11 @@
 package doctor
 
 import (
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 )
+
+const setTorProxy = "set ARCHON_DIDCOMM_TOR_PROXY, usually to 127.0.0.1:9050"
 
 // alerts checks the calls to the operator's URLs by their last results.
 func (f *findings) alerts(a *status.Alerts) {
@@ -17,13 +20,13 @@ func (f *findings) calls(c *status.Calls, what, variable, do string) {
 	switch {
 	case c == nil:
 	case c.NoProxy:
-		f.wrong("set ARCHON_DIDCOMM_TOR_PROXY, usually to 127.0.0.1:9050, or set "+variable+" to an address in your own network",
+		f.wrong(kinds.CallNeedsTor, setTorProxy+", or set "+variable+" to an address in your own network",
 			"no %s can be sent: it must go through Tor, and the relay has no Tor proxy", what).about(what)
 	case c.Failing > 0 && c.Tor:
-		f.wrong("check that Tor runs and that the service accepts calls from Tor; "+do,
+		f.wrong(kinds.TorCallFails, "check that Tor runs and that the service accepts calls from Tor; "+do,
 			"the last %s could not be sent through Tor, and is tried again: %s", what, c.Reason).about(what)
 	case c.Failing > 0:
-		f.wrong(do, "the last %s could not be sent, and is tried again: %s", what, c.Reason).about(what)
+		f.wrong(kinds.CallFails, do, "the last %s could not be sent, and is tried again: %s", what, c.Reason).about(what)
 	case c.Sent > 0:
 		f.ok("the last %s was accepted on %s", what, c.LastSent.Local().Format(minute))
 	}

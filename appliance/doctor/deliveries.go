@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -74,7 +75,7 @@ func (f *findings) failed(ctx context.Context, h HomeComputer) {
 		}
 	})
 	if err != nil {
-		f.wrong("see what holdmail hook log says", "the log of deliveries cannot be read: %v", err)
+		f.wrong(kinds.LogUnreadable, "see what holdmail hook log says", "the log of deliveries cannot be read: %v", err)
 	}
 	for _, key := range slices.SortedFunc(maps.Keys(all), func(a, b failure) int {
 		return cmp.Or(strings.Compare(a.hook, b.hook), cmp.Compare(a.kind, b.kind))
@@ -93,13 +94,14 @@ func (f *findings) failure(h HomeComputer, key failure, found failures) {
 		f.hint("browsers, link previews and scanners cause this; "+do, "%s", text)
 		return
 	}
-	f.wrong(do+", or clear this with holdmail doctor --dismiss", "%s", text).about(key.hook + " " + what).lastAt(found.last)
+	f.wrong(kinds.HookFailed, do+", or clear this with holdmail doctor --dismiss", "%s", text).about(key.hook + " " + what).counting(int64(found.count)).lastAt(found.last)
 }
 
 // staleAfter is the age at which most programs refuse a signature.
 const staleAfter = 5 * time.Minute
 
-// words returns what the deliveries are, and what to do before they are handed over again.
+// words returns what the deliveries are, and what to do before they are handed over again. The first is a part of the
+// problem's subject.
 func (key failure) words(files HomeFiles, found failures) (what, do string) {
 	switch key.kind {
 	case unverified:

@@ -6,11 +6,10 @@
 package doctor
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
 
@@ -21,14 +20,20 @@ type Finding struct {
 	// Hint is advice on something that is no problem, or that was not tested. Do is then empty.
 	Hint string `json:"hint,omitempty"`
 
-	// Key identifies a problem while its figures and times change. If it is empty, Text does.
+	// Kind and Subject are those of a status.Problem. A hint that has them says why that problem was not tested.
+	Kind    string `json:"kind,omitempty"`
+	Subject string `json:"subject,omitempty"`
+	// Key identifies a problem while its words and figures change. If it is empty, Text does.
 	Key string `json:"key,omitempty"`
+	// Count is how many events the problem is about, if it counts any.
+	Count int64 `json:"count,omitempty"`
 	// Last is the time of the last one, if the problem is about past events. They can be dismissed.
 	Last time.Time `json:"last,omitzero"`
 	// Optional means that the check cannot work on every machine. It can be dismissed.
 	Optional bool `json:"optional,omitempty"`
 
-	unsure bool // a Watch neither posts the problem nor takes it for ended
+	unsure bool         // a Watch neither posts the problem nor takes it for ended
+	unread kinds.Source // a Watch takes no problem of this source for ended
 }
 
 // Wrong reports whether there is something to do.
@@ -56,20 +61,33 @@ func (f *findings) ok(format string, values ...any) {
 	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...)})
 }
 
-// hint adds advice that changes no exit code and raises no alert.
-func (f *findings) hint(advice, format string, values ...any) {
+// hint adds advice that changes no exit code and raises no alert. The result is valid until the next finding is added.
+func (f *findings) hint(advice, format string, values ...any) *Finding {
 	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Hint: advice})
-}
-
-// wrong adds a problem, whose key comes from the format. The result is valid until the next finding is added.
-func (f *findings) wrong(do, format string, values ...any) *Finding {
-	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Do: do, Key: keyOf(format)})
 	return &(*f)[len(*f)-1]
 }
 
-// about tells a problem from others with the same format, such as those of other addresses or hooks.
+// wrong adds a problem. The result is valid until the next finding is added.
+func (f *findings) wrong(kind kinds.Kind, do, format string, values ...any) *Finding {
+	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Do: do})
+	return (*f)[len(*f)-1].of(kind)
+}
+
+func (f *Finding) of(kind kinds.Kind) *Finding {
+	f.Kind, f.Key = string(kind), kind.Key()
+	return f
+}
+
+// about tells a problem from others of its kind, such as those of other addresses or hooks. The subject is a part of
+// stored keys, so its words never change.
 func (f *Finding) about(subject string) *Finding {
-	f.Key = keyOf(f.Key + subject)
+	f.Subject, f.Key = subject, kinds.Kind(f.Kind).KeyAbout(subject)
+	return f
+}
+
+// counting makes alerts post a problem again when n has risen.
+func (f *Finding) counting(n int64) *Finding {
+	f.Count = n
 	return f
 }
 
@@ -77,11 +95,6 @@ func (f *Finding) about(subject string) *Finding {
 func (f *Finding) lastAt(t time.Time) *Finding {
 	f.Last = t
 	return f
-}
-
-func keyOf(text string) string {
-	sum := sha256.Sum256([]byte(text))
-	return hex.EncodeToString(sum[:8])
 }
 
 // isNearlyFull reports whether used is at least four fifths of max. A max of 0 means unlimited.

@@ -3,6 +3,7 @@ package doctor
 import (
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -16,6 +17,6 @@ func (f *findings) failover(s status.Store) {
 	}
 	for _, warning := range s.Redis.Warnings {
 		fault, remedy, _ := strings.Cut(warning, ": ")
-		f.wrong(remedy, "%s", fault)
+		f.wrong(kinds.RedisWarning, remedy, "%s", fault).about(fault)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -61,7 +62,7 @@ type homeResults struct {
 func checkHome(ctx context.Context, h HomeComputer) (f findings, seen homeResults) {
 	f.settings(h.Files)
 	if h.Pairing != nil {
-		f.wrong("if this computer replaces that one, stop holdmail pull there, and run holdmail pair --adopt here", "%v", h.Pairing).about("pairing")
+		f.wrong(kinds.HomeSetup, "if this computer replaces that one, stop holdmail pull there, and run holdmail pair --adopt here", "%v", h.Pairing).about("pairing")
 	}
 	f.hooks(h)
 	queue, losses, err := f.relay(ctx, h)
@@ -92,9 +93,9 @@ func (f *findings) hooks(h HomeComputer) {
 	hooks, err := h.Hooks()
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		f.wrong("correct "+h.Files.Hooks, "%v", err).about("hooks")
+		f.wrong(kinds.HomeSetup, "correct "+h.Files.Hooks, "%v", err).about("hooks")
 	case len(hooks) == 0:
-		f.wrong("create a hook with holdmail hook new NAME", "this computer has no hooks in %s", h.Files.Hooks)
+		f.wrong(kinds.NoHooks, "create a hook with holdmail hook new NAME", "this computer has no hooks in %s", h.Files.Hooks)
 	default:
 		f.ok("hooks: %d", len(hooks))
 	}
@@ -103,7 +104,7 @@ func (f *findings) hooks(h HomeComputer) {
 			continue
 		}
 		if err := h.Secrets(hook); err != nil {
-			f.wrong("run holdmail hook secret "+hook.Name, "the secret of the hook %s: %v", hook.Name, err).about(hook.Name)
+			f.wrong(kinds.HookSecret, "run holdmail hook secret "+hook.Name, "the secret of the hook %s: %v", hook.Name, err).about(hook.Name)
 		}
 	}
 }
@@ -119,10 +120,10 @@ func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus,
 	address := "HOLDMAIL_PULL_RELAY in " + h.Files.Settings
 	switch {
 	case errors.Is(err, pull.ErrToken), errors.Is(err, pull.ErrOtherKey), errors.Is(err, pull.ErrNoWebhooks):
-		f.wrong("at the relay, run sudo holdmail setup --home with the code that holdmail pair --show prints here for "+h.Files.Key+
+		f.wrong(kinds.HomeSetup, "at the relay, run sudo holdmail setup --home with the code that holdmail pair --show prints here for "+h.Files.Key+
 			", which sets CONCH_RELAY_SETUP; or correct "+address, "%v", err).about("setup code")
 	case err != nil:
-		f.wrong(callAdvice(err, address), "%v", err).about("relay")
+		f.wrong(kinds.HomeSetup, callAdvice(err, address), "%v", err).about("relay")
 	default:
 		f.room(h, s)
 	}
@@ -131,7 +132,7 @@ func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus,
 
 func (f *findings) room(h HomeComputer, s pull.RelayStatus) {
 	if isNearlyFull(s.Depth, s.Max) || isNearlyFull(s.Bytes, s.MaxBytes) {
-		f.wrong("start holdmail pull, which fetches them: "+h.start(), "the relay is nearly full and will soon refuse senders; deliveries waiting there: %d (%d bytes)", s.Depth, s.Bytes)
+		f.wrong(kinds.RelayNearlyFull, "start holdmail pull, which fetches them: "+h.start(), "the relay is nearly full and will soon refuse senders; deliveries waiting there: %d (%d bytes)", s.Depth, s.Bytes)
 		return
 	}
 	f.ok("the relay answers and seals for this computer; deliveries waiting there: %d (%d bytes)", s.Depth, s.Bytes)

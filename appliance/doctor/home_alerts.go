@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/http"
 	"slices"
 	"syscall"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -48,26 +47,27 @@ func (a *homeAlerts) check(ctx context.Context) []Finding {
 		}
 	}
 	f, seen := checkHome(ctx, h)
-	if seen.relay != nil {
-		f.unknownAtRelay(h, hooks)
-	}
 	unsettled := a.slept() || isNetworkError(seen.relay) && !a.hasNetwork()
 	echoes := a.echoes(seen)
 	for i := range f {
 		if p := &f[i]; p.Wrong() {
 			p.unsure = p.unsure || unsettled && p.Last.IsZero() || slices.Contains(echoes, p.Key)
 			p.Text, p.Do = a.ids.hide(p.Text), a.ids.hide(p.Do)
-			if p.Key == keyOfTrouble(handingOver) && !seen.pull.cannotReach() {
+			p.Subject = a.ids.hide(p.Subject)
+			if p.Key == kinds.PullTrouble.KeyAbout(handingOver) && !seen.pull.cannotReach() {
 				p.Text = "holdmail pull: a program fails, and deliveries wait; holdmail hook log says which"
 			}
 		}
+	}
+	if seen.relay != nil {
+		f = append(f, Finding{Text: "what only the relay can report is not tested", Hint: "correct the problem with the relay", unread: kinds.Relay})
 	}
 	return f
 }
 
 // echoes returns the keys of the problems that only repeat another one, or concern the alerts themselves.
 func (a *homeAlerts) echoes(seen homeResults) []string {
-	keys := []string{keyOf(alertsFail)}
+	keys := []string{kinds.AlertFailed.Key()}
 	if seen.relay != nil || seen.pull.Trouble == "" {
 		a.troubled = time.Time{}
 	} else if a.troubled.IsZero() {
@@ -75,31 +75,12 @@ func (a *homeAlerts) echoes(seen homeResults) []string {
 	}
 	goesOn := !seen.pull.Started.IsZero() && !seen.pull.Stopped
 	if seen.relay != nil || goesOn && time.Since(a.troubled) < catchUp {
-		keys = append(keys, keyOfTrouble(fetching))
+		keys = append(keys, kinds.PullTrouble.KeyAbout(fetching))
 	}
 	if seen.badTarget && seen.pull.cannotReach() {
-		keys = append(keys, keyOfTrouble(handingOver))
+		keys = append(keys, kinds.PullTrouble.KeyAbout(handingOver))
 	}
 	return keys
-}
-
-// unknownAtRelay adds, as unsure, all problems that only the relay can report. They do not end because it is silent.
-func (f *findings) unknownAtRelay(h HomeComputer, hooks []pull.Hook) {
-	all := pull.Losses{Expiring: status.Expiring{Count: 1}}
-	for _, hook := range hooks {
-		all.Expired = append(all.Expired, pull.Expired{Hook: hook.Name})
-		for _, code := range []int{http.StatusRequestEntityTooLarge, http.StatusTooManyRequests, http.StatusServiceUnavailable} {
-			all.TurnedAway = append(all.TurnedAway, pull.TurnedAway{Hook: hook.Name, Status: code})
-		}
-	}
-	var unknown findings
-	unknown.room(h, pull.RelayStatus{Depth: 1, Max: 1})
-	unknown.age(h, pull.RelayStatus{TTLMs: longestTTL.Milliseconds()}, PullStatus{})
-	unknown.lostAtRelay(h, all)
-	for _, p := range unknown {
-		p.unsure = true
-		*f = append(*f, p)
-	}
 }
 
 // sleepDetector returns a function that reports whether the computer has slept since its last call. The monotonic clock

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -55,7 +56,7 @@ func TestASilentRelayIsOneProblemAndEndsNoOther(t *testing.T) {
 	relay.Close()
 	s.Trouble = "the relay cannot be reached"
 	wantPosted(t, a, "the relay cannot be reached")
-	if !slices.ContainsFunc(a.check(t.Context()), func(f Finding) bool { return f.Key == expired.Key }) {
+	if unread := (Watch{AlertURL: "set", Check: a.check}).check(t.Context(), time.Now(), false).Unread; !slices.Contains(unread, kinds.Kind(expired.Kind).Traits().Source) {
 		t.Error("the problem with the expired delivery has ended")
 	}
 }

@@ -3,6 +3,7 @@ package doctor
 import (
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -12,6 +13,8 @@ const (
 	hintFor = 7 * 24 * time.Hour
 
 	thenDismiss = "; then run sudo holdmail doctor --dismiss"
+	// doctorNames ends a remedy. The command adds the DIDs, which no other view may show.
+	doctorNames = "; sudo holdmail doctor names the owner"
 	fetchAtHome = "run holdmail doctor on the home computer, to find out why it does not fetch them"
 )
 
@@ -23,34 +26,34 @@ func (f *findings) losses(s status.Snapshot) {
 		return
 	}
 	if l.Problem != "" && s.Store.Problem == "" {
-		f.wrong("see the log of the relay", "expired mail cannot be counted: %s", l.Problem)
+		f.wrong(kinds.LossesUncounted, "see the log of the relay", "expired mail cannot be counted: %s", l.Problem)
 	}
 	recent := func(loss status.Loss, within time.Duration) bool {
 		return loss.Count > 0 && s.Time.Sub(loss.Last) < within
 	}
 	at := func(loss status.Loss) string { return loss.Last.Local().Format(minute) }
 	if e := l.ExpiringMail; e.Count > 0 {
-		f.wrong("have the owners fetch their mail, with their wallets or with holdmail read",
+		f.wrong(kinds.MailExpiring, "have the owners fetch their mail, with their wallets or with holdmail read"+doctorNames,
 			"messages for owners on the list that are about to expire: %d, the first %s", e.Count, e.In())
 	}
 	if e := l.ExpiringWebhooks; e.Count > 0 {
-		f.wrong(fetchAtHome, "webhook deliveries that are about to expire: %d, the first %s", e.Count, e.In())
+		f.wrong(kinds.WebhooksExpiring, fetchAtHome, "webhook deliveries that are about to expire: %d, the first %s", e.Count, e.In())
 	}
 	if full := l.Full; full.Count > 0 {
-		f.wrong("have the owner fetch and remove the mail, or raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES",
-			"the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).lastAt(full.Last)
+		f.wrong(kinds.MailboxFull, "have the owner fetch and remove the mail, or raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES"+doctorNames,
+			"the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).counting(full.Count).lastAt(full.Last)
 	}
 	if lost := l.Listed.Expired; recent(lost, lostFor) {
-		f.wrong("have the owners fetch their mail more often, or raise HOLDMAIL_OWNER_TTL; holdmail read tells each what it has lost"+thenDismiss,
-			"messages for owners on the list that expired before they were fetched: %d, the last at %s", lost.Count, at(lost)).lastAt(lost.Last)
+		f.wrong(kinds.MailExpired, "have the owners fetch their mail more often, or raise HOLDMAIL_OWNER_TTL; holdmail read tells each what it has lost"+thenDismiss+doctorNames,
+			"messages for owners on the list that expired before they were fetched: %d, the last at %s", lost.Count, at(lost)).counting(lost.Count).lastAt(lost.Last)
 	}
 	if lost := l.Webhooks.Expired; recent(lost, lostFor) {
-		f.wrong("keep holdmail pull running, or raise HOLDMAIL_HOOK_TTL; holdmail doctor on the home computer names the hooks"+thenDismiss,
-			"webhook deliveries that expired before they were fetched: %d, the last at %s", lost.Count, at(lost)).lastAt(lost.Last)
+		f.wrong(kinds.WebhooksExpired, "keep holdmail pull running, or raise HOLDMAIL_HOOK_TTL; holdmail doctor on the home computer names the hooks"+thenDismiss,
+			"webhook deliveries that expired before they were fetched: %d, the last at %s", lost.Count, at(lost)).counting(lost.Count).lastAt(lost.Last)
 	}
 	if lost := l.Webhooks.Refused; recent(lost, lostFor) {
-		f.wrong("run holdmail doctor on the home computer, which names the hooks, and ask their senders to resend them"+thenDismiss,
-			"webhook deliveries that were refused for lack of room: %d, the last at %s", lost.Count, at(lost)).lastAt(lost.Last)
+		f.wrong(kinds.WebhooksRefused, "run holdmail doctor on the home computer, which names the hooks, and ask their senders to resend them"+thenDismiss,
+			"webhook deliveries that were refused for lack of room: %d, the last at %s", lost.Count, at(lost)).counting(lost.Count).lastAt(lost.Last)
 	}
 
 	const listThem = "junk does that too; doctor warns only for owners on the list: see holdmail setup --close and holdmail mailbox allow"

@@ -3,6 +3,7 @@ package doctor
 import (
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -14,8 +15,10 @@ func (f *findings) notifications(all []status.Notifications) {
 			held = "; some wait until " + n.HeldUntil.Local().Format(minute) + " for the limit of a service"
 		}
 		switch {
+		case n.NoProxy:
+			f.wrong(kinds.CallNeedsTor, setTorProxy, "notifications to the URLs of %s cannot be sent: they must go through Tor, and the relay has no Tor proxy", n.Of).about(n.Of)
 		case n.Failing > 0 && n.Of == status.ListedURLs:
-			f.wrong(notificationAdvice(n.Reason), "notifications fail for %d of the owners on the list: %s%s", n.Failing, n.Reason, held)
+			f.wrong(kinds.NotificationsFail, notificationAdvice(n.Reason)+doctorNames, "notifications fail for %d of the owners on the list: %s%s", n.Failing, n.Reason, held)
 		case n.Failing > 0:
 			f.hint("wallets have set these URLs, so only their owners can correct them", "%s; the last failure: %s%s", n.Summary(), n.Reason, held)
 		case n.Sent == 0 && n.Of == status.ListedURLs:

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
@@ -28,16 +29,11 @@ func (s PullStatus) cannotReach() bool {
 	return strings.HasPrefix(s.Handler, pull.ErrUnreachable.Error())
 }
 
-// The format and the subjects of the troubles that pull reports itself.
+// The subjects of the troubles that pull reports itself.
 const (
-	pullTrouble = "holdmail pull: %s"
 	fetching    = "fetching"
 	handingOver = "handing over"
 )
-
-func keyOfTrouble(subject string) string {
-	return (&Finding{Key: keyOf(pullTrouble)}).about(subject).Key
-}
 
 // start returns how to start holdmail pull, and where its settings are.
 func (h HomeComputer) start() string {
@@ -49,28 +45,28 @@ func (f *findings) pull(h HomeComputer) PullStatus {
 	s, err := h.Pull()
 	switch {
 	case err != nil:
-		f.wrong(h.start(), "the status of holdmail pull in %s cannot be read: %v", h.Files.Status, err)
+		f.wrong(kinds.PullUnreadable, h.start(), "the status of holdmail pull in %s cannot be read: %v", h.Files.Status, err)
 		return PullStatus{}
 	case s == nil:
-		f.wrong(h.start(), "holdmail pull has not run here")
+		f.wrong(kinds.PullNeverRan, h.start(), "holdmail pull has not run here")
 		return PullStatus{}
 	}
 	before := len(*f)
 	if s.Trouble != "" {
-		f.wrong("correct any problems above; then "+h.start(), pullTrouble, s.Trouble).about(fetching)
+		f.wrong(kinds.PullTrouble, "correct any problems above; then "+h.start(), "holdmail pull: %s", s.Trouble).about(fetching)
 	} else if s.Stopped && !s.Started.IsZero() || time.Since(s.Updated) > stoppedAfter {
-		f.wrong(h.start(), "holdmail pull is not running; its last status is from %s", s.Updated.Local().Format(time.DateTime))
+		f.wrong(kinds.PullStopped, h.start(), "holdmail pull is not running; its last status is from %s", s.Updated.Local().Format(time.DateTime))
 	}
 	f.pullSettings(h, s)
 	if s.Handler != "" && (s.Waiting > 0 || s.cannotReach()) { // what was set aside is reported as a past event
-		f.wrong("start the program that receives deliveries, repair it, or correct "+h.targetSetting()+"; holdmail pull retries automatically", pullTrouble, s.Handler).about(handingOver)
+		f.wrong(kinds.PullTrouble, "start the program that receives deliveries, repair it, or correct "+h.targetSetting()+"; holdmail pull retries automatically", "holdmail pull: %s", s.Handler).about(handingOver)
 	}
 	if n := s.RefusedForTime - s.TooOld - s.Forgotten; n > 0 {
-		f.wrong("set the clock of this computer, or the clock of the relay in HOLDMAIL_PULL_RELAY in "+h.Files.Settings+"; the deliveries wait at the relay until then",
+		f.wrong(kinds.RefusedForTime, "set the clock of this computer, or the clock of the relay in HOLDMAIL_PULL_RELAY in "+h.Files.Settings+"; the deliveries wait at the relay until then",
 			"holdmail pull: deliveries refused for their time: %d, %s outside the allowed range", n, s.TimeOff)
 	}
 	if isNearlyFull(s.LedgerBytes, s.LedgerMax) {
-		f.wrong("raise HOLDMAIL_PULL_LEDGER_MAX in "+h.Files.Settings, "holdmail pull: its ledger is nearly full, with %d of %d bytes; pull fetches nothing when it is full", s.LedgerBytes, s.LedgerMax)
+		f.wrong(kinds.LedgerNearlyFull, "raise HOLDMAIL_PULL_LEDGER_MAX in "+h.Files.Settings, "holdmail pull: its ledger is nearly full, with %d of %d bytes; pull fetches nothing when it is full", s.LedgerBytes, s.LedgerMax)
 	}
 	switch {
 	case len(*f) > before:
@@ -85,20 +81,18 @@ func (f *findings) pull(h HomeComputer) PullStatus {
 // pullSettings checks that pull runs with the settings that this command has read.
 func (f *findings) pullSettings(h HomeComputer, s *PullStatus) {
 	if s.Settings != "" && s.Settings != h.Files.Settings {
-		f.wrong("run this command as the same user and with the same XDG_CONFIG_HOME, or move the settings",
+		f.wrong(kinds.OtherSettings, "run this command as the same user and with the same XDG_CONFIG_HOME, or move the settings",
 			"holdmail pull reads its settings from %s, and this command from %s", s.Settings, h.Files.Settings)
 		return
 	}
 	if file, err := os.Stat(h.Files.Settings); err == nil && !s.Started.IsZero() && file.ModTime().After(s.Started) {
-		f.wrong("run "+h.Restart, "%s has changed since holdmail pull started", h.Files.Settings)
+		f.wrong(kinds.SettingsChanged, "run "+h.Restart, "%s has changed since holdmail pull started", h.Files.Settings)
 	}
 }
 
-const alertsFail = "holdmail pull could not send an alert at %s: %s"
-
 func (f *findings) homeAlerts(h HomeComputer, s PullStatus) {
 	if s.AlertError != "" {
-		f.wrong("check HOLDMAIL_ALERT_URL in "+h.Files.Settings+"; the next alert that arrives clears this, and so does holdmail doctor --dismiss",
-			alertsFail, s.AlertFailed.Local().Format(time.DateTime), s.AlertError).lastAt(s.AlertFailed)
+		f.wrong(kinds.AlertFailed, "check HOLDMAIL_ALERT_URL in "+h.Files.Settings+"; the next alert that arrives clears this, and so does holdmail doctor --dismiss",
+			"holdmail pull could not send an alert at %s: %s", s.AlertFailed.Local().Format(time.DateTime), s.AlertError).lastAt(s.AlertFailed)
 	}
 }

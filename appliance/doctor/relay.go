@@ -1,10 +1,12 @@
 package doctor
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -48,7 +50,7 @@ func (f *findings) clock(s status.Snapshot) {
 	if s.AddressOf(status.Onion) != "" || s.Tor != nil && s.Tor.Proxy != "" {
 		also = ", and Tor may not start"
 	}
-	f.wrong("run sudo timedatectl set-ntp true, and check that this machine can reach a time server",
+	f.wrong(kinds.Clock, "run sudo timedatectl set-ntp true, and check that this machine can reach a time server",
 		"the clock is not synchronised, so mail may expire late%s", also)
 }
 
@@ -57,40 +59,43 @@ func (f *findings) space(s status.Store) {
 	const raise = "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES if the disk has space, or keep mail for fewer people: see HOLDMAIL_MAILBOXES"
 	const raiseCount = "raise HOLDMAIL_MAX_MESSAGES, or keep mail for fewer people: see HOLDMAIL_MAILBOXES"
 	switch {
+	case s.Redis != nil && s.Redis.Shortfall:
+		f.wrong(kinds.StoreFails, status.ShortfallAdvice, "new mail is refused: %s", s.Problem)
+	case s.Server != "" && s.Problem != "" && !strings.Contains(s.Problem, storage.ErrFull.Error()):
+		f.wrong(kinds.StoreFails, "check that the Redis server runs and is configured as docs/redis.md says", "new mail is refused: %s", s.Problem)
+	case s.Failing:
+		f.wrong(kinds.StoreFails, "check that its disk is connected and mounted, and look for errors in the output of sudo dmesg; run holdmail backup before you replace the disk",
+			"new mail is refused, because %s cannot be written: %s", cmp.Or(s.File, "the store"), s.Problem)
 	case s.Disk != nil && s.Disk.FreeBytes <= s.Disk.FloorBytes:
 		when := ""
 		if s.Problem == "" {
 			when = " once the free space in that file is used up"
 		}
-		f.wrong("delete files that you do not need, or move the mail to a larger disk with sudo holdmail setup --data FOLDER, which sets HOLDMAIL_DATA",
+		f.wrong(kinds.DiskFull, "delete files that you do not need, or move the mail to a larger disk with sudo holdmail setup --data FOLDER, which sets HOLDMAIL_DATA",
 			"the disk with %s is full, so new mail is refused%s", s.File, when)
-	case s.Redis != nil && s.Redis.Shortfall:
-		f.wrong(status.ShortfallAdvice, "new mail is refused: %s", s.Problem)
-	case s.Server != "" && s.Problem != "" && !strings.Contains(s.Problem, storage.ErrFull.Error()):
-		f.wrong("check that the Redis server runs and is configured as docs/redis.md says", "new mail is refused: %s", s.Problem)
 	case strings.Contains(s.Problem, storage.ErrFull.Error()) && isFullerByCount(s):
-		f.wrong(raiseCount, "new mail is refused: %s", s.Problem)
+		f.wrong(kinds.StoreFull, raiseCount, "new mail is refused: %s", s.Problem)
 	case s.Problem != "":
-		f.wrong(raise+"; the log of the relay says more", "new mail is refused: %s", s.Problem)
+		f.wrong(kinds.StoreFull, raise+"; the log of the relay says more", "new mail is refused: %s", s.Problem)
 	case isNearlyFull(s.Bytes, s.MaxBytes):
-		f.wrong(raise, "mail takes %d%% of its limit; at 100%% the relay refuses new mail", percent(s.Bytes, s.MaxBytes))
+		f.wrong(kinds.BytesNearlyFull, raise, "mail takes %d%% of its limit; at 100%% the relay refuses new mail", percent(s.Bytes, s.MaxBytes))
 	case isNearlyFull(s.Messages, s.MaxMessages):
-		f.wrong(raiseCount, "the number of messages is at %d%% of its limit; at 100%% the relay refuses new mail", percent(s.Messages, s.MaxMessages))
+		f.wrong(kinds.CountNearlyFull, raiseCount, "the number of messages is at %d%% of its limit; at 100%% the relay refuses new mail", percent(s.Messages, s.MaxMessages))
 	}
 	if s.Damaged > 0 {
-		f.wrong("check the disk, and see docs/backup.md: holdmail salvage copies what can be read",
-			"some of the mail is damaged, and is not delivered; the log of the relay names it")
+		f.wrong(kinds.Damaged, "check the disk, and see docs/backup.md: holdmail salvage copies what can be read",
+			"some of the mail is damaged, and is not delivered; the log of the relay names it").counting(int64(s.Damaged))
 	}
 	if s.Policies.Ignored > 0 {
-		f.wrong("have each owner run holdmail policy show, and set the policy again if it is damaged",
-			"%d delivery policies are damaged and ignored, so their mail stays here", s.Policies.Ignored)
+		f.wrong(kinds.PoliciesDamaged, "have each owner run holdmail policy show, and set the policy again if it is damaged",
+			"%d delivery policies are damaged and ignored, so their mail stays here", s.Policies.Ignored).counting(int64(s.Policies.Ignored))
 	}
-	if s.LastFailure != nil {
-		f.wrong("look for disk errors in the output of sudo dmesg, make a backup with holdmail backup, and replace the disk",
-			"writing to %s has failed %d times since the start", s.File, s.WriteFailures)
+	if s.LastFailure != nil && !s.Failing {
+		f.wrong(kinds.WritesFailed, "look for disk errors in the output of sudo dmesg, make a backup with holdmail backup, and replace the disk",
+			"writing to %s has failed %d times since the start", s.File, s.WriteFailures).counting(int64(s.WriteFailures))
 	}
 	if s.File == "" && s.Server == "" {
-		f.wrong("set ARCHON_DIDCOMM_DB to bolt", "mail is kept in memory only, and lost when the relay stops")
+		f.wrong(kinds.InMemory, "set ARCHON_DIDCOMM_DB to bolt", "mail is kept in memory only, and lost when the relay stops")
 	}
 	if len(*f) == before {
 		f.ok("there is space for new mail")
@@ -109,7 +114,7 @@ func (f *findings) access(s status.Snapshot) {
 	switch a := s.Access; {
 	case a == nil:
 	case a.Nobody() && s.Webhooks == nil: // a relay for webhooks alone needs no owners
-		f.wrong("add an owner with sudo holdmail mailbox allow DID", "the relay is %s", a.Summary())
+		f.wrong(kinds.NoOwners, "add an owner with sudo holdmail mailbox allow DID", "the relay is %s", a.Summary())
 	default:
 		f.ok("the relay is %s", a.Summary())
 	}
@@ -122,7 +127,7 @@ func (f *findings) gatekeeper(g *status.Gatekeeper) {
 		f.hint("anybody can ask for such a DID; if you use Archon, start the Gatekeeper and set ARCHON_GATEKEEPER_URL, which makes this a problem",
 			"a client has asked for a DID that needs a Gatekeeper, and the Gatekeeper does not answer: %s", g.Problem)
 	case g.Problem != "":
-		f.wrong("start the Gatekeeper, correct ARCHON_GATEKEEPER_URL, or remove gatekeeper from HOLDMAIL_RESOLVERS if you do not need it; the next fetch for such a DID tests it",
+		f.wrong(kinds.Gatekeeper, "start the Gatekeeper, correct ARCHON_GATEKEEPER_URL, or remove gatekeeper from HOLDMAIL_RESOLVERS if you do not need it; the next fetch for such a DID tests it",
 			"owners of some DIDs cannot fetch their mail, because the Gatekeeper does not answer: %s", g.Problem)
 	default:
 		f.ok("the Gatekeeper answers at %s", g.URL)
@@ -143,11 +148,11 @@ func (f *findings) webhooksOf(w status.Webhooks, now time.Time) {
 	}
 	switch {
 	case w.Problem != "":
-		f.wrong("see the log of the relay", "webhook deliveries%s cannot be counted: %s", of, w.Problem).about(w.Key)
+		f.wrong(kinds.WebhooksUncounted, "see the log of the relay", "webhook deliveries%s cannot be counted: %s", of, w.Problem).about(w.Key)
 	case isNearlyFull(w.Deliveries, w.MaxDeliveries) || isNearlyFull(w.Bytes, w.MaxBytes):
-		f.wrong(fetchAtHome, "the queue of webhook deliveries%s is nearly full, and the relay will soon refuse senders", of).about(w.Key)
+		f.wrong(kinds.QueueNearlyFull, fetchAtHome, "the queue of webhook deliveries%s is nearly full, and the relay will soon refuse senders", of).about(w.Key)
 	case w.Oldest != nil && now.Sub(*w.Oldest) > pullStopped:
-		f.wrong(fetchAtHome, "webhook deliveries%s have been waiting for more than a day", of).about(w.Key)
+		f.wrong(kinds.WebhooksWaiting, fetchAtHome, "webhook deliveries%s have been waiting for more than a day", of).about(w.Key)
 	default:
 		f.ok("webhook deliveries%s that wait for the home computer: %d", of, w.Deliveries)
 	}
@@ -155,15 +160,23 @@ func (f *findings) webhooksOf(w status.Webhooks, now time.Time) {
 
 // copies finds only the targets of listed owners wrong: on an open relay, everyone can set a policy that fails.
 func (f *findings) copies(s status.Snapshot) {
-	const found = "copies for %s keep failing, %d are waiting and %d have failed: %s"
+	const failing = "copies for %s keep failing, %d are waiting and %d have failed: %s"
+	const check = "check that it runs and has room for this mail, or have its owner change the delivery policy: holdmail policy show says more"
 	for _, t := range s.Targets {
+		failed := t.Failed
+		if isOpen(s) {
+			failed = t.FailedForListed
+		}
 		switch {
 		case !t.Failing:
 		case t.Unlisted && isOpen(s):
-			f.hint(notListed, found, t.Name, t.Waiting, t.Failed, t.Reason)
-		default:
-			f.wrong("check that it runs and has room for this mail, or have its owner change the delivery policy: holdmail policy show says more; the next copy tests it",
-				found, t.Name, t.Waiting, t.Failed, t.Reason).about(t.Name)
+			f.hint(notListed, failing, t.Name, t.Waiting, t.Failed, t.Reason)
+		case t.Waiting > 0 || failed == 0:
+			f.wrong(kinds.CopiesWaiting, check+"; the next copy tests it"+doctorNames, failing, t.Name, t.Waiting, t.Failed, t.Reason).about(t.Name)
+		}
+		if failed > 0 && t.LastFailure != nil {
+			f.wrong(kinds.CopiesFailed, check+thenDismiss+doctorNames, "copies for %s that have failed: %d; the last failure: %s", t.Name, failed, t.Reason).
+				about(t.Name).counting(failed).lastAt(*t.LastFailure)
 		}
 	}
 }
@@ -177,16 +190,21 @@ func (f *findings) deadLetters(s status.Snapshot) {
 			f.hint(notListed, found, d.Count, d.Reason)
 			continue
 		}
-		f.wrong("correct the address of the other relay in the delivery policy; the messages stay here until their owner fetches them",
-			found, d.Count, d.Reason).about(d.Reason)
+		f.wrong(kinds.DeadLetters, "correct the address of the other relay in the delivery policy; the messages stay here until their owner fetches them"+doctorNames,
+			found, d.Count, d.Reason).about(d.Reason).counting(d.Count)
 	}
 }
 
 func (f *findings) internalErrors(all []status.Refusal) {
+	var count int64
 	for _, r := range all {
 		if r.Status == http.StatusInternalServerError {
-			f.wrong("see the log of the relay, and report what it says as a bug", "requests that failed within the last hour because of an error in the relay: %d", r.Count)
+			count += r.Count
 		}
+	}
+	if count > 0 {
+		f.wrong(kinds.InternalErrors, "see the log of the relay, and report what it says as a bug",
+			"requests that failed within the last hour because of an error in the relay: %d", count).counting(count)
 	}
 }
 
@@ -195,5 +213,5 @@ func (f *findings) version(s status.Snapshot) {
 		f.ok("the relay runs the installed version, %s", s.Version)
 		return
 	}
-	f.wrong("restart the relay: sudo systemctl restart holdmail", "another version is installed in %s, and the relay still runs %s", s.Replaced, s.Version)
+	f.wrong(kinds.NewVersion, "restart the relay: sudo systemctl restart holdmail", "another version is installed in %s, and the relay still runs %s", s.Replaced, s.Version)
 }

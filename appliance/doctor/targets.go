@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"syscall"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/lan"
 	"github.com/holdmail/holdmail/appliance/internal/runnable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
@@ -37,7 +38,7 @@ func (f *findings) targets(ctx context.Context, h HomeComputer) {
 			check(h.Target, settings)
 		case !checked[""]:
 			checked[""] = true
-			f.wrong("set "+settings+", or to= in "+h.Files.Hooks, "the hook %s has no target program", hook.Name)
+			f.wrong(kinds.NoTarget, "set "+settings+", or to= in "+h.Files.Hooks, "the hook %s has no target program", hook.Name)
 		}
 	}
 }
@@ -66,7 +67,7 @@ func (f *findings) target(ctx context.Context, h HomeComputer, to, place string)
 	}
 	u, err := exampleURL(to)
 	if err != nil {
-		f.wrong("correct "+place, "the URL for deliveries is wrong: %v", err).about(place)
+		f.wrong(kinds.TargetURL, "correct "+place, "the URL for deliveries is wrong: %v", err).about(place)
 		return
 	}
 	port := u.Port()
@@ -79,7 +80,7 @@ func (f *findings) target(ctx context.Context, h HomeComputer, to, place string)
 		if errors.Is(err, syscall.ECONNREFUSED) {
 			do, what = "start the program that receives deliveries", "no program listens at"
 		}
-		f.wrong(do+", or correct "+place, "%s %s: %v", what, u.Host, err).about(u.Host)
+		f.wrong(kinds.TargetUnreachable, do+", or correct "+place, "%s %s: %v", what, u.Host, err).about(u.Host)
 		return
 	}
 	_ = conn.Close() // nothing was sent
@@ -109,7 +110,7 @@ func (f *findings) command(h HomeComputer, path, place string) {
 	p, found := errors.AsType[*runnable.Problem](err)
 	switch {
 	case found:
-		f.wrong(p.Do+", or correct "+place, "the program for deliveries cannot start: %v", p).about(path)
+		f.wrong(kinds.TargetCannotStart, p.Do+", or correct "+place, "the program for deliveries cannot start: %v", p).about(path)
 	case err != nil:
 		f.hint("send a request to its hook, and see holdmail hook log", "whether %s starts was not tested: %v", path, err)
 	default:

@@ -9,10 +9,14 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/alert"
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
+	"github.com/holdmail/holdmail/appliance/internal/outgoing"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // Watch posts the problems that a check finds to a URL: each new one with its remedy, a reminder once a week, and its
-// end. Hints are not posted. DIDs, the ids of hooks and the secrets in URLs are removed from the texts.
+// end. A problem about past events has no reminder and no end, and is posted again after more of them. Hints are not posted.
+// DIDs, the ids of hooks and the secrets in URLs are removed from the texts.
 type Watch struct {
 	AlertURL     string // without it, Check is not called
 	HeartbeatURL string // gets a GET every five minutes; may be ""
@@ -48,15 +52,30 @@ func (w Watch) Once(ctx context.Context) error { return w.watcher().Once(ctx, ti
 
 func (w Watch) watcher() *alert.Watcher {
 	return alert.New(alert.Options{
-		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, TorProxy: w.TorProxy, OnlyTor: w.OnlyTor, Proxy: w.Proxy,
-		StateFile: w.StateFile, Name: w.Name, Log: w.Log, Posted: w.Posted,
-		Check: func(ctx context.Context, _ time.Time) (found []alert.Problem, complete bool) {
-			for _, f := range w.Check(ctx) {
-				if f.Wrong() {
-					found = append(found, alert.Problem{Key: cmp.Or(f.Key, f.Text), Text: f.Text, Do: f.Do, Unsure: f.unsure})
-				}
-			}
-			return found, true
-		},
+		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, Way: outgoing.Rule{TorProxy: w.TorProxy, OnlyTor: w.OnlyTor, Proxy: w.Proxy},
+		StateFile: w.StateFile, Name: w.Name, Check: w.check, Log: w.Log, Posted: w.Posted,
 	})
+}
+
+func (w Watch) check(ctx context.Context, _ time.Time, _ bool) (r alert.Result) {
+	if w.AlertURL == "" {
+		return r
+	}
+	for _, f := range w.Check(ctx) {
+		other := kinds.OtherCondition
+		if !f.Last.IsZero() {
+			other = kinds.OtherEvent
+		}
+		if f.unread != kinds.Machine {
+			r.Unread = append(r.Unread, f.unread)
+		}
+		switch {
+		case f.Wrong():
+			p := status.Problem{Kind: cmp.Or(f.Kind, string(other)), Subject: f.Subject, Text: f.Text, Remedy: f.Do, Count: f.Count, Last: f.Last}
+			r.Problems = append(r.Problems, alert.Problem{Problem: p, Key: cmp.Or(f.Key, f.Text), Unsure: f.unsure})
+		case f.Key != "" && f.Hint != "":
+			r.Untested = append(r.Untested, f.Key)
+		}
+	}
+	return r
 }

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -64,11 +64,7 @@ func format(s status.Snapshot) []byte {
 	t.gauge("holdmail_info", "The version of the relay.", 1, "version", s.Version)
 	t.gauge("holdmail_start_time_seconds", "When the relay started, in Unix time.", s.Time.Unix()-s.UptimeSeconds)
 	t.gauge("go_goroutines", "Number of goroutines.", int64(runtime.NumGoroutine()))
-	problems := int64(0)
-	for _, f := range doctor.Relay(s) {
-		problems += number(f.Wrong())
-	}
-	t.gauge("holdmail_problems", "What is wrong, according to holdmail doctor.", problems)
+	t.problems(problems.Of(s))
 	t.gauge("holdmail_clock_synchronised", "1 if the clock is synchronised.", number(s.ClockSynced))
 	t.store(s.Store)
 	if s.Backup != nil {
@@ -80,6 +76,14 @@ func format(s status.Snapshot) []byte {
 	t.notifications(s.Notifications)
 	t.services(s)
 	return t.Bytes()
+}
+
+func (t *text) problems(all []status.Problem) {
+	t.gauge("holdmail_problems", "What is wrong, according to holdmail doctor.", int64(len(all)))
+	t.family("holdmail_problem_checked_time_seconds", "gauge", "When a check has last found a problem, in Unix time.")
+	for _, p := range all {
+		t.sample("holdmail_problem_checked_time_seconds", p.Checked.Unix(), "kind", p.Kind, "subject", p.Subject)
+	}
 }
 
 // traffic adds what the relay has accepted, refused and could not send on.

@@ -55,7 +55,7 @@ func TestFormat(t *testing.T) {
 		`holdmail_notifications_sent_total{of="owners"} 5`,
 		`holdmail_notifications_failed_total{of="clients"} 9`,
 		`holdmail_notifications_failing{of="owners"} 1`,
-		`holdmail_problems 7`, // the clock, the owners' notifications, Tor, a certificate that is missing and one that expires now, a target, a dead letter
+		`holdmail_problems 8`, // the clock, the owners' notifications, Tor, a certificate that is missing and one that expires now, copies that wait and that have failed, a dead letter
 		`holdmail_target_waiting{target="https://b.example"} 3`,
 		`holdmail_target_waiting_since_seconds{target="https://b.example"} 1800000000`,
 		`holdmail_target_failed{target="https://b.example"} 2`,

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -58,8 +59,8 @@ func reasonOf(err error) string {
 	switch {
 	case answered:
 		return answer.Error()
-	case errors.Is(err, errHeld):
-		return errHeld.Error()
+	case errors.Is(err, errHeld), errors.Is(err, errUnknownCheck), errors.Is(err, errIgnored), errors.Is(err, outgoing.ErrNoProxy):
+		return err.Error()
 	case hasStep && step.Op == "proxyconnect":
 		return "the proxy cannot be reached"
 	case hasStep && step.Op == "socks connect":

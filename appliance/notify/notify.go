@@ -36,6 +36,8 @@ type Options struct {
 	Of string
 	// Allow, if not nil, is called before each call and may refuse it.
 	Allow func(url string) error
+	// Called, if not nil, gets the result of each post. An error does not contain the URL.
+	Called func(url string, err error)
 	// TakeTurn, if not nil, is called before each call that reports mail, which arrived so long ago. Another
 	// relay may have to make the call, or may have made it within the interval. TakeTurn returns how long to
 	// wait, or done if another relay has called since the mail arrived.
@@ -140,7 +142,7 @@ func (n *Notifier) Run(ctx context.Context) {
 // make makes one call.
 func (n *Notifier) make(ctx context.Context, c call) {
 	if c.mailbox == "" {
-		_, err := n.post(ctx, c.url, c.text)
+		_, err := n.post(ctx, c.url, message{text: c.text})
 		n.logDropped(ctx, err)
 		return
 	}
@@ -152,7 +154,7 @@ func (n *Notifier) make(ctx context.Context, c call) {
 		n.finish(c.mailbox, func(m *mailbox) { n.setFailing(m, false) })
 		return
 	}
-	wait, err := n.post(ctx, url, mailText)
+	wait, err := n.post(ctx, url, message{text: mailText})
 	n.finish(c.mailbox, func(m *mailbox) { n.record(ctx, m, wait, err) })
 }
 

@@ -8,9 +8,11 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -95,7 +97,12 @@ func (s *Server) sendState(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	snapshot := s.options.Status(r.Context())
-	sendJSON(w, state{snapshot, doctor.Relay(snapshot), encodeQR(snapshot.Endpoint)})
+	snapshot.Problems = problems.Of(snapshot)
+	findings := slices.DeleteFunc(doctor.Relay(snapshot), doctor.Finding.Wrong)
+	for _, p := range snapshot.Problems {
+		findings = append(findings, doctor.Finding{Kind: p.Kind, Subject: p.Subject, Text: p.Text, Do: p.Remedy})
+	}
+	sendJSON(w, state{snapshot, findings, encodeQR(snapshot.Endpoint)})
 }
 
 // secretOf returns the secret that a request carries.

@@ -2,7 +2,7 @@
 // other part of the relay counts.
 //
 // The assembly fills the figures in when somebody asks for them. The package does not know where they
-// come from, nor what reads them. They contain no DID.
+// come from, nor what reads them. They contain no DID, except in Problem.Owners.
 package status
 
 import (
@@ -22,6 +22,9 @@ type Snapshot struct {
 	// Replaced is the path of the relay's program if another one has been installed there since the
 	// relay started.
 	Replaced string `json:"replaced,omitempty"`
+
+	// Problems are in the order in which to act on them, without what is dismissed. They are nil from an older relay.
+	Problems []Problem `json:"problems"`
 
 	Address   string    `json:"address"`            // where the relay listens
 	Endpoint  string    `json:"endpoint,omitempty"` // URL for DID documents
@@ -76,7 +79,7 @@ type Store struct {
 	File       string `json:"file,omitempty"`       // path; empty if there is none
 	FileBytes  int64  `json:"fileBytes"`            // size of the file, or the memory that the store takes
 	FreeBytes  int64  `json:"freeBytes"`            // of fileBytes, for new mail
-	Disk       *Disk  `json:"disk,omitempty"`       // nil if there is no file
+	Disk       *Disk  `json:"disk,omitempty"`       // nil if there is no file, or it cannot be measured
 
 	Policies PolicyRoom `json:"policies,omitzero"`
 
@@ -88,6 +91,8 @@ type Store struct {
 
 	// Problem says why the relay accepts no mail now, or only some. It is empty if all is well.
 	Problem string `json:"problem,omitempty"`
+	// Failing means that the problem is no lack of room: the disk or the server does not work.
+	Failing bool `json:"failing,omitempty"`
 }
 
 // PolicyRoom is the space that delivery policies take.

@@ -34,6 +34,8 @@ type Target struct {
 	Failing     bool       `json:"failing"` // again and again, and until now
 	// Unlisted means that it is failing only for owners who are not on the relay's list. Only the operator sees it.
 	Unlisted bool `json:"unlisted,omitempty"`
+	// FailedForListed is the part of Failed that was for owners on the list. Only the operator sees it.
+	FailedForListed int64 `json:"failedForListed,omitempty"`
 }
 
 // OtherTargets is the name of the targets that are too many to name.
@@ -59,6 +61,7 @@ func (r *Routes) AddTarget(t Target) {
 func (t Target) And(u Target) Target {
 	t.Unlisted = (t.Failing || u.Failing) && !t.failsForListed() && !u.failsForListed()
 	t.Name, t.Waiting, t.Failed, t.Failing = cmp.Or(t.Name, u.Name), t.Waiting+u.Waiting, t.Failed+u.Failed, t.Failing || u.Failing
+	t.FailedForListed += u.FailedForListed
 	if t.Since == nil || u.Since != nil && u.Since.Before(*t.Since) {
 		t.Since = u.Since
 	}

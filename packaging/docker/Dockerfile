@@ -15,6 +15,7 @@ ENV HOLDMAIL_DATA=/data
 ENV HOLDMAIL_PULL_ANY_COMPUTER=true
 VOLUME /data
 EXPOSE 4236
-HEALTHCHECK --start-period=60s CMD ["/holdmail", "health"]
+# A proxy stops routing to a container that is unhealthy, and only fetches can free the space of a full relay.
+HEALTHCHECK --start-period=60s CMD ["/holdmail", "health", "--fetch"]
 ENTRYPOINT ["/holdmail"]
 CMD ["serve"]

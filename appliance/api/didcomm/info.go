@@ -1,6 +1,7 @@
 package didcomm
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -18,14 +19,18 @@ type health struct {
 
 // health reports whether a deposit can be stored now. A relay that keeps mail only for known
 // owners is ready, because it works for those who use it. It says so all the same, and also if it has found
-// damaged mail. A header names the size of the largest envelope.
+// damaged mail. A header names the size of the largest envelope. With ?for=fetch, it reports whether mail can be fetched.
 func (a *API) health(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Holdmail-Upload-Limit", strconv.FormatInt(a.UploadLimit, 10))
 	var self *bool
 	if instance := r.URL.Query().Get("instance"); instance != "" {
 		self = new(instance == a.Instance)
 	}
-	err := a.Mailbox.Ready(r.Context())
+	ready := a.Mailbox.Ready
+	if r.URL.Query().Get("for") == "fetch" {
+		ready = a.canFetch
+	}
+	err := ready(r.Context())
 	if err == nil {
 		return api.JSON(w, http.StatusOK, health{Ready: true, Self: self})
 	}
@@ -41,6 +46,14 @@ func (a *API) health(w http.ResponseWriter, r *http.Request) error {
 		Body:    health{Reason: message, Self: self},
 		Cause:   err,
 	}
+}
+
+// canFetch reads a mailbox that nobody can have.
+func (a *API) canFetch(ctx context.Context) error {
+	for _, err := range a.Mailbox.FetchArchive(ctx, "health", "") {
+		return err
+	}
+	return nil
 }
 
 // publicReason returns a description of err without details such as file names.

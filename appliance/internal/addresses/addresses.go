@@ -52,6 +52,17 @@ func List(c config.Config, names []string, listener netip.AddrPort, own []netip.
 	return all
 }
 
+// OnlyOnion reports whether the settings give a relay an onion address, and no other one outside the own network. An
+// address of the machine itself does not count, because nobody may know that the relay is there.
+func OnlyOnion(c config.Config) bool {
+	named := []status.AddressKind{status.KindOf(c.PublicURL)}
+	for _, domain := range c.HTTPS.Domains {
+		named = append(named, status.KindOf("https://"+domain))
+	}
+	hasOnion := c.OnionName != "" || slices.Contains(named, status.Onion)
+	return hasOnion && !slices.Contains(named, status.Domain) && !slices.Contains(named, status.PublicIP)
+}
+
 // outerPort returns the port at which clients reach the names of the certificates. A router may forward it to another.
 func outerPort(c config.Config, names []string, own string) string {
 	u, err := url.Parse(c.PublicURL)

@@ -1,62 +1,64 @@
-// Package alert runs checks at intervals, and posts their problems to a URL: each new one, a reminder once a week, and
-// its end. It also calls a heartbeat URL.
+// Package alert runs a check at intervals, and posts its problems to a URL. A condition is posted when it begins, once a
+// week while it lasts, and when a test finds it absent. An event is posted when its count has risen. The package also calls
+// a heartbeat URL.
 //
-// It does not know what the checks test, and makes its calls through package notify.
+// It does not know what the check tests, and makes its calls through package notify.
 package alert
 
 import (
 	"cmp"
 	"context"
 	"log/slog"
-	"net/http"
-	"net/url"
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
+	"github.com/holdmail/holdmail/appliance/internal/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
 const (
-	firstRound    = 15 * time.Second // after the start
-	confirmAfter  = 30 * time.Second // from a round that finds a change to the one that confirms it
-	interval      = 5 * time.Minute  // between regular rounds
-	probeInterval = time.Hour
-	checkTimeout  = 3 * time.Minute
+	firstRound   = 15 * time.Second // after the start
+	confirmAfter = 30 * time.Second // from a round that finds a change to the one that confirms it
+	interval     = 5 * time.Minute  // between regular rounds
+	checkTimeout = 3 * time.Minute
 )
 
 // Problem is something that a check has found wrong.
 type Problem struct {
-	Key      string // stays the same while the problem lasts
-	Text, Do string
+	status.Problem
+	Key string // stays the same while the problem lasts
+	// Parts name the things that fail, if there may be several. Each must be tested before the problem ends.
+	Parts []string
 	// Unsure means that the problem may pass by itself. It is not posted, but it has not ended either.
 	Unsure bool
-	// Shared means that other relays find the same problem, and one post is enough.
-	Shared bool
 }
 
-// Check returns the present problems. If complete is false, it has left something untested, and no problem ends.
-type Check func(ctx context.Context, now time.Time) (found []Problem, complete bool)
+// Result is what a check has found. A problem that it does not mention is absent.
+type Result struct {
+	Problems  []Problem
+	Dismissed []string       // keys of problems of which the operator wants to hear no more
+	Untested  []string       // keys and parts of problems
+	Unread    []kinds.Source // whose problems are not tested
+	Partial   bool           // nothing but Problems is tested
+}
 
 // Options configure a Watcher.
 type Options struct {
 	AlertURL, HeartbeatURL string // either may be ""
-
-	TorProxy string // host and port of Tor's SOCKS5 proxy; may be ""
-	OnlyTor  bool   // URLs outside the own network are called through Tor, or not at all
-	// Proxy, if not nil, chooses the proxy for a URL outside the own network, like that of an http.Transport. For a call
-	// through TorProxy, it supplies only the login.
-	Proxy func(*http.Request) (*url.URL, error)
+	Way                    outgoing.Rule
 
 	StateFile string // remembers what was posted; "" keeps that in memory
-	Name      string // of the sender, for the first line of each post
+	// Inherit, if not "", is the state file of another Watcher that has ended. Its problems move to StateFile.
+	Inherit string
+	Name    string // of the sender, for the first line of each post
 
-	Check Check
-	// Probe, if not nil, is a costly check. It runs once an hour, and in each regular round while it finds a problem.
-	Probe Check
+	// Check runs in each round, also without a URL. It may use the results of earlier tests, unless afresh is true.
+	Check func(ctx context.Context, now time.Time, afresh bool) Result
 	// Alive, if not nil, reports whether a heartbeat may be sent.
 	Alive func(ctx context.Context) bool
-	// TakeTurn, if not nil, reports whether this relay is the first to post the named event of a shared problem.
-	TakeTurn func(ctx context.Context, event string) bool
+	// TakeTurn, if not nil, reports whether this relay is the first to post the named news about a store that it shares.
+	TakeTurn func(ctx context.Context, news string) bool
 	// Posted, if not nil, gets the result of each post that was not interrupted.
 	Posted func(error)
 
@@ -71,8 +73,6 @@ type Watcher struct {
 	state            state
 
 	regular time.Time // start of the last regular round
-	probed  time.Time // start of the last round in which Probe was complete
-	rounds  int
 	spent   time.Time // when the whole burst of posts is available again
 }
 
@@ -87,6 +87,7 @@ func New(o Options) *Watcher {
 	}
 	if w.posts != nil {
 		w.state = openState(o.StateFile, o.AlertURL, o.Log)
+		w.state.inherit(o.Inherit)
 	}
 	return w
 }
@@ -108,9 +109,9 @@ func (w *Watcher) Run(ctx context.Context) {
 // Round checks, posts what is due at the time now, and returns the time for the next round. A problem and its end are
 // posted once two rounds in a row have found them.
 //
-// Regular rounds are five minutes apart. A round between them only confirms a change, or repeats a failed post.
+// Regular rounds are five minutes apart. A round between them confirms a change, or repeats a failed post. Each
+// checks anew, so a post says what is true when it is sent.
 func (w *Watcher) Round(ctx context.Context, now time.Time) (next time.Time) {
-	w.rounds++
 	regular := !within(now, w.regular, interval)
 	var g sync.WaitGroup
 	defer g.Wait()
@@ -119,10 +120,10 @@ func (w *Watcher) Round(ctx context.Context, now time.Time) (next time.Time) {
 		g.Go(func() { w.beat(ctx, now) })
 	}
 	next = w.regular.Add(interval)
+	w.look(ctx, now)
 	if w.posts == nil {
 		return next
 	}
-	w.look(ctx, now, regular || w.rounds == 2)
 	err := w.report(ctx, now, confirmations)
 	wait := interval
 	switch {
@@ -141,36 +142,35 @@ func (w *Watcher) Once(ctx context.Context, now time.Time) error {
 	if w.posts == nil {
 		return nil
 	}
-	w.look(ctx, now, true)
+	w.look(ctx, now)
 	return w.report(ctx, now, 1)
 }
+
+// Remembers reports whether the state file has all that was posted.
+func (w *Watcher) Remembers() bool { return w.state.file != "" && !w.state.failing }
 
 // Test posts a test to the URL for alerts, by the way that alerts take. It ignores the state file.
 func Test(ctx context.Context, o Options) error {
 	o.Log = slog.New(slog.DiscardHandler)
-	return newCaller(o, o.AlertURL, "alerts").post(ctx, time.Now(), o.Name+"\n\nThis is a test. Alerts will arrive here.")
+	return newCaller(o, o.AlertURL, "alerts").post(ctx, time.Now(), post{title: "holdmail: test", text: o.Name + "\n\nThis is a test. Alerts will arrive here."})
 }
 
-// Status returns the figures of the calls.
+// Status returns the figures of the calls, or nil without a URL.
 func (w *Watcher) Status() *status.Alerts {
+	if w.posts == nil && w.heartbeat == nil {
+		return nil
+	}
 	return &status.Alerts{Posts: w.posts.status(), Heartbeat: w.heartbeat.status()}
 }
 
-// look runs the checks, and notes what they find.
-func (w *Watcher) look(ctx context.Context, now time.Time, mayProbe bool) {
+// look runs the check, and notes what it finds.
+func (w *Watcher) look(ctx context.Context, now time.Time) {
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	run := func(check Check, probed bool) bool {
-		found, complete := check(limited, now)
-		if ctx.Err() == nil { // a stop makes checks fail
-			w.state.note(w.scrubber.problems(found), probed, complete, now)
-		}
-		return complete
-	}
-	run(w.options.Check, false)
-	due := !within(now, w.probed, probeInterval) || w.state.hasProbed()
-	if w.options.Probe != nil && mayProbe && due && run(w.options.Probe, true) {
-		w.probed = now
+	result := w.options.Check(limited, now, w.state.owesEnd())
+	if w.posts != nil && ctx.Err() == nil { // a stop makes checks fail
+		result.Problems = w.scrubber.problems(result.Problems)
+		w.state.note(result, now)
 	}
 }
 

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -14,7 +15,12 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
+	"github.com/holdmail/holdmail/appliance/status"
 )
+
+const day = 24 * time.Hour
 
 // service is a push service that keeps what it accepts.
 type service struct {
@@ -29,6 +35,10 @@ func newService(t *testing.T) *service {
 	s := &service{status: http.StatusOK}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
+		body, _, _ = bytes.Cut(body, []byte("\nChecked: "))
+		if r.Header.Get("X-Priority") != "" {
+			body = append([]byte("urgent "), body...)
+		}
 		if r.Method != http.MethodPost {
 			body = []byte(r.Method)
 		}
@@ -66,13 +76,18 @@ type world struct {
 	watcher  *Watcher
 	now      time.Time // of the next round
 	problems []Problem
+	rest     Result // of the check
 }
 
 func newWorld(t *testing.T, problems ...Problem) *world {
 	w := &world{service: newService(t), t: t, now: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC), problems: problems}
 	w.options = Options{
 		AlertURL: w.url, Name: "pi", StateFile: filepath.Join(t.TempDir(), "alerts.json"),
-		Check: func(context.Context, time.Time) ([]Problem, bool) { return w.problems, true },
+		Check: func(context.Context, time.Time, bool) Result {
+			r := w.rest
+			r.Problems = w.problems
+			return r
+		},
 	}
 	w.restart()
 	return w
@@ -95,7 +110,11 @@ func (w *world) expect(d time.Duration, want ...string) {
 	}
 }
 
-func full() Problem { return Problem{Key: "disk", Text: "the disk is full", Do: "delete files"} }
+func problem(kind kinds.Kind, subject, text, remedy string) Problem {
+	return Problem{Key: kind.KeyAbout(subject), Problem: status.Problem{Kind: string(kind), Subject: subject, Text: text, Remedy: remedy}}
+}
+
+func full() Problem { return problem(kinds.DiskFull, "", "the disk is full", "delete files") }
 
 const (
 	isFull    = "pi\n\nProblem: the disk is full\nWhat to do: delete files"
@@ -123,7 +142,7 @@ func TestAFaultThatOneCheckFindsIsNotPosted(t *testing.T) {
 }
 
 func TestAFaultThatComesAndGoesCausesFewPosts(t *testing.T) {
-	for period, want := range map[time.Duration]int{10 * time.Minute: 4, 3 * time.Hour: 6} {
+	for period, want := range map[time.Duration]int{10 * time.Minute: 34, 12 * time.Hour: 8} {
 		w := newWorld(t)
 		for range 2 * day / period {
 			w.problems = []Problem{full()}
@@ -149,9 +168,9 @@ func TestAnUnsureProblemNeitherBeginsNorEnds(t *testing.T) {
 }
 
 func TestManyProblemsMakeFewPostsThatFit(t *testing.T) {
-	w := newWorld(t, Problem{Key: "long", Text: strings.Repeat("ä ", 5000), Do: strings.Repeat("€ ", 5000)})
+	w := newWorld(t, problem(kinds.Clock, "", strings.Repeat("ä ", 5000), strings.Repeat("€ ", 5000)))
 	for i := range 100 {
-		w.problems = append(w.problems, Problem{Key: fmt.Sprint(i), Text: fmt.Sprint("copies fail for relay ", i), Do: "start it"})
+		w.problems = append(w.problems, problem(kinds.CopiesWaiting, fmt.Sprint(i), fmt.Sprint("copies fail for relay ", i), "start it"))
 	}
 	w.pass(2 * time.Hour)
 	posts := w.take()
@@ -159,7 +178,7 @@ func TestManyProblemsMakeFewPostsThatFit(t *testing.T) {
 		t.Errorf("%d posts with %d problems, want 2 with 101", len(posts), n)
 	}
 	for _, p := range posts {
-		if len(p) >= 4096 || !utf8.ValidString(p) {
+		if len(p)+len("\nChecked: 2026-03-01 00:00 +0530") >= 4096 || !utf8.ValidString(p) {
 			t.Errorf("a post has %d bytes (valid: %t), want fewer than 4096 of UTF-8", len(p), utf8.ValidString(p))
 		}
 	}
@@ -168,7 +187,7 @@ func TestManyProblemsMakeFewPostsThatFit(t *testing.T) {
 func TestEverNewProblemsStayWithinTheBudget(t *testing.T) {
 	w := newWorld(t)
 	for i := range day / (2 * interval) {
-		w.problems = []Problem{{Key: fmt.Sprint(int(i)), Text: "a fault", Do: "repair it"}}
+		w.problems = []Problem{problem(kinds.CopiesWaiting, fmt.Sprint(int(i)), "a fault", "repair it")}
 		w.pass(2 * interval)
 	}
 	if n := len(w.take()); n <= postBurst || n > postBurst+24 {
@@ -237,7 +256,7 @@ func TestTheStateIsSavedWhereNoFileCanBeCreated(t *testing.T) {
 }
 
 func TestADamagedStateCountsAsEmpty(t *testing.T) {
-	for _, text := range []string{"", "\x00\x00", `{"url":"URL","problems":[null,{"returns":-4}]}`} {
+	for _, text := range []string{"", "\x00\x00", `{"url":"URL","problems":[null,{"count":-4}]}`} {
 		w := newWorld(t, full())
 		if err := os.WriteFile(w.options.StateFile, []byte(strings.Replace(text, "URL", w.watcher.state.URL, 1)), 0o600); err != nil {
 			t.Fatal(err)
@@ -258,24 +277,6 @@ func TestAClockThatJumpsNeitherRepeatsNorSilences(t *testing.T) {
 	w.expect(day)
 	w.now = right.AddDate(-1, 0, 0)
 	w.expect(week+day, stillFull)
-}
-
-func TestTheProbeRunsHourlyUnlessItFails(t *testing.T) {
-	w := newWorld(t)
-	var found []Problem
-	calls, complete := 0, true
-	w.options.Probe = func(context.Context, time.Time) ([]Problem, bool) { calls++; return found, complete }
-	w.restart()
-	if w.expect(day); calls != 24 {
-		t.Errorf("%d calls in a day, want 24", calls)
-	}
-	found = []Problem{full()}
-	w.expect(interval)
-	w.expect(interval, isFull)
-	found, complete = nil, false
-	w.expect(time.Hour)
-	complete = true
-	w.expect(2*interval, notFull)
 }
 
 func TestHeartbeatsAreSentOnlyWhileAllIsWell(t *testing.T) {
@@ -309,9 +310,7 @@ func TestSingleRoundsContinueFromTheFile(t *testing.T) {
 }
 
 func TestOneRelayPostsASharedProblem(t *testing.T) {
-	shared, taken := full(), map[string]bool{}
-	shared.Shared = true
-	w := newWorld(t, shared)
+	w, taken := newWorld(t, full()), map[string]bool{}
 	w.options.StateFile = ""
 	w.options.TakeTurn = func(_ context.Context, event string) bool {
 		defer func() { taken[event] = true }()

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxPost is in bytes. ntfy turns a text of 4096 bytes into an attachment, or refuses it.
-	maxPost  = 4000
+	// maxPost is in bytes, without the line with the time. ntfy turns a text of 4096 bytes into an attachment, or refuses it.
+	maxPost  = 3950
 	maxText  = 900 // of a problem, and of its remedy
 	maxTitle = 240
 	maxName  = 200
@@ -21,10 +21,16 @@ const (
 	postInterval = time.Hour
 )
 
+// post is one call of the URL.
+type post struct {
+	title, text string
+	urgent      bool
+}
+
 // item is a paragraph of a post.
 type item struct {
 	record *record
-	event  event
+	news   news
 }
 
 // report posts all that is due, in as few posts as possible, and saves the state. It stops at the first failure.
@@ -32,8 +38,8 @@ func (w *Watcher) report(ctx context.Context, now time.Time, checks int) error {
 	defer w.state.save()
 	items := w.dueItems(ctx, now, checks)
 	for len(items) > 0 && w.spent.Sub(now) <= (postBurst-1)*postInterval {
-		text, n := compose(w.options.Name, items)
-		err := w.posts.post(ctx, now, text)
+		p, n := compose(w.options.Name, items, now)
+		err := w.posts.post(ctx, now, p)
 		if w.options.Posted != nil && ctx.Err() == nil {
 			w.options.Posted(err)
 		}
@@ -42,7 +48,7 @@ func (w *Watcher) report(ctx context.Context, now time.Time, checks int) error {
 		}
 		w.spent = now.Add(max(w.spent.Sub(now), 0) + postInterval)
 		for _, i := range items[:n] {
-			i.record.posted(i.event, now)
+			w.state.posted(i.record, i.news, now)
 		}
 		items = items[n:]
 	}
@@ -52,25 +58,29 @@ func (w *Watcher) report(ctx context.Context, now time.Time, checks int) error {
 // dueItems returns what this relay must post.
 func (w *Watcher) dueItems(ctx context.Context, now time.Time, checks int) (items []item) {
 	for _, r := range w.state.Records {
-		switch e := r.due(now, checks); {
-		case e == nothing:
-		case !w.hasTurn(ctx, r, e):
-			r.posted(e, now)
-		default:
-			r.owed = r.owed || e == began
-			items = append(items, item{r, e})
+		if n := r.due(now, checks); n != nothing && !w.state.isReplaced(r) {
+			items = append(items, item{r, n})
 		}
 	}
-	slices.SortStableFunc(items, func(a, b item) int { return cmp.Compare(a.event, b.event) })
+	items = slices.DeleteFunc(items, func(i item) bool {
+		if !w.hasTurn(ctx, i, now) {
+			w.state.posted(i.record, i.news, now)
+			return true
+		}
+		i.record.owed = i.record.Told.IsZero()
+		return false
+	})
+	slices.SortStableFunc(items, func(a, b item) int { return cmp.Compare(a.news, b.news) })
 	return items
 }
 
-// hasTurn reports whether this relay posts an event. It keeps the turn until its post succeeds.
-func (w *Watcher) hasTurn(ctx context.Context, r *record, e event) bool {
-	if !r.Shared || w.options.TakeTurn == nil {
+// hasTurn reports whether this relay posts an item. It keeps the turn until its post succeeds.
+func (w *Watcher) hasTurn(ctx context.Context, i item, now time.Time) bool {
+	r := i.record
+	if w.options.TakeTurn == nil || !r.Kind.Traits().Source.InStore() {
 		return true
 	}
-	name := fmt.Sprint(w.state.URL, " ", r.Key, " ", e, " ", r.Returns, " ", r.Ended.IsZero())
+	name := fmt.Sprint(w.state.URL, " ", r.Key, " ", i.news, " ", within(now, r.Ended, pause))
 	if r.turn != name && !w.options.TakeTurn(ctx, name) {
 		return false
 	}
@@ -78,28 +88,41 @@ func (w *Watcher) hasTurn(ctx context.Context, r *record, e event) bool {
 	return true
 }
 
-// compose returns a post with the first n items.
-func compose(name string, items []item) (text string, n int) {
-	text = shorten(name, maxName)
+// compose returns a post with the first n items, which a check has found at the time now.
+func compose(name string, items []item, now time.Time) (p post, n int) {
+	p.text = shorten(name, maxName)
 	for _, i := range items {
-		longer := text + "\n\n" + i.text()
+		longer := p.text + "\n\n" + i.text()
 		if len(longer) > maxPost {
 			break
 		}
-		text, n = longer, n+1
+		p.text = longer
+		p.urgent = p.urgent || i.news == began && i.record.Kind.Traits().Loss
+		n++
 	}
-	return text, n
+	p.text += "\nChecked: " + now.Local().Format("2006-01-02 15:04 MST")
+	switch {
+	case p.urgent:
+		p.title = "holdmail: messages have not arrived"
+	case items[0].news < ended:
+		p.title = "holdmail: problem"
+	default:
+		p.title = "holdmail: resolved"
+	}
+	return p, n
 }
 
 func (i item) text() string {
 	p := i.record.problem
-	switch i.event {
-	case began:
-		return "Problem: " + p.Text + "\nWhat to do: " + p.Do
-	case lasts:
-		return "Reminder: " + p.Text + "\nWhat to do: " + p.Do
-	case passed:
+	switch {
+	case i.news == began:
+		return "Problem: " + p.Text + "\nWhat to do: " + p.Remedy
+	case i.news == lasts:
+		return "Reminder: " + p.Text + "\nWhat to do: " + p.Remedy
+	case i.news == passed:
 		return "Resolved before an alert could be sent: " + p.Text
+	case i.record.hasRisen():
+		return "Resolved: " + p.Text
 	}
 	return "Resolved: " + shorten(i.record.Title, maxTitle)
 }

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 )
 
 func TestARefusedPostIsRepeatedUntilItIsAccepted(t *testing.T) {
@@ -26,10 +28,10 @@ func TestARefusedPostIsRepeatedUntilItIsAccepted(t *testing.T) {
 			accepted <- string(text)
 		}))
 		t.Cleanup(server.Close)
-		found := []Problem{{Key: "disk", Text: "the disk is full"}}
+		found := []Problem{full()}
 		o := Options{
 			AlertURL: server.URL, StateFile: filepath.Join(t.TempDir(), "alerts.json"),
-			Check: func(context.Context, time.Time) ([]Problem, bool) { return found, true },
+			Check: func(context.Context, time.Time, bool) Result { return Result{Problems: found} },
 		}
 		w, now := New(o), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 		for _, want := range []string{"Problem: the disk is full", "Resolved: the disk is full"} {
@@ -57,7 +59,7 @@ func TestARefusedPostIsRepeatedUntilItIsAccepted(t *testing.T) {
 func TestProblemsThatDidNotFitArePostedAfterAFailure(t *testing.T) {
 	w := newWorld(t)
 	for i := range 10 {
-		w.problems = append(w.problems, Problem{Key: fmt.Sprint(i), Text: strings.Repeat("full ", 100), Do: "delete files"})
+		w.problems = append(w.problems, problem(kinds.DiskFull, fmt.Sprint(i), strings.Repeat("full ", 100), "delete files"))
 	}
 	w.options.Posted = func(error) { w.answer(http.StatusForbidden) } // so the second post fails
 	w.restart()
@@ -77,12 +79,12 @@ func TestRemindersAndEndsComeAtTheirTimes(t *testing.T) {
 		name   string
 		record record
 		after  time.Duration
-		want   event
+		want   news
 	}{
 		{"a reminder", record{Told: now, found: 2}, 7 * 24 * time.Hour, lasts},
 		{"a reminder after the clock was set back", record{Told: now.AddDate(1, 0, 0), Behind: now, found: 2}, 7 * 24 * time.Hour, lasts},
-		{"the end after one return", record{Told: now, Gone: now, Returns: 1, missed: 2}, time.Hour, ended},
-		{"the end after two returns", record{Told: now, Gone: now, Returns: 2, missed: 2}, 24 * time.Hour, ended},
+		{"the second end", record{Told: now, Ended: now, missed: 2}, 6 * time.Hour, ended},
+		{"a count that has risen", record{Told: now, Count: 1, found: 1, problem: expired(2, now)}, 6 * time.Hour, began},
 	} {
 		at := now.Add(tt.after)
 		if early, got := tt.record.due(at.Add(-time.Second), confirmations), tt.record.due(at, confirmations); early != nothing || got != tt.want {

@@ -52,7 +52,7 @@ func newScrubber(urls ...string) (s scrubber) {
 // problems returns the problems as they may be posted and saved.
 func (s scrubber) problems(found []Problem) (clean []Problem) {
 	for _, p := range found {
-		p.Key, p.Text, p.Do = hash(p.Key), s.text(p.Text), s.text(p.Do)
+		p.Text, p.Remedy = s.text(p.Text), s.text(p.Remedy)
 		clean = append(clean, p)
 	}
 	return clean

@@ -2,8 +2,6 @@ package alert
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"io"
@@ -14,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 )
 
 const (
@@ -35,7 +34,7 @@ type state struct {
 
 // openState reads the state file, or creates it. A damaged file counts as empty, which at worst repeats alerts.
 func openState(file, url string, log *slog.Logger) state {
-	s := state{URL: hash(url)[:6], file: file, log: log}
+	s := state{URL: kinds.Hash(url)[:6], file: file, log: log}
 	if file == "" {
 		return s
 	}
@@ -43,7 +42,7 @@ func openState(file, url string, log *slog.Logger) state {
 	old, err := readState(file)
 	switch {
 	case err == nil && old.URL == s.URL:
-		s.Records = slices.DeleteFunc(old.Records, func(r *record) bool { return r == nil })
+		s.Records = old.Records
 		s.saved = s.encode()
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		log.Warn("alerts may be repeated: their state cannot be read", "file", file, "cause", err)
@@ -59,7 +58,27 @@ func readState(file string) (s state, err error) {
 	}
 	defer f.Close()
 	err = json.NewDecoder(io.LimitReader(f, maxStateFile)).Decode(&s)
+	s.Records = slices.DeleteFunc(s.Records, func(r *record) bool { return r == nil })
+	for _, r := range s.Records {
+		if r.Kind == "" {
+			r.Kind = kinds.OfReleased(r.Key, r.Title)
+		}
+	}
 	return s, err
+}
+
+// inherit moves the records of another state file for the same URL here.
+func (s *state) inherit(file string) {
+	other, err := readState(file)
+	if err != nil || other.URL != s.URL {
+		return
+	}
+	for _, r := range other.Records {
+		s.Records = slices.DeleteFunc(s.Records, func(own *record) bool { return own.Key == r.Key })
+		s.Records = append(s.Records, r)
+	}
+	s.save()
+	_ = os.Remove(file) // at worst, the ends of its problems are posted again
 }
 
 // encode leaves out the problems of which nothing was posted.
@@ -72,7 +91,7 @@ func (s *state) encode() []byte {
 // save writes the file if the state differs from it. After a failure, the next call tries again.
 func (s *state) save() {
 	text := s.encode()
-	if s.file == "" || bytes.Equal(text, s.saved) {
+	if s.file == "" || bytes.Equal(text, s.saved) && !s.failing {
 		return
 	}
 	padded := append(slices.Clone(text), bytes.Repeat([]byte{' '}, max(reserved-len(text), 0))...)
@@ -97,9 +116,4 @@ func overwrite(file string, text []byte) error {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
-}
-
-func hash(text string) string {
-	sum := sha256.Sum256([]byte(text))
-	return hex.EncodeToString(sum[:8])
 }

@@ -55,6 +55,8 @@ type Copier interface {
 	// Copy returns a copy of everything but the challenges at one moment. The caller closes the file. Copy
 	// calls progress with the number of bytes that are copied.
 	Copy(ctx context.Context, progress func(copied int64)) (*os.File, error)
+	// Probe tests that the file can be written. The mailbox is not ready after a failure.
+	Probe(ctx context.Context) error
 	// CheckAll reads and counts everything. It does not keep others waiting, and calls progress with the number of
 	// bytes that it has read.
 	CheckAll(ctx context.Context, progress func(read int64)) (bolt.Checked, error)
@@ -88,6 +90,14 @@ type Server interface {
 	Warnings() []string
 	// Place returns the URL of the database in use, without secrets, and advice if not all mail is where the settings say.
 	Place(context.Context) (shown string, advice redis.Advice)
+}
+
+// Probe tests the disk below the store. The other engines are tested by each call.
+func (s Stores) Probe(ctx context.Context) error {
+	if s.File == nil {
+		return nil
+	}
+	return s.File.Probe(ctx)
 }
 
 // LogPlace logs where mail is kept and how much there is.

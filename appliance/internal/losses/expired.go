@@ -76,6 +76,7 @@ func mailEvents(e storage.ExpiredCopy, fetched uint64, listed map[storage.Name]b
 		events[1].Rank = tally.Known
 	}
 	if waits && !e.Shortened && c.Expired.N > 0 {
+		events[1].Value.Missed = c.Expired
 		events = append(events, ofListed(c))
 	}
 	return events

@@ -106,7 +106,11 @@ func (r *Record) count(totalKey, owner string, c counts, matters bool) {
 	events := []event{total(totalKey, c), {Key: keyOf(owner), Value: c}}
 	if r.isListed(owner) {
 		events[1].Rank = tally.Listed
+		if c.Refused.N > 0 {
+			events[1].Value.MaxBytes, events[1].Value.MaxMessages = r.Caps.RecipientBytes, r.Caps.RecipientMessages
+		}
 		if matters {
+			events[1].Value.Missed = c.Expired
 			events = append(events, ofListed(c))
 		}
 	}
@@ -151,7 +155,7 @@ func (r *Record) All(ctx context.Context) (status.AllLosses, error) {
 		all.ExpiringMail = Sum(all.ExpiringMail, m.Expiring)
 	}
 	if err == nil && all.Listed.Refused.Count > 0 {
-		all.Full, err = r.full(ctx)
+		all.Full, _, err = r.full(ctx)
 	}
 	return all, cmp.Or(errUpdate, err)
 }

@@ -7,14 +7,17 @@ package notifications
 import (
 	"cmp"
 	"context"
+	"iter"
 	"log/slog"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
+	"github.com/holdmail/holdmail/appliance/internal/outgoing"
 	"github.com/holdmail/holdmail/appliance/notify"
 	"github.com/holdmail/holdmail/appliance/notify/subscription"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -28,6 +31,8 @@ type Service struct {
 	Clients *subscription.Service // nil if clients can set no URLs
 
 	urls    []func(mailbox string) string // of each in All
+	listed  *listed                       // nil without a file of owners
+	way     outgoing.Rule
 	peers   *redis.Peers
 	changed chan struct{} // has an element if another relay has changed the URLs; nil if there can be none
 }
@@ -35,22 +40,25 @@ type Service struct {
 // Owners is the part of the list of owners that Service calls.
 type Owners interface {
 	URL(mailbox string) string
+	All() iter.Seq[did.ID]
 }
 
 // Open returns the notifiers that the settings ask for. list may be nil unless the settings name a file of owners.
 // ownHost is the host of the relay's public URL, or "".
-func Open(c config.Config, list Owners, ownHost string, s engine.Stores, log *slog.Logger) (Service, error) {
-	n, peers := Service{peers: s.Peers}, s.Peers
+func Open(c config.Config, list Owners, ownHost string, way outgoing.Rule, s engine.Stores, log *slog.Logger) (Service, error) {
+	n, peers := Service{way: way, peers: s.Peers}, s.Peers
 	if peers != nil {
 		n.changed = make(chan struct{}, 1)
 		peers.Hear(fetchedTopic, func(mailbox []byte) { n.All.Fetched(string(mailbox)) })
 	}
 	if c.Mailboxes.File != "" {
+		n.listed = &listed{owners: list, results: map[string]error{}}
 		n.urls = append(n.urls, list.URL)
 		n.All = append(n.All, notify.New(notify.Options{
 			Of:       status.ListedURLs,
 			URL:      list.URL,
-			Client:   notify.LocalClient(),
+			Client:   way.Client("notifications", log),
+			Called:   n.listed.called,
 			Interval: c.NotifyInterval,
 			TakeTurn: turns(c, peers, "list "),
 			Log:      log,
@@ -70,7 +78,7 @@ func Open(c config.Config, list Owners, ownHost string, s engine.Stores, log *sl
 		MaxSharedPause: 5 * time.Minute,
 		URL:            clients.URL,
 		Allow:          clients.Allow,
-		Client:         notify.WithoutRedirects(public.Client(10 * time.Second)),
+		Client:         way.ForClients(notify.WithoutRedirects(public.Client(10*time.Second)), "notifications to wallets", log),
 		Interval:       c.NotifyInterval,
 		TakeTurn:       turns(c, peers, "client "),
 		Log:            log,
@@ -110,16 +118,6 @@ func (n Service) Warn(ctx context.Context, mailbox, text string) (accepted bool)
 		}
 	}
 	return accepted
-}
-
-// Status returns the figures of each kind of URL that has been called.
-func (n Service) Status() (all []status.Notifications) {
-	for _, notifier := range n.All {
-		if s := notifier.Status(); s.Sent+s.Failed > 0 {
-			all = append(all, s)
-		}
-	}
-	return all
 }
 
 // turnTaker is the type of notify.Options.TakeTurn.

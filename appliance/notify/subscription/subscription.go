@@ -100,6 +100,9 @@ func (s *Service) URL(mailbox string) string {
 	return ""
 }
 
+// Len returns how many URLs there are, perhaps with some that have just expired. It does not read the document.
+func (s *Service) Len() int { return len(s.urls.known()) }
+
 // Allow returns an error if the host of a URL, or all hosts, were called too often.
 func (s *Service) Allow(url string) error { return s.limits.call(url) }
 

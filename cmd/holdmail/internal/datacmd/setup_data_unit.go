@@ -56,13 +56,15 @@ func findMount(ctx context.Context, column string, selection ...string) (string,
 
 // folderUnit returns a drop-in that lets the relay write to a folder. The service has a dynamic user, whose id may change
 // at each start, so the drop-in changes the folder's owner each time. If the disk is not mounted, the relay must wait
-// instead of creating an empty store below the mount point.
+// instead of creating an empty store below the mount point. The last command then alerts its owner, and must run without
+// the folder.
 func folderUnit(folder, disk string) string {
 	text := "# By holdmail setup --data\n[Service]\n"
 	if disk != "/" {
 		text += "ExecStartPre=+mountpoint " + systemd.Quote(disk) + "\n"
 	}
 	return text + "ExecStartPre=+chown --recursive --reference=" + installed.PrivateFolder() + " " + systemd.Quote(folder) + "\n" +
-		"BindPaths=" + systemd.QuotePath(folder) + "\n" +
+		"BindPaths=" + systemd.QuotePath("-"+folder) + "\n" +
+		"ExecStopPost=-holdmail serve --after-stop\n" +
 		"ProtectHome=tmpfs\n"
 }

@@ -61,7 +61,7 @@ func (d *dialogue) run(ctx context.Context) error {
 	d.say("This sets up the relay, and shows each command before it runs.")
 	d.say("Enter keeps what is set, or skips. Ctrl-C leaves; run this again to go on.")
 	// An identity contains the relay's address, and the list of owners needs the identity.
-	for _, topic := range []func(context.Context, state) error{d.reach, d.identity, d.owners, d.limits, d.backups, d.alerts} {
+	for _, topic := range []func(context.Context, state) error{d.reach, d.identity, d.owners, d.limits, d.backups, d.alerts, d.heartbeat} {
 		if err := d.repeat(ctx, topic); err != nil {
 			return err
 		}

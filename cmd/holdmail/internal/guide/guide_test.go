@@ -16,7 +16,7 @@ const (
 	family = "config set HOLDMAIL_OWNER_TTL=30d ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=256mb " +
 		"ARCHON_DIDCOMM_UPLOAD_LIMIT=20mb HOLDMAIL_MEMORY_BUDGET=64mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=128mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=64mb"
 	// everything answers each question of a new relay. /proc stands for another disk.
-	everything = "1|y|y||" + friend + "||y|/proc/backups||https://ntfy.example/secret"
+	everything = "1|y|y||" + friend + "||y|/proc/backups||https://ntfy.example/secret|https://ping.example/secret"
 )
 
 func TestAnswersBecomeCommands(t *testing.T) {
@@ -30,35 +30,36 @@ func TestAnswersBecomeCommands(t *testing.T) {
 		want     []string // before doctor
 		says     []string
 	}{
-		{name: "Enter skips everything", answers: "|||", says: []string{lan + "/didcomm", "Only your own network"}},
+		{name: "Enter skips everything", answers: "||||", says: []string{lan + "/didcomm", "Only your own network"}},
 		{
 			name: "a new user gets an address, an identity and a closed relay, in this order", answers: everything,
 			want: []string{
 				"tor --write", "identity new --relay " + onion, "setup --close ME", "mailbox allow " + friend,
 				family + " HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES=128mb", "setup --backups /proc/backups", "setup --alerts https://ntfy.example/secret",
+				"config set HOLDMAIL_HEARTBEAT_URL=https://ping.example/secret",
 			},
 			says: []string{"Save the recovery key", "    " + onion + "\n", "    ME\n"},
 		},
 		{
-			name: "the identity of the README is replaced, and its mail is named", identity: "http://localhost:4236/didcomm", answers: "4||y|y|||||",
+			name: "the identity of the README is replaced, and its mail is named", identity: "http://localhost:4236/didcomm", answers: "4||y|y||||||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=" + lan, "identity new --relay " + lan + "/didcomm --replace", "setup --close ME"},
 			says: []string{"holdmail read --relay " + lan + "/didcomm --identity identity-old-1.json", "Mail that waits already stays"},
 		},
 		{
-			name: "an identity that friends know stays on the list", settings: []string{"HOLDMAIL_PUBLIC_URL=" + lan}, identity: lan + "/didcomm", answers: "1|y|y|||||",
+			name: "an identity that friends know stays on the list", settings: []string{"HOLDMAIL_PUBLIC_URL=" + lan}, identity: lan + "/didcomm", answers: "1|y|y||||||",
 			want: []string{"tor --write", "identity new --relay " + onion + " --replace", "setup --close ME,OLD"},
 		},
 		{
-			name: "a domain", answers: "2|mail..example|HTTPS://Mail.example.org/|y||||",
+			name: "a domain", answers: "2|mail..example|HTTPS://Mail.example.org/|y|||||",
 			want: []string{"setup --https mail.example.org --accept-terms"}, says: []string{"    https://mail.example.org/didcomm\n"},
 		},
-		{name: "the terms are not accepted by Enter", answers: "2|mail.example.org||||"},
+		{name: "the terms are not accepted by Enter", answers: "2|mail.example.org|||||"},
 		{
-			name: "a domain needs an open port", settings: []string{"ARCHON_BIND_ADDRESS=127.0.0.1"}, answers: "2|mail.example.org|y|y||||",
+			name: "a domain needs an open port", settings: []string{"ARCHON_BIND_ADDRESS=127.0.0.1"}, answers: "2|mail.example.org|y|y|||||",
 			want: []string{"config set ARCHON_BIND_ADDRESS=0.0.0.0", "setup --https mail.example.org --accept-terms"},
 		},
 		{
-			name: "a proxy on this machine must accept photos too", answers: "3|mail.example.org|https://mail.example.org|||y|" + friend + "||y||",
+			name: "a proxy on this machine must accept photos too", answers: "3|mail.example.org|https://mail.example.org|||y|" + friend + "||y|||",
 			want: []string{
 				"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES=127.0.0.1,::1 ARCHON_BIND_ADDRESS=127.0.0.1",
 				"setup --close " + friend, family,
@@ -66,31 +67,31 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			says: []string{"begins with https://", "client_max_body_size 20m;"},
 		},
 		{
-			name: "a proxy elsewhere", answers: "3|https://mail.example.org|router|192.168.1.2||||",
+			name: "a proxy elsewhere", answers: "3|https://mail.example.org|router|192.168.1.2|||||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES=192.168.1.2"},
 		},
 		{
-			name: "trusted proxies stay", settings: []string{"HOLDMAIL_TRUSTED_PROXIES=10.0.0.1"}, answers: "3|https://mail.example.org|||||",
+			name: "trusted proxies stay", settings: []string{"HOLDMAIL_TRUSTED_PROXIES=10.0.0.1"}, answers: "3|https://mail.example.org||||||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org"},
 		},
 		{
 			name: "a port with HTTPS is not offered as plain HTTP", settings: []string{"HOLDMAIL_ACME_DOMAIN=mail.example.org", "HOLDMAIL_ACME_ACCEPT_TERMS=yes"},
-			answers: "4|||||", says: []string{"speaks only HTTPS"},
+			answers: "4||||||", says: []string{"speaks only HTTPS"},
 		},
-		{name: "a relay without owners stays open", answers: "|y|||", says: []string{"stays open"}},
+		{name: "a relay without owners stays open", answers: "|y||||", says: []string{"stays open"}},
 		{
 			name:    "bad answers are asked again",
-			answers: "5|\x1b[A|4|example.org|pi.local:80|pi.local|maybe|n|y|*|--file=x|did:key:z6Mk|a,b||backups||ntfy.sh/x|",
+			answers: "5|\x1b[A|4|example.org|pi.local:80|pi.local|maybe|n|y|*|--file=x|did:key:z6Mk|a,b||backups||ntfy.sh/x||",
 			want:    []string{"config set HOLDMAIL_PUBLIC_URL=http://pi.local:4236"},
 			says:    []string{"answer 1, 2, 3 or 4", "control character", "want a private address", "answer y or n", "one owner at a time", "hyphen", "begins with /"},
 		},
-		{name: "a failed step is tried again", failures: []string{"tor"}, answers: "1|y|1||||", want: []string{"tor --write", "tor --write"}, says: []string{onion}},
-		{name: "a failed step is skipped", failures: []string{"tor"}, answers: "1||||", want: []string{"tor --write"}},
+		{name: "a failed step is tried again", failures: []string{"tor"}, answers: "1|y|1|||||", want: []string{"tor --write", "tor --write"}, says: []string{onion}},
+		{name: "a failed step is skipped", failures: []string{"tor"}, answers: "1|||||", want: []string{"tor --write"}},
 		{
-			name: "an unknown contact costs one answer", failures: []string{"setup --close"}, answers: "|y|Aunt Mai|Aunt May||||",
+			name: "an unknown contact costs one answer", failures: []string{"setup --close"}, answers: "|y|Aunt Mai|Aunt May|||||",
 			want: []string{"setup --close Aunt Mai", "setup --close Aunt May"},
 		},
-		{name: "backups on the system disk need a yes", answers: "||/no-disk/a||/no-disk/b|y||", want: []string{"setup --backups /no-disk/b --same-disk"}},
+		{name: "backups on the system disk need a yes", answers: "||/no-disk/a||/no-disk/b|y|||", want: []string{"setup --backups /no-disk/b --same-disk"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFake(t, tt.settings...)
@@ -141,11 +142,11 @@ func TestASecondRunKeepsWhatIsSet(t *testing.T) {
 	if err := f.converse(t.Context(), typed(everything)); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.converse(t.Context(), typed("|||")); err != nil || !slices.Equal(f.ran, []string{"doctor"}) {
+	if err := f.converse(t.Context(), typed("||||")); err != nil || !slices.Equal(f.ran, []string{"doctor"}) {
 		t.Errorf("got %v and the commands %q, want only doctor", err, f.ran)
 	}
-	if out := f.out.String(); strings.Contains(out, "ntfy.example") || !strings.Contains(out, "go to /proc/backups") {
-		t.Errorf("want the folder of the backups, and not the URL for alerts:\n%s", out)
+	if out := f.out.String(); strings.Contains(out, ".example/secret") || !strings.Contains(out, "go to /proc/backups") {
+		t.Errorf("want the folder of the backups, and no secret URL:\n%s", out)
 	}
 }
 
@@ -176,7 +177,7 @@ func TestAnInterruptLeaves(t *testing.T) {
 func TestAProblemThatDoctorFindsIsAnError(t *testing.T) {
 	f := newFake(t)
 	f.failures = []string{"doctor"}
-	if err := f.converse(t.Context(), typed("|||")); err == nil || !strings.Contains(err.Error(), "doctor") {
+	if err := f.converse(t.Context(), typed("||||")); err == nil || !strings.Contains(err.Error(), "doctor") {
 		t.Errorf("got %v, want an error that names doctor", err)
 	}
 }

@@ -30,7 +30,7 @@ func TestPullOnceAlertsOnceAndShowsAFailure(t *testing.T) {
 	for i, tt := range []struct {
 		broken, dismiss bool
 		want            string
-	}{{broken: true}, {want: "Problem: hook app: deliveries that expired"}, {dismiss: true}, {want: "Resolved: hook app"}, {}} {
+	}{{broken: true}, {want: "Problem: hook app: deliveries that expired"}, {dismiss: true}, {}, {}} {
 		broken.Store(tt.broken)
 		if err := c.Run(t.Context()); err != nil {
 			t.Fatal(err)

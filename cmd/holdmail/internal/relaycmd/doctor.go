@@ -8,8 +8,10 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -115,13 +117,14 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 	used := ""
 	snapshot, err := cli.AskRelay(ctx, d.Sockets(), func(ctx context.Context, socket string) (status.Snapshot, error) {
 		used = socket
-		return askStatus(ctx, socket)
+		s, err := control.Examine(ctx, socket)
+		checkBackupTimer(ctx, s.BackupUnit)
+		return s, err
 	})
 	if err == nil {
 		relay, inFile := settingsOfRunning(ctx, d.RelaySocket, used)
 		r := relayReport{dismissed: snapshot.Dismissed, socket: used, old: snapshot.Instance == ""}
-		snapshot.Dismissed = nil // the report applies them
-		found := slices.Concat(inFile, doctor.Relay(snapshot), doctor.Address(ctx, snapshot))
+		found := slices.Concat(inFile, checkRunning(ctx, snapshot))
 		r.found = append(doctor.InFile(relay.File, found), atBoot(relay)...)
 		return r, nil
 	}
@@ -144,4 +147,24 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 		stopped.Folder = c.DataFolder
 	}
 	return relayReport{found: slices.Concat(fileProblems(loaded), doctor.InFile(relay.File, doctor.Stopped(stopped)), atBoot(relay))}, nil
+}
+
+// checkRunning makes the checks of the relay's own list anew, and keeps what is dismissed. It adds the owners' DIDs.
+func checkRunning(ctx context.Context, s status.Snapshot) []doctor.Finding {
+	shown := doctor.Relay(s)
+	s.Dismissed = nil
+	found := doctor.Relay(s)
+	for _, f := range shown { // a dismissed problem may have hidden these
+		if f.Wrong() && !slices.Contains(found, f) {
+			found = append(found, f)
+		}
+	}
+	for _, p := range s.Problems {
+		i := slices.IndexFunc(found, func(f doctor.Finding) bool { return f.Kind == p.Kind && f.Subject == p.Subject })
+		if i >= 0 && len(p.Owners) > 0 {
+			found[i].Do += ": " + strings.Join(p.Owners, ", ")
+		}
+	}
+	checked := doctor.Finding{Text: "these checks are from " + s.Time.Local().Format("2006-01-02 15:04 MST")}
+	return slices.Concat(found, doctor.Address(ctx, s), []doctor.Finding{checked})
 }

@@ -45,6 +45,7 @@ complete -c holdmail -n '__holdmail_is' -a setup -d 'Set up the relay by answeri
 complete -c holdmail -n '__holdmail_is' -a tor -d 'Make this relay reachable through Tor, and print its address'
 complete -c holdmail -n '__holdmail_is' -a version -d 'Print the version, as --version does'
 complete -c holdmail -n '__holdmail_has serve' -l env-file -r -F -d 'Settings file, which flags and the environment override'
+complete -c holdmail -n '__holdmail_has serve' -l after-stop -d 'Only report a start that has failed before the relay could run'
 complete -c holdmail -n '__holdmail_has serve' -l port -x -d 'port to listen on'
 complete -c holdmail -n '__holdmail_has serve' -l bind -x -d 'address to listen on'
 complete -c holdmail -n '__holdmail_has serve' -l public-url -x -d 'public URL of the relay, without the base path'
@@ -182,6 +183,7 @@ complete -c holdmail -n '__holdmail_has migrate' -l env-file -r -F -d 'Settings 
 complete -c holdmail -n '__holdmail_has selftest' -l socks -x -d 'SOCKS5 proxy for calls to the relay, such as Tor'\''s at 127.0.0.1:9050'
 complete -c holdmail -n '__holdmail_has selftest' -l largest -d 'Also send an envelope at the relay'\''s size limit, which a proxy may refuse'
 complete -c holdmail -n '__holdmail_has health' -l socks -x -d 'SOCKS5 proxy for calls to the relay, such as Tor'\''s at 127.0.0.1:9050'
+complete -c holdmail -n '__holdmail_has health' -l fetch -d 'Report whether mail can be fetched instead, which also works while the relay is full'
 complete -c holdmail -n '__holdmail_has check' -l socket -r -F -d 'Socket of the relay'
 complete -c holdmail -n '__holdmail_has check' -l env-file -r -F -d 'Settings file of the service'
 complete -c holdmail -n '__holdmail_has check' -F

@@ -1,13 +1,15 @@
-package alert
+package outgoing
 
 import (
 	"bufio"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strings"
 	"testing"
 )
 
@@ -41,15 +43,39 @@ func startProxy(t *testing.T) (address string, names <-chan string) {
 	return l.Addr().String(), asked
 }
 
+// call calls a URL, and closes the answer.
+func call(c *http.Client, address string) error {
+	res, err := c.Get(address)
+	if err != nil {
+		return err
+	}
+	return res.Body.Close()
+}
+
+func newClient(r Rule) *http.Client { return r.Client("alerts", slog.New(slog.DiscardHandler)) }
+
+func startServer(t *testing.T) (address string) {
+	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
 func TestTheProxyLooksUpTheNamesOfCallsThroughTor(t *testing.T) {
 	for host, onlyTor := range map[string]bool{"push.invalid": true, "push.onion": false} {
-		o := Options{AlertURL: "http://" + host + "/topic", OnlyTor: onlyTor}
-		if err := Test(t.Context(), o); !errors.Is(err, errNoProxy) {
-			t.Errorf("%s without a proxy: %v, want %v", host, err, errNoProxy)
+		r, address := Rule{OnlyTor: onlyTor}, "http://"+host+"/topic"
+		var log strings.Builder
+		forbidden := r.Client("alerts", slog.New(slog.NewTextHandler(&log, nil)))
+		for range 2 {
+			if err := call(forbidden, address); !errors.Is(err, ErrNoProxy) {
+				t.Errorf("%s without a proxy: %v, want %v", host, err, ErrNoProxy)
+			}
+		}
+		if strings.Count(log.String(), "alerts are not sent") != 1 {
+			t.Errorf("%s: the log is %q, want one warning", host, &log)
 		}
 		var names <-chan string
-		o.TorProxy, names = startProxy(t)
-		if err := Test(t.Context(), o); err != nil {
+		r.TorProxy, names = startProxy(t)
+		if err := call(newClient(r), address); err != nil {
 			t.Fatalf("%s: %v", host, err)
 		}
 		if got := <-names; got != host {
@@ -58,10 +84,19 @@ func TestTheProxyLooksUpTheNamesOfCallsThroughTor(t *testing.T) {
 	}
 }
 
-func TestTheOwnNetworkIsCalledWithoutTor(t *testing.T) {
-	s := newService(t)
-	if err := Test(t.Context(), Options{AlertURL: s.url, OnlyTor: true}); err != nil || len(s.take()) != 1 {
-		t.Errorf("Test = %v, want one post", err)
+func TestOnlyTheOperatorMayChooseTheOwnNetwork(t *testing.T) {
+	near, r := startServer(t), Rule{OnlyTor: true}
+	if err := call(newClient(r), near); err != nil {
+		t.Errorf("the operator's call without Tor: %v", err)
+	}
+	var names <-chan string
+	r.TorProxy, names = startProxy(t)
+	clients := r.ForClients(http.DefaultClient, "notifications", slog.New(slog.DiscardHandler))
+	if err := call(clients, near); !errors.Is(err, errLocal) {
+		t.Errorf("a client's call: %v, want %v", err, errLocal)
+	}
+	if err := call(clients, "http://push.invalid/topic"); err != nil || <-names != "push.invalid" {
+		t.Errorf("a client's call through Tor: %v", err)
 	}
 }
 
@@ -78,8 +113,8 @@ func TestAProxyCarriesOnlyCallsThatLeaveTheOwnNetwork(t *testing.T) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { asked <- r.Host }))
 	defer proxy.Close()
 	through := http.ProxyURL(&url.URL{Scheme: "http", Host: proxy.Listener.Addr().String()})
-	for _, address := range []string{newService(t).url, "http://push.invalid/topic"} {
-		if err := Test(t.Context(), Options{AlertURL: address, Proxy: through}); err != nil {
+	for _, address := range []string{startServer(t), "http://push.invalid/topic"} {
+		if err := call(newClient(Rule{Proxy: through}), address); err != nil {
 			t.Fatalf("%s: %v", address, err)
 		}
 	}
@@ -91,7 +126,7 @@ func TestAProxyCarriesOnlyCallsThatLeaveTheOwnNetwork(t *testing.T) {
 func TestASocksProxyGetsOnlyItsOwnLogin(t *testing.T) {
 	through := http.ProxyURL(&url.URL{Scheme: "socks5", Host: "proxy.invalid", User: url.UserPassword("ann", "secret")})
 	for proxy, want := range map[string]string{"proxy.invalid:1080": "ann:secret", "127.0.0.1:9050": "holdmail:alerts"} {
-		if got := socksLogin(Options{TorProxy: proxy, Proxy: through}, "https://push.invalid/topic", "alerts").String(); got != want {
+		if got := (Rule{TorProxy: proxy, Proxy: through}).socksLogin(httptest.NewRequest(http.MethodGet, "https://push.invalid/topic", nil), "alerts").String(); got != want {
 			t.Errorf("the login for %s is %q, want %q", proxy, got, want)
 		}
 	}

@@ -1,0 +1,57 @@
+package losses
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/storage"
+)
+
+// full returns the refusals at the mailboxes of listed owners that are still full, and those owners.
+func (r *Record) full(ctx context.Context) (sum status.Loss, owners []did.ID, err error) {
+	if r.Owners == nil {
+		return sum, nil, nil
+	}
+	for owner := range r.Owners.All() {
+		c, err := r.tally.Get(ctx, keyOf(string(owner)))
+		if err != nil {
+			return sum, owners, err
+		}
+		if c.Refused.N == 0 {
+			continue
+		}
+		full, err := r.isFull(ctx, owner, c)
+		if err != nil {
+			return sum, owners, err
+		}
+		if full {
+			sum = sum.Plus(c.Refused.loss())
+			owners = append(owners, owner)
+		}
+	}
+	return sum, owners, nil
+}
+
+// isFull reports whether the mail from before the last refusal still takes a fifth of a cap that has not been raised since.
+// One sender is refused at a quarter, and anybody can cause a refusal with an envelope that is too large for an empty mailbox.
+// Short-lived mail makes room by itself.
+func (r *Record) isFull(ctx context.Context, owner did.ID, c counts) (bool, error) {
+	fills := func(held, limit, limitThen int64) bool { return 5*held >= limit && limit <= cmp.Or(limitThen, limit) }
+	var held storage.Totals
+	for m, err := range r.Mail.List(ctx, string(owner), "") {
+		if err != nil || m.Received.After(c.Refused.loss().Last) {
+			return false, err
+		}
+		if m.Shortened {
+			continue
+		}
+		held.Bytes += m.Size
+		held.Messages++
+		if fills(held.Bytes, r.Caps.RecipientBytes, c.MaxBytes) || fills(held.Messages, r.Caps.RecipientMessages, c.MaxMessages) {
+			return true, nil
+		}
+	}
+	return false, nil
+}

@@ -1,0 +1,88 @@
+package appliance
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
+	"github.com/holdmail/holdmail/appliance/internal/problems"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/storage/clock"
+)
+
+const (
+	maxNamedOwners = 20              // of one problem
+	ownersTimeout  = 5 * time.Second // for finding them
+)
+
+// newProblems returns the collector. It needs the notifications.
+func (a *Appliance) newProblems() *problems.Collector {
+	c := problems.New(problems.Options{
+		Figures:    func(ctx context.Context) status.Snapshot { return a.figures(ctx) },
+		Probe:      func(ctx context.Context) { _ = a.stores.Probe(ctx) }, // the figures show a failure
+		Notified:   a.notifications.Unconfirmed,
+		Dismissals: a.dismissals,
+		Booted:     time.Now().Add(-clock.System{}.Elapsed()),
+		Started:    a.counters.started,
+	})
+	if a.config.AlertURL != "" || a.config.Metrics != "" {
+		c.Watch()
+	}
+	return c
+}
+
+// examine returns the status after a test of the store. With withOwners, the problems name the owners whom they concern.
+func (a *Appliance) examine(ctx context.Context, withOwners bool) status.Snapshot {
+	a.problems.Probe(ctx)
+	s := a.problems.Status(ctx)
+	a.problems.Refresh() // so that the other views soon show what doctor finds at the addresses
+	if !withOwners || a.owners == nil {
+		return s
+	}
+	ctx, cancel := context.WithTimeout(ctx, ownersTimeout)
+	defer cancel()
+	for i, p := range s.Problems {
+		owners := a.ownersOf(ctx, p)
+		for _, owner := range owners[:min(len(owners), maxNamedOwners)] {
+			s.Problems[i].Owners = append(s.Problems[i].Owners, string(owner))
+		}
+	}
+	return s
+}
+
+// ownersOf returns the listed owners whom a problem concerns. If the store fails, it returns those that it has found.
+func (a *Appliance) ownersOf(ctx context.Context, p status.Problem) (owners []did.ID) {
+	switch kinds.Kind(p.Kind) {
+	case kinds.MailExpiring:
+		return a.losses.WhoseMailExpires(ctx)
+	case kinds.MailExpired:
+		return a.losses.WhoseMailHasExpired(ctx)
+	case kinds.MailboxFull:
+		return a.losses.WhoseMailboxIsFull(ctx)
+	case kinds.NotificationsFail:
+		return a.notifications.WhoseURLFails()
+	case kinds.CopiesWaiting, kinds.CopiesFailed, kinds.DeadLetters:
+		for _, owner := range slices.Sorted(a.owners.All()) {
+			routes, err := a.reportFor(ctx, owner)
+			if err != nil {
+				break
+			}
+			if hasProblem(routes, p) {
+				owners = append(owners, owner)
+			}
+		}
+	}
+	return owners
+}
+
+// hasProblem reports whether the delivery policies of one owner have a part in a problem.
+func hasProblem(r status.Routes, p status.Problem) bool {
+	if kinds.Kind(p.Kind) == kinds.DeadLetters {
+		return slices.ContainsFunc(r.DeadLetters, func(d status.DeadLetters) bool { return d.Reason == p.Subject })
+	}
+	return slices.ContainsFunc(r.Targets, func(t status.Target) bool {
+		return t.WithoutDIDs().Name == p.Subject && (t.Failing || t.Failed > 0)
+	})
+}
