@@ -58,7 +58,7 @@ func TestAFailedStartEndsNoOtherProblem(t *testing.T) {
 	r := newWatchedRelay(t)
 	r.clock.SetSynced(false)
 	r.start()
-	r.wantPost("Problem: the clock")
+	r.wantPost(1, "Problem: the clock")
 	r.stop()
 	if posts := r.failStart(inUse(1), nil); len(posts) != 1 || strings.Contains(posts[0], "clock") {
 		t.Errorf("the posts are %q, want one without the clock", posts)

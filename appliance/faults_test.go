@@ -29,6 +29,7 @@ type fault struct {
 	name        string
 	problem, do string // parts of what doctor says
 	event       bool   // it is never resolved
+	refuses     bool   // it also causes the event of refused mail, which stays
 	ofOwner     bool   // doctor names the listed owner
 	storesNone  bool   // the relay can store no mail meanwhile, so there is no heartbeat
 	// story starts a healthy relay. It returns how to break it, and how to do what doctor advises.
@@ -48,35 +49,39 @@ func TestEachFaultIsInAllFourViewsUntilItsRemedy(t *testing.T) {
 			r.wantQuiet("before the fault", time.Minute, true)
 
 			breakIt()
-			found := r.doctor()
-			if len(found) != 1 || !strings.Contains(found[0].Text, f.problem) || !strings.Contains(found[0].Do, f.do) {
-				t.Fatalf("doctor finds %+v, want only %q with the remedy %q", found, f.problem, f.do)
+			found, want := r.doctor(), 1
+			if f.refuses {
+				want++
+			}
+			if len(found) != want || !strings.Contains(found[0].Text, f.problem) || !strings.Contains(found[0].Do, f.do) {
+				t.Fatalf("doctor finds %+v, want %d, first %q with the remedy %q", found, want, f.problem, f.do)
 			}
 			r.wantNoSecret(found[0].Text + found[0].Do)
-			r.wantPost("Problem: ", f.problem, "\nWhat to do: "+found[0].Do)
+			r.wantPost(want, "Problem: ", f.problem, "\nWhat to do: "+found[0].Do)
 			r.wantShown(found)
 			r.wantOwner(f.ofOwner)
 			r.wantQuiet("while the fault lasts", aWhile, !f.storesNone)
 
 			remedy()
-			if found := r.doctor(); len(found) > 0 {
-				t.Fatalf("after the remedy doctor finds %+v, want no problem", found)
+			found = r.doctor()
+			if len(found) != want-1 || f.refuses && found[0].Kind != "mail-refused" {
+				t.Fatalf("after the remedy doctor finds %+v, want no problem but refused mail", found)
 			}
 			if !f.event {
-				r.wantPost("Resolved: ", f.problem)
+				r.wantPost(1, "Resolved: ", f.problem)
 			}
 			r.wantQuiet("after the end", aWhile, true)
-			r.wantShown(nil)
+			r.wantShown(found)
 		})
 	}
 }
 
-// wantPost expects one post within aWhile, about one problem, with all the parts.
-func (r *watchedRelay) wantPost(parts ...string) {
+// wantPost expects one post within aWhile, about n problems, with all the parts.
+func (r *watchedRelay) wantPost(n int, parts ...string) {
 	r.t.Helper()
 	posts := r.watch(aWhile)
-	if len(posts) != 1 || strings.Count(posts[0], "\n\n") != 1 {
-		r.t.Fatalf("the posts are %q, want one about one problem, with %q", posts, parts)
+	if len(posts) != 1 || strings.Count(posts[0], "\n\n") != n {
+		r.t.Fatalf("the posts are %q, want one about %d problems, with %q", posts, n, parts)
 	}
 	for _, part := range parts {
 		if !strings.Contains(posts[0], part) {
@@ -130,7 +135,7 @@ func (r *watchedRelay) wantShown(found []doctor.Finding) {
 	r.wantNoSecret(state + figures.Body.String())
 }
 
-// wantOwner expects that the only problem names the listed owner to those who may see DIDs, or nobody.
+// wantOwner expects that the first problem names the listed owner to those who may see DIDs, or nobody. Refused mail does.
 func (r *watchedRelay) wantOwner(named bool) {
 	r.t.Helper()
 	var want []string
@@ -139,8 +144,8 @@ func (r *watchedRelay) wantOwner(named bool) {
 	}
 	s, err := control.Examine(r.t.Context(), r.config.ControlSocket)
 	r.must(err)
-	if len(s.Problems) != 1 || !slices.Equal(s.Problems[0].Owners, want) {
-		r.t.Errorf("the problems are %+v, want one with the owners %q", s.Problems, want)
+	if !slices.Equal(s.Problems[0].Owners, want) || len(s.Problems) > 1 && len(s.Problems[1].Owners) != 1 {
+		r.t.Errorf("the problems are %+v, want the first with the owners %q", s.Problems, want)
 	}
 	r.wantNoSecret(marshal(r.t, r.examine(r.t.Context(), false)))
 }
@@ -198,28 +203,28 @@ func mailFaults() []fault {
 			return func() { r.clock.Advance(8 * day) }, r.dismiss
 		},
 	}, {
-		name: "a mailbox is full", problem: "the mailbox of an owner on the list is full", do: "have the owner fetch and remove the mail", ofOwner: true,
+		name: "a mailbox is full", problem: "the mailbox of an owner on the list is full", do: "have the owner fetch and remove the mail", ofOwner: true, refuses: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.config.Caps.RecipientMessages = 20
 			r.start()
 			return func() { r.fill(r.owner.DID(), 100) }, r.read
 		},
 	}, {
-		name: "a mailbox is full until its limit is raised", problem: "the mailbox of an owner on the list is full", do: "or raise", ofOwner: true,
+		name: "a mailbox is full until its limit is raised", problem: "the mailbox of an owner on the list is full", do: "or raise", ofOwner: true, refuses: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.config.Caps.RecipientMessages = 20
 			r.start()
 			return func() { r.fill(r.owner.DID(), 100) }, func() { r.config.Caps.RecipientMessages = 30; r.start() }
 		},
 	}, {
-		name: "the store has no bytes left", problem: "new mail is refused", do: "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES", storesNone: true,
+		name: "the store has no bytes left", problem: "new mail is refused", do: "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES", storesNone: true, refuses: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.config.Caps.TotalBytes = 1 << 20
 			r.start()
 			return func() { r.fill(r.owner.DID(), 100<<10, 2<<10) }, func() { r.config.Caps.TotalBytes *= 2; r.start() }
 		},
 	}, {
-		name: "the store has no messages left", problem: "new mail is refused", do: "raise HOLDMAIL_MAX_MESSAGES", storesNone: true,
+		name: "the store has no messages left", problem: "new mail is refused", do: "raise HOLDMAIL_MAX_MESSAGES", storesNone: true, refuses: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.config.Caps.TotalMessages = 10
 			r.start()
@@ -353,7 +358,7 @@ func addressFaults() []fault {
 
 func machineFaults() []fault {
 	return []fault{{
-		name: "the disk is full", problem: "is full, so new mail is refused", do: "delete files", storesNone: true,
+		name: "the disk is full", problem: "is full, so new mail is refused", do: "delete files", storesNone: true, refuses: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.start()
 			floor := r.config.DiskFloor // stands for the free space, which all tests share

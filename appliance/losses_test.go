@@ -284,3 +284,15 @@ func TestAPeekLeavesMailUnread(t *testing.T) {
 		t.Errorf("the losses are %+v, want one message that was left and one that has expired unread", mail)
 	}
 }
+
+func TestARefusalAtAFullMailboxIsPostedAlthoughTheOwnerHasMadeRoom(t *testing.T) {
+	r := newWatchedRelay(t)
+	r.config.Caps.RecipientBytes = 64 << 10
+	r.start()
+	r.fill(r.owner.DID(), 100<<10) // too large for an empty mailbox
+	r.wantQuiet("after junk", time.Minute, true)
+	r.fill(r.owner.DID(), 10<<10)
+	r.start()
+	r.read()
+	r.wantPost(1, "Problem: deposits for owners on the list that were refused for lack of room: 1,")
+}

@@ -59,6 +59,8 @@ func (a *Appliance) ownersOf(ctx context.Context, p status.Problem) (owners []di
 		return a.losses.WhoseMailExpires(ctx)
 	case kinds.MailExpired:
 		return a.losses.WhoseMailHasExpired(ctx)
+	case kinds.MailRefused:
+		return a.losses.WhoseMailWasRefused(ctx)
 	case kinds.MailboxFull:
 		return a.losses.WhoseMailboxIsFull(ctx)
 	case kinds.NotificationsFail:

@@ -41,7 +41,11 @@ func (f *findings) losses(s status.Snapshot) {
 	}
 	if full := l.Full; full.Count > 0 {
 		f.wrong(kinds.MailboxFull, "have the owner fetch and remove the mail, or raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES"+doctorNames,
-			"the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).counting(full.Count).lastAt(full.Last)
+			"the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).lastAt(full.Last)
+	}
+	if lost := l.NoRoom; recent(lost, lostFor) {
+		f.wrong(kinds.MailRefused, "make room, and have the owners ask their senders to send again what is missing"+thenDismiss+doctorNames,
+			"deposits for owners on the list that were refused for lack of room: %d, the last at %s", lost.Count, at(lost)).counting(lost.Count).lastAt(lost.Last)
 	}
 	if lost := l.Listed.Expired; recent(lost, lostFor) {
 		f.wrong(kinds.MailExpired, "have the owners fetch their mail more often, or raise HOLDMAIL_OWNER_TTL; holdmail read tells each what it has lost"+thenDismiss+doctorNames,
@@ -64,7 +68,7 @@ func (f *findings) losses(s status.Snapshot) {
 		}
 		f.hint(advice, "messages that expired before they were fetched, in all: %d, the last at %s", lost.Count, at(lost))
 	}
-	if lost := l.Mail.Refused.Plus(l.OpenPayload.Refused); recent(lost, hintFor) && lost.Last.After(l.Full.Last) {
+	if lost := l.Mail.Refused.Plus(l.OpenPayload.Refused); recent(lost, hintFor) && lost.Last.After(l.Full.Plus(l.NoRoom).Last) {
 		advice := "holdmail read tells each owner about its own; docs/limits.md explains the room"
 		if isOpen(s) {
 			advice = listThem

@@ -1,6 +1,8 @@
 package status
 
-import "time"
+import (
+	"time"
+)
 
 // Loss counts the messages that were lost in one way.
 type Loss struct {
@@ -40,6 +42,8 @@ type AllLosses struct {
 	// Listed is the part of Mail and OpenPayload that was for owners on the relay's list, until 90 days after the last
 	// loss. It leaves out mail that has expired after its sender had shortened its life.
 	Listed Losses `json:"listed"`
+	// NoRoom is the part of Listed.Refused at which the mailbox or the store was full. Others were only too large.
+	NoRoom Loss `json:"noRoom,omitzero"`
 	// Full counts the refusals at the mailboxes of listed owners that have not been emptied since.
 	Full Loss `json:"full,omitzero"`
 

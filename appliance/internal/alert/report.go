@@ -121,8 +121,6 @@ func (i item) text() string {
 		return "Reminder: " + p.Text + "\nWhat to do: " + p.Remedy
 	case i.news == passed:
 		return "Resolved before an alert could be sent: " + p.Text
-	case i.record.hasRisen():
-		return "Resolved: " + p.Text
 	}
 	return "Resolved: " + shorten(i.record.Title, maxTitle)
 }

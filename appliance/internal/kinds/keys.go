@@ -23,10 +23,12 @@ func Hash(text string) string {
 // OfReleased returns the kind of an alert that 9e60005 has recorded, with the hash of its key and its text, or "" if only
 // its subject would tell.
 func OfReleased(hashedKey, text string) Kind {
-	if strings.HasPrefix(text, "hook ") { // which of the events of a hook it is does not matter
+	switch {
+	case strings.HasPrefix(text, "hook "): // which of the events of a hook it is does not matter
 		return HookExpired
-	}
-	if hashedKey == Hash(RedisWarning.Key()) { // it shares its key with two kinds that always have a subject
+	case strings.HasPrefix(text, "copies for "):
+		return CopiesWaiting
+	case hashedKey == Hash(RedisWarning.Key()): // it shares its key with two kinds that always have a subject
 		return RedisWarning
 	}
 	for k := range released() {

@@ -37,6 +37,7 @@ const (
 	MailExpiring      Kind = "mail-expiring"
 	MailExpired       Kind = "mail-expired"
 	MailboxFull       Kind = "mailbox-full"
+	MailRefused       Kind = "mail-refused"
 	WebhooksUncounted Kind = "webhooks-uncounted"
 	QueueNearlyFull   Kind = "queue-nearly-full"
 	WebhooksWaiting   Kind = "webhooks-waiting"

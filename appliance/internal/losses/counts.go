@@ -33,6 +33,7 @@ type counts struct {
 	Refused count `json:"refused,omitzero"` // for a hook, all that were answered with 503
 
 	Missed count `json:"missed,omitzero"` // the part of Expired in a mailbox that counts for all listed owners
+	NoRoom count `json:"noRoom,omitzero"` // the part of Refused for a listed owner at which the mailbox or the store was full
 	// The caps of a mailbox at its last refusal. 9e60005 has not recorded them.
 	MaxBytes    int64 `json:"maxBytes,omitzero"`
 	MaxMessages int64 `json:"maxMessages,omitzero"`
@@ -49,7 +50,8 @@ type counts struct {
 func (c counts) Then(d counts) counts {
 	return counts{
 		Expired: c.Expired.plus(d.Expired), Left: c.Left.plus(d.Left), Refused: c.Refused.plus(d.Refused),
-		Missed: c.Missed.plus(d.Missed), MaxBytes: cmp.Or(d.MaxBytes, c.MaxBytes), MaxMessages: cmp.Or(d.MaxMessages, c.MaxMessages),
+		Missed: c.Missed.plus(d.Missed), NoRoom: c.NoRoom.plus(d.NoRoom),
+		MaxBytes: cmp.Or(d.MaxBytes, c.MaxBytes), MaxMessages: cmp.Or(d.MaxMessages, c.MaxMessages),
 		TooLarge: c.TooLarge.plus(d.TooLarge), TooMany: c.TooMany.plus(d.TooMany),
 		Fetched: max(c.Fetched, d.Fetched), Warned: max(c.Warned, d.Warned),
 	}

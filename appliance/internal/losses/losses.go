@@ -41,6 +41,7 @@ type Options struct {
 	Rows storage.Rows
 	Mail interface {
 		List(ctx context.Context, recipient, after string) iter.Seq2[storage.Message, error]
+		Ready(context.Context) error
 	}
 	// RemoveExpired removes everything that has expired from the store. It writes nothing if nothing has.
 	RemoveExpired func(context.Context) error
@@ -59,8 +60,9 @@ type Options struct {
 // Record is the record of losses. Relays that share a store share it. It is safe for concurrent use.
 type Record struct {
 	Options
-	tally   *tally.Tally[counts]
-	fetches fetches
+	refusals unjudged
+	tally    *tally.Tally[counts]
+	fetches  fetches
 
 	updating turn
 
@@ -79,7 +81,8 @@ func New(o Options) *Record {
 	m.Limits[tally.Listed] = tally.Limit{Max: 1 << 17, Keep: Keep}
 	m.Limits[tally.Total] = tally.Limit{Keep: 100 * 365 * day}
 	return &Record{
-		Options: o, tally: tally.New(m, nil), fetches: fetches{changed: make(chan struct{}, 1)},
+		Options: o, tally: tally.New(m, nil), refusals: unjudged{came: make(chan struct{}, 1)},
+		fetches:  fetches{changed: make(chan struct{}, 1)},
 		updating: make(turn, 1), inspecting: make(turn, 1), warning: make(turn, 1),
 	}
 }
@@ -108,6 +111,7 @@ func (r *Record) count(totalKey, owner string, c counts, matters bool) {
 		events[1].Rank = tally.Listed
 		if c.Refused.N > 0 {
 			events[1].Value.MaxBytes, events[1].Value.MaxMessages = r.Caps.RecipientBytes, r.Caps.RecipientMessages
+			r.refusals.add(did.ID(owner), c.Refused)
 		}
 		if matters {
 			events[1].Value.Missed = c.Expired
@@ -146,6 +150,7 @@ func (r *Record) All(ctx context.Context) (status.AllLosses, error) {
 	if IsDown(errUpdate) {
 		return status.AllLosses{}, errUpdate
 	}
+	r.judgeRefusals(ctx)
 	all, err := r.totals(ctx)
 	if err != nil {
 		return all, err
@@ -167,6 +172,9 @@ func (r *Record) totals(ctx context.Context) (all status.AllLosses, err error) {
 			return all, err
 		}
 		*to = c.losses()
+		if key == allListed {
+			all.NoRoom = c.NoRoom.loss()
+		}
 	}
 	return all, nil
 }
@@ -178,6 +186,7 @@ func (r *Record) Run(ctx context.Context) {
 	defer g.Wait()
 	g.Go(func() { r.tally.Run(ctx, savePause) })
 	g.Go(func() { r.keepFetches(ctx) })
+	g.Go(func() { r.watchRefusals(ctx) })
 	tick := time.NewTicker(r.interval())
 	defer tick.Stop()
 	log := lossLog{log: r.Log}
@@ -197,6 +206,7 @@ func (r *Record) Run(ctx context.Context) {
 
 // Close saves what is still in memory, also on a full disk. Call it after Run and the last request.
 func (r *Record) Close(ctx context.Context) error {
+	r.judgeRefusals(ctx)
 	// The counts matter more than the fetches, which may take all the time that ctx has. If they fail here, they are tried again.
 	_ = r.tally.Save(ctx)
 	return errors.Join(r.saveFetches(ctx), r.tally.Close(ctx))

@@ -9,7 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 )
 
-// WhoseMailExpires returns the owners whose mail is about to expire. Like the next two methods, it leaves the errors of
+// WhoseMailExpires returns the owners whose mail is about to expire. Like the next methods, it leaves the errors of
 // the store to All.
 func (r *Record) WhoseMailExpires(ctx context.Context) (owners []did.ID) {
 	all, _ := r.runningOut(ctx)
@@ -27,22 +27,27 @@ func (r *Record) WhoseMailboxIsFull(ctx context.Context) []did.ID {
 	return owners
 }
 
-// WhoseMailHasExpired returns the owners who have lost mail, the latest loss first.
+// WhoseMailHasExpired returns the owners whose mail has expired, the latest loss first.
 func (r *Record) WhoseMailHasExpired(ctx context.Context) []did.ID {
-	missed, expired := map[did.ID]int64{}, map[did.ID]int64{} // the time of the last
+	if owners := r.whoHas(ctx, func(c counts) count { return c.Missed }); len(owners) > 0 {
+		return owners
+	}
+	return r.whoHas(ctx, func(c counts) count { return c.Expired }) // 9e60005 has not told the two apart
+}
+
+// WhoseMailWasRefused returns the owners for whose mail there was no room, the latest loss first.
+func (r *Record) WhoseMailWasRefused(ctx context.Context) []did.ID {
+	return r.whoHas(ctx, func(c counts) count { return c.NoRoom })
+}
+
+func (r *Record) whoHas(ctx context.Context, loss func(counts) count) []did.ID {
+	last := map[did.ID]int64{}
 	for owner := range r.Owners.All() {
 		for _, name := range namesOf(owner) {
-			c, _ := r.tally.Get(ctx, keyOf(name))
-			if c.Missed.N > 0 {
-				missed[owner] = max(missed[owner], c.Missed.Last)
-			}
-			if c.Expired.N > 0 {
-				expired[owner] = max(expired[owner], c.Expired.Last)
+			if c, _ := r.tally.Get(ctx, keyOf(name)); loss(c).N > 0 {
+				last[owner] = max(last[owner], loss(c).Last)
 			}
 		}
 	}
-	if len(missed) == 0 { // 9e60005 has not told the two apart
-		missed = expired
-	}
-	return slices.SortedFunc(maps.Keys(missed), func(a, b did.ID) int { return cmp.Or(cmp.Compare(missed[b], missed[a]), cmp.Compare(a, b)) })
+	return slices.SortedFunc(maps.Keys(last), func(a, b did.ID) int { return cmp.Or(cmp.Compare(last[b], last[a]), cmp.Compare(a, b)) })
 }
