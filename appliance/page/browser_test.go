@@ -99,7 +99,7 @@ func TestTheBrowserShowsTheFigures(t *testing.T) {
 	problems := []string{
 		">4 sent, 1 failed: the URL answered 401<",
 		"https://friend.example/&lt;b&gt;", "3 waiting, the oldest for 2 hours; 2 failed", "last failure 3 minutes ago: the endpoint answered 429",
-		">2 things to do<", "<strong>the clock is not synchronised", "run sudo timedatectl", ">none yet; next try in 2 hours<", "&lt;img src=x onerror",
+		">3 things to do<", ">checked less than a minute ago<", "<strong>the clock is not synchronised", "run sudo timedatectl", ">none yet; next try in 2 hours<", "&lt;img src=x onerror",
 	}
 	for _, tt := range []struct {
 		image, size, scheme string

@@ -20,8 +20,8 @@ func (errGone) Error() string {
 }
 func (errGone) Unwrap() error { return storage.ErrBroken }
 
-// Probe tests that mail would reach the disk: it checks that the file is still at its path, and makes a commit of two
-// pages unless one has just succeeded. A failed commit has the same effects as that of a deposit. While the file is not at
+// Probe tests that mail would reach the disk: it checks that the file is still at its path, and makes an empty
+// commit unless one has just succeeded. A failed commit has the same effects as that of a deposit. While the file is not at
 // its path, the store refuses deposits, and mail can be fetched and removed.
 func (s *Store) Probe(ctx context.Context) error {
 	w := s.writer

@@ -110,8 +110,8 @@ func TestNotificationsThroughGotify(t *testing.T) {
 	r.logs(t, "notification dropped")
 	for _, args := range [][]string{{"status"}, {"status", "--json"}, {"doctor", "relay"}} {
 		out, _ := r.command(args...).CombinedOutput()
-		if !strings.Contains(string(out), "the URL answered 401") || strings.Contains(string(out), "Awrong") || strings.Contains(string(out), owner.DID) {
-			t.Errorf("%s must name the failure, and no secret:\n%s", args, out)
+		if !strings.Contains(string(out), "the URL answered 401") || strings.Contains(string(out), "Awrong") || strings.Contains(string(out), owner.DID) != (args[0] == "doctor") {
+			t.Errorf("%s must name the failure, no secret, and the owner only for doctor:\n%s", args, out)
 		}
 	}
 	allow("AwFx3")
