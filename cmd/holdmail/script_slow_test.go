@@ -4,5 +4,5 @@ package main
 
 import "testing"
 
-// These scripts need programs such as curl, git or Tor.
+// These scripts take several seconds, or need programs such as curl, git or Tor.
 func TestSlowScripts(t *testing.T) { runScripts(t, "testdata/script-slow") }
