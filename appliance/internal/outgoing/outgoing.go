@@ -61,7 +61,7 @@ func isNear(address string) bool {
 
 // WarnOfNoProxy logs that calls are not made. what names them, in the plural.
 func WarnOfNoProxy(log *slog.Logger, what string) {
-	log.Warn(what + " are not sent: they must go through Tor, and ARCHON_DIDCOMM_TOR_PROXY is not set")
+	log.Warn(what + " are not sent: they must go through Tor, and no Tor proxy is set")
 }
 
 // Client returns a client for URLs that the operator has chosen. It follows no redirect, and logs the first call that it
