@@ -81,10 +81,10 @@ func (f failedStart) options(cause error) alert.Options {
 	if errors.Is(cause, config.ErrInvalid) && strings.Contains(strings.ToLower(cause.Error()), "onion") {
 		o.Way.OnlyTor, o.Name = true, "holdmail relay"
 	}
-	o.StateFile = alertsFile(c)
+	o.StateFile, o.Inherit = alertsFile(c), failedStartFile(c)
 	writable := o.StateFile != "" && unix.Access(c.DataFolder, unix.W_OK) == nil
 	if !writable && c.StateFolder != "" && durable.MakeFolder(c.StateFolder) == nil {
-		o.StateFile = failedStartFile(c)
+		o.StateFile, o.Inherit = failedStartFile(c), ""
 	}
 	return o
 }

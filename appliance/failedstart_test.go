@@ -79,3 +79,13 @@ func TestAProcessThatCannotRecordItsPostKeepsTrying(t *testing.T) {
 		t.Errorf("the posts are %q after %d tries, want one after 5", posts, tries)
 	}
 }
+
+func TestACauseIsNotPostedAgainWhenTheDataFolderReturns(t *testing.T) {
+	r := newWatchedRelay(t)
+	r.config.StateFolder = filepath.Join(r.folder, "state")
+	posts := r.failStart(inUse(1), nil)
+	r.must(os.Mkdir(r.config.DataFolder, 0o700))
+	if posts = append(posts, r.failStart(inUse(1), nil)...); len(posts) != 1 {
+		t.Errorf("the posts are %q, want one", posts)
+	}
+}

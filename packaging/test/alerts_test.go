@@ -35,6 +35,6 @@ func TestAServiceThatCannotStartPostsEachCauseOnce(t *testing.T) {
 
 		b.run(t, "echo ARCHON_DIDCOMM_PORT=none >>/etc/holdmail/holdmail.env")
 		b.fails(t, "systemctl restart holdmail", "exited with error code")
-		b.run(t, "grep 'Problem: the relay cannot start: its settings are wrong' /root/posts; test $(grep -c 'Problem: the relay cannot start' /root/posts) = 2")
+		b.run(t, "cat /root/posts; grep 'Problem: the relay cannot start: its settings are wrong' /root/posts; test $(grep -c 'Problem: the relay cannot start' /root/posts) = 2")
 	})
 }

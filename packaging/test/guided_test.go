@@ -217,6 +217,7 @@ func answerTheQuestions(t *testing.T, s session) (readEarlier string) {
 		t.Errorf("the recovery key is not shown:\n%s", shown)
 	}
 	s.answer("URL of ntfy", "http://127.0.0.1:82/cgi-bin/topic")
+	s.answer("URL of a check", "http://127.0.0.1:82/cgi-bin/topic?heartbeat")
 	out := s.healthy("    http://192.168.7.2:4236/didcomm\n", "    did:peer:2.", "█", "$ sudo holdmail doctor\n")
 	_, rest, _ := strings.Cut(out, "your earlier identity: ")
 	readEarlier, _, _ = strings.Cut(rest, "\n")
@@ -229,7 +230,7 @@ func checkSecondRun(t *testing.T, b box, s session) {
 	const settings = "cat /etc/holdmail/* /var/lib/holdmail/owners /home/ann/.config/holdmail/identity.json | sha256sum; systemctl show -p InvocationID holdmail"
 	before := b.run(t, settings)
 	s.press("sudo holdmail setup\n")
-	for _, question := range []string{"Enter keeps the address", "Another owner", "Another folder", "Another URL"} {
+	for _, question := range []string{"Enter keeps the address", "Another owner", "Another folder", "Another URL", "Another URL"} {
 		if shown := s.answer(question, ""); strings.Contains(shown, "cgi-bin") {
 			t.Errorf("the URL for alerts is shown:\n%s", shown)
 		}

@@ -78,7 +78,9 @@ func (s *state) inherit(file string) {
 		s.Records = append(s.Records, r)
 	}
 	s.save()
-	_ = os.Remove(file) // at worst, the ends of its problems are posted again
+	if !s.failing {
+		_ = os.Remove(file) // at worst, the ends of its problems are posted again
+	}
 }
 
 // encode leaves out the problems of which nothing was posted.
