@@ -38,8 +38,7 @@ type Rows interface {
 	// It returns ErrChanged if a row is not as expected, and a CountError if a counter would exceed its Max.
 	Change(ctx context.Context, c RowChange) error
 
-	// Age returns the time that has really passed since the store was created. With forNew, the result is for
-	// something that is about to be stored: no time from before now is added to the age later.
+	// Age returns the age of the store, as package age measures it. forNew makes no difference.
 	Age(ctx context.Context, forNew bool) (time.Duration, error)
 	// SourceName returns a short keyed hash of a source, as for Shares, or "" for the zero Source.
 	SourceName(ctx context.Context, from Source) (string, error)

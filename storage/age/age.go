@@ -1,5 +1,5 @@
-// Package age measures the age of a store: the time that has really passed since it was created.
-// The engines expire mail by this age, so setting the wall clock cannot expire it.
+// Package age measures the age of a store: the time for which its machine has run since it was created.
+// The engines expire mail by this age, so no wall clock can expire it.
 //
 // It stores nothing. An engine keeps the result of Clock.Save with its data.
 package age
@@ -16,10 +16,8 @@ import (
 
 // Clock measures the age of one store. It is safe for concurrent use.
 //
-// Within one boot the age follows the time since boot, even over several processes. The
-// time between two boots is added when the wall clock is synchronised, which may be minutes
-// after the start. If that never happens, the time is not counted and mail lives a little
-// longer, never shorter (docs/dev/storage.md, "Expiry and clocks").
+// The age follows the time since boot, also over several processes. The time between two boots is not counted: only a
+// wall clock could tell it, and a time server can be wrong too. Mail lives longer by that time, never shorter.
 type Clock struct {
 	clock storage.Clock
 
@@ -27,19 +25,15 @@ type Clock struct {
 	counted time.Duration
 	at      time.Duration // the clock's Elapsed when counted was updated
 	anchor  anchor        // the newest moment at which the wall clock was synchronised
-	pending bool          // the time between the anchor and this boot is not counted yet
-	skipped bool          // that time will never be counted: see AgeForNew
 	exact   bool          // the anchor is from this process, so the time since then is known
 }
 
 // maxOff is how long a board may have been off. A clock that is further ahead is wrong.
 const maxOff = 2 * 365 * 24 * time.Hour
 
-// What Save adds to the name of a boot before which some time was not counted.
-const (
-	pendingNote = "pending"
-	skippedNote = "skipped"
-)
+// skippedNote follows the name of the boot in a record whose anchor may be of another boot. Without it, an earlier release
+// would add the time since the anchor, also to newer mail.
+const skippedNote = "\nskipped"
 
 // anchor ties a synchronised wall-clock time to an age.
 type anchor struct {
@@ -48,7 +42,7 @@ type anchor struct {
 }
 
 // Restore returns a clock that continues from what Save returned last, or begins at
-// zero if saved is empty. known is false while some time may not be counted yet.
+// zero if saved is empty. known is false if that was in another boot, so that some time is not counted.
 func Restore(clock storage.Clock, saved []byte) (a *Clock, known bool, err error) {
 	a = &Clock{clock: clock, at: clock.Elapsed()}
 	if len(saved) == 0 {
@@ -58,21 +52,14 @@ func Restore(clock storage.Clock, saved []byte) (a *Clock, known bool, err error
 		return nil, false, fmt.Errorf("a clock record of %d bytes: %w", len(saved), storage.ErrDamaged)
 	}
 	a.counted = millis(saved)
-	elapsed := millis(saved[8:])
-	boot, note, _ := strings.Cut(string(saved[32:]), "\n")
-	a.skipped = note == skippedNote
 	if wall := int64(binary.BigEndian.Uint64(saved[16:])); wall != 0 {
 		a.anchor = anchor{time.UnixMilli(wall), millis(saved[24:])}
 	}
-	if boot != "" && boot == clock.Boot() && a.at >= elapsed {
-		a.counted += a.at - elapsed
-		a.pending = note == pendingNote
-		return a, true, nil
+	if !SameBoot(clock, saved) {
+		return a, false, nil
 	}
-	anchored := !a.anchor.wall.IsZero() && !a.skipped
-	a.pending = anchored
-	a.count()
-	return a, anchored && !a.pending, nil
+	a.counted += max(a.at-millis(saved[8:]), 0)
+	return a, true, nil
 }
 
 func millis(b []byte) time.Duration {
@@ -87,12 +74,7 @@ func (a *Clock) count() (synced bool) {
 	if !synced {
 		return false
 	}
-	wall := a.clock.Now()
-	if a.pending {
-		a.pending = false
-		a.counted = max(a.counted, a.anchor.age+wall.Sub(a.anchor.wall))
-	}
-	a.anchor, a.exact, a.skipped = anchor{wall, a.counted}, true, false
+	a.anchor, a.exact = anchor{a.clock.Now(), a.counted}, true
 	return true
 }
 
@@ -117,26 +99,15 @@ func (a *Clock) Now() (age time.Duration, wall time.Time) {
 	return a.counted, wall
 }
 
-// AgeForNew returns the store's age for records that are added now. If the time between two boots is not known by
-// then, it is never counted, because that would shorten the life of these records.
-func (a *Clock) AgeForNew() time.Duration {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.count()
-	if a.pending {
-		a.pending, a.skipped = false, true
-	}
-	return a.counted
-}
+// AgeForNew is the same as Age.
+//
+// Deprecated: Use Age.
+func (a *Clock) AgeForNew() time.Duration { return a.Age() }
 
-// Age returns the store's age. It is cheaper than Now, because it asks whether the wall
-// clock is synchronised only while time is pending.
+// Age returns the store's age. It is cheaper than Now, because it does not ask whether the wall clock is synchronised.
 func (a *Clock) Age() time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.pending {
-		a.count()
-	}
 	return a.counted + a.clock.Elapsed() - a.at
 }
 
@@ -148,16 +119,13 @@ func (a *Clock) Save() []byte {
 	if !a.anchor.wall.IsZero() {
 		wall = a.anchor.wall.UnixMilli()
 	}
-	b := make([]byte, 0, 32+36)
+	b := make([]byte, 0, 32+36+len(skippedNote))
 	for _, v := range []int64{a.counted.Milliseconds(), a.at.Milliseconds(), wall, a.anchor.age.Milliseconds()} {
 		b = binary.BigEndian.AppendUint64(b, uint64(v))
 	}
 	b = append(b, a.clock.Boot()...)
-	switch {
-	case a.pending:
-		b = append(b, "\n"+pendingNote...)
-	case a.skipped:
-		b = append(b, "\n"+skippedNote...)
+	if wall != 0 && !a.exact {
+		b = append(b, skippedNote...)
 	}
 	return b
 }
@@ -170,13 +138,12 @@ func (a *Clock) Raise(d time.Duration) {
 	a.move(max(d, a.counted))
 }
 
-// Set makes the age d, which may be lower. Time that is not counted by now is never counted.
+// Set makes the age d, which may be lower.
 func (a *Clock) Set(d time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.advance()
 	a.move(d)
-	a.pending, a.skipped = false, !a.exact
 }
 
 // move changes the age, but not a wall-clock time that is exact. The caller holds mu.
@@ -187,12 +154,10 @@ func (a *Clock) move(to time.Duration) {
 	a.counted = to
 }
 
-// Pending reports whether the age may still grow by the time between two boots.
-func (a *Clock) Pending() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.pending
-}
+// Pending returns false: the age never grows by the time between two boots.
+//
+// Deprecated: There is nothing to wait for.
+func (a *Clock) Pending() bool { return false }
 
 // SameBoot reports whether Save returned saved in this boot, so that Restore continues it exactly.
 func SameBoot(clock storage.Clock, saved []byte) bool {

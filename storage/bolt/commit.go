@@ -165,7 +165,7 @@ func (w *writer) try(tasks []*task, results []error) (failed int, err error) {
 		return failed, err
 	}
 	defer w.rollback(tx)
-	t, err := newTxn(tx, w.store, slices.ContainsFunc(tasks, func(t *task) bool { return t.bytes > 0 }))
+	t, err := newTxn(tx, w.store)
 	if err != nil {
 		return failed, err
 	}

@@ -173,10 +173,7 @@ func (r *Rows) counted(rows tree, counts []storage.Count) ([]storage.Row, error)
 }
 
 // Age implements storage.Rows.
-func (r *Rows) Age(_ context.Context, forNew bool) (time.Duration, error) {
-	if forNew {
-		return r.store.age.AgeForNew(), nil
-	}
+func (r *Rows) Age(_ context.Context, _ bool) (time.Duration, error) {
 	return r.store.age.Age(), nil
 }
 

@@ -26,12 +26,9 @@ type txn struct {
 	keepCounted func()       // is called if the store is as t has left it
 }
 
-// newTxn begins the work of a transaction that adds records, or that only changes and removes some.
-func newTxn(tx *bbolt.Tx, s *Store, adds bool) (*txn, error) {
+// newTxn begins the work of a transaction.
+func newTxn(tx *bbolt.Tx, s *Store) (*txn, error) {
 	age, now := s.age.Now()
-	if adds {
-		age = s.age.AgeForNew()
-	}
 	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, changes: s.writer.changes, headWhole: checkHead(tx) == nil}
 	for _, l := range []*recordLog{&t.mail, &t.hooks} {
 		l.records, l.owners = t.recorded(l.records), t.recorded(l.owners)

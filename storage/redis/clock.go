@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -104,9 +103,6 @@ func (s *Store) callOn(c redis.Conn, name string, args ...any) (r reply, err err
 		now, wall := own.Now()
 		if !s.opts.ListExpired {
 			wall = time.Time{}
-		}
-		if slices.Contains([]string{"add", "settle", "copy", "add_delivery"}, name) {
-			now = own.AgeForNew()
 		}
 		r, err = run(c, name, now, onLine(line, own, wall), args...)
 		switch {

@@ -58,7 +58,7 @@ func (s *Store) follow(c redis.Conn) (reading, error) {
 	line := r.line
 	if moved && (line == noLine || r.mark.state == pending) {
 		line = newLine() // the time that is pending would shorten the life of this relay's mail
-		if err := s.markClock(c, own, r.line, line, stateOf(own), false); err != nil {
+		if err := s.markClock(c, own, r.line, line, running, false); err != nil {
 			return r, err
 		}
 	}
@@ -83,10 +83,10 @@ func (s *Store) watchClock(c redis.Conn) error {
 	defer s.clock.mu.Unlock()
 	r, err := s.follow(c)
 	own, line := s.clock.own.Load(), *s.clock.line.Load()
-	if err != nil || r.isRecent() && r.sinceMark() < s.markInterval() && r.mark.state == stateOf(own) && agree(own.Age(), r.estimate()) {
+	if err != nil || r.isRecent() && r.sinceMark() < s.markInterval() && r.mark.state == running && agree(own.Age(), r.estimate()) {
 		return err
 	}
-	return s.markClock(c, own, line, line, stateOf(own), false)
+	return s.markClock(c, own, line, line, running, false)
 }
 
 // markInterval is a small part of the life of mail. A relay of an older version that starts is behind by up to that time.

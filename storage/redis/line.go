@@ -41,7 +41,7 @@ type markState string
 
 const (
 	running markState = "running"
-	pending markState = "pending" // it may still add the time for which its machine was off
+	pending markState = "pending" // of an earlier release, which may still add the time for which its machine was off
 	stopped markState = "stopped"
 )
 
@@ -118,7 +118,7 @@ func (s *Store) tryJoining(c redis.Conn) (*age.Clock, error) {
 	if !sure || line == noLine || r.mark.state == pending {
 		line = newLine()
 	}
-	if err := s.markClock(c, own, r.line, line, stateOf(own), !known); err != nil {
+	if err := s.markClock(c, own, r.line, line, running, !known); err != nil {
 		return nil, err
 	}
 	if !known {
@@ -127,13 +127,6 @@ func (s *Store) tryJoining(c redis.Conn) (*age.Clock, error) {
 	s.clock.last = r
 	s.clock.line.Store(&line)
 	return own, err
-}
-
-func stateOf(own *age.Clock) markState {
-	if own.Pending() {
-		return pending
-	}
-	return running
 }
 
 // markClock makes a mark on the line to. It returns errOtherLine unless the store is on the line from. guessed means
@@ -147,7 +140,7 @@ func (s *Store) markClock(c redis.Conn, own *age.Clock, from, to string, state m
 // leaveLine notes that this relay no longer watches the server's clock. Other relays then renew the mark.
 func (s *Store) leaveLine() {
 	own := s.clock.own.Load()
-	if own == nil || own.Pending() || s.down.Load() {
+	if own == nil || s.down.Load() {
 		return
 	}
 	// After a failure the store is as after a crash.

@@ -63,11 +63,11 @@ func (r *Registry) Lease(ctx context.Context, max int, maxBytes int64, d time.Du
 	if err != nil {
 		return nil, fmt.Errorf("leasing deliveries: %w", err)
 	}
-	const fields = 5
+	const fields = 6
 	leased := make([]storage.LeasedDelivery, len(found)/fields)
 	for i := range leased {
 		f := found[i*fields:]
-		leased[i].StoredDelivery = storage.StoredDelivery{ID: f.text(0), Hook: hookOf(f.text(1)), Received: f.time(2), Size: f.number(3)}
+		leased[i].StoredDelivery = storage.StoredDelivery{ID: f.text(0), Hook: hookOf(f.text(1)), Received: f.time(2), Size: f.number(3), Left: f.age(5)}
 		leased[i].Attempt = int(f.number(4))
 	}
 	return leased, nil

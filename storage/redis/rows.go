@@ -61,12 +61,9 @@ func appendRows(args []any, rows []storage.Row) []any {
 }
 
 // Age implements storage.Rows.
-func (r *Rows) Age(ctx context.Context, forNew bool) (time.Duration, error) {
+func (r *Rows) Age(ctx context.Context, _ bool) (time.Duration, error) {
 	if _, err := r.store.now(ctx); err != nil { // the first connection restores the clock
 		return 0, err
-	}
-	if forNew {
-		return r.store.clock.own.Load().AgeForNew(), nil
 	}
 	return r.store.clock.own.Load().Age(), nil
 }

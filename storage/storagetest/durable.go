@@ -44,7 +44,7 @@ func RunDurable(t *testing.T, at func(t testing.TB) Durable) {
 		{"a consumed challenge stays consumed after restarts and crashes", testSpentStaysSpent},
 		{"challenges expire while the engine is stopped", testChallengesExpireWhileStopped},
 		{"mail ages during a restart within one boot", testAgesInBoot},
-		{"mail ages during a reboot if the clock is synchronised", testAgesOverReboot},
+		{"mail does not age between two boots, whatever a time server says", testAgesOverReboot},
 		{"mail that arrives before the clock is set has its whole lifetime", testMailBeforeTheClockIsSet},
 		{"an unsynchronised clock does not age mail", testNeverSynced},
 		{"a boot with a wrong date loses no mail", testWrongBoot},
@@ -202,7 +202,6 @@ func testChallengesExpireWhileStopped(t *testing.T, d Durable) {
 	b.issue("before a reboot")
 	d.stop(b, false)
 	b.clock.Reboot("boot-2", time.Minute)
-	b.clock.SetSynced(false) // so the downtime is unknown
 	b = d.resume(b)
 	b.consume(false, "before a reboot")
 }
@@ -231,13 +230,12 @@ func testAgesOverReboot(t *testing.T, d Durable) {
 	b.clock.Advance(30 * time.Minute)
 	b.deposit("young", "ann")
 	d.stop(b, true)
-	b.clock.Reboot("boot-2", 40*time.Minute)
-	b.clock.SetSynced(false)
+	b.clock.Reboot("boot-2", 10*365*24*time.Hour)
 	b = d.resume(b)
-	b.wantMail("ann", "old", "young") // the downtime is not known yet
-	b.clock.SetSynced(true)
+	b.wantMail("ann", "old", "young")
+	b.clock.Advance(30 * time.Minute)
 	b.wantMail("ann", "young")
-	b.clock.Advance(20 * time.Minute)
+	b.clock.Advance(30 * time.Minute)
 	b.wantMail("ann")
 }
 
@@ -268,7 +266,7 @@ func testNeverSynced(t *testing.T, d Durable) {
 	b.clock.Reboot("boot-2", 1000*time.Hour)
 	b = d.resume(b)
 	b.wantMail("ann", "one")
-	b.clock.SetSynced(true) // there is no earlier moment to count from
+	b.clock.SetSynced(true)
 	b.wantMail("ann", "one")
 	b.clock.Advance(time.Hour)
 	b.wantMail("ann")

@@ -17,7 +17,7 @@ func RunDurableHooks(t *testing.T, at func(t testing.TB) Durable) {
 		{"deliveries and registrations survive a crash", func(t *testing.T, d Durable) { testHooksAfterRestart(t, d, true) }},
 		{"ids do not repeat after an orderly stop", func(t *testing.T, d Durable) { testIDsAfterRestart(t, d, false) }},
 		{"ids do not repeat after a crash", func(t *testing.T, d Durable) { testIDsAfterRestart(t, d, true) }},
-		{"deliveries age during restarts and reboots", testHooksAge},
+		{"deliveries age during restarts, and not between two boots", testHooksAge},
 		{"a boot with a wrong date loses no deliveries", testHooksWrongBoot},
 		{"a home computer that returns has its deliveries", func(t *testing.T, d Durable) { testComputerReturns(t, d, false) }},
 		{"a home computer that returns after crashes has its deliveries", func(t *testing.T, d Durable) { testComputerReturns(t, d, true) }},
@@ -99,12 +99,11 @@ func testHooksAge(t *testing.T, d Durable) {
 	b.deliver("new", "a")
 	d.stop(b, false)
 	b.clock.Reboot("boot-2", 40*time.Minute)
-	b.clock.SetSynced(false)
 	b = d.resume(b)
-	b.wantDeliveries("young", "new") // the downtime is not known yet
-	b.clock.SetSynced(true)
+	b.wantDeliveries("young", "new")
+	b.clock.Advance(30 * time.Minute)
 	b.wantDeliveries("new")
-	b.clock.Advance(20 * time.Minute)
+	b.clock.Advance(30 * time.Minute)
 	b.wantDeliveries()
 	b.deliver("newest", "a")
 	b.wantHookTotals(1, 6)

@@ -104,7 +104,7 @@ func (t Table) copyRows(ctx context.Context, to Table) (n int, err error) {
 
 func (t Table) copyClock(ctx context.Context, to Table) error {
 	now, errNow := t.Now(ctx)
-	age, errAge := to.Age(ctx, true)
+	age, errAge := to.Age(ctx, false)
 	if err := cmp.Or(errNow, errAge); err != nil {
 		return err
 	}

@@ -31,19 +31,19 @@ const (
 )
 
 // Now returns the time on a clock that never jumps, and goes on where it was if the table is copied to another store.
-func (t Table) Now(ctx context.Context) (time.Duration, error) { return t.now(ctx, false) }
-
-// NowForNew is like Now. It is for the expiry of something that is about to be stored.
-func (t Table) NowForNew(ctx context.Context) (time.Duration, error) { return t.now(ctx, true) }
-
-func (t Table) now(ctx context.Context, forNew bool) (time.Duration, error) {
+func (t Table) Now(ctx context.Context) (time.Duration, error) {
 	var offset time.Duration
 	if _, err := t.Read(ctx, offsetKey, &offset); err != nil {
 		return 0, err
 	}
-	age, err := t.Age(ctx, forNew)
+	age, err := t.Age(ctx, false)
 	return age + offset, err
 }
+
+// NowForNew is the same as Now.
+//
+// Deprecated: Use Now.
+func (t Table) NowForNew(ctx context.Context) (time.Duration, error) { return t.Now(ctx) }
 
 // Read decodes a record or a counter into v, and reports whether it exists.
 func (t Table) Read(ctx context.Context, key string, v any) (bool, error) {

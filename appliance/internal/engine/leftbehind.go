@@ -121,6 +121,8 @@ func (l *LeftBehind) check(ctx context.Context, u *usedStore) (left *status.Left
 		return nil, false
 	case err != nil:
 		return l.unreadable(*u, err), true
+	case !mayHaveMail && len(waiting.Records) > 0: // a closed store does not age over a reboot
+		return nil, true
 	}
 	u.Origin = waiting.Origin
 	left = &status.LeftBehind{Store: u.Name, Since: u.Left, Partial: waiting.Partial, Remedy: l.remedy(*u, l.isTwin(*u) || waiting.HasRow)}

@@ -90,7 +90,7 @@ func (m Memo[T]) Change(ctx context.Context, key string, next func(T) T) error {
 	if m.Rows == nil {
 		return nil
 	}
-	now, err := m.table().NowForNew(ctx)
+	now, err := m.table().Now(ctx)
 	if err != nil {
 		return err
 	}

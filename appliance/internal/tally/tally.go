@@ -209,7 +209,7 @@ func (t *Tally[T]) putBack(taken []Record[T]) {
 
 // write adds events to their records in one transaction, which commits nothing if they change nothing.
 func (t *Tally[T]) write(ctx context.Context, events func(*table.Tx) []Record[T]) error {
-	now, err := t.memo.table().NowForNew(ctx)
+	now, err := t.memo.table().Now(ctx)
 	if err != nil {
 		return err
 	}

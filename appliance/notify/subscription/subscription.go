@@ -11,6 +11,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -75,11 +76,19 @@ func (e entry) end() time.Time { return e.Expires }
 
 // Open reads the URLs. A server that cannot be reached is no error: Refresh reads them later.
 func Open(o Options) (*Service, error) {
-	s := &Service{options: o, limits: newLimits(), urls: newTable[entry](o.URLs, o.Now), codes: newTable[pendingCode](o.Codes, o.Now)}
+	s := &Service{options: o, limits: newLimits(), urls: newTable[entry](o.URLs, withoutJumps(o.Now)), codes: newTable[pendingCode](o.Codes, o.Now)}
 	if err := s.Refresh(context.Background()); err != nil && !errors.Is(err, storage.ErrUnavailable) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// withoutJumps returns a clock that follows now, but not a jump ahead. By it, expired URLs are removed for good.
+func withoutJumps(now func() time.Time) func() time.Time {
+	first, began := now().Round(0), time.Now()
+	return func() time.Time {
+		return slices.MinFunc([]time.Time{now().Round(0), first.Add(time.Since(began))}, time.Time.Compare)
+	}
 }
 
 // Refresh reads the URLs if another relay has changed them.

@@ -35,9 +35,14 @@ func open(t testing.TB, file string, max int) *relay {
 
 func openDocuments(t testing.TB, urls, codes subscription.Document, max int) *relay {
 	t.Helper()
+	return openWithClock(t, urls, codes, max, time.Now)
+}
+
+func openWithClock(t testing.TB, urls, codes subscription.Document, max int, now func() time.Time) *relay {
+	t.Helper()
 	r := &relay{}
 	var err error
-	r.Service, err = subscription.Open(subscription.Options{URLs: urls, Codes: codes, Max: max, Name: "https://relay.example", Changed: func() {}, Now: time.Now})
+	r.Service, err = subscription.Open(subscription.Options{URLs: urls, Codes: codes, Max: max, Name: "https://relay.example", Changed: func() {}, Now: now})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,5 +200,19 @@ func TestURLsThatMayNotBeCalled(t *testing.T) {
 		if _, err := r.Set(context.Background(), ann, url, "", client(1)); !errors.Is(err, subscription.ErrURL) {
 			t.Errorf("%q: %v, want ErrURL", url, err)
 		}
+	}
+}
+
+func TestAClockThatJumpsAheadRemovesNoURL(t *testing.T) {
+	var ahead time.Duration
+	r := openWithClock(t, subscription.NewFile(""), subscription.NewFile(""), 2, func() time.Time { return time.Now().Add(ahead) })
+	errAnn := r.subscribe(ann, target, 1)
+	ahead = 10 * 365 * 24 * time.Hour
+	if err := errors.Join(errAnn, r.subscribe("did:cid:bob", target+"0", 2)); err != nil {
+		t.Fatal(err)
+	}
+	ahead = 0
+	if got := r.URL(string(ann)); got != target {
+		t.Errorf("after the correction of the clock the URL is %q, want %q", got, target)
 	}
 }

@@ -61,7 +61,7 @@ func (overdueError) Error() string { return "an older parcel is not swept yet" }
 // repeat with the same bytes changes nothing. Conflicts and caps give an *openpayload.Refusal.
 func (s *Store) Add(ctx context.Context, a Arrival) (r Receipt, err error) {
 	for {
-		now, err := s.Table.NowForNew(ctx)
+		now, err := s.Table.Now(ctx)
 		if err != nil {
 			return r, err
 		}

@@ -102,7 +102,7 @@ func (u *Upload) beginPiece() error {
 
 // Flush commits what was written, so that it can be read. Other packages may call it only after the last Write.
 func (u *Upload) Flush() (b Body, err error) {
-	now, err := u.store.Table.NowForNew(u.ctx)
+	now, err := u.store.Table.Now(u.ctx)
 	if err != nil {
 		return b, err
 	}

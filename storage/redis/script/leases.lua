@@ -30,7 +30,7 @@ function calls.lease()
         max, bytes = max - 1, bytes - tonumber(d[3])
         call('ZADD', 'holdmail:leases', at + time, id)
         local attempt = call('HINCRBY', delivery_key(id), 'attempt', 1)
-        for _, v in ipairs({id, d[1], d[2], tonumber(d[3]), attempt}) do reply[#reply + 1] = v end
+        for _, v in ipairs({id, d[1], d[2], tonumber(d[3]), attempt, tonumber(d[4]) - now}) do reply[#reply + 1] = v end
       end
     end
   end
