@@ -30,6 +30,7 @@ func openWebhooks(c config.Config, stores engine.Stores, connections int) (all [
 	for _, setup := range c.Webhook.Setups {
 		o := queue.Options{
 			Sealer:     setup,
+			Rows:       stores.Rows,
 			MaxLive:    min(c.Webhook.MaxLive, connections/8/n),
 			MaxPolls:   max(maxPolls/n, 2),
 			KeepLeases: setup.IsConch(),

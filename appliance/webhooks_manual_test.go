@@ -67,6 +67,7 @@ type manual struct {
 
 var (
 	manualExample = regexp.MustCompile("(?s)```(json|http)\n(.*?)\n```")
+	manualWait    = regexp.MustCompile(`"waitedMs":\d+,"restarted":(true|false)`)
 	manualCall    = regexp.MustCompile(`^[A-Z]+ (/hooks/|[^ ?]+)`)
 )
 
@@ -139,6 +140,7 @@ func (m manual) deliverWhilePolling(r webhookRelay) (sender *bufio.Reader) {
 		d := delivery(r.t, got)
 		if d.Live {
 			m.replace(delivery(r.t, m.answer(r.t, next)), d)
+			got.Body = manualWait.ReplaceAllString(got.Body, manualWait.FindString(m.text))
 			m.compare(r.t, next, got)
 			if plaintext := string(r.decrypt(d).AppendJSON(nil)); plaintext != m.plaintext {
 				r.t.Errorf("the delivery is\n%s\nwant\n%s", plaintext, m.plaintext)

@@ -68,13 +68,14 @@ type Options struct {
 	PublicURL string           // the start of all hook URLs; "" means that it is taken from each request
 	MaxBody   int64            // bytes of a delivery
 	Caps      storage.HookCaps // of each home computer, which it can ask for
-	TTL       time.Duration    // of a delivery, which a Conch gateway can ask for
+	TTL       time.Duration    // of a delivery
 }
 
 // API answers the webhook calls. It is safe for concurrent use.
 type API struct {
 	Options
 	computers []*computer
+	started   time.Time
 }
 
 // computer answers the calls of one home computer.
@@ -94,7 +95,7 @@ const UploadMemory = maxUploads * 2 * maxAcknowledgement
 
 // New returns the webhook API.
 func New(o Options) *API {
-	a := &API{Options: o}
+	a := &API{Options: o, started: time.Now()}
 	for _, c := range o.Computers {
 		var f format = ownFormat{a}
 		if c.Conch != nil {

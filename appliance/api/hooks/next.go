@@ -27,12 +27,14 @@ func (c *computer) next(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	running := time.Since(c.started)
 	batch, err := c.Queue.Next(r.Context(), poll)
 	register := errors.Is(err, queue.ErrOtherHooks)
 	if err != nil && !register {
 		return err
 	}
-	form := batchForm{`{"deliveries":[`, writeLeased, `]}`}
+	write := func(out *bufio.Writer, l queue.Leased, sealed []byte) { c.writeLeased(out, l, sealed, running) }
+	form := batchForm{`{"deliveries":[`, write, `]}`}
 	if register {
 		form.after = `],"register":true}`
 	}
@@ -66,6 +68,13 @@ func parsePoll(query string) (poll queue.Poll, err error) {
 		}
 		poll.Hooks = new(queue.Digest(digest))
 	}
+	if values.Has("now") {
+		millis, err := strconv.ParseInt(values.Get("now"), 10, 48)
+		if err != nil {
+			return queue.Poll{}, badRequest("now must be a time in Unix milliseconds")
+		}
+		poll.Time = time.UnixMilli(millis)
+	}
 	return poll, nil
 }
 
@@ -92,10 +101,11 @@ func parseIDList(list string) (ids []string, ok bool) {
 	return ids, len(ids) <= maxHolding
 }
 
-// writeLeased writes one delivery. out keeps the first error until Flush.
-func writeLeased(out *bufio.Writer, l queue.Leased, sealed []byte) {
-	fmt.Fprintf(out, `{"id":"%s","hook":"%x","receivedAt":%d,"live":%t,"attempt":%d,"sealed":"`,
-		l.ID, l.Hook, l.Received.UnixMilli(), l.Live, l.Attempt)
+// writeLeased writes one delivery, of a relay that had been running for a time before the lease. out keeps the first error until Flush.
+func (c *computer) writeLeased(out *bufio.Writer, l queue.Leased, sealed []byte, running time.Duration) {
+	waited := max(c.TTL-l.Left, 0)
+	fmt.Fprintf(out, `{"id":"%s","hook":"%x","receivedAt":%d,"waitedMs":%d,"restarted":%t,"live":%t,"attempt":%d,"sealed":"`,
+		l.ID, l.Hook, l.Received.UnixMilli(), waited.Milliseconds(), waited >= running, l.Live, l.Attempt)
 	writeBase64(out, base64.StdEncoding, sealed)
 	out.WriteString(`"}`)
 }

@@ -1,6 +1,7 @@
 package pull
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -40,7 +41,8 @@ func (p *Pull) arrive(s *sealed) arrival {
 		return unreadable
 	}
 	hook, served := p.hooks.served[s.Hook]
-	switch r, refused := p.checkTime(s.received(), hook); {
+	dated := p.dateOf(s, hook, request)
+	switch r, refused := p.checkTime(s, dated); {
 	case refused:
 		p.refuse(s.ID, r)
 		return left
@@ -51,7 +53,7 @@ func (p *Pull) arrive(s *sealed) arrival {
 		return taken
 	}
 	delete(p.refused, s.ID)
-	return p.take(s, hook, path, request)
+	return p.take(s, dated.Time, hook, path, request)
 }
 
 // acknowledgeKnown reports whether a delivery came before. The relay has then missed the
@@ -77,8 +79,8 @@ func (p *Pull) drop(id, reason string, details ...any) {
 
 // take makes a job of a delivery, unless the journal is full. path is the part of the
 // path below the hook, as the sender wrote it.
-func (p *Pull) take(s *sealed, hook Hook, path string, request webhook.Request) arrival {
-	if err := p.fits(s.Hook, int64(len(s.Sealed))); err != nil {
+func (p *Pull) take(s *sealed, dated time.Time, hook Hook, path string, request webhook.Request) arrival {
+	if err := cmp.Or(p.fits(s.Hook, int64(len(s.Sealed))), p.fitsAhead(s.received())); err != nil {
 		p.polls.problem = err.Error()
 		if p.Once {
 			p.missed = err
@@ -86,9 +88,12 @@ func (p *Pull) take(s *sealed, hook Hook, path string, request webhook.Request) 
 		return left
 	}
 	j := &job{request: &request, entry: journal.Entry{
-		ID: s.ID, Received: s.received(), Arrived: p.Now(), HookHash: s.Hook, Hook: hook.Name, Method: request.Method,
+		ID: s.ID, Received: s.received(), Arrived: p.latestNow(), HookHash: s.Hook, Hook: hook.Name, Method: request.Method,
 		Path: withQuery(path, request), Size: int64(len(request.Body)), Sealed: s.Sealed,
 	}}
+	if !dated.Equal(s.received()) {
+		j.entry.Signed = dated
+	}
 	var err error
 	if j.path, err = hook.route(path); err != nil {
 		p.refusePath(j, hook, s.Live, err)
@@ -97,7 +102,7 @@ func (p *Pull) take(s *sealed, hook Hook, path string, request webhook.Request) 
 	id := identify(hook, j.path, request)
 	if hook.Verify != "" {
 		unchecked := id
-		switch id, err = hook.verify(p.base, request, path, s.received()); {
+		switch id, err = hook.verify(p.base, request, path, dated); {
 		case errors.Is(err, errProbe):
 			p.answerProbe(j)
 			return taken

@@ -38,7 +38,7 @@ func (p *Pull) commit() {
 		entries[i] = &j.entry
 	}
 	if err := p.Journal.Save(p.Now(), entries...); err != nil {
-		p.commitFailed(err)
+		p.writeFailed(err)
 		return
 	}
 	p.pauses.journal.reset()
@@ -57,9 +57,9 @@ func (p *Pull) commit() {
 	}
 }
 
-// commitFailed waits for space if the disk is full. Until then, deliveries stay where they are,
+// writeFailed waits for space if the disk is full. Until then, deliveries stay where they are,
 // because their results could not be saved.
-func (p *Pull) commitFailed(err error) {
+func (p *Pull) writeFailed(err error) {
 	if p.Once || !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 		p.fail(err)
 		return

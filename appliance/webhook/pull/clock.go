@@ -1,35 +1,80 @@
 package pull
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hookage"
+	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/signature"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
 const (
 	ageSlack = time.Hour       // by which a delivery may be older than the journal's MaxAge
-	maxAhead = 5 * time.Minute // of the relay's clock
+	maxApart = 5 * time.Minute // by which two clocks may differ, and still agree
 )
 
-// checkTime reports whether a delivery must stay at the relay because of the time of its receipt, and why.
-func (p *Pull) checkTime(received time.Time, hook Hook) (r refusal, refused bool) {
-	age, maxAge, forgotten := p.Now().Sub(received), p.Journal.MaxAge()+ageSlack, p.polls.forgotten
-	if hook.Verify != "" && age > hookage.Default {
+// date is when a delivery has arrived at the relay.
+type date struct {
+	time.Time
+	signed bool // its hook checks a time that the sender has signed
+}
+
+// dateOf returns the time of receipt that the relay claims, unless the time in the signature shows that its clock was
+// wrong. The time for which the delivery has waited must confirm that, or it is a replay by a stranger. A hacked relay
+// gains nothing, because it can claim the signed time in the first place.
+func (p *Pull) dateOf(s *sealed, hook Hook, r webhook.Request) date {
+	claimed := s.received()
+	sender, err := signature.Of(hook.Verify)
+	if err != nil {
+		return date{Time: claimed}
+	}
+	signed, ok := sender.Time(r)
+	waited, known := s.waited()
+	if !ok || !known || signed.Sub(claimed).Abs() <= signature.Tolerance {
+		return date{claimed, ok}
+	}
+	for _, now := range []time.Time{p.Now(), p.Relay.time()} {
+		arrived := now.Add(-waited)
+		mayBeEarlier := s.Restarted && signed.After(claimed) && signed.Before(arrived)
+		if signed.Sub(arrived).Abs() <= signature.Tolerance || mayBeEarlier {
+			return date{signed, true}
+		}
+	}
+	return date{claimed, true}
+}
+
+// receiptOf returns the date of a delivery in the journal.
+func receiptOf(e journal.Entry) time.Time {
+	if e.Signed.IsZero() {
+		return e.Received
+	}
+	return e.Signed
+}
+
+// checkTime reports whether a delivery must stay at the relay because of its date, and why. One from the future need not:
+// the ledger remembers it until that time is over.
+func (p *Pull) checkTime(s *sealed, d date) (r refusal, refused bool) {
+	age := p.Now().Sub(d.Time)
+	maxAge := p.Journal.MaxAge() + ageSlack
+	forgotten := p.polls.forgotten
+	if d.signed && age > hookage.Default {
 		// A relay can claim any time of receipt that fits the signed one, also a later one than the first time.
 		// The ledger has younger deliveries, unless both clocks have jumped.
 		forgotten = forgotten.Add(2 * signature.Tolerance)
 	}
+	// The relay's word that a delivery is young counts only if the ledger would know of an earlier handover.
+	waited, known := s.waited()
+	isYoung := age <= maxAge || known && waited <= maxAge && d.After(p.Journal.Since())
 	switch {
-	case age < -maxAhead:
-		return refusal{reason: wrongClock, off: age + maxAhead}, true
-	case age > maxAge && p.isYoungAtRelay(received, maxAge):
+	case !isYoung && p.isYoungAtRelay(d.Time, maxAge):
 		return refusal{reason: wrongClock, off: age - maxAge}, true
-	case !received.After(forgotten) && p.isYoungAtRelay(received, hookage.Default):
-		return refusal{reason: wrongClock, off: forgotten.Sub(received)}, true
-	case !received.After(forgotten):
-		return refusal{reason: olderThanLedger, off: forgotten.Sub(received)}, true
-	case age > maxAge:
+	case !d.After(forgotten) && p.isYoungAtRelay(d.Time, hookage.Default):
+		return refusal{reason: wrongClock, off: forgotten.Sub(d.Time)}, true
+	case !d.After(forgotten):
+		return refusal{reason: olderThanLedger, off: forgotten.Sub(d.Time)}, true
+	case !isYoung:
 		return refusal{reason: tooOld, off: age - maxAge}, true
 	}
 	return r, false
@@ -40,14 +85,41 @@ func (p *Pull) checkTime(received time.Time, hook Hook) (r refusal, refused bool
 func (p *Pull) isYoungAtRelay(received time.Time, age time.Duration) bool {
 	there := p.Relay.time()
 	ageThere := there.Sub(received)
-	return p.Now().Sub(there) > maxAhead && -maxAhead <= ageThere && ageThere <= age
+	return p.Now().Sub(there) > maxApart && -maxApart <= ageThere && ageThere <= age
 }
 
-// earliestNow returns the earlier of the time here and the time at the relay. The
-// ledger forgets by it, so that one clock that jumps ahead removes no entry.
-func (p *Pull) earliestNow() time.Time {
-	if here, there := p.Now(), p.Relay.time(); here.After(there) {
-		return there
+// fitsAhead returns an error if a delivery from the far future may not enter the ledger. It stays there for long, so a
+// hacked relay must not be able to fill the ledger with such deliveries.
+func (p *Pull) fitsAhead(received time.Time) error {
+	if received.Sub(p.Now()) <= journal.Keep {
+		return nil
 	}
-	return p.Now()
+	if u := p.Journal.Usage(); u.LedgerBytes > u.LedgerMax/2 {
+		return journal.ErrLedgerFull
+	}
+	return nil
+}
+
+// readings are the last two of this computer's clock, an hour or a run apart. They are zero at first.
+type readings struct{ earlier, last time.Time }
+
+func (r *readings) add(now time.Time) {
+	r.earlier = r.last
+	r.last = now.Round(0) // without the monotonic clock, which would hide a jump
+}
+
+// earliestNow returns the earliest of the time here, the time at the relay, and an earlier reading here. The journal
+// expires by it, so that a clock that jumps ahead removes nothing, even if the relay has the same clock.
+func (p *Pull) earliestNow() time.Time {
+	times := []time.Time{p.Now(), p.Relay.time()}
+	if earlier := p.polls.readings.earlier; !earlier.IsZero() {
+		times = append(times, earlier)
+	}
+	return slices.MinFunc(times, time.Time.Compare)
+}
+
+// latestNow returns the later of the time here and the time at the relay. The log counts a delivery's age from it, so
+// that the correction of a clock that was behind removes nothing.
+func (p *Pull) latestNow() time.Time {
+	return slices.MaxFunc([]time.Time{p.Now(), p.Relay.time()}, time.Time.Compare)
 }

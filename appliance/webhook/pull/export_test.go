@@ -49,7 +49,7 @@ func (r *Relay) SetConnectionAge(d time.Duration) {
 
 // Next polls once, without a wait.
 func (r *Relay) Next(ctx context.Context) error {
-	_, err := r.next(ctx, 0, maxBatch, "")
+	_, err := r.next(ctx, 0, maxBatch, "", time.Now())
 	return err
 }
 

@@ -157,7 +157,7 @@ func (p *Pull) startHandler(ctx context.Context, l *lane, j *job) {
 	l.busy, p.handling.last = append(l.busy, j), l
 	size := j.entry.Size
 	p.handling.jobs, p.handling.bytes = p.handling.jobs+1, p.handling.bytes+size
-	e, d := j.entry, Delivery{ID: j.entry.ID, Hook: p.hookOf(&j.entry), Received: j.entry.Received, Repeat: t.Marked}
+	e, d := j.entry, Delivery{ID: j.entry.ID, Hook: p.hookOf(&j.entry), Received: receiptOf(j.entry), Repeat: t.Marked}
 	d.Verified = e.Verified != "" && e.Verified == d.Hook.Verify
 	if j.request != nil {
 		d.Request, d.Path = *j.request, j.path

@@ -18,7 +18,7 @@ var (
 // Open decrypts a delivery of the journal. It returns what a handler gets, except for the hook, of which it
 // knows only the name.
 func Open(key seal.Key, e journal.Entry, sealed []byte) (d Delivery, err error) {
-	d = Delivery{ID: e.ID, Hook: Hook{Name: e.Hook}, Received: e.Received, Waited: time.Since(e.Received) > longAfter}
+	d = Delivery{ID: e.ID, Hook: Hook{Name: e.Hook}, Received: receiptOf(e), Waited: time.Since(receiptOf(e)) > longAfter}
 	path := ""
 	if d.Request, path, err = open(key, e.ID, e.Received, e.HookHash, sealed); err != nil {
 		return d, err

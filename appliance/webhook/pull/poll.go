@@ -21,13 +21,14 @@ const (
 
 // polls is the state of the calls that fetch deliveries. There is one call at a time.
 type polls struct {
-	busy      bool   // calling, or in a pause
-	prepared  bool   // the hooks were read since the last poll
-	connected bool   // the relay has our key and our hooks
-	full      error  // of a relay that cannot store the hooks until deliveries leave it
-	drained   bool   // the last poll found no deliveries
-	problem   string // why deliveries of the last poll stay at the relay
-	expired   time.Time
+	busy      bool      // calling, or in a pause
+	prepared  bool      // the hooks were read since the last poll
+	connected bool      // the relay has our key and our hooks
+	full      error     // of a relay that cannot store the hooks until deliveries leave it
+	drained   bool      // the last poll found no deliveries
+	problem   string    // why deliveries of the last poll stay at the relay
+	expired   time.Time // when readings was last renewed, and the journal expired
+	readings  readings
 	forgotten time.Time // by the journal, as of the last poll
 
 	registering bool           // a call has the hooks
@@ -63,8 +64,9 @@ func (p *Pull) startPoll(ctx context.Context) {
 	if p.polls.connected {
 		registered = p.hooks.digest
 	}
+	now := p.Now()
 	p.work(func() func() {
-		b, err := p.Relay.next(ctx, wait, maxBatch, registered)
+		b, err := p.Relay.next(ctx, wait, maxBatch, registered, now)
 		return func() {
 			p.polls.busy = false
 			if ctx.Err() == nil {
@@ -138,11 +140,12 @@ func (p *Pull) pausePolls(d time.Duration) {
 // checkSpace returns an error if the journal is full. It removes what is
 // expired first.
 func (p *Pull) checkSpace() error {
-	err := p.Journal.Fits(maxBatch, 0)
-	if err == nil && time.Since(p.polls.expired) < expireEvery {
+	if time.Since(p.polls.expired) >= expireEvery {
+		p.polls.expired = time.Now()
+		p.polls.readings.add(p.Now())
+	} else if p.Journal.Fits(maxBatch, 0) == nil {
 		return nil
 	}
-	p.polls.expired = time.Now()
 	if errExpire := p.Journal.Expire(p.earliestNow()); errors.Is(errExpire, journal.ErrDamaged) {
 		p.fail(errExpire)
 		return errExpire

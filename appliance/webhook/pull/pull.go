@@ -3,7 +3,7 @@
 // accept or refuse it.
 //
 // It trusts the relay only to store deliveries. It drops what it cannot decrypt, leaves what
-// has an impossible time, and never hands over twice what the relay hands out again. It checks
+// is too old, and never hands over twice what the relay hands out again. It checks
 // signatures only for a hook that names its sender: otherwise the targets do, over the request exactly as the
 // sender made it. It does not know how a target is reached: package program has two ways.
 package pull
@@ -51,7 +51,8 @@ type Pull struct {
 	// that has a new result at one of its targets, once that is saved. They must not block.
 	Report func(Status)
 	Tried  func(journal.Entry)
-	// Previous may be the last status of an earlier run. The losses that it has logged are not logged again.
+	// Previous may be the last status of an earlier run. The losses that it has logged are not logged again, and the
+	// journal at first expires only what is old by its time too.
 	Previous Status
 	// Now is the clock. New sets time.Now.
 	Now func() time.Time
@@ -120,6 +121,7 @@ func (p *Pull) Run(ctx context.Context) error {
 	ctx, p.stop = context.WithCancel(ctx)
 	defer p.end()
 	p.status.LastTurnedAway, p.status.LastExpired = p.Previous.LastTurnedAway, p.Previous.LastExpired
+	p.polls.readings.add(p.Previous.Updated)
 	if err := p.readHooks(); err != nil {
 		return err
 	}
@@ -141,6 +143,10 @@ func (p *Pull) Run(ctx context.Context) error {
 func (p *Pull) launch(ctx context.Context) {
 	p.sendAcknowledgements(ctx)
 	if ctx.Err() != nil || p.unsaved.stalled {
+		return
+	}
+	if err := p.Journal.Reserve(); err != nil {
+		p.writeFailed(err)
 		return
 	}
 	p.startHandlers(ctx)

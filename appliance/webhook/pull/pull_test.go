@@ -134,7 +134,7 @@ func TestAnswersAreSentWithoutHTMLEscapes(t *testing.T) {
 	}
 }
 
-func TestDeliveriesWithAnImpossibleTimeWaitUntilTheClocksAgree(t *testing.T) {
+func TestDeliveriesThatSeemTooOldWaitUntilTheClocksAgree(t *testing.T) {
 	maxAge := 7*24*time.Hour + time.Hour
 	for _, tt := range []struct {
 		name    string
@@ -144,8 +144,7 @@ func TestDeliveriesWithAnImpossibleTimeWaitUntilTheClocksAgree(t *testing.T) {
 		{"a week and an hour old", maxAge, false},
 		{"a millisecond older", maxAge + time.Millisecond, true},
 		{"from 1970", 20370 * 24 * time.Hour, true},
-		{"five minutes ahead", -5 * time.Minute, false},
-		{"a millisecond further ahead", -5*time.Minute - time.Millisecond, true},
+		{"ten years ahead", -3650 * day, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h := newHome(t)
@@ -189,8 +188,7 @@ func TestThereIsAStatusBeforeTheFirstPoll(t *testing.T) {
 // The status counts refused deliveries of earlier batches, not only of the last one.
 func TestRefusedDeliveriesStayInTheStatus(t *testing.T) {
 	h := newHome(t)
-	early := h.seal("d1", h.now.Add(time.Hour), post("x"))
-	h.relay.add(early)
+	h.relay.add(h.seal("d1", h.now.Add(-10*day), post("x")))
 	stop, wait := h.run(h.handler)
 	eventually(t, "it is leased", func() bool { return inspect(h.relay, func() bool { return h.relay.leased["d1"] }) })
 	h.relay.add(h.seal("d2", h.now, post("y")))

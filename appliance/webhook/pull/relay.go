@@ -97,9 +97,10 @@ func (s RelayStatus) CheckKey(k seal.Key) error {
 }
 
 // next leases up to max deliveries, and waits for the first. registered is the digest of the hooks that the relay
-// should have, or "".
-func (r *Relay) next(ctx context.Context, wait time.Duration, max int, registered string) (b batch, err error) {
+// should have, or "". now tells the relay the time, in case its clock is far behind.
+func (r *Relay) next(ctx context.Context, wait time.Duration, max int, registered string, now time.Time) (b batch, err error) {
 	query := url.Values{"wait": {strconv.Itoa(int(wait.Seconds()))}, "max": {strconv.Itoa(max)}}
+	query.Set("now", strconv.FormatInt(now.UnixMilli(), 10))
 	if registered != "" {
 		query.Set("registered", registered)
 	}

@@ -52,6 +52,8 @@ type delivery struct {
 	ID         string `json:"id"`
 	Hook       string `json:"hook"`
 	ReceivedAt int64  `json:"receivedAt"`
+	WaitedMs   *int64 `json:"waitedMs,omitempty"`
+	Restarted  bool   `json:"restarted"`
 	Sealed     []byte `json:"sealed"`
 	Live       bool   `json:"live"`
 	Attempt    int    `json:"attempt"`

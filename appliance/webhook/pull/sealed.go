@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"math"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
@@ -18,11 +19,21 @@ type sealed struct {
 	ID         string `json:"id"`
 	Hook       string `json:"hook"`
 	ReceivedAt int64  `json:"receivedAt"` // Unix milliseconds
+	WaitedMs   *int64 `json:"waitedMs"`   // nil if the relay does not say
+	Restarted  bool   `json:"restarted"`  // the relay has, so WaitedMs lacks the time in which its machine was off
 	Sealed     []byte `json:"sealed"`
 	Live       bool   `json:"live"` // the sender waits for an answer
 }
 
 func (s sealed) received() time.Time { return time.UnixMilli(s.ReceivedAt).UTC() }
+
+// waited returns how long the delivery has waited at least, whatever the relay's clock has shown.
+func (s sealed) waited() (d time.Duration, known bool) {
+	if s.WaitedMs == nil || *s.WaitedMs < 0 || *s.WaitedMs > math.MaxInt64/int64(time.Millisecond) {
+		return 0, false
+	}
+	return time.Duration(*s.WaitedMs) * time.Millisecond, true
+}
 
 // deliveryID matches ids that are safe in a list, in a header and in the ledger.
 var deliveryID = lazy.Regexp(`^[A-Za-z0-9._~-]{1,64}$`)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -53,7 +52,7 @@ func TestLargeHeadersOfOneHookLeaveRoomForOthers(t *testing.T) {
 func TestDeliveriesThatStayAtTheRelayDelayNoOthers(t *testing.T) {
 	h := newHome(t)
 	for i := range 40 { // more than one poll returns
-		h.relay.add(h.seal(fmt.Sprint("d", i), h.now.Add(time.Hour), post("x")))
+		h.relay.add(h.seal(fmt.Sprint("d", i), h.now.Add(-10*day), post("x")))
 	}
 	h.relay.add(h.seal("good", h.now, post("x")))
 	p, j := h.newPull(h.handler)

@@ -134,7 +134,7 @@ func (p *Pull) verifyKept(j *job, hook Hook) (err error) {
 	if err != nil {
 		return err
 	}
-	id, err := hook.verify(p.base, request, path, j.entry.Received)
+	id, err := hook.verify(p.base, request, path, receiptOf(j.entry))
 	if err != nil {
 		return err
 	}

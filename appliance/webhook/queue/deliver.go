@@ -3,19 +3,11 @@ package queue
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/storage"
 )
-
-// ErrClock means that the relay cannot date deliveries. The home computer refuses those with a wrong time, because
-// a relay could hand out old ones again.
-var ErrClock = errors.New("the clock of the relay is not set yet")
-
-// earliest is long before the first release. A board without a clock chip starts in 1970.
-func earliest() time.Time { return time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) }
 
 // Deliver seals a request and stores it. If the home computer is polling, it gets the
 // delivery at once. Once Deliver returns nil, the delivery survives a crash. After an error,
@@ -32,8 +24,8 @@ func (s *Service) Deliver(ctx context.Context, hook storage.Hook, plaintext []by
 	if err != nil {
 		return nil, err
 	}
-	if received.Before(earliest()) {
-		return nil, ErrClock
+	if received, err = s.home.date(ctx, received); err != nil {
+		return nil, err
 	}
 	sealed, err := s.sealer.Seal(id, received, plaintext)
 	if err != nil {

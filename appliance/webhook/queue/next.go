@@ -17,6 +17,7 @@ type Poll struct {
 	Wait  time.Duration // for the first delivery
 	Renew []string      // ids of deliveries with leases to renew
 	Hooks *Digest       // of the hooks that the home computer has registered; nil if it does not say
+	Time  time.Time     // by the clock of the home computer; zero if it does not say
 }
 
 // Next leases the oldest deliveries that are free, each to one caller. It waits for the first,
@@ -26,6 +27,9 @@ type Poll struct {
 // If Poll.Hooks is not the digest of the registered hooks, Next stops waiting, and returns ErrOtherHooks together
 // with the batch, which may be empty. Otherwise it returns the error of ctx if that ends, or an error of the Registry.
 func (s *Service) Next(ctx context.Context, poll Poll) ([]Leased, error) {
+	if !poll.Time.IsZero() {
+		s.home.set(ctx, poll.Time)
+	}
 	if len(poll.Renew) > 0 {
 		if err := s.registry.Renew(ctx, poll.Renew, LeaseTime); err != nil {
 			return nil, err

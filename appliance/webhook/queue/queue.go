@@ -3,7 +3,7 @@
 //
 // It cannot decrypt them, and it knows hooks only by the hash of their ids. It does not know
 // HTTP, and leaves authentication to its caller. Leases and waiting senders are only in
-// memory: a poll does not write to disk, and after a restart every delivery can be leased
+// memory: a poll writes only its time, once an hour, and after a restart every delivery can be leased
 // again.
 //
 // Relays that share a Store also share a Registry, and tell each other about polls, deliveries and

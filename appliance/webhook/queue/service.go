@@ -16,6 +16,9 @@ type Options struct {
 	Sealer  Sealer
 	MaxLive int // senders that may wait for an answer at the same time
 
+	// Rows keeps the time of the last poll over a restart, under a key with Topic. It may be nil.
+	Rows storage.Rows
+
 	// MaxPolls is how many calls of Next may wait at the same time. Another call ends the oldest, since
 	// its client may be gone. It must be above zero.
 	MaxPolls int
@@ -37,6 +40,7 @@ type Service struct {
 	store      Store
 	registry   Registry
 	sealer     Sealer
+	home       *homeClock
 	maxLive    int
 	maxPolls   int
 	keepLeases bool
@@ -60,6 +64,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		store:      o.Store,
 		registry:   o.Registry,
 		sealer:     o.Sealer,
+		home:       newHomeClock(o.Rows, o.Topic),
 		maxLive:    o.MaxLive,
 		maxPolls:   o.MaxPolls,
 		keepLeases: o.KeepLeases,

@@ -50,29 +50,22 @@ func TestWrongClocksLeaveLeasesAlone(t *testing.T) {
 	}
 }
 
-// A board that has never known the time cannot date webhooks, and the home computer would refuse them for ever.
-// The sender is told to try again.
+// A board that has never known the time cannot date webhooks until a home computer polls. The sender is told to try again.
 func TestWebhooksNeedAClockThatWasSet(t *testing.T) {
 	t.Parallel()
 	h := newHomeComputer(t)
-	clock := moveToBoard(t, h.relay)
-	clock.reboot(t, day(1970, 1, 1))
+	moveToBoard(t, h.relay).reboot(t, day(1970, 1, 1))
 	h.relay.start(t)
 	path := h.addHook(t, "door")
-	h.start(t, path)
+	h.register(t, path)
 	if a := h.deliver(t, path, "ring"); a.Status != http.StatusServiceUnavailable || a.Header.Get("Retry-After") == "" {
 		t.Errorf("in 1970: %d %s, want 503 with Retry-After", a.Status, a.Body)
 	}
-	clock.set(t, time.Now(), true)
+	pullOnce := func() { h.run(t, "pull", "--once", "--relay", h.relay.URL, "--to", h.receiver.URL) }
+	pullOnce()
 	h.deliver(t, path, "ring")
-	clock.set(t, time.Now().AddDate(0, 0, 10), false) // the relay knows better now
-	h.deliver(t, path, "ring later")
-	h.relay.kill(t)
-	clock.reboot(t, day(2060, 1, 1))
-	h.relay.start(t)
-	h.registered(t, path)
-	h.deliver(t, path, "ring again")
-	h.receiver.await(t, 3)
+	pullOnce()
+	h.receiver.await(t, 1)
 }
 
 // register registers a hook as "holdmail pull" does.

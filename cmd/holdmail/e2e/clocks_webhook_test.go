@@ -19,7 +19,7 @@ func TestWebhookOfTenDaysArrivesWithTheSettingThatRelayAndDoctorName(t *testing.
 	h.relay.logs(t, setting)
 	path := h.addHook(t, "door")
 	pullOnce := func() { h.run(t, "pull", "--once", "--relay", h.relay.URL, "--to", h.receiver.URL) }
-	pullOnce()
+	h.register(t, path) // a poll would tell the relay today's date
 	h.wantDoctor(t, "keeps deliveries for 30d", setting)
 
 	h.deliver(t, path, "ring")

@@ -25,6 +25,8 @@ type Entry struct {
 	ID       string    `json:"id"`       // given by the relay
 	Received time.Time `json:"received"` // by the relay
 	Arrived  time.Time `json:"arrived"`  // here
+	// Signed is the time in its signature, if that has taken the place of Received because the relay's clock was wrong.
+	Signed   time.Time `json:"signed,omitzero"`
 	HookHash string    `json:"hookHash"`
 	Hook     string    `json:"hook"`   // its name
 	Method   string    `json:"method"` // of the request
@@ -86,6 +88,14 @@ func (e *Entry) targetsOf(digest [32]byte) []Target {
 		targets[i].Known = t.Known || t.Alike && digest == e.Digests[0]
 	}
 	return targets
+}
+
+// latestDate returns the time until which a replay of the delivery may be dated.
+func (e *Entry) latestDate() time.Time {
+	if e.Signed.After(e.Received) {
+		return e.Signed
+	}
+	return e.Received
 }
 
 // sizeInLog returns what a new entry takes in the log.

@@ -20,7 +20,7 @@ import (
 
 // The layout of the file. A file of version 1 has only a ledger.
 //
-//	holdmail-ledger   schema
+//	holdmail-ledger   schema; since, in Unix milliseconds
 //	entries           the ledger: see there
 //	log               number -> facts about a delivery
 //	requests          number -> the sealed request
@@ -32,6 +32,7 @@ var (
 	logTree     = []byte("log")
 	requestTree = []byte("requests")
 	schemaKey   = []byte("schema")
+	sinceKey    = []byte("since")
 )
 
 // Open opens the journal at path, and creates the file if it does not exist. The folder must
@@ -100,9 +101,10 @@ func openError(err error) error {
 }
 
 // initialize creates the trees in a new file, and the missing ones in a file of version 1. It
-// refuses the file of another program.
+// refuses the file of another program. A file that has all trees opens on a full disk too.
 func (j *Journal) initialize() error {
-	return j.update(func(tx *bbolt.Tx) error {
+	hasTrees := false
+	err := j.update(func(tx *bbolt.Tx) error {
 		first, _ := boltfile.Wrap(tx.Cursor().Bucket()).Cursor().First()
 		isNew := first == nil
 		if !isNew {
@@ -110,6 +112,7 @@ func (j *Journal) initialize() error {
 				return err
 			}
 		}
+		hasTrees = boltfile.TreeOf(tx, requestTree).Exists()
 		for _, name := range [][]byte{headTree, ledgerTree, logTree, requestTree} {
 			if _, err := tx.CreateBucketIfNotExists(name); err != nil {
 				return err
@@ -118,8 +121,15 @@ func (j *Journal) initialize() error {
 		if err := j.ledger.loadForgotten(boltfile.TreeOf(tx, ledgerTree), isNew); err != nil {
 			return err
 		}
+		if err := j.loadSince(boltfile.TreeOf(tx, headTree), time.Now()); err != nil {
+			return err
+		}
 		return boltfile.TreeOf(tx, headTree).Put(schemaKey, []byte{schemaVersion})
 	})
+	if hasTrees && isFull(err) {
+		return nil
+	}
+	return err
 }
 
 func checkHead(tx *bbolt.Tx) error {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hookage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
@@ -45,6 +46,24 @@ func (j *Journal) Forgotten(here, there time.Time) time.Time {
 		return time.UnixMilli(usual)
 	}
 	return time.UnixMilli(max(f.newest, min(f.bound, usual)))
+}
+
+// Since returns the time from which the ledger has known all deliveries: a week before it began, because it would have
+// taken those then. An older delivery may have been handed over with another journal.
+func (j *Journal) Since() time.Time { return j.since }
+
+// loadSince reads that time. It writes it if the file has none, or if the clock was ahead then.
+func (j *Journal) loadSince(head boltfile.Tree, now time.Time) error {
+	j.since = now.AddDate(1000, 0, 0) // unknown
+	if saved := head.Get(sinceKey); len(saved) == expirySize {
+		j.since = time.UnixMilli(expiryOf(saved))
+	}
+	began := now.Add(-hookage.Default)
+	if now.UnixMilli() < clockUnset || !began.Before(j.since) {
+		return nil
+	}
+	j.since = began
+	return head.Put(sinceKey, binary.BigEndian.AppendUint64(nil, uint64(began.UnixMilli())))
 }
 
 // forget removes entries, and records the newest of their deliveries. That replaces a time in the future.

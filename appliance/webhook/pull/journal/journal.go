@@ -50,11 +50,13 @@ type Journal struct {
 	db     *bbolt.DB
 	facts  cipher.AEAD // encrypts the facts about deliveries
 	limits Limits
+	since  time.Time
 
-	mu     sync.Mutex // guards the rest; held while writing
-	ledger ledger
-	log    usage
-	recent recent
+	mu       sync.Mutex // guards the rest; held while writing
+	ledger   ledger
+	log      usage
+	recent   recent
+	reserved int64 // bytes from the start of the file that have blocks
 }
 
 // MaxAge returns how old a delivery may be when it comes from the relay. The ledger remembers it for longer.
@@ -97,8 +99,8 @@ func (j *Journal) FitsShare(hookHash string) error {
 }
 
 // Fits returns nil if the journal has room for more deliveries with the given number of sealed bytes. It
-// returns ErrLedgerFull or ErrLogFull otherwise. A delivery that is larger than the log fits
-// while no other waits.
+// returns ErrLedgerFull, ErrLogFull or the error of a full disk otherwise. A delivery that is larger than the log
+// fits while no other waits.
 func (j *Journal) Fits(deliveries int, bytes int64) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -108,5 +110,5 @@ func (j *Journal) Fits(deliveries int, bytes int64) error {
 	case j.log.waiting > 0 && j.log.waitingBytes+bytes+int64(deliveries)*recordBytes > j.limits.LogBytes:
 		return ErrLogFull
 	}
-	return nil
+	return j.reserve(bytes + int64(deliveries)*deliveryReserve)
 }

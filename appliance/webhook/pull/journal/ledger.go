@@ -62,7 +62,7 @@ func expiryOf(value []byte) int64 {
 
 // idValue returns the entry for the id of a delivery.
 func idValue(e *Entry, at time.Time) []byte {
-	received := max(e.Received.UnixMilli(), 1)
+	received := max(e.latestDate().UnixMilli(), 1)
 	if e.Unverified {
 		at, received = at.Add(keepUnverified-Keep), 0
 	}
@@ -100,10 +100,10 @@ func (j *Journal) Had(digest [32]byte, to string) (had bool, err error) {
 }
 
 // record writes an entry of the log into the ledger. Its age counts from at, or from the
-// time that the relay claims if that is later.
+// date of the delivery if that is later, unless anybody may have sent it.
 func (l *ledger) record(tree boltfile.Tree, e *Entry, at time.Time) error {
-	if e.Received.After(at) {
-		at = e.Received
+	if date := e.latestDate(); date.After(at) && !e.Unverified {
+		at = date
 	}
 	if lacksID(tree, e) {
 		if err := l.put(tree, idKey(e.ID), idValue(e, at)); err != nil {

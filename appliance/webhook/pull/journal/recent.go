@@ -125,10 +125,14 @@ func (j *Journal) moveRecent(t trees) error {
 // committed notes the outcome of a transaction that has called moveRecent.
 func (r *recent) committed(err error) {
 	r.unsure = err != nil
-	if err == nil {
-		r.results = nil
-		r.file.rewind()
+	if err != nil {
+		return
 	}
+	if len(r.results) > 0 && r.file.file == nil { // they are of an earlier run
+		r.file.remove()
+	}
+	r.results = nil
+	r.file.rewind()
 }
 
 // commitRecent commits the recent results, if there are any.
@@ -139,7 +143,7 @@ func (j *Journal) commitRecent() error {
 	return j.change(func(trees) error { return nil })
 }
 
-// recoverRecent commits the results that a crash has left, and removes their file.
+// recoverRecent commits the results that a crash or a full disk has left. If the disk is full, a later commit does that.
 func (j *Journal) recoverRecent() error {
 	saved, err := j.recent.file.read()
 	if err != nil {
@@ -148,10 +152,12 @@ func (j *Journal) recoverRecent() error {
 	if err := j.addRecent(saved); err != nil {
 		return err
 	}
-	if err := j.commitRecent(); err != nil {
+	switch err := j.commitRecent(); {
+	case err == nil:
+		j.recent.file.remove()
+	case !isFull(err):
 		return err
 	}
-	j.recent.file.remove()
 	return nil
 }
 

@@ -90,13 +90,27 @@ func (c claim) isSigned(key []byte, url string) bool {
 	return slices.ContainsFunc(c.macs, func(got []byte) bool { return hmac.Equal(got, want) })
 }
 
-func checkTime(text string, received time.Time) error {
-	seconds, err := strconv.ParseUint(text, 10, 40)
+// Time returns the time in the signature of a request, if it has one. Only Check shows that the sender has written it.
+func (s Sender) Time(r webhook.Request) (signed time.Time, ok bool) {
+	c, err := s.read(r)
 	if err != nil {
+		return time.Time{}, false
+	}
+	return parseTime(c.time)
+}
+
+func parseTime(text string) (signed time.Time, ok bool) {
+	seconds, err := strconv.ParseUint(text, 10, 37) // JSON cannot hold a year above 9999
+	return time.Unix(int64(seconds), 0).UTC(), err == nil
+}
+
+func checkTime(text string, received time.Time) error {
+	signed, ok := parseTime(text)
+	if !ok {
 		return errors.New("the time of its signature is malformed")
 	}
-	if off := received.Sub(time.Unix(int64(seconds), 0)).Abs(); off > Tolerance {
-		return fmt.Errorf("the time of its signature is %v from that at which the relay received it: it is a replay, or the clock of the relay is wrong", off.Round(time.Second))
+	if off := received.Sub(signed).Abs(); off > Tolerance {
+		return fmt.Errorf("the time of its signature is %v from that at which the relay received it: it is a replay, or a clock was wrong then", off.Round(time.Second))
 	}
 	return nil
 }

@@ -1,0 +1,58 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"syscall"
+
+	"go.etcd.io/bbolt"
+	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/storage/bolt/pages"
+)
+
+const (
+	resultsReserve  = 512 << 10      // bytes for the commit of the results of all handlers that run
+	deliveryReserve = 4 * pages.Size // bytes that the commit of a delivery takes besides its request
+	reserveStep     = 256 << 10
+)
+
+// Reserve returns nil if the disk has set aside the space for the next results. Without it a full disk would lose them,
+// and their deliveries would be handed over again.
+func (j *Journal) Reserve() error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.reserve(0)
+}
+
+// reserve allocates the blocks of the file, and those that it needs to grow by some bytes and by the results. It returns an
+// error only for a full disk: some file systems cannot allocate, and a commit reports other faults. The caller holds the lock.
+func (j *Journal) reserve(bytes int64) error {
+	need := bytes + resultsReserve
+	_ = j.view(func(tx *bbolt.Tx) error {
+		need += tx.Size()
+		return nil
+	})
+	if need <= j.reserved {
+		return nil
+	}
+	need += reserveStep - need%reserveStep
+	if err := allocate(j.db.Path(), need); isFull(err) {
+		return fmt.Errorf("the disk of %s is full: %w", j.db.Path(), err)
+	}
+	j.reserved = need
+	return nil
+}
+
+func allocate(path string, size int64) error {
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return unix.Fallocate(int(file.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, size)
+}
+
+// isFull reports whether a write has failed for lack of space.
+func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
