@@ -29,6 +29,18 @@ func TestAStandbyIsUsedWithinAMinute(t *testing.T) {
 	})
 }
 
+func TestTheWaitForAStandbySurvivesRestarts(t *testing.T) {
+	inOutage(t, "every 20 seconds", forwardTo("a.example", "b.example"), func(o *outage) {
+		o.answer(down, "a")
+		o.mail(week, "one")
+		for range 6 {
+			o.pass(20 * time.Second)
+			o.restart()
+		}
+		o.wantAt("b", "one")
+	})
+}
+
 func TestARestartScattersNoMail(t *testing.T) {
 	for _, answer := range []int{down, masked, http.StatusBadGateway} {
 		inOutage(t, fmt.Sprint(answer), forwardTo("a.example", "b.example"), func(o *outage) {

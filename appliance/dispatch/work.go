@@ -215,8 +215,8 @@ func (s *Service) overtaken(ctx context.Context, d delivery) bool {
 
 // skip lets the plan go on without a target that it has waited for too long, and reports whether it did.
 //
-// Otherwise it saves for how long the plan has waited, so that restarts do not put the end off. It saves
-// only an eighth of the timeout at a time, to spare the disk.
+// Otherwise it saves for how long the plan has waited, so that restarts do not put the end off. To spare the
+// disk, it saves only an eighth of the timeout at a time. The wait for a standby is over after a few tries, and each is saved.
 func (s *Service) skip(ctx context.Context, d delivery) bool {
 	t, p, delay := s.timing(d), d.patienceWith(d.to), s.delays.of(d.queue.key, d.Size)
 	d.queue.retryAt = t.action()
@@ -234,7 +234,11 @@ func (s *Service) skip(ctx context.Context, d delivery) bool {
 		return s.fail(ctx, d, (*plan).giveUp, delay.reason)
 	}
 	waited, saved := time.Since(delay.since), time.Duration(d.target().Waited)*time.Second
-	if waited-saved >= max(s.RouteTimeout/8, time.Second) {
+	step := time.Second
+	if p.haste == afterTimeout {
+		step = max(s.RouteTimeout/8, step)
+	}
+	if waited-saved >= step {
 		s.save(ctx, d, func(p *plan) { p.waited(d.to, waited) })
 	}
 	return false
