@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -28,12 +29,25 @@ var ErrTaken = errors.New("it has other content")
 // relay. Run does not return it.
 var ErrLeave = errors.New("the message stays at the relay")
 
+// UnsavedError is an error of Store.Sync which means that all messages are durable, except for some.
+type UnsavedError struct {
+	IDs []string // of the messages that must stay at the relay
+	Err error
+}
+
+// Error returns the text of Err.
+func (e *UnsavedError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *UnsavedError) Unwrap() error { return e.Err }
+
 // Store saves messages.
 type Store interface {
 	// Save saves one message. It returns ErrTaken, wrapped, if the Store has other bytes
 	// under the same id, and ErrLeave if the message must not be acknowledged.
 	Save(client.Message) error
 	// Sync returns nil once all saved messages are as durable as the Store can make them.
+	// After an error none is acknowledged, unless that is an *UnsavedError.
 	Sync() error
 }
 
@@ -80,8 +94,13 @@ func (p Pickup) Run(ctx context.Context) error {
 	if errors.Is(err, errNewer) {
 		err = nil
 	}
-	if err := p.Store.Sync(); err != nil {
-		return err // a message that may be lost must not be acknowledged
+	if errSync := p.Store.Sync(); errSync != nil {
+		unsaved, ok := errors.AsType[*UnsavedError](errSync)
+		if !ok {
+			return errSync // a message that may be lost must not be acknowledged
+		}
+		saved = slices.DeleteFunc(saved, func(id string) bool { return slices.Contains(unsaved.IDs, id) })
+		err = errSync
 	}
 	var unacknowledged error
 	if !p.Leave {

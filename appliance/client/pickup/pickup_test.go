@@ -82,14 +82,15 @@ func (s *store) Save(m client.Message) error {
 }
 
 func (s *store) Sync() error {
-	if s.syncError != nil {
+	unsaved, isPartial := errors.AsType[*pickup.UnsavedError](s.syncError)
+	if s.syncError != nil && !isPartial {
 		return s.syncError
 	}
 	s.synced = map[string]bool{}
 	for _, id := range s.saved {
-		s.synced[id] = true
+		s.synced[id] = !isPartial || !slices.Contains(unsaved.IDs, id)
 	}
-	return nil
+	return s.syncError
 }
 
 func newPickup(t testing.TB, r *relay, s *store) pickup.Pickup {
@@ -132,6 +133,7 @@ func TestAcknowledgesOnlySavedMessages(t *testing.T) {
 		{name: "an answer that is short", relay: relay{answer: half}, want: []string{"a"}, says: "was cut off"},
 		{name: "nonsense after one", relay: relay{answer: `{"messages":[{"id":"a","message":"m"},7]}`}, want: []string{"a"}, says: "does not come from a relay"},
 		{name: "no sync", relay: relay{answer: two}, store: store{syncError: broken}, err: broken},
+		{name: "one not synced", relay: relay{answer: two}, store: store{syncError: &pickup.UnsavedError{IDs: []string{"b"}, Err: broken}}, want: []string{"a"}, err: broken},
 		{name: "one not kept", relay: relay{answer: two}, store: store{saveErrors: map[string]error{"b": broken}}, want: []string{"a"}, err: broken},
 		{name: "one's place taken", relay: relay{answer: two}, store: store{saveErrors: map[string]error{"a": taken}}, want: []string{"b"}, err: pickup.ErrTaken},
 		{name: "a deaf relay", relay: relay{answer: two, deaf: true}, says: "acknowledging 2 messages that are kept"},

@@ -146,10 +146,14 @@ func TestALetterIsGivenUpAfterSevenDaysOrARefusal(t *testing.T) {
 	f.ann.age(t, 7*24*time.Hour-time.Hour)
 	f.leave(t, "refused")
 	f.ann.age(t, 2*time.Hour)
-	f.door.set(doorRefuses)
-	said := f.ann.says(t, 0, []string{"read"}, "it has waited for seven days", "refused the message (403")
-	if n := strings.Count(said, "to bob is given up"); n != 2 {
-		t.Errorf("%d letters are given up, want 2: %s", n, said)
+	for _, try := range []struct {
+		door doorState
+		says string
+	}{{doorOff, "it has waited for seven days, and its last try has failed"}, {doorRefuses, "refused the message (403"}} {
+		f.door.set(try.door)
+		if said := f.ann.says(t, 0, []string{"read"}, try.says); strings.Count(said, "to bob is given up") != 1 {
+			t.Errorf("read says %q, want one letter given up", said)
+		}
 	}
 	f.door.set(doorOpen)
 	f.wantQuiet(t)
@@ -162,6 +166,18 @@ func TestALetterIsGivenUpAfterSevenDaysOrARefusal(t *testing.T) {
 	if left := f.ann.letters(t); len(left) != 0 {
 		t.Errorf("the outbox still has %q", left)
 	}
+}
+
+func TestAnOldLetterGetsOneMoreTry(t *testing.T) {
+	t.Parallel()
+	f := newFriends(t)
+	f.leave(t, "old")
+	f.ann.age(t, 30*24*time.Hour)
+	if list := f.ann.must(t, "outbox"); !strings.Contains(list, "it gets one more try") {
+		t.Errorf("outbox prints %q, want that the letter gets one more try", list)
+	}
+	f.ann.must(t, "read")
+	f.bob.reads(t, "old")
 }
 
 func TestOutboxListsAndCancels(t *testing.T) {

@@ -37,11 +37,11 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 		return err
 	}
 	if paths.IsTaken(file) {
-		if err := setAside(file); err != nil {
-			return err
-		}
+		err = replaceIdentity(created, file)
+	} else {
+		err = saveIdentity(created, n.File)
 	}
-	if err := saveIdentity(created, n.File); err != nil {
+	if err != nil {
 		return err
 	}
 	warnOfReach(at, survey)

@@ -65,7 +65,7 @@ func TestSetAsideKeepsAnIdentityWithItsMail(t *testing.T) {
 			if err := errors.Join(os.Mkdir(mailOf(file), 0o700), os.WriteFile(filepath.Join(folder, tt.taken), nil, 0o600)); err != nil {
 				t.Fatal(err)
 			}
-			if err := setAside(file); err != nil {
+			if err := replaceIdentity(newIdentity(t), file); err != nil {
 				t.Fatal(err)
 			}
 			aside := filepath.Join(folder, tt.want)
@@ -82,7 +82,7 @@ func TestSetAsideKeepsAnIdentityWithItsMail(t *testing.T) {
 
 func TestSetAsideLeavesOtherFilesAlone(t *testing.T) {
 	file := writeFile(t, "notes.json", "{}")
-	wantError(t, setAside(file), "sets aside only an identity")
+	wantError(t, replaceIdentity(newIdentity(t), file), "sets aside only an identity")
 	if !paths.IsTaken(file) {
 		t.Error("the file was moved")
 	}

@@ -30,6 +30,15 @@ func writeFile(t *testing.T, name, content string) string {
 	return path
 }
 
+func newIdentity(t *testing.T) *identity.Identity {
+	t.Helper()
+	created, err := identity.New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return created
+}
+
 // savedIdentity saves a new identity with a list of relays, and returns it and its file. With an endpoint it is an address.
 func savedIdentity(t *testing.T, endpoint string, relays ...string) (*identity.Identity, string) {
 	t.Helper()

@@ -3,6 +3,7 @@ package walletcmd
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -20,11 +21,26 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 )
 
-// setAside gives an identity file and the folder with its mail names that are not in use.
-func setAside(file string) error {
+// replaceIdentity saves an identity in the place of another, which it sets aside. Then it prints the DID. After an error
+// the file has one of the two.
+func replaceIdentity(created *identity.Identity, file string) error {
 	if _, err := identity.Open(file); err != nil {
 		return fmt.Errorf("--replace sets aside only an identity: %w", err)
 	}
+	next := file + ".new-" + rand.Text()[:10]
+	defer os.Remove(next) // does nothing once the file is renamed
+	if err := created.Save(next); err != nil {
+		return fmt.Errorf("the identity in %s stays, because the new one cannot be saved: %w", file, err)
+	}
+	if err := setAside(file, next); err != nil {
+		return err
+	}
+	_, err := fmt.Println(created.DID())
+	return err
+}
+
+// setAside gives an identity file and the folder with its mail names that are not in use, and gives its name to next.
+func setAside(file, next string) error {
 	aside := file
 	for n := 1; paths.IsTaken(aside) || paths.IsTaken(mailOf(aside)); n++ {
 		aside = asideName(file, n)
@@ -38,24 +54,36 @@ func setAside(file string) error {
 		return err
 	}
 	defer unlock()
-	if err := renameAside(file, aside); err != nil {
-		return err
-	}
+	moves := []move{{file, aside}}
 	if paths.IsTaken(mailOf(file)) {
-		if err := renameAside(mailOf(file), mailOf(aside)); err != nil {
-			return errors.Join(err, os.Rename(aside, file))
-		}
+		moves = append(moves, move{mailOf(file), mailOf(aside)})
+	}
+	if err := renameAll(append(moves, move{next, file})); err != nil {
+		return err
 	}
 	cli.Warn("the previous identity is now %s: pass that file to --identity to get its mail", aside)
 	return durable.SyncNames(filepath.Dir(file))
 }
 
-func renameAside(from, to string) error {
-	err := os.Rename(from, to)
-	if errors.Is(err, syscall.EBUSY) {
-		return fmt.Errorf("%s is a mount, which cannot be set aside: mount its folder instead", from)
+// move is the renaming of a file or a folder.
+type move struct{ from, to string }
+
+// renameAll makes the moves in their order. After an error it undoes them.
+func renameAll(moves []move) error {
+	for i, m := range moves {
+		err := os.Rename(m.from, m.to)
+		if err == nil {
+			continue
+		}
+		if errors.Is(err, syscall.EBUSY) {
+			err = fmt.Errorf("%s is a mount, which cannot be set aside: mount its folder instead", m.from)
+		}
+		for _, done := range slices.Backward(moves[:i]) {
+			err = errors.Join(err, os.Rename(done.to, done.from))
+		}
+		return err
 	}
-	return err
+	return nil
 }
 
 func asideName(file string, n int) string {

@@ -41,7 +41,7 @@ func (o Outbox) Run(ctx context.Context) error {
 	if len(o.Cancel) > 0 {
 		return o.cancel(ctx, entries)
 	}
-	return listLetters(slices.DeleteFunc(entries, func(e entry) bool { return e.err == nil && !e.IsOpen() && e.IsExpired() }))
+	return listLetters(slices.DeleteFunc(entries, func(e entry) bool { return e.err == nil && e.IsForgotten() }))
 }
 
 func listLetters(entries []entry) error {
@@ -56,8 +56,8 @@ func listLetters(entries []entry) error {
 		switch {
 		case e.err != nil:
 			state, since, reason = "damaged", "", e.err.Error()
-		case e.IsExpired():
-			state = "expired"
+		case e.State == outbox.Waiting && e.IsExpired():
+			state, reason = "expired", "it gets one more try; at first, "+reason
 		case e.State == outbox.Started && isBusy(e.box, e.ID):
 			state = "sending"
 		case e.State == outbox.Started:

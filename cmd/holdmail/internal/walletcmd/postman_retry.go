@@ -2,6 +2,7 @@ package walletcmd
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -59,7 +60,7 @@ func (p postman) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	running.Wait()
 }
 
-// sort ends the chosen letters whose time is over. It returns those that wait, and a note for each that needs its sender.
+// sort removes the chosen letters that have ended long ago. It returns those that wait, and a note for each that needs its sender.
 func (p postman) sort(chosen func(outbox.Letter) bool) (queues []queue, notes []string) {
 	places := map[string]int{}
 	for _, e := range p.entries() {
@@ -67,8 +68,8 @@ func (p postman) sort(chosen func(outbox.Letter) bool) (queues []queue, notes []
 		case !chosen(e.Letter):
 		case e.err != nil:
 			notes = append(notes, p.damageText(e))
-		case e.IsExpired():
-			if err := expire(e); err != nil {
+		case e.IsForgotten():
+			if err := withSlot(e, func(slot *outbox.Slot, _ []byte) error { return slot.Remove() }); err != nil {
 				notes = append(notes, fmt.Sprintf("%s has expired, and cannot be removed from the outbox: %v", e, err))
 			}
 		case e.State == outbox.Started && isInterrupted(e):
@@ -116,20 +117,6 @@ func withSlot(e entry, f func(slot *outbox.Slot, envelope []byte) error) error {
 	return f(slot, envelope)
 }
 
-func expire(e entry) error {
-	return withSlot(e, func(slot *outbox.Slot, _ []byte) error {
-		switch e.State {
-		case outbox.Started:
-			giveUp(slot, e, "it was interrupted, and not repeated within seven days")
-		case outbox.Waiting:
-			giveUp(slot, e, "it has waited for seven days; at first, "+e.Reason)
-		default:
-			return slot.Remove()
-		}
-		return nil
-	})
-}
-
 // tryQueue tries the letters in their order. After a failure it tries only much smaller ones, for which a mailbox may
 // still have room, so that a relay that is off costs few tries.
 func (p postman) tryQueue(ctx context.Context, q queue) (d delay) {
@@ -141,13 +128,29 @@ func (p postman) tryQueue(ctx context.Context, q queue) (d delay) {
 		}
 		err := p.heldBack(e.Letter)
 		if err == nil {
-			err = withSlot(e, func(slot *outbox.Slot, envelope []byte) error { return p.tryLetter(ctx, slot, e, envelope, &d.asked) })
+			err = withSlot(e, func(slot *outbox.Slot, envelope []byte) error {
+				err := p.tryLetter(ctx, slot, e, envelope, &d.asked)
+				if !e.IsExpired() || !isFailedTry(ctx, err) {
+					return err
+				}
+				giveUp(slot, e, fmt.Sprintf("it has waited for seven days, and its last try has failed: %v", err))
+				return nil
+			})
 		}
 		if err != nil {
 			d.left, d.why, below = append(d.left, e), err, e.Size/2
 		}
 	}
 	return d
+}
+
+// isFailedTry reports whether an error of tryLetter may end a letter whose time is over. A certificate that is not valid
+// now does not: a wrong clock causes both.
+func isFailedTry(ctx context.Context, err error) bool {
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+		return false
+	}
+	return err != nil && err != errNoSender && ctx.Err() == nil
 }
 
 // heldBack returns an error if a try would reveal more than the first one has, or more than the present command allows.

@@ -22,7 +22,7 @@ func collectorWithFile(t *testing.T) collector {
 func TestAReadSavesNothingAfterItsIdentityIsReplaced(t *testing.T) {
 	c := collectorWithFile(t)
 	store := c.held(c.inbox.Store())
-	if err := errors.Join(store.Save(client.Message{Envelope: "before"}), store.Sync(), setAside(c.source.file)); err != nil {
+	if err := errors.Join(store.Save(client.Message{Envelope: "before"}), store.Sync(), replaceIdentity(newIdentity(t), c.source.file)); err != nil {
 		t.Fatal(err)
 	}
 	next, err := identity.NewAddress("https://new.example/didcomm")
@@ -48,7 +48,7 @@ func TestReplaceWaitsForAReadThatUsesTheFolder(t *testing.T) {
 		_, err := lockMail(string(c.inbox), 0)
 		return err
 	}), "a read is still saving or printing")
-	wantError(t, setAside(c.source.file), "")
+	wantError(t, replaceIdentity(newIdentity(t), c.source.file), "")
 }
 
 func TestAsidesAreFoundByTheirNames(t *testing.T) {

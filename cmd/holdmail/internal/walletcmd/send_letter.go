@@ -66,7 +66,7 @@ func (o *outgoing) place(p postman) (outbox.Outbox, string) {
 		if from != "" && e.box != own {
 			from = e.Identity
 		}
-		if e.To == o.to.DID && e.State != outbox.GivenUp && !e.IsExpired() && e.ID == idFrom(from) {
+		if e.To == o.to.DID && e.State != outbox.GivenUp && !e.IsForgotten() && e.ID == idFrom(from) {
 			return e.box, e.ID
 		}
 	}
@@ -108,7 +108,7 @@ func (o *outgoing) loadEarlier() []byte {
 		return nil
 	}
 	l, envelope, err := o.slot.Load()
-	if err != nil || l.State == outbox.GivenUp || l.IsExpired() {
+	if err != nil || l.State == outbox.GivenUp || l.IsForgotten() {
 		return nil
 	}
 	o.earlier = l

@@ -26,8 +26,10 @@ type batch []pending
 
 // pending is an envelope of a batch.
 type pending struct {
-	id, envelope string
-	arrived      time.Time
+	id       string // of its entry
+	relayID  string
+	envelope string
+	arrived  time.Time
 }
 
 func (b batch) isFull() bool {
@@ -38,9 +40,9 @@ func (b batch) isFull() bool {
 	return len(b) >= maxBatchFiles || bytes >= maxBatchBytes
 }
 
-// write gives each envelope a file in folder. The files get their names in their order, once all are on the disk. After
-// an error some may be missing. It does not sync the folder.
-func (b batch) write(folder string) (err error) {
+// write gives each envelope a file in folder. The files get their names in their order, once all are on the disk. It
+// returns those that have got no file, which follow an error. It does not sync the folder.
+func (b batch) write(folder string) (rest batch, err error) {
 	var files []*os.File
 	for _, p := range b {
 		var f *os.File
@@ -50,15 +52,18 @@ func (b batch) write(folder string) (err error) {
 		files = append(files, f)
 	}
 	failed := syncAndClose(files)
+	written := 0
 	for i, f := range files {
 		if failed == nil {
 			failed = os.Rename(f.Name(), filepath.Join(folder, b[i].id))
 		}
 		if failed != nil {
 			os.Remove(f.Name())
+			continue
 		}
+		written++
 	}
-	return cmp.Or(err, failed)
+	return b[written:], cmp.Or(err, failed)
 }
 
 // create writes the envelope to a file with a temporary name, and leaves it open.

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/durable"
 )
 
@@ -31,7 +33,8 @@ type Store struct {
 	written int       // files since the last Sync
 	last    time.Time // of the last file
 	unsure  bool      // a name may not be on the disk yet
-	failed  error     // of the first write; the envelopes that it has dropped must not be acknowledged
+	failed  error     // of the first write; the envelopes that stay in batch must not be acknowledged
+	damaged error     // of a sync of names; no envelope may be acknowledged
 }
 
 // Used reports whether the Store has saved an envelope that the inbox did not have.
@@ -59,7 +62,7 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 		return e, false, nil
 	}
 	s.known[e.ID], s.used = true, true
-	s.batch = append(s.batch, pending{e.ID, m.Envelope, s.arrival(m)})
+	s.batch = append(s.batch, pending{e.ID, m.ID, m.Envelope, s.arrival(m)})
 	// Batches start small and double, so that a slow relay's first messages can be shown before its answer ends.
 	if s.batch.isFull() || len(s.batch) > s.written {
 		s.failed = s.Guard(s.writeBatch)
@@ -67,28 +70,37 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 	return e, true, s.failed
 }
 
-// Sync implements pickup.Store. Once a write has failed, it always returns that error.
+// Sync implements pickup.Store. Once it has failed, it always does. If only a write has failed, the error names the
+// messages that are not saved, so that the others are acknowledged.
 func (s *Store) Sync() error {
-	if s.failed != nil || !s.unsure {
-		return s.failed
-	}
-	s.failed = s.Guard(func() error {
-		if err := s.writeBatch(); err != nil {
-			return err
+	if s.unsure && s.damaged == nil {
+		if s.failed == nil {
+			s.failed = s.Guard(s.writeBatch)
 		}
-		return s.inbox.syncNames()
-	})
-	s.unsure, s.written = false, 0
-	return s.failed
+		s.damaged = s.Guard(s.inbox.syncNames)
+		s.unsure, s.written = false, 0
+	}
+	switch {
+	case s.damaged != nil:
+		return cmp.Or(s.failed, s.damaged)
+	case s.failed == nil:
+		return nil
+	}
+	unsaved := pickup.UnsavedError{Err: s.failed}
+	for _, p := range s.batch {
+		unsaved.IDs = append(unsaved.IDs, p.relayID)
+	}
+	return &unsaved
 }
 
 func (s *Store) writeBatch() error {
-	b := s.batch
-	s.batch, s.written = nil, s.written+len(b)
 	if err := durable.MakeFolder(s.inbox.path(newFolder)); err != nil {
 		return err
 	}
-	return b.write(s.inbox.path(newFolder))
+	s.written += len(s.batch)
+	rest, err := s.batch.write(s.inbox.path(newFolder))
+	s.batch = slices.Clone(rest) // frees the others
+	return err
 }
 
 // begin prepares for the first message.

@@ -82,6 +82,19 @@ func TestAFailedBatchFailsEachSync(t *testing.T) {
 	}
 }
 
+func TestAFailedBatchNamesTheMessagesThatAreNotSaved(t *testing.T) {
+	in := Inbox(t.TempDir())
+	store := in.Store()
+	check(t, os.MkdirAll(in.path(newFolder, idOf("e")), 0o700)) // which no file can replace
+	for _, envelope := range []string{"a", "b", "c", "d", "e", "f"} {
+		check(t, store.Save(client.Message{ID: "id of " + envelope, Envelope: envelope}))
+	}
+	err := store.Sync()
+	if unsaved, ok := errors.AsType[*pickup.UnsavedError](err); !ok || !slices.Equal(unsaved.IDs, []string{"id of e", "id of f"}) {
+		t.Errorf("Sync = %#v, want an UnsavedError with the last two", err)
+	}
+}
+
 func TestAGuardCanRefuseEachWrite(t *testing.T) {
 	in, refused := Inbox(t.TempDir()), errors.New("refused")
 	store := in.Store()
@@ -95,7 +108,7 @@ func TestAGuardCanRefuseEachWrite(t *testing.T) {
 func TestOnlyOldUnfinishedFilesAreRemoved(t *testing.T) {
 	in := Inbox(t.TempDir())
 	check(t, in.Store().Save(client.Message{Envelope: "a", Received: time.UnixMilli(1e12)}))
-	unfinished, err := pending{idOf("b"), "b", time.UnixMilli(1e12)}.create(in.path(newFolder))
+	unfinished, err := pending{id: idOf("b"), envelope: "b", arrived: time.UnixMilli(1e12)}.create(in.path(newFolder))
 	check(t, err)
 	check(t, unfinished.Close())
 	for age, want := range []int{2, 1} {

@@ -37,7 +37,7 @@ const (
 )
 
 const (
-	// TTL is how long a letter stays in a state other than Sent.
+	// TTL is how long a letter waits before its last try, and how long one that is GivenUp stays listed.
 	TTL = 7 * 24 * time.Hour
 	// sentTTL is how long the same text counts as a repeat of a letter that is Sent.
 	sentTTL = 24 * time.Hour
@@ -86,6 +86,9 @@ func (l Letter) Until() time.Time {
 
 // IsExpired reports whether the time of the letter in its state is over.
 func (l Letter) IsExpired() bool { return time.Now().After(l.Until()) }
+
+// IsForgotten reports whether the letter has ended, and need not be remembered. An open letter never is: the clock may be wrong.
+func (l Letter) IsForgotten() bool { return !l.IsOpen() && l.IsExpired() }
 
 // Outbox is the path of a folder with letters. Several processes may use it at the same time.
 type Outbox string
