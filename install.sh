@@ -351,7 +351,10 @@ start_failure() {
 	while state=$(manager show --property SubState,StatusText holdmail) && say "$state" | grep -q '^SubState=start'; do
 		sleep 1
 	done
-	say "$state" | sed -n 's/^StatusText=//p'
+	reason=$(say "$state" | sed -n 's/^StatusText=//p')
+	# The relay says nothing if systemd fails before it.
+	[ -n "$reason" ] || reason=$(with_settings "$bin/holdmail" doctor relay 2>/dev/null | sed -n 's/^WRONG the service cannot start: //p')
+	say "${reason:-systemd gives no reason}"
 }
 
 install_service() {

@@ -335,6 +335,13 @@ func (a *Appliance) logStart() {
 	c := a.config
 	a.log.Info("holdmail is ready", "version", c.Version, "address", a.Addr().String(), "endpoint", c.Endpoint())
 	a.stores.LogPlace(c, a.log)
+	for _, r := range risksOf(c) {
+		level := slog.LevelInfo
+		if r.Memory {
+			level = slog.LevelWarn
+		}
+		a.log.Log(context.Background(), level, r.Text+": "+r.Remedy)
+	}
 	if c.Onion.Listen != "" {
 		a.log.Info("listening for Tor", "address", c.Onion.Listen, "circuits", c.Onion.Circuits)
 	}

@@ -71,6 +71,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		OpenPayload:   a.openPayload.status(ctx),
 		Written:       a.counters.writes.Today(),
 		ClockSynced:   a.clock.Synced(),
+		Risks:         risksOf(c),
 		Resolvers:     c.Resolvers,
 		Gatekeeper:    a.gatekeeperStatus(),
 		Tor:           torStatus(ctx, c),

@@ -109,7 +109,8 @@ func (b *File) endWriting() error {
 	return nil
 }
 
-// Keep removes the oldest numbered backups of this one's series, so that the newest n are left.
+// Keep removes the oldest numbered backups of this one's series, so that the newest n are left. It does not
+// look at what they contain.
 func (b *File) Keep(n int) error {
 	all, err := List(filepath.Dir(b.path))
 	if err != nil {

@@ -52,6 +52,7 @@ func RelayFiles() []RelayFile {
 		{Name: "backup-results.json", ByRelay: true, Description: "the [last result](backup.md#know-that-backups-work) of each kind of backup"},
 		{Name: "backup.id", Description: "a random id that tells this folder's backups from others"},
 		{Name: "backup.number", Description: "the highest [number](backup.md#numbers) that a backup has got"},
+		{Name: "backup.store", Description: "the number from which whole backups are [of the present store](backup.md#numbers)"},
 		{Name: "backup.onion", Description: "the last onion address whose key was backed up"},
 		{Name: "backup.result", Description: "the last result of `holdmail-backup.service` in release 3035efd"},
 		{Name: "holdmail.env", Entry: "holdmail.env", Secret: true, Needed: true, Label: "the settings",

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
@@ -19,6 +20,7 @@ const (
 // Relay checks a running relay by its figures.
 func Relay(s status.Snapshot) []Finding {
 	var f findings
+	f.risks(s.Risks)
 	f.clock(s)
 	f.space(s.Store)
 	f.copyOnWrite(s.Store)
@@ -41,6 +43,16 @@ func Relay(s status.Snapshot) []Finding {
 	return Dismissed(s.Dismissed).Apply(f)
 }
 
+func (f *findings) risks(all []durable.Risk) {
+	for _, r := range all {
+		if r.Memory {
+			f.wrong(kinds.LostAtReboot, r.Remedy+"; if that is intended, run sudo holdmail doctor --dismiss", "%s", r.Text).about(r.Path).Optional = true
+		} else {
+			f.hint(r.Remedy, "%s", r.Text)
+		}
+	}
+}
+
 func (f *findings) clock(s status.Snapshot) {
 	if s.ClockSynced {
 		f.ok("the clock is synchronised")
@@ -50,8 +62,8 @@ func (f *findings) clock(s status.Snapshot) {
 	if s.AddressOf(status.Onion) != "" || s.Tor != nil && s.Tor.Proxy != "" {
 		also = ", and Tor may not start"
 	}
-	f.wrong(kinds.Clock, "run sudo timedatectl set-ntp true, and check that this machine can reach a time server",
-		"the clock is not synchronised, so mail may expire late%s", also)
+	f.wrong(kinds.Clock, "run sudo timedatectl set-ntp true, and check that this machine can reach a time server; if the clock is right without one, run sudo holdmail doctor --dismiss",
+		"the clock is not synchronised, so dates may be wrong%s", also).Optional = true
 }
 
 func (f *findings) space(s status.Store) {

@@ -9,6 +9,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 // Snapshot is the state of a relay at one moment. A nil pointer means that the relay does not have
@@ -47,6 +49,8 @@ type Snapshot struct {
 	Dismissed map[string]time.Time `json:"dismissed,omitempty"`
 
 	LeftBehind []LeftBehind `json:"leftBehind,omitempty"`
+	// Risks has the places of the relay that may not outlast a reboot or its container.
+	Risks []durable.Risk `json:"risks,omitempty"`
 
 	ClockSynced   bool            `json:"clockSynced"`
 	Resolvers     []string        `json:"resolvers"` // in the order in which they are asked

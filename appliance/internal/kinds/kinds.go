@@ -10,6 +10,7 @@ type Kind string
 const (
 	Clock          Kind = "clock-unsynchronised"
 	InMemory       Kind = "mail-in-memory"
+	LostAtReboot   Kind = "lost-at-reboot"
 	NoOwners       Kind = "no-owners"
 	NewVersion     Kind = "version-not-running"
 	LeftBehind     Kind = "mail-left-behind"

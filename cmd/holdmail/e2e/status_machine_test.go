@@ -61,7 +61,7 @@ for folder in full readonly; do
 	echo "= $folder"
 	begin "$PORT" env HOLDMAIL_DATA=/run/$folder.data HOLDMAIL_CONTROL=/run/$folder/s /run/program serve
 	end
-	grep -o "level=WARN.*" /run/log
+	grep -o "level=WARN.*" /run/log | grep -v "a reboot loses the mail" # /run is in memory
 done
 `
 

@@ -95,7 +95,7 @@ func TestTorCommandUsesTheServiceManager(t *testing.T) {
 	}
 	told, err := os.ReadFile(filepath.Join(place, "told"))
 	const toTor, toRelay = "systemctl reload-or-restart tor@default.service\n", "systemctl daemon-reload\nsystemctl restart holdmail\n"
-	const askWhy = "systemctl show --property=Result,StatusText,SubState holdmail\n"
+	const askWhy = "systemctl show --property=Result,StatusText,SubState,ExecMainStatus holdmail\n"
 	want := "= first\n" + toTor + toRelay + askWhy + toRelay + "= second\n" + toTor + toRelay + "= third\n" + toTor
 	if string(told) != want || err != nil {
 		t.Errorf("the service manager was told\n%s%v\nwant\n%s", told, err, want)

@@ -18,7 +18,7 @@ import (
 // Backup saves a copy of the mail of the relay on this machine.
 type Backup struct {
 	File string `arg:"" optional:"" default:"." help:"New file, folder, or - for standard output. In a folder, the backup gets the next number. The default is the current folder."`
-	Keep uint   `placeholder:"NUMBER" help:"Keep this many backups in the folder, and remove the older ones."`
+	Keep uint   `placeholder:"NUMBER" help:"Keep this many backups of this store in the folder, and remove its older ones."`
 	wholeFlags
 	cli.RelaySocket
 }
@@ -94,6 +94,7 @@ func (b Backup) save(ctx context.Context, relay foundRelay, to *backups.File) er
 	}
 	fmt.Printf("%s (%s)\n", path, status.Size(bytes))
 	cli.WarnIfReadable(path)
+	cli.WarnIfInMemory(path, "the backup")
 	if paths.SameDisk(relay.folder, path) {
 		fmt.Fprintln(os.Stderr, "It is on the same disk as the mail, so keep a copy elsewhere.")
 	}
@@ -102,7 +103,7 @@ func (b Backup) save(ctx context.Context, relay foundRelay, to *backups.File) er
 		return err
 	}
 	if b.Keep > 0 {
-		return to.Keep(int(b.Keep))
+		return rotateDatabases(path, b.Keep)
 	}
 	return nil
 }

@@ -14,17 +14,15 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 )
-
-// unitFolder is the STATE_DIRECTORY of holdmail-backup.service, by which the command knows that the unit runs it.
-const unitFolder = "/var/lib/holdmail-backups"
 
 // errNotRestorable begins an error whose details may name mailboxes and hooks.
 var errNotRestorable = errors.New("no backup was made, because it could not be restored; run holdmail check")
 
 func (b Backup) kind() status.BackupKind {
 	switch {
-	case b.Nightly || slices.Contains(strings.Split(os.Getenv("STATE_DIRECTORY"), ":"), unitFolder):
+	case b.Nightly || slices.Contains(strings.Split(os.Getenv("STATE_DIRECTORY"), ":"), recovery.UnitFolder):
 		return status.NightlyBackup
 	case b.given() && b.Keep > 0:
 		return status.RotatingWholeBackup

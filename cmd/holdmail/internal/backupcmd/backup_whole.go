@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+	"github.com/holdmail/holdmail/storage"
 )
 
 // wholeFlags are the flags of holdmail backup for whole backups.
@@ -64,8 +65,9 @@ func (b Backup) asNightly() (Backup, error) {
 type wholeBackup struct {
 	recovery.Content
 	keys     []whole.PublicKey
-	database io.ReadSeeker // nil if there is none
-	lacks    error         // why a file that the relay needs is missing
+	database io.ReadSeeker  // nil if there is none
+	store    storage.Origin // of the database; zero if there is none
+	lacks    error          // why a file that the relay needs is missing
 }
 
 // saveWhole writes a whole backup. If a file of the relay cannot be read, it writes the rest, removes no old backup, and
@@ -80,8 +82,9 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 		return err
 	}
 	var file *backups.File
+	series := recovery.Series(w.Manifest.Installation, w.keys != nil)
 	if b.File != "-" {
-		if file, err = backups.CreateInSeries(b.File, recovery.Series(w.Manifest.Installation, w.keys != nil)); err != nil {
+		if file, err = backups.CreateInSeries(b.File, series); err != nil {
 			return err
 		}
 		defer file.Close()
@@ -94,6 +97,7 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 		return cli.Interrupted(ctx, err)
 	}
 	defer func() { err = errors.Join(err, done()) }()
+	first := w.noteStore(relay.Config.DataFolder, file)
 	size, err := w.save(ctx, file, relay.Config.DataFolder)
 	if err != nil {
 		return cli.Interrupted(ctx, fmt.Errorf("saving the backup: %w", err))
@@ -109,7 +113,7 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 		return fmt.Errorf("the backup is complete, but holdmail status will not show it: %w", err)
 	}
 	if b.Keep > 0 {
-		return file.Keep(int(b.Keep))
+		return rotateWhole(b.File, series, first, b.Keep)
 	}
 	return nil
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/clock"
 )
 
 // addMail copies the mail and verifies the copy, because this machine cannot read it once it is encrypted. The caller
@@ -40,6 +42,11 @@ func (w *wholeBackup) addMail(ctx context.Context, found foundRelay, relay whole
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %w", errNotRestorable, err), scratch.Close())
 	}
+	waiting, err := bolt.ReadWaiting(scratch.Path(), clock.System{}, 0, "")
+	if err != nil {
+		return nil, errors.Join(err, scratch.Close())
+	}
+	w.store = waiting.Origin
 	database, err := scratch.Open()
 	if err != nil {
 		return nil, errors.Join(err, scratch.Close())
@@ -74,6 +81,7 @@ func (w *wholeBackup) save(ctx context.Context, file *backups.File, dataFolder s
 	if w.keys == nil {
 		cli.WarnIfReadable(path)
 	}
+	cli.WarnIfInMemory(path, "the backup")
 	if paths.SameDisk(dataFolder, path) {
 		fmt.Fprintln(os.Stderr, "It is on the same disk as the mail, so keep a copy elsewhere.")
 	}

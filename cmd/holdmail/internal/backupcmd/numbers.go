@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/backups"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 )
 
@@ -24,6 +25,24 @@ func (w *wholeBackup) addNumber(dataFolder string, file *backups.File) error {
 		w.Manifest.Number = &number
 	}
 	return err
+}
+
+// noteStore records the store of a backup with a number, and returns the number from which all backups are of that store.
+// If that cannot be recorded, it is this backup's own.
+func (w *wholeBackup) noteStore(dataFolder string, file *backups.File) (first int) {
+	if file == nil {
+		return 0
+	}
+	numbers := recovery.Numbers{Folder: dataFolder}
+	number, err := numbers.Plan(file)
+	if err != nil || number == 0 { // addNumber has reported the error
+		return number
+	}
+	first, err = numbers.FirstOf(w.store, number)
+	if err != nil {
+		cli.Warn("the store of this backup is not recorded, so --keep may never remove it: %v", err)
+	}
+	return first
 }
 
 // takeNumber records the number of a backup that is about to be finished. A backup whose number may repeat is better than

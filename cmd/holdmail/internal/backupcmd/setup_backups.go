@@ -84,6 +84,7 @@ func (f NightlyFlags) SetUpBackups(ctx context.Context, s cli.ServiceSettings, f
 	if err != nil {
 		return fmt.Errorf("%w\nfix that and run this again: the key does not change", cli.Interrupted(ctx, err))
 	}
+	cli.WarnIfInMemory(n.Folder, "the backups")
 	fmt.Println(identityAdvice)
 	fmt.Printf("A backup is made every night, and the newest %d stay. On a new machine, install holdmail and run:\n\n    sudo holdmail restore %s\n", n.Keep, terminal.ShellWord(n.Folder))
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 )
@@ -41,9 +42,10 @@ func (m move) report(ctx context.Context, c dataCopy, notes []string) {
 
 // doubtAboutDisk returns why the new folder may not be there after a reboot, or "".
 func (m move) doubtAboutDisk(ctx context.Context) string {
-	_, inTemp := restBelow(m.to, "/tmp")
-	kind, _ := findMount(ctx, "FSTYPE", "--target", m.to)
-	if kind == "tmpfs" || kind == "ramfs" || inTemp {
+	if r, _ := durable.RiskAt(m.to, "the mail", "move the mail to a permanent folder"); r.Memory {
+		return fmt.Sprintf("But %s: %s.", r.Text, r.Remedy)
+	}
+	if _, inTemp := restBelow(m.to, "/tmp"); inTemp {
 		return "That folder is emptied at each reboot: move the mail to a permanent folder."
 	}
 	disk, err := mountPoint(ctx, m.to)

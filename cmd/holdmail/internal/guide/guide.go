@@ -61,12 +61,20 @@ func (d *dialogue) run(ctx context.Context) error {
 	d.say("This sets up the relay, and shows each command before it runs.")
 	d.say("Enter keeps what is set, or skips. Ctrl-C leaves; run this again to go on.")
 	// An identity contains the relay's address, and the list of owners needs the identity.
-	for _, topic := range []func(context.Context, state) error{d.reach, d.identity, d.owners, d.limits, d.backups, d.alerts, d.heartbeat} {
+	for _, topic := range []func(context.Context, state) error{d.risks, d.reach, d.identity, d.owners, d.limits, d.backups, d.alerts, d.heartbeat} {
 		if err := d.repeat(ctx, topic); err != nil {
 			return err
 		}
 	}
 	return d.finish(ctx)
+}
+
+// risks says what a reboot would lose, before the user sets up more of it.
+func (d *dialogue) risks(_ context.Context, s state) error {
+	for _, r := range s.running.Risks {
+		d.say("\nWarning: %s: %s.", r.Text, r.Remedy)
+	}
+	return nil
 }
 
 // repeat asks about a topic until no command fails, or the user skips it.

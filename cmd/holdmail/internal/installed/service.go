@@ -3,6 +3,7 @@ package installed
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
@@ -72,11 +73,29 @@ func (r Relay) Failure(ctx context.Context) string {
 	if state.Value("Result") == "success" {
 		return ""
 	}
-	return state.Value("StatusText")
+	return r.reason(state)
+}
+
+// stateFolderFailed is the exit status with which systemd says that it cannot prepare the folder of a service.
+const stateFolderFailed = "238"
+
+// reason returns why the service has failed: the relay's own words, or else what systemd knows, or "".
+func (r Relay) reason(state Properties) string {
+	status := state.Value("ExecMainStatus")
+	switch folder := StateFolder(); {
+	case state.Value("StatusText") != "":
+		return state.Value("StatusText")
+	case status == stateFolderFailed && r.Kind == OfSystem && paths.MountPoint(folder) == folder:
+		return "a disk is mounted at " + folder + ", where systemd must put a link. Mount it elsewhere, such as at /mnt/mail, also in /etc/fstab, " +
+			"and the relay starts. Then run: sudo holdmail setup --data /mnt/mail"
+	case status != "" && status != "0":
+		return fmt.Sprintf("systemd reports %s %s", state.Value("Result"), status)
+	}
+	return ""
 }
 
 func (r Relay) state(ctx context.Context) Properties {
-	state, _ := r.Service().Properties(ctx, "Result", "StatusText", "SubState") // without systemd there is no state
+	state, _ := r.Service().Properties(ctx, "Result", "StatusText", "SubState", "ExecMainStatus") // without systemd there is no state
 	return state
 }
 
@@ -95,7 +114,7 @@ func (r Relay) Restart(ctx context.Context) error {
 	if state.Value("SubState") == "running" {
 		return nil // Ctrl-C ends systemctl, but not the start
 	}
-	if reason := state.Value("StatusText"); reason != "" {
+	if reason := r.reason(state); reason != "" {
 		return errors.New(reason)
 	}
 	return err

@@ -15,6 +15,10 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
 )
 
+// UnitFolder is the STATE_DIRECTORY of holdmail-backup.service, by which the command knows that the unit runs it. Without
+// NightlyFile the backups go there.
+const UnitFolder = "/var/lib/holdmail-backups"
+
 // NightlyFile stores the system service's Nightly. It contains no secret.
 const NightlyFile = "/etc/holdmail/backup.json"
 

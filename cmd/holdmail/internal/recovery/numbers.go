@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"encoding/hex"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,11 +13,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/backups"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/storage"
 )
 
 const (
 	// numberFile is in the data folder. It has the highest number that a backup has got, and is empty if that is unknown.
 	numberFile = "backup.number"
+	// storeFile is in the data folder. It has the origin of a store, and the number from which whole backups are of it.
+	storeFile = "backup.store"
 	// recordFile is in a data folder of which a backup was made. Release 3035efd writes it, but no numberFile.
 	recordFile = "backup.json"
 
@@ -73,6 +77,17 @@ func (n Numbers) Take(file *backups.File) (err error) {
 	}
 	_ = n.begin() // without it the numbers only begin higher
 	return nil
+}
+
+// FirstOf returns the number from which the whole backups of this folder are of a store. next is the number of the backup
+// that is being made of it, and is the result if the one before was of another store, or if that is unknown.
+func (n Numbers) FirstOf(store storage.Origin, next int) (first int, err error) {
+	text, _ := readIn(n.Folder, storeFile) // what cannot be read shows nothing
+	origin, number, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
+	if first, err := strconv.Atoi(number); err == nil && origin == hex.EncodeToString(store[:]) && first <= next {
+		return first, nil
+	}
+	return next, durable.ReplaceFile(filepath.Join(n.Folder, storeFile), fmt.Appendf(nil, "%x %d\n", store[:], next), 0o644)
 }
 
 // Continue makes the numbers go on above the last number of another installation, such as one that is restored. They never

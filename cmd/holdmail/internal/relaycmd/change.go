@@ -58,6 +58,7 @@ func applyChange(ctx context.Context, relay installed.Relay, c installed.Change)
 	if c.HasSecret() {
 		cli.WarnIfReadable(relay.File)
 	}
+	cli.WarnIfInMemory(relay.File, "the settings")
 	fmt.Println("wrote", relay.File)
 	if relay.HasService() {
 		fmt.Println("the relay runs with the new settings")

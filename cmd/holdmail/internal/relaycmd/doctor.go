@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"slices"
 	"strconv"
@@ -13,12 +14,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 )
 
 // Doctor finds out what is wrong with the relay on this machine, or with this home computer.
@@ -119,6 +122,7 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 		used = socket
 		s, err := control.Examine(ctx, socket)
 		checkBackupTimer(ctx, s.BackupUnit)
+		s.Risks = append(s.Risks, backupRisks(s)...)
 		return s, err
 	})
 	if err == nil {
@@ -147,6 +151,22 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 		stopped.Folder = c.DataFolder
 	}
 	return relayReport{found: slices.Concat(fileProblems(loaded), doctor.InFile(relay.File, doctor.Stopped(stopped)), atBoot(relay))}, nil
+}
+
+// backupRisks checks the folder of the nightly backups, which the relay's sandbox may hide from it.
+func backupRisks(s status.Snapshot) []durable.Risk {
+	if s.BackupUnit == nil || !s.BackupUnit.Enabled {
+		return nil
+	}
+	n, err := recovery.ReadNightly()
+	if errors.Is(err, fs.ErrNotExist) {
+		n.Folder = installed.Path(recovery.UnitFolder)
+	}
+	r, _ := durable.RiskAt(n.Folder, "the backups", "run sudo holdmail setup --backups FOLDER with a folder on a disk")
+	if n.Folder == "" || !r.Memory {
+		return nil
+	}
+	return []durable.Risk{r}
 }
 
 // checkRunning makes the checks of the relay's own list anew, and keeps what is dismissed. It adds the owners' DIDs.

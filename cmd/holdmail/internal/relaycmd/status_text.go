@@ -60,10 +60,13 @@ func statusText(s status.Snapshot, installed string) string {
 		t.row("last backup", "none: see holdmail backup --help")
 	}
 	t.backups(s)
+	for _, r := range s.Risks {
+		t.row("at risk", "%s", r.Text)
+	}
 	if s.ClockSynced {
 		t.row("clock", "synchronised")
 	} else {
-		t.row("clock", "not synchronised, so mail may expire late: see timedatectl")
+		t.row("clock", "not synchronised, so dates may be wrong: see timedatectl")
 	}
 	t.row("resolvers", "%s", strings.Join(s.Resolvers, ", "))
 	t.gatekeeper(s.Gatekeeper, s.Time)

@@ -33,6 +33,7 @@ func (s Setup) write(ctx context.Context, c config.Config, service torrc.Service
 	if err != nil {
 		return err
 	}
+	cli.WarnIfInMemory(s.ServiceDir, "the key of the onion address")
 	if old := c.OnionName; old != "" && old != name {
 		fmt.Printf("THE ADDRESS CHANGES: the key of %s is not in %s. holdmail restore can recover the key from a whole backup.\n", old, s.ServiceDir)
 	}

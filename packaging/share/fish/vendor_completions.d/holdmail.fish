@@ -160,7 +160,7 @@ complete -c holdmail -n '__holdmail_has status' -l renew -d 'First make the rela
 complete -c holdmail -n '__holdmail_has status' -l force -d 'With --renew, replace the certificate even if it is fresh'
 complete -c holdmail -n '__holdmail_has page' -l socket -r -F -d 'Socket of the relay'
 complete -c holdmail -n '__holdmail_has page' -l env-file -r -F -d 'Settings file of the service'
-complete -c holdmail -n '__holdmail_has backup' -l keep -x -d 'Keep this many backups in the folder, and remove the older ones'
+complete -c holdmail -n '__holdmail_has backup' -l keep -x -d 'Keep this many backups of this store in the folder, and remove its older ones'
 complete -c holdmail -n '__holdmail_has backup' -l whole -d 'Save the settings, owners, certificates and the onion key as well'
 complete -c holdmail -n '__holdmail_has backup' -l recipient -x -d 'Encrypt a whole backup for this age public key'
 complete -c holdmail -n '__holdmail_has backup' -l unencrypted -d 'Make a whole backup without encryption'
