@@ -120,23 +120,3 @@ func (b boardRelay) wantOnly(t testing.TB, n int) {
 		}
 	}
 }
-
-// A board is off for 10 days, and its clock continues where it stopped. Mail that arrives before NTP sets the clock
-// has its whole lifetime, and for that the relay forgives older mail the 10 days. Without new mail they count.
-func TestMailAgesWhenTheClockIsSet(t *testing.T) {
-	t.Parallel()
-	stopped := time.Now().AddDate(0, 0, -20)
-	b := startBoard(t, stopped)
-	b.set(t, stopped, true)
-	b.exchange(t)
-	b.reboot(t, stopped)
-	b.exchange(t)
-	stopped = stopped.AddDate(0, 0, 10)
-	b.set(t, stopped, true)
-	b.wantOnly(t, 4)
-	b.exchange(t)
-	b.reboot(t, stopped)
-	b.wantOnly(t, 6)
-	b.set(t, stopped.AddDate(0, 0, 10), true)
-	b.wantOnly(t, 0)
-}

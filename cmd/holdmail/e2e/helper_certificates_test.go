@@ -30,7 +30,7 @@ func newCertificateAuthority(t testing.TB) *certificateAuthority {
 	a := &certificateAuthority{key: newKey(t), File: filepath.Join(t.TempDir(), "ca.pem")}
 	template := &x509.Certificate{
 		SerialNumber: newSerial(t), Subject: pkix.Name{CommonName: "holdmail tests"},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 2, 0),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, a.key.Public(), a.key)
@@ -57,7 +57,7 @@ func (a *certificateAuthority) issue(t testing.TB, names ...string) pair {
 	dir, key := t.TempDir(), newKey(t)
 	template := &x509.Certificate{
 		SerialNumber: newSerial(t), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, DNSNames: names,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 2, 0),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	for _, name := range names {

@@ -41,6 +41,15 @@ func moveToBoard(t testing.TB, r *relay) *boardClock {
 	if err != nil {
 		t.Fatal(err)
 	}
+	c := newBoardClock(t)
+	r.Run = []string{program}
+	r.Env = append(r.Env, "HOLDMAIL_TEST_CLOCK="+c.file.Name())
+	return c
+}
+
+// newBoardClock returns a clock that is right and not synchronised.
+func newBoardClock(t testing.TB) *boardClock {
+	t.Helper()
 	file, err := os.Create(filepath.Join(t.TempDir(), "clock"))
 	if err != nil {
 		t.Fatal(err)
@@ -48,8 +57,6 @@ func moveToBoard(t testing.TB, r *relay) *boardClock {
 	t.Cleanup(func() { file.Close() })
 	c := &boardClock{file: file}
 	c.write(t)
-	r.Run = []string{program}
-	r.Env = append(r.Env, "HOLDMAIL_TEST_CLOCK="+file.Name())
 	return c
 }
 
