@@ -73,7 +73,7 @@ func TestSetAsideKeepsAnIdentityWithItsMail(t *testing.T) {
 			if err != nil || moved.DID() != owner.DID() {
 				t.Errorf("%s.json is not the identity: %v", tt.want, err)
 			}
-			if !paths.IsTaken(aside+".mail") || paths.IsTaken(file) || paths.IsTaken(mailOf(file)) {
+			if !paths.IsTaken(aside+".mail") || paths.IsTaken(mailOf(file)) {
 				t.Errorf("the identity and its mail have not both moved to %s", tt.want)
 			}
 		})

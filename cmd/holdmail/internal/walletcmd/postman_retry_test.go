@@ -56,8 +56,8 @@ func TestALetterWaitsUntilItsRelayTakesOrRefusesIt(t *testing.T) {
 	}
 }
 
-func TestAnExpiredLetterIsGivenUpAndLaterForgotten(t *testing.T) {
-	for state, want := range map[outbox.State]outbox.State{outbox.Started: outbox.GivenUp, outbox.Waiting: outbox.GivenUp, outbox.GivenUp: "", outbox.Sent: ""} {
+func TestAgeAloneEndsNoOpenLetter(t *testing.T) {
+	for state, want := range map[outbox.State]outbox.State{outbox.Started: outbox.Started, outbox.Waiting: outbox.Waiting, outbox.GivenUp: "", outbox.Sent: ""} {
 		p := postman{mail: t.TempDir(), offline: true}
 		putLetter(t, p, outbox.Letter{State: state, Since: time.Now().AddDate(0, 0, -8), To: "did:x:bob"})
 		p.retry(t.Context(), func(outbox.Letter) bool { return true })
