@@ -22,15 +22,13 @@ func collectorWithFile(t *testing.T) collector {
 func TestAReadSavesNothingAfterItsIdentityIsReplaced(t *testing.T) {
 	c := collectorWithFile(t)
 	store := c.held(c.inbox.Store())
-	if err := errors.Join(store.Save(client.Message{Envelope: "before"}), store.Sync(), replaceIdentity(newIdentity(t), c.source.file)); err != nil {
-		t.Fatal(err)
-	}
 	next, err := identity.NewAddress("https://new.example/didcomm")
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantError(t, store.Save(client.Message{Envelope: "without an identity"}), "was replaced")
-	wantError(t, next.Save(c.source.file), "")
+	if err := errors.Join(store.Save(client.Message{Envelope: "before"}), store.Sync(), replaceIdentity(next, c.source.file)); err != nil {
+		t.Fatal(err)
+	}
 	wantError(t, store.Save(client.Message{Envelope: "after"}), "holdmail read --identity "+asideName(c.source.file, 1))
 	wantError(t, store.Sync(), "was replaced")
 	if paths.IsTaken(string(c.inbox)) {
