@@ -16,6 +16,10 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/takeover"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/torcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/identitycmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/policycmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 )
 
 // serveCommand is the part of the command line that a relay needs.
@@ -36,17 +40,17 @@ type commands struct {
 	Selftest cli.Selftest                 `cmd:"" group:"operator" help:"Test a relay: deposit, fetch and remove an envelope."`
 	Health   relaycmd.Health              `cmd:"" group:"operator" help:"Report through the exit code whether a relay can accept mail."`
 	Check    backupcmd.Check              `cmd:"" group:"operator" help:"Read all mail of the relay on this machine, or of a database, and say what is damaged. Nothing is changed."`
-	Identity walletcmd.Identities         `cmd:"" group:"owner" help:"Create or import an identity that can receive mail, or show its DID."`
-	Send     walletcmd.Send               `cmd:"" group:"owner" help:"Encrypt a message for a DID or a contact, and send it to their relay."`
-	Read     walletcmd.Read               `cmd:"" group:"owner" help:"Fetch your messages, keep them on this computer, and print them."`
-	Outbox   walletcmd.Outbox             `cmd:"" group:"owner" help:"List or cancel the letters that \"holdmail send\" has not delivered yet."`
+	Identity identitycmd.Identities       `cmd:"" group:"owner" help:"Create or import an identity that can receive mail, or show its DID."`
+	Send     sendcmd.Send                 `cmd:"" group:"owner" help:"Encrypt a message for a DID or a contact, and send it to their relay."`
+	Read     readcmd.Read                 `cmd:"" group:"owner" help:"Fetch your messages, keep them on this computer, and print them."`
+	Outbox   sendcmd.Outbox               `cmd:"" group:"owner" help:"List or cancel the letters that \"holdmail send\" has not delivered yet."`
 	Contact  walletcmd.Contacts           `cmd:"" group:"owner" help:"Give names to the DIDs of your friends."`
 	Deposit  walletcmd.Deposit            `cmd:"" group:"owner" help:"Deposit an encrypted envelope at a relay."`
 	Deliver  walletcmd.Deliver            `cmd:"" group:"owner" help:"Ask a relay to deliver an encrypted envelope to another relay."`
 	Fetch    walletcmd.Fetch              `cmd:"" group:"owner" help:"Fetch the mail of an identity, and remove it from the relay once it is saved."`
 	Remove   walletcmd.Remove             `cmd:"" group:"owner" help:"Remove messages of an identity from the relay without saving them."`
 	Mailbox  relaycmd.MailboxCommands     `cmd:"" group:"operator" help:"Choose whose mail the relay on this machine keeps, or show what a relay holds for an identity."`
-	Policy   walletcmd.Policies           `cmd:"" group:"owner" help:"Decide what happens to your mail: copies, forwarding, an archive, refusals."`
+	Policy   policycmd.Policies           `cmd:"" group:"owner" help:"Decide what happens to your mail: copies, forwarding, an archive, refusals."`
 	Pair     homecmd.Pair                 `cmd:"" group:"home" help:"Create this computer's key for webhook deliveries, and print the setup code for the relay."`
 	Hook     homecmd.Hooks                `cmd:"" group:"home" help:"Create and list webhook URLs, see what arrived, and replay it."`
 	Pull     homecmd.Pull                 `cmd:"" group:"home" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`

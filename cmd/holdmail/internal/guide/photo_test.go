@@ -19,7 +19,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/proxytest"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 )
 
 func TestPhotosArriveFromAPublicAddress(t *testing.T) {
@@ -48,7 +49,7 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 
 			photo := make([]byte, 10*mib)
 			rand.Read(photo)
-			send := walletcmd.Send{To: string(owner.DID()), Text: new("Look"), Attach: []string{filepath.Join(folder, "photo.jpg")}}
+			send := sendcmd.Send{To: string(owner.DID()), Text: new("Look"), Attach: []string{filepath.Join(folder, "photo.jpg")}}
 			send.Identity = filepath.Join(folder, "identity.json")
 			for n := range tt.photos {
 				photo[0] = byte(n) // read saves equal files once
@@ -59,7 +60,7 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 				t.Errorf("photo %d is accepted, want that the share of one network is full", tt.photos+1)
 			}
 
-			read := walletcmd.Read{MaxAnswer: 64 * mib, Attachments: filepath.Join(folder, "saved")}
+			read := readcmd.Read{MaxAnswer: 64 * mib, Attachments: filepath.Join(folder, "saved")}
 			read.Identity = send.Identity
 			must(t, read.Run(t.Context()))
 			saved, err := filepath.Glob(filepath.Join(read.Attachments, "*.jpg"))

@@ -3,9 +3,9 @@ package walletcmd
 import (
 	"fmt"
 
-	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // Contacts are the sub-commands of holdmail contact.
@@ -15,26 +15,11 @@ type Contacts struct {
 	Remove contactRemove `cmd:"" help:"Remove a contact."`
 }
 
-// contactsFlag finds the file with the contacts.
-type contactsFlag struct {
-	Contacts string `placeholder:"FILE" help:"File with the contacts; the default is ~/.config/holdmail/contacts."`
-}
-
-func (f contactsFlag) contactsFile() (string, error) { return cli.DefaultFile(f.Contacts, "contacts") }
-
-func (f contactsFlag) readContacts() (contacts.List, error) {
-	file, err := f.contactsFile()
-	if err != nil {
-		return nil, err
-	}
-	return contacts.Read(file)
-}
-
 type contactAdd struct {
 	Name    string `arg:"" help:"The name, such as ann."`
 	DID     string `arg:"" name:"did" help:"The DID that this person has given you."`
 	Private bool   `help:"Allow a relay in your own network or on this machine for this contact."`
-	contactsFlag
+	wallet.ContactsFlag
 }
 
 // Run saves the contact, and prints nothing but warnings.
@@ -50,7 +35,7 @@ func (a contactAdd) Run() error {
 	if err != nil {
 		return err
 	}
-	file, err := a.contactsFile()
+	file, err := a.ContactsFile()
 	if err != nil {
 		return err
 	}
@@ -64,23 +49,11 @@ func (a contactAdd) Run() error {
 	return nil
 }
 
-// endpointsIn returns the URLs that a DID itself contains for its mail.
-func endpointsIn(id did.ID) (urls []string) {
-	for _, service := range did.PeerServices(id) {
-		for _, endpoint := range service.Endpoints {
-			if cli.IsHTTP(endpoint) {
-				urls = append(urls, endpoint)
-			}
-		}
-	}
-	return urls
-}
-
-type contactList struct{ contactsFlag }
+type contactList struct{ wallet.ContactsFlag }
 
 // Run prints a line for each contact.
 func (l contactList) Run() error {
-	list, err := l.readContacts()
+	list, err := l.ReadContacts()
 	for _, c := range list {
 		if _, err := fmt.Println(c); err != nil {
 			return err
@@ -91,11 +64,11 @@ func (l contactList) Run() error {
 
 type contactRemove struct {
 	Name string `arg:"" help:"Name of the contact."`
-	contactsFlag
+	wallet.ContactsFlag
 }
 
 func (r contactRemove) Run() error {
-	file, err := r.contactsFile()
+	file, err := r.ContactsFile()
 	if err != nil {
 		return err
 	}

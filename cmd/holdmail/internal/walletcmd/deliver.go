@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // Deliver asks a relay to deliver an envelope to another relay.
@@ -17,15 +18,15 @@ type Deliver struct {
 	Audience *string `placeholder:"URL" help:"Public URL of the delivering relay. The command fails if another relay answers."`
 }
 
-func (d Deliver) Validate() error { return validAudience(d.Audience) }
+func (d Deliver) Validate() error { return wallet.CheckAudience(d.Audience) }
 
 // Run prints the message ids from the other relay.
 func (d Deliver) Run(ctx context.Context) error {
-	sender, err := openIdentity(d.Identity)
+	sender, err := wallet.OpenIdentity(d.Identity)
 	if err != nil {
 		return err
 	}
-	relay, err := clientOf(ctx, sender, cli.RelayFlags{URL: d.Via, Socks: d.Socks})
+	relay, err := wallet.ClientOf(ctx, sender, cli.RelayFlags{URL: d.Via, Socks: d.Socks})
 	if err != nil {
 		return err
 	}
@@ -46,5 +47,5 @@ func (d Deliver) Run(ctx context.Context) error {
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, file.explain(err)))
 	}
-	return printLines(ids)
+	return wallet.PrintLines(ids)
 }

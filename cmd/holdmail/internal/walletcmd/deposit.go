@@ -2,7 +2,6 @@ package walletcmd
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // Deposit deposits an envelope at a relay.
@@ -62,14 +62,5 @@ func (d Deposit) Run(ctx context.Context) error {
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, envelope.explain(err)))
 	}
-	return printLines(ids)
-}
-
-func printLines(lines []string) error {
-	for _, line := range lines {
-		if _, err := fmt.Println(line); err != nil {
-			return err
-		}
-	}
-	return nil
+	return wallet.PrintLines(ids)
 }

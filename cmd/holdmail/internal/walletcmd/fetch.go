@@ -10,11 +10,12 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // Fetch fetches the mail of an identity.
 type Fetch struct {
-	ownerFlags
+	wallet.OwnerFlags
 	Relay []string       `sep:"none" placeholder:"URL" help:"URL of a relay. Repeat the flag to fetch from several relays at once. The default is the list of \"holdmail identity relays\"."`
 	Out   string         `placeholder:"FOLDER" help:"Folder to save messages in, one file each, and print their paths. The default is to print each message as a line of JSON."`
 	Keep  bool           `help:"Leave the messages at the relay."`
@@ -30,10 +31,10 @@ func (f Fetch) Validate() error {
 	if f.URL != "" && len(f.Relay) > 0 {
 		return errors.New("want either one URL, or --relay before each of several")
 	}
-	if err := enteredRelays(f.Relay); err != nil {
+	if err := wallet.CheckEnteredRelays(f.Relay); err != nil {
 		return err
 	}
-	return f.ownerFlags.Validate()
+	return f.OwnerFlags.Validate()
 }
 
 // Run fetches and saves all waiting mail.
@@ -63,19 +64,19 @@ func (f Fetch) Run(ctx context.Context) error {
 // pickups returns a Pickup for each relay of a list: the --relay flags, or else the identity's
 // list. With neither, or with a URL, it returns a Pickup for one relay and no list.
 func (f Fetch) pickups(ctx context.Context) (relays []string, pickups []pickup.Pickup, err error) {
-	owner, err := openIdentity(f.Identity)
+	owner, err := wallet.OpenIdentity(f.Identity)
 	if err != nil {
 		return nil, nil, err
 	}
 	relays = f.Relay
 	if len(relays) == 0 && f.URL == "" {
-		relays = relaysOf(owner)
+		relays = wallet.RelaysOf(owner)
 	}
 	if len(relays) > 0 {
-		pickups, err = f.fromEach(ctx, owner, relays)
+		pickups, err = f.FromEach(ctx, owner, relays)
 	} else {
 		pickups = make([]pickup.Pickup, 1)
-		pickups[0], err = f.pickup(ctx, owner)
+		pickups[0], err = f.Pickup(ctx, owner)
 	}
 	for i := range pickups {
 		pickups[i].Wait, pickups[i].Leave = time.Duration(f.Wait)*time.Second, f.Keep
@@ -92,15 +93,15 @@ func (f Fetch) run(ctx context.Context, relays []string, pickups []pickup.Pickup
 	}
 	if len(relays) == 0 {
 		pickups[0].Store = store
-		return explain(cli.Interrupted(ctx, pickups[0].Run(ctx)), again)
+		return wallet.ExplainFetch(cli.Interrupted(ctx, pickups[0].Run(ctx)), again)
 	}
 	once := pickup.NewOnce(store, history)
 	for i := range pickups {
 		pickups[i].Store = once
 	}
-	errs := pickup.RunAll(ctx, pickups, relayTimeout)
+	errs := pickup.RunAll(ctx, pickups, wallet.RelayTimeout)
 	for i, err := range errs {
-		errs[i] = explain(err, again)
+		errs[i] = wallet.ExplainFetch(err, again)
 	}
-	return cli.Interrupted(ctx, joinErrors(relays, errs, "fetch"))
+	return cli.Interrupted(ctx, wallet.JoinErrors(relays, errs, "fetch"))
 }

@@ -14,14 +14,15 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // MailboxShow lists the messages of an identity.
-type MailboxShow struct{ ownerFlags }
+type MailboxShow struct{ wallet.OwnerFlags }
 
 // Run prints one line for each message, and leaves them at the relay. It then warns of losses.
 func (s MailboxShow) Run(ctx context.Context) error {
-	p, err := s.open(ctx)
+	p, err := s.Open(ctx)
 	if err != nil {
 		return err
 	}
@@ -30,8 +31,8 @@ func (s MailboxShow) Run(ctx context.Context) error {
 	var losses status.Losses
 	p.Relay = p.Relay.WithLosses(func(l status.Losses) { losses = l })
 	err = p.Run(ctx)
-	warnOfLosses("this relay", losses)
-	return explain(cli.Interrupted(ctx, err), "")
+	wallet.WarnOfLosses("this relay", losses)
+	return wallet.ExplainFetch(cli.Interrupted(ctx, err), "")
 }
 
 // messageList is a pickup.Store that prints what is known of a message, and does not keep it.

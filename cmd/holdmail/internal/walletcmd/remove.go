@@ -9,11 +9,12 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // Remove removes messages of an identity.
 type Remove struct {
-	ownerFlags
+	wallet.OwnerFlags
 	IDs []string `arg:"" optional:"" name:"id" help:"Ids of the messages, as \"holdmail mailbox show\" prints them. They may be the only arguments."`
 	All bool     `help:"Remove all messages."`
 }
@@ -37,7 +38,7 @@ func (r Remove) Validate() error {
 	if ways != 1 {
 		return errors.New("want either the ids of messages, --older-than or --all")
 	}
-	return r.ownerFlags.Validate()
+	return r.OwnerFlags.Validate()
 }
 
 // Run prints how many messages it has removed.
@@ -46,14 +47,14 @@ func (r Remove) Run(ctx context.Context) error {
 	if len(ids) > len(r.IDs) {
 		r.URL = ""
 	}
-	p, err := r.open(ctx)
+	p, err := r.Open(ctx)
 	if err != nil {
 		return err
 	}
 	var incomplete error
 	if len(ids) == 0 {
 		p.Leave, p.Store = true, (*idList)(&ids) // a pickup that only collects the ids
-		incomplete = explain(cli.Interrupted(ctx, p.Run(ctx)), "remove")
+		incomplete = wallet.ExplainFetch(cli.Interrupted(ctx, p.Run(ctx)), "remove")
 	}
 	if incomplete != nil && len(ids) == 0 {
 		return incomplete

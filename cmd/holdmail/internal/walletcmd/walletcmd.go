@@ -1,5 +1,5 @@
-// Package walletcmd has the commands of a mailbox's owner and of senders: identity, send, read, contact, deposit,
-// deliver, fetch, remove, mailbox show and policy.
+// Package walletcmd has the commands contact, deposit, deliver, fetch, remove and mailbox show. The packages below it
+// have the other commands of a mailbox's owner and of senders.
 //
-// They reach a relay only over the network, and know nothing of its store.
+// All of them reach a relay only over the network, and know nothing of its store.
 package walletcmd

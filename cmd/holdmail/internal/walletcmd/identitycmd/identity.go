@@ -1,0 +1,128 @@
+// Package identitycmd has the sub-commands of holdmail identity, which create, recover and show an identity.
+//
+// It fetches no mail, and never overwrites a key.
+package identitycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// Identities are the sub-commands of holdmail identity.
+type Identities struct {
+	New    identityNew    `cmd:"" help:"Create an identity, save its key in a new file, and print its DID."`
+	Import identityImport `cmd:"" help:"Save an existing identity in a new file, from its recovery phrase, its key, or a copy of its file."`
+	Show   identityShow   `cmd:"" help:"Print the DID of an identity, or its recovery phrase."`
+	Relays identityRelays `cmd:"" help:"Set or print the relays that \"holdmail read\" and \"holdmail fetch\" call for an identity."`
+}
+
+type identityNew struct {
+	Relay   *string `placeholder:"URL" help:"URL or onion name by which your friends reach your relay. The DID is then an address for \"holdmail send\" and other DIDComm programs."`
+	Socks   string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for checking the relay; the default for an onion name is Tor's."`
+	QR      bool    `name:"qr" help:"Also print the DID as a QR code."`
+	File    string  `placeholder:"FILE" help:"New identity file; the default is ~/.config/holdmail/identity.json."`
+	Replace bool    `help:"With --relay: if the file exists, rename it and its mail folder first."`
+}
+
+func (n identityNew) Validate() error {
+	if n.Relay == nil && (n.Replace || n.Socks != "") {
+		return errors.New("--replace and --socks need --relay")
+	}
+	return wallet.CheckSocks(n.Socks)
+}
+
+// Run prints the DID once the identity is saved.
+func (n identityNew) Run(ctx context.Context) error {
+	if n.Relay != nil {
+		return n.makeAddress(ctx)
+	}
+	created, err := identity.New()
+	if err != nil {
+		return err
+	}
+	if err := saveIdentity(created, n.File); err != nil {
+		return err
+	}
+	return n.finish(created)
+}
+
+// finish prints what follows the DID of a new identity.
+func (n identityNew) finish(created *identity.Identity) error {
+	adviseCopy(created, n.File)
+	if !n.QR {
+		return nil
+	}
+	return printQR(string(created.DID()))
+}
+
+func printQR(text string) error {
+	code, err := cli.DrawQR(text)
+	if err != nil {
+		return fmt.Errorf("creating the QR code: %w", err)
+	}
+	_, err = fmt.Print(code)
+	return err
+}
+
+// saveIdentity saves an identity in a new file at path, or in the default file if path is
+// "". Then it prints the DID.
+func saveIdentity(i *identity.Identity, path string) error {
+	file, err := wallet.IdentityFile(path)
+	if err != nil {
+		return err
+	}
+	if path == "" {
+		if err := durable.MakeFolder(filepath.Dir(file)); err != nil {
+			return err
+		}
+	}
+	if err := i.Save(file); err != nil {
+		return err
+	}
+	_, err = fmt.Println(i.DID())
+	return err
+}
+
+// identityShow prints the DID, the key id or the recovery phrase of an identity.
+type identityShow struct {
+	File   string `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
+	Kid    bool   `help:"Print the key id that senders write into an envelope, instead of the DID."`
+	QR     bool   `name:"qr" help:"Also print it as a QR code."`
+	Phrase bool   `help:"Print the recovery phrase of an address, instead of the DID. Keep it secret."`
+}
+
+func (s identityShow) Validate() error {
+	if s.Phrase && (s.Kid || s.QR) {
+		return errors.New("--phrase goes with neither --kid nor --qr")
+	}
+	return nil
+}
+
+// Run prints one line, and perhaps its QR code.
+func (s identityShow) Run() error {
+	owner, err := wallet.OpenIdentity(s.File)
+	if err != nil {
+		return err
+	}
+	if s.Phrase {
+		return printPhrase(owner, s.File)
+	}
+	line := string(owner.DID())
+	if s.Kid {
+		line = owner.KeyID()
+	}
+	if line == "" {
+		return errors.New("the identity file has no key id: look it up in the DID document, and import the identity with that id")
+	}
+	if _, err := fmt.Println(line); err != nil || !s.QR {
+		return err
+	}
+	return printQR(line)
+}

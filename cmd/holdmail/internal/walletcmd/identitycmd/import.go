@@ -1,0 +1,104 @@
+package identitycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+)
+
+// maxKey is the size limit of a private key, in bytes of text.
+const maxKey = 64 << 10
+
+// identityImport saves an existing identity.
+type identityImport struct {
+	DID     string  `arg:"" optional:"" name:"did" did:"" help:"The DID, or a copy of an identity file. A DID may be followed by # and the name of the key that senders encrypt for."`
+	Key     string  `placeholder:"FILE" help:"File with a recovery phrase, a copy of an identity file, or the private key that signs for the DID: a JWK, an Ed25519 key in PEM, or 64 hex digits. The default is standard input."`
+	Relay   *string `placeholder:"URL" help:"Instead of the DID, with the phrase of \"holdmail identity show --phrase\": URL or onion name of the relay in the address."`
+	Account uint32  `placeholder:"NUMBER" help:"With the phrase of an Archon wallet: the account of the identity, as the wallet shows it; the default is 0."`
+	Index   uint32  `placeholder:"NUMBER" help:"With the phrase of an Archon wallet: the index of the identity, as the wallet shows it; the default is 0."`
+	File    string  `placeholder:"FILE" help:"New identity file; the default is ~/.config/holdmail/identity.json."`
+}
+
+// Run prints the DID once the identity is saved.
+func (i identityImport) Run(ctx context.Context) error {
+	if err := i.placeArgument(); err != nil {
+		return err
+	}
+	secret, err := readKey(i.Key)
+	if err != nil {
+		return err
+	}
+	imported, err := i.identityOf(ctx, secret)
+	if _, inText := errors.AsType[identity.TextError](err); inText {
+		return fmt.Errorf("%s: %w", cmp.Or(i.Key, "standard input"), err)
+	}
+	if err != nil {
+		return err
+	}
+	return saveIdentity(imported, i.File)
+}
+
+// placeArgument moves an argument that is not a DID to the flag that it stands for, and checks that the flags go together.
+// Its errors omit the argument, which may be a secret.
+func (i *identityImport) placeArgument() error {
+	switch {
+	case i.DID == "" || strings.HasPrefix(i.DID, "did:"):
+	case cli.IsHTTP(i.DID) && i.Relay == nil:
+		i.Relay, i.DID = new(i.DID), ""
+	case !paths.Exists(i.DID):
+		return fmt.Errorf("the argument is %w, and no file has that name: want a DID, a copy of an identity file, or --relay URL", did.ErrNotDID)
+	case i.Key != "":
+		return errors.New("want either a file as the argument or --key")
+	default:
+		i.Key, i.DID = i.DID, ""
+	}
+	if i.Relay != nil && (i.DID != "" || i.Account != 0 || i.Index != 0) {
+		return errors.New("--relay needs only the phrase: leave out the DID, --account and --index, or leave out --relay")
+	}
+	return nil
+}
+
+func (i identityImport) identityOf(ctx context.Context, secret []byte) (*identity.Identity, error) {
+	if i.Relay != nil {
+		return recoverAddress(ctx, *i.Relay, secret)
+	}
+	imported, err := identity.Import(i.DID, secret, identity.Position{Account: i.Account, Index: i.Index})
+	if i.DID == "" && errors.Is(err, did.ErrNotDID) && !errors.As(err, new(identity.TextError)) {
+		return nil, fmt.Errorf("%s is not an identity file: with a key, give the DID; with a recovery phrase, the DID or --relay URL", cmp.Or(i.Key, "standard input"))
+	}
+	return imported, err
+}
+
+// readKey returns the text in the file at path, or from standard input if path is "". It
+// does not read from a terminal, which would show the key.
+func readKey(path string) ([]byte, error) {
+	f := os.Stdin
+	if path != "" {
+		var err error
+		if f, err = os.Open(path); err != nil {
+			return nil, err
+		}
+		defer f.Close()
+	}
+	stat, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if stat.Mode()&os.ModeCharDevice != 0 {
+		return nil, errors.New("there is no key: set --key, or send it to standard input")
+	}
+	key, err := durable.ReadText(f, maxKey)
+	if err != nil {
+		return nil, fmt.Errorf("reading the key from %s: %w", cmp.Or(path, "standard input"), err)
+	}
+	return []byte(key), nil
+}

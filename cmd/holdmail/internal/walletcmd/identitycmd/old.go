@@ -1,0 +1,62 @@
+package identitycmd
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// adviseOnOldAddresses says how mail for the identities that were set aside from a file reaches its present one.
+func adviseOnOldAddresses(ctx context.Context, file, socks string) {
+	present, err := identity.Open(file)
+	asides := wallet.AsidesOf(file)
+	if err != nil || len(asides) == 0 {
+		return
+	}
+	relays := wallet.RelaysOf(present)
+	fmt.Fprintln(os.Stderr, `holdmail: "holdmail read" asks the relays of the new identity whether mail waits for an old one. `+
+		"If they must not learn that both are yours, move the old file and its mail to another folder.")
+	network := carrier.NewNetwork(socks)
+	isHere := func(relay string) bool { return network.IsHere(ctx, relay) }
+	stays := slices.ContainsFunc(relays, isHere)
+	for _, old := range asides {
+		for _, relay := range wallet.RelaysOf(old.Identity) {
+			if stays && isHere(relay) { // one relay has two names
+				relays = append(slices.Clip(relays), relay)
+			}
+		}
+		cli.WarnEach(adviceFor(old, relays, socks))
+		if sendcmd.HasOpenLetters(old.File) {
+			cli.Warn("letters of the old address are still in its outbox; if you move its files, only a command with their --identity sends them. "+
+				"To list them, run: holdmail outbox --identity %s", terminal.ShellWord(old.File))
+		}
+	}
+}
+
+// adviceFor says what to do about the relays of an old identity that are not among the present ones.
+func adviceFor(old wallet.OldIdentity, present []string, socks string) (lines []string) {
+	theirs := wallet.RelaysOf(old.Identity)
+	unasked := slices.DeleteFunc(slices.Clone(theirs), func(relay string) bool { return wallet.IsListed(present, relay) })
+	if len(unasked) == 0 {
+		return nil
+	}
+	lines = []string{fmt.Sprintf("read will not notice mail for the old address at %s; to get it, run from time to time: %s",
+		strings.Join(unasked, " and "), old.Command("", socks))}
+	if len(unasked) < len(theirs) || len(present) == 0 || carrier.IsAtHome(present[0]) && !strings.HasPrefix(present[0], "https:") {
+		return lines // it has been forwarded, or a relay cannot forward to the present one
+	}
+	for _, relay := range unasked {
+		lines = append(lines, fmt.Sprintf("to have new mail sent on from there, run: holdmail policy forward-to %s --relay %s%s",
+			terminal.ShellWord(present[0]), terminal.ShellWord(relay), old.Flags(socks)))
+	}
+	return lines
+}

@@ -1,0 +1,84 @@
+package identitycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// recoverAddress returns the address that a phrase was made for. It calls the relay only if no spelling of the typed URL
+// fits, because the relay may have a base path or another name.
+func recoverAddress(ctx context.Context, typed string, phrase []byte) (*identity.Identity, error) {
+	at, err := carrier.ParseRelay(typed)
+	if err != nil {
+		return nil, fmt.Errorf("--relay: %w", err)
+	}
+	recovered, err := identity.Recover(phrase, spellings(at)...)
+	if !errors.Is(err, identity.ErrOtherRelay) {
+		return recovered, err
+	}
+	survey := carrier.NewNetwork("").Survey(ctx, at)
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if recovered, err = identity.Recover(phrase, survey.Endpoint, survey.Name); !errors.Is(err, identity.ErrOtherRelay) {
+		return recovered, err
+	}
+	if survey.Err != nil {
+		err = fmt.Errorf("%w, which does not answer", err)
+	}
+	return nil, fmt.Errorf("%s: %w: give the URL that the address was created with, including its port and path, or the DID instead of --relay", at, err)
+}
+
+// spellings returns the endpoints that somebody may mean by the address of a relay, and that address first.
+func spellings(at egress.Endpoint) (all []string) {
+	hosts := []string{at.Host}
+	if at.Host == "localhost" || at.Host == "127.0.0.1" {
+		hosts = []string{"localhost", "127.0.0.1"}
+	}
+	all, root := []string{at.String()}, strings.TrimSuffix(at.Path, "/didcomm")
+	for _, at.Host = range hosts {
+		for _, scheme := range []string{"https://", "http://"} {
+			all = append(all, scheme+at.Authority()+root+"/didcomm", scheme+at.Authority()+root)
+		}
+	}
+	return all
+}
+
+// adviseCopy tells the owner of a new identity how to keep it. path is the value of --file.
+func adviseCopy(created *identity.Identity, path string) {
+	how := "write down the words that this prints: holdmail identity show --phrase"
+	if created.Phrase() == "" {
+		file, _ := wallet.IdentityFile(path) // the identity has just been saved there
+		how = "copy " + terminal.Line(file) + " to a safe place"
+	} else if path != "" {
+		how += " --file " + terminal.ShellWord(path)
+	}
+	fmt.Fprintln(os.Stderr, "This identity has no other copy, and no backup of a relay has it. To back it up,", how)
+}
+
+// printPhrase prints the recovery phrase of the identity from the file at path, and tells a person what else recovery needs.
+func printPhrase(owner *identity.Identity, path string) error {
+	phrase := owner.Phrase()
+	if phrase == "" {
+		file, _ := wallet.IdentityFile(path) // the identity has just been read from there
+		return fmt.Errorf("this identity has no recovery phrase: copy %s to a safe place, and \"holdmail identity import FILE\" takes that copy", file)
+	}
+	if _, err := fmt.Println(phrase); err != nil || !cli.IsTerminal(os.Stderr) {
+		return err
+	}
+	for _, relay := range wallet.EndpointsIn(owner.DID()) {
+		fmt.Fprintf(os.Stderr, "Whoever has these words can read your mail and write in your name. Keep them away from this computer, with this line:\n"+
+			"    holdmail identity import --relay %s --key phrase.txt\n", terminal.ShellWord(relay))
+	}
+	return nil
+}

@@ -1,0 +1,182 @@
+// Package policycmd has the sub-commands of holdmail policy, which edit and explain the delivery policy at a relay.
+//
+// It carries out no policy: the relay does.
+package policycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// Policies are the sub-commands of holdmail policy.
+type Policies struct {
+	CopyTo    policyCopyTo    `cmd:"" help:"Give another relay a copy of each message."`
+	ForwardTo policyForwardTo `cmd:"" help:"Forward all mail to another relay, because you have moved there."`
+	Archive   policyArchive   `cmd:"" help:"Keep a copy of each message in an archive, even after you have fetched it."`
+	Refuse    policyRefuse    `cmd:"" help:"Refuse messages that their sender has marked with a tag."`
+	None      policyNone      `cmd:"" help:"Remove all rules: mail goes into the mailbox and nowhere else."`
+	Show      policyShow      `cmd:"" help:"Show what happens to your mail."`
+	Explain   policyExplain   `cmd:"" help:"Show what would happen to one message, and why."`
+	Set       policySet       `cmd:"" help:"Set a policy that you have written yourself."`
+	Check     policyCheck     `cmd:"" help:"Check a policy in a file, without a relay."`
+}
+
+// policyFlags find the policy of an identity.
+type policyFlags struct {
+	Relay    string  `placeholder:"URL" help:"URL of the relay that has your mailbox; the default is the first of \"holdmail identity relays\", or else the relay on this machine."`
+	Socks    string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for relays outside your network, such as Tor's at 127.0.0.1:9050."`
+	Identity string  `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
+	Audience *string `placeholder:"URL" help:"Public URL of the relay that has your mailbox, if you reach it through a different URL."`
+	Persona  string  `placeholder:"NAME" help:"Use the policy of one of your personas, such as work, instead of your own."`
+}
+
+func (f policyFlags) Validate() error {
+	if f.Persona != "" {
+		if _, err := policy.ParsePersona(f.Persona); err != nil {
+			return fmt.Errorf("--persona: %w", err)
+		}
+	}
+	return wallet.CheckAudience(f.Audience)
+}
+
+// account is an owner at the relay that has its mailbox.
+type account struct {
+	relay   *client.Client
+	address string // of the relay
+	owner   *identity.Identity
+	persona string // "" for the owner itself
+}
+
+// open returns the account that the flags describe.
+func (f policyFlags) open(ctx context.Context) (a account, err error) {
+	if a.owner, err = wallet.OpenIdentity(f.Identity); err != nil {
+		return a, err
+	}
+	if f.Persona != "" {
+		if a.persona, err = policy.ParsePersona(f.Persona); err != nil {
+			return a, err
+		}
+	}
+	a.relay, a.address, err = f.connect(ctx, a.owner)
+	return a, err
+}
+
+// connect returns a client for the relay that has the mailbox of owner, and its address. owner may be
+// nil.
+func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*client.Client, string, error) {
+	flags := cli.RelayFlags{URL: f.Relay}
+	if flags.URL == "" && owner != nil && len(wallet.RelaysOf(owner)) > 0 {
+		flags.URL = wallet.RelaysOf(owner)[0]
+	}
+	address, err := flags.Address()
+	if err != nil {
+		return nil, "", err
+	}
+	relay, err := f.clientFor(address)
+	if flags.URL == "" && f.Socks == "" {
+		relay, err = flags.Client() // knows the way to the relay of this machine
+	} else if owner != nil && wallet.IsOwnRelay(owner, flags.URL) {
+		relay, err = carrier.NewNetwork(f.Socks).Relay(ctx, address)
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	switch {
+	case f.Audience != nil:
+		relay.Audience = *f.Audience
+	case cli.IsThisMachine(cli.HostOf(address)):
+		// A relay on this machine may say its public name, or that it has none: it is the owner's.
+		relay.Audience, err = relay.Endpoint(ctx)
+		relay.Audience = cmp.Or(relay.Audience, policy.Here)
+	}
+	return relay, address, cli.CallError(cli.Interrupted(ctx, err))
+}
+
+// clientFor returns a client for the relay at address. It uses the SOCKS proxy only for relays outside
+// the local network.
+func (f policyFlags) clientFor(address string) (*client.Client, error) {
+	flags := cli.RelayFlags{URL: address, Socks: f.Socks}
+	if cli.IsNear(cli.HostOf(address)) {
+		flags.Socks = ""
+	}
+	return flags.Client()
+}
+
+// policy returns what is set at the relay.
+func (a account) policy(ctx context.Context) (client.PolicyRecord, error) {
+	r, err := a.relay.Policy(ctx, a.owner.DID(), a.persona, a.owner)
+	return r, policyError(cli.Interrupted(ctx, err))
+}
+
+// policyToChange is like policy, and returns an empty record in place of a damaged one.
+func (a account) policyToChange(ctx context.Context) (client.PolicyRecord, error) {
+	r, err := a.relay.Policy(ctx, a.owner.DID(), a.persona, a.owner)
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == policyDamaged {
+		fmt.Fprintln(os.Stderr, "The policy at the relay was damaged. None of its rules and limits are kept.")
+		return client.PolicyRecord{Revision: refused.Revision}, nil
+	}
+	return r, policyError(cli.Interrupted(ctx, err))
+}
+
+// policyDamaged is the code of the answer for a policy that the relay cannot read.
+const policyDamaged = "policy_damaged"
+
+// set replaces what is set at the relay, and prints it. r has the revision of the last change.
+func (a account) set(ctx context.Context, r client.PolicyRecord) error {
+	r.Revision++
+	if err := a.relay.SetPolicy(ctx, a.owner, a.persona, r); err != nil {
+		return policyError(cli.Interrupted(ctx, nameTarget(err, r.Policy)))
+	}
+	return a.print(ctx, r)
+}
+
+// nameTarget returns err. If it says that a target of p cannot be used, it names the relay that the target
+// stands for, instead of the place in the policy.
+func nameTarget(err error, p *policy.Policy) error {
+	refused, ok := errors.AsType[*client.Error](err)
+	if !ok || p == nil {
+		return err
+	}
+	path, reason, _ := strings.Cut(refused.Message, ": ")
+	for i, rule := range p.Rules {
+		for j, step := range rule.Action.Steps {
+			for k, target := range step.Targets {
+				if path == fmt.Sprintf("/policy/ruleset/%d/action/steps/%d/targets/%d", i, j, k) {
+					named := *refused
+					named.Message = placeText(target) + ": " + reason
+					return &named
+				}
+			}
+		}
+	}
+	return err
+}
+
+// policyError adds to an error of a relay what the user can do.
+func policyError(err error) error {
+	refused, ok := errors.AsType[*client.Error](err)
+	switch {
+	case errors.Is(err, client.ErrAudience):
+		return fmt.Errorf("%w. If you do not reach the relay through its public URL, add --audience with the public URL. If the relay has none, set HOLDMAIL_PUBLIC_URL at the relay", err)
+	case !ok:
+	case refused.Code == "policy_revision_conflict":
+		return cli.Temporary(errors.New("another client changed the policy at the same time: run the command again"))
+	case refused.Code == policyDamaged:
+		return errors.New(`the policy is damaged at the relay, and is ignored: mail is kept there as if there were none. ` +
+			`Its owner can set it again, or remove it with "holdmail policy none"`)
+	case isUnknownCall(err):
+		return errors.New("this relay does not support delivery policies: it needs a newer version of holdmail")
+	}
+	return cli.CallError(err)
+}

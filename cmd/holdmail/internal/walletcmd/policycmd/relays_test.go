@@ -1,0 +1,85 @@
+package policycmd
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/policy/simple"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+func targetAt(host string) policy.Target {
+	id := "did:web:" + host + ":didcomm"
+	return policy.Target{ServiceDID: id, ServiceID: id + "#relay", Weight: 1}
+}
+
+func TestForwardToAddsTheRelayThatTheUserHasNamed(t *testing.T) {
+	const a, b = "https://a.example/didcomm", "https://b.example/didcomm"
+	var eight []string
+	for i := range wallet.MaxRelays {
+		eight = append(eight, fmt.Sprintf("https://%d.example", i))
+	}
+	for _, tt := range []struct {
+		name, to   string
+		target     policy.Target
+		list, want []string
+		says       string
+		removed    bool
+	}{
+		{name: "after the relay in the DID", to: b, target: targetAt("b.example"), want: []string{a, b}, says: "added " + b},
+		{name: "the relay names another", to: b, target: targetAt("c.example"), want: []string{a, b}, says: "calls itself https://c.example"},
+		{name: "in another spelling", to: "https://B.example:443/", list: []string{a, b}, want: []string{a, b}},
+		{name: "a full list", to: b, list: eight, want: eight, says: "leave one out of: holdmail identity relays --file "},
+		{name: "a service without a URL", to: "did:cid:x#a", target: policy.Target{ServiceDID: "did:cid:x", ServiceID: "did:cid:x#a"}, says: a + " URL\n"},
+		{name: "the file cannot be changed", to: b, removed: true, says: "holdmail read --relay " + b + " --identity "},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			owner, file := wallettest.SavedIdentity(t, a, tt.list...)
+			if tt.removed {
+				wallettest.WantError(t, os.Remove(file), "")
+			}
+			stdout, said := wallettest.Printed(t, func() error {
+				policyForwardTo{policyFlags{Identity: file}, tt.to}.addRelay(t.Context(), account{relay: &client.Client{}, owner: owner, address: a}, tt.target)
+				return nil
+			})
+			if stdout != "" || !strings.Contains(said, tt.says) || tt.says == "" && said != "" {
+				t.Errorf("printed %q and %q, want %q on standard error", stdout, said, tt.says)
+			}
+			if tt.removed {
+				return
+			}
+			if saved, err := identity.Open(file); err != nil || !slices.Equal(saved.Relays(), tt.want) {
+				t.Errorf("the identity is %v, %v; want the relays %q", saved, err, tt.want)
+			}
+		})
+	}
+}
+
+func TestPlacesWhereReadDoesNotLook(t *testing.T) {
+	b, c := targetAt("b.example"), targetAt("c.example")
+	oneOfTwo := []policy.Rule{{Action: policy.Action{Entry: "s", Steps: []policy.Step{{
+		ID: "s", Type: policy.Store, Targets: []policy.Target{policy.OwnTarget(policy.Store), c}, Placement: &policy.Placement{Desired: 1},
+	}}}}}
+	for _, tt := range []struct {
+		name  string
+		rules []policy.Rule
+		want  []string
+	}{
+		{"forwarded", simple.Delivery{Forward: &c}.Rules(), []string{"https://c.example/didcomm"}},
+		{"forwarded to a listed relay", simple.Delivery{Forward: &b}.Rules(), nil},
+		{"copied", simple.Delivery{Archive: true, Copies: []policy.Target{c}}.Rules(), nil},
+		{"kept and forwarded", simple.Delivery{Archive: true, Copies: []policy.Target{b}, Forward: &c}.Rules(), nil},
+		{"stored here or there", oneOfTwo, []string{"https://c.example/didcomm"}},
+	} {
+		if got := UnreadPlaces(&policy.Policy{Rules: tt.rules}, []string{"https://b.example"}); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package readcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// collector fetches the mail of an identity from all its relays into its inbox.
+type collector struct {
+	fetchState
+	carrier.Network
+	owner     *identity.Identity
+	inbox     inbox.Inbox
+	relays    []string // none means the relay of this machine
+	maxAnswer int64
+	source    source
+}
+
+// addresses returns the URL of each relay. "" stands for the relay of this machine.
+func (c collector) addresses() ([]string, error) {
+	if len(c.relays) == 0 {
+		return []string{""}, nil
+	}
+	return c.relays, wallet.CheckRelays(c.relays)
+}
+
+func (c collector) connect(ctx context.Context, address string) (relay *client.Client, err error) {
+	if address == "" {
+		relay, err = cli.RelayFlags{}.Client()
+	} else {
+		relay, err = c.Relay(ctx, address)
+	}
+	if err == nil {
+		relay.MaxAnswer = c.maxAnswer
+		wallet.OneOf(max(1, len(c.relays)), relay, address)
+	}
+	return relay, err
+}
+
+// collect fetches from all relays at once. It calls show after each, so a relay that is slow holds up no other mail.
+// Warnings come last, where the mail does not push them off the screen.
+func (c collector) collect(ctx context.Context, show func() error) error {
+	addresses, err := c.addresses()
+	if err != nil {
+		return err
+	}
+	errs, done := make([]error, len(addresses)), make(chan struct{})
+	losses := make([]*status.Losses, len(addresses))
+	notices := make([][]string, len(addresses))
+	var running sync.WaitGroup
+	for i, address := range addresses {
+		running.Go(func() {
+			relay, err := c.connect(ctx, address)
+			errs[i] = err
+			if err == nil {
+				relay = relay.WithLosses(func(l status.Losses) { losses[i] = &l })
+				errs[i] = c.fetch(ctx, relay, c.inbox.Store(), 0)
+			}
+			done <- struct{}{}
+			if errs[i] == nil {
+				notices[i] = c.noticesOnce(ctx, address)
+			}
+		})
+	}
+	for range addresses {
+		<-done
+		if err == nil && ctx.Err() == nil {
+			err = c.hold(show)
+		}
+	}
+	running.Wait()
+	for i, l := range losses {
+		if l != nil {
+			c.warnOfNewLosses(addresses[i], *l)
+		}
+	}
+	cli.WarnEach(append(slices.Concat(notices...), c.savedForOld()...))
+	switch {
+	case err != nil || ctx.Err() != nil:
+		return cmp.Or(context.Cause(ctx), err)
+	case len(addresses) > 1:
+		return wallet.JoinErrors(addresses, errs, "read")
+	case errs[0] != nil:
+		return fmt.Errorf("fetching from %s: %w", relayName(addresses[0]), errs[0])
+	}
+	return nil
+}
+
+func relayName(address string) string { return cmp.Or(address, "the relay of this machine") }

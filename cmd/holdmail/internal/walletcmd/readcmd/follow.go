@@ -1,0 +1,139 @@
+package readcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+)
+
+const (
+	// followWait is how long a call waits for mail. Many proxies end one after a minute.
+	followWait = 50 * time.Second
+	// The pause between two calls grows from minPause to maxPause while a relay fails or does not wait.
+	minPause = 500 * time.Millisecond
+	maxPause = 15 * time.Second
+	// lossesInterval is the time between two calls that also ask for losses, which cost the relay a read.
+	lossesInterval = 5 * time.Minute
+)
+
+// follow fetches mail and calls show until ctx ends, which is no error. Only a failure of show and errReplaced end it
+// earlier.
+func (c collector) follow(ctx context.Context, show func() error) (err error) {
+	var w warnings
+	w.update("saved", c.savedForOld(), true)
+	for err == nil && ctx.Err() == nil {
+		c, err = c.followList(ctx, show, &w)
+	}
+	return err
+}
+
+// followList is like follow, and also returns when the list of relays has changed, with a collector for the new list.
+func (c collector) followList(ctx context.Context, show func() error, w *warnings) (collector, error) {
+	addresses, err := c.addresses()
+	if err != nil {
+		return c, err
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	fetched := make(chan struct{}, 1)
+	fetched <- struct{}{} // for what an earlier read has saved
+	for _, address := range addresses {
+		running.Go(func() { c.watch(ctx, address, fetched) })
+		running.Go(func() { c.watchNotices(ctx, address, w) })
+	}
+	look := time.NewTicker(fileInterval)
+	defer look.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return c, nil
+		case <-look.C:
+			if next, changed, err := c.reload(w); changed || err != nil {
+				return next, err
+			}
+		case <-fetched:
+			if err := c.hold(show); err != nil && ctx.Err() == nil && !errors.Is(err, inbox.ErrBusy) {
+				return c, err
+			}
+		}
+	}
+}
+
+// watch fetches from one relay until ctx ends, and signals the end of each call.
+func (c collector) watch(ctx context.Context, address string, fetched chan<- struct{}) {
+	var relay *client.Client
+	var err error       // of the last call
+	var asked time.Time // for losses
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
+		start, store, wait, before := time.Now(), c.inbox.Store(), followWait, err
+		first := asked.IsZero()
+		if first || err != nil {
+			wait = 0 // to learn at once of losses, and that it works again
+		}
+		if relay == nil || err != nil { // the way to it may be another after a restart
+			relay, err = c.connect(ctx, address)
+		}
+		if err == nil {
+			caller := relay
+			if wait == 0 || start.Sub(asked).Abs() >= lossesInterval {
+				caller = relay.WithLosses(func(l status.Losses) { c.warnOfNewLosses(address, l) })
+				asked = start.Round(0) // by the wall clock, which also runs while the computer sleeps
+			}
+			err = c.fetch(ctx, caller, store, wait)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		select {
+		case fetched <- struct{}{}:
+		default:
+		}
+		if errors.Is(err, errReplaced) {
+			return
+		}
+		if errors.Is(err, client.ErrTooMany) {
+			err = nil
+		}
+		report(relayName(address), before, err)
+		if err == nil && (store.Used() || before != nil) || time.Since(start) > maxPause {
+			pause = minPause
+		}
+		if first && err == nil {
+			pause = minPause / 2 // the first call that waits follows at once
+			continue
+		}
+		if carrier.Sleep(ctx, max(pause, retryAfter(err))) != nil {
+			return
+		}
+	}
+}
+
+// retryAfter returns how long the relay has asked to wait, up to ten minutes.
+func retryAfter(err error) time.Duration {
+	if refused, ok := errors.AsType[*client.Error](err); ok {
+		return min(refused.RetryAfter, 10*time.Minute)
+	}
+	return 0
+}
+
+// report says when a relay begins to fail, when it fails for another lasting reason, and when it works again.
+func report(relay string, before, err error) {
+	switch {
+	case err == nil && before != nil:
+		fmt.Fprintf(os.Stderr, "holdmail: fetching from %s works again\n", terminal.Text(relay))
+	case err != nil && (before == nil || cli.ExitCode(err) != cli.ExitLater && before.Error() != err.Error()):
+		cli.Warn("fetching from %s failed, retrying: %v", relay, err)
+	}
+}

@@ -1,0 +1,21 @@
+package readcmd
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/storage/fsynctest"
+)
+
+func TestReadSyncsTheInboxBeforeItAcknowledges(t *testing.T) {
+	fsynctest.Check(t, fsynctest.Case{
+		Name: "Sync",
+		Want: []string{"new/.*.new-*", "new"},
+		Prepare: func(t *testing.T, folder string) func() error {
+			s := &sorter{store: inbox.Inbox(folder).Store()}
+			return func() error { return errors.Join(s.Save(client.Message{Envelope: "mail"}), s.Sync()) }
+		},
+	})
+}

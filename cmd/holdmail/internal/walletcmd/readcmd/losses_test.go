@@ -1,0 +1,76 @@
+package readcmd
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+func collectorOf(t *testing.T, relays ...string) collector {
+	owner, _ := wallettest.SavedIdentity(t, "")
+	return collector{owner: owner, inbox: inbox.Inbox(t.TempDir()), relays: relays, maxAnswer: 1 << 20}
+}
+
+func TestReadWarnsOfEachLossOnce(t *testing.T) {
+	relay := wallettest.NewLossyRelay(t, nil)
+	c := collectorOf(t, relay.URL)
+	for _, step := range []struct {
+		name   string
+		losses *status.Losses
+		want   string // the start of the only line
+	}{
+		{"an older relay", nil, ""},
+		{"no losses", &status.Losses{}, ""},
+		{"the first", &status.Losses{Expired: wallettest.LossOn(3, 2)}, "3 messages expired at " + relay.URL + " before they were fetched, the last on 2025-01-02 at 12:00"},
+		{"the same", &status.Losses{Expired: wallettest.LossOn(3, 2)}, ""},
+		{"the relay cannot tell", nil, ""},
+		{"an older count", &status.Losses{Expired: wallettest.LossOn(2, 1)}, ""},
+		{"one more", &status.Losses{Expired: wallettest.LossOn(4, 3)}, "1 message expired"},
+		{"the other kind", &status.Losses{Expired: wallettest.LossOn(4, 3), Refused: wallettest.LossOn(5, 3)}, "5 deposits were refused"},
+		{"forgotten, and begun again", &status.Losses{Expired: wallettest.LossOn(4, 99)}, "4 messages expired"},
+		{"perhaps begun again", &status.Losses{Expired: wallettest.LossOn(6, 199)}, "at least 2 messages expired"},
+		{"forgotten", &status.Losses{}, ""},
+		{"begun again", &status.Losses{Expired: wallettest.LossOn(7, 299)}, "7 messages expired"},
+	} {
+		relay.SetLosses(step.losses)
+		stdout, got := wallettest.Printed(t, func() error { return c.collect(t.Context(), func() error { return nil }) })
+		right := strings.HasPrefix(got, "holdmail: warning: "+step.want) && strings.Count(got, "\n") == 1
+		if step.want == "" {
+			right = got == ""
+		}
+		if !right || stdout != "" || len(relay.Fetches()) != 1 {
+			t.Errorf("%s: printed %q and %q after %d fetches, want the warning %q after one", step.name, stdout, got, len(relay.Fetches()), step.want)
+		}
+	}
+}
+
+func TestReadRemembersTheLossesOfEachRelay(t *testing.T) {
+	losses := &status.Losses{Expired: wallettest.LossOn(3, 2)}
+	c := collectorOf(t, wallettest.NewLossyRelay(t, losses).URL, wallettest.NewLossyRelay(t, losses).URL)
+	for _, want := range []int{2, 0} {
+		_, got := wallettest.Printed(t, func() error { return c.collect(t.Context(), func() error { return nil }) })
+		if strings.Count(got, "\n") != want {
+			t.Errorf("printed %q, want %d lines", got, want)
+		}
+	}
+}
+
+func TestFollowAsksForLossesBeforeItWaits(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	relay := wallettest.NewLossyRelay(t, &status.Losses{Refused: wallettest.LossOn(1, 2)})
+	relay.Fetched = func(calls int) {
+		if calls == 2 {
+			stop()
+		}
+	}
+	_, got := wallettest.Printed(t, func() error { return collectorOf(t, relay.URL).follow(ctx, func() error { return nil }) })
+	if want := []wallettest.LossyCall{{Losses: true}, {Wait: 50}}; !slices.Equal(relay.Fetches(), want) || !strings.Contains(got, "1 deposit was refused") {
+		t.Errorf("printed %q after the calls %v, want a warning after %v", got, relay.Fetches(), want)
+	}
+}

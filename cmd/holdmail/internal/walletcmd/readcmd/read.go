@@ -1,0 +1,148 @@
+// Package readcmd has the command read, which saves the mail of an identity, acknowledges it, and prints it.
+//
+// It leaves the letters in the outbox to sendcmd.
+package readcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"slices"
+	"sync"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// Read fetches, keeps and prints the messages of an identity.
+type Read struct {
+	Numbers     []int       `arg:"" optional:"" name:"number" help:"Print only the earlier messages with these numbers, and fetch nothing."`
+	All         bool        `help:"First print all earlier messages."`
+	Last        int         `placeholder:"COUNT" help:"First print this many of the earlier messages."`
+	Offline     bool        `help:"Do not use the network; print only what is on this computer."`
+	Follow      bool        `help:"Wait for further messages until Ctrl-C."`
+	Keep        bool        `help:"Leave all messages at the relay. Each is still printed once."`
+	Archive     bool        `help:"Read the archive instead of the mailbox, and remove nothing; see \"holdmail policy archive\"."`
+	JSON        bool        `name:"json" help:"Print each message as a line of JSON."`
+	Attachments string      `placeholder:"FOLDER" help:"Folder to save attachments in; the default is one folder per message inside the --mail folder."`
+	LookUp      bool        `help:"Look up the key of a sender such as a did:web, whose host then learns your IP address."`
+	Relay       []string    `sep:"none" placeholder:"URL" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
+	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of one answer of a relay; more mail comes in several. The default is ${default}."`
+	wallet.CorrespondentFlags
+}
+
+func (r Read) Validate() error {
+	switch {
+	case r.Last < 0:
+		return errors.New("--last: want a number above 0")
+	case r.MaxAnswer <= 0:
+		return errors.New("--max-answer: want a number of bytes above 0")
+	case r.All && r.Last > 0:
+		return errors.New("want either --all or --last")
+	case len(r.Numbers) > 0 && (r.All || r.Last > 0 || r.Follow):
+		return errors.New("want either numbers, or --all, --last and --follow")
+	case r.Offline && (r.Follow || r.LookUp):
+		return errors.New("--follow and --look-up need the network: leave out --offline")
+	case r.Archive && (r.Offline || len(r.Numbers) > 0):
+		return errors.New("--archive fetches from the relay: leave out --offline and numbers")
+	}
+	return cmp.Or(wallet.CheckEnteredRelays(r.Relay), r.CorrespondentFlags.Validate())
+}
+
+// Run prints the mail, and tries the letters in the outbox again.
+func (r Read) Run(ctx context.Context) error {
+	debug.SetGCPercent(wallet.FrugalGC)
+	p := sendcmd.NewPostman(r.CorrespondentFlags)
+	if r.Follow {
+		var running sync.WaitGroup
+		defer running.Wait()
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		running.Go(func() { p.Follow(ctx) })
+		return r.print(ctx)
+	}
+	err := r.print(ctx)
+	p.RetryAll(ctx, r.Offline || len(r.Numbers) > 0)
+	return err
+}
+
+// print prints the earlier messages that the flags ask for, and then the new ones.
+func (r Read) print(ctx context.Context) error {
+	owner, err := wallet.OpenAddress(r.Identity)
+	if err != nil {
+		return err
+	}
+	folder, err := r.Inbox()
+	if err != nil {
+		return err
+	}
+	seen, err := folder.Seen()
+	if err != nil {
+		return err
+	}
+	earlier, err := r.choose(seen)
+	if err != nil {
+		return err
+	}
+	c := collector{Network: carrier.NewNetwork(r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer)}
+	c.fetchState = fetchState{read: r, places: &places{}}
+	if len(c.relays) == 0 {
+		c.relays = wallet.RelaysOf(owner)
+	}
+	c.source = r.source()
+	d := r.newDisplay(ctx, c)
+	for _, e := range earlier {
+		if err := cmp.Or(context.Cause(ctx), d.show(e)); err != nil {
+			return err
+		}
+	}
+	showNew := func() error { return folder.ShowNew(ctx, d.show) }
+	switch {
+	case len(r.Numbers) > 0:
+	case r.Offline:
+		err = showNew()
+	case r.Follow:
+		return c.follow(ctx, func() error { d.refresh(); return showNew() })
+	default:
+		err = c.collect(ctx, showNew)
+	}
+	if errors.Is(err, inbox.ErrBusy) {
+		return cli.Temporary(err)
+	}
+	if err == nil && d.shown == 0 && !r.JSON {
+		fmt.Fprintln(os.Stderr, nothingNew(len(seen)))
+	}
+	if err == nil && r.Archive && c.places.isEmpty() {
+		cli.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
+	}
+	return cmp.Or(err, d.unsaved)
+}
+
+// choose returns the earlier messages that the flags ask for.
+func (r Read) choose(seen []inbox.Entry) (chosen []inbox.Entry, err error) {
+	if r.All {
+		return seen, nil
+	}
+	for _, number := range r.Numbers {
+		i := slices.IndexFunc(seen, func(e inbox.Entry) bool { return e.Number == number })
+		if i < 0 {
+			return nil, fmt.Errorf("no message has the number %d", number)
+		}
+		chosen = append(chosen, seen[i])
+	}
+	return append(chosen, seen[max(0, len(seen)-r.Last):]...), nil
+}
+
+func nothingNew(earlier int) string {
+	if earlier == 0 {
+		return "no new messages"
+	}
+	return fmt.Sprintf("no new messages; \"holdmail read --all\" prints the earlier ones (%d)", earlier)
+}

@@ -1,0 +1,77 @@
+package readcmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// errReplaced means that the identity file has another identity than at the start of a read, or is gone.
+var errReplaced = errors.New("was replaced or removed")
+
+// source says where a collector has its identity and its relays from. Other commands may change both while it runs.
+type source struct {
+	file        string // of the identity; with "", it never changes
+	socks       string // as in the flag
+	fixedRelays bool   // the relays are from flags, not from the file
+}
+
+func (r Read) source() source {
+	file, _ := wallet.IdentityFile(r.Identity) // it has been opened
+	return source{file: file, socks: r.Socks, fixedRelays: len(r.Relay) > 0}
+}
+
+// current returns the owner as its file has it at present, or errReplaced. A file that cannot be read counts as unchanged.
+func (c collector) current() (*identity.Identity, error) {
+	if c.source.file == "" {
+		return c.owner, nil
+	}
+	saved, err := identity.Open(c.source.file)
+	switch {
+	case err == nil && saved.DID() == c.owner.DID():
+		return saved, nil
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return c.owner, nil
+	}
+	advice := "run it again"
+	for _, old := range wallet.AsidesOf(c.source.file) {
+		if old.DID() == c.owner.DID() {
+			advice += " for the new identity; for the previous one, run: " + old.Command("", c.source.socks)
+			break
+		}
+	}
+	return nil, cli.Temporary(fmt.Errorf("the identity in %s %w, so this read ends: %s", c.source.file, errReplaced, advice))
+}
+
+// hold calls use while the inbox belongs to the owner, and otherwise returns errReplaced. The path of the inbox is that
+// of the next identity after --replace, which therefore waits for use.
+func (c collector) hold(use func() error) error {
+	defer wallet.ShareMail(string(c.inbox))()
+	if _, err := c.current(); err != nil {
+		return err
+	}
+	return use()
+}
+
+// holdToWrite is like hold, and first creates the folder of the inbox, without which there is nothing to lock.
+func (c collector) holdToWrite(write func() error) error {
+	if _, err := c.current(); err != nil {
+		return err
+	}
+	if err := durable.MakeFolder(string(c.inbox)); err != nil {
+		return err
+	}
+	return c.hold(write)
+}
+
+// held returns a store that saves and syncs nothing once the identity is replaced, so that the mail stays at the relay.
+func (c collector) held(store *inbox.Store) *inbox.Store {
+	store.Guard = c.holdToWrite
+	return store
+}

@@ -1,0 +1,55 @@
+package readcmd
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+func collectorWithFile(t *testing.T) collector {
+	owner, file := wallettest.SavedIdentity(t, "https://old.example/didcomm")
+	return collector{owner: owner, inbox: inbox.Inbox(wallet.MailOf(file)), relays: wallet.RelaysOf(owner), source: source{file: file}}
+}
+
+func TestAReadSavesNothingAfterItsIdentityIsReplaced(t *testing.T) {
+	c := collectorWithFile(t)
+	store := c.held(c.inbox.Store())
+	next, err := identity.NewAddress("https://new.example/didcomm")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(store.Save(client.Message{Envelope: "before"}), store.Sync(), wallet.ReplaceIdentity(next, c.source.file)); err != nil {
+		t.Fatal(err)
+	}
+	wallettest.WantError(t, store.Save(client.Message{Envelope: "after"}), "holdmail read --identity "+wallet.AsidesOf(c.source.file)[0].File)
+	wallettest.WantError(t, store.Sync(), "was replaced")
+	if paths.IsTaken(string(c.inbox)) {
+		t.Error("the new identity has a mail folder")
+	}
+	c.owner = next
+	if got := c.savedForOld(); len(got) != 1 || !strings.Contains(got[0], "identity-old-1.json") {
+		t.Errorf("the notices are %q, want one for the message that was saved before", got)
+	}
+}
+
+func TestFollowRepeatsAWarningOnlyAfterItsCauseHasEnded(t *testing.T) {
+	var w warnings
+	closed := []string{"closed"}
+	for i, step := range []struct {
+		texts []string
+		sure  bool
+		want  int
+	}{{closed, true, 1}, {closed, true, 0}, {nil, false, 0}, {closed, true, 0}, {nil, true, 0}, {closed, false, 1}} {
+		_, got := wallettest.Printed(t, func() error { w.update("relay", step.texts, step.sure); return nil })
+		if strings.Count(got, "\n") != step.want {
+			t.Errorf("step %d printed %q, want %d lines", i, got, step.want)
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package sendcmd
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
+)
+
+// maxDraft limits the text and the files of a message together, in bytes. Encrypted, that is five times what relays
+// accept by default, and it must fit into the memory of a small board several times.
+const maxDraft = 16 << 20
+
+var errDraftSize = errors.New("the message is too large: text and files are limited to 16 MiB in total, and most relays accept less than 3 MiB")
+
+// draft is a message that is not encrypted yet.
+type draft struct {
+	text        string
+	attachments []pack.Attachment
+}
+
+// readDraft reads the files, and the text from standard input if text is nil or "-".
+func readDraft(ctx context.Context, text *string, files []string) (d draft, err error) {
+	left := maxDraft
+	for _, path := range files {
+		content, err := readAttachment(ctx, path, left)
+		if err != nil {
+			return d, err
+		}
+		left -= len(content)
+		mediaType, _, _ := strings.Cut(http.DetectContentType(content), ";")
+		d.attachments = append(d.attachments, pack.Attachment{Filename: strings.ToValidUTF8(filepath.Base(path), "_"), MediaType: mediaType, Content: content})
+	}
+	typing := cli.IsTerminal(os.Stdin)
+	switch {
+	case text != nil && *text != "-":
+		d.text = *text
+	case text != nil || !typing || len(files) == 0:
+		if typing {
+			fmt.Fprintln(os.Stderr, "Type the message, and end it with Ctrl-D on a line of its own.")
+		}
+		d.text, err = readText(ctx, left)
+	}
+	switch {
+	case err != nil:
+		return d, err
+	case len(d.text) > left:
+		return d, errDraftSize
+	case !utf8.ValidString(d.text):
+		return d, errNotText
+	case strings.TrimSpace(d.text) == "" && len(files) == 0:
+		return d, errors.New("the message is empty: give a text, send one to standard input, or use --attach")
+	case text == nil && len(files) > 0 && d.text != "":
+		// In a loop over a list of files, standard input is the rest of that list.
+		cli.Warn(`the text (%d bytes) is taken from standard input; give - as the text if you mean that, or "" to send no text, as in a "while read" loop`, len(d.text))
+	}
+	return d, nil
+}
+
+var errNotText = errors.New("the text is not in UTF-8: convert it, or send it as a file with --attach")
+
+// readText returns the text from standard input, without its last line end.
+func readText(ctx context.Context, maxBytes int) (string, error) {
+	saved, err := readUpTo(ctx, os.Stdin, maxBytes)
+	if err != nil {
+		return "", err
+	}
+	text := string(saved)
+	if durable.IsMarked(saved) {
+		if text, err = durable.DecodeText(saved); err != nil {
+			return "", errNotText
+		}
+	}
+	if line, ok := strings.CutSuffix(text, "\n"); ok {
+		text = strings.TrimSuffix(line, "\r")
+	}
+	return text, nil
+}
+
+func readAttachment(ctx context.Context, path string, maxBytes int) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	switch stat, err := f.Stat(); {
+	case err != nil:
+		return nil, err
+	case stat.IsDir():
+		return nil, fmt.Errorf("%s is a folder: attach its files, or an archive of it", path)
+	case stat.Size() > int64(maxBytes):
+		return nil, errDraftSize
+	}
+	return readUpTo(ctx, f, maxBytes)
+}
+
+// readUpTo reads all of a file, which may be a terminal. A read from a terminal cannot be interrupted, so it runs in a
+// goroutine that is abandoned when ctx ends.
+func readUpTo(ctx context.Context, f *os.File, maxBytes int) ([]byte, error) {
+	var content []byte
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		content, err = io.ReadAll(io.LimitReader(f, int64(maxBytes)+1))
+		done <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	case err := <-done:
+		if len(content) > maxBytes {
+			return nil, errDraftSize
+		}
+		return content, err
+	}
+}
+
+// digest is the same only for the same draft between the same parties, with the same keys of the recipient.
+func (d draft) digest(from did.ID, to did.Party) [sha256.Size]byte {
+	h := sha256.New()
+	fmt.Fprintf(h, "%q %q %x", from, to.ID, sha256.Sum256([]byte(d.text)))
+	for _, k := range to.Agreement {
+		if k.Key != nil {
+			fmt.Fprintf(h, " %x", k.Key.Bytes())
+		}
+	}
+	for _, a := range d.attachments {
+		fmt.Fprintf(h, " %q %x", a.Filename, sha256.Sum256(a.Content))
+	}
+	return [sha256.Size]byte(h.Sum(nil))
+}

@@ -1,0 +1,109 @@
+package sendcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// Outbox lists and cancels the letters that send has not delivered.
+type Outbox struct {
+	Cancel []string `placeholder:"ID" help:"Remove the letter with this id, or with \"all\" each letter that is not sent. Repeat the flag for several."`
+	wallet.MailFlags
+}
+
+// Run uses no network.
+func (o Outbox) Run(ctx context.Context) error {
+	file, err := wallet.IdentityFile(o.Identity)
+	if err != nil {
+		return err
+	}
+	for _, named := range []string{o.Identity, o.Mail} {
+		if _, err := os.Stat(named); err != nil && named != "" {
+			return err
+		}
+	}
+	entries := Postman{identityFile: file, mail: o.Mail}.entries()
+	for _, e := range entries {
+		if e.ID == "" {
+			return e.err
+		}
+	}
+	if len(o.Cancel) > 0 {
+		return o.cancel(ctx, entries)
+	}
+	return listLetters(slices.DeleteFunc(entries, func(e entry) bool { return e.err == nil && e.IsForgotten() }))
+}
+
+func listLetters(entries []entry) error {
+	if len(entries) == 0 {
+		fmt.Fprintln(os.Stderr, "the outbox is empty")
+		return nil
+	}
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "ID\tSTATE\tSINCE\tTO\tREASON")
+	for _, e := range entries {
+		state, since, reason := string(e.State), e.Since.Format("2006-01-02 15:04"), e.Reason
+		switch {
+		case e.err != nil:
+			state, since, reason = "damaged", "", e.err.Error()
+		case e.State == outbox.Waiting && e.IsExpired():
+			state, reason = "expired", "it gets one more try; at first, "+reason
+		case e.State == outbox.Started && isBusy(e.box, e.ID):
+			state = "sending"
+		case e.State == outbox.Started:
+			state, reason = "interrupted", "it goes only if you repeat its command"
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", e.ID[:shortID], state, since, terminal.Line(e.recipient()), terminal.Line(reason))
+	}
+	return table.Flush()
+}
+
+// cancel removes no letter unless it knows all ids.
+func (o Outbox) cancel(ctx context.Context, entries []entry) error {
+	names := func(name string, e entry) bool {
+		return name == "all" && e.State != outbox.Sent || len(name) >= shortID && strings.HasPrefix(e.ID, name)
+	}
+	for _, name := range o.Cancel {
+		if name != "all" && !slices.ContainsFunc(entries, func(e entry) bool { return names(name, e) }) {
+			return fmt.Errorf("no letter has the id %.70q: \"holdmail outbox\" lists them", name)
+		}
+	}
+	var errs []error
+	for _, e := range entries {
+		if slices.ContainsFunc(o.Cancel, func(name string) bool { return names(name, e) }) {
+			errs = append(errs, cancelLetter(ctx, e))
+		}
+	}
+	return cli.Interrupted(ctx, errors.Join(errs...))
+}
+
+func cancelLetter(ctx context.Context, e entry) error {
+	slot, err := awaitSlot(ctx, e.box, e.ID)
+	if err != nil {
+		return err
+	}
+	defer slot.Unlock()
+	l, err := e.box.Letter(e.ID)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("the letter %s has left the outbox meanwhile, and may have been sent", e.ID[:shortID])
+	case l.State == outbox.Sent:
+		return fmt.Errorf("the letter %s cannot be cancelled: it was sent on %s", e.ID[:shortID], dateOf(l.Since))
+	}
+	if err := slot.Remove(); err != nil {
+		return err
+	}
+	_, err = fmt.Println("cancelled", e.ID[:shortID])
+	return err
+}

@@ -1,0 +1,230 @@
+package sendcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+)
+
+const sendAsNew = "to send the same text as a new message, run the command again"
+
+// outgoing is the letter of one send. Its envelope is in the outbox before the first try, so that a repeat of the
+// command sends the same bytes, however the first has ended. The recipient drops an envelope that it has seen.
+type outgoing struct {
+	courier
+	draft   draft
+	to      contacts.Contact
+	party   did.Party
+	unknown error // why party cannot be looked up at the moment, or nil
+	mail    inbox.Inbox
+
+	slot     *outbox.Slot // nil if the outbox cannot be used
+	unkept   error        // why the envelope is not on the disk, or nil
+	letter   outbox.Letter
+	envelope []byte
+	earlier  outbox.Letter // that this one repeats; it has no state if there is none
+}
+
+// send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and all others last.
+func (o *outgoing) send(ctx context.Context, p Postman) error {
+	box, id := o.place(p)
+	o.slot, o.unkept = awaitSlot(ctx, box, id)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	err := o.prepare(ctx, p)
+	isAhead := func(l outbox.Letter) bool {
+		return l.To == o.to.DID && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
+	}
+	if err == nil {
+		p.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && isAhead(l) })
+		err = o.settle(ctx, o.try(ctx))
+	}
+	if o.slot != nil {
+		o.slot.Unlock()
+	}
+	o.draft, o.envelope = draft{}, nil // the other letters need the memory
+	p.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isAhead(l) })
+	return err
+}
+
+// place returns where the letter belongs. A repeat belongs to the first try, also if its identity was replaced since.
+func (o *outgoing) place(p Postman) (outbox.Outbox, string) {
+	idFrom := func(from did.ID) string { return outbox.ID(o.draft.digest(from, did.Party{ID: o.to.DID})) }
+	own := outbox.In(string(o.mail))
+	for _, e := range p.entries() {
+		from := o.from()
+		if from != "" && e.box != own {
+			from = e.Identity
+		}
+		if e.To == o.to.DID && e.State != outbox.GivenUp && !e.IsForgotten() && e.ID == idFrom(from) {
+			return e.box, e.ID
+		}
+	}
+	return own, idFrom(o.from())
+}
+
+// prepare takes the envelope of an earlier try, or else packs and saves a new one.
+func (o *outgoing) prepare(ctx context.Context, p Postman) (err error) {
+	earlier := o.loadEarlier()
+	o.keepSender(ctx, p)
+	o.letter = outbox.Letter{State: outbox.Started, Since: time.Now(), To: o.to.DID, Name: o.to.Name, Way: o.way, Keys: keysOf(o.party)}
+	if o.Identity != nil {
+		o.letter.Identity = o.Identity.DID()
+	}
+	if o.earlier.State != "" && !o.earlier.Draft && (o.unknown != nil || hasKeys(o.party, o.earlier.Keys)) {
+		o.letter.Keys, o.envelope = o.earlier.Keys, earlier
+		return nil
+	}
+	if o.unknown != nil {
+		o.letter.Draft = true
+		if o.envelope, err = o.seal(o.draft); err != nil {
+			return notKept(o.unknown, err)
+		}
+	} else if o.envelope = o.unsent().Envelope(); o.envelope != nil {
+		o.earlier.State = outbox.Started
+	} else if o.envelope, err = o.encrypt(o.draft, time.Now(), o.party); err != nil {
+		return err
+	}
+	if o.earlier.State == outbox.Waiting { // its sender relies on the outbox
+		o.letter.State = outbox.Waiting
+	}
+	o.save()
+	return nil
+}
+
+// loadEarlier looks for the try that this one repeats, and returns its envelope.
+func (o *outgoing) loadEarlier() []byte {
+	if o.slot == nil {
+		return nil
+	}
+	l, envelope, err := o.slot.Load()
+	if err != nil || l.State == outbox.GivenUp || l.IsForgotten() {
+		return nil
+	}
+	o.earlier = l
+	return envelope
+}
+
+// keepSender makes a repeat with the identity of the first try and its relays, if that identity was replaced since.
+func (o *outgoing) keepSender(ctx context.Context, p Postman) {
+	if !o.earlier.IsOpen() || o.Identity != nil && o.Identity.DID() == o.earlier.Identity {
+		return
+	}
+	if self := p.sender(o.earlier.Identity); self != nil {
+		way := o.way
+		way.Own = o.earlier.Way.Own
+		c := newCourier(ctx, way, self)
+		c.Patience, c.Pause = o.Patience, o.Pause
+		o.courier = c
+	}
+}
+
+func (o *outgoing) unsent() inbox.Unsent { return o.mail.Unsent(o.draft.digest(o.from(), o.party)) }
+
+func (o *outgoing) save() {
+	if o.slot != nil {
+		o.unkept = o.slot.Save(o.letter, o.envelope)
+	}
+}
+
+func (o *outgoing) try(ctx context.Context) error {
+	switch {
+	case o.earlier.State == outbox.Sent:
+		return nil
+	case o.unknown != nil:
+		return o.unknown
+	}
+	o.letter.NoFallback = true
+	o.OnFallback = func() { o.letter.NoFallback = false }
+	return o.deliver(ctx, o.party, o.envelope)
+}
+
+// settle leaves the outbox as the result of the try demands, and returns the error of the command.
+func (o *outgoing) settle(ctx context.Context, err error) error {
+	switch {
+	case err == nil:
+		return o.confirm()
+	case o.earlier.State == outbox.Waiting && (ctx.Err() != nil || cli.ExitCode(err) != cli.ExitLater):
+		return stillWaits(err)
+	case ctx.Err() != nil && o.unkept != nil:
+		return fmt.Errorf("%w; the letter may have arrived, so a repeat may show it twice: %v", err, o.unkept)
+	case ctx.Err() != nil:
+		return fmt.Errorf("%w; the letter may not have arrived: repeat the command to send it, and it is shown once", err)
+	case cli.ExitCode(err) == cli.ExitLater:
+		o.letter.State, o.letter.Reason = outbox.Waiting, err.Error()
+		o.save()
+		if o.unkept != nil && o.earlier.State == outbox.Waiting {
+			return stillWaits(err)
+		}
+		if o.unkept != nil {
+			return notKept(err, o.unkept)
+		}
+		o.unsent().Forget() // there is rarely one, and it expires by itself
+		return fmt.Errorf("%w; the letter waits in the outbox for seven days, and each send and read tries it again", err)
+	case o.earlier.State == "":
+		o.forget()
+	}
+	return err
+}
+
+// confirm says that the letter has arrived, and only then forgets it: a closed terminal leaves it for a repeat.
+func (o *outgoing) confirm() error {
+	warnOfLoopback(o.Sender, o.to.DID)
+	if _, err := fmt.Println("sent to", cmp.Or(o.to.Name, string(o.to.DID))); err != nil {
+		return err
+	}
+	switch {
+	case o.earlier.State == outbox.Sent:
+		cli.Warn("this message has gone from the outbox already, on %s, and the recipient sees it once: %s", dateOf(o.earlier.Since), sendAsNew)
+	case o.earlier.State != "":
+		cli.Warn("this was a retry of an earlier message, which the recipient sees only once: %s", sendAsNew)
+		o.unsent().Forget() // there is rarely one, and it expires by itself
+	}
+	o.forget()
+	return nil
+}
+
+func (o *outgoing) forget() {
+	if o.slot == nil {
+		return
+	}
+	if err := o.slot.Remove(); err != nil {
+		cli.Warn("the letter stays in the outbox, so the same text would count as a retry of it: %v", err)
+	}
+}
+
+func stillWaits(err error) error {
+	return fmt.Errorf("%w; the letter still waits in the outbox, as it did before", err)
+}
+
+// notKept adds to the error of a try that nothing will try again.
+func notKept(err, why error) error {
+	return fmt.Errorf("%w; send it again later, because it cannot wait in the outbox: %v", err, why)
+}
+
+// awaitSlot locks the slot of a letter, and waits while another command has it.
+func awaitSlot(ctx context.Context, box outbox.Outbox, id string) (*outbox.Slot, error) {
+	const pause, patience = 50 * time.Millisecond, 2 * time.Second
+	for waited := time.Duration(0); ; waited += pause {
+		slot, err := box.Lock(id)
+		if !errors.Is(err, outbox.ErrBusy) {
+			return slot, err
+		}
+		if waited == patience {
+			tell("%v; waiting for it", err)
+		}
+		if err := carrier.Sleep(ctx, pause); err != nil {
+			return nil, err
+		}
+	}
+}

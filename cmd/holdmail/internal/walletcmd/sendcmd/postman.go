@@ -1,0 +1,100 @@
+package sendcmd
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// Postman looks after the outbox of an identity, and after the outboxes that --replace has set aside with their identities.
+type Postman struct {
+	identityFile string // may not exist
+	mail         string // the folder of --mail, or ""
+	socks        string // of the present command
+	offline      bool
+}
+
+// NewPostman returns the Postman for the outbox that the flags name.
+func NewPostman(f wallet.CorrespondentFlags) Postman {
+	file, _ := wallet.IdentityFile(f.Identity) // without a home folder there is no outbox
+	return Postman{identityFile: file, mail: f.Mail, socks: f.Socks}
+}
+
+// entry is a letter in an outbox.
+type entry struct {
+	outbox.Letter
+	box outbox.Outbox
+	err error // why the letter cannot be read; without an ID, why the outbox cannot
+}
+
+// files returns the identity file, and the names that --replace has given to earlier ones.
+func (p Postman) files() []string {
+	if p.identityFile == "" {
+		return nil
+	}
+	files := []string{p.identityFile}
+	for _, old := range wallet.AsidesOf(p.identityFile) {
+		files = append(files, old.File)
+	}
+	return files
+}
+
+func (p Postman) boxes() (boxes []outbox.Outbox) {
+	if p.mail != "" {
+		return []outbox.Outbox{outbox.In(p.mail)}
+	}
+	for _, file := range p.files() {
+		boxes = append(boxes, outbox.In(wallet.MailOf(file)))
+	}
+	return boxes
+}
+
+// entries returns the letters of all outboxes, oldest first.
+func (p Postman) entries() (entries []entry) {
+	for _, box := range p.boxes() {
+		ids, err := box.IDs()
+		if err != nil {
+			entries = append(entries, entry{box: box, err: err})
+		}
+		for _, id := range ids {
+			l, err := box.Letter(id)
+			if errors.Is(err, fs.ErrNotExist) {
+				isBusy(box, id) // removes what a killed command has left
+				continue
+			}
+			l.ID = id
+			entries = append(entries, entry{Letter: l, box: box, err: err})
+		}
+	}
+	slices.SortStableFunc(entries, func(a, b entry) int { return a.Since.Compare(b.Since) })
+	return entries
+}
+
+// isBusy reports whether a command is at work on a letter.
+func isBusy(box outbox.Outbox, id string) bool {
+	slot, err := box.Lock(id)
+	if err == nil {
+		slot.Unlock()
+	}
+	return errors.Is(err, outbox.ErrBusy)
+}
+
+// sender returns the identity with this DID, or nil if there is none.
+func (p Postman) sender(id did.ID) *identity.Identity {
+	for _, file := range p.files() {
+		if self, err := identity.Open(file); err == nil && self.DID() == id {
+			return self
+		}
+	}
+	return nil
+}
+
+// HasOpenLetters reports whether the outbox of an identity file has letters that may still be delivered.
+func HasOpenLetters(identityFile string) bool {
+	return slices.ContainsFunc(Postman{identityFile: identityFile}.entries(), entry.IsOpen)
+}

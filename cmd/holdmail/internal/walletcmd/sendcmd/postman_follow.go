@@ -1,0 +1,91 @@
+package sendcmd
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+)
+
+const (
+	// lookInterval is the time between two looks into the outbox, and the first pause of a queue.
+	lookInterval = 2 * time.Second
+	// The pause of a queue doubles up to maxRetryPause. A relay may ask for more, up to maxAskedPause.
+	maxRetryPause = 5 * time.Minute
+	maxAskedPause = time.Hour
+)
+
+// schedule says when a queue is tried next.
+type schedule struct {
+	due     time.Time // by the wall clock, which also runs while the computer sleeps
+	pause   time.Duration
+	running bool
+	told    int // how many letters the last warning has named
+}
+
+// failed plans the next try, and reports whether the sender needs to hear of this one.
+func (s *schedule) failed(d delay, now time.Time) (isNews bool) {
+	s.pause = min(max(2*s.pause, lookInterval), maxRetryPause)
+	s.due = now.Round(0).Add(max(s.pause, min(d.asked, maxAskedPause)))
+	isNews, s.told = len(d.left) > s.told, len(d.left)
+	return isNews
+}
+
+// isDue is also true if the clock was set back.
+func (s *schedule) isDue(now time.Time) bool {
+	left := s.due.Sub(now)
+	return !s.running && (left <= 0 || left > maxAskedPause)
+}
+
+// Follow tries the letters that wait, also those that other commands add, until ctx ends. It names each of them once.
+func (p Postman) Follow(ctx context.Context) {
+	type result struct {
+		plan *schedule
+		delay
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	results, busy := make(chan result, maxQueues), 0
+	plans := map[string]*schedule{}
+	var told []string
+	for {
+		queues, notes := p.sort(func(outbox.Letter) bool { return true })
+		cli.WarnEach(slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return slices.Contains(told, note) }))
+		told, plans = notes, plansFor(queues, plans)
+		// The queue that is overdue for longest goes first, so that slow ones cannot keep all turns.
+		slices.SortStableFunc(queues, func(a, b queue) int { return plans[a[0].queueName()].due.Compare(plans[b[0].queueName()].due) })
+		for _, q := range queues {
+			if plan := plans[q[0].queueName()]; busy < maxQueues && plan.isDue(time.Now()) {
+				plan.running = true
+				busy++
+				running.Go(func() { results <- result{plan, p.tryQueue(ctx, q)} })
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(lookInterval):
+		case r := <-results:
+			r.plan.running = false
+			busy--
+			if r.plan.failed(r.delay, time.Now()) && ctx.Err() == nil {
+				cli.Warn("%s", r.delay)
+			}
+		}
+	}
+}
+
+// plansFor returns a schedule for each queue: the one that it had before, or one that is due.
+func plansFor(queues []queue, before map[string]*schedule) map[string]*schedule {
+	plans := make(map[string]*schedule, len(queues))
+	for _, q := range queues {
+		name := q[0].queueName()
+		if plans[name] = before[name]; plans[name] == nil {
+			plans[name] = &schedule{}
+		}
+	}
+	return plans
+}

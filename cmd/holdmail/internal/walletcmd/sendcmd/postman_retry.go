@@ -1,0 +1,250 @@
+package sendcmd
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// maxQueues is how many queues are tried at the same time. Each has a letter in memory.
+const maxQueues = 4
+
+var (
+	errOffline  = errors.New("this command sends nothing")
+	errNewKeys  = errors.New("the recipient has changed their keys, and could not open it")
+	errNoSender = errors.New("the identity that has written it is missing: name its file with --identity")
+)
+
+// queue is the letters that wait for one recipient on one way, oldest first.
+type queue []entry
+
+// delay is what is left of a queue after a try.
+type delay struct {
+	left  queue
+	why   error
+	asked time.Duration // the pause that the relay wants
+}
+
+func (e entry) queueName() string { return fmt.Sprint(e.box, e.Identity, e.To, e.Way) }
+
+// RetryAll tries all letters again, and tells what became of them. With offline it only names those that wait.
+func (p Postman) RetryAll(ctx context.Context, offline bool) {
+	p.offline = offline
+	p.retry(ctx, func(outbox.Letter) bool { return true })
+}
+
+// retry tries the chosen letters again, and tells what became of them. It never fails.
+func (p Postman) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
+	if ctx.Err() != nil {
+		return
+	}
+	queues, notes := p.sort(chosen)
+	cli.WarnEach(notes)
+	var running sync.WaitGroup
+	turns := make(chan struct{}, maxQueues)
+	for _, q := range queues {
+		turns <- struct{}{}
+		running.Go(func() {
+			defer func() { <-turns }()
+			if d := p.tryQueue(ctx, q); len(d.left) > 0 && ctx.Err() == nil {
+				cli.Warn("%s", d)
+			}
+		})
+	}
+	running.Wait()
+}
+
+// sort removes the chosen letters that have ended long ago. It returns those that wait, and a note for each that needs its sender.
+func (p Postman) sort(chosen func(outbox.Letter) bool) (queues []queue, notes []string) {
+	places := map[string]int{}
+	for _, e := range p.entries() {
+		switch {
+		case !chosen(e.Letter):
+		case e.err != nil:
+			notes = append(notes, p.damageText(e))
+		case e.IsForgotten():
+			if err := withSlot(e, func(slot *outbox.Slot, _ []byte) error { return slot.Remove() }); err != nil {
+				notes = append(notes, fmt.Sprintf("%s has expired, and cannot be removed from the outbox: %v", e, err))
+			}
+		case e.State == outbox.Started && isInterrupted(e):
+			notes = append(notes, p.interruptionText(e))
+		case e.State == outbox.Waiting:
+			if _, ok := places[e.queueName()]; !ok {
+				places[e.queueName()] = len(queues)
+				queues = append(queues, nil)
+			}
+			i := places[e.queueName()]
+			queues[i] = append(queues[i], e)
+		}
+	}
+	return queues, notes
+}
+
+// isInterrupted reports whether the send of a letter has ended without a result.
+func isInterrupted(e entry) bool {
+	if isBusy(e.box, e.ID) {
+		return false
+	}
+	l, err := e.box.Letter(e.ID) // it may have finished just now
+	return err == nil && l.State == outbox.Started
+}
+
+// withSlot calls f with the slot of an entry, unless another command has changed the entry or is at work on it.
+func withSlot(e entry, f func(slot *outbox.Slot, envelope []byte) error) error {
+	slot, err := e.box.Lock(e.ID)
+	if errors.Is(err, outbox.ErrBusy) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer slot.Unlock()
+	l, envelope, err := slot.Load()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case l.State != e.State || l.Draft != e.Draft || !l.Since.Equal(e.Since):
+		return nil
+	}
+	return f(slot, envelope)
+}
+
+// tryQueue tries the letters in their order. After a failure it tries only much smaller ones, for which a mailbox may
+// still have room, so that a relay that is off costs few tries.
+func (p Postman) tryQueue(ctx context.Context, q queue) (d delay) {
+	below := int64(math.MaxInt64)
+	for _, e := range q {
+		if e.Size >= below || ctx.Err() != nil {
+			d.left = append(d.left, e)
+			continue
+		}
+		err := p.heldBack(e.Letter)
+		if err == nil {
+			err = withSlot(e, func(slot *outbox.Slot, envelope []byte) error {
+				err := p.tryLetter(ctx, slot, e, envelope, &d.asked)
+				if !e.IsExpired() || !isFailedTry(ctx, err) {
+					return err
+				}
+				giveUp(slot, e, fmt.Sprintf("it has waited for seven days, and its last try has failed: %v", err))
+				return nil
+			})
+		}
+		if err != nil {
+			d.left, d.why, below = append(d.left, e), err, e.Size/2
+		}
+	}
+	return d
+}
+
+// isFailedTry reports whether an error of tryLetter may end a letter whose time is over. A certificate that is not valid
+// now does not: a wrong clock causes both.
+func isFailedTry(ctx context.Context, err error) bool {
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+		return false
+	}
+	return err != nil && err != errNoSender && ctx.Err() == nil
+}
+
+// heldBack returns an error if a try would reveal more than the first one has, or more than the present command allows.
+func (p Postman) heldBack(l outbox.Letter) error {
+	switch {
+	case p.offline:
+		return errOffline
+	case l.Way.Socks != "" || isForNeighbour(l):
+		return nil
+	case p.socks != "":
+		return errors.New("it was sent without --socks, so only a command without that flag tries it")
+	case l.Way.Proxied && !hasHTTPSProxy():
+		return errors.New("it was sent with HTTPS_PROXY, so only a command with that variable tries it")
+	}
+	return nil
+}
+
+// isForNeighbour reports whether no call for a letter leaves the sender's network.
+func isForNeighbour(l outbox.Letter) bool {
+	needsLookup := func(r did.Route) bool { return len(r.RoutingKeys) > 0 || strings.HasPrefix(r.URI, "did:") }
+	if party, err := l.To.Party(); err != nil || slices.ContainsFunc(party.Routes, needsLookup) {
+		return false
+	}
+	called := wallet.EndpointsIn(l.To)
+	if len(called) > 0 && l.Way.Via != "" {
+		called = []string{l.Way.Via}
+	}
+	return len(called) > 0 && !slices.ContainsFunc(called, func(address string) bool { return !cli.IsNear(cli.HostOf(address)) })
+}
+
+// tryLetter tries once. It returns an error if the letter is to wait on, and then sets asked.
+func (p Postman) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, envelope []byte, asked *time.Duration) error {
+	c := newCourier(ctx, e.Way, p.sender(e.Identity))
+	if c.Identity == nil && e.Identity != "" {
+		return errNoSender
+	}
+	if e.NoFallback {
+		c.Fallback = ""
+	}
+	// Send hands the wish of the relay only to Pause, which ends the call instead of waiting.
+	c.Patience = math.MaxInt64
+	c.Pause = func(_ context.Context, d time.Duration, why error) error {
+		*asked = d
+		return why
+	}
+	party, err := c.party(e.To)
+	if err != nil { // only the recipient's relay can refuse a letter
+		return err
+	}
+	if e.Draft {
+		if envelope, err = c.reseal(envelope, party); err != nil {
+			return err
+		}
+		e.Draft, e.Keys = false, keysOf(party)
+		if err := slot.Save(e.Letter, envelope); err != nil {
+			return err
+		}
+	}
+	err = errNewKeys
+	if hasKeys(party, e.Keys) {
+		err = c.deliver(ctx, party, envelope)
+	}
+	switch {
+	case err == nil:
+		tell("%s has been sent from the outbox", e)
+		finish(slot, e, outbox.Sent, "")
+	case ctx.Err() != nil || cli.ExitCode(err) == cli.ExitLater || carrier.MayWorkElsewhere(err):
+		return err
+	default:
+		giveUp(slot, e, err.Error())
+	}
+	return nil
+}
+
+// giveUp tells the sender before it drops the envelope, so that a kill can repeat the news but not lose it.
+func giveUp(slot *outbox.Slot, e entry, reason string) {
+	cli.Warn("%s is given up, and may not have arrived: %s", e, reason)
+	finish(slot, e, outbox.GivenUp, reason)
+}
+
+func finish(slot *outbox.Slot, e entry, state outbox.State, reason string) {
+	ended := outbox.Letter{State: state, Since: time.Now(), Identity: e.Identity, To: e.To, Name: e.Name, Reason: reason}
+	err := slot.Save(ended, nil)
+	if err != nil && state == outbox.GivenUp { // the sender has been told, and a removal needs no room
+		err = slot.Remove()
+	}
+	if err != nil {
+		cli.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)
+	}
+}

@@ -1,0 +1,110 @@
+package sendcmd
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+// putLetter saves a letter in the outbox of a Postman, always in the same slot, and returns its entry.
+func putLetter(t *testing.T, p Postman, l outbox.Letter) entry {
+	t.Helper()
+	slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{1}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer slot.Unlock()
+	wallettest.WantError(t, slot.Save(l, []byte("{}")), "")
+	return p.entries()[0]
+}
+
+// statesIn returns the states of the letters in the outbox of a Postman.
+func statesIn(p Postman) (states outbox.State) {
+	for _, e := range p.entries() {
+		states += e.State
+	}
+	return states
+}
+
+func TestALetterWaitsUntilItsRelayTakesOrRefusesIt(t *testing.T) {
+	for status, want := range map[int]outbox.State{
+		http.StatusOK:                    outbox.Sent,
+		http.StatusTooManyRequests:       outbox.Waiting,
+		http.StatusServiceUnavailable:    outbox.Waiting,
+		http.StatusRequestEntityTooLarge: outbox.GivenUp,
+	} {
+		relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(status)
+			io.WriteString(w, `{"ids":["1"]}`)
+		}))
+		t.Cleanup(relay.Close)
+		to, _ := wallettest.SavedIdentity(t, relay.URL+"/didcomm")
+		p := Postman{mail: t.TempDir()}
+		putLetter(t, p, outbox.Letter{State: outbox.Waiting, Since: time.Now(), To: to.DID(), Way: outbox.Way{Anonymous: true, Private: true}})
+		p.retry(t.Context(), func(outbox.Letter) bool { return true })
+		if got := statesIn(p); got != want {
+			t.Errorf("after the status %d the letter is %q, want %q", status, got, want)
+		}
+	}
+}
+
+func TestAgeAloneEndsNoOpenLetter(t *testing.T) {
+	for state, want := range map[outbox.State]outbox.State{outbox.Started: outbox.Started, outbox.Waiting: outbox.Waiting, outbox.GivenUp: "", outbox.Sent: ""} {
+		p := Postman{mail: t.TempDir(), offline: true}
+		putLetter(t, p, outbox.Letter{State: state, Since: time.Now().AddDate(0, 0, -8), To: "did:x:bob"})
+		p.retry(t.Context(), func(outbox.Letter) bool { return true })
+		if got := statesIn(p); got != want {
+			t.Errorf("a letter that was %q eight days ago is %q, want %q", state, got, want)
+		}
+	}
+}
+
+func TestALetterThatAnotherCommandHasChangedIsLeftAlone(t *testing.T) {
+	for change, edit := range map[string]func(*outbox.Letter){
+		"nothing":      func(*outbox.Letter) {},
+		"its state":    func(l *outbox.Letter) { l.State = outbox.Sent },
+		"its envelope": func(l *outbox.Letter) { l.Draft = false },
+		"its time":     func(l *outbox.Letter) { l.Since = l.Since.Add(time.Hour) },
+	} {
+		p, l := Postman{mail: t.TempDir()}, outbox.Letter{State: outbox.Waiting, Since: time.Unix(1e9, 0), To: "did:x:bob", Draft: true}
+		listed := putLetter(t, p, l)
+		edit(&l)
+		putLetter(t, p, l)
+		got := false
+		err := withSlot(listed, func(*outbox.Slot, []byte) error { got = true; return nil })
+		if want := change == "nothing"; got != want || err != nil {
+			t.Errorf("%s has changed: tried = %v, %v; want %v", change, got, err, want)
+		}
+	}
+}
+
+func TestSendSaysThatALetterWaitsOnlyIfItIsSaved(t *testing.T) {
+	for saves, want := range map[bool]string{true: "the letter waits in the outbox", false: "it cannot wait in the outbox"} {
+		p := Postman{mail: t.TempDir()}
+		slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{1}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(slot.Unlock)
+		if !saves {
+			wallettest.WantError(t, os.RemoveAll(p.mail), "")
+		}
+		o := outgoing{
+			courier: courier{way: outbox.Way{Anonymous: true}}, mail: inbox.Inbox(p.mail), slot: slot,
+			letter: outbox.Letter{State: outbox.Started, Since: time.Now(), To: "did:x:bob"}, envelope: []byte("{}"),
+		}
+		wallettest.WantError(t, o.settle(t.Context(), cli.Temporary(errors.New("the relay is off"))), want)
+		if got := statesIn(p); saves && got != outbox.Waiting {
+			t.Errorf("the letter is %q, want %q", got, outbox.Waiting)
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package sendcmd
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// shortID is how many characters of its id name a letter.
+const shortID = 8
+
+// tell prints news that is no warning on standard error.
+func tell(format string, args ...any) {
+	fmt.Fprintln(os.Stderr, "holdmail:", terminal.Text(fmt.Sprintf(format, args...)))
+}
+
+func dateOf(t time.Time) string { return t.Local().Format("2006-01-02 at 15:04 MST") }
+
+func (e entry) recipient() string { return cmp.Or(e.Name, string(e.To)) }
+
+// String names a letter in a sentence.
+func (e entry) String() string {
+	return fmt.Sprintf("the letter %s of %s to %s", e.ID[:shortID], dateOf(e.Since), e.recipient())
+}
+
+// String says what waits, until when and why.
+func (d delay) String() string {
+	first := d.left[0]
+	if len(d.left) == 1 {
+		return fmt.Sprintf("%s waits in the outbox until %s: %v", first, dateOf(first.Until()), d.why)
+	}
+	return fmt.Sprintf("%d letters to %s wait in the outbox, the oldest until %s: %v", len(d.left), first.recipient(), dateOf(first.Until()), d.why)
+}
+
+func (p Postman) interruptionText(e entry) string {
+	command := "its command"
+	if e.Way.Proxied {
+		command += " with HTTPS_PROXY"
+	}
+	return fmt.Sprintf("%s was interrupted, and may not have arrived: repeat %s to send it, or run: %s", e, command, p.cancelCommand(e))
+}
+
+func (p Postman) damageText(e entry) string {
+	if e.ID == "" {
+		return fmt.Sprintf("the outbox cannot be read, so its letters are not sent: %v", e.err)
+	}
+	return fmt.Sprintf("a letter in the outbox is not sent, because %v; to remove it, run: %s", e.err, p.cancelCommand(e))
+}
+
+func (p Postman) cancelCommand(e entry) string {
+	command := "holdmail outbox --cancel " + e.ID[:shortID]
+	usual, _ := wallet.IdentityFile("")
+	switch {
+	case p.mail != "":
+		return command + " --mail " + terminal.ShellWord(p.mail)
+	case p.identityFile != usual:
+		return command + " --identity " + terminal.ShellWord(p.identityFile)
+	}
+	return command
+}

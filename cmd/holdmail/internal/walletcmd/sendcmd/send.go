@@ -1,0 +1,127 @@
+// Package sendcmd has the commands send and outbox, and tries the letters that wait in the outbox again.
+//
+// It fetches no mail.
+package sendcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"runtime/debug"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// Send encrypts a message and sends it.
+type Send struct {
+	To        string         `arg:"" help:"A DID, or the name of a contact."`
+	Text      *string        `arg:"" optional:"" help:"The text, in quotes, and after -- if it begins with a hyphen; the default is standard input."`
+	Attach    []string       `sep:"none" placeholder:"FILE" help:"File to send with the text. Repeat the flag for several."`
+	Anonymous bool           `help:"Hide the sender from the recipient. This needs no identity."`
+	Via       string         `placeholder:"URL" help:"URL of your relay, to have it deliver the message."`
+	Retry     config.Seconds `default:"10" placeholder:"SECONDS" help:"Total time to wait between retries if the relay is down or busy, before the message goes into the outbox; the default is ${default}."`
+	wallet.CorrespondentFlags
+}
+
+const maxRetry = 24 * 60 * 60 // seconds
+
+func (s Send) Validate() error {
+	if s.Retry < 0 || s.Retry > maxRetry {
+		return errors.New("--retry: want a time from 0 to 24h")
+	}
+	if s.Via != "" {
+		if _, err := carrier.ParseRelay(s.Via); err != nil {
+			return fmt.Errorf("--via: %w", err)
+		}
+	}
+	return s.CorrespondentFlags.Validate()
+}
+
+// Run prints one line once the recipient's relay has the message. It also tries the letters in the outbox again.
+func (s Send) Run(ctx context.Context) error {
+	debug.SetGCPercent(wallet.FrugalGC)
+	to, err := s.recipient()
+	if err != nil {
+		return err
+	}
+	s.warnOfText(to)
+	c, err := s.courier(ctx, to)
+	if err != nil {
+		return err
+	}
+	o := outgoing{courier: c, to: to}
+	o.party, o.unknown = c.party(to.DID)
+	if o.unknown != nil && (ctx.Err() != nil || cli.ExitCode(o.unknown) != cli.ExitLater) {
+		return cli.Interrupted(ctx, o.unknown)
+	}
+	if o.draft, err = readDraft(ctx, s.Text, s.Attach); err != nil {
+		return err
+	}
+	if o.mail, err = s.Inbox(); err != nil {
+		return err
+	}
+	return o.send(ctx, NewPostman(s.CorrespondentFlags))
+}
+
+// warnOfLoopback warns if the sender's own relay may have taken a message for a friend who has made an address with
+// localhost on another machine.
+func warnOfLoopback(sender carrier.Sender, to did.ID) {
+	isHere := func(address string) bool { return cli.IsThisMachine(cli.HostOf(address)) }
+	theirs := wallet.EndpointsIn(to)
+	if len(theirs) > 0 && isHere(theirs[0]) && !sender.Private && len(sender.Own) > 0 && !isHere(sender.Own[0]) {
+		cli.Warn("the relay in this DID is %s, so the message has not left this machine: a friend elsewhere must give you another DID", terminal.Line(theirs[0]))
+	}
+}
+
+// courier returns the courier for the way that the flags choose.
+func (s Send) courier(ctx context.Context, to contacts.Contact) (courier, error) {
+	self, err := s.self()
+	if err != nil {
+		return courier{}, err
+	}
+	way := outbox.Way{Anonymous: s.Anonymous, Private: s.Private || to.Private, Socks: s.Socks, Gatekeeper: s.Gatekeeper, Proxied: hasHTTPSProxy()}
+	if self != nil {
+		way.Own = wallet.RelaysOf(self)
+	}
+	if s.Via != "" {
+		via, err := carrier.ParseRelay(s.Via)
+		if err != nil {
+			return courier{}, err
+		}
+		way.Via = via.String()
+	}
+	c := newCourier(ctx, way, self)
+	c.Patience, c.Pause = time.Duration(s.Retry)*time.Second, pause
+	return c, nil
+}
+
+// self returns the identity of the sender. An anonymous sender may have none.
+func (s Send) self() (*identity.Identity, error) {
+	if !s.Anonymous {
+		return s.openSender()
+	}
+	self, err := wallet.OpenIdentity(s.Identity)
+	if errors.Is(err, fs.ErrNotExist) && s.Identity == "" && s.Via == "" {
+		return nil, nil
+	}
+	return self, err
+}
+
+// pause waits before a retry, and tells a person why.
+func pause(ctx context.Context, d time.Duration, why error) error {
+	if cli.IsTerminal(os.Stderr) {
+		fmt.Fprintf(os.Stderr, "%s; retrying in %v\n", terminal.Text(why.Error()), d)
+	}
+	return carrier.Sleep(ctx, d)
+}

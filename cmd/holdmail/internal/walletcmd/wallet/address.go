@@ -1,0 +1,75 @@
+package wallet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+)
+
+// AddressRelays returns the relays in the DID of an identity that can open its mail.
+func AddressRelays(owner *identity.Identity) []string {
+	if owner.AgreementKey() == nil {
+		return nil
+	}
+	return EndpointsIn(owner.DID())
+}
+
+// RelaysOf returns the relays that have mail for an identity: the list in its file, or else the endpoints in its DID.
+func RelaysOf(owner *identity.Identity) []string {
+	listed := owner.Relays()
+	if len(listed) > 0 {
+		return listed
+	}
+	return AddressRelays(owner)
+}
+
+// IsOwnRelay reports whether owner has mail at this relay, and either has an address or calls it with http on this machine.
+// All commands reach such a relay as read does.
+func IsOwnRelay(owner *identity.Identity, address string) bool {
+	return (len(AddressRelays(owner)) > 0 || carrier.IsPlainLoopback(address)) && IsListed(RelaysOf(owner), address)
+}
+
+// ClientOf returns a client for the relay at which owner has mail.
+func ClientOf(ctx context.Context, owner *identity.Identity, relay cli.RelayFlags) (*client.Client, error) {
+	if IsOwnRelay(owner, relay.URL) {
+		return carrier.NewNetwork(relay.Socks).Relay(ctx, relay.URL)
+	}
+	return relay.Client()
+}
+
+// OpenAddress is like OpenIdentity for the commands that need an encryption key.
+func OpenAddress(path string) (*identity.Identity, error) {
+	file, err := IdentityFile(path)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s does not exist: \"holdmail identity new --relay URL\" creates an identity", file)
+	}
+	owner, err := OpenIdentity(file)
+	if err == nil && owner.AgreementKey() == nil {
+		return nil, fmt.Errorf("the identity in %s has no encryption key, so it can only fetch envelopes: "+
+			"create another with \"holdmail identity new --relay URL --replace --file %[1]s\", which keeps this one, or import an Archon phrase again", file)
+	}
+	return owner, err
+}
+
+// EndpointsIn returns the URLs that a DID itself contains for its mail.
+func EndpointsIn(id did.ID) (urls []string) {
+	for _, service := range did.PeerServices(id) {
+		for _, endpoint := range service.Endpoints {
+			if cli.IsHTTP(endpoint) {
+				urls = append(urls, endpoint)
+			}
+		}
+	}
+	return urls
+}

@@ -1,0 +1,50 @@
+package wallet
+
+import (
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+func TestRelaysOfAnIdentity(t *testing.T) {
+	const inDID, listed = "https://did.example/didcomm", "https://listed.example"
+	for _, tt := range []struct {
+		name, endpoint    string
+		list, want, owned []string
+	}{
+		{"neither an address nor a list", "", nil, nil, nil},
+		{"only a list", "", []string{listed}, []string{listed}, nil},
+		{"only an address", inDID, nil, []string{inDID}, []string{inDID}},
+		{"the list replaces the address", inDID, []string{listed}, []string{listed}, []string{listed}},
+		{"the list keeps its order", inDID, []string{listed, inDID}, []string{listed, inDID}, []string{listed, inDID}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			owner, _ := wallettest.SavedIdentity(t, tt.endpoint, tt.list...)
+			got := RelaysOf(owner)
+			if !slices.Equal(got, tt.want) {
+				t.Errorf("RelaysOf = %q, want %q", got, tt.want)
+			}
+			owned := slices.DeleteFunc([]string{listed, inDID}, func(relay string) bool { return !IsOwnRelay(owner, relay) })
+			if !slices.Equal(owned, tt.owned) {
+				t.Errorf("IsOwnRelay accepts %q, want %q", owned, tt.owned)
+			}
+		})
+	}
+}
+
+func TestOpenAddress(t *testing.T) {
+	_, address := wallettest.SavedIdentity(t, "https://relay.example/didcomm")
+	_, plain := wallettest.SavedIdentity(t, "")
+	for _, tt := range []struct{ name, file, want string }{
+		{"an address", address, ""},
+		{"an identity that only signs", plain, "--replace --file " + plain},
+		{"no file", filepath.Join(t.TempDir(), "missing.json"), "missing.json does not exist"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			_, err := OpenAddress(tt.file)
+			wallettest.WantError(t, err, tt.want)
+		})
+	}
+}

@@ -1,0 +1,136 @@
+package wallet
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+)
+
+// ReplaceIdentity saves an identity in the place of another, which it sets aside. Then it prints the DID. After an error
+// the file has one of the two.
+func ReplaceIdentity(created *identity.Identity, file string) error {
+	if _, err := identity.Open(file); err != nil {
+		return fmt.Errorf("--replace sets aside only an identity: %w", err)
+	}
+	next := file + ".new-" + rand.Text()[:10]
+	defer os.Remove(next) // does nothing once the file is renamed
+	if err := created.Save(next); err != nil {
+		return fmt.Errorf("the identity in %s stays, because the new one cannot be saved: %w", file, err)
+	}
+	if err := setAside(file, next); err != nil {
+		return err
+	}
+	_, err := fmt.Println(created.DID())
+	return err
+}
+
+// setAside gives an identity file and the folder with its mail names that are not in use, and gives its name to next.
+func setAside(file, next string) error {
+	aside := file
+	for n := 1; paths.IsTaken(aside) || paths.IsTaken(MailOf(aside)); n++ {
+		aside = asideName(file, n)
+	}
+	if os.Mkdir(MailOf(file), 0o700) == nil { // to lock out a read that is about to save its first message
+		defer os.Remove(MailOf(aside)) // both only if they are empty
+		defer os.Remove(MailOf(file))
+	}
+	unlock, err := lockMail(MailOf(file), mailLockTimeout)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	moves := []move{{file, aside}}
+	if paths.IsTaken(MailOf(file)) {
+		moves = append(moves, move{MailOf(file), MailOf(aside)})
+	}
+	if err := renameAll(append(moves, move{next, file})); err != nil {
+		return err
+	}
+	cli.Warn("the previous identity is now %s: pass that file to --identity to get its mail", aside)
+	return durable.SyncNames(filepath.Dir(file))
+}
+
+// move is the renaming of a file or a folder.
+type move struct{ from, to string }
+
+// renameAll makes the moves in their order. After an error it undoes them.
+func renameAll(moves []move) error {
+	for i, m := range moves {
+		err := os.Rename(m.from, m.to)
+		if err == nil {
+			continue
+		}
+		if errors.Is(err, syscall.EBUSY) {
+			err = fmt.Errorf("%s is a mount, which cannot be set aside: mount its folder instead", m.from)
+		}
+		for _, done := range slices.Backward(moves[:i]) {
+			err = errors.Join(err, os.Rename(done.to, done.from))
+		}
+		return err
+	}
+	return nil
+}
+
+func asideName(file string, n int) string {
+	return fmt.Sprintf("%s-old-%d.json", strings.TrimSuffix(file, ".json"), n)
+}
+
+// OldIdentity is an identity that ReplaceIdentity has set aside.
+type OldIdentity struct {
+	*identity.Identity
+	File   string
+	number int
+}
+
+// AsidesOf returns the identities that were set aside from a file and can be opened, the latest first.
+func AsidesOf(file string) (all []OldIdentity) {
+	entries, _ := os.ReadDir(filepath.Dir(file)) // without them, there are none to report
+	for _, e := range entries {
+		name := strings.TrimSuffix(e.Name(), ".json")
+		n, err := strconv.Atoi(name[strings.LastIndex(name, "-")+1:])
+		aside := asideName(file, n)
+		if err != nil || filepath.Base(aside) != e.Name() {
+			continue
+		}
+		if opened, err := identity.Open(aside); err == nil {
+			all = append(all, OldIdentity{opened, aside, n})
+		}
+	}
+	slices.SortFunc(all, func(a, b OldIdentity) int { return cmp.Compare(b.number, a.number) })
+	return all
+}
+
+// Command returns the command that gets the mail of an old identity from a relay, or from its own if that is "".
+func (old OldIdentity) Command(relay, socks string) string {
+	command := "holdmail read" + old.Flags(socks)
+	if old.AgreementKey() == nil {
+		command = "holdmail fetch" + old.Flags(socks) + " --out " + terminal.ShellWord(strings.TrimSuffix(old.File, ".json")+".envelopes")
+	}
+	if relay != "" && !IsListed(RelaysOf(old.Identity), relay) {
+		command += " --relay " + terminal.ShellWord(relay)
+	}
+	return command
+}
+
+// Flags returns the flags with which a command uses an old identity, and reveals no more than a command with
+// this value of --socks.
+func (old OldIdentity) Flags(socks string) string {
+	flags := " --identity " + terminal.ShellWord(old.File)
+	if socks != "" {
+		flags += " --socks " + terminal.ShellWord(socks)
+	}
+	return flags
+}

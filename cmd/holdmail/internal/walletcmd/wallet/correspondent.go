@@ -1,0 +1,103 @@
+package wallet
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
+)
+
+// FrugalGC is the garbage collector's percentage in send and read, where each layer of encoding leaves a copy of a message.
+const FrugalGC = 25
+
+// MailFlags find an identity and its mail.
+type MailFlags struct {
+	Identity string `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
+	Mail     string `placeholder:"FOLDER" help:"Folder for the identity's mail; the default is the path of the identity file, with .mail instead of .json."`
+}
+
+// CorrespondentFlags are the flags of send and read.
+type CorrespondentFlags struct {
+	MailFlags
+	ContactsFlag
+	Socks      string `placeholder:"HOST:PORT" help:"SOCKS5 proxy for all calls that leave your network. Without it, only onion addresses use a proxy: Tor's."`
+	Gatekeeper string `placeholder:"URL" help:"Archon node that looks up a did:cid; the default is your relay's node."`
+	Private    bool   `help:"Allow addresses from a DID that are in your own network or on this machine."`
+}
+
+func (f CorrespondentFlags) Validate() error {
+	if f.Gatekeeper != "" && !cli.IsHTTP(f.Gatekeeper) {
+		return errors.New("--gatekeeper: want an http or https URL, such as http://localhost:4224")
+	}
+	return CheckSocks(f.Socks)
+}
+
+func CheckSocks(socks string) error {
+	if socks != "" && config.CheckHostPort(socks) != nil {
+		return errors.New("--socks: want an address and a port, such as 127.0.0.1:9050")
+	}
+	return nil
+}
+
+// Inbox returns the folder with the mail of the identity.
+func (f CorrespondentFlags) Inbox() (inbox.Inbox, error) {
+	if f.Mail != "" {
+		return inbox.Inbox(f.Mail), nil
+	}
+	file, err := IdentityFile(f.Identity)
+	return inbox.Inbox(MailOf(file)), err
+}
+
+// MailOf returns the default folder for the mail of an identity file.
+func MailOf(file string) string { return strings.TrimSuffix(file, ".json") + ".mail" }
+
+// SecretsOf returns the encryption key of an identity, and its former key if it has one.
+func SecretsOf(owner *identity.Identity) []pack.Secret {
+	secrets := []pack.Secret{{KeyID: owner.KeyID(), Key: owner.AgreementKey()}}
+	former := owner.FormerAgreementKey()
+	if former != nil {
+		secrets = append(secrets, pack.Secret{KeyID: owner.KeyID(), Key: former})
+	}
+	return secrets
+}
+
+// PublishedSecret returns the key of an identity that its recipients will find in its document.
+func PublishedSecret(owner *identity.Identity, lookup pack.Lookup) (pack.Secret, error) {
+	secrets := SecretsOf(owner)
+	if len(secrets) == 1 {
+		return secrets[0], nil
+	}
+	party, err := lookup(owner.DID())
+	if err != nil {
+		cli.Warn("the message will not open if an older Archon wallet has published your key, and your DID cannot be looked up: %v", err)
+		return secrets[0], nil
+	}
+	published, _ := party.AgreementKey(owner.KeyID())
+	for _, secret := range secrets {
+		if published.Key != nil && published.Key.Equal(secret.Key.PublicKey()) {
+			return secret, nil
+		}
+	}
+	return pack.Secret{}, errors.New("your DID document does not contain your encryption key, so nobody could open the message: " +
+		"publish that key with your wallet, or use --anonymous")
+}
+
+// ContactsFlag finds the file with the contacts.
+type ContactsFlag struct {
+	Contacts string `placeholder:"FILE" help:"File with the contacts; the default is ~/.config/holdmail/contacts."`
+}
+
+func (f ContactsFlag) ContactsFile() (string, error) { return cli.DefaultFile(f.Contacts, "contacts") }
+
+func (f ContactsFlag) ReadContacts() (contacts.List, error) {
+	file, err := f.ContactsFile()
+	if err != nil {
+		return nil, err
+	}
+	return contacts.Read(file)
+}

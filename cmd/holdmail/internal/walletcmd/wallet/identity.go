@@ -1,0 +1,46 @@
+// Package wallet has what the commands of a mailbox's owner share: the identity file and the old identities beside it,
+// the list of relays, the mail folder and their flags.
+//
+// It has no command of its own.
+package wallet
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// OpenIdentity opens the identity file at path, or the default file if path is "".
+func OpenIdentity(path string) (*identity.Identity, error) {
+	file, err := IdentityFile(path)
+	if err != nil {
+		return nil, err
+	}
+	opened, err := identity.Open(file)
+	if path == "" && errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%w: holdmail identity new creates it", err)
+	}
+	if err == nil {
+		warnOfTypos(file, opened)
+	}
+	return opened, err
+}
+
+// warnOfTypos prints a warning for each mistyped DID and URL in an identity file.
+func warnOfTypos(file string, i *identity.Identity) {
+	if err := i.DID().CheckForm(); err != nil {
+		cli.Warn("%s: %v", file, err)
+	}
+	for _, relay := range i.Relays() {
+		if err := config.CheckURL(relay); err != nil {
+			cli.Warn("%s: the relay %q is mistyped: %v", file, relay, err)
+		}
+	}
+}
+
+// IdentityFile returns path, or the default path if path is "".
+func IdentityFile(path string) (string, error) { return cli.DefaultFile(path, "identity.json") }

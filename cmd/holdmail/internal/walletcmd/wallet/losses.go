@@ -1,0 +1,50 @@
+package wallet
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// LossCount is a number of losses to warn of.
+type LossCount struct {
+	status.Loss
+	AtLeast bool // there may be more
+}
+
+// WarnOfLosses prints all losses at a relay. It uses standard error, because scripts read the output.
+func WarnOfLosses(relay string, l status.Losses) {
+	cli.WarnEach(LossTexts(relay, LossCount{Loss: l.Expired}, LossCount{Loss: l.Refused}))
+}
+
+// LossTexts returns a line for each count that is not zero.
+func LossTexts(relay string, expired, refused LossCount) (lines []string) {
+	if expired.Count > 0 {
+		what := expired.text("message expired at %s before it was fetched", "messages expired at %s before they were fetched", relay)
+		lines = append(lines, what+`. Fetch more often, or keep "holdmail read --follow" running`)
+	}
+	if refused.Count > 0 {
+		const why = " refused at %s because your mailbox or the relay was full"
+		what := refused.text("deposit was"+why, "deposits were"+why, relay)
+		lines = append(lines, what+" (each try of a sender counts). Fetch or remove your mail more often, or ask the relay's operator for more room")
+	}
+	return lines
+}
+
+// text returns the count, the format that fits it, and the last time.
+func (c LossCount) text(one, many, relay string) string {
+	format, last := many, ", the last on "
+	if c.Count == 1 {
+		format, last = one, ", on "
+	}
+	text := fmt.Sprintf("%d %s", c.Count, fmt.Sprintf(format, relay))
+	if c.AtLeast {
+		text = "at least " + text
+	}
+	if !c.Last.IsZero() {
+		text += last + c.Last.In(time.Local).Format("2006-01-02 at 15:04 MST")
+	}
+	return text
+}

@@ -1,0 +1,45 @@
+package wallet
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+const (
+	// mailLockTimeout is how long --replace waits for a read that is saving or printing.
+	mailLockTimeout = 10 * time.Second
+	mailLockPause   = 2 * time.Millisecond
+)
+
+// ShareMail keeps a mail folder from being set aside until unlock is called. It does nothing if the folder is missing,
+// or its file system has no locks.
+func ShareMail(folder string) (unlock func()) {
+	f, err := os.Open(folder)
+	if err != nil {
+		return func() {}
+	}
+	for errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_SH), syscall.EINTR) {
+	}
+	return func() { f.Close() }
+}
+
+// lockMail waits up to timeout until no process shares a mail folder, and makes ShareMail wait until unlock is called.
+func lockMail(folder string, timeout time.Duration) (unlock func(), err error) {
+	f, err := os.Open(folder)
+	if err != nil {
+		return func() {}, nil // no read can use it either
+	}
+	for start := time.Now(); errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK); {
+		if time.Since(start) >= timeout {
+			f.Close()
+			return nil, cli.Temporary(fmt.Errorf("a read is still saving or printing mail in %s: stop it, and run this command again", folder))
+		}
+		time.Sleep(mailLockPause)
+	}
+	return func() { f.Close() }, nil
+}

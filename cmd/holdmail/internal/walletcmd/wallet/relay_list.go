@@ -1,0 +1,114 @@
+package wallet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+)
+
+const (
+	// MaxRelays limits the relays of one fetch. Each may fill its share of --max-answer with
+	// one message, and the share of eight relays fits a message of 5 MiB.
+	MaxRelays = 8
+	// RelayTimeout is how long one of several relays may take to deliver its mail.
+	RelayTimeout = 15 * time.Minute
+)
+
+// CheckRelays returns an error if relays cannot be a list of relays.
+func CheckRelays(relays []string) error {
+	if len(relays) > MaxRelays {
+		return fmt.Errorf("want at most %d relays", MaxRelays)
+	}
+	for _, relay := range relays {
+		if _, err := client.New(relay); err != nil {
+			return fmt.Errorf("%q: %w", relay, err)
+		}
+	}
+	return nil
+}
+
+// CheckEnteredRelays is like CheckRelays for a list that a person enters now: it also refuses a mistyped URL.
+func CheckEnteredRelays(relays []string) error {
+	if err := CheckRelays(relays); err != nil {
+		return err
+	}
+	for _, relay := range relays {
+		if err := config.CheckURL(relay); err != nil {
+			return fmt.Errorf("%q is mistyped: %w", relay, err)
+		}
+	}
+	return nil
+}
+
+// FromEach returns a Pickup for each relay. The relays may belong to different owners, so no
+// proof for one of them is valid at another, and they share the memory that one relay may use.
+func (f OwnerFlags) FromEach(ctx context.Context, owner *identity.Identity, relays []string) ([]pickup.Pickup, error) {
+	if err := CheckRelays(relays); err != nil {
+		return nil, err
+	}
+	if f.Audience != nil && len(relays) > 1 {
+		return nil, errors.New("--audience is for one relay: with several, leave it out and use the public URL of each")
+	}
+	pickups := make([]pickup.Pickup, len(relays))
+	for i, relay := range relays {
+		one := f
+		one.URL = relay
+		if len(relays) > 1 && cli.IsNear(cli.HostOf(relay)) {
+			one.Socks = "" // Tor does not reach it
+		}
+		p, err := one.Pickup(ctx, owner)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", relay, err)
+		}
+		OneOf(len(relays), p.Relay, relay)
+		pickups[i] = p
+	}
+	return pickups, nil
+}
+
+// OneOf restricts the client for the relay at address, which is one of count relays. It gets its share of the memory,
+// and signs only proofs that name this relay, which therefore cannot replay them at the others.
+func OneOf(count int, relay *client.Client, address string) {
+	relay.MaxEnvelope = relay.MaxAnswer / int64(count)
+	relay.NamedOnly = count > 1 && !cli.IsThisMachine(cli.HostOf(address))
+}
+
+// JoinErrors combines the errors of several relays, and returns nil if none failed. The result is
+// temporary if all errors are. verb names the command.
+func JoinErrors(relays []string, errs []error, verb string) error {
+	var failed []string
+	later := true
+	for i, err := range errs {
+		if err == nil {
+			continue
+		}
+		later = later && cli.ExitCode(err) == cli.ExitLater
+		if errors.Is(err, client.ErrAudience) {
+			err = fmt.Errorf("%w; set HOLDMAIL_PUBLIC_URL at that relay, or fetch from it alone", err)
+		}
+		failed = append(failed, relays[i]+": "+err.Error())
+	}
+	switch {
+	case len(failed) == 0:
+		return nil
+	case !later:
+		return fmt.Errorf("%d of %d relays failed: %s", len(failed), len(relays), strings.Join(failed, "; "))
+	default:
+		return cli.Temporary(fmt.Errorf("%d of %d relays failed, %s again later: %s", len(failed), len(relays), verb, strings.Join(failed, "; ")))
+	}
+}
+
+// IsListed reports whether a list has a relay, in any spelling.
+func IsListed(relays []string, address string) bool {
+	return slices.ContainsFunc(relays, func(listed string) bool { return listed == address || carrier.SameRelay(listed, address) })
+}

@@ -1,0 +1,118 @@
+// Package wallettest has the identities, stand-ins and checks that the tests of the wallet's commands share.
+//
+// The program does not import it.
+package wallettest
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// WantError fails the test unless the text of err contains want. An empty want means no error.
+func WantError(t *testing.T, err error, want string) {
+	t.Helper()
+	switch {
+	case want == "" && err != nil:
+		t.Errorf("error = %v, want none", err)
+	case want != "" && (err == nil || !strings.Contains(err.Error(), want)):
+		t.Errorf("error = %v, want one that contains %q", err, want)
+	}
+}
+
+// WriteFile creates a file in a new folder, and returns its path.
+func WriteFile(t *testing.T, name, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// NewIdentity returns an identity that only signs.
+func NewIdentity(t *testing.T) *identity.Identity {
+	t.Helper()
+	created, err := identity.New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return created
+}
+
+// SavedIdentity saves a new identity with a list of relays, and returns it and its file. With an endpoint it is an address.
+func SavedIdentity(t *testing.T, endpoint string, relays ...string) (*identity.Identity, string) {
+	t.Helper()
+	created, err := identity.New()
+	if endpoint != "" {
+		created, err = identity.NewAddress(endpoint)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "identity.json")
+	if err := created.Save(file); err != nil {
+		t.Fatal(err)
+	}
+	if err := identity.SetRelays(file, relays); err != nil {
+		t.Fatal(err)
+	}
+	opened, err := identity.Open(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return opened, file
+}
+
+// Parse parses and validates a command line for a struct of commands, and does not run it.
+func Parse[Commands any](t *testing.T, line string) (c Commands, err error) {
+	t.Helper()
+	parser, err := kong.New(&c, cli.Spellings())
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = parser.Parse(strings.Fields(line))
+	return c, err
+}
+
+// Printed returns what run writes to standard output and standard error.
+func Printed(t *testing.T, run func() error) (stdout, stderr string) {
+	t.Helper()
+	var texts [2]string
+	out, errs := os.Stdout, os.Stderr
+	defer func() { os.Stdout, os.Stderr = out, errs }()
+	for i, stream := range []**os.File{&os.Stdout, &os.Stderr} {
+		f, err := os.CreateTemp(t.TempDir(), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		*stream, texts[i] = f, f.Name()
+	}
+	if err := run(); err != nil {
+		t.Fatal(err)
+	}
+	for i, name := range texts {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts[i] = string(text)
+	}
+	return texts[0], texts[1]
+}
+
+// WantTemporary fails the test unless err has the exit code for "retry later" exactly if want is true.
+func WantTemporary(t *testing.T, err error, want bool) {
+	t.Helper()
+	got := err != nil && cli.ExitCode(err) == cli.ExitLater
+	if got != want {
+		t.Errorf("%v: temporary = %v, want %v", err, got, want)
+	}
+}
