@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 // state is what is set on a machine.
@@ -61,7 +61,7 @@ func (s state) anyAddress() string {
 }
 
 // isAddressed reports whether the user's DID contains the relay's address.
-func (s state) isAddressed() bool { return carrier.SameRelay(s.identity.relay(), s.address()) }
+func (s state) isAddressed() bool { return transport.SameRelay(s.identity.relay(), s.address()) }
 
 // isSet reports whether the owner has given a setting a value.
 func (s state) isSet(name string) bool {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -30,7 +30,7 @@ func (d Deliver) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	relay.IdleTimeout = carrier.DeliverTimeout
+	relay.IdleTimeout = transport.DeliverTimeout
 	if d.Audience != nil {
 		relay.Audience = *d.Audience
 	}

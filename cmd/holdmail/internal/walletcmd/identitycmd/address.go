@@ -8,13 +8,13 @@ import (
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // makeAddress creates an identity whose DID names a relay. It warns of anything that would keep mail from arriving.
 func (n identityNew) makeAddress(ctx context.Context) error {
-	at, err := carrier.ParseRelay(*n.Relay)
+	at, err := transport.ParseRelay(*n.Relay)
 	if err != nil {
 		return fmt.Errorf("--relay: %w", err)
 	}
@@ -25,7 +25,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	if paths.IsTaken(file) && !n.Replace {
 		return fmt.Errorf("%s: file exists, and a key is never overwritten: use --replace to set it aside, or --file to choose another file", file)
 	}
-	survey := carrier.NewNetwork(n.Socks).Survey(ctx, at)
+	survey := transport.NewNetwork(n.Socks).Survey(ctx, at)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -52,9 +52,9 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 }
 
 // warnOfReach warns if friends cannot reach the relay.
-func warnOfReach(at egress.Endpoint, s carrier.Survey) {
+func warnOfReach(at egress.Endpoint, s transport.Survey) {
 	better := "give the relay an onion address or HTTPS, and create an identity with that address"
-	if s.Name != "" && !cli.IsNear(cli.HostOf(s.Name)) && !carrier.SameRelay(s.Name, s.Endpoint) {
+	if s.Name != "" && !cli.IsNear(cli.HostOf(s.Name)) && !transport.SameRelay(s.Name, s.Endpoint) {
 		better = "create an identity with --relay " + s.Name
 	}
 	switch {

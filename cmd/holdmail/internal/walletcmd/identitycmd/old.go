@@ -10,8 +10,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -25,7 +25,7 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 	relays := wallet.RelaysOf(present)
 	fmt.Fprintln(os.Stderr, `holdmail: "holdmail read" asks the relays of the new identity whether mail waits for an old one. `+
 		"If they must not learn that both are yours, move the old file and its mail to another folder.")
-	network := carrier.NewNetwork(socks)
+	network := transport.NewNetwork(socks)
 	isHere := func(relay string) bool { return network.IsHere(ctx, relay) }
 	stays := slices.ContainsFunc(relays, isHere)
 	for _, old := range asides {
@@ -51,7 +51,7 @@ func adviceFor(old wallet.OldIdentity, present []string, socks string) (lines []
 	}
 	lines = []string{fmt.Sprintf("read will not notice mail for the old address at %s; to get it, run from time to time: %s",
 		strings.Join(unasked, " and "), old.Command("", socks))}
-	if len(unasked) < len(theirs) || len(present) == 0 || carrier.IsAtHome(present[0]) && !strings.HasPrefix(present[0], "https:") {
+	if len(unasked) < len(theirs) || len(present) == 0 || transport.IsAtHome(present[0]) && !strings.HasPrefix(present[0], "https:") {
 		return lines // it has been forwarded, or a relay cannot forward to the present one
 	}
 	for _, relay := range unasked {

@@ -11,14 +11,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // recoverAddress returns the address that a phrase was made for. It calls the relay only if no spelling of the typed URL
 // fits, because the relay may have a base path or another name.
 func recoverAddress(ctx context.Context, typed string, phrase []byte) (*identity.Identity, error) {
-	at, err := carrier.ParseRelay(typed)
+	at, err := transport.ParseRelay(typed)
 	if err != nil {
 		return nil, fmt.Errorf("--relay: %w", err)
 	}
@@ -26,7 +26,7 @@ func recoverAddress(ctx context.Context, typed string, phrase []byte) (*identity
 	if !errors.Is(err, identity.ErrOtherRelay) {
 		return recovered, err
 	}
-	survey := carrier.NewNetwork("").Survey(ctx, at)
+	survey := transport.NewNetwork("").Survey(ctx, at)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -59,7 +59,7 @@ func (r identityRelays) replace(file string) error {
 	}
 	kept := slices.Concat(r.URLs, wallet.AddressRelays(before))
 	dropped := slices.DeleteFunc(slices.Clone(before.Relays()), func(old string) bool {
-		return slices.ContainsFunc(kept, func(url string) bool { return carrier.SameRelay(url, old) })
+		return slices.ContainsFunc(kept, func(url string) bool { return transport.SameRelay(url, old) })
 	})
 	if len(dropped) > 0 {
 		all := slices.Concat(dropped, r.URLs)

@@ -15,7 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -87,7 +87,7 @@ func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*cl
 	if flags.URL == "" && f.Socks == "" {
 		relay, err = flags.Client() // knows the way to the relay of this machine
 	} else if owner != nil && wallet.IsOwnRelay(owner, flags.URL) {
-		relay, err = carrier.NewNetwork(f.Socks).Relay(ctx, address)
+		relay, err = transport.NewNetwork(f.Socks).Relay(ctx, address)
 	}
 	if err != nil {
 		return nil, "", err

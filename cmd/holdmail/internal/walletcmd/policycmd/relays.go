@@ -15,7 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/services"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -66,7 +66,7 @@ func (f policyFlags) relaysInUse(a account) []string {
 		return relays
 	}
 	local, err := cli.RelayFlags{}.Address()
-	if err != nil || !carrier.NewNetwork("").HasRelay() || carrier.SameRelay(local, a.address) {
+	if err != nil || !transport.NewNetwork("").HasRelay() || transport.SameRelay(local, a.address) {
 		return []string{a.address}
 	}
 	return []string{local, a.address}
@@ -77,7 +77,7 @@ func (f policyFlags) isRelay(ctx context.Context, address string) bool {
 	if !cli.IsHTTP(address) {
 		return false
 	}
-	relay, err := carrier.NewNetwork(f.Socks).Relay(ctx, address)
+	relay, err := transport.NewNetwork(f.Socks).Relay(ctx, address)
 	if err == nil {
 		_, err = relay.Endpoint(ctx)
 	}

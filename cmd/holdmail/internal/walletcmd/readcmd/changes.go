@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -56,7 +56,7 @@ func (c collector) watchNotices(ctx context.Context, address string, w *warnings
 		if sure {
 			pause = noticeInterval
 		}
-		if carrier.Sleep(ctx, pause) != nil {
+		if transport.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

@@ -11,15 +11,15 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // collector fetches the mail of an identity from all its relays into its inbox.
 type collector struct {
 	fetchState
-	carrier.Network
+	transport.Network
 	owner     *identity.Identity
 	inbox     inbox.Inbox
 	relays    []string // none means the relay of this machine

@@ -11,9 +11,9 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -39,7 +39,7 @@ func (r Read) newDisplay(ctx context.Context, c collector) *display {
 func (r Read) displayWithoutContacts(ctx context.Context, c collector) *display {
 	d := &display{flags: r, opener: letter.Opener{Inbox: c.inbox, Secrets: wallet.SecretsOf(c.owner), Folder: r.Attachments, MaxBytes: c.maxAnswer}}
 	d.opener.AllFiles = len(r.Numbers) > 0
-	directory := carrier.Directory{Network: c.Network, Gatekeeper: r.Gatekeeper, Own: c.relays, Private: r.Private}
+	directory := transport.Directory{Network: c.Network, Gatekeeper: r.Gatekeeper, Own: c.relays, Private: r.Private}
 	d.opener.Lookup = func(id did.ID) (did.Party, error) {
 		// A Gatekeeper has each did:cid itself. For other methods it may ask a host that the sender has chosen.
 		if r.Offline || id.Method() != "cid" && !r.LookUp || d.wasted > lookupTime {

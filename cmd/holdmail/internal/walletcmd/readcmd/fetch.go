@@ -11,8 +11,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -45,7 +45,7 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk {
 		return fmt.Errorf("mail stays at the relay, because it cannot be saved: %w", err)
 	}
-	if carrier.IsUntrusted(err) {
+	if transport.IsUntrusted(err) {
 		return fmt.Errorf("the relay is not trusted: %w", err)
 	}
 	if client.Temporary(err) && c.IsOwnOnion(relay.URL()) {

@@ -12,8 +12,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 const (
@@ -114,7 +114,7 @@ func (c collector) watch(ctx context.Context, address string, fetched chan<- str
 			pause = minPause / 2 // the first call that waits follows at once
 			continue
 		}
-		if carrier.Sleep(ctx, max(pause, retryAfter(err))) != nil {
+		if transport.Sleep(ctx, max(pause, retryAfter(err))) != nil {
 			return
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/policycmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 const (
@@ -78,7 +78,7 @@ func (c collector) policyAt(ctx context.Context, address string) (client.PolicyR
 	if address == "" || c.IsHere(ctx, address) {
 		relay.Audience = cmp.Or(name, policy.Here)
 	}
-	if relay.Audience != "" || carrier.SameRelay(name, address) {
+	if relay.Audience != "" || transport.SameRelay(name, address) {
 		if record, err = relay.Policy(ctx, c.owner.DID(), "", c.owner); !errors.Is(err, client.ErrAudience) {
 			return record, err
 		}
@@ -101,7 +101,7 @@ func (c collector) unread(ctx context.Context, p *policy.Policy) []string {
 			continue
 		}
 		if name, err := relay.Endpoint(ctx); err == nil {
-			places = slices.DeleteFunc(places, func(place string) bool { return carrier.SameRelay(place, name) })
+			places = slices.DeleteFunc(places, func(place string) bool { return transport.SameRelay(place, name) })
 		}
 		relay.HTTP.CloseIdleConnections()
 	}

@@ -15,9 +15,9 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -59,7 +59,7 @@ func (r Read) Validate() error {
 // Run prints the mail, and tries the letters in the outbox again.
 func (r Read) Run(ctx context.Context) error {
 	debug.SetGCPercent(wallet.FrugalGC)
-	p := sendcmd.NewPostman(r.CorrespondentFlags)
+	p := sendcmd.NewRetrier(r.CorrespondentFlags)
 	if r.Follow {
 		var running sync.WaitGroup
 		defer running.Wait()
@@ -91,7 +91,7 @@ func (r Read) print(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c := collector{Network: carrier.NewNetwork(r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer)}
+	c := collector{Network: transport.NewNetwork(r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer)}
 	c.fetchState = fetchState{read: r, places: &places{}}
 	if len(c.relays) == 0 {
 		c.relays = wallet.RelaysOf(owner)

@@ -33,7 +33,7 @@ func (o Outbox) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	entries := Postman{identityFile: file, mail: o.Mail}.entries()
+	entries := Retrier{identityFile: file, mail: o.Mail}.entries()
 	for _, e := range entries {
 		if e.ID == "" {
 			return e.err

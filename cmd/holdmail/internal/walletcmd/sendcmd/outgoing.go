@@ -9,10 +9,10 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 const sendAsNew = "to send the same text as a new message, run the command again"
@@ -20,7 +20,7 @@ const sendAsNew = "to send the same text as a new message, run the command again
 // outgoing is the letter of one send. Its envelope is in the outbox before the first try, so that a repeat of the
 // command sends the same bytes, however the first has ended. The recipient drops an envelope that it has seen.
 type outgoing struct {
-	courier
+	letterSender
 	draft   draft
 	to      contacts.Contact
 	party   did.Party
@@ -35,7 +35,7 @@ type outgoing struct {
 }
 
 // send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and all others last.
-func (o *outgoing) send(ctx context.Context, p Postman) error {
+func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	box, id := o.place(p)
 	o.slot, o.unkept = awaitSlot(ctx, box, id)
 	if ctx.Err() != nil {
@@ -58,7 +58,7 @@ func (o *outgoing) send(ctx context.Context, p Postman) error {
 }
 
 // place returns where the letter belongs. A repeat belongs to the first try, also if its identity was replaced since.
-func (o *outgoing) place(p Postman) (outbox.Outbox, string) {
+func (o *outgoing) place(p Retrier) (outbox.Outbox, string) {
 	idFrom := func(from did.ID) string { return outbox.ID(o.draft.digest(from, did.Party{ID: o.to.DID})) }
 	own := outbox.In(string(o.mail))
 	for _, e := range p.entries() {
@@ -74,7 +74,7 @@ func (o *outgoing) place(p Postman) (outbox.Outbox, string) {
 }
 
 // prepare takes the envelope of an earlier try, or else packs and saves a new one.
-func (o *outgoing) prepare(ctx context.Context, p Postman) (err error) {
+func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	earlier := o.loadEarlier()
 	o.keepSender(ctx, p)
 	o.letter = outbox.Letter{State: outbox.Started, Since: time.Now(), To: o.to.DID, Name: o.to.Name, Way: o.way, Keys: keysOf(o.party)}
@@ -116,16 +116,16 @@ func (o *outgoing) loadEarlier() []byte {
 }
 
 // keepSender makes a repeat with the identity of the first try and its relays, if that identity was replaced since.
-func (o *outgoing) keepSender(ctx context.Context, p Postman) {
+func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
 	if !o.earlier.IsOpen() || o.Identity != nil && o.Identity.DID() == o.earlier.Identity {
 		return
 	}
 	if self := p.sender(o.earlier.Identity); self != nil {
 		way := o.way
 		way.Own = o.earlier.Way.Own
-		c := newCourier(ctx, way, self)
+		c := newLetterSender(ctx, way, self)
 		c.Patience, c.Pause = o.Patience, o.Pause
-		o.courier = c
+		o.letterSender = c
 	}
 }
 
@@ -223,7 +223,7 @@ func awaitSlot(ctx context.Context, box outbox.Outbox, id string) (*outbox.Slot,
 		if waited == patience {
 			tell("%v; waiting for it", err)
 		}
-		if err := carrier.Sleep(ctx, pause); err != nil {
+		if err := transport.Sleep(ctx, pause); err != nil {
 			return nil, err
 		}
 	}

@@ -17,9 +17,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -41,7 +41,7 @@ func (s Send) Validate() error {
 		return errors.New("--retry: want a time from 0 to 24h")
 	}
 	if s.Via != "" {
-		if _, err := carrier.ParseRelay(s.Via); err != nil {
+		if _, err := transport.ParseRelay(s.Via); err != nil {
 			return fmt.Errorf("--via: %w", err)
 		}
 	}
@@ -56,11 +56,11 @@ func (s Send) Run(ctx context.Context) error {
 		return err
 	}
 	s.warnOfText(to)
-	c, err := s.courier(ctx, to)
+	c, err := s.letterSender(ctx, to)
 	if err != nil {
 		return err
 	}
-	o := outgoing{courier: c, to: to}
+	o := outgoing{letterSender: c, to: to}
 	o.party, o.unknown = c.party(to.DID)
 	if o.unknown != nil && (ctx.Err() != nil || cli.ExitCode(o.unknown) != cli.ExitLater) {
 		return cli.Interrupted(ctx, o.unknown)
@@ -71,12 +71,12 @@ func (s Send) Run(ctx context.Context) error {
 	if o.mail, err = s.Inbox(); err != nil {
 		return err
 	}
-	return o.send(ctx, NewPostman(s.CorrespondentFlags))
+	return o.send(ctx, NewRetrier(s.CorrespondentFlags))
 }
 
 // warnOfLoopback warns if the sender's own relay may have taken a message for a friend who has made an address with
 // localhost on another machine.
-func warnOfLoopback(sender carrier.Sender, to did.ID) {
+func warnOfLoopback(sender transport.Sender, to did.ID) {
 	isHere := func(address string) bool { return cli.IsThisMachine(cli.HostOf(address)) }
 	theirs := wallet.EndpointsIn(to)
 	if len(theirs) > 0 && isHere(theirs[0]) && !sender.Private && len(sender.Own) > 0 && !isHere(sender.Own[0]) {
@@ -84,24 +84,24 @@ func warnOfLoopback(sender carrier.Sender, to did.ID) {
 	}
 }
 
-// courier returns the courier for the way that the flags choose.
-func (s Send) courier(ctx context.Context, to contacts.Contact) (courier, error) {
+// letterSender returns the letterSender for the way that the flags choose.
+func (s Send) letterSender(ctx context.Context, to contacts.Contact) (letterSender, error) {
 	self, err := s.self()
 	if err != nil {
-		return courier{}, err
+		return letterSender{}, err
 	}
 	way := outbox.Way{Anonymous: s.Anonymous, Private: s.Private || to.Private, Socks: s.Socks, Gatekeeper: s.Gatekeeper, Proxied: hasHTTPSProxy()}
 	if self != nil {
 		way.Own = wallet.RelaysOf(self)
 	}
 	if s.Via != "" {
-		via, err := carrier.ParseRelay(s.Via)
+		via, err := transport.ParseRelay(s.Via)
 		if err != nil {
-			return courier{}, err
+			return letterSender{}, err
 		}
 		way.Via = via.String()
 	}
-	c := newCourier(ctx, way, self)
+	c := newLetterSender(ctx, way, self)
 	c.Patience, c.Pause = time.Duration(s.Retry)*time.Second, pause
 	return c, nil
 }
@@ -123,5 +123,5 @@ func pause(ctx context.Context, d time.Duration, why error) error {
 	if cli.IsTerminal(os.Stderr) {
 		fmt.Fprintf(os.Stderr, "%s; retrying in %v\n", terminal.Text(why.Error()), d)
 	}
-	return carrier.Sleep(ctx, d)
+	return transport.Sleep(ctx, d)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 // AddressRelays returns the relays in the DID of an identity that can open its mail.
@@ -34,13 +34,13 @@ func RelaysOf(owner *identity.Identity) []string {
 // IsOwnRelay reports whether owner has mail at this relay, and either has an address or calls it with http on this machine.
 // All commands reach such a relay as read does.
 func IsOwnRelay(owner *identity.Identity, address string) bool {
-	return (len(AddressRelays(owner)) > 0 || carrier.IsPlainLoopback(address)) && IsListed(RelaysOf(owner), address)
+	return (len(AddressRelays(owner)) > 0 || transport.IsPlainLoopback(address)) && IsListed(RelaysOf(owner), address)
 }
 
 // ClientOf returns a client for the relay at which owner has mail.
 func ClientOf(ctx context.Context, owner *identity.Identity, relay cli.RelayFlags) (*client.Client, error) {
 	if IsOwnRelay(owner, relay.URL) {
-		return carrier.NewNetwork(relay.Socks).Relay(ctx, relay.URL)
+		return transport.NewNetwork(relay.Socks).Relay(ctx, relay.URL)
 	}
 	return relay.Client()
 }

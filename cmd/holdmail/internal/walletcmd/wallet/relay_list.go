@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 const (
@@ -110,5 +110,5 @@ func JoinErrors(relays []string, errs []error, verb string) error {
 
 // IsListed reports whether a list has a relay, in any spelling.
 func IsListed(relays []string, address string) bool {
-	return slices.ContainsFunc(relays, func(listed string) bool { return listed == address || carrier.SameRelay(listed, address) })
+	return slices.ContainsFunc(relays, func(listed string) bool { return listed == address || transport.SameRelay(listed, address) })
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
-// putLetter saves a letter in the outbox of a Postman, always in the same slot, and returns its entry.
-func putLetter(t *testing.T, p Postman, l outbox.Letter) entry {
+// putLetter saves a letter in the outbox of a Retrier, always in the same slot, and returns its entry.
+func putLetter(t *testing.T, p Retrier, l outbox.Letter) entry {
 	t.Helper()
 	slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{1}))
 	if err != nil {
@@ -27,8 +27,8 @@ func putLetter(t *testing.T, p Postman, l outbox.Letter) entry {
 	return p.entries()[0]
 }
 
-// statesIn returns the states of the letters in the outbox of a Postman.
-func statesIn(p Postman) (states outbox.State) {
+// statesIn returns the states of the letters in the outbox of a Retrier.
+func statesIn(p Retrier) (states outbox.State) {
 	for _, e := range p.entries() {
 		states += e.State
 	}
@@ -48,7 +48,7 @@ func TestALetterWaitsUntilItsRelayTakesOrRefusesIt(t *testing.T) {
 		}))
 		t.Cleanup(relay.Close)
 		to, _ := wallettest.SavedIdentity(t, relay.URL+"/didcomm")
-		p := Postman{mail: t.TempDir()}
+		p := Retrier{mail: t.TempDir()}
 		putLetter(t, p, outbox.Letter{State: outbox.Waiting, Since: time.Now(), To: to.DID(), Way: outbox.Way{Anonymous: true, Private: true}})
 		p.retry(t.Context(), func(outbox.Letter) bool { return true })
 		if got := statesIn(p); got != want {
@@ -59,7 +59,7 @@ func TestALetterWaitsUntilItsRelayTakesOrRefusesIt(t *testing.T) {
 
 func TestAgeAloneEndsNoOpenLetter(t *testing.T) {
 	for state, want := range map[outbox.State]outbox.State{outbox.Started: outbox.Started, outbox.Waiting: outbox.Waiting, outbox.GivenUp: "", outbox.Sent: ""} {
-		p := Postman{mail: t.TempDir(), offline: true}
+		p := Retrier{mail: t.TempDir(), offline: true}
 		putLetter(t, p, outbox.Letter{State: state, Since: time.Now().AddDate(0, 0, -8), To: "did:x:bob"})
 		p.retry(t.Context(), func(outbox.Letter) bool { return true })
 		if got := statesIn(p); got != want {
@@ -75,7 +75,7 @@ func TestALetterThatAnotherCommandHasChangedIsLeftAlone(t *testing.T) {
 		"its envelope": func(l *outbox.Letter) { l.Draft = false },
 		"its time":     func(l *outbox.Letter) { l.Since = l.Since.Add(time.Hour) },
 	} {
-		p, l := Postman{mail: t.TempDir()}, outbox.Letter{State: outbox.Waiting, Since: time.Unix(1e9, 0), To: "did:x:bob", Draft: true}
+		p, l := Retrier{mail: t.TempDir()}, outbox.Letter{State: outbox.Waiting, Since: time.Unix(1e9, 0), To: "did:x:bob", Draft: true}
 		listed := putLetter(t, p, l)
 		edit(&l)
 		putLetter(t, p, l)
@@ -89,7 +89,7 @@ func TestALetterThatAnotherCommandHasChangedIsLeftAlone(t *testing.T) {
 
 func TestSendSaysThatALetterWaitsOnlyIfItIsSaved(t *testing.T) {
 	for saves, want := range map[bool]string{true: "the letter waits in the outbox", false: "it cannot wait in the outbox"} {
-		p := Postman{mail: t.TempDir()}
+		p := Retrier{mail: t.TempDir()}
 		slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{1}))
 		if err != nil {
 			t.Fatal(err)
@@ -99,7 +99,7 @@ func TestSendSaysThatALetterWaitsOnlyIfItIsSaved(t *testing.T) {
 			wallettest.WantError(t, os.RemoveAll(p.mail), "")
 		}
 		o := outgoing{
-			courier: courier{way: outbox.Way{Anonymous: true}}, mail: inbox.Inbox(p.mail), slot: slot,
+			letterSender: letterSender{way: outbox.Way{Anonymous: true}}, mail: inbox.Inbox(p.mail), slot: slot,
 			letter: outbox.Letter{State: outbox.Started, Since: time.Now(), To: "did:x:bob"}, envelope: []byte("{}"),
 		}
 		wallettest.WantError(t, o.settle(t.Context(), cli.Temporary(errors.New("the relay is off"))), want)

@@ -34,7 +34,7 @@ func TestALetterIsHeldBackWhereATryWouldRevealMore(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			err = Postman{socks: tt.socks}.heldBack(outbox.Letter{To: to.DID(), Way: tt.way})
+			err = Retrier{socks: tt.socks}.heldBack(outbox.Letter{To: to.DID(), Way: tt.way})
 			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("heldBack = %v, want %q", err, tt.want)
 			}
@@ -53,7 +53,7 @@ func TestANeighbourBehindAMediatorIsHeldBack(t *testing.T) {
 		for service := range strings.FieldsSeq(services) {
 			to += did.ID(".S" + base64.RawURLEncoding.EncodeToString([]byte(service)))
 		}
-		if err := (Postman{socks: "127.0.0.1:9050"}).heldBack(outbox.Letter{To: to}); (err != nil) != wantHeld {
+		if err := (Retrier{socks: "127.0.0.1:9050"}).heldBack(outbox.Letter{To: to}); (err != nil) != wantHeld {
 			t.Errorf("%s: heldBack = %v, want an error: %v", services, err, wantHeld)
 		}
 	}

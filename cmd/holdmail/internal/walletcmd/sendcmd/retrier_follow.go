@@ -41,7 +41,7 @@ func (s *schedule) isDue(now time.Time) bool {
 }
 
 // Follow tries the letters that wait, also those that other commands add, until ctx ends. It names each of them once.
-func (p Postman) Follow(ctx context.Context) {
+func (p Retrier) Follow(ctx context.Context) {
 	type result struct {
 		plan *schedule
 		delay

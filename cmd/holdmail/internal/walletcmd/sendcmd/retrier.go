@@ -11,18 +11,18 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// Postman looks after the outbox of an identity, and after the outboxes that --replace has set aside with their identities.
-type Postman struct {
+// Retrier looks after the outbox of an identity, and after the outboxes that --replace has set aside with their identities.
+type Retrier struct {
 	identityFile string // may not exist
 	mail         string // the folder of --mail, or ""
 	socks        string // of the present command
 	offline      bool
 }
 
-// NewPostman returns the Postman for the outbox that the flags name.
-func NewPostman(f wallet.CorrespondentFlags) Postman {
+// NewRetrier returns the Retrier for the outbox that the flags name.
+func NewRetrier(f wallet.CorrespondentFlags) Retrier {
 	file, _ := wallet.IdentityFile(f.Identity) // without a home folder there is no outbox
-	return Postman{identityFile: file, mail: f.Mail, socks: f.Socks}
+	return Retrier{identityFile: file, mail: f.Mail, socks: f.Socks}
 }
 
 // entry is a letter in an outbox.
@@ -33,7 +33,7 @@ type entry struct {
 }
 
 // files returns the identity file, and the names that --replace has given to earlier ones.
-func (p Postman) files() []string {
+func (p Retrier) files() []string {
 	if p.identityFile == "" {
 		return nil
 	}
@@ -44,7 +44,7 @@ func (p Postman) files() []string {
 	return files
 }
 
-func (p Postman) boxes() (boxes []outbox.Outbox) {
+func (p Retrier) boxes() (boxes []outbox.Outbox) {
 	if p.mail != "" {
 		return []outbox.Outbox{outbox.In(p.mail)}
 	}
@@ -55,7 +55,7 @@ func (p Postman) boxes() (boxes []outbox.Outbox) {
 }
 
 // entries returns the letters of all outboxes, oldest first.
-func (p Postman) entries() (entries []entry) {
+func (p Retrier) entries() (entries []entry) {
 	for _, box := range p.boxes() {
 		ids, err := box.IDs()
 		if err != nil {
@@ -85,7 +85,7 @@ func isBusy(box outbox.Outbox, id string) bool {
 }
 
 // sender returns the identity with this DID, or nil if there is none.
-func (p Postman) sender(id did.ID) *identity.Identity {
+func (p Retrier) sender(id did.ID) *identity.Identity {
 	for _, file := range p.files() {
 		if self, err := identity.Open(file); err == nil && self.DID() == id {
 			return self
@@ -96,5 +96,5 @@ func (p Postman) sender(id did.ID) *identity.Identity {
 
 // HasOpenLetters reports whether the outbox of an identity file has letters that may still be delivered.
 func HasOpenLetters(identityFile string) bool {
-	return slices.ContainsFunc(Postman{identityFile: identityFile}.entries(), entry.IsOpen)
+	return slices.ContainsFunc(Retrier{identityFile: identityFile}.entries(), entry.IsOpen)
 }

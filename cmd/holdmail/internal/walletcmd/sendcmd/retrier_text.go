@@ -36,7 +36,7 @@ func (d delay) String() string {
 	return fmt.Sprintf("%d letters to %s wait in the outbox, the oldest until %s: %v", len(d.left), first.recipient(), dateOf(first.Until()), d.why)
 }
 
-func (p Postman) interruptionText(e entry) string {
+func (p Retrier) interruptionText(e entry) string {
 	command := "its command"
 	if e.Way.Proxied {
 		command += " with HTTPS_PROXY"
@@ -44,14 +44,14 @@ func (p Postman) interruptionText(e entry) string {
 	return fmt.Sprintf("%s was interrupted, and may not have arrived: repeat %s to send it, or run: %s", e, command, p.cancelCommand(e))
 }
 
-func (p Postman) damageText(e entry) string {
+func (p Retrier) damageText(e entry) string {
 	if e.ID == "" {
 		return fmt.Sprintf("the outbox cannot be read, so its letters are not sent: %v", e.err)
 	}
 	return fmt.Sprintf("a letter in the outbox is not sent, because %v; to remove it, run: %s", e.err, p.cancelCommand(e))
 }
 
-func (p Postman) cancelCommand(e entry) string {
+func (p Retrier) cancelCommand(e entry) string {
 	command := "holdmail outbox --cancel " + e.ID[:shortID]
 	usual, _ := wallet.IdentityFile("")
 	switch {

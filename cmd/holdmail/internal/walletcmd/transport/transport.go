@@ -1,8 +1,8 @@
-// Package carrier finds the way from this machine to a relay, and carries envelopes there: on the machine itself,
+// Package transport finds the way from this machine to a relay, and carries envelopes there: on the machine itself,
 // directly, through Tor, or through the sender's relay.
 //
 // It neither packs nor opens an envelope.
-package carrier
+package transport
 
 import (
 	"cmp"

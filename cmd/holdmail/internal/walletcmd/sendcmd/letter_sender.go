@@ -13,36 +13,36 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// courier packs letters and takes them to their recipients on one way, at the first try and at all later ones.
-type courier struct {
-	carrier.Sender
+// letterSender packs letters and takes them to their recipients on one way, at the first try and at all later ones.
+type letterSender struct {
+	transport.Sender
 	way    outbox.Way
 	lookup pack.Lookup
 }
 
-// newCourier returns a courier that tries once. self may be nil for an anonymous way. An anonymous message goes through
+// newLetterSender returns a letterSender that tries once. self may be nil for an anonymous way. An anonymous message goes through
 // the sender's relay only on request, because that relay learns who has sent it.
-func newCourier(ctx context.Context, way outbox.Way, self *identity.Identity) courier {
-	sender := carrier.Sender{Network: carrier.NewNetwork(way.Socks), Identity: self, Own: way.Own, Via: way.Via, Private: way.Private}
+func newLetterSender(ctx context.Context, way outbox.Way, self *identity.Identity) letterSender {
+	sender := transport.Sender{Network: transport.NewNetwork(way.Socks), Identity: self, Own: way.Own, Via: way.Via, Private: way.Private}
 	if way.Anonymous {
 		sender.Network = sender.Apart()
 	} else if len(way.Own) > 0 && way.Via == "" && way.Socks == "" {
 		sender.Fallback = way.Own[0]
 	}
-	directory := carrier.Directory{Network: sender.Network, Gatekeeper: way.Gatekeeper, Own: way.Own, Private: way.Private}
-	return courier{Sender: sender, way: way, lookup: func(id did.ID) (did.Party, error) { return directory.Party(ctx, id) }}
+	directory := transport.Directory{Network: sender.Network, Gatekeeper: way.Gatekeeper, Own: way.Own, Private: way.Private}
+	return letterSender{Sender: sender, way: way, lookup: func(id did.ID) (did.Party, error) { return directory.Party(ctx, id) }}
 }
 
 func hasHTTPSProxy() bool { return os.Getenv("HTTPS_PROXY") != "" || os.Getenv("https_proxy") != "" }
 
 // party returns the keys and routes of a recipient. Its error is temporary if a later lookup may succeed.
-func (c courier) party(to did.ID) (did.Party, error) {
+func (c letterSender) party(to did.ID) (did.Party, error) {
 	party, err := c.lookup(to)
 	if err != nil {
 		return party, lookupError(fmt.Errorf("the recipient's DID cannot be looked up: %w", err))
@@ -51,7 +51,7 @@ func (c courier) party(to did.ID) (did.Party, error) {
 }
 
 // from returns the sender that a letter names, or "".
-func (c courier) from() did.ID {
+func (c letterSender) from() did.ID {
 	if c.way.Anonymous {
 		return ""
 	}
@@ -59,7 +59,7 @@ func (c courier) from() did.ID {
 }
 
 // encrypt packs a draft that was written at a time: as authcrypt, or as anoncrypt on an anonymous way.
-func (c courier) encrypt(d draft, written time.Time, to did.Party) ([]byte, error) {
+func (c letterSender) encrypt(d draft, written time.Time, to did.Party) ([]byte, error) {
 	m := pack.Basic(c.from(), to.ID, d.text, written)
 	m.Attachments = d.attachments
 	if c.way.Anonymous {
@@ -73,7 +73,7 @@ func (c courier) encrypt(d draft, written time.Time, to did.Party) ([]byte, erro
 }
 
 // seal encrypts a draft for its own sender, so that it can wait on the disk until the recipient's keys are known.
-func (c courier) seal(d draft) ([]byte, error) {
+func (c letterSender) seal(d draft) ([]byte, error) {
 	self := c.Identity
 	if self == nil || self.AgreementKey() == nil {
 		return nil, errors.New("there is no key to encrypt it with")
@@ -85,7 +85,7 @@ func (c courier) seal(d draft) ([]byte, error) {
 }
 
 // reseal turns a result of seal into an envelope for the recipient.
-func (c courier) reseal(sealed []byte, to did.Party) ([]byte, error) {
+func (c letterSender) reseal(sealed []byte, to did.Party) ([]byte, error) {
 	opened, err := pack.Open(sealed, wallet.SecretsOf(c.Identity), did.ID.Party)
 	if err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func hasKeys(to did.Party, keys [][]byte) bool {
 
 // deliver tries the recipient's routes in their order, until one takes the envelope. It returns the most useful
 // error: a temporary failure, else a refusal, else the reason why the first route is unusable.
-func (c courier) deliver(ctx context.Context, to did.Party, envelope []byte) error {
+func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte) error {
 	var later, refused, unusable error
 	c.Unwrapped = len(envelope)
 	for _, route := range to.Routes {
@@ -140,7 +140,7 @@ func (c courier) deliver(ctx context.Context, to did.Party, envelope []byte) err
 
 // lookupError marks the error of a lookup as temporary if it is.
 func lookupError(err error) error {
-	if carrier.MayWorkLater(err) {
+	if transport.MayWorkLater(err) {
 		return cli.Temporary(err)
 	}
 	return err

@@ -14,8 +14,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/carrier"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -41,13 +41,13 @@ type delay struct {
 func (e entry) queueName() string { return fmt.Sprint(e.box, e.Identity, e.To, e.Way) }
 
 // RetryAll tries all letters again, and tells what became of them. With offline it only names those that wait.
-func (p Postman) RetryAll(ctx context.Context, offline bool) {
+func (p Retrier) RetryAll(ctx context.Context, offline bool) {
 	p.offline = offline
 	p.retry(ctx, func(outbox.Letter) bool { return true })
 }
 
 // retry tries the chosen letters again, and tells what became of them. It never fails.
-func (p Postman) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
+func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	if ctx.Err() != nil {
 		return
 	}
@@ -68,7 +68,7 @@ func (p Postman) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 }
 
 // sort removes the chosen letters that have ended long ago. It returns those that wait, and a note for each that needs its sender.
-func (p Postman) sort(chosen func(outbox.Letter) bool) (queues []queue, notes []string) {
+func (p Retrier) sort(chosen func(outbox.Letter) bool) (queues []queue, notes []string) {
 	places := map[string]int{}
 	for _, e := range p.entries() {
 		switch {
@@ -126,7 +126,7 @@ func withSlot(e entry, f func(slot *outbox.Slot, envelope []byte) error) error {
 
 // tryQueue tries the letters in their order. After a failure it tries only much smaller ones, for which a mailbox may
 // still have room, so that a relay that is off costs few tries.
-func (p Postman) tryQueue(ctx context.Context, q queue) (d delay) {
+func (p Retrier) tryQueue(ctx context.Context, q queue) (d delay) {
 	below := int64(math.MaxInt64)
 	for _, e := range q {
 		if e.Size >= below || ctx.Err() != nil {
@@ -161,7 +161,7 @@ func isFailedTry(ctx context.Context, err error) bool {
 }
 
 // heldBack returns an error if a try would reveal more than the first one has, or more than the present command allows.
-func (p Postman) heldBack(l outbox.Letter) error {
+func (p Retrier) heldBack(l outbox.Letter) error {
 	switch {
 	case p.offline:
 		return errOffline
@@ -189,8 +189,8 @@ func isForNeighbour(l outbox.Letter) bool {
 }
 
 // tryLetter tries once. It returns an error if the letter is to wait on, and then sets asked.
-func (p Postman) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, envelope []byte, asked *time.Duration) error {
-	c := newCourier(ctx, e.Way, p.sender(e.Identity))
+func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, envelope []byte, asked *time.Duration) error {
+	c := newLetterSender(ctx, e.Way, p.sender(e.Identity))
 	if c.Identity == nil && e.Identity != "" {
 		return errNoSender
 	}
@@ -224,7 +224,7 @@ func (p Postman) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, enve
 	case err == nil:
 		tell("%s has been sent from the outbox", e)
 		finish(slot, e, outbox.Sent, "")
-	case ctx.Err() != nil || cli.ExitCode(err) == cli.ExitLater || carrier.MayWorkElsewhere(err):
+	case ctx.Err() != nil || cli.ExitCode(err) == cli.ExitLater || transport.MayWorkElsewhere(err):
 		return err
 	default:
 		giveUp(slot, e, err.Error())
