@@ -50,7 +50,7 @@ func (c *Client) open(ctx context.Context, r request) (*answer, error) {
 func (c *Client) send(ctx context.Context, r request, timer *idle.Timer) (*http.Response, error) {
 	var body io.Reader
 	if r.body != nil {
-		body = timer.Reader(r.body)
+		body = timer.Upload(r.body)
 	}
 	uploading, done := earlyanswer.Prefer(ctx)
 	defer done()
@@ -67,7 +67,7 @@ func (c *Client) send(ctx context.Context, r request, timer *idle.Timer) (*http.
 		req.Header.Set("Content-Type", r.mediaType)
 	}
 	if r.again != nil {
-		req.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(timer.Reader(bytes.NewReader(r.again))), nil }
+		req.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(timer.Upload(bytes.NewReader(r.again))), nil }
 	}
 	res, err := c.HTTP.Do(req)
 	if failed, ok := errors.AsType[*url.Error](err); ok {

@@ -53,6 +53,9 @@ type Error struct {
 	// if that is unknown. After a delivery with the status 502 it is a limit of the other relay.
 	Limit      string
 	LimitBytes int64 // of the largest envelope; 0 if it is unknown
+
+	// ByRelay means that a relay itself has refused an envelope. Otherwise the answer may be from a proxy whose relay is stopped.
+	ByRelay bool
 }
 
 // Error quotes the beginning of the relay's message, because that text is not trusted.
@@ -96,8 +99,10 @@ func errorOf(res *http.Response, b []byte) *Error {
 	if wait := retryafter.Of(res.Header); wait < math.MaxInt32*time.Second { // a longer one means nothing
 		e.RetryAfter = wait
 	}
-	limit := posting.Answer{Status: res.StatusCode, Body: b, Err: e}.Limit(res.Header)
+	answer := posting.Answer{Status: res.StatusCode, Body: b, Err: e}
+	limit := answer.Limit(res.Header)
 	e.Limit, e.LimitBytes = limit.Name, limit.Bytes
+	e.ByRelay = answer.IsByRelay()
 	var body struct {
 		Error, Reason, Code string
 		Revision            uint64

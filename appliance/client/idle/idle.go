@@ -16,6 +16,13 @@ import (
 // their clients. Tor is many times as fast, even on a bad circuit.
 const MinSpeed = 1 << 10
 
+const (
+	// maxBuffered is how many bytes of an upload may still be in the buffers of the system and of a proxy, such as Tor.
+	maxBuffered = 8 << 20
+	// drainedPerTimeout is how many of them must leave within one timeout: 10 KiB per second, if that is a minute.
+	drainedPerTimeout = 600 << 10
+)
+
 // ErrTimeout is the cause of a context that a Timer canceled.
 var ErrTimeout = errors.New("nothing was sent or received for too long, or less than 1 KiB per second")
 
@@ -25,11 +32,12 @@ type Timer struct {
 	timeout time.Duration
 	cancel  context.CancelCauseFunc
 
-	mu      sync.Mutex // guards all below
-	timer   *time.Timer
-	left    time.Duration // when the timer was started or paused
-	started time.Time     // zero while it is paused
-	moved   int64         // bytes since the timeout began
+	mu       sync.Mutex // guards all below
+	timer    *time.Timer
+	left     time.Duration // when the timer was started or paused
+	started  time.Time     // zero while it is paused
+	moved    int64         // bytes since the timeout began
+	buffered int64         // bytes of an upload that may not have arrived
 }
 
 // WithTimeout returns a copy of ctx that is canceled, with the cause ErrTimeout, when the
@@ -50,11 +58,15 @@ func WithTimeout(ctx context.Context, timeout, wait time.Duration) (context.Cont
 func (t *Timer) Reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.buffered = 0
 	t.reset()
 }
 
 func (t *Timer) reset() {
 	t.left, t.moved = t.timeout, 0
+	if t.timeout < math.MaxInt64/(1+maxBuffered/drainedPerTimeout) {
+		t.left += t.timeout * time.Duration(t.buffered/drainedPerTimeout)
+	}
 	if !t.started.IsZero() {
 		t.start()
 	}
@@ -70,6 +82,10 @@ func (t *Timer) start() {
 func (t *Timer) Progress(bytes int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.progress(bytes)
+}
+
+func (t *Timer) progress(bytes int) {
 	t.moved += int64(bytes)
 	if t.moved >= int64(t.timeout.Seconds()*MinSpeed) {
 		t.reset()
@@ -114,5 +130,20 @@ type reader struct {
 func (r reader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
 	r.timer.Progress(n)
+	return n, err
+}
+
+// Upload is like Reader for the body of a request. Buffers take megabytes at once, and then drain unseen, so the timeout
+// grows with the bytes that were read, until Reset.
+func (t *Timer) Upload(r io.Reader) io.Reader { return upload{r, t} }
+
+type upload reader
+
+func (u upload) Read(p []byte) (int, error) {
+	n, err := u.Reader.Read(p)
+	u.timer.mu.Lock()
+	defer u.timer.mu.Unlock()
+	u.timer.buffered = min(u.timer.buffered+int64(n), maxBuffered)
+	u.timer.progress(n)
 	return n, err
 }

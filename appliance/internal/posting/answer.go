@@ -51,6 +51,17 @@ func (a Answer) isRelaysRefusal() bool {
 	return slices.Contains(codes, code) || slices.ContainsFunc(texts, func(start string) bool { return strings.HasPrefix(text, start) })
 }
 
+// IsByRelay reports whether a refusal is the word of a relay or an agent, and not of a proxy in front of one. Servers of
+// all kinds deny access and paths in JSON, so with those statuses only the relays' own texts count.
+func (a Answer) IsByRelay() bool {
+	switch text, _ := a.refusal(); a.Status {
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed:
+		return a.isRelaysRefusal()
+	default:
+		return text != ""
+	}
+}
+
 func (a Answer) refusal() (text, code string) {
 	var body struct{ Error, Code string }
 	if a.Err == nil || json.Unmarshal(a.Body, &body) != nil {

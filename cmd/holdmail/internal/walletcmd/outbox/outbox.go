@@ -41,6 +41,8 @@ const (
 	TTL = 7 * 24 * time.Hour
 	// sentTTL is how long the same text counts as a repeat of a letter that is Sent.
 	sentTTL = 24 * time.Hour
+	// maxFile is the size limit of a letter's file, in bytes. It is twice the size of the largest message of send.
+	maxFile = 64 << 20
 )
 
 // Way has all that decides who learns of a letter on its way.
@@ -71,6 +73,8 @@ type Letter struct {
 
 	// NoFallback means that send has tried the letter without asking the sender's relay to stand in for Tor.
 	NoFallback bool `json:"noFallback,omitzero"`
+	// NextTry, if it is not zero, is the time before which other commands leave the letter alone.
+	NextTry time.Time `json:"nextTry,omitzero"`
 }
 
 // IsOpen reports whether the letter may still be delivered.
@@ -124,6 +128,9 @@ func (o Outbox) Letter(id string) (Letter, error) {
 	stat, err := f.Stat()
 	if err != nil {
 		return Letter{}, err
+	}
+	if stat.Size() > maxFile {
+		return Letter{}, fmt.Errorf("%s is too large for a letter: it has %d bytes, and the limit is 64 MiB", f.Name(), stat.Size())
 	}
 	line, err := bufio.NewReader(f).ReadBytes('\n')
 	l := Letter{ID: id, Since: stat.ModTime(), Size: stat.Size() - int64(len(line))}

@@ -86,6 +86,9 @@ func (s *Slot) Save(l Letter, envelope []byte) error {
 	if err != nil {
 		return err
 	}
+	if len(line)+len(envelope) >= maxFile {
+		return errors.New("the letter is larger than 64 MiB")
+	}
 	if err := s.inPlace(); err != nil {
 		return err
 	}

@@ -162,6 +162,7 @@ func (o *outgoing) settle(ctx context.Context, err error) error {
 		return fmt.Errorf("%w; the letter may not have arrived: repeat the command to send it, and it is shown once", err)
 	case cli.ExitCode(err) == cli.ExitLater:
 		o.letter.State, o.letter.Reason = outbox.Waiting, err.Error()
+		o.letter.NextTry = nextTry(o.letter.Since, len(o.envelope), err, time.Now())
 		o.save()
 		if o.unkept != nil && o.earlier.State == outbox.Waiting {
 			return stillWaits(err)

@@ -1,6 +1,7 @@
 package sendcmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -24,7 +25,6 @@ const maxQueues = 4
 
 var (
 	errOffline  = errors.New("this command sends nothing")
-	errNewKeys  = errors.New("the recipient has changed their keys, and could not open it")
 	errNoSender = errors.New("the identity that has written it is missing: name its file with --identity")
 )
 
@@ -133,10 +133,10 @@ func (p Retrier) tryQueue(ctx context.Context, q queue) (d delay) {
 			d.left = append(d.left, e)
 			continue
 		}
-		err := p.heldBack(e.Letter)
+		err := cmp.Or(p.heldBack(e.Letter), checkPause(e.Letter, time.Now()))
 		if err == nil {
 			err = withSlot(e, func(slot *outbox.Slot, envelope []byte) error {
-				err := p.tryLetter(ctx, slot, e, envelope, &d.asked)
+				err := p.tryLetter(ctx, slot, e, envelope)
 				if !e.IsExpired() || !isFailedTry(ctx, err) {
 					return err
 				}
@@ -145,7 +145,10 @@ func (p Retrier) tryQueue(ctx context.Context, q queue) (d delay) {
 			})
 		}
 		if err != nil {
-			d.left, d.why, below = append(d.left, e), err, e.Size/2
+			refusal, _ := errors.AsType[transport.Refusal](err)
+			d.left = append(d.left, e)
+			d.why, d.asked = err, refusal.Wait
+			below = e.Size / 2
 		}
 	}
 	return d
@@ -188,20 +191,14 @@ func isForNeighbour(l outbox.Letter) bool {
 	return len(called) > 0 && !slices.ContainsFunc(called, func(address string) bool { return !cli.IsNear(cli.HostOf(address)) })
 }
 
-// tryLetter tries once. It returns an error if the letter is to wait on, and then sets asked.
-func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, envelope []byte, asked *time.Duration) error {
+// tryLetter tries once. It returns an error if the letter is to wait on.
+func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, envelope []byte) error {
 	c := newLetterSender(ctx, e.Way, p.sender(e.Identity))
 	if c.Identity == nil && e.Identity != "" {
 		return errNoSender
 	}
 	if e.NoFallback {
 		c.Fallback = ""
-	}
-	// Send hands the wish of the relay only to Pause, which ends the call instead of waiting.
-	c.Patience = math.MaxInt64
-	c.Pause = func(_ context.Context, d time.Duration, why error) error {
-		*asked = d
-		return why
 	}
 	party, err := c.party(e.To)
 	if err != nil { // only the recipient's relay can refuse a letter
@@ -216,18 +213,23 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, enve
 			return err
 		}
 	}
-	err = errNewKeys
-	if hasKeys(party, e.Keys) {
-		err = c.deliver(ctx, party, envelope)
+	if !hasKeys(party, e.Keys) {
+		giveUp(slot, e, "the recipient has changed their keys, and could not open it")
+		return nil
 	}
+	err = c.deliver(ctx, party, envelope)
+	_, isRefusal := errors.AsType[transport.Refusal](err)
 	switch {
 	case err == nil:
 		tell("%s has been sent from the outbox", e)
 		finish(slot, e, outbox.Sent, "")
-	case ctx.Err() != nil || cli.ExitCode(err) == cli.ExitLater || transport.MayWorkElsewhere(err):
-		return err
-	default:
+	case isRefusal && cli.ExitCode(err) != cli.ExitLater:
 		giveUp(slot, e, err.Error())
+	default:
+		if e.NextTry = nextTry(e.Since, len(envelope), err, time.Now()); !e.NextTry.IsZero() {
+			slot.Save(e.Letter, envelope) // a failure only costs another upload
+		}
+		return err
 	}
 	return nil
 }

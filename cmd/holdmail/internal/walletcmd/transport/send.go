@@ -40,15 +40,16 @@ type Sender struct {
 }
 
 // Send posts an envelope, with the same bytes at each try. Its error is one sentence, and is marked as temporary if a
-// later call may succeed. The envelope may then have arrived all the same.
+// later call may succeed. The envelope may then have arrived all the same. The error has a Refusal if a relay has answered.
 func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) error {
 	left := s.Patience
 	for backoff := time.Second; ; backoff = min(2*backoff, time.Minute) {
-		wait, err := s.try(ctx, endpoint, envelope)
+		err := s.try(ctx, endpoint, envelope)
 		if err == nil || ctx.Err() != nil {
 			return cli.Interrupted(ctx, err)
 		}
-		wait = max(wait, backoff)
+		refusal, _ := errors.AsType[Refusal](err)
+		wait := max(refusal.Wait, backoff)
 		if cli.ExitCode(err) != cli.ExitLater || errors.Is(err, ErrNoTor) || wait > left {
 			return err
 		}
@@ -59,8 +60,8 @@ func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) erro
 	}
 }
 
-// try posts the envelope once. wait is how long the other side asks to wait before the next try.
-func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) (wait time.Duration, err error) {
+// try posts the envelope once.
+func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) (err error) {
 	theirs := "the recipient's relay at " + terminal.Line(endpoint)
 	size := messageSize{posted: int64(len(envelope)), unwrapped: int64(s.Unwrapped)}
 	via := s.Via
@@ -77,17 +78,16 @@ func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) (wait
 	err = s.deliver(ctx, via, endpoint, envelope)
 	refused, answered := errors.AsType[*client.Error](err)
 	if answered && refused.Status == http.StatusBadGateway {
-		status := passedOn().FindStringSubmatch(refused.Message)
-		if status != nil {
+		if status := passedOn().FindStringSubmatch(refused.Message); status != nil {
 			n, _ := strconv.Atoi(status[1])
-			return explainPassedOn(theirs, size, &client.Error{Status: n, RetryAfter: refused.RetryAfter, Limit: refused.Limit, LimitBytes: refused.LimitBytes})
+			return explainPassedOn(theirs, size, n, refused)
 		}
 		if noTor == nil {
-			return refused.RetryAfter, cli.Temporary(fmt.Errorf("%s cannot be reached by your relay: %s", theirs, terminal.Line(refused.Message)))
+			return asRefusal(refused, cli.Temporary(fmt.Errorf("%s cannot be reached by your relay: %s", theirs, terminal.Line(refused.Message))))
 		}
 	}
 	if err != nil && noTor != nil && answered && refused.Status != http.StatusRequestEntityTooLarge {
-		return 0, cli.Temporary(fmt.Errorf("%s cannot be reached: %w (your relay did not deliver either: %s)", theirs, noTor, terminal.Line(refused.Message)))
+		return cli.Temporary(fmt.Errorf("%s cannot be reached: %w (your relay did not deliver either: %s)", theirs, noTor, terminal.Line(refused.Message)))
 	}
 	if err != nil && noTor != nil && !answered {
 		return explain(theirs, size, noTor)
@@ -103,54 +103,10 @@ func (s Sender) deliver(ctx context.Context, via, endpoint string, envelope []by
 	defer relay.HTTP.CloseIdleConnections()
 	relay.IdleTimeout = DeliverTimeout
 	_, err = relay.Deliver(ctx, s.Identity, endpoint, envelope)
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Message != "" && refused.Status != http.StatusNotFound {
+		refused.ByRelay = true // a call with a proof has further reasons to be denied
+	}
 	return err
-}
-
-// explainPassedOn is like explain for a refusal of which the sender's relay has passed on only a part. An older relay
-// does not tell a full mailbox from a spent budget.
-func explainPassedOn(relay string, size messageSize, refused *client.Error) (wait time.Duration, _ error) {
-	if refused.Status == http.StatusTooManyRequests && refused.Limit == "" {
-		return refused.RetryAfter, cli.Temporary(fmt.Errorf("%s cannot take the message now (%s): it is busy, or the mailbox is full until the recipient reads the mail", relay, answer(refused)))
-	}
-	return explain(relay, size, refused)
-}
-
-// explain returns the error of a call to a relay as a sentence for the sender.
-func explain(relay string, size messageSize, err error) (wait time.Duration, _ error) {
-	refused, answered := errors.AsType[*client.Error](err)
-	reason, isForbidden := errors.AsType[forbidden](err)
-	switch {
-	case err == nil:
-		return 0, nil
-	case reason == errRedirected:
-		return 0, fmt.Errorf("%s did not take the message: %w", relay, reason)
-	case isForbidden:
-		return 0, fmt.Errorf("%s was not called, because %w", relay, reason)
-	case IsUntrusted(err):
-		return 0, fmt.Errorf("%s is not trusted: %w", relay, err)
-	case !answered && client.Temporary(err):
-		return 0, cli.Temporary(fmt.Errorf("%s cannot be reached: %w", relay, err))
-	case !answered:
-		return 0, fmt.Errorf("%s did not take the message: %w", relay, err)
-	case refused.Status == http.StatusRequestEntityTooLarge:
-		return 0, fmt.Errorf("the message is too large for %s: encrypted, it is %d bytes; %s", relay, size.posted, size.whatFits(refused))
-	case !client.Temporary(err):
-		return 0, fmt.Errorf("%s refused the message (%s)", relay, answer(refused))
-	case refused.Limit == "space": // its Retry-After only keeps programs from trying too often
-		return refused.RetryAfter, cli.Temporary(fmt.Errorf("%s has no room for the message until the recipient reads the mail that waits (429: mailbox full); "+
-			"a smaller one may fit, and its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES", relay))
-	case refused.RetryAfter > 0:
-		return refused.RetryAfter, cli.Temporary(fmt.Errorf("%s cannot take the message now (%s), and asks to wait %v", relay, answer(refused), refused.RetryAfter))
-	}
-	return 0, cli.Temporary(fmt.Errorf("%s cannot take the message now (%s)", relay, answer(refused)))
-}
-
-// answer returns the status of a refusal and its reason.
-func answer(refused *client.Error) string {
-	if refused.Message == "" {
-		return fmt.Sprint(refused.Status, " ", http.StatusText(refused.Status))
-	}
-	return fmt.Sprintf("%d: %s", refused.Status, terminal.Line(refused.Message))
 }
 
 // Sleep returns nil after d, or the cause of ctx if ctx ends earlier.

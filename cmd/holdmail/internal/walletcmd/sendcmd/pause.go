@@ -1,0 +1,40 @@
+package sendcmd
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
+)
+
+const (
+	// largeLetter is the size from which an upload is worth avoiding, in bytes.
+	largeLetter = 64 << 10
+	// The pause of a large letter is half of the time that it has waited, between these limits.
+	minUploadPause = time.Minute // unless the relay names another
+	maxUploadPause = 4 * time.Hour
+)
+
+// nextTry returns when to upload an envelope again after a try that has ended with err, or zero for the next command. A
+// relay reads all of an envelope before it finds the mailbox full.
+func nextTry(waitsSince time.Time, size int, err error, now time.Time) time.Time {
+	refusal, ok := errors.AsType[transport.Refusal](err)
+	if !ok || size < largeLetter {
+		return time.Time{}
+	}
+	least := minUploadPause
+	if refusal.Wait > 0 {
+		least = min(refusal.Wait, maxAskedPause)
+	}
+	return now.Add(min(max(now.Sub(waitsSince)/2, least), maxUploadPause))
+}
+
+// checkPause returns an error until the next try of a letter is due. It also is if the clock was set back.
+func checkPause(l outbox.Letter, now time.Time) error {
+	if left := l.NextTry.Sub(now); left <= 0 || left > maxUploadPause || l.IsExpired() {
+		return nil
+	}
+	return fmt.Errorf("it is large, and its relay has refused it for now; the next try is after %s, or when you repeat its command", dateOf(l.NextTry))
+}
