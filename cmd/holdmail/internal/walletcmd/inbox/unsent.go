@@ -6,12 +6,14 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 // unsentTTL is how long an envelope waits for another try. After that, the same text is a new message.
 const unsentTTL = 24 * time.Hour
 
-// Unsent is the file in which a release without an outbox has left an envelope that may or may not have reached its
+// Unsent is the file in which a send without the outbox leaves an envelope that may or may not have reached its
 // recipient. Another try with the same bytes cannot show the message twice.
 type Unsent string
 
@@ -34,6 +36,14 @@ func (u Unsent) Envelope() []byte {
 		return nil
 	}
 	return envelope
+}
+
+// Keep saves the envelope.
+func (u Unsent) Keep(envelope []byte) error {
+	if err := durable.MakeFolder(filepath.Dir(string(u))); err != nil {
+		return err
+	}
+	return durable.ReplaceFile(string(u), envelope, 0o600)
 }
 
 // Forget deletes the envelope that was kept.

@@ -26,6 +26,8 @@ type outgoing struct {
 	party   did.Party
 	unknown error // why party cannot be looked up at the moment, or nil
 	mail    inbox.Inbox
+	// noOutbox keeps the envelope only for a repeat of the command, in a file that no other command sends.
+	noOutbox bool
 
 	slot     *outbox.Slot // nil if the outbox cannot be used
 	unkept   error        // why the envelope is not on the disk, or nil
@@ -85,6 +87,9 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 		o.letter.Keys, o.envelope = o.earlier.Keys, earlier
 		return nil
 	}
+	if o.unknown != nil && o.noOutbox {
+		return nil // there is nothing to send or to keep
+	}
 	if o.unknown != nil {
 		o.letter.Draft = true
 		if o.envelope, err = o.seal(o.draft); err != nil {
@@ -132,7 +137,10 @@ func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
 func (o *outgoing) unsent() inbox.Unsent { return o.mail.Unsent(o.draft.digest(o.from(), o.party)) }
 
 func (o *outgoing) save() {
-	if o.slot != nil {
+	switch {
+	case o.noOutbox && o.earlier.State != outbox.Waiting:
+		o.unkept = o.unsent().Keep(o.envelope)
+	case o.slot != nil:
 		o.unkept = o.slot.Save(o.letter, o.envelope)
 	}
 }
@@ -154,12 +162,14 @@ func (o *outgoing) settle(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		return o.confirm()
-	case o.earlier.State == outbox.Waiting && (ctx.Err() != nil || cli.ExitCode(err) != cli.ExitLater):
+	case o.earlier.State == outbox.Waiting && (ctx.Err() != nil || o.noOutbox || cli.ExitCode(err) != cli.ExitLater):
 		return stillWaits(err)
 	case ctx.Err() != nil && o.unkept != nil:
 		return fmt.Errorf("%w; the letter may have arrived, so a repeat may show it twice: %v", err, o.unkept)
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w; the letter may not have arrived: repeat the command to send it, and it is shown once", err)
+	case cli.ExitCode(err) == cli.ExitLater && o.noOutbox:
+		return fmt.Errorf("%w; the letter is not put into the outbox, so send it again later", err)
 	case cli.ExitCode(err) == cli.ExitLater:
 		o.letter.State, o.letter.Reason = outbox.Waiting, err.Error()
 		o.letter.NextTry = nextTry(o.letter.Since, len(o.envelope), err, time.Now())
@@ -189,13 +199,13 @@ func (o *outgoing) confirm() error {
 		cli.Warn("this message has gone from the outbox already, on %s, and the recipient sees it once: %s", dateOf(o.earlier.Since), sendAsNew)
 	case o.earlier.State != "":
 		cli.Warn("this was a retry of an earlier message, which the recipient sees only once: %s", sendAsNew)
-		o.unsent().Forget() // there is rarely one, and it expires by itself
 	}
 	o.forget()
 	return nil
 }
 
 func (o *outgoing) forget() {
+	o.unsent().Forget() // there is rarely one, and it expires by itself
 	if o.slot == nil {
 		return
 	}

@@ -31,6 +31,7 @@ type Send struct {
 	Anonymous bool           `help:"Hide the sender from the recipient. This needs no identity."`
 	Via       string         `placeholder:"URL" help:"URL of your relay, to have it deliver the message."`
 	Retry     config.Seconds `default:"10" placeholder:"SECONDS" help:"Total time to wait between retries if the relay is down or busy, before the message goes into the outbox; the default is ${default}."`
+	NoOutbox  bool           `env:"HOLDMAIL_SEND_NO_OUTBOX" help:"Leave nothing in the outbox if the message cannot be delivered now. For scripts that retry by themselves."`
 	wallet.CorrespondentFlags
 }
 
@@ -60,7 +61,7 @@ func (s Send) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o := outgoing{letterSender: c, to: to}
+	o := outgoing{letterSender: c, to: to, noOutbox: s.NoOutbox}
 	o.party, o.unknown = c.party(to.DID)
 	if o.unknown != nil && (ctx.Err() != nil || cli.ExitCode(o.unknown) != cli.ExitLater) {
 		return cli.Interrupted(ctx, o.unknown)
