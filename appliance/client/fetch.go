@@ -59,6 +59,34 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 	return readMessages(answer, c.MaxMessages, c.MaxEnvelope, c.losses, save)
 }
 
+// MarkRead tells the relay that the owner has saved the message that follows the one with the id after, and all earlier
+// ones. It is for mail that was fetched with Peek, and stays at the relay. It fetches that one message again.
+func (c *Client) MarkRead(ctx context.Context, owner *identity.Identity, after string) error {
+	p, err := c.Prove(ctx, owner)
+	if err != nil {
+		return err
+	}
+	r, err := jsonRequest("/api/v1/messages/fetch", struct {
+		Proof
+		After string `json:"after,omitempty"`
+		Limit int    `json:"limit"`
+	}{p, after, 1})
+	if err != nil {
+		return err
+	}
+	r.maxAnswer = c.MaxAnswer
+	answer, err := c.open(ctx, r)
+	if err != nil {
+		return err
+	}
+	defer answer.Close()
+	err = readMessages(answer, 1, c.MaxEnvelope, nil, func(Message) error { return nil })
+	if errors.Is(err, ErrTooMany) { // the reference service knows neither pages nor unread mail
+		return nil
+	}
+	return err
+}
+
 // Fetch returns all messages in the owner's mailbox, oldest first, and leaves them at
 // the relay.
 func (c *Client) Fetch(ctx context.Context, owner *identity.Identity) ([]Message, error) {

@@ -68,6 +68,8 @@ var errNewer = errors.New("the other messages are newer")
 
 // Run fetches, saves and acknowledges all waiting mail. If it is interrupted, it still
 // syncs the messages that were saved and acknowledges them. It returns the first error.
+//
+// Mail that stays at the relay counts as read only once it is saved, and never with Relay.Peek.
 func (p Pickup) Run(ctx context.Context) error {
 	proof, err := p.Relay.Prove(ctx, p.Owner)
 	if err != nil {
@@ -75,15 +77,20 @@ func (p Pickup) Run(ctx context.Context) error {
 	}
 	var saved []string // ids
 	var taken error
-	err = p.Relay.Receive(ctx, proof, p.Wait, func(m client.Message) error {
+	stays := staying{last: p.Relay.After}
+	peeking := *p.Relay
+	peeking.Peek = true
+	err = peeking.Receive(ctx, proof, p.Wait, func(m client.Message) error {
 		if err := p.checkAge(m); err != nil {
 			return err
 		}
 		err := p.Store.Save(m)
 		switch {
-		case err == nil:
+		case err == nil && !p.Leave:
 			saved = append(saved, m.ID)
-		case errors.Is(err, ErrLeave):
+			stays.last = m.ID
+		case err == nil || errors.Is(err, ErrLeave):
+			stays.add(m.ID)
 			return nil
 		case errors.Is(err, ErrTaken):
 			taken = cmp.Or(taken, err)
@@ -101,15 +108,26 @@ func (p Pickup) Run(ctx context.Context) error {
 		}
 		saved = slices.DeleteFunc(saved, func(id string) bool { return slices.Contains(unsaved.IDs, id) })
 		err = errSync
+	} else if stays.found && taken == nil && !p.Relay.Peek && !p.Relay.Archive {
+		p.Relay.MarkRead(ctx, p.Owner, stays.after) // after a failure, the owner is only warned without need
 	}
-	var unacknowledged error
-	if !p.Leave {
-		unacknowledged = p.acknowledge(ctx, saved)
-	}
+	unacknowledged := p.acknowledge(ctx, saved)
 	if errors.Is(err, client.ErrTooMany) || errors.Is(err, client.ErrLongAnswer) {
 		return cmp.Or(taken, unacknowledged, err) // the next fetch returns others only if these are gone
 	}
 	return cmp.Or(err, taken, unacknowledged)
+}
+
+// staying finds the last saved message that stays at the relay.
+type staying struct {
+	found bool
+	after string // the id of the message before it
+	last  string // the id of the last message that was saved
+}
+
+func (s *staying) add(id string) {
+	s.found = true
+	s.after, s.last = s.last, id
 }
 
 // checkAge returns errNewer if the message came after p.Before.

@@ -8,13 +8,14 @@ import (
 )
 
 // Warn prints a warning about a mistake that does not stop the command. It escapes the text, which may come from the network.
-func Warn(format string, args ...any) {
-	fmt.Fprintln(os.Stderr, "holdmail: warning:", terminal.Text(fmt.Sprintf(format, args...)))
-}
+func Warn(format string, args ...any) { WarnEach([]string{fmt.Sprintf(format, args...)}) }
 
-// WarnEach prints each text as a warning.
-func WarnEach(texts []string) {
+// WarnEach prints each text as a warning. It returns an error if one cannot be written.
+func WarnEach(texts []string) error {
 	for _, text := range texts {
-		Warn("%s", text)
+		if _, err := fmt.Fprintln(os.Stderr, "holdmail: warning:", terminal.Text(text)); err != nil {
+			return err
+		}
 	}
+	return nil
 }

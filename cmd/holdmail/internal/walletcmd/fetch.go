@@ -80,7 +80,6 @@ func (f Fetch) pickups(ctx context.Context) (relays []string, pickups []pickup.P
 	}
 	for i := range pickups {
 		pickups[i].Wait, pickups[i].Leave = time.Duration(f.Wait)*time.Second, f.Keep
-		pickups[i].Relay.Peek = !f.Keep // what it does not remove, it may have failed to save
 	}
 	return relays, pickups, err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"strings"
 	"time"
@@ -18,15 +19,19 @@ import (
 )
 
 // MailboxShow lists the messages of an identity.
-type MailboxShow struct{ wallet.OwnerFlags }
+type MailboxShow struct {
+	wallet.OwnerFlags `set:"maxMessages=10000000"`
+}
 
-// Run prints one line for each message, and leaves them at the relay. It then warns of losses.
+// Run prints one line for each message, and leaves them at the relay. It then warns of losses. It holds one
+// message at a time, so only that needs a size limit.
 func (s MailboxShow) Run(ctx context.Context) error {
 	p, err := s.Open(ctx)
 	if err != nil {
 		return err
 	}
 	p.Leave, p.Relay.Peek = true, true
+	p.Relay.MaxEnvelope, p.Relay.MaxAnswer = p.Relay.MaxAnswer, math.MaxInt64-1
 	p.Store = messageList{os.Stdout, p.Owner.DID()}
 	var losses status.Losses
 	p.Relay = p.Relay.WithLosses(func(l status.Losses) { losses = l })

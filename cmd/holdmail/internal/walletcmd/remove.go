@@ -53,7 +53,8 @@ func (r Remove) Run(ctx context.Context) error {
 	}
 	var incomplete error
 	if len(ids) == 0 {
-		p.Leave, p.Store = true, (*idList)(&ids) // a pickup that only collects the ids
+		p.Leave, p.Relay.Peek = true, true
+		p.Store = (*idList)(&ids)
 		incomplete = wallet.ExplainFetch(cli.Interrupted(ctx, p.Run(ctx)), "remove")
 	}
 	if incomplete != nil && len(ids) == 0 {

@@ -21,6 +21,7 @@ type collector struct {
 	fetchState
 	transport.Network
 	owner     *identity.Identity
+	isOld     bool // the owner was set aside for the identity of the command
 	inbox     inbox.Inbox
 	relays    []string // none means the relay of this machine
 	maxAnswer int64

@@ -12,8 +12,8 @@ import (
 // lossMemory is how long a relay keeps a count after the last loss, at least. It may then start again from zero.
 const lossMemory = 30 * 24 * time.Hour
 
-// warnOfNewLosses prints the losses at a relay that no read has printed. It saves them afterwards, so a failure repeats
-// a warning and never drops one.
+// warnOfNewLosses prints the losses at a relay that no read has printed. It saves them once they are written, so a failure
+// repeats a warning and never drops one.
 func (c collector) warnOfNewLosses(address string, counted status.Losses) {
 	mailbox := string(c.owner.DID()) + " " + strings.TrimSuffix(strings.TrimRight(address, "/"), "/didcomm")
 	before := c.inbox.ShownLosses(mailbox)
@@ -21,8 +21,12 @@ func (c collector) warnOfNewLosses(address string, counted status.Losses) {
 	var expired, refused wallet.LossCount
 	expired, shown.Expired = lossesSince(before.Expired, counted.Expired)
 	refused, shown.Refused = lossesSince(before.Refused, counted.Refused)
-	cli.WarnEach(wallet.LossTexts(relayName(address), expired, refused))
-	if shown == before { // both have their times in UTC
+	place := relayName(address)
+	if c.isOld {
+		place += " for an old address of yours"
+	}
+	unwritten := cli.WarnEach(wallet.LossTexts(place, expired, refused))
+	if unwritten != nil || shown == before { // both have their times in UTC
 		return
 	}
 	if err := c.holdToWrite(func() error { return c.inbox.KeepShownLosses(mailbox, shown) }); err != nil {

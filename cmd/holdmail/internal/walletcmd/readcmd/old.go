@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
@@ -56,8 +57,8 @@ func (c collector) waitingForOld(ctx context.Context, address string) (notices [
 	return notices, failed
 }
 
-// hasMail reports whether a relay has mail for an old identity, and leaves it there as unread. The call shares neither
-// a connection nor a Tor circuit with those of another identity.
+// hasMail reports whether a relay has mail for an old identity, and leaves it there as unread. It warns of new losses.
+// The call shares neither a connection nor a Tor circuit with those of another identity.
 func (c collector) hasMail(ctx context.Context, address string, old wallet.OldIdentity) (bool, error) {
 	c.Network = c.Apart()
 	relay, err := c.connect(ctx, address)
@@ -69,6 +70,8 @@ func (c collector) hasMail(ctx context.Context, address string, old wallet.OldId
 	// The relay must not get a proof that it could use at another relay of the old identity.
 	theirs := wallet.RelaysOf(old.Identity)
 	relay.NamedOnly = address != "" && !cli.IsThisMachine(cli.HostOf(address)) && (len(theirs) != 1 || !wallet.IsListed(theirs, address))
+	ofOld := collector{owner: old.Identity, isOld: true, inbox: inbox.Inbox(wallet.MailOf(old.File)), source: source{file: old.File}}
+	relay = relay.WithLosses(func(l status.Losses) { ofOld.warnOfNewLosses(address, l) })
 	proof, err := relay.Prove(ctx, old.Identity)
 	if err == nil {
 		err = relay.Receive(ctx, proof, 0, func(client.Message) error { return errFound })

@@ -234,10 +234,11 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, enve
 	return nil
 }
 
-// giveUp tells the sender before it drops the envelope, so that a kill can repeat the news but not lose it.
+// giveUp drops the envelope only once the sender is told, so that a failure can repeat the news but not lose it.
 func giveUp(slot *outbox.Slot, e entry, reason string) {
-	cli.Warn("%s is given up, and may not have arrived: %s", e, reason)
-	finish(slot, e, outbox.GivenUp, reason)
+	if cli.WarnEach([]string{fmt.Sprintf("%s is given up, and may not have arrived: %s", e, reason)}) == nil {
+		finish(slot, e, outbox.GivenUp, reason)
+	}
 }
 
 func finish(slot *outbox.Slot, e entry, state outbox.State, reason string) {

@@ -20,8 +20,8 @@ type OwnerFlags struct {
 	Audience    *string     `placeholder:"URL" help:"Public URL of the relay. The command fails if another relay answers."`
 	Archive     bool        `help:"Use the archive at the relay instead of the mailbox."`
 	OlderThan   cli.Age     `placeholder:"AGE" help:"Only messages that arrived longer ago than this, such as 12h or 7d."`
-	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of the relay's answer; the default is ${default}."`
-	MaxMessages int         `placeholder:"NUMBER" default:"10000" help:"How many messages to accept at once; the default is ${default}. It stops a hostile relay from sending messages endlessly."`
+	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of the relay's answer, or with mailbox show of one message; the default is ${default}."`
+	MaxMessages int         `placeholder:"NUMBER" default:"${maxMessages=10000}" help:"How many messages to accept at once; the default is ${default}. It stops a hostile relay from sending messages endlessly."`
 }
 
 func (f OwnerFlags) Validate() error {
