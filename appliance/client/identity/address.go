@@ -57,7 +57,10 @@ func Recover(phrase []byte, endpoints ...string) (*Identity, error) {
 	if isFile(text) {
 		return nil, TextError{errors.New("this is an identity file, which names its relay itself")}
 	}
-	words := phraseWords(strings.ToLower(withoutComments(text)))
+	words, err := phraseWords(strings.ToLower(withoutComments(text)))
+	if err != nil {
+		return nil, TextError{err}
+	}
 	if words == nil {
 		return nil, TextError{errors.New("want a recovery phrase of 12 words")}
 	}

@@ -108,7 +108,10 @@ func parseKey(id did.ID, text string, position Position) (key privateKey, words 
 		key, err = parseHex(id, digits)
 		return key, nil, err
 	}
-	if words := phraseWords(text); words != nil {
+	if words, err = phraseWords(text); err != nil {
+		return privateKey{}, nil, err
+	}
+	if words != nil {
 		private, err := position.key(words)
 		if err != nil {
 			return privateKey{}, nil, err

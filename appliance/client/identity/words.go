@@ -8,7 +8,6 @@ import (
 	"math/big"
 	"slices"
 	"strings"
-	"unicode"
 )
 
 // english has the 2,048 words of recovery phrases in alphabetical order. It is the list of BIP 39, unchanged, by Marek
@@ -19,20 +18,6 @@ var english string
 
 // bitsPerWord is how many bits a word stands for.
 const bitsPerWord = 11
-
-// phraseWords returns the words of a text in lower case that looks like a recovery phrase, and otherwise nil. Commas may
-// stand between them, and before each its number, as wallets show it.
-func phraseWords(text string) (words []string) {
-	for _, word := range strings.FieldsFunc(text, func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(",.)", c) }) {
-		if word != fmt.Sprint(len(words)+1) {
-			words = append(words, word)
-		}
-	}
-	if len(words) < 9 || slices.ContainsFunc(words, func(word string) bool { return !strings.ContainsFunc(word, unicode.IsLetter) }) {
-		return nil
-	}
-	return words
-}
 
 // phraseOf returns the words for 16 to 32 bytes of entropy (BIP 39).
 func phraseOf(entropy []byte) []string {
@@ -72,7 +57,7 @@ func entropyOf(words []string) ([]byte, error) {
 	entropy := bits.Rsh(bits, uint(sumBits)).FillBytes(make([]byte, 4*sumBits))
 	hash := sha256.Sum256(entropy)
 	if uint64(hash[0]>>(8-sumBits)) != sum {
-		return nil, errors.New("the checksum of the recovery phrase is wrong: check the words and their order")
+		return nil, errors.New("the checksum of the recovery phrase is wrong: check the words and their order, and number them if they stand in columns")
 	}
 	return entropy, nil
 }

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"strings"
@@ -23,7 +24,8 @@ func TestPhraseIsChecked(t *testing.T) {
 		legal + "yelow": "word 12 ", legal + "year": "checksum", "winner legal" + legal[12:] + "yellow": "checksum",
 		legal: "not 11", strings.Repeat("zoo ", 24): "checksum",
 	} {
-		got := fmt.Sprint(checkPhrase(phraseWords(text)))
+		words, err := phraseWords(text)
+		got := fmt.Sprint(cmp.Or(err, checkPhrase(words)))
 		if !strings.Contains(got, want) || strings.Contains(got, "yelow") {
 			t.Errorf("%q: %s, want %q", text, got, want)
 		}

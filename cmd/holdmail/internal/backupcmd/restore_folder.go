@@ -102,7 +102,7 @@ func askWhich(ctx context.Context, text string, n int) (int, error) {
 	if !cli.IsTerminal(os.Stdin) {
 		return 0, fmt.Errorf("%s\nWhich one? Name its file; --dry-run shows what is in it", text)
 	}
-	answer, err := ask(ctx, text+"\nWhich one? ")
+	answer, err := cli.Ask(ctx, text+"\nWhich one? ")
 	if err != nil {
 		return 0, err
 	}

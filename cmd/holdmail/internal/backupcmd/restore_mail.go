@@ -58,6 +58,9 @@ func (r Restore) restoreMail(ctx context.Context, from source) (err error) {
 		fmt.Printf("gave %s to the relay's user\n", terminal.Text(path))
 	}
 	printNotBack(c)
+	if !prepared.Known {
+		printRecovery(c)
+	}
 	return err
 }
 

@@ -1,12 +1,14 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -97,6 +99,7 @@ func (s *restoration) allowStart(ctx context.Context) error {
 func (s *restoration) start(ctx context.Context) error {
 	if !s.relay.managed {
 		fmt.Printf("restored. Start the relay with its settings, without which it is open to everybody:\n\n    holdmail serve --env-file %s\n\n", terminal.ShellWord(s.relay.SettingsFile))
+		printRecovery(s.Config)
 		return nil
 	}
 	if err := s.allowStart(ctx); err != nil {
@@ -113,5 +116,12 @@ func (s *restoration) start(ctx context.Context) error {
 		return fmt.Errorf("the restored relay runs, but its selftest fails; see holdmail doctor: %w", err)
 	}
 	fmt.Println("restored and running.", access(s.Config))
+	printRecovery(s.Config)
 	return nil
+}
+
+// printRecovery says how the owner gets back the identity that opens the restored mail.
+func printRecovery(c config.Config) {
+	fmt.Printf("No backup has the identity that opens your mail. If it is lost, recover it with its phrase, as your own user: holdmail identity import --relay %s\n",
+		terminal.ShellWord(cmp.Or(c.Endpoint(), "URL")))
 }

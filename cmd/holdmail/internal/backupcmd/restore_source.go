@@ -60,7 +60,7 @@ func (s *source) readKind(ctx context.Context) error {
 		return errors.New("cannot read a backup from a terminal: redirect the input, or name a file")
 	}
 	content := bufio.NewReader(s.file)
-	head, err := awaitInput(ctx, func() ([]byte, error) { return content.Peek(whole.HeadBytes) })
+	head, err := cli.AwaitInput(ctx, func() ([]byte, error) { return content.Peek(whole.HeadBytes) })
 	if err != nil && err != io.EOF {
 		return err
 	}

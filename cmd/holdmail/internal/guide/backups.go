@@ -24,11 +24,8 @@ func (d *dialogue) backups(ctx context.Context, s state) error {
 	if args == nil {
 		return err
 	}
-	if err := d.step(ctx, args...); err != nil || s.nightly.Keys != nil {
-		return err
-	}
-	// The rest of the dialogue would push the key off the screen.
-	_, err = d.ask(ctx, "Save the recovery key above, and then press Enter.", func(string) error { return nil })
+	err = d.step(ctx, args...)
+	d.newKey = err == nil && s.nightly.Keys == nil
 	return err
 }
 

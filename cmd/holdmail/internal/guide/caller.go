@@ -72,5 +72,5 @@ func openIdentity(file string) (savedIdentity, error) {
 	if err != nil {
 		return savedIdentity{}, err
 	}
-	return savedIdentity{file, opened.DID()}, nil
+	return savedIdentity{file: file, id: opened.DID(), hasPhrase: opened.Phrase() != ""}, nil
 }

@@ -24,13 +24,14 @@ const onionName = "pg6mmjiyjmcrsslvykfwnntlaru7p5svn6y2ymmju6nubxndf4pscryd.onio
 
 // fake is a machine on which commands change only its fields.
 type fake struct {
-	t        testing.TB
-	state    state    // without Config
-	settings []string // as NAME=VALUE
-	failures []string // each makes the next command with that prefix fail
-	before   func(c command)
-	ran      []string
-	out      strings.Builder
+	t          testing.TB
+	state      state    // without Config
+	settings   []string // as NAME=VALUE
+	failures   []string // each makes the next command with that prefix fail
+	before     func(c command)
+	ran        []string
+	onTerminal bool
+	out        strings.Builder
 }
 
 func newFake(t testing.TB, settings ...string) *fake {
@@ -93,7 +94,7 @@ func (f *fake) apply(name string, args []string) {
 			ids = append(ids, did.ID(id))
 		}
 		f.settings, f.state.closed, f.state.list = append(f.settings, "HOLDMAIL_MAILBOXES=/data/owners"), true, owners.New(ids)
-	case "identity new":
+	case "identity new", "identity import":
 		f.createIdentity(args[1])
 	}
 }
@@ -104,16 +105,16 @@ func (f *fake) createIdentity(relay string) {
 		f.t.Fatal(err)
 	}
 	if f.state.identity.id != "" {
-		f.state.earlier = append(f.state.earlier, savedIdentity{fmt.Sprintf("identity-old-%d.json", len(f.state.earlier)+1), f.state.identity.id})
+		f.state.earlier = append(f.state.earlier, savedIdentity{file: fmt.Sprintf("identity-old-%d.json", len(f.state.earlier)+1), id: f.state.identity.id})
 	}
-	f.state.identity = savedIdentity{"identity.json", created.DID()}
+	f.state.identity = savedIdentity{file: "identity.json", id: created.DID(), hasPhrase: true}
 }
 
 // converse runs the dialogue.
 func (f *fake) converse(ctx context.Context, in io.Reader) error {
 	f.ran = nil
 	f.out.Reset()
-	d := dialogue{machine: f, in: bufio.NewReader(in), out: &f.out}
+	d := dialogue{machine: f, in: bufio.NewReader(in), out: &f.out, onTerminal: f.onTerminal}
 	return d.run(ctx)
 }
 

@@ -44,7 +44,11 @@ type dialogue struct {
 	in      *bufio.Reader
 	out     io.Writer
 
-	newIdentity bool // this dialogue has created the user's identity
+	onTerminal bool // out is a terminal, and so may show secrets
+
+	newIdentity bool // this dialogue has created or recovered the user's identity
+	newPhrase   bool // it has created the identity
+	newKey      bool // it has created the recovery key of the backups
 }
 
 // Run leads through the set-up on the terminal. It returns an error if the user leaves early, or doctor finds a problem.
@@ -53,7 +57,7 @@ func Run(ctx context.Context, settings cli.ServiceSettings) error {
 	if err != nil {
 		return err
 	}
-	d := dialogue{machine: m, in: bufio.NewReader(os.Stdin), out: os.Stdout}
+	d := dialogue{machine: m, in: bufio.NewReader(os.Stdin), out: os.Stdout, onTerminal: cli.IsTerminal(os.Stdout)}
 	return d.run(ctx)
 }
 
@@ -61,7 +65,7 @@ func (d *dialogue) run(ctx context.Context) error {
 	d.say("This sets up the relay, and shows each command before it runs.")
 	d.say("Enter keeps what is set, or skips. Ctrl-C leaves; run this again to go on.")
 	// An identity contains the relay's address, and the list of owners needs the identity.
-	for _, topic := range []func(context.Context, state) error{d.risks, d.reach, d.identity, d.owners, d.limits, d.backups, d.alerts, d.heartbeat} {
+	for _, topic := range []func(context.Context, state) error{d.risks, d.reach, d.identity, d.owners, d.limits, d.backups, d.secrets, d.alerts, d.heartbeat} {
 		if err := d.repeat(ctx, topic); err != nil {
 			return err
 		}

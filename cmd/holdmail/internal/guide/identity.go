@@ -2,6 +2,8 @@ package guide
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -21,6 +23,7 @@ func (d *dialogue) identity(ctx context.Context, s state) error {
 		return nil
 	case s.address() == "":
 		d.say("Friends write to a DID, which contains the relay's address. Run this again once you have chosen one.")
+		d.say("If you had an identity before, recover it with its phrase: holdmail identity import --relay URL")
 		return nil
 	case s.identity.id == "":
 		d.say("Friends write to a DID, which contains the relay's address. You have none yet.")
@@ -32,11 +35,22 @@ func (d *dialogue) identity(ctx context.Context, s state) error {
 		create.args = append(create.args, "--replace")
 		question = "Create a new identity? The old one is kept, with its mail."
 	}
-	if yes, err := d.confirm(ctx, question, false); !yes {
-		return err
+	d.say("If you had an identity at this address, on a lost computer or card, answer r to recover it with its phrase.")
+	answer, err := d.ask(ctx, question+" [r/y/N]", func(answer string) error {
+		if !slices.Contains([]string{"r", "recover", "y", "yes", "n", "no"}, strings.ToLower(answer)) {
+			return errors.New("answer r, y or n")
+		}
+		return nil
+	})
+	switch strings.ToLower(answer) {
+	case "r", "recover":
+		err = d.call(ctx, command{args: []string{"identity", "import", "--relay", s.address()}, asUser: true})
+		d.newIdentity = err == nil
+	case "y", "yes":
+		err = d.call(ctx, create)
+		d.newIdentity = err == nil
+		d.newPhrase = err == nil
 	}
-	err := d.call(ctx, create)
-	d.newIdentity = err == nil
 	return err
 }
 

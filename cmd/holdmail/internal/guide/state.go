@@ -33,8 +33,9 @@ type state struct {
 
 // savedIdentity is an identity file of the user.
 type savedIdentity struct {
-	file string
-	id   did.ID
+	file      string
+	id        did.ID
+	hasPhrase bool
 }
 
 // relay returns the address in the DID, or "".

@@ -18,7 +18,7 @@ import (
 // Identities are the sub-commands of holdmail identity.
 type Identities struct {
 	New    identityNew    `cmd:"" help:"Create an identity, save its key in a new file, and print its DID."`
-	Import identityImport `cmd:"" help:"Save an existing identity in a new file, from its recovery phrase, its key, or a copy of its file."`
+	Import identityImport `cmd:"" help:"Recover or import an existing identity, from its recovery phrase, its key, or a copy of its file."`
 	Show   identityShow   `cmd:"" help:"Print the DID of an identity, or its recovery phrase."`
 	Relays identityRelays `cmd:"" help:"Set or print the relays that \"holdmail read\" and \"holdmail fetch\" call for an identity."`
 }

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // maxKey is the size limit of a private key, in bytes of text.
@@ -25,7 +27,7 @@ type identityImport struct {
 	Relay   *string `placeholder:"URL" help:"Instead of the DID, with the phrase of \"holdmail identity show --phrase\": URL or onion name of the relay in the address."`
 	Account uint32  `placeholder:"NUMBER" help:"With the phrase of an Archon wallet: the account of the identity, as the wallet shows it; the default is 0."`
 	Index   uint32  `placeholder:"NUMBER" help:"With the phrase of an Archon wallet: the index of the identity, as the wallet shows it; the default is 0."`
-	File    string  `placeholder:"FILE" help:"New identity file; the default is ~/.config/holdmail/identity.json."`
+	File    string  `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json. Another identity in it is set aside, with its mail."`
 }
 
 // Run prints the DID once the identity is saved.
@@ -33,7 +35,7 @@ func (i identityImport) Run(ctx context.Context) error {
 	if err := i.placeArgument(); err != nil {
 		return err
 	}
-	secret, err := readKey(i.Key)
+	secret, err := i.readSecret(ctx)
 	if err != nil {
 		return err
 	}
@@ -44,7 +46,46 @@ func (i identityImport) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return saveIdentity(imported, i.File)
+	if err := i.save(ctx, imported); err != nil {
+		return err
+	}
+	adviseOnTwoComputers(imported)
+	return nil
+}
+
+// save saves an identity, and prints its DID. It sets aside another identity that is in the file, or the same one if that
+// lacks its encryption key.
+func (i identityImport) save(ctx context.Context, imported *identity.Identity) error {
+	file, err := wallet.IdentityFile(i.File)
+	if err != nil {
+		return err
+	}
+	if !paths.IsTaken(file) {
+		return saveIdentity(imported, i.File)
+	}
+	present, err := identity.Open(file)
+	if err == nil && present.DID() == imported.DID() && (present.AgreementKey() != nil || imported.AgreementKey() == nil) {
+		if imported.Phrase() == "" { // its key may be another
+			return fmt.Errorf("%s: file exists, and has this DID already: to keep both, choose another file with --file", file)
+		}
+		cli.Warn("%s has this identity already, and stays as it is", file)
+		return wallet.PrintLines([]string{string(present.DID())})
+	}
+	if err := wallet.ReplaceIdentity(imported, file); err != nil {
+		return err
+	}
+	adviseOnOldAddresses(ctx, file, "")
+	return nil
+}
+
+// adviseOnTwoComputers says what happens if an identity is also in use elsewhere.
+func adviseOnTwoComputers(imported *identity.Identity) {
+	verb := "read"
+	if imported.AgreementKey() == nil {
+		verb = "fetch"
+	}
+	fmt.Fprintf(os.Stderr, "If another computer has this identity too, the first to %s takes the mail. To get it on both, "+
+		"run \"holdmail policy archive\" once, and use \"holdmail %[1]s --archive\" on the second.\n", verb)
 }
 
 // placeArgument moves an argument that is not a DID to the flag that it stands for, and checks that the flags go together.
@@ -76,6 +117,18 @@ func (i identityImport) identityOf(ctx context.Context, secret []byte) (*identit
 		return nil, fmt.Errorf("%s is not an identity file: with a key, give the DID; with a recovery phrase, the DID or --relay URL", cmp.Or(i.Key, "standard input"))
 	}
 	return imported, err
+}
+
+// readSecret returns the key or the phrase. It asks a person at a terminal for the phrase of an address.
+func (i identityImport) readSecret(ctx context.Context) ([]byte, error) {
+	if i.Relay == nil || i.Key != "" || !cli.IsTerminal(os.Stdin) {
+		return readKey(i.Key)
+	}
+	const words = 12
+	phrase, err := cli.AskSecret(ctx, "Recovery phrase of twelve words (it is not shown; an empty line ends it): ", func(text string) bool {
+		return len(strings.FieldsFunc(text, func(c rune) bool { return !unicode.IsLetter(c) })) >= words
+	})
+	return []byte(phrase), err
 }
 
 // readKey returns the text in the file at path, or from standard input if path is "". It

@@ -36,7 +36,8 @@ func recoverAddress(ctx context.Context, typed string, phrase []byte) (*identity
 	if survey.Err != nil {
 		err = fmt.Errorf("%w, which does not answer", err)
 	}
-	return nil, fmt.Errorf("%s: %w: give the URL that the address was created with, including its port and path, or the DID instead of --relay", at, err)
+	return nil, fmt.Errorf("%s: %w: give the URL that the address was created with, including its port and path, or the DID instead of --relay; "+
+		"if the URL is right, check the order of the words", at, err)
 }
 
 // spellings returns the endpoints that somebody may mean by the address of a relay, and that address first.
@@ -78,7 +79,7 @@ func printPhrase(owner *identity.Identity, path string) error {
 	}
 	for _, relay := range wallet.EndpointsIn(owner.DID()) {
 		fmt.Fprintf(os.Stderr, "Whoever has these words can read your mail and write in your name. Keep them away from this computer, with this line:\n"+
-			"    holdmail identity import --relay %s --key phrase.txt\n", terminal.ShellWord(relay))
+			"    holdmail identity import --relay %s\n", terminal.ShellWord(relay))
 	}
 	return nil
 }

@@ -52,7 +52,8 @@ func OpenAddress(path string) (*identity.Identity, error) {
 		return nil, err
 	}
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s does not exist: \"holdmail identity new --relay URL\" creates an identity", file)
+		return nil, fmt.Errorf("%s does not exist: if you had an identity before, \"holdmail identity import --relay URL\" recovers it from its phrase; "+
+			"otherwise \"holdmail identity new --relay URL\" creates an identity", file)
 	}
 	owner, err := OpenIdentity(file)
 	if err == nil && owner.AgreementKey() == nil {

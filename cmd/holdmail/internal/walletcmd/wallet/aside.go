@@ -23,7 +23,7 @@ import (
 // the file has one of the two.
 func ReplaceIdentity(created *identity.Identity, file string) error {
 	if _, err := identity.Open(file); err != nil {
-		return fmt.Errorf("--replace sets aside only an identity: %w", err)
+		return fmt.Errorf("%w; holdmail sets aside only an identity: move that file away, or choose another with --file", err)
 	}
 	next := file + ".new-" + rand.Text()[:10]
 	defer os.Remove(next) // does nothing once the file is renamed

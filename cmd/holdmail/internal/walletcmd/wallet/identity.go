@@ -22,7 +22,7 @@ func OpenIdentity(path string) (*identity.Identity, error) {
 	}
 	opened, err := identity.Open(file)
 	if path == "" && errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w: holdmail identity new creates it", err)
+		err = fmt.Errorf("%w: holdmail identity import recovers an identity, and holdmail identity new creates it", err)
 	}
 	if err == nil {
 		warnOfTypos(file, opened)

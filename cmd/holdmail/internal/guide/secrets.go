@@ -1,0 +1,42 @@
+package guide
+
+import (
+	"context"
+	"strings"
+)
+
+// secrets shows the recovery phrase beside the recovery key of the backups, if one of them is new. It waits, because the
+// rest of the dialogue would push them off the screen.
+func (d *dialogue) secrets(ctx context.Context, s state) error {
+	var toSave []string
+	if d.newKey {
+		toSave = append(toSave, "the recovery key")
+	}
+	if s.identity.hasPhrase && (d.newKey || d.newPhrase) {
+		if err := d.showPhrase(ctx, s); err != nil {
+			return err
+		}
+		if d.onTerminal {
+			toSave = append(toSave, "the recovery phrase")
+		}
+	}
+	if len(toSave) == 0 {
+		return nil
+	}
+	_, err := d.ask(ctx, "Save "+strings.Join(toSave, " and ")+" above, and then press Enter.", func(string) error { return nil })
+	return err
+}
+
+// showPhrase says which secret opens what. It keeps the phrase out of a file or a pipe.
+func (d *dialogue) showPhrase(ctx context.Context, s state) error {
+	if s.nightly.Keys != nil {
+		d.say("\nThe recovery key opens the backups, which have the relay with its mail and its settings.")
+	}
+	d.say("\nThe recovery phrase brings back your identity, which opens your mail. No backup has it.")
+	show := command{args: []string{"identity", "show", "--phrase"}, asUser: true}
+	if !d.onTerminal {
+		d.say("To see it, run this on a terminal: %s", d.machine.Line(show))
+		return nil
+	}
+	return d.call(ctx, show)
+}
