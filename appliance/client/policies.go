@@ -62,7 +62,7 @@ func (c *Client) askAbout(ctx context.Context, id did.ID, reader *identity.Ident
 	query := url.Values{"did": {string(id)}}
 	err := ask("?" + query.Encode())
 	refused, ok := errors.AsType[*Error](err)
-	if !ok || refused.Status != http.StatusBadRequest || reader == nil || reader.DID() != id {
+	if !ok || refused.Status != http.StatusBadRequest || reader == nil || reader.DID().Canonical() != id.Canonical() {
 		return err
 	}
 	p, err := c.proveNamed(ctx, reader)

@@ -126,10 +126,13 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 	return ids, nil
 }
 
-// addressed returns the owner with a short name, or all owners if the name is "".
+// addressed returns the owner with a short name or with any form of its DID, or all owners if the name is "".
 func addressed(owners []did.ID, name string) ([]did.ID, error) {
 	if name == "" {
 		return owners, nil
+	}
+	if id, err := did.Parse(name); err == nil {
+		name = ShortName(string(id.Canonical()))
 	}
 	i := slices.IndexFunc(owners, func(owner did.ID) bool { return ShortName(string(owner)) == name })
 	if i < 0 {

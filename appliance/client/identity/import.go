@@ -76,7 +76,7 @@ func importFile(name, text string) (*Identity, error) {
 	if err != nil {
 		return nil, TextError{fmt.Errorf("this identity file is damaged: %w", err)}
 	}
-	if name != "" && name != string(i.id) && name != i.KeyID() {
+	if name != "" && did.ID(name).Canonical() != i.id.Canonical() && name != i.KeyID() {
 		return nil, TextError{errors.New("this identity file belongs to another DID")}
 	}
 	return i, nil

@@ -25,7 +25,7 @@ func Read(path string) (List, error) {
 		return nil, err
 	}
 	defer f.Close()
-	var list List
+	list := listBuilder{byName: map[string]Contact{}}
 	text, err := durable.ReadText(f, maxFile)
 	if err == nil {
 		err = durable.EachEntry(text, func(_ int, entry string) error { return list.add(entry) })
@@ -33,18 +33,26 @@ func Read(path string) (List, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return list, nil
+	return list.List, nil
 }
 
-func (l *List) add(entry string) error {
+// listBuilder collects the contacts of a file.
+type listBuilder struct {
+	List
+	byName map[string]Contact // by foldCase of the name
+}
+
+func (l *listBuilder) add(entry string) error {
 	c, err := parse(entry)
 	if err != nil {
 		return err
 	}
-	switch earlier, ok := l.spelled(c.Name); {
+	name := foldCase(c.Name)
+	switch earlier, ok := l.byName[name]; {
 	case !ok:
-		*l = append(*l, c)
-	case earlier.DID != c.DID || earlier.Private != c.Private:
+		l.byName[name] = c
+		l.List = append(l.List, c)
+	case earlier.DID.Canonical() != c.DID.Canonical() || earlier.Private != c.Private:
 		return fmt.Errorf("the name %s is already used on an earlier line", c.Name)
 	}
 	return nil
@@ -55,9 +63,12 @@ func Add(path string, c Contact) error {
 	return edit(path, func(list List) (func(string) string, error) {
 		old, known := list.Named(c.Name)
 		switch {
-		case known && old.DID != c.DID:
+		case known && old.DID.Canonical() != c.DID.Canonical():
 			return nil, fmt.Errorf("%s already has a different DID: remove that contact first, or choose another name", old.Name)
 		case known:
+			if c.DID.IsShort() { // only the long form has the keys and the endpoint
+				c.DID = old.DID
+			}
 			return func(text string) string {
 				return changeLines(text, old, func(line string) string { return durable.ReplaceEntry(line, c.String()) })
 			}, nil
@@ -87,7 +98,7 @@ func changeLines(text string, old Contact, change func(line string) string) stri
 	var changed strings.Builder
 	for line := range strings.Lines(text) {
 		entry, _ := durable.CutComment(line)
-		if c, err := parse(entry); err == nil && c.DID == old.DID && sameName(c.Name, old.Name) {
+		if c, err := parse(entry); err == nil && sameName(c.Name, old.Name) && c.DID.Canonical() == old.DID.Canonical() {
 			line = change(line)
 		}
 		changed.WriteString(line)

@@ -62,3 +62,14 @@ func plainName(name string) string {
 		return c
 	}, name))
 }
+
+// foldCase returns the same text for all names that strings.EqualFold finds equal.
+func foldCase(name string) string {
+	return strings.Map(func(c rune) rune {
+		least := c
+		for other := unicode.SimpleFold(c); other != c; other = unicode.SimpleFold(other) {
+			least = min(least, other)
+		}
+		return least
+	}, name)
+}

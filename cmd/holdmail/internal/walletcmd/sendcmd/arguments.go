@@ -67,7 +67,7 @@ func (s Send) warnOfText(to contacts.Contact) {
 	case isSplit:
 		cli.Warn("%q is taken as the text, and %s as the recipient; to write to %s, put that name in quotes: holdmail send %s",
 			text, to.Name, whole.Name, terminal.ShellWord(whole.Name))
-	case isContact && other.DID != to.DID:
+	case isContact && other.DID.Canonical() != to.DID.Canonical():
 		cli.Warn("%q is a contact, but is taken as the text: %s", text, oneRecipient)
 	case isWholeDID(text):
 		cli.Warn("%.70q is a DID, but is taken as the text: %s", text, oneRecipient)

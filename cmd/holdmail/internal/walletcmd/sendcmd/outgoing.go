@@ -45,7 +45,7 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	}
 	err := o.prepare(ctx, p)
 	isAhead := func(l outbox.Letter) bool {
-		return l.To == o.to.DID && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
+		return l.To.Canonical() == o.to.DID.Canonical() && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
 	}
 	if err == nil {
 		p.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && isAhead(l) })

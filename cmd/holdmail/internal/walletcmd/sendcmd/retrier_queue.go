@@ -38,7 +38,7 @@ type delay struct {
 	asked time.Duration // the pause that the relay wants
 }
 
-func (e entry) queueName() string { return fmt.Sprint(e.box, e.Identity, e.To, e.Way) }
+func (e entry) queueName() string { return fmt.Sprint(e.box, e.Identity, e.To.Canonical(), e.Way) }
 
 // RetryAll tries all letters again, and tells what became of them. With offline it only names those that wait.
 func (p Retrier) RetryAll(ctx context.Context, offline bool) {
