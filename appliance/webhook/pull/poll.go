@@ -103,6 +103,9 @@ func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took 
 	for i := range deliveries {
 		came[p.arrive(&deliveries[i])]++
 	}
+	if p.polls.problem != "" && p.polls.problem != p.status.Trouble { // on a full disk the status cannot be written
+		p.Log.Warn("deliveries stay at the relay", "cause", p.polls.problem)
+	}
 	p.updateStatus(func(s *Status) {
 		s.Trouble, s.Polled = p.polls.problem, p.Now()
 		p.refused.count(s, p.Now())

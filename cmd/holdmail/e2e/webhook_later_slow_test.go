@@ -25,7 +25,7 @@ func TestWebhooksWaitForSpaceAtHome(t *testing.T) {
 		h.deliver(t, hooks["full"], fmt.Sprint(i, strings.Repeat("x", 500_000)))
 	}
 	eventually(t, time.Minute, func() (bool, string) {
-		return strings.Contains(h.log.String(), "the journal cannot be written"), h.log.String()
+		return strings.Contains(h.log.String(), `msg="deliveries stay at the relay" cause="the disk of`), h.log.String()
 	})
 	if got := len(p.calls("/full", 0)); got > 2 {
 		t.Errorf("%d deliveries were handed over, want no second one whose result is not saved", got-1)
