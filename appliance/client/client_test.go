@@ -90,7 +90,7 @@ func TestErrorFromAnyBody(t *testing.T) {
 		name, body, retryAfter string
 		want                   client.Error
 	}{
-		{"an error", `{"error":"mailbox full"}`, "60", client.Error{Status: 503, Message: "mailbox full", RetryAfter: time.Minute}},
+		{"an error", `{"error":"mailbox full"}`, "60", client.Error{Status: 503, Message: "mailbox full", RetryAfter: time.Minute, ByRelay: true}},
 		{"not ready", `{"ready":false,"reason":"disk full"}`, "", client.Error{Status: 503, Message: "disk full"}},
 		{"nothing", ``, "", client.Error{Status: 503}},
 		{"HTML", `<html>`, "soon", client.Error{Status: 503}},

@@ -213,8 +213,8 @@ func answerTheQuestions(t *testing.T, s session) (readEarlier string) {
 	s.answer("Another owner", "")
 	s.answer("Use the offered limits?", "y")
 	s.answer("Folder on another disk", "/mnt/usb/backups")
-	if shown := s.answer("Save the recovery key", ""); !strings.Contains(shown, "AGE-SECRET-KEY-") {
-		t.Errorf("the recovery key is not shown:\n%s", shown)
+	if shown := s.answer("Save the recovery key", ""); !recoveryKey.MatchString(shown) || !recoveryPhrase.MatchString(shown) {
+		t.Errorf("the recovery key and the phrase are not both shown:\n%s", shown)
 	}
 	s.answer("URL of ntfy", "http://127.0.0.1:82/cgi-bin/topic")
 	s.answer("URL of a check", "http://127.0.0.1:82/cgi-bin/topic?heartbeat")

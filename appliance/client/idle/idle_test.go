@@ -1,6 +1,7 @@
 package idle_test
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"testing"
@@ -93,4 +94,32 @@ func TestPausesDoNotCount(t *testing.T) {
 			t.Errorf("after ten seconds without pauses the cause is %v, want ErrTimeout", cause)
 		}
 	})
+}
+
+func TestAnUploadGetsTheTimeToLeaveTheBuffers(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		size     int
+		answered bool
+		want     time.Duration
+	}{
+		{"a small one", 100 << 10, false, time.Minute},
+		{"90 seconds at 20 KiB per second", 1800 << 10, false, 4 * time.Minute},
+		{"more than buffers hold", 32 << 20, false, 14 * time.Minute},
+		{"the answer has begun", 1800 << 10, true, time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			ctx, timer := idle.WithTimeout(t.Context(), time.Minute, 0)
+			defer timer.Stop()
+			timer.Upload(bytes.NewReader(make([]byte, tt.size))).Read(make([]byte, tt.size))
+			if tt.answered {
+				timer.Reset()
+			}
+			<-ctx.Done()
+			if took := time.Since(start); took != tt.want {
+				t.Errorf("%s: canceled after %v, want %v", tt.name, took, tt.want)
+			}
+		})
+	}
 }

@@ -57,7 +57,7 @@ func newDoor(t testing.TB, target string, serve func(http.Handler) *httptest.Ser
 		case state == doorOpen || !isEnvelope:
 			proxy.ServeHTTP(w, req)
 		case state == doorRefuses:
-			w.WriteHeader(http.StatusForbidden)
+			http.Error(w, `{"error":"no letters","code":"policy_rejected"}`, http.StatusForbidden)
 		default:
 			if state != doorBlocked {
 				proxy.ServeHTTP(httptest.NewRecorder(), req)

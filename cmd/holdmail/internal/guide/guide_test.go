@@ -81,9 +81,9 @@ func TestAnswersBecomeCommands(t *testing.T) {
 		{name: "a relay without owners stays open", answers: "|y||||", says: []string{"stays open"}},
 		{
 			name:    "bad answers are asked again",
-			answers: "5|\x1b[A|4|example.org|pi.local:80|pi.local|maybe|n|y|*|--file=x|did:key:z6Mk|a,b||backups||ntfy.sh/x||",
+			answers: "5|\x1b[A|4|example.org|pi.local:80|pi.local|maybe|n|perhaps|y|*|--file=x|did:key:z6Mk|a,b||backups||ntfy.sh/x||",
 			want:    []string{"config set HOLDMAIL_PUBLIC_URL=http://pi.local:4236"},
-			says:    []string{"answer 1, 2, 3 or 4", "control character", "want a private address", "answer y or n", "one owner at a time", "hyphen", "begins with /"},
+			says:    []string{"answer 1, 2, 3 or 4", "control character", "want a private address", "answer r, y or n", "answer y or n", "one owner at a time", "hyphen", "begins with /"},
 		},
 		{name: "a failed step is tried again", failures: []string{"tor"}, answers: "1|y|1|||||", want: []string{"tor --write", "tor --write"}, says: []string{onion}},
 		{name: "a failed step is skipped", failures: []string{"tor"}, answers: "1|||||", want: []string{"tor --write"}},

@@ -26,8 +26,12 @@ func pagelessRelay(t *testing.T, mail func(fetch int64) []client.Message) (*clie
 		fmt.Fprintf(w, `{"challenge":%q}`, strings.Repeat("a", 43))
 	})
 	mux.HandleFunc("/api/v1/messages/remove", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"removed":1}`) })
-	mux.HandleFunc("/api/v1/messages/fetch", func(w http.ResponseWriter, _ *http.Request) {
-		json.NewEncoder(w).Encode(map[string][]client.Message{"messages": mail(fetches.Add(1))})
+	mux.HandleFunc("/api/v1/messages/fetch", func(w http.ResponseWriter, r *http.Request) {
+		var asked struct{ Peek bool }
+		if json.NewDecoder(r.Body).Decode(&asked); asked.Peek { // the others mark mail as read
+			fetches.Add(1)
+		}
+		json.NewEncoder(w).Encode(map[string][]client.Message{"messages": mail(fetches.Load())})
 	})
 	relay, err := client.New(server.URL)
 	wallettest.WantError(t, err, "")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -72,5 +73,28 @@ func TestFollowAsksForLossesBeforeItWaits(t *testing.T) {
 	_, got := wallettest.Printed(t, func() error { return collectorOf(t, relay.URL).follow(ctx, func() error { return nil }) })
 	if want := []wallettest.LossyCall{{Losses: true}, {Wait: 50}}; !slices.Equal(relay.Fetches(), want) || !strings.Contains(got, "1 deposit was refused") {
 		t.Errorf("printed %q after the calls %v, want a warning after %v", got, relay.Fetches(), want)
+	}
+}
+
+func TestALossCountsAsReportedOnceItsWarningIsWritten(t *testing.T) {
+	c := collectorOf(t, wallettest.NewLossyRelay(t, &status.Losses{Expired: wallettest.LossOn(3, 2)}).URL)
+	read := func() error { return c.collect(t.Context(), func() error { return nil }) }
+	wallettest.WithFullStderr(t, func() { wallettest.WantError(t, read(), "") })
+	if _, got := wallettest.Printed(t, read); !strings.Contains(got, "3 messages expired") {
+		t.Errorf("the next read printed %q, want the warning", got)
+	}
+}
+
+func TestReadWarnsOnceOfLossesAtAnOldAddress(t *testing.T) {
+	relay := wallettest.NewLossyRelay(t, &status.Losses{Expired: wallettest.LossOn(3, 2)})
+	_, file := wallettest.SavedIdentity(t, relay.URL)
+	present := wallettest.NewIdentity(t)
+	wallettest.WantError(t, wallet.ReplaceIdentity(present, file), "")
+	c := collector{owner: present, inbox: inbox.Inbox(wallet.MailOf(file)), relays: []string{relay.URL}, maxAnswer: 1 << 20, source: source{file: file}}
+	for _, want := range []int{1, 0} {
+		_, got := wallettest.Printed(t, func() error { return c.collect(t.Context(), func() error { return nil }) })
+		if strings.Count(got, "3 messages expired at "+relay.URL+" for an old address of yours") != want {
+			t.Errorf("printed %q, want %d warnings for the old address", got, want)
+		}
 	}
 }

@@ -6,9 +6,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
@@ -35,25 +39,78 @@ func statesIn(p Retrier) (states outbox.State) {
 	return states
 }
 
+// answering returns the DID of a recipient whose relay gives one answer to all posts, and the number of those.
+func answering(t *testing.T, status int, body string) (did.ID, *atomic.Int32) {
+	t.Helper()
+	posts := new(atomic.Int32)
+	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		posts.Add(1)
+		io.Copy(io.Discard, r.Body)
+		w.WriteHeader(status)
+		io.WriteString(w, body)
+	}))
+	t.Cleanup(relay.Close)
+	to, _ := wallettest.SavedIdentity(t, relay.URL+"/didcomm")
+	return to.DID(), posts
+}
+
+func waitingFor(to did.ID) outbox.Letter {
+	return outbox.Letter{State: outbox.Waiting, Since: time.Now(), To: to, Way: outbox.Way{Anonymous: true, Private: true}}
+}
+
 func TestALetterWaitsUntilItsRelayTakesOrRefusesIt(t *testing.T) {
-	for status, want := range map[int]outbox.State{
-		http.StatusOK:                    outbox.Sent,
-		http.StatusTooManyRequests:       outbox.Waiting,
-		http.StatusServiceUnavailable:    outbox.Waiting,
-		http.StatusRequestEntityTooLarge: outbox.GivenUp,
+	for _, tt := range []struct {
+		status int
+		body   string
+		want   outbox.State
+	}{
+		{200, `{"ids":["1"]}`, outbox.Sent},
+		{400, `{"error":"not a DIDComm encrypted envelope"}`, outbox.GivenUp},
+		{403, `{"error":"this relay keeps mail only for the owners on its list"}`, outbox.GivenUp},
+		{403, `{"error":"no ads","code":"policy_rejected"}`, outbox.GivenUp},
+		{413, `{"error":"body is over the limit of 1 bytes"}`, outbox.GivenUp},
+		{429, `{"error":"mailbox full"}`, outbox.Waiting},
+		{503, `{"error":"the disk is full"}`, outbox.Waiting},
+		{200, "<html>under construction", outbox.Waiting},
+		{302, "", outbox.Waiting},
+		{400, "<html>", outbox.Waiting},
+		{401, "", outbox.Waiting},
+		{403, "<html>", outbox.Waiting},
+		{404, "404 page not found", outbox.Waiting},
+		{404, `{"error":"Not Found"}`, outbox.Waiting},
+		{413, "<html>", outbox.Waiting},
 	} {
-		relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(status)
-			io.WriteString(w, `{"ids":["1"]}`)
-		}))
-		t.Cleanup(relay.Close)
-		to, _ := wallettest.SavedIdentity(t, relay.URL+"/didcomm")
+		to, _ := answering(t, tt.status, tt.body)
 		p := Retrier{mail: t.TempDir()}
-		putLetter(t, p, outbox.Letter{State: outbox.Waiting, Since: time.Now(), To: to.DID(), Way: outbox.Way{Anonymous: true, Private: true}})
-		p.retry(t.Context(), func(outbox.Letter) bool { return true })
-		if got := statesIn(p); got != want {
-			t.Errorf("after the status %d the letter is %q, want %q", status, got, want)
+		putLetter(t, p, waitingFor(to))
+		p.RetryAll(t.Context(), false)
+		if got := statesIn(p); got != tt.want {
+			t.Errorf("after %d %s the letter is %q, want %q", tt.status, tt.body, got, tt.want)
 		}
+	}
+}
+
+func TestALetterIsGivenUpOnlyOnceItsSenderIsTold(t *testing.T) {
+	to, _ := answering(t, 403, `{"error":"no ads","code":"policy_rejected"}`)
+	p := Retrier{mail: t.TempDir()}
+	putLetter(t, p, waitingFor(to))
+	wallettest.WithFullStderr(t, func() { p.RetryAll(t.Context(), false) })
+	if got := statesIn(p); got != outbox.Waiting {
+		t.Errorf("the letter is %q, want %q", got, outbox.Waiting)
+	}
+}
+
+func TestAnOversizedFileHoldsUpNoOtherLetter(t *testing.T) {
+	to, _ := answering(t, 200, `{"ids":["1"]}`)
+	p := Retrier{mail: t.TempDir()}
+	e := putLetter(t, p, waitingFor(to))
+	path := func(id string) string { return filepath.Join(string(e.box), id) }
+	huge := path(outbox.ID([32]byte{2}))
+	wallettest.WantError(t, errors.Join(os.Rename(path(e.ID), huge), os.Truncate(huge, 64<<20+1)), "")
+	putLetter(t, p, waitingFor(to))
+	_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), false); return nil })
+	if !strings.Contains(said, "too large for a letter") || !strings.Contains(said, "--cancel 02000000") || statesIn(p) != outbox.Sent {
+		t.Errorf("the letters are %q after the news %q, want one sent and the other named", statesIn(p), said)
 	}
 }
 

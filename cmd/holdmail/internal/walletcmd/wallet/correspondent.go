@@ -30,6 +30,7 @@ type CorrespondentFlags struct {
 	Private    bool   `help:"Allow addresses from a DID that are in your own network or on this machine."`
 }
 
+// Validate returns an error for a flag with a wrong value.
 func (f CorrespondentFlags) Validate() error {
 	if f.Gatekeeper != "" && !cli.IsHTTP(f.Gatekeeper) {
 		return errors.New("--gatekeeper: want an http or https URL, such as http://localhost:4224")
@@ -37,6 +38,7 @@ func (f CorrespondentFlags) Validate() error {
 	return CheckSocks(f.Socks)
 }
 
+// CheckSocks returns an error unless socks is a valid value of --socks.
 func CheckSocks(socks string) error {
 	if socks != "" && config.CheckHostPort(socks) != nil {
 		return errors.New("--socks: want an address and a port, such as 127.0.0.1:9050")
@@ -92,8 +94,10 @@ type ContactsFlag struct {
 	Contacts string `placeholder:"FILE" help:"File with the contacts; the default is ~/.config/holdmail/contacts."`
 }
 
+// ContactsFile returns the path of the file, which may not exist.
 func (f ContactsFlag) ContactsFile() (string, error) { return cli.DefaultFile(f.Contacts, "contacts") }
 
+// ReadContacts returns the contacts in the file.
 func (f ContactsFlag) ReadContacts() (contacts.List, error) {
 	file, err := f.ContactsFile()
 	if err != nil {

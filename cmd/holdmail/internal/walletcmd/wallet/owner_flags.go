@@ -24,6 +24,7 @@ type OwnerFlags struct {
 	MaxMessages int         `placeholder:"NUMBER" default:"${maxMessages=10000}" help:"How many messages to accept at once; the default is ${default}. It stops a hostile relay from sending messages endlessly."`
 }
 
+// Validate returns an error for a flag with a wrong value.
 func (f OwnerFlags) Validate() error {
 	if err := CheckAudience(f.Audience); err != nil {
 		return err
@@ -37,6 +38,7 @@ func (f OwnerFlags) Validate() error {
 	return nil
 }
 
+// CheckAudience returns an error unless audience is nil, or a valid value of --audience.
 func CheckAudience(audience *string) error {
 	if audience != nil && !cli.IsHTTP(*audience) { // --audience= is an error, not the default
 		return errors.New("--audience: want an http or https URL, such as https://relay.example/didcomm")

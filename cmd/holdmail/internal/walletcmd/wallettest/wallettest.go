@@ -116,3 +116,16 @@ func WantTemporary(t *testing.T, err error, want bool) {
 		t.Errorf("%v: temporary = %v, want %v", err, got, want)
 	}
 }
+
+// WithFullStderr calls run while each write to standard error fails, as on a full disk.
+func WithFullStderr(t *testing.T, run func()) {
+	t.Helper()
+	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer full.Close()
+	defer func(before *os.File) { os.Stderr = before }(os.Stderr)
+	os.Stderr = full
+	run()
+}
