@@ -251,7 +251,7 @@ func TestLongHookTTLNamesTheSettingOfPull(t *testing.T) {
 }
 
 func TestWarnsOfMisspelledVariables(t *testing.T) {
-	_, got, err := load(t, nil, []string{"HOLDMAIL_MAX_MESAGES=5", "ARCHON_NODE_NAME=x", "HOLDMAIL_DATA=/x", "HOLDMAIL_PULL_RELAY=https://r"})
+	_, got, err := load(t, nil, []string{"HOLDMAIL_MAX_MESAGES=5", "ARCHON_NODE_NAME=x", "HOLDMAIL_DATA=/x", "HOLDMAIL_PULL_RELAY=https://r", "HOLDMAIL_SEND_NO_OUTBOX=on"})
 	want := []string{"HOLDMAIL_MAX_MESAGES is not a setting of this version; did you mean HOLDMAIL_MAX_MESSAGES?"}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("warnings = %q, %v; want %q", got, err, want)

@@ -120,7 +120,7 @@ func sameLetter(a, b byte) bool { return a == b || a^b == 0x20 && 'a' <= a|0x20 
 var programPattern = lazy.Regexp(`^(GO[A-Z]+|TZ|TMPDIR|HOME|PATH|LANG|LC_\w+|XDG_\w+|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY|(https?|no)_proxy)$`)
 
 // misspelt returns a warning if a variable is no setting, but was probably meant as one. In the environment, those that
-// begin with ARCHON_ may belong to other programs, and those that begin with HOLDMAIL_PULL_ belong to holdmail pull.
+// begin with ARCHON_ may belong to other programs, and those that begin with HOLDMAIL_PULL_ or HOLDMAIL_SEND_ to those commands.
 func misspelt(name string, inFile bool) (warning string) {
 	ours := strings.HasPrefix(name, "HOLDMAIL_")
 	if !ours && !inFile && !strings.HasPrefix(name, "ARCHON_") && !strings.HasPrefix(name, "CONCH_") {
@@ -135,7 +135,7 @@ func misspelt(name string, inFile bool) (warning string) {
 		return name + " has no effect on the relay"
 	case strings.HasPrefix(name, "HOLDMAIL_PULL_") && inFile:
 		return name + " has no effect on the relay: holdmail pull reads it from pull.env"
-	case strings.HasPrefix(name, "HOLDMAIL_PULL_"):
+	case strings.HasPrefix(name, "HOLDMAIL_PULL_"), strings.HasPrefix(name, "HOLDMAIL_SEND_") && !inFile:
 		return ""
 	case ours, inFile && !programPattern().MatchString(name):
 		return notASetting(name)

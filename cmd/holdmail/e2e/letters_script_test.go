@@ -9,6 +9,7 @@ func TestAScriptThatRetriesLeavesNothingInTheOutbox(t *testing.T) {
 	t.Parallel()
 	f := newFriends(t)
 	f.door.set(doorOff)
+	f.ann.env = append(f.ann.env, "HOLDMAIL_SEND_NO_OUTBOX=")
 	f.ann.says(t, 75, toBob("by hand"), "waits in the outbox")
 	f.ann.says(t, 75, toBob("by hand", "--no-outbox"), "still waits in the outbox")
 	f.ann.says(t, 75, toBob("at 10:00", "--no-outbox"), "not put into the outbox")

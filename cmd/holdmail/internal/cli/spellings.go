@@ -34,7 +34,11 @@ func (switchMapper) IsBool() bool { return true }
 func (switchMapper) Decode(from *kong.DecodeContext, target reflect.Value) error {
 	on := config.Switch(true)
 	if from.Scan.Peek().Type == kong.FlagValueToken {
-		if err := on.UnmarshalText([]byte(from.Scan.Pop().String())); err != nil {
+		text := from.Scan.Pop().String()
+		if text == "" && len(from.Value.Tag.Envs) > 0 { // an empty variable counts as not set
+			return nil
+		}
+		if err := on.UnmarshalText([]byte(text)); err != nil {
 			return err
 		}
 	}
