@@ -22,6 +22,7 @@ func TestMailComesBackAfterTheCardHasDied(t *testing.T) {
 	defer func() { t.Log("the terminal has shown:\n" + screen.String()) }()
 	old, fresh := boot(t, "bookworm"), boot(t, "trixie")
 	for _, b := range []box{old, fresh} {
+		b.run(t, "useradd --create-home --shell /bin/bash ann; echo ann ALL=NOPASSWD:ALL >/etc/sudoers.d/ann")
 		prepareHome(t, b)
 		b.run(t, "dpkg -i $DIST/holdmail_amd64.deb")
 	}
