@@ -103,8 +103,8 @@ func (s Sender) deliver(ctx context.Context, via, endpoint string, envelope []by
 	defer relay.HTTP.CloseIdleConnections()
 	relay.IdleTimeout = DeliverTimeout
 	_, err = relay.Deliver(ctx, s.Identity, endpoint, envelope)
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Message != "" && refused.Status != http.StatusNotFound {
-		refused.ByRelay = true // a call with a proof has further reasons to be denied
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Message != "" && refused.Status == http.StatusForbidden {
+		refused.ByRelay = true // it has just given a challenge, and is closed to the sender
 	}
 	return err
 }

@@ -63,6 +63,7 @@ func TestSendFollowsTheAnswers(t *testing.T) {
 		{name: "refused", replies: []reply{{403, "", `{"error":"no\u001b\n","code":"policy_rejected"}`}}, code: 1, reason: `refused the message (403: no\x1b\n)`},
 		{name: "a proxy whose relay starts", replies: []reply{{404, "", "not found"}, {404, "", "not found"}, {202, "", ""}}, pauses: []time.Duration{s}},
 		{name: "denied by a proxy", replies: []reply{{403, "", "<html>"}}, pauses: []time.Duration{s, 2 * s, 4 * s}, code: 75, reason: "may be from a proxy"},
+		{name: "the own relay has forgotten its challenge", via: true, replies: []reply{{401, "", `{"error":"unknown challenge"}`}, {200, "", "{}"}}, pauses: []time.Duration{s}},
 		{name: "denied by the own relay", via: true, replies: []reply{{403, "", `{"error":"only for owners"}`}}, code: 1, reason: "refused the message (403: only for owners)"},
 		{name: "a web page", replies: []reply{{200, "", "<html>"}}, code: 1, reason: "does not come from a relay"},
 		{name: "a redirect", replies: []reply{{307, "", ""}}, code: 1, reason: "307"},
