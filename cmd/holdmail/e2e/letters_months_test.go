@@ -60,6 +60,7 @@ type writer struct {
 	addresses []did.ID
 	towns     []*town // in the addresses
 	said      strings.Builder
+	lastRead  string // what it has said
 	shown     strings.Builder
 }
 
@@ -204,8 +205,8 @@ var advisedRead = regexp.MustCompile(`(?m)holdmail (read --identity .*?)"?$`)
 
 // read reads, and runs each further read that the command advises.
 func (m *months) read(w *writer) {
-	said, _ := m.run(w, w.command("read"))
-	for _, advice := range advisedRead.FindAllStringSubmatch(said, -1) {
+	w.lastRead, _ = m.run(w, w.command("read"))
+	for _, advice := range advisedRead.FindAllStringSubmatch(w.lastRead, -1) {
 		m.run(w, w.command(strings.Fields(advice[1])...))
 		m.note("advice", w.name)
 	}
@@ -214,6 +215,11 @@ func (m *months) read(w *writer) {
 // isToldOf reports whether the sender has heard that the letter is given up.
 func (l *writtenLetter) isToldOf() bool {
 	return l.id != "" && regexp.MustCompile("the letter "+l.id+" .* is given up").MatchString(l.from.said.String())
+}
+
+// isStillNamed reports whether the last read has reminded the sender of an interrupted letter, which only a repeat sends.
+func (l *writtenLetter) isStillNamed() bool {
+	return l.id != "" && regexp.MustCompile("the letter "+l.id+" .* was interrupted").MatchString(l.from.lastRead)
 }
 
 func (l *writtenLetter) timesShown() int { return strings.Count(l.to.shown.String(), "| "+l.text) }
@@ -231,7 +237,7 @@ func (m *months) settle() {
 		for _, w := range m.people {
 			m.read(w)
 		}
-		i := slices.IndexFunc(m.letters, func(l *writtenLetter) bool { return l.timesShown() == 0 && !l.isToldOf() })
+		i := slices.IndexFunc(m.letters, func(l *writtenLetter) bool { return l.timesShown() == 0 && !l.isToldOf() && !l.isStillNamed() })
 		if i < 0 {
 			return true, ""
 		}
