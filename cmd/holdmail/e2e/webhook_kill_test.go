@@ -22,8 +22,6 @@ const (
 	killedTrickle = 250
 	killedCalm    = 150 // of these, at most, come without kills
 	killedHold    = 500
-
-	closedAfter = 2 // kills, after which the receiver answers 404
 )
 
 // closedTime is how long the receiver answers 404.
@@ -59,35 +57,34 @@ func (k *killer) besiegeTwice(t *testing.T, hooks map[string]string) {
 	flood, trickle := to, to
 	flood.End, flood.Senders = killedMessages()-killedTrickle, 24
 	trickle.First, trickle.End, trickle.Senders, trickle.Rest = flood.End, killedMessages(), 2, 60
-	k.closes = true
-	sent := k.besiege(t, flood)
-	k.closes = false
+	firstHalf, secondHalf := flood, flood
+	firstHalf.End, secondHalf.First = flood.End/2, flood.End/2
+	sent := k.besiege(t, firstHalf, 0)
+	sent = append(sent, k.besiege(t, secondHalf, closedTime())...)
 	// Kills may keep pull away for the whole trickle, so that begins without any, until a sender has a live answer.
 	for calm := trickle; trickle.First < flood.End+killedCalm && !slices.ContainsFunc(sent, posted.live); trickle.First = calm.End {
 		calm.First, calm.End = trickle.First, trickle.First+killedCalm/10
 		sent = append(sent, startSending(t, calm).report(t, 10*time.Minute)...)
 		k.drain(t, calm.End)
 	}
-	sent = append(sent, k.besiege(t, trickle)...)
+	sent = append(sent, k.besiege(t, trickle, 0)...)
 	audit(t, sent, k.home.receiver.handled(t), k)
 }
 
-// besiege sends the webhooks of a task and kills processes meanwhile. It returns
-// the results once all are delivered.
-func (k *killer) besiege(t *testing.T, what task) []posted {
+// besiege sends the webhooks of a task and kills processes meanwhile. At first the receiver
+// answers 404, for the time closed. It returns the results once all are delivered.
+func (k *killer) besiege(t *testing.T, what task, closed time.Duration) []posted {
 	t.Helper()
-	sending, opens := startSending(t, what), time.Time{}
-	for strikes := 0; !sending.ended() || time.Now().Before(opens); strikes++ {
-		if k.closes && strikes == closedAfter {
-			k.home.receiver.close(t)
-			opens = time.Now().Add(closedTime())
-			// Kills could keep pull away for all of that time, so they pause until it has got a 404.
-			eventually(t, 3*time.Minute, func() (bool, string) {
-				k.release(t)
-				return k.home.receiver.refused(t) > 0, "the receiver has answered no request with 404\n" + k.home.log.String()
-			})
-		}
-		if time.Now().After(opens) && strikes > closedAfter {
+	if closed > 0 {
+		k.home.receiver.close(t)
+	}
+	sending, opens := startSending(t, what), time.Now().Add(closed)
+	// Kills could keep pull away for all of that time, so they begin once it has got a 404.
+	eventually(t, 3*time.Minute, func() (bool, string) {
+		return closed == 0 || k.home.receiver.refused(t) > 0, "the receiver has answered no request with 404\n" + k.home.log.String()
+	})
+	for !sending.ended() || time.Now().Before(opens) {
+		if time.Now().After(opens) {
 			k.home.receiver.open(t)
 		}
 		k.strike(t)
@@ -108,7 +105,6 @@ type killer struct {
 	rnd                   *rand.Rand
 	held                  map[string]bool // deliveries whose first answer the receiver held, by id
 	relays, pulls, others int             // number of kills of the relay, of pull and of the receiver
-	closes                bool            // whether the receiver answers 404 for a while
 	notNow                int64           // number of requests that the receiver answered with 404
 }
 
