@@ -54,7 +54,7 @@ type Error struct {
 	Limit      string
 	LimitBytes int64 // of the largest envelope; 0 if it is unknown
 
-	// ByRelay means that a relay itself has refused an envelope. Otherwise the answer may be from a proxy whose relay is stopped.
+	// ByRelay means that a relay itself has refused an envelope. Otherwise the answer may be from the proxy of a stopped relay.
 	ByRelay bool
 }
 

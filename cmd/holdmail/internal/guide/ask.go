@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // ask repeats a question until check accepts the answer. The answer is "" for Enter alone, which is not checked.
@@ -57,23 +58,11 @@ func (d *dialogue) confirm(ctx context.Context, question string, usual bool) (bo
 	return yes && err == nil, err
 }
 
-// readLine returns a complete line without the white space around it. A read from a terminal cannot be interrupted, so
-// it runs in a goroutine that is abandoned when ctx ends.
+// readLine returns a complete line without the white space around it.
 func (d *dialogue) readLine(ctx context.Context) (string, error) {
 	if err := ctx.Err(); err != nil {
 		return "", err
 	}
-	var line string
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		line, err = d.in.ReadString('\n')
-		done <- err
-	}()
-	select {
-	case <-ctx.Done():
-		return "", ctx.Err()
-	case err := <-done:
-		return strings.TrimSpace(line), err
-	}
+	line, err := cli.AwaitInput(ctx, func() ([]byte, error) { return d.in.ReadBytes('\n') })
+	return strings.TrimSpace(string(line)), err
 }

@@ -8,12 +8,14 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // caller is the person at the terminal.
@@ -47,30 +49,24 @@ func (c caller) own(cmd *exec.Cmd) {
 	}
 }
 
+func (c caller) identityFile() string { return filepath.Join(c.folder, "identity.json") }
+
 // identity returns the zero value if the caller has no identity.
 func (c caller) identity() (savedIdentity, error) {
-	saved, err := openIdentity(filepath.Join(c.folder, "identity.json"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return saved, nil
-	}
-	return saved, err
-}
-
-// earlierIdentities returns the identities that were set aside, as far as they can be read.
-func (c caller) earlierIdentities() (all []savedIdentity) {
-	names, _ := fs.Glob(os.DirFS(c.folder), "identity-old-*.json") // the pattern is valid
-	for _, name := range names {
-		if saved, err := openIdentity(filepath.Join(c.folder, name)); err == nil {
-			all = append(all, saved)
-		}
-	}
-	return all
-}
-
-func openIdentity(file string) (savedIdentity, error) {
-	opened, err := identity.Open(file)
-	if err != nil {
+	opened, err := identity.Open(c.identityFile())
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return savedIdentity{}, nil
+	case err != nil:
 		return savedIdentity{}, err
 	}
-	return savedIdentity{file: file, id: opened.DID(), hasPhrase: opened.Phrase() != ""}, nil
+	return savedIdentity{file: c.identityFile(), id: opened.DID(), hasPhrase: opened.Phrase() != ""}, nil
+}
+
+// earlierIdentities returns the identities that were set aside and can be read, the oldest first.
+func (c caller) earlierIdentities() (all []savedIdentity) {
+	for _, old := range slices.Backward(wallet.AsidesOf(c.identityFile())) {
+		all = append(all, savedIdentity{file: old.File, id: old.DID()})
+	}
+	return all
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // state is what is set on a machine.
@@ -40,12 +40,7 @@ type savedIdentity struct {
 
 // relay returns the address in the DID, or "".
 func (i savedIdentity) relay() string {
-	for _, service := range did.PeerServices(i.id) {
-		if at := slices.IndexFunc(service.Endpoints, cli.IsHTTP); at >= 0 {
-			return service.Endpoints[at]
-		}
-	}
-	return ""
+	return cmp.Or(wallet.EndpointsIn(i.id)...)
 }
 
 // address returns the address of the relay that reaches the most friends, or "" if none is set.

@@ -105,25 +105,13 @@ func readAttachment(ctx context.Context, path string, maxBytes int) ([]byte, err
 	return readUpTo(ctx, f, maxBytes)
 }
 
-// readUpTo reads all of a file, which may be a terminal. A read from a terminal cannot be interrupted, so it runs in a
-// goroutine that is abandoned when ctx ends.
+// readUpTo reads all of a file, which may be a terminal.
 func readUpTo(ctx context.Context, f *os.File, maxBytes int) ([]byte, error) {
-	var content []byte
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		content, err = io.ReadAll(io.LimitReader(f, int64(maxBytes)+1))
-		done <- err
-	}()
-	select {
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	case err := <-done:
-		if len(content) > maxBytes {
-			return nil, errDraftSize
-		}
-		return content, err
+	content, err := cli.AwaitInput(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(f, int64(maxBytes)+1)) })
+	if len(content) > maxBytes {
+		return nil, errDraftSize
 	}
+	return content, err
 }
 
 // digest is the same only for the same draft between the same parties, with the same keys of the recipient.

@@ -1,7 +1,7 @@
 // Package wallet has what the commands of a mailbox's owner share: the identity file and the old identities beside it,
 // the list of relays, the mail folder and their flags.
 //
-// It has no command of its own.
+// The commands themselves are in other packages.
 package wallet
 
 import (

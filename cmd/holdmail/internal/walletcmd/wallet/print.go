@@ -1,8 +1,6 @@
 package wallet
 
-import (
-	"fmt"
-)
+import "fmt"
 
 // PrintLines prints each line on standard output.
 func PrintLines(lines []string) error {
