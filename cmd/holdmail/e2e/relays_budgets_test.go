@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
@@ -43,22 +44,26 @@ func readUntilRefused(t *testing.T, relays []*relay, address string) (answered i
 func TestClientOfSeveralRelaysHasOneBudget(t *testing.T) {
 	t.Parallel()
 	relays, server := startRelaysWithBudgets(t)
-	shared := func(clients string) {
+	// After a late answer of Redis, a relay counts alone for a second. Each try has a new client.
+	shared := func(network string) {
 		t.Helper()
-		answered := 0
-		for i := range 10 { // on a busy machine Redis may answer a client too late
-			if answered = readUntilRefused(t, relays, fmt.Sprint(clients, i)); answered >= 85 && answered <= 115 {
-				return
+		host := 0
+		eventually(t, 20*time.Second, func() (bool, string) {
+			host++
+			answered := readUntilRefused(t, relays, fmt.Sprint(network, host))
+			if answered >= 85 && answered <= 115 {
+				return true, ""
 			}
-		}
-		t.Errorf("a client got %d answers from three relays, want 85 to 115", answered)
+			time.Sleep(200 * time.Millisecond) // spares the addresses, and the budget of all clients
+			return false, fmt.Sprintf("a client got %d answers from three relays, want 85 to 115", answered)
+		})
 	}
-	shared("203.0.113.1")
+	shared("203.0.113.")
 
 	server.Signal(t, syscall.SIGSTOP)
 	if answered := readUntilRefused(t, relays, "192.0.2.1"); answered < 300 {
 		t.Errorf("a client got %d answers while Redis hangs, want the budgets of three relays", answered)
 	}
 	server.Signal(t, syscall.SIGCONT)
-	shared("198.51.100.1")
+	shared("198.51.100.")
 }
