@@ -12,9 +12,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // File is a backup that is being written.
@@ -51,7 +51,7 @@ func (b *File) open(folder string) (err error) {
 		return err
 	}
 	// Some network file systems cannot lock a folder.
-	if errors.Is(syscall.Flock(int(b.folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
+	if errors.Is(filelock.Try(b.folder, filelock.Exclusive), filelock.ErrBusy) {
 		return fmt.Errorf("another backup is being written to %s", folder)
 	}
 	if b.numbered {

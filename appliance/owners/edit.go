@@ -7,9 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // ErrNotListed means that a DID is not on the list.
@@ -58,7 +58,7 @@ func edit(path string, change func(*draft) error) error {
 		return err
 	}
 	defer folder.Close() // also ends the lock
-	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX); err != nil {
+	if err := filelock.Wait(folder, filelock.Exclusive); err != nil {
 		return fmt.Errorf("locking %s: %w", folder.Name(), err)
 	}
 	old, err := readText(path)

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 const otherDisk = ": the database needs another disk, for example with ext4"
@@ -35,8 +36,7 @@ func openToCopy(path string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB)
-	if errors.Is(err, syscall.ENOLCK) || errors.Is(err, errors.ErrUnsupported) {
+	if errors.Is(filelock.Try(f, filelock.Shared), filelock.ErrUnsupported) {
 		return f, nil
 	}
 	defer f.Close()

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/filelock"
 	"github.com/holdmail/holdmail/storage/internal/disk"
 )
 
@@ -73,7 +74,7 @@ func openClosed(path string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB) != nil {
+	if filelock.Try(f, filelock.Shared) != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, ErrInUse), f.Close())
 	}
 	if err := isFileAt(f, path); err != nil { // a relay has compacted the store since os.Open

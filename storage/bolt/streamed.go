@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
-	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/stream"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // bbolt maps a file in powers of two, and 2 GiB of address space have room for 1 GiB, for 256 MiB, and for the heap. A
@@ -123,7 +123,7 @@ func (c *compaction) runStreamed(ctx context.Context) error {
 		}
 	}()
 	// bbolt can map the file only when the old one is closed. It must be locked before it gets the name.
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := filelock.Try(f, filelock.Exclusive); err != nil {
 		return err
 	}
 	return c.store.betweenCommits(ctx, func() error {

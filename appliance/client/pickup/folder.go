@@ -7,12 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 const (
@@ -49,8 +49,8 @@ func OpenFolder(path string, out io.Writer) (*Folder, error) {
 	if err != nil {
 		return nil, errors.Join(err, root.Close())
 	}
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		if err == syscall.EWOULDBLOCK {
+	if err := filelock.Try(lock, filelock.Exclusive); err != nil {
+		if errors.Is(err, filelock.ErrBusy) {
 			err = ErrBusy
 		}
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), lock.Close(), root.Close())

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/client"
@@ -18,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // Check reads all mail of a relay, and says what is damaged.
@@ -108,7 +108,7 @@ func copyClosed(from, to string) error {
 		return err
 	}
 	defer in.Close()
-	if err := syscall.Flock(int(in.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); err != nil {
+	if err := filelock.Try(in, filelock.Shared); err != nil {
 		return errors.New("a relay is using it: stop the relay first")
 	}
 	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

@@ -7,11 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // readHooks reads the file of hooks at path, and their secrets. A hook whose secrets cannot be read has none.
@@ -90,7 +90,7 @@ func appendLine(path, line string) error {
 // a part of a line can be a valid hook with a short id, or without its options.
 func writeLine(f *os.File, line string) error {
 	// The lock keeps that cut away from the line of another command. Some file systems have no locks.
-	_ = syscall.Flock(int(f.Fd()), syscall.LOCK_EX)
+	_ = filelock.Wait(f, filelock.Exclusive)
 	before, err := f.Stat()
 	if err != nil {
 		return err

@@ -10,12 +10,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // Change is a change of the settings and the drop-ins of a relay.
@@ -106,7 +106,7 @@ func Lock(file string) (unlock func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(open.Fd()), syscall.LOCK_EX); err != nil {
+	if err := filelock.Wait(open, filelock.Exclusive); err != nil {
 		return nil, errors.Join(fmt.Errorf("locking %s: %w", folder, err), open.Close())
 	}
 	return open.Close, nil

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 const (
@@ -131,7 +133,7 @@ func (n Numbers) lock() (unlock func()) {
 		return func() {}
 	}
 	for range 1000 {
-		if syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != syscall.EWOULDBLOCK {
+		if !errors.Is(filelock.Try(folder, filelock.Exclusive), filelock.ErrBusy) {
 			break
 		}
 		time.Sleep(10 * time.Millisecond)

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 const scratchPrefix = ".holdmail-scratch-"
@@ -73,7 +74,7 @@ func (s *Scratch) lock(name string) (*os.File, error) {
 		return nil, err
 	}
 	// Other errors are ignored, because some network file systems cannot lock a folder.
-	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+	if err := filelock.Try(folder, filelock.Exclusive); errors.Is(err, filelock.ErrBusy) {
 		return nil, errors.Join(err, folder.Close())
 	}
 	return folder, nil

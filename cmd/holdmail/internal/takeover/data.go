@@ -20,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // readFlags open a file for reading. O_NONBLOCK keeps a named pipe in its place from blocking the command.
@@ -132,7 +133,7 @@ func (m *move) copyEntry(ctx context.Context, from, to string, depth int) error 
 
 // copyFile refuses a database that a relay has open.
 func copyFile(ctx context.Context, from *os.File, to string) error {
-	if err := syscall.Flock(int(from.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+	if err := filelock.Try(from, filelock.Shared); errors.Is(err, filelock.ErrBusy) {
 		return fmt.Errorf("%s is in use: stop the relay that was started by hand", from.Name())
 	}
 	copied, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

@@ -4,8 +4,8 @@ import (
 	"os"
 
 	"go.etcd.io/bbolt"
-	"golang.org/x/sys/unix"
 
+	"github.com/holdmail/holdmail/storage/filelock"
 	"github.com/holdmail/holdmail/storage/internal/disk"
 )
 
@@ -39,7 +39,7 @@ func Open(path string, o bbolt.Options) (db *bbolt.DB, f *os.File, err error) {
 
 // unlock allows other processes to open a file that bbolt could not open. After a panic bbolt has not closed it.
 func unlock(f *os.File) {
-	if f != nil && unix.Flock(int(f.Fd()), unix.LOCK_UN) == nil {
+	if f != nil && filelock.Unlock(f) == nil {
 		f.Close()
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // maxFile is the size limit of the file, in bytes.
@@ -117,7 +117,7 @@ func edit(path string, plan func(List) (change func(text string) string, err err
 		return err
 	}
 	defer folder.Close()
-	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX); err != nil {
+	if err := filelock.Wait(folder, filelock.Exclusive); err != nil {
 		return fmt.Errorf("locking %s: %w", folder.Name(), err)
 	}
 	list, err := Read(path)

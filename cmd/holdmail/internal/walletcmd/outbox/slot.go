@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 const lockSuffix = ".lock"
@@ -34,14 +34,14 @@ func (o Outbox) Lock(id string) (*Slot, error) {
 		if err != nil {
 			return nil, err
 		}
-		err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		err = filelock.Try(lock, filelock.Exclusive)
 		s := &Slot{box: o, id: id, lock: lock}
 		if err == nil && s.inPlace() == nil {
 			durable.RemoveUnfinished(string(o), id) // what stays only takes room
 			return s, nil
 		}
 		lock.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
+		if errors.Is(err, filelock.ErrBusy) {
 			return nil, ErrBusy
 		}
 		if err != nil {

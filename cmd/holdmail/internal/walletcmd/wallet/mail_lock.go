@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 const (
@@ -23,8 +23,7 @@ func ShareMail(folder string) (unlock func()) {
 	if err != nil {
 		return func() {}
 	}
-	for errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_SH), syscall.EINTR) {
-	}
+	_ = filelock.Wait(f, filelock.Shared) // some file systems have no locks
 	return func() { f.Close() }
 }
 
@@ -34,7 +33,7 @@ func lockMail(folder string, timeout time.Duration) (unlock func(), err error) {
 	if err != nil {
 		return func() {}, nil // no read can use it either
 	}
-	for start := time.Now(); errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK); {
+	for start := time.Now(); errors.Is(filelock.Try(f, filelock.Exclusive), filelock.ErrBusy); {
 		if time.Since(start) >= timeout {
 			f.Close()
 			return nil, cli.Temporary(fmt.Errorf("a read is still saving or printing mail in %s: stop it, and run this command again", folder))
