@@ -2,13 +2,16 @@ package appliance
 
 import (
 	"net/http"
+	"net/netip"
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/addresses"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/appliance/services"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/ratelimit"
 )
 
@@ -34,6 +37,16 @@ func ownNames(c config.Config) (names []did.ID) {
 		}
 	}
 	return names
+}
+
+// Addresses returns the addresses that the settings give a relay, the endpoint first. A running relay also knows those of
+// its machine and of its certificate files: see status.Snapshot.
+func Addresses(c config.Config) []status.Address {
+	bound, err := netip.ParseAddr(c.BindAddress)
+	if err != nil { // it is a name
+		bound = netip.IPv4Unspecified()
+	}
+	return addresses.List(c, c.HTTPS.Domains, netip.AddrPortFrom(bound, c.Port), nil)
 }
 
 // nameRoutes returns the calls that answer with the document of this relay's DID. A did:web without a path

@@ -54,6 +54,7 @@ func (a *Appliance) hooks(budgets *admission.Admission) api.Table {
 	o := hooks.Options{
 		Unauthorized: budgets.Unauthorized,
 		PublicURL:    hookURL(a.config),
+		ClientHeader: a.config.ForwardingHeader,
 		MaxBody:      a.config.Webhook.MaxBody,
 		Caps:         a.config.Webhook.Caps,
 		TTL:          a.config.Webhook.TTL,

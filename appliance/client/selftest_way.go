@@ -57,8 +57,10 @@ func (t *trial) sendLargest(ctx context.Context) error {
 	refused, answered := errors.AsType[*Error](err)
 	switch {
 	case t.closed && isNotKept(err):
-	case answered && refused.Status == http.StatusRequestEntityTooLarge && named:
-		return fmt.Errorf("the relay takes %d bytes, but something in front of it answers 413: raise the limit of the proxy, for nginx client_max_body_size", limit)
+	case answered && named && (refused.Status == http.StatusRequestEntityTooLarge || !refused.ByRelay):
+		return fmt.Errorf("the relay takes %d bytes, but something in front of it answers %d: %s", limit, refused.Status, proxyAdvice(limit))
+	case err != nil && !answered && ctx.Err() == nil:
+		return fmt.Errorf("with %d bytes: %w; behind a proxy, %s", limit, err, proxyAdvice(limit))
 	case err != nil:
 		return fmt.Errorf("with %d bytes: %w", limit, err)
 	default:
@@ -70,6 +72,13 @@ func (t *trial) sendLargest(ctx context.Context) error {
 		return warning(fmt.Sprintf("the relay does not name its limit; the usual %d bytes have passed", limit))
 	}
 	return nil
+}
+
+// proxyAdvice names the settings with which the usual proxies let an envelope of limit bytes pass.
+func proxyAdvice(limit int64) string {
+	const mib = 1 << 20
+	return fmt.Sprintf("raise the proxy's limits: for nginx client_max_body_size %dm, for Caddy max_size, for Traefik maxRequestBodyBytes and readTimeout",
+		(limit+mib-1)/mib)
 }
 
 // uploadLimit returns the size of the largest envelope that the relay takes, and whether the relay has named it.

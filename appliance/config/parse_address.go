@@ -19,6 +19,7 @@ var (
 	hostPattern     = lazy.Regexp(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$`)
 	basePathPattern = lazy.Regexp(`^(/[A-Za-z0-9_~-][A-Za-z0-9._~-]*)+$`)
 	callPattern     = lazy.Regexp(`^/(archive|as|delivery-policies|did\.json|health)(/|$)`) // calls at the root
+	headerPattern   = lazy.Regexp(`^[a-z][a-z0-9_-]{0,63}$`)
 	emailPattern    = lazy.Regexp(`^[^\s@,?]+@[^\s@,?]+$`)
 )
 
@@ -72,6 +73,15 @@ func basePath(field *string) parser {
 	return parser{want: "a path such as /didcomm that is not the path of a call, or / for none", set: func(text string) bool {
 		*field = strings.TrimRight(text, "/")
 		return text == "/" || basePathPattern().MatchString(strings.TrimSuffix(text, "/")) && !callPattern().MatchString(text)
+	}}
+}
+
+// headerName accepts the name of an HTTP header, and changes it to lower case.
+func headerName(field *string) parser {
+	return parser{want: "x-forwarded-for, forwarded, or the name of another header, such as cf-connecting-ip", set: func(text string) bool {
+		*field = spelling.Word(text)
+		_, notSwitch := spelling.Switch(text)
+		return headerPattern().MatchString(*field) && notSwitch != nil
 	}}
 }
 

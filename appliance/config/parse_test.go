@@ -42,7 +42,7 @@ func TestInvalidValues(t *testing.T) {
 		"deposit-per-source-bytes": {"0", "16,5mb"}, "deposit-global-bytes": {"0", "-67108864"},
 		"max-sources": {"0"}, "ipv6-prefix": {"47", "129"},
 		"trusted-proxies":    {"10.0.0.0/33", "proxy.example", "10.0.0.1;10.0.0.2", "::ffff:10.0.0.0/104", "fe80::1%eth0", ",", ""},
-		"forwarding-header":  {"x-real-ip", "either", ""},
+		"forwarding-header":  {"x-real-ip:", "x real ip", "forwarded,x-real-ip", "off", ""},
 		"proxy-protocol":     {"v2", ""},
 		"listen-unix":        {strings.Repeat("/x", 54), ""},
 		"listen-unix-mode":   {"660x", "0170", "01777", ""},

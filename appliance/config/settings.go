@@ -78,7 +78,7 @@ func groups(c *Config) []group {
 				"additional port for ACME challenges by plain HTTP"},
 		}},
 		{"Proxies", "Set how a proxy reaches the relay and identifies its clients.", "proxy.md", []setting{
-			{"HOLDMAIL_FORWARDING_HEADER", "forwarding-header", string(source.ForwardedFor), oneOf(&c.ForwardingHeader, string(source.ForwardedFor), string(source.Forwarded)),
+			{"HOLDMAIL_FORWARDING_HEADER", "forwarding-header", string(source.ForwardedFor), headerName(&c.ForwardingHeader),
 				"header in which trusted proxies pass the client's address"},
 			{"HOLDMAIL_PROXY_PROTOCOL", "proxy-protocol", "off", onOff(&c.ProxyProtocol),
 				"whether trusted proxies pass the client's address by the PROXY protocol instead of a header"},

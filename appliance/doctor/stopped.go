@@ -40,7 +40,7 @@ func Stopped(r StoppedRelay) []Finding {
 	} else if r.Failure != "" {
 		f.wrong(kinds.CannotStart, "look for this message in "+troubleshooting, "the service cannot start: %s", r.Failure)
 	}
-	f.wrong(kinds.NotRunning, "run sudo systemctl start holdmail, or holdmail serve for a relay of your own; journalctl -u holdmail shows why the service stopped",
+	f.wrong(kinds.NotRunning, "run sudo systemctl start holdmail, or holdmail serve for a relay of your own; sudo journalctl -u holdmail shows why the service stopped",
 		"no relay is running on this machine")
 	return f
 }

@@ -42,6 +42,7 @@ func sample() status.Snapshot {
 		},
 		Webhooks:     &status.Webhooks{Deliveries: 3, MaxDeliveries: 2000, MaxBytes: 32 << 20, Oldest: ago(2 * time.Hour)},
 		Backup:       &status.Backup{Time: *ago(14 * time.Hour), Bytes: 98 << 20},
+		Alerts:       &status.Alerts{Posts: &status.Calls{}},
 		Written:      &status.Written{Bytes: 38 << 20},
 		Gatekeeper:   &status.Gatekeeper{URL: "http://localhost:4224", Answered: ago(3 * time.Minute)},
 		Tor:          &status.Tor{Name: "abc.onion", Listen: "/run/holdmail/onion.sock", Proxy: "127.0.0.1:9050"},
@@ -86,6 +87,7 @@ func TestTheBrowserShowsTheFigures(t *testing.T) {
 		folder = "../../docs/images"
 	}
 	figures := []string{
+		">everybody can reach this address<", "<dt>Alerts</dt><dd>on<", "<dt>Heartbeat</dt><dd>off<",
 		">closed, 6 owners<", "<dt>local network</dt><dd>https://192.168.1.20:4236/didcomm<",
 		">All is well<", ">214<", "in 6 mailboxes, the oldest for 5 days", "91 MiB of 256 MiB", "https:/<wbr>/<wbr>mail.<wbr>ann.<wbr>example/<wbr>didcomm",
 		"v1.4.0, running for 12 days", "21 GiB free", ">14 hours ago<", "3 deliveries waiting", "valid for 61 days", "Rate limit exceeded", "<b>139</b>deposits",
@@ -178,7 +180,7 @@ func TestTheBrowserShowsAHintAsNoProblem(t *testing.T) {
 	calls := http.NewServeMux()
 	calls.HandleFunc("/", sendDocument)
 	calls.HandleFunc("/session", func(w http.ResponseWriter, _ *http.Request) { sendJSON(w, map[string]string{"session": "s"}) })
-	calls.HandleFunc("/state", func(w http.ResponseWriter, _ *http.Request) { sendJSON(w, state{sample(), findings, nil}) })
+	calls.HandleFunc("/state", func(w http.ResponseWriter, _ *http.Request) { sendJSON(w, state{sample(), findings, senders{}}) })
 	server := httptest.NewServer(calls)
 	defer server.Close()
 	got := chromium(t, server.URL+"/#link")
@@ -192,6 +194,17 @@ func TestTheBrowserShowsAHintAsNoProblem(t *testing.T) {
 	}
 	if strings.Contains(got, `id="advice" hidden`) {
 		t.Error("the hints are hidden")
+	}
+}
+
+func TestTheBrowserSaysThatTheRelayDoesNotAnswer(t *testing.T) {
+	t.Parallel()
+	calls := http.NewServeMux()
+	calls.HandleFunc("/{$}", sendDocument)
+	server := httptest.NewServer(calls)
+	defer server.Close()
+	if got := chromium(t, server.URL+"/#link"); !strings.Contains(got, `>1 thing to do</h2><ol id="findings"><li><strong>the relay does not answer<`) {
+		t.Error("the page does not say that the relay is gone")
 	}
 }
 

@@ -23,7 +23,22 @@ var document string
 type state struct {
 	Status   status.Snapshot  `json:"status"`
 	Findings []doctor.Finding `json:"findings"`
-	QR       *qrCode          `json:"qr,omitempty"` // of the endpoint
+	Senders  senders          `json:"senders"`
+}
+
+// senders is the address that the owner gives to others.
+type senders struct {
+	URL   string  `json:"url,omitempty"`
+	Reach string  `json:"reach,omitempty"`
+	QR    *qrCode `json:"qr,omitempty"`
+}
+
+func sendersOf(s status.Snapshot) senders {
+	a := status.ForSenders(s.Addresses)
+	if a.URL == "" {
+		return senders{}
+	}
+	return senders{a.URL, strings.Replace(a.Reach(), a.URL, "this address", 1), encodeQR(a.URL)}
 }
 
 // handler returns what answers the browser. The document itself has no figures, so everyone may load it.
@@ -102,7 +117,7 @@ func (s *Server) sendState(w http.ResponseWriter, r *http.Request) {
 	for _, p := range snapshot.Problems {
 		findings = append(findings, doctor.Finding{Kind: p.Kind, Subject: p.Subject, Text: p.Text, Do: p.Remedy})
 	}
-	sendJSON(w, state{snapshot, findings, encodeQR(snapshot.Endpoint)})
+	sendJSON(w, state{snapshot, findings, sendersOf(snapshot)})
 }
 
 // secretOf returns the secret that a request carries.

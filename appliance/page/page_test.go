@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -93,17 +94,29 @@ func login(t testing.TB, link string) (base, session string) {
 }
 
 func TestALinkStartsOneSession(t *testing.T) {
-	_, link := start(t, status.Snapshot{Version: "v1", Endpoint: "https://relay.example"})
+	_, link := start(t, status.Snapshot{Version: "v1"})
 	base, session := login(t, link)
 	for range 2 {
 		code, body := call(t, "GET", base+"state", session)
 		var got state
-		if err := json.Unmarshal([]byte(body), &got); err != nil || code != http.StatusOK || got.Status.Version != "v1" || len(got.Findings) == 0 || got.QR == nil {
+		if err := json.Unmarshal([]byte(body), &got); err != nil || code != http.StatusOK || got.Status.Version != "v1" || len(got.Findings) == 0 {
 			t.Errorf("state: %d %s, %v", code, body, err)
 		}
 	}
 	if code, _ := call(t, "POST", base+"session", strings.TrimPrefix(link, base+"#")); code != http.StatusUnauthorized {
 		t.Errorf("the link works again: %d", code)
+	}
+}
+
+func TestTheAddressForSendersIsTheOneThatAFriendCanUse(t *testing.T) {
+	const private, onion = "http://192.168.1.5:4236/didcomm", "http://abc.onion/didcomm"
+	_, link := start(t, status.Snapshot{Endpoint: private, Addresses: []status.Address{{Kind: status.LocalNetwork, URL: private}, {Kind: status.Onion, URL: onion}}})
+	base, session := login(t, link)
+	_, body := call(t, "GET", base+"state", session)
+	var got state
+	want := senders{onion, "only those who have Tor can reach this address", encodeQR(onion)}
+	if err := json.Unmarshal([]byte(body), &got); err != nil || !reflect.DeepEqual(got.Senders, want) {
+		t.Errorf("got %+v, %v; want %+v", got.Senders, err, want)
 	}
 }
 

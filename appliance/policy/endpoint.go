@@ -94,7 +94,8 @@ func isHostName(host string) bool {
 	return len(host) <= maxName && strings.Trim(last, "0123456789") != "" && !strings.HasPrefix(last, "0x")
 }
 
-// isLocal reports whether host has a meaning in one network only.
+// isLocal reports whether host has a meaning in one network only. status.KindOf knows more such names, but a longer list
+// here would refuse policies that are valid and stored.
 func isLocal(host string) bool {
 	for _, domain := range []string{"localhost", "local", "internal", "home.arpa"} {
 		if host == domain || strings.HasSuffix(host, "."+domain) {

@@ -51,6 +51,57 @@ func KindOf(address string) AddressKind {
 	return Domain
 }
 
+// IsNear reports whether only the machine itself or its own network can reach an address of this kind.
+func (k AddressKind) IsNear() bool { return k == LocalNetwork || k == ThisMachine }
+
+// reach is who can send mail to an address. A greater value includes more people.
+type reach int
+
+const (
+	thisMachine reach = iota
+	ownNetwork
+	torUsers
+	everybody
+)
+
+func (a Address) reach() reach {
+	switch {
+	case a.Kind == ThisMachine, a.Kind == UnixSocket:
+		return thisMachine
+	case a.Kind == Onion:
+		return torUsers
+	case a.Kind == LocalNetwork, !strings.HasPrefix(strings.ToLower(a.URL), "https:"):
+		return ownNetwork
+	}
+	return everybody
+}
+
+// Reach says in a sentence who can send mail to the address.
+func (a Address) Reach() string {
+	switch r := a.reach(); {
+	case r == thisMachine:
+		return "only this machine can reach " + a.URL
+	case r == ownNetwork && a.Kind == LocalNetwork:
+		return "only your own network can reach " + a.URL
+	case r == ownNetwork:
+		return "senders use plain http, as in " + a.URL + ", only in their own network"
+	case r == torUsers:
+		return "only those who have Tor can reach " + a.URL
+	}
+	return "everybody can reach " + a.URL
+}
+
+// ForSenders returns the address to which the most people can send mail, and the first of several such. It returns the
+// zero value if there is no URL.
+func ForSenders(all []Address) (best Address) {
+	for _, a := range all {
+		if a.Kind != UnixSocket && (best.URL == "" || a.reach() > best.reach()) {
+			best = a
+		}
+	}
+	return best
+}
+
 // AddressOf returns the first address of a kind, or "".
 func (s Snapshot) AddressOf(kind AddressKind) string {
 	for _, a := range s.Addresses {

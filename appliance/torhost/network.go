@@ -7,11 +7,17 @@ import (
 	"syscall"
 )
 
+// These addresses are reserved for documentation.
+const (
+	anyIPv4 = "192.0.2.1:9"
+	anyIPv6 = "[2001:db8::1]:9"
+)
+
 // Offline reports whether this machine has no route to the internet. It sends nothing.
-func Offline() bool {
-	// These addresses are reserved for documentation.
-	return unreachable("192.0.2.1:9") && unreachable("[2001:db8::1]:9")
-}
+func Offline() bool { return unreachable(anyIPv4) && unreachable(anyIPv6) }
+
+// IPv6Only reports whether this machine has a route to the internet for IPv6, and none for IPv4. It sends nothing.
+func IPv6Only() bool { return unreachable(anyIPv4) && !unreachable(anyIPv6) }
 
 // unreachable reports whether there is no route to an address. Connecting a UDP socket only looks the
 // route up.

@@ -67,7 +67,7 @@ const dialTimeout = 5 * time.Second // on this machine
 func CheckSocks(address string) error {
 	c, err := net.DialTimeout("tcp", address, dialTimeout)
 	if err != nil {
-		return fmt.Errorf("no program listens at %s, Tor's SOCKS port: start Tor (systemctl enable --now tor), or set its port with --socks", address)
+		return fmt.Errorf("no program listens at %s, Tor's SOCKS port: start Tor (sudo systemctl enable --now tor), or set its port with --socks", address)
 	}
 	return c.Close()
 }

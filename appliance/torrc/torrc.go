@@ -32,6 +32,7 @@ type Service struct {
 	Dir      string // folder for the service's key and name
 	Target   string // where Tor connects to the relay: a socket's path, or host:port
 	Circuits bool   // send the relay the circuit of each connection
+	IPv6Only bool   // the machine has no IPv4, which Tor would keep trying
 }
 
 // Lines returns the lines that configure the service.
@@ -43,6 +44,9 @@ func (s Service) Lines() string {
 	lines := "HiddenServiceDir " + s.Dir + "\nHiddenServicePort 80 " + target + "\n"
 	if s.Circuits {
 		lines += "HiddenServiceExportCircuitID haproxy\n"
+	}
+	if s.IPv6Only {
+		lines += "ClientUseIPv4 0\nClientUseIPv6 1\n"
 	}
 	return lines
 }

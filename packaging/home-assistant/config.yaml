@@ -6,7 +6,7 @@ url: https://github.com/holdmail/holdmail/blob/main/docs/webhooks-home.md
 arch: [aarch64, amd64]
 # holdmail pull gives a running delivery ten seconds to finish, and then records the answer.
 timeout: 30
-# A copy of the journal is whole only while the add-on is stopped. The relay keeps webhooks meanwhile.
+# A copy of the journal is whole only while the app is stopped. The relay keeps webhooks meanwhile.
 backup: cold
 options:
   relay: https://relay.example

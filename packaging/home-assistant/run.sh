@@ -1,5 +1,5 @@
 #!/bin/sh
-# Starts holdmail pull with the options of the add-on. The log shows the setup code for the
+# Starts holdmail pull with the options of the app. The log shows the setup code for the
 # relay and the URLs of the hooks.
 set -eu
 data=${1:-/data}
@@ -7,7 +7,7 @@ data=${1:-/data}
 option() { jq -r ".$1" "$data/options.json"; }
 
 export HOLDMAIL_PULL_KEY="$data/relay.json" HOLDMAIL_PULL_HOOKS="$data/hooks" HOLDMAIL_PULL_STATE="$data"
-export HOLDMAIL_PULL_ANY_COMPUTER=true # each start of the add-on is a new container
+export HOLDMAIL_PULL_ANY_COMPUTER=true # each start of the app is a new container
 HOLDMAIL_PULL_RELAY=$(option relay)
 HOLDMAIL_PULL_TO=$(option to)
 HOLDMAIL_PULL_MAX_AGE=$(option 'max_age // "7d"')

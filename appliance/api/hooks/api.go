@@ -65,10 +65,11 @@ type Options struct {
 	// wrong. It returns an *api.Error if the budget is used up.
 	Unauthorized func(r *http.Request) error
 
-	PublicURL string           // the start of all hook URLs; "" means that it is taken from each request
-	MaxBody   int64            // bytes of a delivery
-	Caps      storage.HookCaps // of each home computer, which it can ask for
-	TTL       time.Duration    // of a delivery
+	PublicURL    string           // the start of all hook URLs; "" means that it is taken from each request
+	ClientHeader string           // in which a proxy names the sender's address, which no program gets; may be ""
+	MaxBody      int64            // bytes of a delivery
+	Caps         storage.HookCaps // of each home computer, which it can ask for
+	TTL          time.Duration    // of a delivery
 }
 
 // API answers the webhook calls. It is safe for concurrent use.

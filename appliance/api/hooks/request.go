@@ -18,7 +18,8 @@ func (a *API) request(r *http.Request, body []byte) webhook.Request {
 	if base == "" {
 		base = request.Of(r).Source.Scheme + "://" + r.Host
 	}
-	return webhook.Request{Method: r.Method, URL: base + target(r), Headers: forwardedHeaders(r.Header), Body: body}
+	headers := slices.DeleteFunc(forwardedHeaders(r.Header), func(h [2]string) bool { return strings.EqualFold(h[0], a.ClientHeader) })
+	return webhook.Request{Method: r.Method, URL: base + target(r), Headers: headers, Body: body}
 }
 
 // forwardedHeaders returns the headers for the home computer. Names are in canonical form and

@@ -37,7 +37,8 @@ func (c *computer) status(w http.ResponseWriter, r *http.Request) error {
 		TurnedAway []loss          `json:"turnedAway"`
 		Expired    []loss          `json:"expired"`
 		Expiring   status.Expiring `json:"expiring,omitzero"`
-	}{protocol, c.Setup.KeyID(), queued.Deliveries, queued.Bytes, oldest(queued), c.Caps.Deliveries, c.Caps.Bytes, c.TTL.Milliseconds(), refused, expired, expiring})
+		PublicURL  string          `json:"publicUrl,omitempty"`
+	}{protocol, c.Setup.KeyID(), queued.Deliveries, queued.Bytes, oldest(queued), c.Caps.Deliveries, c.Caps.Bytes, c.TTL.Milliseconds(), refused, expired, expiring, c.PublicURL})
 }
 
 // oldest returns when the oldest delivery was received, in Unix milliseconds, or nil.

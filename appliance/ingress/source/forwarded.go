@@ -8,10 +8,11 @@ import (
 	"github.com/holdmail/holdmail/appliance/ipaddr"
 )
 
-// Header names the one forwarding header that the trusted proxies set. A client could have
-// written the other one itself, so it is ignored.
+// Header names the one forwarding header that the trusted proxies set, in lower case. A client could have
+// written any other itself, so those are ignored. The zero value stands for ForwardedFor.
 type Header string
 
+// These headers are lists to which each proxy appends. Any other has one address, which the proxy must overwrite.
 const (
 	ForwardedFor Header = "x-forwarded-for"
 	Forwarded    Header = "forwarded" // RFC 7239
@@ -22,10 +23,14 @@ const maxHops = 16
 
 // of returns the header as it stands in a request.
 func (h Header) of(header http.Header) forwardingHeader {
-	if h == Forwarded {
+	switch h {
+	case Forwarded:
 		return forwardingHeader{header["Forwarded"], parseForwarded}
+	case ForwardedFor, "":
+		return forwardingHeader{header["X-Forwarded-For"], parseAddress}
 	}
-	return forwardingHeader{header["X-Forwarded-For"], parseAddress}
+	// If a proxy appends instead, its own entry is the last, as in a list.
+	return forwardingHeader{header.Values(string(h)), parseAddress}
 }
 
 // hasForwardingHeader reports whether any forwarding header is present.

@@ -173,6 +173,7 @@ func TestOnlyTheConfiguredForwardingHeaderIsRead(t *testing.T) {
 		{"empty", source.ForwardedFor, "203.0.113.9", "", "203.0.113.9/32"},
 		{"Forwarded, another client", source.Forwarded, "1.1.1.1", "for=203.0.113.9", "203.0.113.9/32"},
 		{"Forwarded, nonsense", source.Forwarded, "x", "for=203.0.113.9", "203.0.113.9/32"},
+		{"a header of one address is missing", "cf-connecting-ip", "1.1.1.1", "for=1.1.1.1", "tcp"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := rules("10.0.0.0/8")
@@ -182,6 +183,28 @@ func TestOnlyTheConfiguredForwardingHeaderIsRead(t *testing.T) {
 				t.Errorf("source %s, want %s", got.Name(), tt.want)
 			}
 		})
+	}
+}
+
+func TestAnyHeaderNamesTheClientOfATrustedProxy(t *testing.T) {
+	onion := source.Listener{Name: "onion", Trust: source.TrustNobody, Onion: true}
+	for _, tt := range []struct {
+		name, peer, value string
+		listener          source.Listener
+		want              string
+	}{
+		{"IPv4", "10.0.0.1:9", "203.0.113.9", tcp(), "203.0.113.9"},
+		{"IPv6", "10.0.0.1:9", "2001:db8::9", tcp(), "2001:db8::9"},
+		{"after a forged address", "10.0.0.1:9", "1.1.1.1, 203.0.113.9", tcp(), "203.0.113.9"},
+		{"nonsense", "10.0.0.1:9", "me", tcp(), "10.0.0.1"},
+		{"from a stranger", "198.51.100.1:9", "203.0.113.9", tcp(), "198.51.100.1"},
+		{"through Tor", "10.0.0.1:9", "203.0.113.9", onion, "10.0.0.1"},
+	} {
+		r := rules("10.0.0.0/8")
+		r.Header = "cf-connecting-ip"
+		if got := r.Identify(request(tt.peer, "CF-Connecting-IP", tt.value, "X-Forwarded-For", "1.1.1.1"), tt.listener); got.String() != tt.want {
+			t.Errorf("%s: source %s, want %s", tt.name, got, tt.want)
+		}
 	}
 }
 

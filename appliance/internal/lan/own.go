@@ -1,8 +1,10 @@
 package lan
 
 import (
+	"encoding/hex"
 	"net/netip"
 	"os"
+	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -13,9 +15,36 @@ import (
 // forGuests matches the interfaces that lead only to containers and virtual machines.
 var forGuests = lazy.Regexp(`^(docker|br-|veth|virbr|podman|cni|lx[cd]br)`)
 
-// OwnAddresses returns the IPv4 addresses at which other machines may reach this one, or none if it cannot tell.
+// OwnAddresses returns the addresses at which other machines may reach this one, or none if it cannot tell. They are IPv6
+// addresses only if it has no others, because a router usually blocks those.
 // net.InterfaceAddrs needs a netlink socket, which the relay's service may not open.
-func OwnAddresses() (all []netip.Addr) {
+func OwnAddresses() []netip.Addr {
+	if all := ownIPv4(); len(all) > 0 {
+		return all
+	}
+	table, _ := os.ReadFile("/proc/self/net/if_inet6") // missing without IPv6
+	return lastingIPv6(string(table))
+}
+
+// lastingIPv6 returns those addresses of the kernel's table that work now and stay. The columns are the address, the
+// index of the interface, the length of the prefix, the scope, the flags and the name of the interface.
+func lastingIPv6(table string) (all []netip.Addr) {
+	const unfit = unix.IFA_F_TEMPORARY | unix.IFA_F_DEPRECATED | unix.IFA_F_TENTATIVE | unix.IFA_F_DADFAILED
+	for line := range strings.Lines(table) {
+		columns := strings.Fields(line)
+		if len(columns) != 6 || forGuests().MatchString(columns[5]) {
+			continue
+		}
+		raw, _ := hex.DecodeString(columns[0]) // a malformed one gives no valid address
+		a, _ := netip.AddrFromSlice(raw)
+		if flags, err := strconv.ParseUint(columns[4], 16, 32); err == nil && flags&unfit == 0 && a.IsGlobalUnicast() {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+func ownIPv4() (all []netip.Addr) {
 	table, err := os.ReadFile("/proc/self/net/dev")
 	if err != nil {
 		return nil

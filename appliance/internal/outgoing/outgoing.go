@@ -48,16 +48,11 @@ type Rule struct {
 
 // NeedsTor reports whether a URL is called through Tor, or not at all.
 func (r Rule) NeedsTor(address string) bool {
-	return status.KindOf(address) == status.Onion || r.OnlyTor && !isNear(address)
+	return status.KindOf(address) == status.Onion || r.OnlyTor && !status.KindOf(address).IsNear()
 }
 
 // Forbids reports whether a URL is not called.
 func (r Rule) Forbids(address string) bool { return r.NeedsTor(address) && r.TorProxy == "" }
-
-func isNear(address string) bool {
-	kind := status.KindOf(address)
-	return kind == status.LocalNetwork || kind == status.ThisMachine
-}
 
 // WarnOfNoProxy logs that calls are not made. what names them, in the plural.
 func WarnOfNoProxy(log *slog.Logger, what string) {
@@ -111,7 +106,7 @@ func (w *ways) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, ErrNoProxy
 	case w.rule.NeedsTor(address):
 		return w.tor.RoundTrip(r)
-	case !isNear(address):
+	case !status.KindOf(address).IsNear():
 		return withoutTor(w.far, r)
 	case w.near == nil:
 		return nil, errLocal

@@ -80,6 +80,8 @@ type RelayStatus struct {
 	Max      int64  `json:"max"`      // deliveries; 0 if unknown
 	MaxBytes int64  `json:"maxBytes"` // 0 if unknown
 	TTLMs    int64  `json:"ttlMs"`    // how long the relay keeps a delivery; 0 if unknown
+	// PublicURL is the start of the URLs that senders call, as the relay says. It is "" if the relay has none, or is older.
+	PublicURL string `json:"publicUrl"`
 }
 
 // Status returns the status of the relay's queue.

@@ -21,7 +21,7 @@ type answer struct {
 // call sends one request and reads the whole answer. An answer that breaks off is
 // an error. Any goroutine may call it.
 func (r *relay) call(method, path, contentType string, body []byte) (answer, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second) // a fetch may wait for a minute
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, r.URL+path, bytes.NewReader(body))
 	if err != nil {

@@ -20,6 +20,11 @@ mkdir -p "$ROOT/run/systemd/system" "$ROOT/run/holdmail" "$ROOT/etc/holdmail" "$
 touch "$ROOT/etc/systemd/system/holdmail.service"
 mount -t tmpfs none /var/lib/tor
 chown debian-tor: /var/lib/tor
+# The kernel has AppArmor, whose tools are not installed.
+mount -t tmpfs none /sys/kernel
+mkdir -p /sys/kernel/security/apparmor /etc/apparmor.d/local
+touch /etc/apparmor.d/system_tor
+[ ! -e /sbin/apparmor_parser ] || mount --bind /dev/null /sbin/apparmor_parser
 echo "ARCHON_DIDCOMM_PORT=$PORT" > "$ROOT/etc/holdmail/holdmail.env"
 ln -s "$PLACE/bin" "$ROOT/usr/bin"
 for run in first second third; do
@@ -99,5 +104,20 @@ func TestTorCommandUsesTheServiceManager(t *testing.T) {
 	want := "= first\n" + toTor + toRelay + askWhy + toRelay + "= second\n" + toTor + toRelay + "= third\n" + toTor
 	if string(told) != want || err != nil {
 		t.Errorf("the service manager was told\n%s%v\nwant\n%s", told, err, want)
+	}
+}
+
+func TestTorIsToldWhenTheMachineHasOnlyIPv6(t *testing.T) {
+	t.Parallel()
+	for routes, want := range map[string]bool{
+		"ip -6 route add default dev lo":                              true,
+		"ip -6 route add default dev lo; ip route add default dev lo": false,
+		"true": false,
+	} {
+		cmd := newPenPal(t, "HOLDMAIL_ONION_LISTEN=127.0.0.1:4237").command("tor", "--service-dir", t.TempDir())
+		stdout, stderr, _ := outcomeOf(t, onMachine([]string{"unshare", "--net", "sh", "-ec", "ip link set lo up; " + routes + `; exec "$@"`, "sh"}, cmd))
+		if !strings.Contains(stdout, "HiddenServiceDir") || strings.Contains(stdout, "ClientUseIPv4 0\nClientUseIPv6 1\n") != want {
+			t.Errorf("after %q, want the lines for IPv6: %v\n%s%s", routes, want, stdout, stderr)
+		}
 	}
 }

@@ -51,6 +51,7 @@ func checkContract(t *testing.T, e *entrance) {
 type bodyForm struct {
 	name          string
 	chunked, gzip bool
+	forged        bool // the request names another client
 }
 
 func bodyForms() []bodyForm {
@@ -60,6 +61,12 @@ func bodyForms() []bodyForm {
 func (f bodyForm) post(t testing.TB, e *entrance, packed []byte) answer {
 	t.Helper()
 	header := http.Header{"Content-Type": {packedType}}
+	if f.forged {
+		for _, name := range []string{"X-Forwarded-For", "X-Real-Ip", "Cf-Connecting-Ip"} {
+			header.Set(name, "11.22.99.99")
+		}
+		header.Set("Forwarded", "for=11.22.99.99")
+	}
 	if f.gzip {
 		var compressed bytes.Buffer
 		w, _ := gzip.NewWriterLevel(&compressed, gzip.HuffmanOnly) // it stays large
@@ -126,6 +133,7 @@ func checkOwnShare(t *testing.T, e *entrance) {
 	}
 	wantType(t, bodyForm{}.post(t, e, envelope(uploadLimit, "first", ann)), http.StatusOK)
 	wantType(t, bodyForm{}.post(t, e, envelope(4<<20, "above the share of a mailbox", ann)), want)
+	wantType(t, bodyForm{forged: true}.post(t, e, envelope(4<<20, "in the name of another client", ann)), want)
 	e.empty(t, ann)
 }
 

@@ -1,7 +1,6 @@
 package backupcmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
@@ -122,6 +122,10 @@ func (s *restoration) start(ctx context.Context) error {
 
 // printRecovery says how the owner gets back the identity that opens the restored mail.
 func printRecovery(c config.Config) {
+	address := "URL"
+	if c.Endpoint() != "" {
+		address = cli.ForSenders(c, status.Snapshot{}).URL
+	}
 	fmt.Printf("No backup has the identity that opens your mail. If it is lost, recover it with its phrase, as your own user: holdmail identity import --relay %s\n",
-		terminal.ShellWord(cmp.Or(c.Endpoint(), "URL")))
+		terminal.ShellWord(address))
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/appliance/torrc"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
@@ -71,7 +72,7 @@ func (s *restoration) connectTor(ctx context.Context) error {
 	}
 	fmt.Println("setting up Tor ...")
 	setup := torcmd.Setup{Torrc: installed.Path(torcmd.SystemTorrc), ServiceDir: folder}
-	service := torrc.Service{Dir: folder, Target: s.Config.Onion.Listen, Circuits: s.Config.Onion.Circuits}
+	service := torrc.Service{Dir: folder, Target: s.Config.Onion.Listen, Circuits: s.Config.Onion.Circuits, IPv6Only: torhost.IPv6Only()}
 	if err := s.serveOnion(ctx, setup, service); err != nil {
 		return fmt.Errorf("the key of %s is in place, but Tor does not serve it; run sudo holdmail tor --write: %w", name, err)
 	}

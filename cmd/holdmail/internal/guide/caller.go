@@ -14,12 +14,14 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // caller is the person at the terminal.
 type caller struct {
+	name    string
 	folder  string              // with the identity files
 	home    string              // only with viaSudo
 	viaSudo *syscall.Credential // nil if this process runs as that person
@@ -30,7 +32,7 @@ func findCaller() (caller, error) {
 	account, err := user.Lookup(os.Getenv("SUDO_USER"))
 	if err != nil || os.Geteuid() != 0 {
 		file, err := cli.DefaultFile("", "identity.json")
-		return caller{folder: filepath.Dir(file)}, err
+		return caller{name: homecmd.Caller(), folder: filepath.Dir(file)}, err
 	}
 	uid, errUser := strconv.ParseUint(account.Uid, 10, 32)
 	gid, errGroup := strconv.ParseUint(account.Gid, 10, 32)
@@ -38,7 +40,7 @@ func findCaller() (caller, error) {
 		return caller{}, fmt.Errorf("looking up the user %s: %w", account.Username, err)
 	}
 	home := installed.Path(account.HomeDir)
-	return caller{filepath.Join(home, ".config", "holdmail"), home, &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}, nil
+	return caller{account.Username, filepath.Join(home, ".config", "holdmail"), home, &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}, nil
 }
 
 // own makes a command run as the caller, so that its files belong to the caller.

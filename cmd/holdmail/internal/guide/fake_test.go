@@ -31,11 +31,12 @@ type fake struct {
 	before     func(c command)
 	ran        []string
 	onTerminal bool
+	isolated   bool // it gets no connection to the public URL
 	out        strings.Builder
 }
 
 func newFake(t testing.TB, settings ...string) *fake {
-	f := &fake{t: t, settings: settings, state: state{hasTimer: true, freeBytes: 20 << 30}}
+	f := &fake{t: t, settings: settings, state: state{userName: "ann", hasTimer: true, freeBytes: 20 << 30}}
 	f.state.running.Addresses = []status.Address{{Kind: status.LocalNetwork, URL: "http://192.168.1.5:4236/didcomm"}}
 	return f
 }
@@ -49,6 +50,8 @@ func (f *fake) State(context.Context) (s state, err error) {
 	}
 	return s, err
 }
+
+func (f *fake) Connects(context.Context, string) bool { return !f.isolated }
 
 func (f *fake) Line(c command) string {
 	if c.asUser {

@@ -1,46 +1,84 @@
 package guide
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
-// finish prints the addresses, and runs doctor.
+// prove sends the largest envelope through the public URL, where a proxy may refuse it. tor --write tests an onion address.
+func (d *dialogue) prove(ctx context.Context, s state) error {
+	if s.PublicURL == "" || status.KindOf(s.PublicURL) == status.Onion {
+		return nil
+	}
+	d.heading("Does the largest message arrive?")
+	test := command{args: []string{"selftest", "--largest", s.Endpoint()}, asUser: true}
+	if !d.machine.Connects(ctx, s.Endpoint()) { // doctor says why, and decides whether that is a problem
+		d.say("That cannot be tested from here: this machine gets no connection to %s.", s.PublicURL)
+		d.say("Some routers do not let a machine reach its own public address. Run this on another: %s", d.machine.Line(test))
+		return nil
+	}
+	err := d.call(ctx, test)
+	d.refused = err != nil
+	return err
+}
+
+// finish prints the addresses, runs doctor, and ends with the lines for a friend.
 func (d *dialogue) finish(ctx context.Context) error {
 	s, err := d.machine.State(ctx)
 	if err != nil {
 		return err
 	}
 	d.heading("The address for your friends")
-	d.showRelay(s)
+	if address := s.anyAddress(); address.URL != "" {
+		d.showCode("The relay, for those who get their mail here:", address.URL)
+	}
 	if s.isAddressed() {
 		d.showCode("Your DID, to which friends write with holdmail send:", string(s.identity.id))
 	}
 	d.showEarlierMail(s)
 	d.heading("Is everything all right?")
-	if err := d.step(ctx, "doctor"); !errors.Is(err, errFailed) {
+	err = d.step(ctx, "doctor")
+	if errors.Is(err, errLeft) {
 		return err
 	}
-	return errors.New("the set-up is saved, but doctor has found a problem: see above")
+	d.showInvitation(s)
+	switch {
+	case d.refused:
+		return errors.New("the set-up is saved, but the test of the public URL has failed: see above")
+	case err != nil:
+		return errors.New("the set-up is saved, but doctor has found a problem: see above")
+	}
+	return nil
 }
 
-func (d *dialogue) showRelay(s state) {
+// showInvitation prints three commands with which a friend gets an address here, and writes a first message.
+func (d *dialogue) showInvitation(s state) {
 	address := s.anyAddress()
-	d.showCode("The relay, for those who get their mail here:", address)
-	switch status.KindOf(address) {
-	case status.ThisMachine:
-		d.say("Only this machine can reach that address. Run this again to choose another.")
-	case status.LocalNetwork:
-		d.say("Only your own network can reach that address.")
+	if address.URL == "" {
+		return
 	}
-	d.say("Each of them runs: holdmail identity new --relay %s", address)
+	d.heading("Three lines for a friend")
+	if address.Kind.IsNear() || !strings.HasPrefix(address.URL, "https:") {
+		d.say("Note that %s.", address.Reach())
+	}
 	if s.closed {
-		d.say("Then add their DID to the list: %s", d.machine.Line(command{args: []string{"mailbox", "allow", "DID"}}))
+		d.say("The first line prints your friend's DID. Add it to the list: %s", d.machine.Line(command{args: []string{"mailbox", "allow", "DID"}}))
 	}
+	d.say("\n    holdmail identity new --relay %s", terminal.ShellWord(address.URL))
+	if !s.isAddressed() {
+		d.say(`    holdmail send "$(holdmail identity show)" "Hello, me"` + "\n    holdmail read")
+		return
+	}
+	name := terminal.ShellWord(cmp.Or(s.userName, "owner"))
+	d.say("    holdmail contact add %s %s", name, s.identity.id)
+	d.say(`    holdmail send %s "Hello"`, name)
 }
 
 func (d *dialogue) showCode(title, text string) {
@@ -54,7 +92,7 @@ func (d *dialogue) showCode(title, text string) {
 // the address in an earlier DID may have stopped working.
 func (d *dialogue) showEarlierMail(s state) {
 	read := func(args ...string) string {
-		return d.machine.Line(command{args: append([]string{"read", "--relay", s.anyAddress()}, args...), asUser: true})
+		return d.machine.Line(command{args: append([]string{"read", "--relay", s.anyAddress().URL}, args...), asUser: true})
 	}
 	for _, old := range s.earlier {
 		if old.relay() != "" {

@@ -26,6 +26,8 @@ var (
 type machine interface {
 	// State returns what is set at this moment.
 	State(ctx context.Context) (state, error)
+	// Connects reports whether this machine gets a connection to a URL, whatever answers there.
+	Connects(ctx context.Context, url string) bool
 	// Line returns a command as the user would type it.
 	Line(c command) string
 	// Run returns once the command has ended, even if ctx ends first. The command prints to the user's terminal.
@@ -49,9 +51,10 @@ type dialogue struct {
 	newIdentity bool // this dialogue has created or recovered the user's identity
 	newPhrase   bool // it has created the identity
 	newKey      bool // it has created the recovery key of the backups
+	refused     bool // the last test of the public URL has failed
 }
 
-// Run leads through the set-up on the terminal. It returns an error if the user leaves early, or doctor finds a problem.
+// Run leads through the set-up on the terminal. It returns an error if the user leaves early, or a last test finds a problem.
 func Run(ctx context.Context, settings cli.ServiceSettings) error {
 	m, err := findHost(settings)
 	if err != nil {
@@ -65,7 +68,7 @@ func (d *dialogue) run(ctx context.Context) error {
 	d.say("This sets up the relay, and shows each command before it runs.")
 	d.say("Enter keeps what is set, or skips. Ctrl-C leaves; run this again to go on.")
 	// An identity contains the relay's address, and the list of owners needs the identity.
-	for _, topic := range []func(context.Context, state) error{d.risks, d.reach, d.identity, d.owners, d.limits, d.backups, d.secrets, d.alerts, d.heartbeat} {
+	for _, topic := range []func(context.Context, state) error{d.risks, d.reach, d.identity, d.owners, d.limits, d.backups, d.secrets, d.alerts, d.heartbeat, d.prove} {
 		if err := d.repeat(ctx, topic); err != nil {
 			return err
 		}

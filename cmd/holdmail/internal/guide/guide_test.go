@@ -27,10 +27,10 @@ func TestAnswersBecomeCommands(t *testing.T) {
 		identity string // the relay in the user's DID
 		failures []string
 		answers  string
-		want     []string // before doctor
+		want     []string // before the tests
 		says     []string
 	}{
-		{name: "Enter skips everything", answers: "||||", says: []string{lan + "/didcomm", "Only your own network"}},
+		{name: "Enter skips everything", answers: "||||", says: []string{lan + "/didcomm", "only your own network"}},
 		{
 			name: "a new user gets an address, an identity and a closed relay, in this order", answers: everything,
 			want: []string{
@@ -64,12 +64,17 @@ func TestAnswersBecomeCommands(t *testing.T) {
 				"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES=127.0.0.1,::1 ARCHON_BIND_ADDRESS=127.0.0.1",
 				"setup --close " + friend, family,
 			},
-			says: []string{"begins with https://", "client_max_body_size 20m;"},
+			says: []string{"begins with https://"},
 		},
 		{
 			name: "a proxy elsewhere", answers: "3|https://mail.example.org|router|192.168.1.2|||||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES=192.168.1.2"},
 		},
+		{
+			name: "a proxy in a container", answers: "3|https://mail.example.org|172.16.0.0/12|||||",
+			want: []string{"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES=172.16.0.0/12"},
+		},
+		{name: "a network with IPv6", answers: "4|[fd00::5]|||||", want: []string{"config set HOLDMAIL_PUBLIC_URL=http://[fd00::5]:4236"}},
 		{
 			name: "trusted proxies stay", settings: []string{"HOLDMAIL_TRUSTED_PROXIES=10.0.0.1"}, answers: "3|https://mail.example.org||||||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org"},
@@ -102,6 +107,9 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			in := &lineByLine{typed(tt.answers)}
 			if err := f.converse(t.Context(), in); err != nil || in.Len() > 0 {
 				t.Errorf("got %v with %d bytes of answers left, want neither", err, in.Len())
+			}
+			if s, _ := f.State(t.Context()); s.PublicURL != "" {
+				tt.want = append(tt.want, "selftest --largest "+s.Endpoint())
 			}
 			got, want := f.short(strings.Join(f.ran, "\n")), strings.Join(append(tt.want, "doctor"), "\n")
 			if got != want {

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -68,6 +70,7 @@ func (h host) State(ctx context.Context) (s state, err error) {
 		}
 		s.closed = !s.list.Keeps("did:example:stranger")
 	}
+	s.userName = h.user.name
 	s.identity, s.identityErr = h.user.identity()
 	s.earlier = h.user.earlierIdentities()
 	s.hasTimer = h.relay.Kind == installed.OfSystem && h.relay.HasService()
@@ -86,6 +89,17 @@ func readOwners(path string) (owners.List, error) {
 		return owners.List{}, err
 	}
 	return owners.Parse(text)
+}
+
+// Connects calls the relay at a URL.
+func (host) Connects(ctx context.Context, url string) bool {
+	relay, err := client.New(url)
+	if err == nil {
+		defer relay.HTTP.CloseIdleConnections()
+		err = relay.Health(ctx)
+	}
+	failed, ok := errors.AsType[*net.OpError](err)
+	return !ok || failed.Op != "dial"
 }
 
 // Line quotes the words for a shell.

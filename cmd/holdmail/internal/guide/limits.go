@@ -56,13 +56,7 @@ func (d *dialogue) limits(ctx context.Context, s state) error {
 	if yes, err := d.confirm(ctx, "Use the offered limits?", false); !yes {
 		return err
 	}
-	if err := d.step(ctx, append([]string{"config", "set"}, o.set...)...); err != nil {
-		return err
-	}
-	if o.UploadLimit > s.UploadLimit && len(s.TrustedProxies) > 0 {
-		d.say("Let your proxy accept such messages too. For nginx: client_max_body_size %dm;", o.UploadLimit/mib)
-	}
-	return nil
+	return d.step(ctx, append([]string{"config", "set"}, o.set...)...)
 }
 
 func familyLimits(s state) offer {

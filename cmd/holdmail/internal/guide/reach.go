@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,7 +21,7 @@ func (d *dialogue) reach(ctx context.Context, s state) error {
 	d.heading("How do others reach the relay?")
 	d.say("  1  Tor: needs no domain and no open port; your friends need Tor too")
 	d.say("  2  a domain of yours, with HTTPS: port 443 must lead to this machine")
-	d.say("  3  a proxy that has HTTPS already, such as nginx or Caddy")
+	d.say("  3  a proxy or tunnel that has HTTPS already: nginx, Caddy, Traefik, Cloudflare Tunnel, Tailscale Funnel")
 	d.say("  4  only this network")
 	question := "Choose 1 to 4 (Enter skips):"
 	if s.address() != "" {
@@ -93,7 +92,7 @@ func (d *dialogue) byProxy(ctx context.Context, s state) error {
 	if err := d.step(ctx, slices.Concat([]string{"config", "set", "HOLDMAIL_PUBLIC_URL=" + url}, set)...); err != nil {
 		return err
 	}
-	d.say("Let the proxy pass requests on to port %d of this machine: docs/proxy.md has the lines for nginx and Caddy.", s.Port)
+	d.say("Let the proxy pass requests on to port %d of this machine: docs/proxy.md has a recipe for each.", s.Port)
 	return nil
 }
 
@@ -104,8 +103,8 @@ func (d *dialogue) proxySettings(ctx context.Context, s state) (set []string, er
 		question = "IP address of the proxy (Enter keeps the trusted proxies):"
 	}
 	proxy, err := d.ask(ctx, question, func(answer string) error {
-		if _, err := netip.ParseAddr(answer); err != nil {
-			return errors.New("want an IP address, such as 192.168.1.2")
+		if config.CheckEntered("HOLDMAIL_TRUSTED_PROXIES", answer) != nil {
+			return errors.New("want an IP address such as 192.168.1.2, or a network such as Docker's 172.16.0.0/12")
 		}
 		return nil
 	})
@@ -128,7 +127,9 @@ func (d *dialogue) byNetwork(ctx context.Context, s state) error {
 	if found != "" {
 		question = "Name or IP address of this machine in your network [" + found + "]:"
 	}
-	urlOf := func(host string) string { return "http://" + net.JoinHostPort(host, strconv.Itoa(int(s.Port))) }
+	urlOf := func(host string) string {
+		return "http://" + net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(int(s.Port)))
+	}
 	d.say("The address becomes part of each DID, so let your router always give this machine the same one.")
 	host, err := d.ask(ctx, question, func(answer string) error {
 		if config.CheckEntered("HOLDMAIL_PUBLIC_URL", urlOf(answer)) != nil || strings.Contains(answer, "/") || status.KindOf(urlOf(answer)) != status.LocalNetwork {

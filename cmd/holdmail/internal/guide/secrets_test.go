@@ -38,7 +38,7 @@ func TestAnIdentityIsRecoveredOrItsPhraseIsShown(t *testing.T) {
 			if err := f.converse(t.Context(), typed(tt.answers)); err != nil {
 				t.Fatalf("%v\n%s", err, &f.out)
 			}
-			if want := append(tt.want, "doctor"); !slices.EqualFunc(f.ran, want, strings.HasPrefix) || !strings.Contains(f.out.String(), tt.says) {
+			if want := append(tt.want, "selftest", "doctor"); !slices.EqualFunc(f.ran, want, strings.HasPrefix) || !strings.Contains(f.out.String(), tt.says) {
 				t.Errorf("ran %q, want %q and the text %q in\n%s", f.ran, want, tt.says, &f.out)
 			}
 		})

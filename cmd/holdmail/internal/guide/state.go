@@ -3,12 +3,12 @@ package guide
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -21,6 +21,7 @@ type state struct {
 	list    owners.List
 	closed  bool
 
+	userName    string
 	identity    savedIdentity   // of the user; empty if there is none
 	identityErr error           // why the user's identity file cannot be read
 	earlier     []savedIdentity // that identity new --replace has set aside
@@ -45,16 +46,14 @@ func (i savedIdentity) relay() string {
 
 // address returns the address of the relay that reaches the most friends, or "" if none is set.
 func (s state) address() string {
-	if s.OnionName != "" && isPrivate(s.PublicURL) {
-		return "http://" + s.OnionName + s.BasePath
+	if s.Endpoint() == "" {
+		return ""
 	}
-	return s.Endpoint()
+	return s.anyAddress().URL
 }
 
 // anyAddress is like address, and falls back to where the relay listens.
-func (s state) anyAddress() string {
-	return cmp.Or(s.address(), s.running.AddressOf(status.LocalNetwork), strings.TrimSuffix(s.LocalURL(), s.BasePath)+s.BasePath)
-}
+func (s state) anyAddress() status.Address { return cli.ForSenders(s.Config, s.running) }
 
 // isAddressed reports whether the user's DID contains the relay's address.
 func (s state) isAddressed() bool { return transport.SameRelay(s.identity.relay(), s.address()) }
@@ -62,10 +61,4 @@ func (s state) isAddressed() bool { return transport.SameRelay(s.identity.relay(
 // isSet reports whether the owner has given a setting a value.
 func (s state) isSet(name string) bool {
 	return slices.ContainsFunc(s.Settings, func(v config.Setting) bool { return v.Name == name && v.From != config.FromDefault })
-}
-
-// isPrivate reports whether a URL is out of reach from the Internet.
-func isPrivate(url string) bool {
-	kind := status.KindOf(url)
-	return kind == status.LocalNetwork || kind == status.ThisMachine
 }

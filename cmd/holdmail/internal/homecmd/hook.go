@@ -28,7 +28,7 @@ type Hooks struct {
 type hookNew struct {
 	Name     string   `arg:"" help:"Name of the hook, such as github. It replaces {hook} in the URL of pull --to."`
 	Hooks    string   `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"Hooks file; the default is ~/.config/holdmail/hooks."`
-	Relay    string   `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" help:"URL of the relay; without it, only the path is printed."`
+	Relay    string   `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" help:"URL of the relay for the sender; the default is its public URL, or else the one that pull calls."`
 	Deadline string   `placeholder:"3s" help:"How long senders wait for an answer; the maximum and the default are 9s, but the default is 2.5s with --verify slack."`
 	Paths    string   `placeholder:"PATH,..." help:"Accept requests below these paths, such as /webhook/,/webhook-test/, and nowhere else."`
 	To       []string `placeholder:"URL" sep:"none" help:"URL of the program for this hook, or exec: and the path of a program to run; repeat the flag for several. The default is pull --to."`
@@ -74,6 +74,10 @@ func (n hookNew) Run(ctx context.Context) error {
 			return fmt.Errorf("%s already has a hook %s; holdmail hook list prints it", path, n.Name)
 		}
 	}
+	n.Relay = n.forSenders(ctx, n.Relay)
+	if h, err = withRelay(h, n.Relay); err != nil {
+		return err
+	}
 	return n.add(ctx, path, h)
 }
 
@@ -90,7 +94,9 @@ func (n hookNew) add(ctx context.Context, path string, h pull.Hook) error {
 		return err
 	}
 	cli.WarnIfReadable(path) // anyone with the id of a hook can send to it
-	n.tellPull(ctx)
+	if !n.tellPull(ctx) {
+		cli.Warn("the URL answers 404 until %s pull has told the relay of this hook: before you give it to the sender, run %s", cli.ProgramName(), startPull())
+	}
 	if n.Relay == "" {
 		warnOfNoRelay()
 	}
@@ -125,10 +131,7 @@ func (n hookNew) hook() (pull.Hook, error) {
 			return h, fmt.Errorf("--%s: %w", o[0], err)
 		}
 	}
-	if err := h.CheckURLs(); err != nil {
-		return h, err
-	}
-	return withRelay(h, n.Relay)
+	return h, h.CheckURLs()
 }
 
 // withRelay returns a hook that remembers the URL of the relay, if its sender signs that URL. pull may use another.
@@ -145,11 +148,11 @@ func withRelay(h pull.Hook, relay string) (pull.Hook, error) {
 type hookList struct {
 	pullSettings
 	Hooks string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"Hooks file; the default is ~/.config/holdmail/hooks."`
-	Relay string `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" help:"URL of the relay; without it, only the paths are printed."`
+	Relay string `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" help:"URL of the relay for senders; the default is its public URL, or else the one that pull calls."`
 }
 
 // Run prints a line for each hook: its name and its URL.
-func (l hookList) Run() error {
+func (l hookList) Run(ctx context.Context) error {
 	path, err := l.hooksFile(l.Hooks)
 	if err != nil {
 		return err
@@ -159,8 +162,9 @@ func (l hookList) Run() error {
 		return err
 	}
 	warnOfHooks(path, hooks)
+	relay := l.forSenders(ctx, l.Relay)
 	for _, h := range hooks {
-		if _, err := fmt.Println(h.Name, h.URL(cmp.Or(h.Relay, l.Relay))); err != nil {
+		if _, err := fmt.Println(h.Name, h.URL(cmp.Or(h.Relay, relay))); err != nil {
 			return err
 		}
 	}

@@ -1,7 +1,6 @@
 package homecmd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -11,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -134,8 +134,8 @@ func warnOfSecrets(source string, h pull.Hook, entered, all []string) {
 func (f secretFlags) open(ctx context.Context, h pull.Hook) (io.ReadCloser, error) {
 	switch {
 	case f.asks():
-		line, err := askHidden(ctx, "Signing secret of "+h.Verify+" (it is not shown): ")
-		return io.NopCloser(bytes.NewReader(line)), err
+		line, err := cli.AskSecret(ctx, "Signing secret of "+h.Verify+" (it is not shown): ", func(string) bool { return true })
+		return io.NopCloser(strings.NewReader(line)), err
 	case f.SecretFile == "" || f.SecretFile == "-":
 		return io.NopCloser(os.Stdin), nil
 	}
@@ -145,16 +145,21 @@ func (f secretFlags) open(ctx context.Context, h pull.Hook) (io.ReadCloser, erro
 // reloadTimeout is how long a command waits for pull to register the hooks.
 const reloadTimeout = 20 * time.Second
 
-// tellPull makes a running pull reload the hooks. If that fails, pull reloads them with one of its next polls.
-func (f secretFlags) tellPull(ctx context.Context) {
+// tellPull makes a running pull reload the hooks, and reports whether one runs. If the reload fails, pull repeats it with
+// one of its next polls.
+func (f secretFlags) tellPull(ctx context.Context) (runs bool) {
 	state, err := f.stateFolder(f.State)
 	if err != nil || !paths.Exists(filepath.Join(state, socketName)) {
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
 	defer cancel()
 	err = history.Client{Socket: filepath.Join(state, socketName)}.Reload(ctx)
-	if err != nil && !errors.Is(err, operator.ErrNotRunning) {
+	if errors.Is(err, operator.ErrNotRunning) {
+		return false
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "the relay does not have this change yet, and holdmail pull will retry:", terminal.Text(err.Error()))
 	}
+	return true
 }

@@ -107,7 +107,7 @@ or, for a relay without a service:
 Then, on this computer, run
 `, path, k)
 	var steps []string
-	if p.Relay == "" && !p.knowsRelay() {
+	if p.Relay == "" && p.setting(relayVariable) == "" {
 		steps = append(steps, "pair --relay <the URL of the relay>")
 	}
 	start := "pull"

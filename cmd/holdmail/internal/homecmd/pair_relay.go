@@ -1,7 +1,6 @@
 package homecmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -81,10 +80,4 @@ func editPrivate(path string, change func(text string) string) error {
 		return err
 	}
 	return durable.CreateFile(path, []byte(change("")), 0o600)
-}
-
-// knowsRelay reports whether the environment or the settings file names a relay.
-func (s pullSettings) knowsRelay() bool {
-	e, _ := s.file.Lookup(relayVariable)
-	return cmp.Or(os.Getenv(relayVariable), e.Value) != ""
 }

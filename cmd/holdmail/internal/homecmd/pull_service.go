@@ -33,6 +33,14 @@ func restartPull() string {
 	return "systemctl --user restart holdmail-pull"
 }
 
+// startPull returns the command that makes holdmail pull run.
+func startPull() string {
+	if installed.SystemdRuns() {
+		return restartPull()
+	}
+	return cli.ProgramName() + " pull"
+}
+
 // unitUser returns the name of the user in the text of a unit, or "".
 func unitUser(text string) (name string) {
 	for _, line := range config.Variables(text) {

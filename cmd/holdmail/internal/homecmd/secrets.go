@@ -1,8 +1,6 @@
 package homecmd
 
 import (
-	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +10,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -112,32 +108,4 @@ func parseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 		return nil, errors.New("there is no secret: send it to standard input, or name a file with --secret-file")
 	}
 	return secrets, nil
-}
-
-// askHidden reads a line from the terminal, which does not show it.
-func askHidden(ctx context.Context, prompt string) ([]byte, error) {
-	fd := int(os.Stdin.Fd())
-	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
-	if err != nil {
-		return nil, err
-	}
-	hidden := *before
-	hidden.Lflag &^= unix.ECHO
-	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
-		return nil, err
-	}
-	defer unix.IoctlSetTermios(fd, unix.TCSETS, before)
-	fmt.Fprint(os.Stderr, prompt)
-	defer fmt.Fprintln(os.Stderr)
-	typed := make(chan []byte, 1)
-	go func() {
-		line, _ := bufio.NewReader(os.Stdin).ReadBytes('\n') // after Ctrl-D there is no secret
-		typed <- line
-	}()
-	select {
-	case line := <-typed:
-		return line, nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
 }

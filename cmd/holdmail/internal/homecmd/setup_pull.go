@@ -56,11 +56,11 @@ func installSystemPull(ctx context.Context, account *user.User, program string) 
 	switch {
 	case err != nil && own.isOn():
 		if failed := errors.Join(system.restore(ctx), own.restore(ctx)); failed != nil {
-			return fmt.Errorf("%w\nsee journalctl -u holdmail-pull; going back to the user service of %s: %w", err, account.Username, failed)
+			return fmt.Errorf("%w\nsee sudo journalctl -u holdmail-pull; going back to the user service of %s: %w", err, account.Username, failed)
 		}
-		return fmt.Errorf("%w\nsee journalctl -u holdmail-pull; the user service of %s is as before", err, account.Username)
+		return fmt.Errorf("%w\nsee sudo journalctl -u holdmail-pull; the user service of %s is as before", err, account.Username)
 	case err != nil:
-		return fmt.Errorf("%w\nsee journalctl -u holdmail-pull; once the cause is fixed, the service starts within half a minute", err)
+		return fmt.Errorf("%w\nsee sudo journalctl -u holdmail-pull; once the cause is fixed, the service starts within half a minute", err)
 	case own.isOn():
 		fmt.Printf("turned off the user service of %s, which the service of the machine replaces\n", account.Username)
 	}
@@ -96,7 +96,7 @@ func installUserPull(ctx context.Context, account *user.User, program string) er
 		if failed := own.restore(ctx); failed != nil {
 			return fmt.Errorf("%w\nundoing the change: %w", err, failed)
 		}
-		return fmt.Errorf("%w\nnothing was changed; %s doctor home names the next step, and journalctl --user -u holdmail-pull has the log", err, cli.ProgramName())
+		return fmt.Errorf("%w\nnothing was changed; %s doctor home names the next step, and journalctl --user-unit holdmail-pull has the log", err, cli.ProgramName())
 	}
 	fmt.Println("holdmail pull is running for", account.Username)
 	if !linger(ctx, account) {
@@ -114,7 +114,7 @@ func keepSystemPull(ctx context.Context, system, own pullService) error {
 		fmt.Println("turned off your user service, because a service of the machine does the same")
 	}
 	if !system.unit.IsActive(ctx) {
-		return errors.New("holdmail pull is a service of the machine, and is not running: run sudo systemctl restart holdmail-pull, and see journalctl -u holdmail-pull")
+		return errors.New("holdmail pull is a service of the machine, and is not running: run sudo systemctl restart holdmail-pull, and see sudo journalctl -u holdmail-pull")
 	}
 	fmt.Println("holdmail pull is already running as a service of the machine; after a change of its settings, run sudo systemctl restart holdmail-pull")
 	return nil

@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -41,11 +40,8 @@ func AddHome(ctx context.Context, relay installed.Relay, code string) error {
 		return err
 	}
 	fmt.Printf("the relay has the key %s; home computers in all: %d\n", home.KeyID(), len(after.Webhook.Setups))
-	address := after.Endpoint()
-	if s, err := cli.AskRelay(ctx, relay.WithoutCallerEnv().Sockets(), control.Status); err == nil {
-		address = cmp.Or(address, s.AddressOf(status.LocalNetwork))
-	}
-	address = terminal.Text(strings.TrimSuffix(cmp.Or(address, after.LocalURL()), after.BasePath))
+	running, _ := cli.AskRelay(ctx, relay.WithoutCallerEnv().Sockets(), control.Status) // the settings name an address too
+	address := terminal.Text(strings.TrimSuffix(cmp.Or(cli.ForSenders(after, running).URL, after.LocalURL()), after.BasePath))
 	switch {
 	case home.IsConch():
 		fmt.Println("give Conch this address of the relay:", address)

@@ -85,21 +85,25 @@ func (f HTTPSFlags) port(ctx context.Context, relay installed.Relay, c config.Co
 	if unknown, ok := errors.AsType[*net.DNSError](err); ok && unknown.IsNotFound {
 		return 0, fmt.Errorf("%s has no address: first create a DNS record that points to your public address; nothing was changed", domain)
 	}
-	if f.Port == 0 && relay.Kind == installed.OfSystem && slices.ContainsFunc(found, isOwnPublic) {
+	own, _ := net.InterfaceAddrs() // without them, the port stays
+	if f.Port == 0 && relay.Kind == installed.OfSystem && isCalledDirectly(found, own) {
 		return 443, nil
 	}
 	return c.Port, nil
 }
 
-// isOwnPublic reports whether address is a public IPv4 address of this machine.
-// With IPv6 alone, a router may still block the port.
-func isOwnPublic(address netip.Addr) bool {
-	own, _ := net.InterfaceAddrs() // without them, the port stays
-	address = address.Unmap()
-	return address.Is4() && ipaddr.Public(address) && slices.ContainsFunc(own, func(a net.Addr) bool {
-		prefix, err := netip.ParsePrefix(a.String())
-		return err == nil && prefix.Addr() == address
-	})
+// isCalledDirectly reports whether no router changes the port on the way from a domain's addresses to this machine. IPv4
+// decides if the domain has both kinds, because a router's forwarding must keep working.
+func isCalledDirectly(ofDomain []netip.Addr, own []net.Addr) bool {
+	hasIPv4 := slices.ContainsFunc(ofDomain, func(a netip.Addr) bool { return a.Unmap().Is4() })
+	for _, a := range own {
+		prefix, _ := netip.ParsePrefix(a.String()) // a malformed one is not public
+		ip := prefix.Addr()
+		if ipaddr.Public(ip) && ip.Is4() == hasIPv4 && slices.ContainsFunc(ofDomain, func(named netip.Addr) bool { return named.Unmap() == ip }) {
+			return true
+		}
+	}
+	return false
 }
 
 // testHTTPS waits for the certificates, and tests the relay with them. A router may block a machine's own public

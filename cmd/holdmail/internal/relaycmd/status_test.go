@@ -39,6 +39,7 @@ installed    v1.5.0 in /usr/local/bin/holdmail: restart the relay to run it
 address      0.0.0.0:4236
 endpoint     https://relay.example/didcomm
 also at      http://abc.onion/didcomm (onion)
+for senders  https://relay.example/didcomm
 access       closed: it keeps mail for 3 owners
 PROBLEM      the disk is full
 mailboxes    3

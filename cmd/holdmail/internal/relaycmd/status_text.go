@@ -34,6 +34,9 @@ func statusText(s status.Snapshot, installed string) string {
 			t.row("also at", "%s (%s)", a.URL, a.Kind)
 		}
 	}
+	if a := status.ForSenders(s.Addresses); a.URL != "" {
+		t.row("for senders", "%s", a.URL)
+	}
 	if s.Access != nil {
 		t.row("access", "%s", s.Access.Summary())
 	}

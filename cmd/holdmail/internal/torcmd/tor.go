@@ -51,7 +51,7 @@ func (s Setup) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	service := torrc.Service{Dir: s.ServiceDir, Target: c.Onion.Listen, Circuits: c.Onion.Circuits}
+	service := torrc.Service{Dir: s.ServiceDir, Target: c.Onion.Listen, Circuits: c.Onion.Circuits, IPv6Only: torhost.IPv6Only()}
 	fmt.Printf("%s needs these lines:\n\n%s\n", s.Torrc, service.Lines())
 	if (s.Write || s.Test) && torhost.Offline() {
 		fmt.Println("this machine has no network: connect it now, because Tor needs one to publish the address")

@@ -19,11 +19,11 @@ func (s Setup) explainTimeout(ctx context.Context, err error) error {
 	case torhost.Offline():
 		return fmt.Errorf("timed out after %d seconds: %w; this machine has no network: connect it, then run holdmail tor --test", s.Wait, err)
 	case torhost.ClockWrong(s.log(ctx)):
-		return fmt.Errorf("this machine's clock is wrong, so Tor does not start: set it (timedatectl), then restart Tor (systemctl restart tor); %w", err)
+		return fmt.Errorf("this machine's clock is wrong, so Tor does not start: set it (timedatectl), then restart Tor (sudo systemctl restart tor); %w", err)
 	case !(clock.System{}).Synced():
 		return fmt.Errorf("timed out after %d seconds: %w; this machine's clock is not synchronised, and Tor does not start if it is wrong: see timedatectl", s.Wait, err)
 	default:
-		return fmt.Errorf("timed out after %d seconds: %w; see Tor's log (journalctl -u tor@default), and try restarting Tor (systemctl restart tor)", s.Wait, err)
+		return fmt.Errorf("timed out after %d seconds: %w; see Tor's log (sudo journalctl -u tor@default), and try restarting Tor (sudo systemctl restart tor)", s.Wait, err)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"os/user"
 	"path/filepath"
 	"strconv"
@@ -95,8 +96,19 @@ func (s Setup) allowInAppArmor(ctx context.Context, target string) error {
 	if _, err := cli.Replace(f, text, allowed); err != nil {
 		return err
 	}
-	if !paths.Exists(appArmorRuns) {
-		return nil // AppArmor reads the file when it starts
+	parser := appArmorParser()
+	if !paths.Exists(appArmorRuns) || parser == "" {
+		return nil // no profile is loaded, and AppArmor reads the file when it starts
 	}
-	return cli.Run(ctx, "apparmor_parser", "-r", appArmor)
+	return cli.Run(ctx, parser, "-r", appArmor)
+}
+
+// appArmorParser returns the program that loads profiles, or "" if it is not installed. After su, PATH lacks /sbin.
+func appArmorParser() string {
+	for _, name := range []string{"apparmor_parser", "/sbin/apparmor_parser"} {
+		if path, err := exec.LookPath(name); err == nil {
+			return path
+		}
+	}
+	return ""
 }

@@ -19,7 +19,7 @@ import (
 // that are already right.
 func (s Setup) write(ctx context.Context, c config.Config, service torrc.Service) error {
 	if _, err := exec.LookPath("tor"); err != nil {
-		return errors.New("there is no Tor on this machine: install it (apt install tor)")
+		return errors.New("there is no Tor on this machine: install it (sudo apt install tor)")
 	}
 	relay := s.relay(ctx)
 	if err := relay.MayChange(); err != nil {

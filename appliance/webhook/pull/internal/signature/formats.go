@@ -93,8 +93,10 @@ func isSlackProbe(r webhook.Request) bool {
 var textSecret = lazy.Regexp(`(whsec|polar_whs)_\S+$`)
 
 // standardKeys returns the key of the specification, and the whole text of the secret, which some senders use instead.
+// Supabase shows a secret with the version of the signature before it.
 func standardKeys(secret string) ([][]byte, error) {
-	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.TrimPrefix(secret, "whsec_"), "="))
+	encoded := strings.TrimPrefix(strings.TrimPrefix(secret, "v1,"), "whsec_")
+	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
 	switch {
 	case err == nil && len(key) > 0:
 		return [][]byte{key, []byte(secret)}, nil

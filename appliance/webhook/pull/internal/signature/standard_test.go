@@ -34,6 +34,7 @@ func TestStandardKeyIsDerivedAsTheSenderDoes(t *testing.T) {
 		{"whole", current, current, current, true},
 		{"both", current, "new " + current, "new " + current, true},
 		{"whole, and no base64", "whsec_a-b_c", "whsec_a-b_c", "whsec_a-b_c", true},
+		{"as Supabase shows it", "v1," + current, "new", "new", true},
 		{"an older secret of Polar", "polar_whs_abc", "polar_whs_abc", "polar_whs_abc", true},
 		{"decoded, before a rotation", current + " " + former, "old", "new", true},
 		{"whole, before a rotation", current + " " + former, former, current, true},

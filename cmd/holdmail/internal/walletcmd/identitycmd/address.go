@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -25,9 +26,9 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	if paths.IsTaken(file) && !n.Replace {
 		return fmt.Errorf("%s: file exists, and a key is never overwritten: use --replace to set it aside, or --file to choose another file", file)
 	}
-	survey := transport.NewNetwork(n.Socks).Survey(ctx, at)
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
+	survey, err := n.survey(ctx, at)
+	if err != nil {
+		return err
 	}
 	created, err := identity.NewAddress(survey.Endpoint)
 	if err != nil {
@@ -51,19 +52,27 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	return n.finish(created)
 }
 
+// survey asks the relay. It returns an error if the address cannot work, but not if the relay may only be stopped.
+func (n identityNew) survey(ctx context.Context, at egress.Endpoint) (transport.Survey, error) {
+	network := transport.NewNetwork(n.Socks)
+	s := network.Survey(ctx, at)
+	if s.Err != nil {
+		if other := network.OtherScheme(ctx, at); other != "" {
+			return s, fmt.Errorf("no identity was created, because the relay does not answer at %s, but at %s: give that URL to --relay", at, other)
+		}
+	}
+	return s, context.Cause(ctx)
+}
+
 // warnOfReach warns if friends cannot reach the relay.
 func warnOfReach(at egress.Endpoint, s transport.Survey) {
+	chosen := status.Address{Kind: status.KindOf(s.Endpoint), URL: s.Endpoint}
 	better := "give the relay an onion address or HTTPS, and create an identity with that address"
-	if s.Name != "" && !cli.IsNear(cli.HostOf(s.Name)) && !transport.SameRelay(s.Name, s.Endpoint) {
-		better = "create an identity with --relay " + s.Name
+	if best := status.ForSenders([]status.Address{chosen, {Kind: status.KindOf(s.Name), URL: s.Name}}); best != chosen && s.Name != "" {
+		better = "create an identity with --relay " + best.URL
 	}
-	switch {
-	case cli.IsThisMachine(at.Host):
-		cli.Warn("only this machine can reach %s; for friends, %s", s.Endpoint, better)
-	case cli.IsNear(at.Host):
-		cli.Warn("only your own network can reach %s; for friends elsewhere, %s", s.Endpoint, better)
-	case at.Deliverable() != nil:
-		cli.Warn("senders use plain http only in their own network; for friends elsewhere, %s", better)
+	if chosen.Kind.IsNear() || at.Deliverable() != nil {
+		cli.Warn("%s; for friends elsewhere, %s", chosen.Reach(), better)
 	}
 	if s.Err != nil {
 		cli.Warn("no relay answered at %s, so check that address before you share the DID: %v", s.Endpoint, s.Err)

@@ -107,7 +107,7 @@ func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*cl
 // the local network.
 func (f policyFlags) clientFor(address string) (*client.Client, error) {
 	flags := cli.RelayFlags{URL: address, Socks: f.Socks}
-	if cli.IsNear(cli.HostOf(address)) {
+	if transport.IsDirect(address) {
 		flags.Socks = ""
 	}
 	return flags.Client()

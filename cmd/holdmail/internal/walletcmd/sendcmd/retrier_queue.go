@@ -188,7 +188,7 @@ func isForNeighbour(l outbox.Letter) bool {
 	if len(called) > 0 && l.Way.Via != "" {
 		called = []string{l.Way.Via}
 	}
-	return len(called) > 0 && !slices.ContainsFunc(called, func(address string) bool { return !cli.IsNear(cli.HostOf(address)) })
+	return len(called) > 0 && !slices.ContainsFunc(called, func(address string) bool { return !transport.IsDirect(address) })
 }
 
 // tryLetter tries once. It returns an error if the letter is to wait on.

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
@@ -24,16 +25,35 @@ const (
 	surveyTimeout = 30 * time.Second
 )
 
-// ParseRelay parses the address of a relay as a person types it. Without a scheme it is http for an onion name and in the
-// user's own network, and otherwise https.
-func ParseRelay(typed string) (egress.Endpoint, error) {
-	typed = strings.TrimSpace(typed)
-	host := cli.HostOf("http://" + typed)
-	if !strings.Contains(typed, "://") && (onion.Is(host) || cli.IsNear(host)) {
-		typed = "http://" + typed
-	} else if !strings.Contains(typed, "://") && strings.Contains(host, ".") {
-		typed = "https://" + typed
+// IsDirect reports whether an address is in the user's own network, and needs no name server. Only such an address is
+// called without the user's proxy, since the lookup of a name such as pi.lan would show it to others.
+func IsDirect(address string) bool {
+	host := cli.HostOf(address)
+	_, notIP := netip.ParseAddr(host)
+	return status.KindOf(address).IsNear() && (notIP == nil || host == "localhost" || strings.HasSuffix(host, ".local"))
+}
+
+// withScheme adds the likely scheme to an address without one. A name such as pi.lan may have a certificate, and gets
+// https. A single word gets none, because it is more likely a mistake than a host.
+func withScheme(typed string) string {
+	plain := "http://" + typed
+	kind := status.KindOf(plain)
+	switch {
+	case strings.Contains(typed, "://"):
+		return typed
+	case kind == status.Onion, IsDirect(plain):
+		return plain
+	case kind == status.PublicIP, strings.Contains(cli.HostOf(plain), "."):
+		return "https://" + typed
+	case strings.Contains(typed, ":"):
+		return plain
 	}
+	return typed
+}
+
+// ParseRelay parses the address of a relay as a person types it.
+func ParseRelay(typed string) (egress.Endpoint, error) {
+	typed = withScheme(strings.TrimSpace(typed))
 	if err := config.CheckURL(typed); err != nil {
 		return egress.Endpoint{}, fmt.Errorf("want a URL such as https://relay.example, or an onion name: %w", err)
 	}
@@ -87,6 +107,23 @@ func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
 		s.Endpoint = named.String()
 	}
 	return s
+}
+
+// OtherScheme returns the URL at which a relay answers with https instead of http, or the reverse, or "" if none does.
+func (n Network) OtherScheme(ctx context.Context, at egress.Endpoint) string {
+	scheme := "https://"
+	if at.Scheme == "https" {
+		scheme = "http://"
+	}
+	other, err := egress.ParseEndpoint(scheme + at.Authority() + at.Path)
+	if err != nil {
+		return ""
+	}
+	s := n.Survey(ctx, other)
+	if s.Err == nil || IsUntrusted(s.Err) && other.Port == at.Port { // a certificate shows that the port speaks HTTPS
+		return other.String()
+	}
+	return ""
 }
 
 // IsClosed reports whether the relay keeps mail only for a list of owners, on which a new DID cannot be.

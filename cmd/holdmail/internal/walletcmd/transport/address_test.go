@@ -1,6 +1,9 @@
 package transport
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -15,6 +18,9 @@ func TestParseRelay(t *testing.T) {
 		{"192.168.1.2:4236", "http://192.168.1.2:4236"},
 		{"[::1]:4236", "http://[::1]:4236"},
 		{"pi.local:4236", "http://pi.local:4236"},
+		{"pi:4236", "http://pi:4236"},
+		{"pi.lan:4236", "https://pi.lan:4236"},
+		{"[2a00:1122::1]:4236", "https://[2a00:1122::1]:4236"},
 		{onionName, "http://" + onionName},
 		{strings.Replace(onionName, "duck", "dock", 1), ""},
 		{"0.0.0.0:4236", ""},
@@ -44,6 +50,35 @@ func TestSameRelay(t *testing.T) {
 	} {
 		if SameRelay(tt.a, tt.b) != tt.want {
 			t.Errorf("SameRelay(%q, %q) = %v, want %v", tt.a, tt.b, !tt.want, tt.want)
+		}
+	}
+}
+
+func TestOnlyAddressesWithoutALookupBypassTheProxy(t *testing.T) {
+	for address, want := range map[string]bool{
+		"http://localhost:4236": true, "http://192.168.1.5": true, "http://[fd00::5]": true, "http://Pi.local.": true,
+		"http://pi.lan": false, "http://pi": false, "http://a.localhost": false, "https://11.22.33.44": false, "": false,
+	} {
+		if got := IsDirect(address); got != want {
+			t.Errorf("IsDirect(%q) = %v, want %v", address, got, want)
+		}
+	}
+}
+
+func TestOtherSchemeFindsTheRelay(t *testing.T) {
+	relay := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{"endpoint":null}`) })
+	plain, secure, stopped := httptest.NewServer(relay), httptest.NewTLSServer(relay), httptest.NewServer(relay)
+	defer plain.Close()
+	defer secure.Close()
+	stopped.Close()
+	for typed, want := range map[string]string{
+		strings.Replace(plain.URL, "http:", "https:", 1):  plain.URL,
+		strings.Replace(secure.URL, "https:", "http:", 1): secure.URL,
+		stopped.URL: "",
+	} {
+		at, err := ParseRelay(typed)
+		if got := (Network{}).OtherScheme(t.Context(), at); got != want || err != nil {
+			t.Errorf("instead of %s: got %q, %v; want %q", typed, got, err, want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/ipaddr"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 const dialTimeout = 15 * time.Second
@@ -39,7 +39,7 @@ func (s Sender) hasNeighbours() bool {
 // IsAtHome reports whether only its own network can send to the relay at an address, as far as the address tells.
 func IsAtHome(address string) bool {
 	e, err := egress.ParseEndpoint(address)
-	return err == nil && (cli.IsNear(e.Host) || e.Scheme == "http" && !e.Onion())
+	return err == nil && (status.KindOf(address).IsNear() || e.Scheme == "http" && !e.Onion())
 }
 
 // Foreign returns a client for a URL from a DID document. It follows the rules of egress, so that a DID cannot make
@@ -54,7 +54,7 @@ func (n Network) Foreign(address string, private bool) (*client.Client, error) {
 		return relay, err
 	}
 	transport, noSOCKS := relay.HTTP.Transport.(*http.Transport)
-	if !noSOCKS || !cli.IsNear(to.Host) && proxyFor(to.String()) != nil {
+	if !noSOCKS || !IsDirect(to.String()) && proxyFor(to.String()) != nil {
 		if to.Deliverable() != nil { // only the proxy knows the address
 			return nil, errPlainHTTP
 		}
@@ -96,7 +96,7 @@ func (n Network) guard(to egress.Endpoint, private bool) func(ctx context.Contex
 // allow returns nil if to may be called at the address a.
 func (n Network) allow(to egress.Endpoint, a netip.Addr, onInternet, private bool) error {
 	// Behind a placeholder only the VPN knows the address, so the rule is the same as behind a proxy.
-	elsewhere := onInternet || isPlaceholder(a) && !cli.IsNear(to.Host)
+	elsewhere := onInternet || isPlaceholder(a) && !IsDirect(to.String())
 	switch {
 	case elsewhere && to.Deliverable() != nil:
 		return errPlainHTTP

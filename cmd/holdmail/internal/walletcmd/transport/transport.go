@@ -111,7 +111,7 @@ func (n Network) remote(address string) (*client.Client, error) {
 		return nil, err
 	case onion.Is(host):
 		return relay, n.throughTor(relay, address)
-	case n.socks != "" && !cli.IsNear(host):
+	case n.socks != "" && !IsDirect(address):
 		return relay, n.through(relay, n.socks, fmt.Errorf("no SOCKS proxy listens at %s", n.socks))
 	}
 	return relay, nil

@@ -63,7 +63,7 @@ func (f OwnerFlags) FromEach(ctx context.Context, owner *identity.Identity, rela
 	for i, relay := range relays {
 		one := f
 		one.URL = relay
-		if len(relays) > 1 && cli.IsNear(cli.HostOf(relay)) {
+		if len(relays) > 1 && transport.IsDirect(relay) {
 			one.Socks = "" // Tor does not reach it
 		}
 		p, err := one.Pickup(ctx, owner)

@@ -1,0 +1,68 @@
+package homecmd
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+)
+
+// How long the relay may take to name its public URL.
+const (
+	askTimeout    = 5 * time.Second
+	askTorTimeout = 45 * time.Second
+)
+
+// forSenders returns the URL at which senders reach the relay that this computer calls at relay, which may be "". It warns
+// if services on the Internet cannot. It calls only a relay that has no public address here, so the call shows this
+// computer to nobody outside. A URL that is not the one in the settings is the user's choice, and stays.
+func (s pullSettings) forSenders(ctx context.Context, relay string) string {
+	if relay == "" || isPublic(relay) {
+		return relay
+	}
+	advice := "for senders on the Internet, give the relay a public address with sudo holdmail setup"
+	if relay == s.setting(relayVariable) {
+		public, err := s.askPublicURL(ctx, relay)
+		if err != nil {
+			advice = "the relay cannot be asked for a public address (" + err.Error() + ")"
+		} else if config.CheckURL(public) == nil && isPublic(public) && public == terminal.Line(public) && !strings.Contains(public, " ") {
+			return public
+		}
+		advice += "; " + cli.ProgramName() + " hook list prints the URL again"
+	}
+	cli.Warn("%s, so a service such as GitHub cannot: %s", status.Address{Kind: status.KindOf(relay), URL: relay}.Reach(), advice)
+	return relay
+}
+
+func isPublic(address string) bool {
+	kind := status.KindOf(address)
+	return kind == status.Domain || kind == status.PublicIP
+}
+
+func (s pullSettings) askPublicURL(ctx context.Context, relay string) (string, error) {
+	flags := homeFlags{pullSettings: s, Relay: relay, Key: s.setting(ownPrefix + "KEY"), Socks: s.setting(socksVariable)}
+	computer, err := flags.open()
+	if err != nil {
+		return "", err
+	}
+	timeout := askTimeout
+	if flags.Socks != "" {
+		timeout = askTorTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	answer, err := computer.relay.Status(ctx)
+	return answer.PublicURL, err
+}
+
+// setting returns the value of a variable for which a command may have no flag.
+func (s pullSettings) setting(variable string) string {
+	entry, _ := s.file.Lookup(variable)
+	return cmp.Or(s.file.values[variable], os.Getenv(variable), entry.Value)
+}
