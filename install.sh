@@ -25,8 +25,8 @@ In an unpacked release, it uses the binary there. Elsewhere it downloads a relea
   --pull        on a home computer, not as root: install ~/.local/bin/holdmail,
                 and a user service for holdmail pull
   --prefix DIR  install DIR/bin/holdmail, and no service
-  --uninstall   remove what this script and "holdmail tor --write" have created,
-                except mail, settings and the key of the onion address
+  --uninstall   remove what this script has created, except mail, settings
+                and the onion address
   --purge       remove these as well
   --dry-run     print the commands that would change something, and run none of them
   --help        print this text
@@ -123,7 +123,7 @@ build() {
 	CGO_ENABLED=0 GOOS=linux GOARCH=$goarch GOARM=$goarm sh "$here/packaging/with-go" \
 		go build -C "$here" -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$version" -o "$work/holdmail" ./cmd/holdmail ||
 		die "the build failed, and nothing was installed. It needs the network for Go's modules, free memory, and space in ${TMPDIR:-/tmp} and in $HOME: fix the cause above, and run this command again"
-	cp -r "$here/systemd" "$here/packaging/share" "$work/"
+	cp -r "$here/systemd" "$here/packaging/share" "$here/packaging/copy-database" "$work/"
 }
 
 download() {
@@ -280,11 +280,7 @@ try_on_database() {
 	change manager stop holdmail
 	change briefly 'messages: ' in_data_folder "$bin/holdmail.new" check holdmail.db ||
 		die "the new version cannot use this relay's mail, so the old version stays"
-	change in_data_folder cp -p holdmail.db holdmail.db.backup || {
-		rm -f "$data/holdmail.db.backup"
-		die "the backup of the mail cannot be written, so the old version stays"
-	}
-	say "backup: $data/holdmail.db.backup"
+	change sh "$files/copy-database" "$data" || die "the backup of the mail cannot be written, so the old version stays"
 }
 
 # in_data_folder runs a command in the data folder as its owner. Root must not write there: an
@@ -387,12 +383,9 @@ install_service() {
 	change briefly "$shown" with_settings "$bin/holdmail" selftest || die "the relay runs, but its selftest fails; see $log"
 	resume_backups
 	[ $dry = no ] || return 0
-	address=$(hostname -I 2>/dev/null | cut -d ' ' -f 1) || address=
-	certificate=$(setting "$bin/holdmail" HOLDMAIL_TLS_CERT)
-	address=http${certificate:+s}://${address:-127.0.0.1}:$(setting "$bin/holdmail" ARCHON_DIDCOMM_PORT)
-	public=$(setting "$bin/holdmail" HOLDMAIL_PUBLIC_URL)
+	address=$(with_settings "$bin/holdmail" status 2>/dev/null | sed -n 's/^for senders  *//p')
 	[ $upgrade = yes ] || say
-	say "address:   ${public:-$address}"
+	[ -z "$address" ] || say "address:   ${address%"$(setting "$bin/holdmail" HOLDMAIL_BASE_PATH)"}"
 	if [ $upgrade = no ]; then
 		say "settings:  $settings/holdmail.env"
 		say "log:       $log"
@@ -414,8 +407,10 @@ advise() {
 		fi
 		return
 	fi
-	missing=
-	[ -n "$public$certificate$(setting "$bin/holdmail" HOLDMAIL_ONION_NAME)$(setting "$bin/holdmail" HOLDMAIL_TRUSTED_PROXIES)" ] || missing=", an address for others"
+	missing=", an address for others"
+	for name in HOLDMAIL_PUBLIC_URL HOLDMAIL_TLS_CERT HOLDMAIL_ONION_NAME HOLDMAIL_TRUSTED_PROXIES; do
+		[ -z "$(setting "$bin/holdmail" $name)" ] || missing=
+	done
 	[ -e "$settings/backup.json" ] || manager is-enabled --quiet holdmail-backup.timer || missing="$missing, backups"
 	[ -n "$(setting "$bin/holdmail" HOLDMAIL_ALERT_URL)" ] || missing="$missing, alerts"
 	[ -z "$missing" ] || say "set up ${missing#, }:  sudo holdmail setup"
@@ -520,11 +515,10 @@ uninstall() {
 		[ ! -e "$units/$unit.service" ] || change manager disable --quiet --now $unit
 	done
 	[ ! -e "$units/holdmail-backup.timer" ] || change manager disable --quiet --now holdmail-backup.timer
-	[ "$(id -u)" -ne 0 ] || remove_onion_service
 	[ "$(id -u)" -ne 0 ] || give_program_back
 	change rm -rf "$bin/holdmail" "$units/holdmail.service" "$units/holdmail-pull.service" \
 		"$units/holdmail-backup.service" "$units/holdmail-backup.timer" \
-		"$units/holdmail.service.d/retries.conf" "$units/holdmail.service.d/tor.conf" "$units/holdmail.service.d/operator.conf"
+		"$units/holdmail.service.d/retries.conf" "$units/holdmail.service.d/operator.conf"
 	[ ! -d "$units/holdmail.service.d" ] || change rmdir "$units/holdmail.service.d" 2>/dev/null || true # has files of others
 	change manager daemon-reload 2>/dev/null || true
 	remove_help
@@ -584,10 +578,11 @@ purge() {
 		say "kept: $data, because it may contain other files; remove the mail there yourself"
 	fi
 	if [ "$(id -u)" -eq 0 ]; then
+		remove_onion_service
 		drop_ins=$units/holdmail.service.d
 		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail /var/lib/private/holdmail.incomplete "$onion_key" /var/lib/tor/holdmail.replaced-* \
 			"$drop_ins/data.conf" "$drop_ins/ports.conf" "$drop_ins/restored.conf" "$drop_ins/restore-is-unfinished.conf" "$drop_ins/takeover.conf" \
-			"$drop_ins"/*.conf.replaced* "$units/holdmail-backup.service.d/whole.conf" \
+			"$drop_ins/tor.conf" "$drop_ins"/*.conf.replaced* "$units/holdmail-backup.service.d/whole.conf" \
 			/var/lib/holdmail-backup.result /var/lib/systemd/timers/stamp-holdmail-backup.timer
 		change rmdir "$drop_ins" "$units/holdmail-backup.service.d" 2>/dev/null || true # missing, or with files of others
 		[ ! -d /var/lib/holdmail-backups ] || say "kept: the backups in /var/lib/holdmail-backups"
@@ -612,7 +607,7 @@ find_folders() {
 		bin=/usr/local/bin
 		units=/etc/systemd/system
 		settings=/etc/holdmail
-		log="journalctl -u holdmail"
+		log="sudo journalctl -u holdmail"
 		[ ! -d /run/systemd/system ] || service=yes
 	else
 		[ -n "${HOME:-}" ] || die "HOME is not set; use --prefix"
@@ -620,7 +615,7 @@ find_folders() {
 		bin=$HOME/.local/bin
 		units=${XDG_CONFIG_HOME:-$HOME/.config}/systemd/user
 		settings=${XDG_CONFIG_HOME:-$HOME/.config}/holdmail
-		log="journalctl --user -u holdmail"
+		log="journalctl --user-unit holdmail"
 		! systemctl --user show-environment >/dev/null 2>&1 || service=yes
 	fi
 }

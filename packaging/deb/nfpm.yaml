@@ -24,6 +24,7 @@ contents:
   - { src: holdmail-backup.timer, dst: /usr/lib/systemd/system/holdmail-backup.timer, file_info: { mode: 0644 } }
   - { src: holdmail-pull.service, dst: /usr/lib/systemd/user/holdmail-pull.service, file_info: { mode: 0644 } }
   - { src: retries.conf, dst: /usr/share/holdmail/retries.conf, file_info: { mode: 0644 } }
+  - { src: copy-database, dst: /usr/share/holdmail/copy-database, file_info: { mode: 0755 } }
   - { src: holdmail.env, dst: /etc/holdmail/holdmail.env, type: config, file_info: { mode: 0644 } }
   - { src: share/man/man1/holdmail.1.gz, dst: /usr/share/man/man1/holdmail.1.gz, file_info: { mode: 0644 } }
   - { src: share/bash-completion/completions/holdmail, dst: /usr/share/bash-completion/completions/holdmail, file_info: { mode: 0644 } }

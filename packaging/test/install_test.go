@@ -66,11 +66,32 @@ func TestAnUpgradeWritesThroughNoLinkOfTheRelay(t *testing.T) {
 	install(t, b)
 	b.run(t, `cd /var/lib/private/holdmail; echo unchanged >/etc/victim
 setpriv --reuid "$(stat -c %u .)" --clear-groups ln -s /etc/victim holdmail.db.backup`)
-	b.fails(t, "cd /root/holdmail; "+newer+"sh install.sh", "so the old version stays")
-	b.run(t, `test "$(cat /etc/victim)" = unchanged; test "$(stat -c %U /etc/victim)" = root`)
-	b.await(t, recovery, selftest)
-	b.run(t, "cd /root/holdmail; sh install.sh") // the link is gone
+	b.run(t, "cd /root/holdmail; "+newer+"sh install.sh")
+	b.run(t, `test "$(cat /etc/victim)" = unchanged; test "$(stat -c %U /etc/victim)" = root; test ! -L /var/lib/holdmail/holdmail.db.backup`)
 }
+
+func TestAnUpgradeOnAFullDiskKeepsTheEarlierCopy(t *testing.T) {
+	t.Parallel()
+	b := boot(t, "bookworm")
+	install(t, b)
+	deposit(t, b)
+	fillTheDisk(t, b)
+	b.fails(t, "cd /root/holdmail; "+newer+"sh install.sh", "so the old version stays")
+	b.run(t, keptTheCopy+"; rm /srv/disk/filler")
+	b.await(t, recovery, selftest)
+	fetch(t, b, "")
+}
+
+// fillTheDisk moves the data folder to a disk without room, and puts an earlier copy beside the database.
+func fillTheDisk(t *testing.T, b box) {
+	t.Helper()
+	b.run(t, `mkdir /srv/disk; mount -t tmpfs -o size=400m,mode=755 none /srv/disk; systemctl stop holdmail
+cp -a /var/lib/private/holdmail /srv/disk/mail; echo earlier >/srv/disk/mail/holdmail.db.backup
+mount --bind /srv/disk/mail /var/lib/private/holdmail; systemctl start holdmail
+fallocate -l $(($(stat -f -c '%a * %S' /srv/disk) - 4096)) /srv/disk/filler`)
+}
+
+const keptTheCopy = "grep -x earlier /srv/disk/mail/holdmail.db.backup; test ! -e /srv/disk/mail/holdmail.db.backup.new"
 
 func TestTheInstallerTakesNoBinaryThatAnyUserMayHavePutThere(t *testing.T) {
 	t.Parallel()
@@ -89,7 +110,7 @@ func TestTheInstallerSaysWhyTheRelayDoesNotStart(t *testing.T) {
 	b.fails(t, unpack+"sh install.sh", "another relay or program is using port 4236")
 	b.run(t, "test ! -e /usr/local/bin/holdmail; test ! -e /etc/holdmail")
 	b.write(t, settingsFile, "ARCHON_BIND_ADDRESS=192.0.2.1\n")
-	b.fails(t, unpack+"sh install.sh", "the relay does not start: listening on 192.0.2.1:4236: bind: cannot assign requested address; see journalctl -u holdmail\n")
+	b.fails(t, unpack+"sh install.sh", "the relay does not start: listening on 192.0.2.1:4236: bind: cannot assign requested address; see sudo journalctl -u holdmail\n")
 }
 
 func TestAFullDiskKeepsNoPartOfTheBinary(t *testing.T) {
@@ -138,13 +159,16 @@ func TestUninstallKeepsMailAndPurgeKeepsNothing(t *testing.T) {
 
 	b.run(t, "cd /root/holdmail; sh install.sh --uninstall --dry-run; "+selftest)
 	b.run(t, "cd /root/holdmail; sh install.sh --uninstall; test -s /var/lib/tor/holdmail/hostname; test ! -e /usr/local/bin/holdmail")
-	if now := b.run(t, "cat /etc/tor/torrc"); now != torrc {
-		t.Errorf("the torrc after the removal is\n%s\nwant\n%s", now, torrc)
-	}
 	b.run(t, "cd /root/holdmail; sh install.sh")
 	fetch(t, b, "")
+	// Tor still has the service, and may open the socket of the new relay.
+	b.run(t, `grep -x 'HiddenServicePort 80 unix:/run/holdmail/onion.sock' /etc/tor/torrc
+setpriv --reuid debian-tor --regid debian-tor --clear-groups test -w /run/holdmail/onion.sock`)
 
 	b.run(t, "cd /root/holdmail; sh install.sh --uninstall --purge; rm -r /root/holdmail /root/.config")
+	if now := b.run(t, "cat /etc/tor/torrc"); now != torrc {
+		t.Errorf("the torrc after the purge is\n%s\nwant\n%s", now, torrc)
+	}
 	if after := b.run(t, files); after != before {
 		t.Errorf("files before the installation:\n%s\nafter the removal:\n%s", before, after)
 	}

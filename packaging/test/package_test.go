@@ -28,12 +28,11 @@ holdmail check /root/copy | grep '^messages: 1 '`)
 		fetch(t, b, "")
 
 		// Without room on the disk that has the mail, the old relay keeps running.
-		b.run(t, `mkdir /srv/disk; mount -t tmpfs -o size=400m,mode=755 none /srv/disk; systemctl stop holdmail
-cp -a `+data+` /srv/disk/mail; rm /srv/disk/mail/holdmail.db.backup; mount --bind /srv/disk/mail `+data+`; systemctl start holdmail
-echo `+pid+` >/root/pid; fallocate -l $(($(stat -f -c '%a * %S' /srv/disk) - 4096)) /srv/disk/filler`)
+		fillTheDisk(t, b)
+		b.run(t, "echo "+pid+" >/root/pid")
 		b.fails(t, next+"2.deb", "has no room for a copy")
-		b.run(t, `test `+pid+` = "$(cat /root/pid)"; test ! -e `+saved+`.new; test ! -e `+saved)
-		b.run(t, "rm /srv/disk/filler; dpkg --configure holdmail; test -s "+saved+"; "+runs("holdmail", "/usr/bin/holdmail"))
+		b.run(t, `test `+pid+` = "$(cat /root/pid)"; `+keptTheCopy)
+		b.run(t, "rm /srv/disk/filler; dpkg --configure holdmail; holdmail check "+saved+"; "+runs("holdmail", "/usr/bin/holdmail"))
 
 		// The copy follows the mail, also into an installation after a removal.
 		b.run(t, "holdmail setup --data /srv/mail; rm -f /srv/mail/holdmail.db.backup; dpkg --remove holdmail")
