@@ -37,9 +37,9 @@ func ServiceName(folder string, tor User) (string, error) {
 	case !stat.IsDir():
 		return "", fmt.Errorf("%s is not a folder: move it away, and Tor creates the folder", folder)
 	case tor.Name != "" && stat.Sys().(*syscall.Stat_t).Uid != tor.uid:
-		return "", fmt.Errorf("%s must belong to Tor's user: chown -R %s: %s, then restart Tor", folder, tor.Name, folder)
+		return "", fmt.Errorf("%s must belong to Tor's user: sudo chown -R %s: %s, then restart Tor", folder, tor.Name, folder)
 	case stat.Mode().Perm()&0o077 != 0:
-		return "", fmt.Errorf("%s is accessible to other users, so Tor rejects it: chmod 700 %s, then restart Tor", folder, folder)
+		return "", fmt.Errorf("%s is accessible to other users, so Tor rejects it: sudo chmod 700 %s, then restart Tor", folder, folder)
 	}
 	text, err := os.ReadFile(filepath.Join(folder, "hostname"))
 	switch {
@@ -84,7 +84,7 @@ func CheckTarget(target string, tor User) error {
 	case errors.Is(err, fs.ErrPermission):
 		return tor.mayConnect(target) // the socket exists, but this process may not use it
 	case err != nil:
-		return fmt.Errorf("the relay does not listen at %s, the target of the onion service: start it (systemctl restart holdmail)", target)
+		return fmt.Errorf("the relay does not listen at %s, the target of the onion service: start it (sudo systemctl restart holdmail)", target)
 	}
 	c.Close()
 	if network == "unix" {

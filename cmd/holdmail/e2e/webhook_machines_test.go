@@ -108,7 +108,7 @@ func TestTryItOnOneComputer(t *testing.T) {
 	run("holdmail health", "", installed)
 	run(commands[0], "hm1.")
 	relay := start(commands[1])
-	url := run(commands[2], "/hooks/")
+	url := regexp.MustCompile(`http\S+/hooks/\S+`).FindString(run(commands[2], "/hooks/"))
 	pull := start(commands[3])
 	run(regexp.MustCompile(`http\S+`).ReplaceAllString(commands[4], url), "hello", installed, relay, pull)
 }
