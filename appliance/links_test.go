@@ -10,6 +10,7 @@ import (
 
 var (
 	markdownLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	printedPage  = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
 	heading      = regexp.MustCompile(`(?m)^#+ +(.+)$`)
 	notInAnchor  = regexp.MustCompile("[^a-z0-9 _-]")
 )
@@ -35,7 +36,30 @@ func TestLinksBetweenPages(t *testing.T) {
 	})
 }
 
-// The index links to every page of the manual and of docs/dev.
+// A page that the code or a package names must exist. So must one that a release prints, which cannot be corrected any more.
+func TestPrintedPagesExist(t *testing.T) {
+	exists := func(source, text string) {
+		for _, link := range printedPage.FindAllStringSubmatch(text, -1) {
+			page, err := os.ReadFile(filepath.Join("..", link[1]))
+			if err != nil || link[2] != "" && !hasHeading(string(page), link[2]) {
+				t.Errorf("%s names %s, which does not exist", source, link[0])
+			}
+		}
+	}
+	for _, extension := range []string{".go", ".sh", ".service", ".yaml", ".yml", ".toml", ".1"} {
+		walk(t, extension, func(name string) {
+			if !strings.HasSuffix(name, "_test.go") {
+				exists(name, read(t, name))
+			}
+		})
+	}
+	exists("a release", `docs/alerts.md docs/archon.md docs/backup.md docs/deliver.md docs/https.md docs/install.md docs/limits.md
+docs/notify.md docs/openpayload.md docs/owners.md docs/proxy.md docs/recipes.md#home-assistant docs/redis.md docs/resolving.md
+docs/settings.md docs/setup.md docs/status.md docs/tor.md docs/troubleshooting.md docs/webhooks.md
+docs/webhooks-home.md#stay-away-for-more-than-a-week`)
+}
+
+// The index links to every page of the manual, the reference and docs/dev.
 func TestTheIndexListsEveryPage(t *testing.T) {
 	index := read(t, "docs/README.md")
 	contributorPages := 0

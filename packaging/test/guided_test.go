@@ -44,12 +44,18 @@ func openPTY(t *testing.T) (pty, tty *os.File) {
 	return os.NewFile(uintptr(fd), "pty"), tty
 }
 
-// login returns once the shell waits for a command.
+// login returns once ann's shell waits for a command.
 func (b box) login(t *testing.T, screen *strings.Builder) session {
+	t.Helper()
+	return b.loginAs(t, "ann", screen)
+}
+
+// loginAs is like login for any user who has ann's prompt.
+func (b box) loginAs(t *testing.T, user string, screen *strings.Builder) session {
 	t.Helper()
 	pty, tty := openPTY(t)
 	defer tty.Close()
-	shell := exec.Command("./debian-box", "run", "--user", "ann", b.folder, "env", "TERM=dumb", "bash", "--login")
+	shell := exec.Command("./debian-box", "run", "--user", user, b.folder, "env", "TERM=dumb", "bash", "--login")
 	shell.Stdin, shell.Stdout, shell.Stderr = tty, tty, tty
 	shell.Env = append(os.Environ(), "TERM=dumb")
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}

@@ -3,8 +3,6 @@
 package test
 
 import (
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -15,24 +13,6 @@ const (
 	noPullRuns   = `test -z "$(grep -lsa 'holdmail.pul[l].$' /proc/[0-9]*/cmdline)"`
 	ownPullIsOff = `test "$(systemctl --user show --value -p ActiveState holdmail-pull)" != active; test ! -L .config/systemd/user/default.target.wants/holdmail-pull.service`
 )
-
-// homeCommands returns the commands with which the manual receives webhooks from GitHub.
-func homeCommands(t *testing.T) (commands []string) {
-	t.Helper()
-	page, err := os.ReadFile("../../docs/webhooks-home.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := strings.Cut(string(page), "\n## Receive webhooks from GitHub\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	for _, found := range regexp.MustCompile(`(?m)^    (\S.*?)(?: +# .*)?$`).FindAllStringSubmatch(section, -1) {
-		commands = append(commands, strings.ReplaceAll(found[1], "https://relay.example", "http://127.0.0.1:4236"))
-	}
-	if len(commands) != 4 {
-		t.Fatalf("the section has the commands %q, want four", commands)
-	}
-	return commands
-}
 
 // pingArrives sends a request as GitHub signs it, and waits for it in the file of ann's script.
 func pingArrives(t *testing.T, b box, url string) {
@@ -46,7 +26,7 @@ func pingArrives(t *testing.T, b box, url string) {
 
 func TestFourCommandsBringAWebhookToAScript(t *testing.T) {
 	t.Parallel()
-	b, commands := boot(t, "bookworm"), homeCommands(t)
+	b := boot(t, "bookworm")
 	install(t, b)
 	b.run(t, "useradd --create-home ann; loginctl enable-linger ann")
 	b.write(t, "etc/sudoers.d/ann", "ann ALL=NOPASSWD:ALL\n")
@@ -56,11 +36,11 @@ func TestFourCommandsBringAWebhookToAScript(t *testing.T) {
 	}
 	ann(unpackHere + `sh install.sh --pull; cd; mkdir bin; printf '#!/bin/sh\ncat >/home/ann/event\n' >bin/on-push; chmod +x bin/on-push`)
 
-	code := ann(commands[0] + " 2>hints")
-	ann(strings.Replace(commands[1], "<the code>", code, 1))
-	ann("if " + commands[3] + " 2>said; then exit 1; fi; grep 'nothing was changed' said; " + ownPullIsOff) // there is no hook yet
-	url := ann(`echo "It's a Secret to Everybody" | ` + commands[2])
-	ann(commands[3])
+	code := ann("holdmail pair --relay http://127.0.0.1:4236 2>hints")
+	ann("sudo holdmail setup --home " + code)
+	ann("if holdmail setup --pull 2>said; then exit 1; fi; grep 'nothing was changed' said; " + ownPullIsOff) // there is no hook yet
+	url := ann(`echo "It's a Secret to Everybody" | holdmail hook new github --verify github --to exec:$HOME/bin/on-push 2>hints`)
+	ann("holdmail setup --pull")
 	pingArrives(t, b, url)
 	ann("holdmail doctor home")
 

@@ -1,0 +1,72 @@
+//go:build box && long
+
+package test
+
+import "testing"
+
+// internet gives a box what the manual has around its Raspberry Pi: a home network, a router that forwards port 443 of a
+// public address, two disks, and stand-ins for Let's Encrypt, ntfy and Healthchecks. All of it is on the box's own interfaces.
+const internet = `ip link add eth0 type veth peer name cable; ip address add 192.168.1.5/24 dev eth0; ip link set eth0 up
+ip route add local 11.22.33.0/24 dev lo
+hostname raspberrypi
+printf '127.0.1.1 raspberrypi\n11.22.33.44 mail.example.org\n11.22.33.2 acme-v02.api.letsencrypt.org ntfy.sh hc-ping.com\n' >>/etc/hosts
+systemd-run --quiet systemd-socket-activate -l 11.22.33.44:443 /lib/systemd/systemd-socket-proxyd 127.0.0.1:4236
+for disk in usb ssd; do mkdir /srv/$disk /mnt/$disk; mount --bind /srv/$disk /mnt/$disk; done
+
+mkdir /etc/pebble; cd /etc/pebble
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=services -keyout key -out cert \
+	-addext subjectAltName=DNS:acme-v02.api.letsencrypt.org,DNS:ntfy.sh,DNS:hc-ping.com,IP:127.0.0.1
+echo '{"pebble":{"listenAddress":"127.0.0.1:14000","managementListenAddress":"127.0.0.1:15000","certificate":"cert","privateKey":"key",
+	"tlsPort":443,"httpPort":80,"profiles":{"default":{"description":"","validityPeriod":7776000}}}}' >config
+systemd-run --quiet --same-dir -E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_WFE_NONCEREJECT=0 /root/pebble -config config
+echo 'server {
+	listen 11.22.33.2:443 ssl; ssl_certificate /etc/pebble/cert; ssl_certificate_key /etc/pebble/key;
+	proxy_set_header Host $host;
+	if ($host !~ letsencrypt) { return 200 OK; }
+	location = /directory { proxy_pass https://127.0.0.1:14000/dir; }
+	location / { proxy_pass https://127.0.0.1:14000; }
+}' >/etc/nginx/conf.d/services.conf
+systemctl restart nginx
+cp cert /usr/local/share/ca-certificates/services.crt
+curl -fsS --retry 30 --retry-connrefused --retry-delay 1 --cacert cert -o /usr/local/share/ca-certificates/acme.crt https://127.0.0.1:15000/roots/0
+update-ca-certificates`
+
+// checkouts makes ann's folder a clone, and gives one each to the users who stand for the other computers of the manual.
+const checkouts = `git config --system safe.directory '*'; git config --system user.name holdmail; git config --system user.email holdmail@example.org
+mv /home/ann/holdmail /srv/origin; cd /srv/origin; git init -q; git add .; git commit -qm first
+useradd --create-home --shell /bin/bash ben; useradd --create-home --shell /bin/bash desk; loginctl enable-linger desk
+for user in ann ben desk; do
+	git clone -q /srv/origin /home/$user/holdmail
+	echo "PS1='[\$?] ann$ '; export PAGER=cat SYSTEMD_PAGER=" >>/home/$user/.profile
+	head -c 48213 /dev/urandom >/home/$user/menu.pdf
+	chown -R $user: /home/$user
+done
+ln -s /srv/go /usr/local/go; sed -i /HOLDMAIL_GO_DOWNLOADS/d /etc/environment`
+
+// bootForManual boots a Debian on which nothing of holdmail is installed. users get a warm cache for their builds.
+func bootForManual(t *testing.T, users ...string) box {
+	t.Helper()
+	b := bootWithCheckout(t, "bookworm", outside(t, "go env GOROOT"), "git", "nginx-light")
+	outside(t, `go build -C cmd/holdmail/e2e/acme -o "$1" github.com/letsencrypt/pebble/v2/cmd/pebble`, b.path("root/pebble"))
+	b.run(t, internet)
+	b.run(t, checkouts)
+	b.run(t, "export HOME=/root; "+warmCache)
+	for _, user := range users {
+		b.runAs(t, user, warmCache)
+	}
+	return b
+}
+
+// happenings returns what the manual says has happened before a section, as a script for root on the first machine.
+func happenings() map[string]string {
+	return map[string]string{
+		// A box has this machine's clock, which may have no time server.
+		"Test it from outside":   "holdmail doctor --dismiss || true",
+		"Upgrade":                "cd /srv/origin; git commit -q --allow-empty -m second",
+		"The relay does not run": "echo HOLDMAIL_LOG_LEVEL=loud >>/etc/holdmail/holdmail.env; ! systemctl restart holdmail",
+		"The database is damaged": `setpriv --reuid ben --regid ben --clear-groups env HOME=/home/ben holdmail send ann "This one is unlucky"
+systemctl stop holdmail; cd /mnt/ssd/holdmail
+for at in $(grep -abo '"ciphertext":"' holdmail.db | cut -d : -f 1); do printf '!' | dd of=holdmail.db bs=1 seek=$((at + 20)) conv=notrunc; done
+systemctl start holdmail`,
+	}
+}
