@@ -63,8 +63,11 @@ func alertsFile(c config.Config) string {
 // newAlerts needs the collector of problems.
 func (a *Appliance) newAlerts() alerts {
 	o := alertOptions(a.config)
-	o.Check, o.Alive, o.Log = a.problems.Check, a.canStoreMail, a.log
-	o.StateFile, o.Inherit = alertsFile(a.config), failedStartFile(a.config)
+	o.Check = a.problems.Check
+	o.Alive = a.canStoreMail
+	o.Log = a.log
+	o.StateFile = alertsFile(a.config)
+	o.Inherit = failedStartFile(a.config)
 	if peers := a.stores.Peers; peers != nil {
 		o.TakeTurn = func(ctx context.Context, news string) bool {
 			_, done, err := peers.TakeTurn(ctx, "alert "+news, turnTime, turnTime)

@@ -162,6 +162,7 @@ func (a *Appliance) open() (err error) {
 	if a.listeners, err = ingress.Open(listenOptions(c, a.certificates.TLSConfig(), a.sockets), limiter); err != nil {
 		return err
 	}
+	// From here on nothing can fail, and each part uses those before it.
 	a.waiters = mailbox.NewWaiters(maxWaiters(c, a.connections))
 	if a.stores.Peers != nil {
 		a.waiters.Share(a.stores.Peers)

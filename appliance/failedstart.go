@@ -76,15 +76,19 @@ func (f failedStart) run(ctx context.Context, cause error, start func() error) e
 func (f failedStart) options(cause error) alert.Options {
 	c := f.config
 	o := alertOptions(c)
-	o.HeartbeatURL, o.Log = "", f.log
+	o.HeartbeatURL = "" // a relay that cannot start must not look alive
+	o.Log = f.log
 	// A mistyped onion name must not make the relay reveal its address.
 	if errors.Is(cause, config.ErrInvalid) && strings.Contains(strings.ToLower(cause.Error()), "onion") {
-		o.Way.OnlyTor, o.Name = true, "holdmail relay"
+		o.Way.OnlyTor = true
+		o.Name = "holdmail relay"
 	}
-	o.StateFile, o.Inherit = alertsFile(c), failedStartFile(c)
+	o.StateFile = alertsFile(c)
+	o.Inherit = failedStartFile(c)
 	writable := o.StateFile != "" && unix.Access(c.DataFolder, unix.W_OK) == nil
 	if !writable && c.StateFolder != "" && durable.MakeFolder(c.StateFolder) == nil {
-		o.StateFile, o.Inherit = failedStartFile(c), ""
+		o.StateFile = failedStartFile(c)
+		o.Inherit = ""
 	}
 	return o
 }
@@ -115,7 +119,8 @@ func cannotStart(cause error) alert.Problem {
 		Text: "the relay cannot start: " + cause.Error(), Remedy: "run sudo holdmail doctor on its machine",
 	}
 	if errors.Is(cause, config.ErrInvalid) { // the error may quote a secret
-		p.Subject, p.Text = "settings", "the relay cannot start: its settings are wrong"
+		p.Subject = "settings"
+		p.Text = "the relay cannot start: its settings are wrong"
 	}
 	return alert.Problem{Problem: p, Key: kinds.CannotStart.KeyAbout(p.Subject)}
 }

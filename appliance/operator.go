@@ -24,10 +24,12 @@ func (a *Appliance) openControl() *control.Server {
 	if c.ControlSocket == "" {
 		return nil
 	}
+	// Both stay nil without OpenPayload, which tells the socket that it is off.
 	var dids control.Directory
 	var personas control.Personas
 	if a.openPayload != nil {
-		dids, personas = a.openPayload.directory, a.openPayload.directory
+		dids = a.openPayload.directory
+		personas = a.openPayload.directory
 	}
 	settings := control.Settings{File: c.File}
 	for _, s := range c.Settings {

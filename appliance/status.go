@@ -84,7 +84,8 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 	a.addBackups(&s)
 	s.LeftBehind = a.leftBehind.Status(ctx)
 	routes, _ := a.dispatch.Report(ctx) // the status of the store says what is wrong
-	s.Targets, s.DeadLetters = routes.Targets, append([]status.DeadLetters{}, routes.DeadLetters...)
+	s.Targets = routes.Targets
+	s.DeadLetters = append([]status.DeadLetters{}, routes.DeadLetters...)
 	return s
 }
 
@@ -130,7 +131,8 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 	s.Policies.Ignored = a.dispatch.IgnoredPolicies()
 	if server := a.stores.Server; server != nil {
 		shown, advice := server.Place(ctx)
-		s.Server, s.Durability = shown, server.Durability()
+		s.Server = shown
+		s.Durability = server.Durability()
 		s.Redis = &status.Redis{Replicas: server.Replicas(), Shortfall: errors.Is(err, storage.ErrNotReplicated), Warnings: server.Warnings()}
 		if advice.Problem != "" {
 			s.Redis.Warnings = append(s.Redis.Warnings, advice.Problem+": "+advice.Remedy)

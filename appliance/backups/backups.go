@@ -38,7 +38,8 @@ func CreateInSeries(path, series string) (*File, error) {
 	b := &File{path: path, series: series}
 	folder := filepath.Dir(path)
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		folder, b.numbered = path, true
+		folder = path
+		b.numbered = true
 	}
 	if err := b.open(folder); err != nil {
 		return nil, errors.Join(err, b.Close())

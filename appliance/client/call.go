@@ -90,13 +90,14 @@ type answer struct {
 
 // Read implements io.Reader. More than max bytes are an error.
 func (a *answer) Read(p []byte) (int, error) {
-	p = p[:min(int64(len(p)), a.left+1)]
+	p = p[:min(int64(len(p)), a.left+1)] // one byte more shows that the answer is too long
 	a.timer.Resume()
 	n, err := a.body.Read(p)
 	a.timer.Progress(n)
 	a.timer.Pause() // saving a message may take long
 	if int64(n) > a.left {
-		n, a.left = int(a.left), 0
+		n = int(a.left)
+		a.left = 0
 		return n, longAnswer(a.max)
 	}
 	a.left -= int64(n)

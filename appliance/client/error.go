@@ -109,7 +109,9 @@ func errorOf(res *http.Response, b []byte) *Error {
 	}
 	switch {
 	case json.Unmarshal(b, &body) == nil:
-		e.Message, e.Code, e.Revision = body.Error+body.Reason, body.Code, body.Revision
+		e.Message = body.Error + body.Reason
+		e.Code = body.Code
+		e.Revision = body.Revision
 	case bytes.HasPrefix(b, []byte(notHTTPS)):
 		e.Message = "this port speaks HTTPS: give the URL of the relay, which begins with https://"
 	}

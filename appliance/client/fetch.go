@@ -50,7 +50,8 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 	if err != nil {
 		return err
 	}
-	r.wait, r.maxAnswer = wait, c.MaxAnswer
+	r.wait = wait
+	r.maxAnswer = c.MaxAnswer
 	answer, err := c.open(ctx, r)
 	if err != nil {
 		return err

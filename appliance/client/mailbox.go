@@ -94,7 +94,8 @@ func (c *Client) Remove(ctx context.Context, owner *identity.Identity, ids []str
 		}
 		next := min(len(ids), maxIDs)
 		n, err := c.removeWith(ctx, p, ids[:next])
-		removed, ids = removed+n, ids[next:]
+		removed += n
+		ids = ids[next:]
 		if err != nil || len(ids) == 0 {
 			return removed, err
 		}

@@ -22,7 +22,8 @@ type names struct{ variables, flags []string }
 // knownNames spares each unknown variable the table of settings.
 var knownNames = sync.OnceValue(func() (n names) {
 	for _, s := range settings(new(Config)) {
-		n.variables, n.flags = append(n.variables, s.env), append(n.flags, s.flag)
+		n.variables = append(n.variables, s.env)
+		n.flags = append(n.flags, s.flag)
 	}
 	return n
 })

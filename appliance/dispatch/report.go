@@ -150,16 +150,20 @@ func (s *Service) report(ctx context.Context, mailbox string, r *status.Routes, 
 		}
 	}
 	err := s.eachBacklog(ctx, mailbox, func(b *backlog) {
-		count, since := int64(len(b.entries)), time.UnixMicro(b.worst.received).UTC()
+		count := int64(len(b.entries))
+		since := time.UnixMicro(b.worst.received).UTC()
 		unlisted := mailbox == "" && !b.listed
 		if b.dead {
 			r.AddDeadLetters(status.DeadLetters{Reason: b.text, Count: count, Newest: time.UnixMicro(b.newest).UTC(), Unlisted: unlisted})
 			return
 		}
-		key, name, known := b.trouble, b.text, troubles[b.trouble].Value
+		key := b.trouble
+		name := b.text
+		known := troubles[b.trouble].Value
 		overdue := known.Reason != "" && !known.Worked && (b.worst.late || time.Since(since) > s.RouteTimeout)
 		if _, ok := targets[key]; !ok && len(targets) >= maxReported {
-			key, name = "", status.OtherTargets
+			key = ""
+			name = status.OtherTargets
 		}
 		targets[key] = targets[key].And(status.Target{Name: name, Waiting: count, Since: &since, Failing: overdue, Unlisted: overdue && unlisted})
 	})

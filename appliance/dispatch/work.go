@@ -133,11 +133,11 @@ func (s *Service) attemptNow(ctx context.Context, d delivery) outcome {
 		d.queue.sent = true
 		return taken
 	case ctx.Err() != nil, errors.Is(err, errLeaseOver), errors.Is(err, ErrPaused):
-		return stopped
+		return stopped // the cause is here, and must not count against the target
 	case errors.Is(err, storage.ErrDamaged):
 		s.Log.Error("an envelope is damaged, and is not sent on", "cause", err)
 		s.troubles.failed(d.Mailbox, d.target().service, storage.ErrDamaged.Error())
-		return goneIf(s.save(ctx, d, nil))
+		return goneIf(s.save(ctx, d, nil)) // no other target could get it either
 	case limited.Err() != nil:
 		err = errTooSlow
 	}
@@ -168,7 +168,10 @@ func (s *Service) postpone(d delivery, f failure, took time.Duration) {
 	if f.backoff == unwilling {
 		size = d.Size
 	}
-	f.envelope, f.received, f.probe, f.hung = d.ID, d.Received, d.probe, took >= hangTime && f.silent || took >= restartTime*firstRetry/10
+	f.envelope = d.ID
+	f.received = d.Received
+	f.probe = d.probe
+	f.hung = took >= hangTime && f.silent || took >= restartTime*firstRetry/10
 	d.queue.moved = true // smaller envelopes may follow, and others may expire before the next try
 	s.troubles.delayed(d.Mailbox, d.target().service, f.reason)
 	s.delays.extend(d.queue.key, f.backoff, f, size, took+time.Duration(d.target().Waited)*time.Second)
@@ -218,7 +221,9 @@ func (s *Service) overtaken(ctx context.Context, d delivery) bool {
 // Otherwise it saves for how long the plan has waited, so that restarts do not put the end off. To spare the
 // disk, it saves only an eighth of the timeout at a time. The wait for a standby is over after a few tries, and each is saved.
 func (s *Service) skip(ctx context.Context, d delivery) bool {
-	t, p, delay := s.timing(d), d.patienceWith(d.to), s.delays.of(d.queue.key, d.Size)
+	t := s.timing(d)
+	p := d.patienceWith(d.to)
+	delay := s.delays.of(d.queue.key, d.Size)
 	d.queue.retryAt = t.action()
 	switch now := time.Now(); {
 	case delay.since.IsZero():
@@ -233,7 +238,8 @@ func (s *Service) skip(ctx context.Context, d delivery) bool {
 	default:
 		return s.fail(ctx, d, (*plan).giveUp, delay.reason)
 	}
-	waited, saved := time.Since(delay.since), time.Duration(d.target().Waited)*time.Second
+	waited := time.Since(delay.since)
+	saved := time.Duration(d.target().Waited) * time.Second
 	step := time.Second
 	if p.haste == afterTimeout {
 		step = max(s.RouteTimeout/8, step)

@@ -113,7 +113,8 @@ func (f *findings) answered(s status.Snapshot, a status.Address, self *bool) {
 
 // unreached explains the error of a call to an address.
 func (f *findings) unreached(s status.Snapshot, a status.Address, err error) {
-	c, own := routeOf(s, a).explain(err), certificateFor(s, a)
+	c := routeOf(s, a).explain(err)
+	own := certificateFor(s, a)
 	switch {
 	case a.Kind == status.UnixSocket && errors.Is(err, fs.ErrPermission):
 		f.untested(a, "this user may not open it", "run sudo holdmail doctor")
@@ -146,12 +147,14 @@ func routeOf(s status.Snapshot, a status.Address) route {
 		relay: cmp.Or(s.AddressOf(status.UnixSocket), s.Address), connect: connectionAdvice(s, a),
 	}
 	if len(s.Certificates) > 0 {
-		r.relay, r.certificate = s.Address, cmp.Or(s.Certificates[0].File, "the certificate file of the server at that address")
+		r.relay = s.Address
+		r.certificate = cmp.Or(s.Certificates[0].File, "the certificate file of the server at that address")
 		r.acme = s.Certificates[0].File == ""
 	}
 	switch {
 	case a.Kind == status.Onion:
-		r.setting, r.relay = "HOLDMAIL_ONION_NAME", "the relay (sudo holdmail tor --write)"
+		r.setting = "HOLDMAIL_ONION_NAME"
+		r.relay = "the relay (sudo holdmail tor --write)"
 	case a.Kind == status.UnixSocket:
 		r.setting = "HOLDMAIL_LISTEN_UNIX"
 	case a.URL == s.Endpoint:

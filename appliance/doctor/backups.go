@@ -63,10 +63,12 @@ func (f *findings) nightlyBackup(s status.Snapshot) {
 	switch {
 	case unit.Failed() && unit.Exit == "203": // systemd could not execute the program
 		do = "run sudo systemctl edit holdmail-backup, and write holdmail without a path such as /usr/local/bin; or run sudo holdmail setup --backups FOLDER"
-		r.Failed, r.Cause = unit.Time, "its unit names a program that does not exist, for example in a drop-in from install.sh after a switch to the Debian package"
+		r.Failed = unit.Time
+		r.Cause = "its unit names a program that does not exist, for example in a drop-in from install.sh after a switch to the Debian package"
 	case unit.Failed() && (r.Failed.IsZero() || unit.Time.Sub(r.Failed) > time.Minute):
 		do = "see sudo journalctl -u holdmail-backup, check that its disk is mounted and has space, and run sudo systemctl start holdmail-backup"
-		r.Failed, r.Cause = unit.Time, fmt.Sprintf("systemd reports %s %s", unit.Result, cmp.Or(unit.Exit, "before its start"))
+		r.Failed = unit.Time
+		r.Cause = fmt.Sprintf("systemd reports %s %s", unit.Result, cmp.Or(unit.Exit, "before its start"))
 	}
 	if unit.Failed() || !r.Failed.IsZero() {
 		failure := f.wrong(kinds.BackupFailed, do, backupFailed, status.NightlyBackup, r.Cause).about(string(status.NightlyBackup)).lastAt(r.Failed)

@@ -14,7 +14,9 @@ const minute = "2006-01-02 15:04 MST"
 
 func (f *findings) certificates(s status.Snapshot) {
 	for _, c := range s.Certificates {
-		domain, do, why := cmp.Or(c.Domain, "this relay"), renewalAdvice(c), lastFailure(c)
+		domain := cmp.Or(c.Domain, "this relay")
+		do := renewalAdvice(c)
+		why := lastFailure(c)
 		switch {
 		case c.Expires == nil:
 			f.wrong(kinds.CertificateMissing, do, "there is no certificate for %s yet%s", domain, why).about(c.Domain)

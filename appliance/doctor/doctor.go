@@ -74,14 +74,16 @@ func (f *findings) wrong(kind kinds.Kind, do, format string, values ...any) *Fin
 }
 
 func (f *Finding) of(kind kinds.Kind) *Finding {
-	f.Kind, f.Key = string(kind), kind.Key()
+	f.Kind = string(kind)
+	f.Key = kind.Key()
 	return f
 }
 
 // about tells a problem from others of its kind, such as those of other addresses or hooks. The subject is a part of
 // stored keys, so its words never change.
 func (f *Finding) about(subject string) *Finding {
-	f.Subject, f.Key = subject, kinds.Kind(f.Kind).KeyAbout(subject)
+	f.Subject = subject
+	f.Key = kinds.Kind(f.Kind).KeyAbout(subject)
 	return f
 }
 

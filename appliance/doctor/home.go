@@ -68,7 +68,8 @@ func checkHome(ctx context.Context, h HomeComputer) (f findings, seen homeResult
 	queue, losses, err := f.relay(ctx, h)
 	before := len(f)
 	f.targets(ctx, h)
-	seen.relay, seen.badTarget = err, slices.ContainsFunc(f[before:], Finding.Wrong)
+	seen.relay = err
+	seen.badTarget = slices.ContainsFunc(f[before:], Finding.Wrong)
 	seen.pull = f.pull(h)
 	f.age(h, queue, seen.pull)
 	f.failed(ctx, h)

@@ -52,7 +52,8 @@ func (a *homeAlerts) check(ctx context.Context) []Finding {
 	for i := range f {
 		if p := &f[i]; p.Wrong() {
 			p.unsure = p.unsure || unsettled && p.Last.IsZero() || slices.Contains(echoes, p.Key)
-			p.Text, p.Do = a.ids.hide(p.Text), a.ids.hide(p.Do)
+			p.Text = a.ids.hide(p.Text)
+			p.Do = a.ids.hide(p.Do)
 			p.Subject = a.ids.hide(p.Subject)
 			if p.Key == kinds.PullTrouble.KeyAbout(handingOver) && !seen.pull.cannotReach() {
 				p.Text = "holdmail pull: a program fails, and deliveries wait; holdmail hook log says which"

@@ -70,6 +70,7 @@ func (f *findings) space(s status.Store) {
 	before := len(*f)
 	const raise = "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES if the disk has space, or keep mail for fewer people: see HOLDMAIL_MAILBOXES"
 	const raiseCount = "raise HOLDMAIL_MAX_MESSAGES, or keep mail for fewer people: see HOLDMAIL_MAILBOXES"
+	// One cause shows in several figures, so only the most specific is reported.
 	switch {
 	case s.Redis != nil && s.Redis.Shortfall:
 		f.wrong(kinds.StoreFails, status.ShortfallAdvice, "new mail is refused: %s", s.Problem)

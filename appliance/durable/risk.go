@@ -31,7 +31,8 @@ func RiskAt(path, what, move string) (r Risk, found bool) {
 		r.Remedy = "turn the overlay off (on Raspberry Pi OS: sudo raspi-config, Performance Options, and reboot), or " + move
 	case isOverlay:
 		r.Text = fmt.Sprintf("%s is in an overlay file system; if that is a container's own layer, a new container lacks %s", path, what)
-		r.Remedy, r.Memory = "mount a volume there", false
+		r.Remedy = "mount a volume there"
+		r.Memory = false
 	case isMemory(disk) || isOnRAMDisk(existing):
 		r.Text = fmt.Sprintf("a reboot loses %s, because %s is in memory", what, path)
 		r.Remedy = move
@@ -98,6 +99,7 @@ func usualFilesInMemory() uint64 {
 		return 0
 	}
 	pages := func(units uint64) uint64 { return units * uint64(machine.Unit) / uint64(os.Getpagesize()) }
-	all, high := pages(uint64(machine.Totalram)), pages(uint64(machine.Totalhigh))
+	all := pages(uint64(machine.Totalram))
+	high := pages(uint64(machine.Totalhigh))
 	return min(all/2, all-high)
 }

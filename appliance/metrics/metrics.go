@@ -54,7 +54,8 @@ func (h *handler) recent(ctx context.Context) []byte {
 	if ctx.Err() != nil {
 		return nil // the snapshot may be empty
 	}
-	h.text, h.time = format(snapshot), time.Now()
+	h.text = format(snapshot)
+	h.time = time.Now()
 	return h.text
 }
 

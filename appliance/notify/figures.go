@@ -35,7 +35,8 @@ func (f *figures) count(wait time.Duration, err error) {
 			all.Sent++
 		case !errors.Is(err, errHeld):
 			all.Failed++
-			all.Reason, all.LastFailure = reasonOf(err), new(time.Now())
+			all.Reason = reasonOf(err)
+			all.LastFailure = new(time.Now())
 		}
 	})
 }

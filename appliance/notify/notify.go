@@ -174,7 +174,8 @@ func (n *Notifier) record(ctx context.Context, m *mailbox, wait time.Duration, e
 		m.arrived = time.Now()
 		m.postpone(max(wait, n.options.Interval))
 	case m.tries+1 < maxTries:
-		m.tries, m.arrived = m.tries+1, time.Now()
+		m.tries++
+		m.arrived = time.Now()
 		m.postpone(n.options.Interval)
 	default:
 		m.told(n.options.Interval)

@@ -139,7 +139,8 @@ func Size(bytes int64) string {
 		return fmt.Sprintf("%d bytes", bytes)
 	}
 	for bytes >= 1<<20 && len(units) > 1 {
-		bytes, units = bytes>>10, units[1:]
+		bytes >>= 10
+		units = units[1:]
 	}
 	if bytes < 10<<10 {
 		return fmt.Sprintf("%d.%d %s", bytes>>10, bytes%(1<<10)*10>>10, units[0])

@@ -60,7 +60,10 @@ func (r *Routes) AddTarget(t Target) {
 // And returns the figures of t and u together.
 func (t Target) And(u Target) Target {
 	t.Unlisted = (t.Failing || u.Failing) && !t.failsForListed() && !u.failsForListed()
-	t.Name, t.Waiting, t.Failed, t.Failing = cmp.Or(t.Name, u.Name), t.Waiting+u.Waiting, t.Failed+u.Failed, t.Failing || u.Failing
+	t.Name = cmp.Or(t.Name, u.Name)
+	t.Waiting += u.Waiting
+	t.Failed += u.Failed
+	t.Failing = t.Failing || u.Failing
 	t.FailedForListed += u.FailedForListed
 	if t.Since == nil || u.Since != nil && u.Since.Before(*t.Since) {
 		t.Since = u.Since

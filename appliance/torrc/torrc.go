@@ -88,13 +88,16 @@ func Merge(text string, s Service) (string, error) {
 // splitAtBlock returns the text before and after the block. Without a block, before is
 // the whole text.
 func splitAtBlock(text string) (before, after string, err error) {
-	from, to, offset, marks := 0, 0, 0, ""
+	var from, to, offset int
+	marks := "" // a b for each line that begins a block, and an e for each that ends one
 	for line := range strings.Lines(text) {
 		switch strings.TrimSpace(line) {
 		case begin:
-			from, marks = offset, marks+"b"
+			from = offset
+			marks += "b"
 		case end:
-			to, marks = offset+len(line), marks+"e"
+			to = offset + len(line)
+			marks += "e"
 		}
 		offset += len(line)
 	}

@@ -63,7 +63,8 @@ func newLog(c config.Config) *slog.Logger {
 // start opens the relay, and returns the settings as far as it has read them. If ctx ends, it returns no relay and no error.
 func (s serve) start(ctx context.Context, version cli.Version) (*appliance.Appliance, config.Config, error) {
 	loaded, err := s.load()
-	c, warnings := loaded.Config, append(loaded.Problems, loaded.Warnings...)
+	c := loaded.Config
+	warnings := append(loaded.Problems, loaded.Warnings...)
 	if err != nil {
 		return nil, c, err
 	}

@@ -74,14 +74,16 @@ func (a *Clock) count() (synced bool) {
 	if !synced {
 		return false
 	}
-	a.anchor, a.exact = anchor{a.clock.Now(), a.counted}, true
+	a.anchor = anchor{a.clock.Now(), a.counted}
+	a.exact = true
 	return true
 }
 
 // advance adds the time that has passed in this boot.
 func (a *Clock) advance() {
 	elapsed := a.clock.Elapsed()
-	a.counted, a.at = a.counted+elapsed-a.at, elapsed
+	a.counted += elapsed - a.at
+	a.at = elapsed
 }
 
 // Now returns the store's age and the best known wall-clock time. After the wall clock was

@@ -179,7 +179,7 @@ func (w *writer) try(tasks []*task, results []error) (failed int, err error) {
 			return i, results[i]
 		}
 	}
-	if !t.changed() {
+	if !t.changed() { // a batch of refusals costs no sync
 		t.keepCounted()
 		return failed, nil
 	}
@@ -211,7 +211,8 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 	if err := w.keepFreeList(); err != nil {
 		return err
 	}
-	db, id := w.store.db, tx.ID()
+	db := w.store.db
+	id := tx.ID()
 	maxSize := w.space.Size()
 	if needed > 0 {
 		var err error
@@ -224,7 +225,7 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 			return err
 		}
 	}
-	db.MaxSize = int(maxSize)
+	db.MaxSize = int(maxSize) // bbolt must not grow the file beyond what is reserved
 	if err := guard.Do(tx.Commit); err != nil {
 		if errors.Is(err, guard.ErrPage) && isVisible(db, id) {
 			return fmt.Errorf("after writing: %v", err)
@@ -234,7 +235,8 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 		}
 		return err
 	}
-	w.committed, w.synced = id, time.Now()
+	w.committed = id
+	w.synced = time.Now()
 	w.warn(w.space.Measure(db))
 	w.freeList = pages.Head{}
 	return nil

@@ -231,6 +231,7 @@ func (r *Restoration) Close() (err error) {
 	if r.present != nil {
 		err = errors.Join(err, r.present.Close())
 	}
-	r.prepared, r.present = "", nil
+	r.prepared = ""
+	r.present = nil
 	return err
 }

@@ -57,7 +57,8 @@ func (c *copier) streamBucket(to *stream.Bucket, from tree, path bucketPath) err
 		if value != nil {
 			return to.Put(key, value)
 		}
-		path, inner := append(slices.Clip(path), key), from.Bucket(key)
+		path := append(slices.Clip(path), key)
+		inner := from.Bucket(key)
 		if !slices.ContainsFunc(c.trees, path.overlaps) {
 			return nil
 		}

@@ -31,10 +31,12 @@ func newTxn(tx *bbolt.Tx, s *Store) (*txn, error) {
 	age, now := s.age.Now()
 	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, changes: s.writer.changes, headWhole: checkHead(tx) == nil}
 	for _, l := range []*recordLog{&t.mail, &t.hooks} {
-		l.records, l.owners = t.recorded(l.records), t.recorded(l.owners)
+		l.records = t.recorded(l.records)
+		l.owners = t.recorded(l.owners)
 	}
 	t.loadShares(s, age)
-	t.mail.records.FillPercent, t.hooks.records.FillPercent = appendFill, appendFill
+	t.mail.records.FillPercent = appendFill
+	t.hooks.records.FillPercent = appendFill
 	return t, errors.Join(t.mail.loadState(tx), t.hooks.loadState(tx))
 }
 

@@ -240,7 +240,9 @@ type batch struct {
 }
 
 func (b *batch) add(t *task) {
-	b.tasks, b.bytes, b.pages = append(b.tasks, t), b.bytes+t.bytes, b.pages+t.pages
+	b.tasks = append(b.tasks, t)
+	b.bytes += t.bytes
+	b.pages += t.pages
 }
 
 func (b *batch) full() bool {

@@ -99,7 +99,8 @@ const maxTries = 10
 // callOn runs a call on a connection, with the clock of this relay.
 func (s *Store) callOn(c redis.Conn, name string, args ...any) (r reply, err error) {
 	for range maxTries {
-		line, own := *s.clock.line.Load(), s.clock.own.Load()
+		line := *s.clock.line.Load()
+		own := s.clock.own.Load()
 		now, wall := own.Now()
 		if !s.opts.ListExpired {
 			wall = time.Time{}

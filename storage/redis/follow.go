@@ -42,7 +42,8 @@ func (s *Store) follow(c redis.Conn) (reading, error) {
 	if err != nil {
 		return r, err
 	}
-	own, moved := s.clock.own.Load(), r.line != *s.clock.line.Load()
+	own := s.clock.own.Load()
+	moved := r.line != *s.clock.line.Load()
 	if moved && r.line != noLine {
 		own.Set(min(own.Age(), r.estimate()))
 	}
@@ -82,7 +83,8 @@ func (s *Store) watchClock(c redis.Conn) error {
 	s.clock.mu.Lock()
 	defer s.clock.mu.Unlock()
 	r, err := s.follow(c)
-	own, line := s.clock.own.Load(), *s.clock.line.Load()
+	own := s.clock.own.Load()
+	line := *s.clock.line.Load()
 	if err != nil || r.isRecent() && r.sinceMark() < s.markInterval() && r.mark.state == running && agree(own.Age(), r.estimate()) {
 		return err
 	}

@@ -111,7 +111,8 @@ func (s *Store) tryJoining(c redis.Conn) (*age.Clock, error) {
 		}
 	case !sure || !agree(own.Age(), byWall): // a running relay would have renewed the mark after a jump
 		own.Set(r.estimate())
-		known, sure = true, agree(r.estimate(), byWall)
+		known = true
+		sure = agree(r.estimate(), byWall)
 	}
 	own.Raise(r.saved)
 	line := r.line

@@ -98,7 +98,8 @@ func testMailAfterRestart(t *testing.T, d Durable, crash bool) {
 		}
 		want = append(want, text)
 	}
-	held, ids := b.totals(), b.list("ann")
+	held := b.totals()
+	ids := b.list("ann")
 	for range 3 {
 		b = d.again(b, crash)
 		b.wantMail("ann", want...)

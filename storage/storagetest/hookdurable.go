@@ -41,7 +41,8 @@ func testHooksAfterRestart(t *testing.T, d Durable, crash bool) {
 		}
 		want = append(want, sealed)
 	}
-	held, before := b.hookTotals(), b.deliveries("")
+	held := b.hookTotals()
+	before := b.deliveries("")
 	for range 3 {
 		b = d.again(b, crash)
 		b.wantDeliveries(want...)
@@ -63,7 +64,8 @@ func testHooksAfterRestart(t *testing.T, d Durable, crash bool) {
 // differs from every id that was ever reserved.
 func testIDsAfterRestart(t *testing.T, d Durable, crash bool) {
 	b := d.Open.open(t, nil)
-	seen, newest := map[string]bool{}, ""
+	seen := map[string]bool{}
+	newest := ""
 	for range 5 {
 		for i := range 20 {
 			r := b.reserve("", "a")

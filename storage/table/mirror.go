@@ -97,7 +97,8 @@ func (t Table) copyRows(ctx context.Context, to Table) (n int, err error) {
 		if err := to.replace(ctx, from, end, rows); err != nil {
 			return n, err
 		}
-		from, n = end, n+len(rows)
+		from = end
+		n += len(rows)
 	}
 	return n, nil
 }

@@ -124,7 +124,8 @@ func ReadAll[T any](ctx context.Context, t Table, prefix string, names []string)
 			if err := decode(row.Value, &v); err != nil {
 				return nil, err
 			}
-			all, names = append(all, v), names[1:]
+			all = append(all, v)
+			names = names[1:]
 		}
 	}
 	return all, nil

@@ -55,7 +55,7 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 		return nil, TextError{err}
 	}
 	if public, _, _ := publicKey(id); words != nil && id.Method() == "peer" && public.Curve == did.Ed25519 {
-		return recoverDID(id, words)
+		return recoverDID(id, words) // an address of ours, whose phrase gives both keys
 	}
 	keyID := name
 	if _, fragment, _ := strings.Cut(name, "#"); fragment == "" {
@@ -65,6 +65,7 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 	if _, inDID, _ := publicKey(id); err != nil || inDID || words == nil {
 		return i, err
 	}
+	// What remains is the phrase of an Archon wallet, which also gives the keys that open mail.
 	i.keyID = cmp.Or(keyID, string(id)+archonAgreementKey)
 	i.agreement, i.former, err = position.agreementKeys(words)
 	return i, err

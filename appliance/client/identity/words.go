@@ -21,11 +21,13 @@ const bitsPerWord = 11
 
 // phraseOf returns the words for 16 to 32 bytes of entropy (BIP 39).
 func phraseOf(entropy []byte) []string {
-	sumBits, hash := len(entropy)/4, sha256.Sum256(entropy)
+	sumBits := len(entropy) / 4 // the checksum has one bit for every 32
+	hash := sha256.Sum256(entropy)
 	bits := new(big.Int).SetBytes(append(slices.Clip(entropy), hash[0]))
 	bits.Rsh(bits, uint(8-sumBits))
-	list, words := strings.Fields(english), make([]string, 3*sumBits)
-	for i := range slices.Backward(words) {
+	list := strings.Fields(english)
+	words := make([]string, 3*sumBits)
+	for i := range slices.Backward(words) { // the lowest bits are the last word
 		words[i] = list[new(big.Int).And(bits, big.NewInt(1<<bitsPerWord-1)).Int64()]
 		bits.Rsh(bits, bitsPerWord)
 	}
@@ -44,7 +46,8 @@ func entropyOf(words []string) ([]byte, error) {
 	if len(words) < 12 || len(words) > 24 || len(words)%3 != 0 {
 		return nil, fmt.Errorf("want a recovery phrase of 12 to 24 words, in steps of three, not %d", len(words))
 	}
-	list, bits := strings.Fields(english), new(big.Int)
+	list := strings.Fields(english)
+	bits := new(big.Int)
 	for i, word := range words {
 		n, found := slices.BinarySearch(list, word)
 		if !found {

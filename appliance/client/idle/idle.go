@@ -46,7 +46,8 @@ type Timer struct {
 // expires. The caller must call Stop.
 func WithTimeout(ctx context.Context, timeout, wait time.Duration) (context.Context, *Timer) {
 	if timeout <= 0 {
-		timeout, wait = math.MaxInt64, 0
+		timeout = math.MaxInt64
+		wait = 0
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	t := &Timer{timeout: timeout, cancel: cancel, left: timeout + wait, started: time.Now()}
@@ -63,7 +64,8 @@ func (t *Timer) Reset() {
 }
 
 func (t *Timer) reset() {
-	t.left, t.moved = t.timeout, 0
+	t.left = t.timeout
+	t.moved = 0
 	if t.timeout < math.MaxInt64/(1+maxBuffered/drainedPerTimeout) {
 		t.left += t.timeout * time.Duration(t.buffered/drainedPerTimeout)
 	}

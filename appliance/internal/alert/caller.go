@@ -29,7 +29,8 @@ func newCaller(o Options, address, what string) *caller {
 	}
 	c := &caller{url: address, what: what, log: o.Log}
 	c.notifier = notify.New(notify.Options{Client: o.Way.Client(what, o.Log)})
-	c.calls.Tor, c.calls.NoProxy = o.Way.NeedsTor(address), o.Way.Forbids(address)
+	c.calls.Tor = o.Way.NeedsTor(address)
+	c.calls.NoProxy = o.Way.Forbids(address)
 	if c.calls.NoProxy {
 		outgoing.WarnOfNoProxy(o.Log, what)
 	}
@@ -55,9 +56,13 @@ func (c *caller) call(ctx context.Context, now time.Time, request func() error) 
 	defer c.mu.Unlock()
 	switch {
 	case err == nil:
-		c.calls.Sent, c.calls.LastSent, c.calls.Failing = c.calls.Sent+1, now, 0
+		c.calls.Sent++
+		c.calls.LastSent = now
+		c.calls.Failing = 0
 	case ctx.Err() == nil:
-		c.calls.Failed, c.calls.Failing, c.calls.Reason = c.calls.Failed+1, c.calls.Failing+1, err.Error()
+		c.calls.Failed++
+		c.calls.Failing++
+		c.calls.Reason = err.Error()
 		if c.calls.Failing == 1 {
 			c.log.Warn(c.what+" cannot be sent, and are tried again", "cause", err)
 		}

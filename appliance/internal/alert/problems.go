@@ -172,7 +172,8 @@ func (s *state) posted(r *record, n news, now time.Time) {
 	r.turn = ""
 	r.Behind = time.Time{}
 	if n == ended || n == passed {
-		r.Told, r.Ended = time.Time{}, now
+		r.Told = time.Time{}
+		r.Ended = now
 		return
 	}
 	r.Told = now

@@ -52,7 +52,8 @@ func newScrubber(urls ...string) (s scrubber) {
 // problems returns the problems as they may be posted and saved.
 func (s scrubber) problems(found []Problem) (clean []Problem) {
 	for _, p := range found {
-		p.Text, p.Remedy = s.text(p.Text), s.text(p.Remedy)
+		p.Text = s.text(p.Text)
+		p.Remedy = s.text(p.Remedy)
 		clean = append(clean, p)
 	}
 	return clean

@@ -99,7 +99,8 @@ func (s *state) save() {
 	padded := append(slices.Clone(text), bytes.Repeat([]byte{' '}, max(reserved-len(text), 0))...)
 	err := durable.ReplaceFile(s.file, padded, 0o600)
 	if err == nil || overwrite(s.file, padded) == nil {
-		s.saved, s.failing = text, false
+		s.saved = text
+		s.failing = false
 		return
 	}
 	if !s.failing {

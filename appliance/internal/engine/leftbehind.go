@@ -73,10 +73,13 @@ func (l *LeftBehind) Status(ctx context.Context) []status.LeftBehind {
 		}
 	}
 	if ctx.Err() != nil { // the errors say nothing about the stores
-		l.record, l.identified, l.pausedAt = before, false, time.Time{}
+		l.record = before
+		l.identified = false
+		l.pausedAt = time.Time{}
 		return l.found
 	}
-	l.found, l.record.Former = found, kept
+	l.found = found
+	l.record.Former = kept
 	if !reflect.DeepEqual(before, l.record) {
 		l.save()
 	}
@@ -103,7 +106,9 @@ func (l *LeftBehind) identify(ctx context.Context) {
 		return
 	}
 	if url, err := redis.Locate(ctx, l.config.RedisURL, ranOnRedis(l.config)); err == nil {
-		l.record.Current.Origin, l.record.Current.URL, l.identified = origin, url, true
+		l.record.Current.Origin = origin
+		l.record.Current.URL = url
+		l.identified = true
 	}
 }
 
@@ -153,7 +158,8 @@ func (l *LeftBehind) servesAnother(u usedStore) bool {
 
 // read lists what a former store has. HasRow means that mail was migrated there from the store in use.
 func (l *LeftBehind) read(ctx context.Context, u usedStore) (storage.Waiting, error) {
-	c, row := u.in(l.config), migration.RecordKey(l.record.Current.Origin)
+	c := u.in(l.config)
+	row := migration.RecordKey(l.record.Current.Origin)
 	if u.Engine != "redis" {
 		if isHidden(c) {
 			return storage.Waiting{}, errors.New("the service cannot see home folders")

@@ -105,19 +105,22 @@ func (r *Record) current(ctx context.Context, owner did.ID, age time.Duration) (
 
 // inspect reads the mailbox of w, and fills in the rest.
 func (r *Record) inspect(ctx context.Context, w waiting) (waiting, error) {
-	quiet, messages := min(r.ShortestTTL/2, time.Hour), 0 // mail that has yet to arrive does not run out before
+	quiet := min(r.ShortestTTL/2, time.Hour) // mail that has yet to arrive does not run out before
+	messages := 0
 	for m, err := range r.Mail.List(ctx, string(w.owner), "") {
 		if err != nil {
 			return w, err
 		}
-		w.newest, messages = m.Position, messages+1
+		w.newest = m.Position
+		messages++
 		if m.Shortened || m.Position <= w.fetched {
 			continue
 		}
 		until := untilRunningOut(r.Now().Sub(m.Received), m.Left, r.LongestTTL)
 		quiet = min(quiet, max(until, 0))
 		if until <= 0 {
-			w.Expiring, w.last = Sum(w.Expiring, expiring(m.Left)), m.Position
+			w.Expiring = Sum(w.Expiring, expiring(m.Left))
+			w.last = m.Position
 		}
 	}
 	if w.Count > 0 && messages >= largeMailbox {

@@ -110,7 +110,8 @@ func (r *Record) count(totalKey, owner string, c counts, matters bool) {
 	if r.isListed(owner) {
 		events[1].Rank = tally.Listed
 		if c.Refused.N > 0 {
-			events[1].Value.MaxBytes, events[1].Value.MaxMessages = r.Caps.RecipientBytes, r.Caps.RecipientMessages
+			events[1].Value.MaxBytes = r.Caps.RecipientBytes
+			events[1].Value.MaxMessages = r.Caps.RecipientMessages
 			r.refusals.add(did.ID(owner), c.Refused)
 		}
 		if matters {

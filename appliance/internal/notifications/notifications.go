@@ -46,7 +46,8 @@ type Owners interface {
 // Open returns the notifiers that the settings ask for. list may be nil unless the settings name a file of owners.
 // ownHost is the host of the relay's public URL, or "".
 func Open(c config.Config, list Owners, ownHost string, way outgoing.Rule, s engine.Stores, log *slog.Logger) (Service, error) {
-	n, peers := Service{way: way, peers: s.Peers}, s.Peers
+	peers := s.Peers
+	n := Service{way: way, peers: peers}
 	if peers != nil {
 		n.changed = make(chan struct{}, 1)
 		peers.Hear(fetchedTopic, func(mailbox []byte) { n.All.Fetched(string(mailbox)) })
@@ -72,6 +73,7 @@ func Open(c config.Config, list Owners, ownHost string, way outgoing.Rule, s eng
 	if err != nil {
 		return n, err
 	}
+	// Strangers choose these URLs, so they reach only public hosts, and their failures are not worth a warning.
 	public := egress.Rules{Ports: []uint16{443}, Elsewhere: true, OwnHost: ownHost}
 	notifier := notify.New(notify.Options{
 		Of:             status.ClientURLs,
@@ -85,7 +87,9 @@ func Open(c config.Config, list Owners, ownHost string, way outgoing.Rule, s eng
 		Level:          slog.LevelDebug,
 	})
 	clients.Send = notifier.Text
-	n.All, n.urls, n.Clients = append(n.All, notifier), append(n.urls, clients.URL), clients
+	n.All = append(n.All, notifier)
+	n.urls = append(n.urls, clients.URL)
+	n.Clients = clients
 	return n, nil
 }
 
@@ -144,7 +148,8 @@ func (n Service) openClients(c config.Config, s engine.Stores) (*subscription.Se
 		Changed: func() { peers.Tell(urlsTopic, nil) }, Now: s.Now,
 	}
 	if peers != nil {
-		o.URLs, o.Codes = peers.Document("notify urls"), peers.Document("notify codes")
+		o.URLs = peers.Document("notify urls")
+		o.Codes = peers.Document("notify codes")
 		peers.Hear(urlsTopic, func([]byte) {
 			select {
 			case n.changed <- struct{}{}:

@@ -107,7 +107,8 @@ func (m Memo[T]) change(tx *table.Tx, now time.Duration, key string, rank Rank, 
 	if tx.GetUnlessDamaged(m.Prefix+key, &e) {
 		e = timed[T]{Until: 1, Rank: rank} // it is counted already
 	}
-	value, found := next(e.at(now)), e.Until != 0
+	value := next(e.at(now))
+	found := e.Until != 0
 	if value == e.at(now) {
 		return true
 	}
@@ -116,7 +117,8 @@ func (m Memo[T]) change(tx *table.Tx, now time.Duration, key string, rank Rank, 
 			tx.Count(m.counter(e.Rank), -1, 0)
 		}
 		tx.Count(m.counter(rank), 1, m.Limits[rank].Max)
-		e.Rank, found = rank, true
+		e.Rank = rank
+		found = true
 	}
 	if found {
 		tx.Put(m.Prefix+key, timed[T]{now + m.Limits[min(e.Rank, Total)].Keep, e.Rank, value})

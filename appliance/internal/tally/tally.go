@@ -194,7 +194,8 @@ func (t *Tally[T]) takeLocked() []Record[T] {
 	taken := slices.SortedFunc(maps.Values(t.unsaved), func(a, b Record[T]) int {
 		return cmp.Or(cmp.Compare(b.Rank, a.Rank), cmp.Compare(a.Key, b.Key))
 	})
-	t.unsaved, t.waiting = map[string]Record[T]{}, [ranks]int{}
+	t.unsaved = map[string]Record[T]{}
+	t.waiting = [ranks]int{}
 	return taken
 }
 

@@ -85,7 +85,8 @@ func Open(o Options) (*Service, error) {
 
 // withoutJumps returns a clock that follows now, but not a jump ahead. By it, expired URLs are removed for good.
 func withoutJumps(now func() time.Time) func() time.Time {
-	first, began := now().Round(0), time.Now()
+	first := now().Round(0)
+	began := time.Now()
 	return func() time.Time {
 		return slices.MinFunc([]time.Time{now().Round(0), first.Add(time.Since(began))}, time.Time.Compare)
 	}
@@ -127,7 +128,8 @@ func (s *Service) Set(ctx context.Context, owner did.ID, target, code string, cl
 	if err := s.Refresh(ctx); err != nil {
 		return time.Time{}, err
 	}
-	key, now := keyOf(string(owner)), s.options.Now()
+	key := keyOf(string(owner))
+	now := s.options.Now()
 	urls := s.urls.known()
 	known := urls[key].URL == target && now.Before(urls[key].Expires)
 	switch {

@@ -182,7 +182,8 @@ func (s *Store) attach(tx *table.Tx, p *parcel, to part, a Arrival) error {
 		tx.Put(idKey(a.Box, a.ID), at)
 		s.charge(tx, to.Source, rememberedBytes)
 	}
-	to.Body, p.Freed = body, 0
+	to.Body = body
+	p.Freed = 0
 	tx.Put(at.key(), to)
 	s.hold(tx, p, body, +1)
 	return nil
@@ -190,7 +191,8 @@ func (s *Store) attach(tx *table.Tx, p *parcel, to part, a Arrival) error {
 
 // hold counts a body as one of a parcel, or with the sign -1 no longer.
 func (s *Store) hold(tx *table.Tx, p *parcel, b Body, sign int64) {
-	p.Held, p.Bytes = p.Held+int(sign), p.Bytes+sign*b.Size
+	p.Held += int(sign)
+	p.Bytes += sign * b.Size
 	s.charge(tx, b.Source, sign*heldBytes)
 }
 
@@ -220,7 +222,8 @@ func (s *Store) unstage(tx *table.Tx, p *parcel) {
 func (s *Store) deliver(tx *table.Tx, p *parcel, a Arrival, now time.Duration) {
 	route := a.Route
 	if p.Routed && route.Note != nil && a.CopyFor != openpayload.Archive { // it has come back, and has had its job
-		route.Shelves, route.Note = append(slices.Clip(route.Shelves), openpayload.Cache), nil
+		route.Shelves = append(slices.Clip(route.Shelves), openpayload.Cache)
+		route.Note = nil
 		route.Unlisted = route.Shelves
 	}
 	s.unstage(tx, p)
@@ -229,7 +232,9 @@ func (s *Store) deliver(tx *table.Tx, p *parcel, a Arrival, now time.Duration) {
 		if !p.Routed && p.wasOn(openpayload.Archive) { // that copy must not shorten the life of this one
 			p.Expires = max(p.Expires, p.Began+a.Route.TTL)
 		}
-		p.Routed, p.Pushed, p.Shortened = true, a.Route.isLive(), route.Shortened
+		p.Routed = true
+		p.Pushed = a.Route.isLive()
+		p.Shortened = route.Shortened
 	}
 	p.Forget = p.Expires
 	if p.Routed {

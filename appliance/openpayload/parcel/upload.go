@@ -64,7 +64,10 @@ func (u *Upload) Size() int64 { return u.size }
 func (u *Upload) Digest() []byte { return u.digest.Sum(nil) }
 
 // Addressed records that the envelope has named its recipient. A refusal that is not nil stops the storing.
-func (u *Upload) Addressed(refusal error) { u.addressed, u.refusal = true, cmp.Or(u.refusal, refusal) }
+func (u *Upload) Addressed(refusal error) {
+	u.addressed = true
+	u.refusal = cmp.Or(u.refusal, refusal)
+}
 
 // Write implements io.Writer. It never fails.
 func (u *Upload) Write(p []byte) (int, error) {
@@ -77,7 +80,8 @@ func (u *Upload) Write(p []byte) (int, error) {
 			continue
 		}
 		n := min(len(rest), pieceBytes-len(u.pending[last]))
-		u.pending[last], rest = append(u.pending[last], rest[:n]...), rest[n:]
+		u.pending[last] = append(u.pending[last], rest[:n]...)
+		rest = rest[n:]
 	}
 	return len(p), nil
 }
@@ -96,7 +100,8 @@ func (u *Upload) beginPiece() error {
 			return err
 		}
 	}
-	u.pending, u.spare = append(u.pending, u.spare[0][:0]), u.spare[1:]
+	u.pending = append(u.pending, u.spare[0][:0])
+	u.spare = u.spare[1:]
 	return nil
 }
 
@@ -118,7 +123,9 @@ func (u *Upload) Flush() (b Body, err error) {
 		return err
 	})
 	if err == nil {
-		u.stored, u.pending, u.spare = b, nil, u.pending
+		u.stored = b
+		u.spare = u.pending // the buffers that were written are reused for the next pieces
+		u.pending = nil
 	}
 	return b, explain(err)
 }

@@ -97,7 +97,7 @@ func (p *Pull) take(s *sealed, dated time.Time, hook Hook, path string, request 
 	var err error
 	if j.path, err = hook.route(path); err != nil {
 		p.refusePath(j, hook, s.Live, err)
-		return taken
+		return taken // a refusal is a result too: the relay need not offer it again
 	}
 	id := identify(hook, j.path, request)
 	if hook.Verify != "" {
@@ -112,7 +112,7 @@ func (p *Pull) take(s *sealed, dated time.Time, hook Hook, path string, request 
 		}
 		j.entry.Verified = hook.Verify
 		if unchecked.proven {
-			id.former = unchecked.digests
+			id.former = unchecked.digests // the same request may have come before the hook had verify=
 		}
 	}
 	j.entry.Digests = id.digests

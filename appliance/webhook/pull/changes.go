@@ -45,7 +45,8 @@ func (p *Pull) commit() {
 	saved := p.unsaved
 	p.unsaved = changes{}
 	for _, j := range saved.jobs {
-		j.changed, j.request = false, nil
+		j.changed = false
+		j.request = nil // the journal has it now
 		delete(p.fresh, j)
 		delete(p.checked, j)
 		if !j.entry.Waits() {

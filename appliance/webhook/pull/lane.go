@@ -154,20 +154,25 @@ func (p *Pull) startHandler(ctx context.Context, l *lane, j *job) {
 		j.attempt(l.to).queued = false
 		return
 	}
-	l.busy, p.handling.last = append(l.busy, j), l
+	l.busy = append(l.busy, j)
+	p.handling.last = l
 	size := j.entry.Size
-	p.handling.jobs, p.handling.bytes = p.handling.jobs+1, p.handling.bytes+size
-	e, d := j.entry, Delivery{ID: j.entry.ID, Hook: p.hookOf(&j.entry), Received: receiptOf(j.entry), Repeat: t.Marked}
+	p.handling.jobs++
+	p.handling.bytes += size
+	e := j.entry // a copy, because the handler runs beside the loop that changes the job
+	d := Delivery{ID: j.entry.ID, Hook: p.hookOf(&j.entry), Received: receiptOf(j.entry), Repeat: t.Marked}
 	d.Verified = e.Verified != "" && e.Verified == d.Hook.Verify
 	if j.request != nil {
-		d.Request, d.Path = *j.request, j.path
+		d.Request = *j.request
+		d.Path = j.path
 	}
 	p.work(func() func() {
 		began := time.Now()
 		answer, err := p.handOver(ctx, l.to, d, e)
 		took := time.Since(began)
 		return func() {
-			p.handling.jobs, p.handling.bytes = p.handling.jobs-1, p.handling.bytes-size
+			p.handling.jobs--
+			p.handling.bytes -= size
 			j.attempt(l.to).queued = false
 			p.settle(ctx, l, j, result{answer, err, took})
 		}

@@ -33,7 +33,8 @@ func Open(key seal.Key, e journal.Entry, sealed []byte) (d Delivery, err error) 
 func OpenFor(hooks []Hook, key seal.Key, e journal.Entry, sealed []byte) (Delivery, error) {
 	d, err := Open(key, e, sealed)
 	if i := slices.IndexFunc(hooks, func(h Hook) bool { return h.hash() == e.HookHash }); i >= 0 {
-		d.Hook, d.Verified = hooks[i], e.Verified != "" && e.Verified == hooks[i].Verify
+		d.Hook = hooks[i]
+		d.Verified = e.Verified != "" && e.Verified == hooks[i].Verify
 	}
 	return d, err
 }

@@ -55,8 +55,10 @@ func (p *Pull) startPoll(ctx context.Context) {
 		p.pollFailed(err)
 		return
 	}
-	p.polls.busy, p.polls.prepared = true, false
-	wait, asked := pollWait, time.Now()
+	p.polls.busy = true
+	p.polls.prepared = false
+	wait := pollWait
+	asked := time.Now()
 	if p.Once || p.polls.full != nil {
 		wait = 0
 	}
@@ -97,7 +99,8 @@ func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took 
 		return
 	}
 	p.pauses.relay.reset()
-	p.polls.drained, p.polls.problem = len(deliveries) == 0, ""
+	p.polls.drained = len(deliveries) == 0
+	p.polls.problem = ""
 	p.polls.forgotten = p.Journal.Forgotten(p.Now(), p.Relay.time())
 	came := map[arrival]int{}
 	for i := range deliveries {
@@ -107,7 +110,8 @@ func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took 
 		p.Log.Warn("deliveries stay at the relay", "cause", p.polls.problem)
 	}
 	p.updateStatus(func(s *Status) {
-		s.Trouble, s.Polled = p.polls.problem, p.Now()
+		s.Trouble = p.polls.problem
+		s.Polled = p.Now()
 		p.refused.count(s, p.Now())
 	})
 	switch {
@@ -129,7 +133,8 @@ func (p *Pull) pollFailed(err error) {
 	}
 	p.updateStatus(func(s *Status) { s.Trouble = err.Error() })
 	if p.Once {
-		p.polls.drained, p.missed = true, err
+		p.polls.drained = true
+		p.missed = err
 		return
 	}
 	p.pausePolls(p.pauses.relay.next())

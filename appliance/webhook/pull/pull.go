@@ -120,7 +120,8 @@ func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.L
 func (p *Pull) Run(ctx context.Context) error {
 	ctx, p.stop = context.WithCancel(ctx)
 	defer p.end()
-	p.status.LastTurnedAway, p.status.LastExpired = p.Previous.LastTurnedAway, p.Previous.LastExpired
+	p.status.LastTurnedAway = p.Previous.LastTurnedAway
+	p.status.LastExpired = p.Previous.LastExpired
 	p.polls.readings.add(p.Previous.Updated)
 	if err := p.readHooks(); err != nil {
 		return err

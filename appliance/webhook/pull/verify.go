@@ -76,10 +76,12 @@ func (p *Pull) answerProbe(j *job) {
 
 // withholdProbe settles a probe that is in the journal, as one that came before its hook named the sender.
 func withholdProbe(j *job) {
-	j.entry.Verified, j.entry.Unverified = "", true
+	j.entry.Verified = ""
+	j.entry.Unverified = true
 	for i, t := range j.entry.Targets {
 		if t.State != journal.Accepted {
-			j.entry.Targets[i].State, j.entry.Targets[i].Error = journal.Repeat, errProbe.Error()
+			j.entry.Targets[i].State = journal.Repeat
+			j.entry.Targets[i].Error = errProbe.Error()
 		}
 	}
 }
@@ -88,10 +90,12 @@ func withholdProbe(j *job) {
 // mistyped or rotated.
 func (p *Pull) setUnverified(j *job, cause error) {
 	p.Log.Warn("delivery set aside: "+cause.Error(), "id", j.entry.ID, "hook", j.entry.Hook)
-	j.entry.Verified, j.entry.Unverified = "", true
+	j.entry.Verified = ""
+	j.entry.Unverified = true
 	for i, t := range j.entry.Targets {
 		if t.State == journal.Waiting {
-			j.entry.Targets[i].State, j.entry.Targets[i].Error = journal.SetAside, cause.Error()
+			j.entry.Targets[i].State = journal.SetAside
+			j.entry.Targets[i].Error = cause.Error()
 		}
 	}
 }
@@ -146,13 +150,16 @@ func (p *Pull) verifyKept(j *job, hook Hook) (err error) {
 		if err != nil {
 			return err
 		}
-		t.Known, t.Alike, t.Marked = fresh.Known, fresh.Alike, t.Marked || fresh.Marked
+		t.Known = fresh.Known
+		t.Alike = fresh.Alike
+		t.Marked = t.Marked || fresh.Marked
 		if fresh.State == journal.Repeat {
 			t = fresh
 		}
 		j.entry.Targets[i] = t
 	}
-	j.entry.Verified, j.entry.Unverified = hook.Verify, false
+	j.entry.Verified = hook.Verify
+	j.entry.Unverified = false
 	j.entry.Digests = append(id.digests, j.entry.Digests[:min(len(j.entry.Digests), journal.MaxDigests-len(id.digests))]...)
 	return nil
 }

@@ -73,7 +73,8 @@ func (c *homeClock) set(ctx context.Context, polled time.Time) {
 	c.last(ctx)
 	c.mu.Lock()
 	due := c.rows != nil && polled.Sub(c.saved).Abs() >= saveEvery
-	c.polled, c.loaded = polled, true
+	c.polled = polled
+	c.loaded = true
 	if due {
 		c.saved = polled
 	}

@@ -74,7 +74,10 @@ func (r *registry) AnswerWait(_ context.Context, hook storage.Hook) (wait time.D
 }
 
 func (r *registry) Lease(ctx context.Context, max int, maxBytes int64, d time.Duration) (batch []storage.LeasedDelivery, err error) {
-	now, bytes, last, all := time.Now(), int64(0), "", true
+	now := time.Now()
+	bytes := int64(0)
+	last := ""  // the id up to which the queue was read
+	all := true // whether that was its end
 	for kept, err := range r.store.List(ctx, "") {
 		if err != nil {
 			return nil, errors.Join(err, r.Release(ctx, batch))

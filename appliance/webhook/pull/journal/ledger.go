@@ -64,7 +64,8 @@ func expiryOf(value []byte) int64 {
 func idValue(e *Entry, at time.Time) []byte {
 	received := max(e.latestDate().UnixMilli(), 1)
 	if e.Unverified {
-		at, received = at.Add(keepUnverified-Keep), 0
+		at = at.Add(keepUnverified - Keep)
+		received = 0
 	}
 	return binary.BigEndian.AppendUint64(append(expiryValue(at), shareOf(e).text()...), uint64(received))
 }

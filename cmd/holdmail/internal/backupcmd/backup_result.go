@@ -42,7 +42,8 @@ func (b Backup) record(ctx context.Context, failure error) {
 	case failure == nil:
 		run.Succeeded = time.Now()
 	case ctx.Err() == nil:
-		run.Failed, run.Cause = time.Now(), causeOf(failure)
+		run.Failed = time.Now()
+		run.Cause = causeOf(failure)
 	case run.Kind == status.NightlyBackup: // systemd calls that a failure
 		run.Interrupted = time.Now()
 	default:

@@ -57,7 +57,9 @@ func (b Backup) asNightly() (Backup, error) {
 	if err != nil {
 		return b, err
 	}
-	b.File, b.Keep, b.keys = n.Folder, n.Keep, n.Keys
+	b.File = n.Folder
+	b.Keep = n.Keep
+	b.keys = n.Keys
 	return b, n.CheckDisk()
 }
 
@@ -148,7 +150,8 @@ func (b Backup) gather(relay wholeRelay, version cli.Version) (w *wholeBackup, e
 		w.lacks = errors.Join(w.lacks, fmt.Errorf("earlier backups contain the key of %s, so none is removed: put the key back, "+
 			"or remove HOLDMAIL_ONION_NAME from the settings to give up the address", relay.Config.OnionName))
 	}
-	m.Time, m.Version = time.Now().Truncate(time.Second), string(version)
+	m.Time = time.Now().Truncate(time.Second)
+	m.Version = string(version)
 	m.Host, _ = os.Hostname() // only helps to tell backups apart
 	m.DataID, m.Installation, err = recovery.Identify(relay.Config.DataFolder)
 	return w, err

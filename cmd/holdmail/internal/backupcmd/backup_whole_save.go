@@ -42,7 +42,7 @@ func (w *wholeBackup) addMail(ctx context.Context, found foundRelay, relay whole
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %w", errNotRestorable, err), scratch.Close())
 	}
-	waiting, err := bolt.ReadWaiting(scratch.Path(), clock.System{}, 0, "")
+	waiting, err := bolt.ReadWaiting(scratch.Path(), clock.System{}, 0, "") // only for the store's id, which rotation needs
 	if err != nil {
 		return nil, errors.Join(err, scratch.Close())
 	}
@@ -51,7 +51,8 @@ func (w *wholeBackup) addMail(ctx context.Context, found foundRelay, relay whole
 	if err != nil {
 		return nil, errors.Join(err, scratch.Close())
 	}
-	w.database, w.Manifest.Messages = database, checked.Messages
+	w.database = database
+	w.Manifest.Messages = checked.Messages
 	return func() error { return errors.Join(database.Close(), scratch.Close()) }, nil
 }
 

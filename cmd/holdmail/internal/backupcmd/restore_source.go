@@ -64,7 +64,8 @@ func (s *source) readKind(ctx context.Context) error {
 	if err != nil && err != io.EOF {
 		return err
 	}
-	s.content, s.kind = content, whole.KindOf(head)
+	s.content = content
+	s.kind = whole.KindOf(head)
 	isDatabase := len(head) >= 20 && string(head[16:20]) == "\xed\xda\x0c\xed" // bbolt's magic number, after the page header
 	if s.kind == whole.Other && !isDatabase && (strings.HasSuffix(s.path, ".age") || strings.HasSuffix(s.path, ".tar")) {
 		return fmt.Errorf("%s: %w: it does not begin like a backup%s", s.path, whole.ErrDamaged, s.advice(whole.ErrDamaged))

@@ -56,6 +56,7 @@ func (f NightlyFlags) SetUpBackups(ctx context.Context, s cli.ServiceSettings, f
 		return errors.New("this relay is not the system service, so it has no backup timer: create a key with age-keygen, " +
 			"and let cron run holdmail backup --whole --recipient PUBLIC-KEY --keep 7 FOLDER")
 	}
+	// A damaged file stops the command unless the keys in it are to be replaced anyway.
 	old, err := recovery.ReadNightly()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && f.Recipient == nil && !f.NewKey {
 		return err
@@ -77,7 +78,7 @@ func (f NightlyFlags) SetUpBackups(ctx context.Context, s cli.ServiceSettings, f
 	if err = enableNightly(ctx, n); err == nil {
 		err = firstBackup(ctx, n, made)
 	}
-	if err != nil && old.Folder != "" && old.Folder != n.Folder {
+	if err != nil && old.Folder != "" && old.Folder != n.Folder { // backups that worked must go on
 		n.Folder, n.Disk = old.Folder, old.Disk
 		err = errors.Join(err, returnToFolder(n))
 	}

@@ -63,7 +63,8 @@ func (h host) State(ctx context.Context) (s state, err error) {
 	}
 	s.Config = loaded.Config
 	s.running, _ = cli.AskRelay(ctx, h.relay.Sockets(), control.Status) // doctor reports a relay that is stopped
-	s.list, s.closed = owners.New(s.Mailboxes.Owners), s.Mailboxes.Owners != nil
+	s.list = owners.New(s.Mailboxes.Owners)
+	s.closed = s.Mailboxes.Owners != nil
 	if s.Mailboxes.File != "" {
 		if s.list, err = readOwners(s.Mailboxes.File); err != nil {
 			return s, fmt.Errorf("reading the list of owners %s: %w", s.Mailboxes.File, err)
@@ -75,7 +76,8 @@ func (h host) State(ctx context.Context) (s state, err error) {
 	s.earlier = h.user.earlierIdentities()
 	s.hasTimer = h.relay.Kind == installed.OfSystem && h.relay.HasService()
 	s.nightly, _ = recovery.ReadNightly() // setup --backups reports a damaged file
-	s.freeBytes, s.is32Bit = -1, strconv.IntSize == 32
+	s.freeBytes = -1                      // unknown
+	s.is32Bit = strconv.IntSize == 32
 	if free, limited, _ := boltfile.FreeAt(s.DataFolder); s.Engine == "bolt" && limited {
 		s.freeBytes = free
 	}

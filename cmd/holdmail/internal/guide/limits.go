@@ -62,7 +62,8 @@ func (d *dialogue) limits(ctx context.Context, s state) error {
 func familyLimits(s state) offer {
 	o := offer{state: s}
 	if !s.isSet("HOLDMAIL_OWNER_TTL") && !s.isSet("ARCHON_DIDCOMM_MESSAGE_TTL_MS") {
-		o.OwnerTTL, o.set = familyTTL, []string{"HOLDMAIL_OWNER_TTL=30d"}
+		o.OwnerTTL = familyTTL
+		o.set = []string{"HOLDMAIL_OWNER_TTL=30d"}
 	}
 	if s.freeBytes >= 0 && s.freeBytes < diskParts*photoUpload+s.DiskFloor {
 		return o

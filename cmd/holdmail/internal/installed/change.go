@@ -42,7 +42,7 @@ func (r Relay) Apply(ctx context.Context, c Change) (config.Loaded, error) {
 		return config.Loaded{}, err
 	}
 	defer unlock()
-	text, after, err := r.WithoutCallerEnv().plan(c)
+	text, after, err := r.WithoutCallerEnv().plan(c) // the service does not see this shell's variables
 	if err != nil {
 		return after, err
 	}

@@ -110,7 +110,9 @@ func (s *Scratch) Write(p []byte) (int, error) {
 
 // Check reads everything in the database, as a relay with the settings c would. Damage is an error.
 func (s *Scratch) Check(ctx context.Context, c config.Config) (status.Check, error) {
-	c.Engine, c.DataFolder, c.DiskFloor = "bolt", s.inFolder(), 0
+	c.Engine = "bolt"
+	c.DataFolder = s.inFolder()
+	c.DiskFloor = 0
 	file, err := s.file.Stat()
 	if err != nil {
 		return status.Check{}, err

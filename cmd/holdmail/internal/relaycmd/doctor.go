@@ -135,6 +135,7 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 	if !errors.Is(err, cli.ErrNoRelay) {
 		return relayReport{}, cli.Interrupted(ctx, err)
 	}
+	// No relay answers. Wrong settings are then a finding, since they are the likeliest reason.
 	relay := d.Installation()
 	loaded, invalid := relay.Load()
 	if invalid != nil && !errors.Is(invalid, config.ErrInvalid) {

@@ -79,7 +79,8 @@ func (f Fetch) pickups(ctx context.Context) (relays []string, pickups []pickup.P
 		pickups[0], err = f.Pickup(ctx, owner)
 	}
 	for i := range pickups {
-		pickups[i].Wait, pickups[i].Leave = time.Duration(f.Wait)*time.Second, f.Keep
+		pickups[i].Wait = time.Duration(f.Wait) * time.Second
+		pickups[i].Leave = f.Keep
 	}
 	return relays, pickups, err
 }

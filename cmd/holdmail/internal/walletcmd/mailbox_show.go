@@ -31,7 +31,9 @@ func (s MailboxShow) Run(ctx context.Context) error {
 		return err
 	}
 	p.Leave, p.Relay.Peek = true, true
-	p.Relay.MaxEnvelope, p.Relay.MaxAnswer = p.Relay.MaxAnswer, math.MaxInt64-1
+	// Only one message is in memory at a time, so the limit applies to that and not to the answer.
+	p.Relay.MaxEnvelope = p.Relay.MaxAnswer
+	p.Relay.MaxAnswer = math.MaxInt64 - 1
 	p.Store = messageList{os.Stdout, p.Owner.DID()}
 	var losses status.Losses
 	p.Relay = p.Relay.WithLosses(func(l status.Losses) { losses = l })

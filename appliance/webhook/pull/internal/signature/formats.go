@@ -41,7 +41,8 @@ func readStripe(r webhook.Request) (c claim, err error) {
 	if c.time == "" {
 		return c, errors.New("its Stripe-Signature has no time")
 	}
-	c.hash, c.signed = sha256.New, stripeText(c.time, r.Body)
+	c.hash = sha256.New
+	c.signed = stripeText(c.time, r.Body)
 	return c, nil
 }
 

@@ -59,10 +59,12 @@ func (s Sender) Check(a Arrival, secrets []string) (Proof, error) {
 	if err != nil {
 		return Proof{}, err
 	}
-	urls, wrong := []string{""}, ErrWrong
+	urls := []string{""}
+	wrong := ErrWrong
 	if c.withURL {
 		c.signed = append([][]byte{[]byte(a.Below)}, c.signed...)
-		urls, wrong = withPorts(a.URLs), fmt.Errorf("%w, or the sender has called another URL than that of the hook", ErrWrong)
+		urls = withPorts(a.URLs)
+		wrong = fmt.Errorf("%w, or the sender has called another URL than that of the hook", ErrWrong)
 	}
 	if !slices.ContainsFunc(secrets, func(secret string) bool { return len(s.matching(c, secret, urls)) > 0 }) {
 		return Proof{}, wrong
@@ -164,7 +166,8 @@ func header(r webhook.Request, name string) (value string, err error) {
 	found := 0
 	for _, h := range r.Headers {
 		if strings.EqualFold(h[0], name) {
-			value, found = h[1], found+1
+			value = h[1]
+			found++
 		}
 	}
 	switch {

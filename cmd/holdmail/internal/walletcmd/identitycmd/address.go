@@ -26,6 +26,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	if paths.IsTaken(file) && !n.Replace {
 		return fmt.Errorf("%s: file exists, and a key is never overwritten: use --replace to set it aside, or --file to choose another file", file)
 	}
+	// The endpoint becomes a part of the DID, so the relay is asked for it first.
 	survey, err := n.survey(ctx, at)
 	if err != nil {
 		return err

@@ -46,7 +46,8 @@ func spellings(at egress.Endpoint) (all []string) {
 	if at.Host == "localhost" || at.Host == "127.0.0.1" {
 		hosts = []string{"localhost", "127.0.0.1"}
 	}
-	all, root := []string{at.String()}, strings.TrimSuffix(at.Path, "/didcomm")
+	all = []string{at.String()}
+	root := strings.TrimSuffix(at.Path, "/didcomm")
 	for _, at.Host = range hosts {
 		for _, scheme := range []string{"https://", "http://"} {
 			all = append(all, scheme+at.Authority()+root+"/didcomm", scheme+at.Authority()+root)

@@ -61,7 +61,8 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 	if stat, err := os.Lstat(path); err == nil && stat.Mode().IsRegular() && stat.Size() == int64(len(m.Envelope)) {
 		return e, false, nil
 	}
-	s.known[e.ID], s.used = true, true
+	s.known[e.ID] = true
+	s.used = true
 	s.batch = append(s.batch, pending{e.ID, m.ID, m.Envelope, s.arrival(m)})
 	// Batches start small and double, so that a slow relay's first messages can be shown before its answer ends.
 	if s.batch.isFull() || len(s.batch) > s.written {
@@ -78,7 +79,8 @@ func (s *Store) Sync() error {
 			s.failed = s.Guard(s.writeBatch)
 		}
 		s.damaged = s.Guard(s.inbox.syncNames)
-		s.unsure, s.written = false, 0
+		s.unsure = false
+		s.written = 0
 	}
 	switch {
 	case s.damaged != nil:

@@ -50,7 +50,8 @@ func (f policyForwardTo) Run(ctx context.Context) error {
 	var next policy.Target
 	err := f.edit(ctx, func(a account, d *simple.Delivery) (err error) {
 		next, err = f.find(ctx, a, f.To, policy.Forward)
-		d.Forward, moved = &next, a
+		d.Forward = &next
+		moved = a
 		return err
 	})
 	if err != nil {
@@ -154,9 +155,11 @@ func (a account) emptyPolicy() policy.Policy {
 
 // find returns the service of another relay for a type of step.
 func (f policyFlags) find(ctx context.Context, a account, name, step string) (policy.Target, error) {
-	address, typo := name, config.CheckURL(name)
+	address := name
+	typo := config.CheckURL(name)
 	if strings.HasPrefix(name, "did:") {
-		address, typo = "https://relay.invalid", did.ID(name).CheckForm() // not called: the DID says where its document is
+		address = "https://relay.invalid" // not called: the DID says where its document is
+		typo = did.ID(name).CheckForm()
 	}
 	lookup, err := f.clientFor(address)
 	if err := cmp.Or(err, typo); err != nil {

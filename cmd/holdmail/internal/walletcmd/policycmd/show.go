@@ -79,9 +79,11 @@ func (a account) registrationText(r policy.Registration) string {
 
 // recordText describes what r does with mail for a DID, or for a persona.
 func recordText(r *policy.Record, ofPersona bool, ceilings policy.Ceilings) string {
-	rest, all := ordinary, limitersOf(ceilings, nil, r)
+	rest := ordinary
+	all := limitersOf(ceilings, nil, r)
 	if ofPersona {
-		rest, all = restOfPersona, limitersOf(ceilings, r, nil)
+		rest = restOfPersona
+		all = limitersOf(ceilings, r, nil)
 	}
 	var rules []policy.Rule
 	if r.Policy != nil {

@@ -76,7 +76,8 @@ func (c collector) reload(w *warnings) (_ collector, changed bool, err error) {
 		w.update("list", []string{fmt.Sprintf("the changed list of relays in %s is not used: %v", c.source.file, err)}, true)
 		return c, false, nil
 	}
-	c.owner, c.relays = saved, relays
+	c.owner = saved
+	c.relays = relays
 	fmt.Fprintln(os.Stderr, "holdmail: the list of relays has changed; fetching from", terminal.Line(relayName(strings.Join(relays, ", "))))
 	return c, true, nil
 }

@@ -56,7 +56,8 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	if err != nil {
 		return err
 	}
-	errs, done := make([]error, len(addresses)), make(chan struct{})
+	errs := make([]error, len(addresses))
+	done := make(chan struct{})
 	losses := make([]*status.Losses, len(addresses))
 	notices := make([][]string, len(addresses))
 	var running sync.WaitGroup
@@ -68,7 +69,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 				relay = relay.WithLosses(func(l status.Losses) { losses[i] = &l })
 				errs[i] = c.fetch(ctx, relay, c.inbox.Store(), 0)
 			}
-			done <- struct{}{}
+			done <- struct{}{} // the mail is shown while the slower questions are asked
 			if errs[i] == nil {
 				notices[i] = c.noticesOnce(ctx, address)
 			}

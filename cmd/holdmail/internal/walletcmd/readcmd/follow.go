@@ -77,7 +77,10 @@ func (c collector) watch(ctx context.Context, address string, fetched chan<- str
 	var err error       // of the last call
 	var asked time.Time // for losses
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
-		start, store, wait, before := time.Now(), c.inbox.Store(), followWait, err
+		start := time.Now()
+		store := c.inbox.Store()
+		wait := followWait
+		before := err
 		first := asked.IsZero()
 		if first || err != nil {
 			wait = 0 // to learn at once of losses, and that it works again

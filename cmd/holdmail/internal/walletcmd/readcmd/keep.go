@@ -61,7 +61,8 @@ const maxLookedUp = 100
 func (c collector) basicTest(ctx context.Context) func(inbox.Entry, string, bool) bool {
 	d := c.read.displayWithoutContacts(ctx, c)
 	d.refresh()
-	lookUp, lookedUp := d.opener.Lookup, map[did.ID]did.Party{}
+	lookUp := d.opener.Lookup
+	lookedUp := map[did.ID]did.Party{}
 	return func(e inbox.Entry, envelope string, isNew bool) bool {
 		d.opener.Lookup = func(id did.ID) (did.Party, error) {
 			if party, ok := lookedUp[id]; ok {

@@ -38,7 +38,8 @@ func (c collector) warnOfNewLosses(address string, counted status.Losses) {
 func lossesSince(shown, counted status.Loss) (added wallet.LossCount, remember status.Loss) {
 	switch {
 	case counted.Count > shown.Count:
-		added.Count, added.Last = counted.Count-shown.Count, counted.Last
+		added.Count = counted.Count - shown.Count
+		added.Last = counted.Last
 		added.AtLeast = shown.Count > 0 && counted.Last.Sub(shown.Last) > lossMemory
 		return added, counted
 	case counted.Count == 0 || counted.Last.After(shown.Last): // the count has started again

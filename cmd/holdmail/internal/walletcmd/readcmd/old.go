@@ -66,7 +66,8 @@ func (c collector) hasMail(ctx context.Context, address string, old wallet.OldId
 		return false, err
 	}
 	defer relay.HTTP.CloseIdleConnections()
-	relay.Peek, relay.MaxEnvelope = true, 1<<10 // the beginning of an envelope is enough
+	relay.Peek = true
+	relay.MaxEnvelope = 1 << 10 // the beginning of an envelope is enough
 	// The relay must not get a proof that it could use at another relay of the old identity.
 	theirs := wallet.RelaysOf(old.Identity)
 	relay.NamedOnly = address != "" && !cli.IsThisMachine(cli.HostOf(address)) && (len(theirs) != 1 || !wallet.IsListed(theirs, address))

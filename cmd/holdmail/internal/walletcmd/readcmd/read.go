@@ -105,7 +105,7 @@ func (r Read) print(ctx context.Context) error {
 	}
 	showNew := func() error { return folder.ShowNew(ctx, d.show) }
 	switch {
-	case len(r.Numbers) > 0:
+	case len(r.Numbers) > 0: // only those were asked for
 	case r.Offline:
 		err = showNew()
 	case r.Follow:

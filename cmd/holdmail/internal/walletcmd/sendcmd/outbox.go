@@ -53,16 +53,22 @@ func listLetters(entries []entry) error {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ID\tSTATE\tSINCE\tTO\tREASON")
 	for _, e := range entries {
-		state, since, reason := string(e.State), e.Since.Format("2006-01-02 15:04"), e.Reason
+		state := string(e.State)
+		since := e.Since.Format("2006-01-02 15:04")
+		reason := e.Reason
 		switch {
 		case e.err != nil:
-			state, since, reason = "damaged", "", e.err.Error()
+			state = "damaged"
+			since = ""
+			reason = e.err.Error()
 		case e.State == outbox.Waiting && e.IsExpired():
-			state, reason = "expired", "it gets one more try; at first, "+reason
+			state = "expired"
+			reason = "it gets one more try; at first, " + reason
 		case e.State == outbox.Started && isBusy(e.box, e.ID):
 			state = "sending"
 		case e.State == outbox.Started:
-			state, reason = "interrupted", "it goes only if you repeat its command"
+			state = "interrupted"
+			reason = "it goes only if you repeat its command"
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", e.ID[:shortID], state, since, terminal.Line(e.recipient()), terminal.Line(reason))
 	}

@@ -54,7 +54,9 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	if o.slot != nil {
 		o.slot.Unlock()
 	}
-	o.draft, o.envelope = draft{}, nil // the other letters need the memory
+	// The other letters need the memory.
+	o.draft = draft{}
+	o.envelope = nil
 	p.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isAhead(l) })
 	return err
 }
@@ -84,7 +86,8 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 		o.letter.Identity = o.Identity.DID()
 	}
 	if o.earlier.State != "" && !o.earlier.Draft && (o.unknown != nil || hasKeys(o.party, o.earlier.Keys)) {
-		o.letter.Keys, o.envelope = o.earlier.Keys, earlier
+		o.letter.Keys = o.earlier.Keys
+		o.envelope = earlier
 		return nil
 	}
 	if o.unknown != nil && o.noOutbox {
@@ -129,7 +132,8 @@ func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
 		way := o.way
 		way.Own = o.earlier.Way.Own
 		c := newLetterSender(ctx, way, self)
-		c.Patience, c.Pause = o.Patience, o.Pause
+		c.Patience = o.Patience
+		c.Pause = o.Pause
 		o.letterSender = c
 	}
 }
@@ -171,7 +175,8 @@ func (o *outgoing) settle(ctx context.Context, err error) error {
 	case cli.ExitCode(err) == cli.ExitLater && o.noOutbox:
 		return fmt.Errorf("%w; the letter is not put into the outbox, so send it again later", err)
 	case cli.ExitCode(err) == cli.ExitLater:
-		o.letter.State, o.letter.Reason = outbox.Waiting, err.Error()
+		o.letter.State = outbox.Waiting
+		o.letter.Reason = err.Error()
 		o.letter.NextTry = nextTry(o.letter.Since, len(o.envelope), err, time.Now())
 		o.save()
 		if o.unkept != nil && o.earlier.State == outbox.Waiting {

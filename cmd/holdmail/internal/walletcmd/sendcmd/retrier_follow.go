@@ -30,7 +30,8 @@ type schedule struct {
 func (s *schedule) failed(d delay, now time.Time) (isNews bool) {
 	s.pause = min(max(2*s.pause, lookInterval), maxRetryPause)
 	s.due = now.Round(0).Add(max(s.pause, min(d.asked, maxAskedPause)))
-	isNews, s.told = len(d.left) > s.told, len(d.left)
+	isNews = len(d.left) > s.told
+	s.told = len(d.left)
 	return isNews
 }
 
@@ -48,13 +49,15 @@ func (p Retrier) Follow(ctx context.Context) {
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
-	results, busy := make(chan result, maxQueues), 0
+	results := make(chan result, maxQueues)
+	busy := 0
 	plans := map[string]*schedule{}
 	var told []string
 	for {
 		queues, notes := p.sort(func(outbox.Letter) bool { return true })
 		cli.WarnEach(slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return slices.Contains(told, note) }))
-		told, plans = notes, plansFor(queues, plans)
+		told = notes
+		plans = plansFor(queues, plans)
 		// The queue that is overdue for longest goes first, so that slow ones cannot keep all turns.
 		slices.SortStableFunc(queues, func(a, b queue) int { return plans[a[0].queueName()].due.Compare(plans[b[0].queueName()].due) })
 		for _, q := range queues {

@@ -147,7 +147,8 @@ func (p Retrier) tryQueue(ctx context.Context, q queue) (d delay) {
 		if err != nil {
 			refusal, _ := errors.AsType[transport.Refusal](err)
 			d.left = append(d.left, e)
-			d.why, d.asked = err, refusal.Wait
+			d.why = err
+			d.asked = refusal.Wait
 			below = e.Size / 2
 		}
 	}
@@ -208,7 +209,8 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, enve
 		if envelope, err = c.reseal(envelope, party); err != nil {
 			return err
 		}
-		e.Draft, e.Keys = false, keysOf(party)
+		e.Draft = false
+		e.Keys = keysOf(party)
 		if err := slot.Save(e.Letter, envelope); err != nil {
 			return err
 		}

@@ -103,7 +103,8 @@ func (s Send) letterSender(ctx context.Context, to contacts.Contact) (letterSend
 		way.Via = via.String()
 	}
 	c := newLetterSender(ctx, way, self)
-	c.Patience, c.Pause = time.Duration(s.Retry)*time.Second, pause
+	c.Patience = time.Duration(s.Retry) * time.Second
+	c.Pause = pause
 	return c, nil
 }
 

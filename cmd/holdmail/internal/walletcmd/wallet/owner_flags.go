@@ -66,7 +66,9 @@ func (f OwnerFlags) Pickup(ctx context.Context, owner *identity.Identity) (p pic
 	if p.Relay, err = ClientOf(ctx, owner, f.RelayFlags); err != nil {
 		return p, err
 	}
-	p.Relay.MaxAnswer, p.Relay.MaxMessages, p.Relay.Archive = int64(f.MaxAnswer), f.MaxMessages, f.Archive
+	p.Relay.MaxAnswer = int64(f.MaxAnswer)
+	p.Relay.MaxMessages = f.MaxMessages
+	p.Relay.Archive = f.Archive
 	if f.Audience != nil {
 		p.Relay.Audience = *f.Audience
 	}

@@ -33,7 +33,8 @@ type LossyCall struct {
 
 // NewLossyRelay returns a relay that runs until the test ends.
 func NewLossyRelay(t *testing.T, losses *status.Losses) *LossyRelay {
-	r, mux := &LossyRelay{losses: losses}, http.NewServeMux()
+	r := &LossyRelay{losses: losses}
+	mux := http.NewServeMux()
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	r.URL = server.URL
@@ -79,7 +80,8 @@ func LossOn(count int64, day int) status.Loss {
 func (r *LossyRelay) SetLosses(losses *status.Losses) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.losses, r.calls = losses, nil
+	r.losses = losses
+	r.calls = nil
 }
 
 // Fetches returns the calls that could have asked for losses.

@@ -93,7 +93,8 @@ func Printed(t *testing.T, run func() error) (stdout, stderr string) {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		*stream, texts[i] = f, f.Name()
+		*stream = f
+		texts[i] = f.Name()
 	}
 	if err := run(); err != nil {
 		t.Fatal(err)
