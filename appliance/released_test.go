@@ -58,6 +58,25 @@ func TestReleasedAlertsAreOnlyRemindedOf(t *testing.T) {
 	}
 }
 
+func TestReleasedAlertOfAFailedStartIsResolved(t *testing.T) {
+	folder := "../cmd/holdmail/testdata/released/3b302049"
+	posts := make(chan string, 16)
+	c := releasedConfig(t, folder+"/used.tar.gz", posts)
+	c.StateFolder = t.TempDir()
+	text, err := os.ReadFile(folder + "/failed-start.json")
+	if err := errors.Join(err, os.WriteFile(failedStartFile(c), text, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	a := startUnwatched(t, c, func(s *status.Snapshot) { s.ClockSynced = false })
+	a.alerts.watcher.Round(t.Context(), a.alerts.watcher.Round(t.Context(), releasedTime(t, folder+"/used.json")))
+	if len(posts) != 1 {
+		t.Fatalf("the relay has made %d posts, want one", len(posts))
+	}
+	if got := <-posts; !strings.Contains(got, "Resolved: the relay cannot start: creating the data folder") {
+		t.Errorf("the relay has posted:\n%s\nwant the end of the failed start", got)
+	}
+}
+
 // releasedConfig unpacks an archive, and returns the settings of the relay in it. Its alerts go to posts.
 func releasedConfig(t *testing.T, archive string, posts chan<- string) config.Config {
 	t.Helper()

@@ -73,7 +73,7 @@ func TestReleasedRedisKeysAge(t *testing.T) {
 }
 
 func TestReleasedRedisKeysHaveTheNotificationURL(t *testing.T) {
-	forReleasesWith(t, "used.json", func(t *testing.T, h releasedHome) {
+	forReleasesWith(t, "sentinels.json", func(t *testing.T, h releasedHome) { // earlier fixtures have no such URL
 		store, err := redis.Open(redis.Options{Options: storagetest.Options(clock.NewFake(time.Now())), URL: h.startRedis(t), CopyBytes: 1 << 20})
 		must(t, err)
 		defer store.Close()

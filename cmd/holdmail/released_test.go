@@ -23,7 +23,7 @@ import (
 // releaseFolders returns a folder for each release, with its names and with files that it wrote.
 func releaseFolders(t testing.TB) []string {
 	t.Helper()
-	folders, err := filepath.Glob("testdata/released/???????") // not write.sh
+	folders, err := filepath.Glob("testdata/released/[0-9a-f]*") // not write.sh
 	if err != nil || len(folders) == 0 {
 		t.Fatalf("releases = %v, %v; want some", folders, err)
 	}

@@ -70,6 +70,15 @@ func TestReleasedBackupsContinueWithTheirNumbersAndID(t *testing.T) {
 	})
 }
 
+func TestReleasedRecordSaysWhichBackupsAreOfItsStore(t *testing.T) {
+	forReleasesWith(t, "failed-start.json", func(t *testing.T, h releasedHome) { // earlier releases have no backup.store
+		h.serveUsed(t)
+		h.run(t, "backup", "--whole", "--unencrypted", t.TempDir())
+		// Another store, or a record that cannot be read, would make it name the new backup.
+		wantFile(t, h.path+"/data/backup.store", string(untar(t, releasedFile(t, h.release, "used.tar.gz"))["data/backup.store"].contents))
+	})
+}
+
 func TestReleasedLossIsNotReportedAgain(t *testing.T) {
 	forReleasesWith(t, "used.tar.gz", func(t *testing.T, h releasedHome) {
 		way, _ := h.serveUsed(t)
@@ -149,7 +158,7 @@ func TestReleasedRelayFindsTheMailThatItHasLeftBehind(t *testing.T) {
 }
 
 func TestReleasedNotificationURLIsRestored(t *testing.T) {
-	forReleasesWith(t, "used.json", func(t *testing.T, h releasedHome) { // earlier fixtures have no such URL
+	forReleasesWith(t, "nightly.json", func(t *testing.T, h releasedHome) { // earlier fixtures have no such URL
 		h.run(t, "restore", "--key", releasedCopy(t, h.release, "recovery-key.txt"), releasedCopy(t, h.release, "without-mail.tar.age"))
 		h.wantNotificationURL(t, "whole.json", subscription.NewFile(h.path+"/data/notify.json"))
 	})

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -108,6 +109,33 @@ func TestReleasedDraftIsSentOnceItsRecipientIsFound(t *testing.T) {
 		h.write(t, "carol.mail/new/"+releasedUUID+"1", []byte(got[i]))
 		if shown := h.run(t, "read", "--offline", "--identity", reader); !bytes.Contains(shown, []byte("A draft")) {
 			t.Errorf("the recipient reads:\n%s\nwant the text of the draft", shown)
+		}
+	})
+}
+
+// A pause is at most four hours long, so the test moves the end that the release has written.
+func TestReleasedLetterPausesAndIsThenSentUnchanged(t *testing.T) {
+	forReleasesWith(t, "paused.tar.gz", func(t *testing.T, h releasedHome) {
+		var nextTry, envelope []byte
+		for _, f := range untar(t, releasedFile(t, h.release, "paused.tar.gz")) {
+			if found := regexp.MustCompile(`("nextTry":"[^"]+").*\n(.*)`).FindSubmatch(f.contents); found != nil {
+				nextTry, envelope = found[1], found[2]
+			}
+		}
+		friend := startOnionRelay(t)
+		for left, want := range map[time.Duration]int{time.Hour: 0, -time.Hour: 1} {
+			moved := `"nextTry":"` + time.Now().Add(left).Format(time.RFC3339) + `"`
+			h.unpack(t, "paused.tar.gz", `"socks":"127.0.0.1:9050"`, `"socks":"`+friend.proxy+`"`, string(nextTry), moved)
+			h.try(t, "read", "--relay", releasedOnion, "--socks", friend.proxy) // the stand-in has no mailbox
+			sent := 0
+			for len(friend.posted) > 0 {
+				if bytes.Equal(friend.next(t).body, envelope) {
+					sent++
+				}
+			}
+			if sent != want {
+				t.Errorf("with %v of its pause left, the letter was sent %d times; want %d", left, sent, want)
+			}
 		}
 	})
 }

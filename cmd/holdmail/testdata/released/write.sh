@@ -2,19 +2,27 @@
 # Has the program of a release write its fixtures, and records what it prints about them.
 #
 #     sudo bash write.sh PROGRAM FOLDER [home] [redis] [database] [whole] [wallet] [used] [results] [moved] [sentinels] [nightly]
+#                                       [paused] [failed]
 #
-# The parts from wallet on need release 9e60005 or later. The parts used and nightly need the recovery key of whole.
+# The parts from wallet on need release 9e60005 or later, and those from paused on 3b302049. The part nightly needs the
+# recovery key of whole.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
 #
 # The clock of the machine must not be synchronised. A store then never counts the time between two boots
-# (docs/dev/storage.md), so its records do not expire while they lie in the repository.
+# (docs/dev/storage.md), so its records do not expire while they lie in the repository. The machine must have run for
+# ten minutes, because a relay posts some problems only then.
 set -euo pipefail
 
 if [ $$ -ne 1 ]; then
 	exec unshare --mount --uts --net --pid --kill-child --mount-proc bash "$0" "$(realpath "$1")" "$(realpath "$2")" "${@:3}"
 elif [ "$(id -u)" -eq 0 ]; then
-	mount -t tmpfs none /srv
+	disk=$(mktemp) # mail in memory would be a problem of the relay
+	truncate -s 200M "$disk"
+	mkfs.ext4 -q "$disk"
+	mount -o loop "$disk" /srv
+	rm "$disk"
+	rmdir /srv/lost+found
 	mkdir -p /srv/bin /srv/out /srv/home/ann
 	cp "$1" /srv/bin/holdmail
 	cp "$0" /srv/bin/write.sh
@@ -427,8 +435,9 @@ write_used() {
 	await test -s onion/hostname
 	kill $!
 	holdmail backup --keep 2 backups
-	holdmail backup --whole --keep 2 --service-dir onion --recipient "$(age-keygen -y $out/recovery-key.txt)" backups
-	age --decrypt --identity $out/recovery-key.txt backups/*.age | tar -x manifest.json
+	age-keygen -o key.txt
+	holdmail backup --whole --keep 2 --service-dir onion --recipient "$(age-keygen -y key.txt)" backups
+	age --decrypt --identity key.txt backups/*.age | tar -x manifest.json
 	record used.json manifest cat manifest.json
 	if holdmail backup /srv/missing/mail.db; then return 1; fi
 	call "$(hook shop)" -d 'more than ten bytes' || true
@@ -520,6 +529,30 @@ write_nightly() {
 		cp /etc/holdmail/backup.json /srv/out/nightly.json
 	END
 	PATH=~/bin:$PATH unshare --map-root-user --mount sh -e nightly.sh "$(age-keygen -y $out/recovery-key.txt)"
+}
+
+# write_paused leaves a large letter that a full mailbox has refused.
+write_paused() {
+	new_home
+	holdmail contact add May "$(holdmail identity new --relay $friend --file may.json)"
+	start_proxy
+	ARCHON_DIDCOMM_DB=memory start --max-recipient-messages 1
+	holdmail send --socks 127.0.0.1:9050 May 'Fills the mailbox'
+	head -c 40000 /dev/zero >photo
+	holdmail send --socks 127.0.0.1:9050 --retry 0 May 'Pauses' --attach photo || [ $? -eq 75 ]
+	grep -rq nextTry "$config/identity.mail/outbox"
+	stop "$relay"
+	stop "$proxy" || true
+	pack paused.tar.gz .config/holdmail/{contacts,identity.mail}
+}
+
+# write_failed has a relay post that it cannot make its data folder.
+write_failed() {
+	new_home
+	start_proxy
+	if HOLDMAIL_DATA=/proc/holdmail HOLDMAIL_ALERT_URL=$onion/alerts ARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:9050 holdmail serve; then return 1; fi
+	stop "$proxy" || true
+	cp "$state/failed-start.json" $out
 }
 
 python3 -c 'import ctypes; exit(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512)) != 5)' ||
