@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/alert"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
+	"github.com/holdmail/holdmail/appliance/internal/hang"
 	"github.com/holdmail/holdmail/appliance/internal/outgoing"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -83,6 +84,9 @@ func (a *Appliance) canStoreMail(ctx context.Context) bool {
 	if a.stores.Probe(ctx) != nil {
 		return false
 	}
-	err := a.stores.Mailbox.Ready(ctx)
-	return err == nil || errors.Is(err, storage.ErrFullForNewOwners) || errors.Is(err, storage.ErrPartlyDamaged)
+	ready, _ := hang.Unless(a.stores.Stalled(), func() bool {
+		err := a.stores.Mailbox.Ready(ctx)
+		return err == nil || errors.Is(err, storage.ErrFullForNewOwners) || errors.Is(err, storage.ErrPartlyDamaged)
+	})
+	return ready
 }

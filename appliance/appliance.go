@@ -28,6 +28,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/dismissals"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/garbage"
+	"github.com/holdmail/holdmail/appliance/internal/hang"
 	"github.com/holdmail/holdmail/appliance/internal/losses"
 	"github.com/holdmail/holdmail/appliance/internal/notifications"
 	"github.com/holdmail/holdmail/appliance/internal/outgoing"
@@ -84,6 +85,8 @@ type Appliance struct {
 	openPayload   *openPayload // nil if it is off
 	handler       http.Handler
 	figures       func(context.Context) status.Snapshot // without the problems
+	files         hang.Latest[fileFigures]
+	former        hang.Latest[[]status.LeftBehind]
 	problems      *problems.Collector
 	alerts        alerts
 	page          *page.Server
@@ -172,6 +175,7 @@ func (a *Appliance) open() (err error) {
 	a.openPayload = a.newOpenPayload()
 	a.dispatch = a.newDispatch()
 	a.handler = a.newHandler()
+	a.files.Call(filesTimeout, a.readFiles) // so that there are earlier results
 	a.figures = status.InTurn(a.snapshot)
 	a.problems = a.newProblems()
 	a.alerts = a.newAlerts()

@@ -49,14 +49,6 @@ func RecordBackupResult(folder string, run status.BackupResult) error {
 	return (&backupstate.Results{Folder: folder}).Add(run)
 }
 
-// addBackups adds what the relay knows about its backups to s.
-func (a *Appliance) addBackups(s *status.Snapshot) {
-	c := a.config
-	s.Backup, s.BackupResults = backupstate.Last(c.DataFolder), a.counters.backups.All()
-	s.BackupUnit = backupstate.Unit(os.Getenv("STATE_DIRECTORY"), c.DataFolder, *s)
-	s.UnsavedOnion = backupstate.UnsavedOnion(c.DataFolder, c.OnionName)
-}
-
 // RecordWholeBackup records for holdmail status and doctor that a whole backup is complete. onionName is "" unless the
 // backup has the key of that name.
 func RecordWholeBackup(c config.Config, b status.Backup, onionName string) error {

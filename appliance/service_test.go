@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -77,5 +78,31 @@ func TestARelayThatCannotWriteStopsIfItWillBeRestarted(t *testing.T) {
 		if message = next(); message == "WATCHDOG=1" {
 			t.Error("the relay fed the watchdog")
 		}
+	}
+}
+
+// hung is a store whose disk does not answer.
+type hung struct{ engine.Reporter }
+
+func (hung) CheckWriting(context.Context) error { return storage.ErrNotAnswering }
+
+func TestARelayIsNotRestartedForADiskThatHangs(t *testing.T) {
+	next := manage(t)
+	a, err := New(t.Context(), memoryConfig(t), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
+	a.stores.Figures = hung{a.stores.Figures}
+	ctx, stop := context.WithCancel(t.Context())
+	reported := make(chan error, 1)
+	go func() { reported <- a.report(ctx) }()
+	var told []string
+	for len(told) < 5 && !slices.Contains(told, "WATCHDOG=1") {
+		told = append(told, next())
+	}
+	stop()
+	if err := <-reported; err != nil || !slices.Contains(told, "WATCHDOG=1") {
+		t.Errorf("report = %v after %q; want that it feeds the watchdog", err, told)
 	}
 }

@@ -8,9 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/backupstate"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
@@ -18,7 +20,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
@@ -50,43 +51,90 @@ func (c counters) saveTraffic(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// snapshot collects the figures of the relay. Nothing is collected before somebody asks.
+// filesTimeout is how long the figures wait for files other than the store. They then have the earlier results.
+const filesTimeout = 10 * time.Second
+
+// snapshot collects the figures of the relay. The parts that use a disk are collected side by side, and a disk that hangs
+// holds back no other part.
 func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
+	var files fileFigures
+	var former []status.LeftBehind
+	var g sync.WaitGroup
+	g.Go(func() { files, _ = a.files.Call(filesTimeout, a.readFiles) })
+	g.Go(func() {
+		former, _ = a.former.Call(filesTimeout, func() []status.LeftBehind { return a.leftBehind.Status(ctx) })
+	})
+	stored := a.readStore(ctx)
+	g.Wait()
+	if stored.store.Disk != nil {
+		stored.store.Disk.CopyOnWrite = files.copyOnWrite
+	}
 	c := a.config
-	lost := a.lossStatus(ctx) // first, so that the other figures lack what has expired
-	s := status.Snapshot{
-		Losses:        lost,
+	return status.Snapshot{
 		Time:          a.clock.Now(),
 		Version:       c.Version,
 		Instance:      a.instance,
 		Dismissed:     a.dismissals.All(),
 		UptimeSeconds: int64(time.Since(a.counters.started).Seconds()),
-		Replaced:      replacedProgram(),
 		Address:       a.Addr().String(),
 		Endpoint:      c.Endpoint(),
-		Addresses:     addresses.List(c, a.certificates.Names(), a.Addr().(*net.TCPAddr).AddrPort(), lan.OwnAddresses()),
+		Addresses:     addresses.List(c, files.names, a.Addr().(*net.TCPAddr).AddrPort(), lan.OwnAddresses()),
 		Access:        a.access(),
-		Store:         a.storeStatus(ctx),
-		Webhooks:      a.webhookStatus(ctx),
-		OpenPayload:   a.openPayload.status(ctx),
 		Written:       a.counters.writes.Today(),
 		ClockSynced:   a.clock.Synced(),
-		Risks:         risksOf(c),
 		Resolvers:     c.Resolvers,
 		Gatekeeper:    a.gatekeeperStatus(),
 		Tor:           torStatus(ctx, c),
-		Certificates:  a.certificates.Status(),
 		Notifications: a.notifications.Status(),
 		Alerts:        a.alerts.watcher.Status(),
 		History:       a.counters.traffic.History(),
 		Refusals:      a.counters.refusals.LastHour(),
+
+		Store:       stored.store,
+		Losses:      stored.losses,
+		Webhooks:    stored.webhooks,
+		OpenPayload: stored.openPayload,
+		Targets:     stored.routes.Targets,
+		DeadLetters: append([]status.DeadLetters{}, stored.routes.DeadLetters...),
+		LeftBehind:  former,
+
+		Replaced:      files.replaced,
+		Risks:         files.risks,
+		Certificates:  files.certificates,
+		Backup:        files.backup,
+		BackupResults: files.backupResults,
+		BackupUnit:    files.backupUnit,
+		UnsavedOnion:  files.unsavedOnion,
 	}
-	a.addBackups(&s)
-	s.LeftBehind = a.leftBehind.Status(ctx)
-	routes, _ := a.dispatch.Report(ctx) // the status of the store says what is wrong
-	s.Targets = routes.Targets
-	s.DeadLetters = append([]status.DeadLetters{}, routes.DeadLetters...)
-	return s
+}
+
+// fileFigures are the figures that come from files other than the store.
+type fileFigures struct {
+	replaced      string
+	risks         []durable.Risk
+	copyOnWrite   bool
+	names         []string // in the certificates
+	certificates  []status.Certificate
+	backup        *status.Backup
+	backupResults []status.BackupResult
+	backupUnit    *status.BackupUnit
+	unsavedOnion  string
+}
+
+func (a *Appliance) readFiles() fileFigures {
+	c := a.config
+	f := fileFigures{
+		replaced:      replacedProgram(),
+		risks:         risksOf(c),
+		copyOnWrite:   engine.DataFile(c) != "" && boltfile.CopiesOnWrite(engine.DataFile(c)),
+		names:         a.certificates.Names(),
+		certificates:  a.certificates.Status(),
+		backup:        backupstate.Last(c.DataFolder),
+		backupResults: a.counters.backups.All(),
+		unsavedOnion:  backupstate.UnsavedOnion(c.DataFolder, c.OnionName),
+	}
+	f.backupUnit = backupstate.Unit(os.Getenv("STATE_DIRECTORY"), c.DataFolder, status.Snapshot{Backup: f.backup, BackupResults: f.backupResults})
+	return f
 }
 
 func (a *Appliance) access() *status.Access {
@@ -94,60 +142,6 @@ func (a *Appliance) access() *status.Access {
 		return &status.Access{Open: true}
 	}
 	return &status.Access{Open: a.owners.Keeps(owners.Everyone), Owners: a.owners.Len()}
-}
-
-// storeStatus describes the mail and the file that it is in.
-func (a *Appliance) storeStatus(ctx context.Context) status.Store {
-	c := a.config
-	found, errFigures := a.stores.Figures.Figures(ctx)
-	err := errFigures
-	if err == nil || a.stores.Server == nil { // a file that cannot be read any more has first failed to be written
-		if errReady := a.stores.Mailbox.Ready(ctx); err == nil || isFailure(errReady) {
-			err = errReady
-		}
-	}
-	if errors.Is(err, storage.ErrPartlyDamaged) { // Damaged says so
-		err = nil
-	}
-	s := status.Store{
-		File:        engine.DataFile(c),
-		Mailboxes:   found.Mailboxes,
-		Messages:    found.Messages,
-		MaxMessages: c.Caps.TotalMessages,
-		Bytes:       found.Bytes,
-		MaxBytes:    c.Caps.TotalBytes,
-		Oldest:      moment(found.Oldest),
-		Partial:     found.Partial,
-		FileBytes:   found.FileBytes,
-		FreeBytes:   found.FreeBytes,
-		Policies:    status.PolicyRoom{Records: found.Policies.Records, Bytes: found.Policies.Bytes, MaxBytes: found.Policies.MaxBytes, Evicted: found.Policies.Evicted},
-		Damaged:     found.Damaged,
-		Problem:     text(err),
-		Failing:     isFailure(err),
-
-		WriteFailures: found.WriteFailures,
-		LastFailure:   moment(found.LastFailure),
-	}
-	s.Policies.Ignored = a.dispatch.IgnoredPolicies()
-	if server := a.stores.Server; server != nil {
-		shown, advice := server.Place(ctx)
-		s.Server = shown
-		s.Durability = server.Durability()
-		s.Redis = &status.Redis{Replicas: server.Replicas(), Shortfall: errors.Is(err, storage.ErrNotReplicated), Warnings: server.Warnings()}
-		if advice.Problem != "" {
-			s.Redis.Warnings = append(s.Redis.Warnings, advice.Problem+": "+advice.Remedy)
-		}
-	}
-	if s.File != "" && errFigures == nil {
-		s.Disk = &status.Disk{FreeBytes: found.DiskFree, FloorBytes: c.DiskFloor, CopyOnWrite: boltfile.CopiesOnWrite(s.File)}
-	}
-	return s
-}
-
-// isFailure reports whether an error of the store means that it does not work, as opposed to lacking room.
-func isFailure(err error) bool {
-	works := []error{nil, storage.ErrFull, storage.ErrFullForNewOwners, storage.ErrDiskFull, storage.ErrMemoryFull, storage.ErrPartlyDamaged}
-	return !slices.ContainsFunc(works, func(other error) bool { return errors.Is(err, other) })
 }
 
 func (a *Appliance) gatekeeperStatus() *status.Gatekeeper {

@@ -74,13 +74,13 @@ func (a *Appliance) hooks(budgets *admission.Admission) api.Table {
 func hookURL(c config.Config) string { return strings.TrimSuffix(c.PublicURL, c.BasePath) }
 
 // webhookStatus returns nil if the relay accepts no webhooks.
-func (a *Appliance) webhookStatus(ctx context.Context) *status.Webhooks {
+func (a *Appliance) webhookStatus(count func(homeComputer) (queue.Status, error)) *status.Webhooks {
 	if len(a.webhooks) == 0 {
 		return nil
 	}
 	var all []status.Webhooks
 	for _, c := range a.webhooks {
-		queued, err := c.queue.Status(ctx)
+		queued, err := count(c)
 		all = append(all, status.Webhooks{
 			Key:           c.setup.KeyID(),
 			Deliveries:    queued.Deliveries,

@@ -152,11 +152,14 @@ var (
 	ErrDiskFull = errors.New("the disk is full")
 	// ErrMemoryFull means the same for a server that keeps the data in memory.
 	ErrMemoryFull = errors.New("the memory of the database is full")
-	// ErrUnavailable means that the engine cannot use the server that has the data. Whether
+	// ErrUnavailable means that the engine cannot use the server or the disk that has the data. Whether
 	// a write has happened is then unknown. The engine tries again with each call.
 	ErrUnavailable = errors.New("the database cannot be used now")
 	// ErrNotReplicated means that a failover of the server could lose a write. It wraps ErrUnavailable.
 	ErrNotReplicated error = notReplicated{}
+	// ErrNotAnswering means that a call to the disk has hung for too long. A write that has begun may still end, and is
+	// then whole. It wraps ErrUnavailable.
+	ErrNotAnswering error = notAnswering{}
 	// ErrInvalidID means that a text is not an id of this mailbox or of a delivery, and
 	// never was.
 	ErrInvalidID = errors.New("not a valid id")
@@ -183,3 +186,8 @@ type notReplicated struct{}
 
 func (notReplicated) Error() string { return "too few replicas of the database confirm new data" }
 func (notReplicated) Unwrap() error { return ErrUnavailable }
+
+type notAnswering struct{}
+
+func (notAnswering) Error() string { return "the disk does not answer" }
+func (notAnswering) Unwrap() error { return ErrUnavailable }

@@ -91,8 +91,10 @@ func isIn(path, folder string) bool {
 // environmentPath returns the path that a flag or a variable means, and a warning if it is probably a mistake. A ~ stays
 // if an earlier version has made a folder of that name.
 func environmentPath(name, text, home string) (path, warning string) {
-	if _, err := os.Lstat(text); err != nil && filepath.IsAbs(home) && home != "/" && homePattern().MatchString(text) {
-		text, _ = expand(text, home)
+	if filepath.IsAbs(home) && home != "/" && homePattern().MatchString(text) { // other paths may be on a disk that hangs
+		if _, err := os.Lstat(text); err != nil {
+			text, _ = expand(text, home)
+		}
 	}
 	switch {
 	case quotedPattern().MatchString(text):

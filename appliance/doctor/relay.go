@@ -77,9 +77,9 @@ func (f *findings) space(s status.Store) {
 	case s.Server != "" && s.Problem != "" && !strings.Contains(s.Problem, storage.ErrFull.Error()):
 		f.wrong(kinds.StoreFails, "check that the Redis server runs and is configured as docs/redis.md says", "new mail is refused: %s", s.Problem)
 	case s.Failing:
-		f.wrong(kinds.StoreFails, "check that its disk is connected and mounted, and look for errors in the output of sudo dmesg; run holdmail backup before you replace the disk",
+		f.wrong(kinds.StoreFails, "check that its disk is connected and mounted, and look for errors in the output of sudo dmesg; run holdmail backup before you restart the relay or replace the disk",
 			"new mail is refused, because %s cannot be written: %s", cmp.Or(s.File, "the store"), s.Problem)
-	case s.Disk != nil && s.Disk.FreeBytes <= s.Disk.FloorBytes:
+	case s.Disk != nil && (s.Disk.FreeBytes <= s.Disk.FloorBytes || strings.Contains(s.Problem, storage.ErrDiskFull.Error())):
 		when := ""
 		if s.Problem == "" {
 			when = " once the free space in that file is used up"
@@ -149,7 +149,9 @@ func (f *findings) gatekeeper(g *status.Gatekeeper) {
 
 func (f *findings) webhooks(s status.Snapshot) {
 	for _, w := range s.Webhooks.Each() {
-		f.webhooksOf(w, s.Time)
+		if w.Problem == "" || w.Problem != s.Store.Problem { // one cause is one problem
+			f.webhooksOf(w, s.Time)
+		}
 	}
 }
 

@@ -19,3 +19,12 @@ func TestAFullDiskIsOneProblemBeforeAndAfterTheFileFills(t *testing.T) {
 		t.Errorf("the remedy is %q, want the command that moves the mail", f[0].Do)
 	}
 }
+
+// A quota, or less free space than the file needs to grow, shows only in the refusal.
+func TestADiskThatSendersFindFullIsFull(t *testing.T) {
+	var f findings
+	f.space(status.Store{File: "/data/holdmail.db", Disk: &status.Disk{FreeBytes: 1 << 30, FloorBytes: 32}, Problem: "the disk is full"})
+	if len(f) != 1 || f[0].Kind != "disk-full" {
+		t.Errorf("got %+v, want a full disk", f)
+	}
+}

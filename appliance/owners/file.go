@@ -13,10 +13,14 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/internal/hang"
 )
 
 // checkInterval is the minimum time between two checks for a changed file.
 const checkInterval = time.Second
+
+// statTimeout is how long deposits and checks wait for the disk of the file.
+const statTimeout = 5 * time.Second
 
 // File provides the list in a file, and reads the file again when it changes. It is safe for
 // concurrent use.
@@ -26,6 +30,7 @@ type File struct {
 
 	mu      sync.Mutex // guards the rest; held while the file is read
 	list    List
+	stat    hang.Latest[fs.FileInfo]
 	read    fs.FileInfo       // of the file that list was read from
 	sum     [sha256.Size]byte // of its text
 	settled bool              // whether the file was read again after it was first seen so
@@ -43,7 +48,7 @@ func OpenFile(path string, log *slog.Logger) (*File, error) {
 }
 
 // List returns the list. It checks at most once a second whether the file has changed. If the new
-// file is missing or not valid, List returns the old list, and checks again a second later.
+// file is missing or not valid, or its disk hangs, List returns the old list, and checks again a second later.
 func (f *File) List() List {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -51,7 +56,14 @@ func (f *File) List() List {
 		return f.list
 	}
 	f.checked = time.Now()
-	if now, err := os.Stat(f.path); err == nil && f.settled && unchanged(f.read, now) {
+	now, answered := f.stat.Call(statTimeout, func() fs.FileInfo {
+		found, _ := os.Stat(f.path) // load gets the error again
+		return found
+	})
+	if !answered {
+		return f.list
+	}
+	if now != nil && f.settled && unchanged(f.read, now) {
 		f.problem = ""
 		return f.list
 	}

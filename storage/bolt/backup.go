@@ -247,6 +247,7 @@ func (c *copier) step(ctx context.Context, fn func(to *bbolt.Tx) (more bool, err
 
 // mayContinue returns an error if ctx has ended, or if the disk has no room for another step.
 func (c *copier) mayContinue(ctx context.Context) error {
+	c.space.Watch.Progress() // a commit may have to wait for the whole copy
 	return errors.Join(ctx.Err(), c.space.CheckDisk(4*stepBytes+c.spare))
 }
 

@@ -34,6 +34,9 @@ func (w *writer) commit(tasks []*task) {
 // current returns the tasks that are still to be committed. It answers the others: tasks
 // with a context that has ended, deposits if the file is gone, and all tasks if the store is broken.
 func (w *writer) current(tasks []*task) []*task {
+	if slices.ContainsFunc(tasks, func(t *task) bool { return !t.frees() }) {
+		_ = w.findFile() // a disk that fails does so again in the commit
+	}
 	current := tasks[:0]
 	for _, t := range tasks {
 		switch broken := w.broken.Load(); {
@@ -208,6 +211,7 @@ func withRollback(err error) error { return errors.New(err.Error()) }
 // tx. Once it returns nil, everything in tx is durable. A transaction without deposits may
 // use all free space of the file.
 func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
+	defer w.space.Watch.Begin(needed * pageBytes)()
 	if err := w.keepFreeList(); err != nil {
 		return err
 	}
@@ -260,9 +264,10 @@ func (w *writer) rollback(tx *bbolt.Tx) {
 	}
 }
 
-// isNoSpace reports whether a commit failed for lack of space and left the store as it was.
+// isNoSpace reports whether a commit failed for lack of space in the file and left the store as it was.
 func isNoSpace(err error) bool {
-	return errors.Is(err, storage.ErrDiskFull) || errors.Is(err, berrors.ErrMaxSizeReached)
+	_, cannotGrow := errors.AsType[diskspace.Failure](err)
+	return cannotGrow || errors.Is(err, storage.ErrDiskFull) || errors.Is(err, berrors.ErrMaxSizeReached)
 }
 
 func (w *writer) warn(err error) {

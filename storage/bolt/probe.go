@@ -26,9 +26,8 @@ func (errGone) Unwrap() error { return storage.ErrBroken }
 func (s *Store) Probe(ctx context.Context) error {
 	w := s.writer
 	err := w.do(ctx, &task{work: func(t *txn) error {
-		err := isFileAt(w.space.File(), s.path)
-		w.gone.Store(errors.Is(err, fs.ErrNotExist) || errors.Is(err, errReplaced))
-		if time.Since(w.synced) < recentCommit {
+		w.space.Test(readyBytes)
+		if w.findFile() == nil && time.Since(w.synced) < recentCommit {
 			return nil
 		}
 		return t.tx.Bucket(headBucket).Put(clockKey, s.age.Save())
@@ -38,3 +37,18 @@ func (s *Store) Probe(ctx context.Context) error {
 	}
 	return err
 }
+
+// findFile notes whether the store's file is still at its path. Only the leader calls it.
+func (w *writer) findFile() error {
+	if w.store.memory != nil {
+		return nil
+	}
+	defer w.space.Watch.Begin(0)()
+	err := isFileAt(w.space.File(), w.store.path)
+	w.gone.Store(errors.Is(err, fs.ErrNotExist) || errors.Is(err, errReplaced))
+	return err
+}
+
+// Stalled returns a channel that is closed once the disk has exceeded Options.DiskTimeout. A call that reads may then hang
+// too. When the disk answers again, Stalled returns a new channel.
+func (s *Store) Stalled() <-chan struct{} { return s.writer.space.Watch.Stalled() }

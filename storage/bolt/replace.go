@@ -21,6 +21,7 @@ func (s *Store) betweenCommits(ctx context.Context, fn func() error) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		defer s.writer.space.Watch.Begin(0)()
 		return fn()
 	}})
 }

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -25,6 +26,7 @@ import (
 	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/diskwatch"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
 	"github.com/holdmail/holdmail/storage/challenge"
@@ -38,6 +40,9 @@ type Options struct {
 
 	// DiskFloor is how many bytes of the disk's free space deposits leave to others.
 	DiskFloor int64
+	// DiskTimeout, if not 0, is how long the disk may take for a commit. Callers then get storage.ErrNotAnswering until
+	// it answers again. They must not change what they have passed, because the commit may still use it.
+	DiskTimeout time.Duration
 	// Log receives warnings about the disk; nil discards them.
 	Log *slog.Logger
 	// Start ends Open while it verifies the file, which may take minutes. Nil never does.
@@ -112,6 +117,10 @@ func (o Options) withDefaults() Options {
 }
 
 func open(path string, o Options) (*Store, error) {
+	path, err := filepath.Abs(path) // each commit looks for the file, also after a change of the working directory
+	if err != nil {
+		return nil, err
+	}
 	if err := create(path); err != nil {
 		return nil, err
 	}
@@ -155,6 +164,7 @@ func (s *Store) start() error {
 	if err != nil {
 		return err
 	}
+	space.Watch = diskwatch.New(s.opts.DiskTimeout, s.opts.Log)
 	if err := space.Measure(s.db); err != nil {
 		return errors.Join(err, space.Close())
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -57,10 +58,10 @@ func (t *task) answer(err error) {
 	t.outcome <- err
 }
 
-// writer does all writing to the file, one commit at a time. A caller that finds the writer idle becomes the leader, and
-// commits its task. If others have come meanwhile, a goroutine takes the lead and commits them in batches until
-// none waits, so that many callers share the two syncs of a commit. A waiting caller would be scheduled too late to keep
-// the disk busy. A caller gets the outcome of its task only after the sync.
+// writer does all writing to the file, one commit at a time. A caller that finds the writer idle starts the leader. This
+// goroutine commits tasks in batches until none waits, so that many callers share the two syncs of a commit. No caller
+// leads: it would be scheduled too late to keep the disk busy, and could not leave a disk that hangs. A caller gets the
+// outcome of its task only after the sync.
 type writer struct {
 	store *Store
 	space *diskspace.Space
@@ -84,7 +85,7 @@ type writer struct {
 	freeList  pages.Head // of the list of free pages; zero if the file has none
 
 	broken   atomic.Pointer[failure] // nil while the store can write
-	gone     atomic.Bool             // the last Probe has not found the file at its path
+	gone     atomic.Bool             // the last deposit or Probe has not found the file at its path
 	failures failureLog
 	repairs  sync.WaitGroup
 	running  context.Context // ends when the store is closed
@@ -114,8 +115,11 @@ func (w *writer) setCommitted(db *bbolt.DB) error {
 
 // do commits t, alone or with other tasks, and returns its outcome. If ctx ends before the
 // commit begins, t is not committed. Later do waits for the disk even if ctx ends, because
-// the outcome would be unknown otherwise.
+// the outcome would be unknown otherwise. It waits no longer once the disk does not answer.
 func (w *writer) do(ctx context.Context, t *task) error {
+	if w.space.Watch.IsStalled() {
+		return storage.ErrNotAnswering
+	}
 	if w.broken.Load() != nil {
 		if err := w.awaitRepair(ctx); err != nil {
 			return err
@@ -128,28 +132,47 @@ func (w *writer) do(ctx context.Context, t *task) error {
 // run is like do, and does not wait for a repair.
 func (w *writer) run(t *task) error {
 	t.outcome = make(chan error, 1)
+	if err := w.submit(t); err != nil {
+		return err
+	}
+	if t.alone != nil { // its caller would close files that it still uses
+		return <-t.outcome
+	}
+	select {
+	case err := <-t.outcome:
+		return err
+	case <-w.space.Watch.Stalled():
+		w.withdraw(t)
+		return storage.ErrNotAnswering
+	}
+}
+
+// submit hands t to the leader, and starts one if there is none.
+func (w *writer) submit(t *task) error {
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.linger.came()
 	switch {
 	case w.closed:
-		w.mu.Unlock()
 		return storage.ErrClosed
 	case w.leading:
 		w.waiting = append(w.waiting, t)
-		w.mu.Unlock()
 		select {
 		case w.came <- struct{}{}:
 		default:
 		}
 	default:
 		w.leading = true
-		w.mu.Unlock()
-		w.lead(t)
-		if next := w.next(); next != nil {
-			go w.leadAll(next)
-		}
+		go w.leadAll(t)
 	}
-	return <-t.outcome
+	return nil
+}
+
+// withdraw drops t, unless the leader has taken it.
+func (w *writer) withdraw(t *task) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.waiting = slices.DeleteFunc(w.waiting, func(other *task) bool { return other == t })
 }
 
 // leadAll commits t and all that follow, until no task waits.
@@ -273,10 +296,17 @@ func (s *Store) CheckWriting(ctx context.Context) error {
 	return s.writer.do(ctx, &task{work: func(*txn) error { return nil }})
 }
 
-// ready returns nil if a deposit could be kept now.
+// readyBytes is the free space that a small deposit needs.
+const readyBytes = (commitPages + 16) * pageBytes
+
+// ready returns nil if a deposit could be kept now. Otherwise it returns what a deposit would get: the disk does not
+// answer, has failed, or is full.
 func (w *writer) ready() error {
 	if w.isClosed() {
 		return storage.ErrClosed
+	}
+	if w.space.Watch.IsStalled() {
+		return storage.ErrNotAnswering
 	}
 	if broken := w.broken.Load(); broken != nil {
 		return broken.err
@@ -284,5 +314,5 @@ func (w *writer) ready() error {
 	if w.gone.Load() {
 		return errGone{}
 	}
-	return w.space.Ready((commitPages + 16) * pageBytes)
+	return w.space.Ready(readyBytes)
 }

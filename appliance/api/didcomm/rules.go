@@ -39,6 +39,7 @@ func (a *API) Rules() []api.Rule {
 		{Is: storage.ErrBroken, Answer: unavailable(storage.ErrBroken.Error(), time.Minute)},
 		{Is: storage.ErrDamaged, Answer: unavailable(storage.ErrDamaged.Error(), 10*time.Minute)},
 		{Is: storage.ErrNotReplicated, Answer: unavailable(storage.ErrNotReplicated.Error(), 10*time.Second)},
+		{Is: storage.ErrNotAnswering, Answer: unavailable(storage.ErrNotAnswering.Error(), time.Minute)},
 		{Is: storage.ErrUnavailable, Answer: unavailable(storage.ErrUnavailable.Error(), 10*time.Second)},
 		{Is: storage.ErrClosed, Answer: unavailable(storage.ErrClosed.Error(), 10*time.Second)},
 		{Is: membudget.ErrBusy, Answer: unavailable(membudget.ErrBusy.Error(), api.MemoryRetryAfter)},

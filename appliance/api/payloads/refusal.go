@@ -52,8 +52,8 @@ func troubleOf(err error) *openpayload.Refusal {
 		}
 	}
 	for _, trouble := range []error{
-		storage.ErrReopening, storage.ErrBroken, storage.ErrDamaged, storage.ErrNotReplicated, storage.ErrUnavailable, storage.ErrClosed, storage.ErrGone,
-		membudget.ErrBusy, membudget.ErrPreempted,
+		storage.ErrReopening, storage.ErrBroken, storage.ErrDamaged, storage.ErrNotReplicated, storage.ErrNotAnswering, storage.ErrUnavailable,
+		storage.ErrClosed, storage.ErrGone, membudget.ErrBusy, membudget.ErrPreempted,
 	} {
 		if errors.Is(err, trouble) {
 			return &openpayload.Refusal{Code: openpayload.Unavailable, Message: trouble.Error()}

@@ -10,15 +10,20 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/internal/hang"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
+	"github.com/holdmail/holdmail/storage"
 )
 
 const (
 	// reserved is the least size of the state file. Spaces fill it, so that it has room when the disk is full.
 	reserved     = 16 << 10
 	maxStateFile = 1 << 20
+	// writeTimeout allows for an SD card that stalls in both syncs.
+	writeTimeout = 25 * time.Second
 )
 
 // state is what has been posted to a URL.
@@ -29,12 +34,13 @@ type state struct {
 	file    string
 	saved   []byte // what the file has
 	failing bool   // the last write has failed
+	writing *hang.Latest[error]
 	log     *slog.Logger
 }
 
 // openState reads the state file, or creates it. A damaged file counts as empty, which at worst repeats alerts.
 func openState(file, url string, log *slog.Logger) state {
-	s := state{URL: kinds.Hash(url)[:6], file: file, log: log}
+	s := state{URL: kinds.Hash(url)[:6], file: file, writing: new(hang.Latest[error]), log: log}
 	if file == "" {
 		return s
 	}
@@ -97,8 +103,8 @@ func (s *state) save() {
 		return
 	}
 	padded := append(slices.Clone(text), bytes.Repeat([]byte{' '}, max(reserved-len(text), 0))...)
-	err := durable.ReplaceFile(s.file, padded, 0o600)
-	if err == nil || overwrite(s.file, padded) == nil {
+	err := s.write(padded)
+	if err == nil {
 		s.saved = text
 		s.failing = false
 		return
@@ -107,6 +113,22 @@ func (s *state) save() {
 		s.log.Warn("alerts may be repeated after a restart: their state cannot be saved", "cause", err)
 	}
 	s.failing = true
+}
+
+// write replaces the file. Alerts are needed most when the disk hangs, so it does not wait for ever.
+func (s *state) write(text []byte) error {
+	file := s.file
+	failure, ended := s.writing.Call(writeTimeout, func() error {
+		err := durable.ReplaceFile(file, text, 0o600)
+		if err != nil && overwrite(file, text) == nil {
+			return nil
+		}
+		return err
+	})
+	if !ended {
+		return storage.ErrNotAnswering
+	}
+	return failure
 }
 
 // overwrite writes into the blocks that a file has already. readState ignores what remains of a longer text.

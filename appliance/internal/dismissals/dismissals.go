@@ -15,10 +15,14 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/internal/hang"
 )
 
 // maxBytes is the size limit of the file. It is above the limit of a request on the control socket.
 const maxBytes = 256 << 10
+
+// writeTimeout is how long the checks, which need the dismissals, wait for a disk that hangs.
+const writeTimeout = 25 * time.Second
 
 // List has the dismissals of a relay. It is safe for concurrent use.
 type List struct {
@@ -27,6 +31,7 @@ type List struct {
 	mu      sync.Mutex           // guards the rest; held while the file is written
 	all     map[string]time.Time // replaced, never changed
 	unsaved bool
+	writing hang.Latest[error]
 }
 
 // Open reads the file at path, which may be missing. With the path "", the list is in memory only. After an error, the
@@ -86,7 +91,10 @@ func (l *List) save() error {
 	if err != nil {
 		return err
 	}
-	err = durable.ReplaceFile(l.path, text, 0o600)
+	err, ended := l.writing.Call(writeTimeout, func() error { return durable.ReplaceFile(l.path, text, 0o600) })
+	if !ended {
+		err = fmt.Errorf("writing %s: %w", l.path, os.ErrDeadlineExceeded)
+	}
 	l.unsaved = err != nil
 	return err
 }

@@ -57,6 +57,8 @@ type Copier interface {
 	Copy(ctx context.Context, progress func(copied int64)) (*os.File, error)
 	// Probe tests that the file can be written. The mailbox is not ready after a failure.
 	Probe(ctx context.Context) error
+	// Stalled returns a channel that is closed once the disk does not answer.
+	Stalled() <-chan struct{}
 	// CheckAll reads and counts everything. It does not keep others waiting, and calls progress with the number of
 	// bytes that it has read.
 	CheckAll(ctx context.Context, progress func(read int64)) (bolt.Checked, error)
@@ -98,6 +100,15 @@ func (s Stores) Probe(ctx context.Context) error {
 		return nil
 	}
 	return s.File.Probe(ctx)
+}
+
+// Stalled returns a channel that is closed once the disk below the store does not answer. Any call of the store may then
+// hang, if it began before. The other engines have time limits, and their channel is nil.
+func (s Stores) Stalled() <-chan struct{} {
+	if s.File == nil {
+		return nil
+	}
+	return s.File.Stalled()
 }
 
 // LogPlace logs where mail is kept and how much there is.

@@ -92,6 +92,10 @@ func TestFileCannotGrow(t *testing.T) {
 	c := newDiskRelay(t, folder.Dir)
 	folder.Fail(func(o faultdisk.Operation) bool { return o == faultdisk.Grow })
 	c.depositUntilRefused(t, 64<<10)
+	c.mustBeUnhealthy(t)
+	if out, _ := c.relay.command("doctor", "relay").CombinedOutput(); !strings.Contains(string(out), "cannot grow: input/output error") {
+		t.Errorf("doctor says:\n%s\nwant the error of the disk", out)
+	}
 	c.acknowledge(t, 5)
 	folder.Repair()
 	for range 10 {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
@@ -120,17 +121,10 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 	used := ""
 	snapshot, err := cli.AskRelay(ctx, d.Sockets(), func(ctx context.Context, socket string) (status.Snapshot, error) {
 		used = socket
-		s, err := control.Examine(ctx, socket)
-		checkBackupTimer(ctx, s.BackupUnit)
-		s.Risks = append(s.Risks, backupRisks(s)...)
-		return s, err
+		return control.Examine(ctx, socket)
 	})
 	if err == nil {
-		relay, inFile := settingsOfRunning(ctx, d.RelaySocket, used)
-		r := relayReport{dismissed: snapshot.Dismissed, socket: used, old: snapshot.Instance == ""}
-		found := slices.Concat(inFile, checkRunning(ctx, snapshot))
-		r.found = append(doctor.InFile(relay.File, found), atBoot(relay)...)
-		return r, nil
+		return d.running(ctx, used, snapshot), nil
 	}
 	if !errors.Is(err, cli.ErrNoRelay) {
 		return relayReport{}, cli.Interrupted(ctx, err)
@@ -152,6 +146,34 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 		stopped.Folder = c.DataFolder
 	}
 	return relayReport{found: slices.Concat(fileProblems(loaded), doctor.InFile(relay.File, doctor.Stopped(stopped)), atBoot(relay))}, nil
+}
+
+// running checks the relay that has answered at a socket.
+func (d Doctor) running(ctx context.Context, socket string, s status.Snapshot) relayReport {
+	relay, settings := settingsOfRunning(ctx, d.RelaySocket, socket)
+	checkBackupTimer(ctx, s.BackupUnit)
+	risks, stuck := unlessStuck("the folder of the nightly backups", func() []durable.Risk { return backupRisks(s) })
+	s.Risks = append(s.Risks, risks...)
+	found := slices.Concat(settings, checkRunning(ctx, s), stuck)
+	return relayReport{
+		found:     append(doctor.InFile(relay.File, found), atBoot(relay)...),
+		dismissed: s.Dismissed, socket: socket, old: s.Instance == "",
+	}
+}
+
+// diskPatience is how long a check may take that reads files.
+const diskPatience = 15 * time.Second
+
+// unlessStuck returns the result of a check that reads files, or a finding if their disk hangs. Nothing can end the check then.
+func unlessStuck[T any](what string, check func() []T) ([]T, []doctor.Finding) {
+	result := make(chan []T, 1)
+	go func() { result <- check() }()
+	select {
+	case found := <-result:
+		return found, nil
+	case <-time.After(diskPatience):
+		return nil, []doctor.Finding{{Text: what + " cannot be checked, because a disk does not answer", Do: "check that disk, and look for errors in the output of sudo dmesg"}}
+	}
 }
 
 // backupRisks checks the folder of the nightly backups, which the relay's sandbox may hide from it.

@@ -25,9 +25,15 @@ func settingsOfRunning(ctx context.Context, s cli.RelaySocket, socket string) (i
 		}
 		return relay, nil
 	}
+	all, stuck := unlessStuck("the files that the settings name", func() []doctor.Finding { return checkSettings(ctx, relay, running) })
+	return relay, append(all, stuck...)
+}
+
+// checkSettings compares the settings file of a relay with the settings that are in force.
+func checkSettings(ctx context.Context, relay installed.Relay, running control.Settings) []doctor.Finding {
 	loaded, err := relay.WithoutCallerEnv().Load()
 	if errors.Is(err, fs.ErrPermission) {
-		return relay, []doctor.Finding{unreadableSettings(relay.File)}
+		return []doctor.Finding{unreadableSettings(relay.File)}
 	}
 	if err == nil {
 		err = checkNamedFiles(loaded.Config)
@@ -35,13 +41,13 @@ func settingsOfRunning(ctx context.Context, s cli.RelaySocket, socket string) (i
 	}
 	all := fileProblems(loaded)
 	if err != nil {
-		return relay, append(all, doctor.Finding{Text: "the relay will not start again: " + err.Error(), Do: "correct " + relay.File})
+		return append(all, doctor.Finding{Text: "the relay will not start again: " + err.Error(), Do: "correct " + relay.File})
 	}
 	all = append(all, mailAtRestart(ctx, loaded.Config)...)
 	for _, text := range notInForce(running, loaded.Config) {
 		all = append(all, doctor.Finding{Text: text, Do: restartAdvice(relay, running)})
 	}
-	return relay, all
+	return all
 }
 
 func unreadableSettings(file string) doctor.Finding {

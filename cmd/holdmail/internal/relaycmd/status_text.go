@@ -124,6 +124,10 @@ func (t *table) store(s status.Store, now time.Time) {
 		}
 		return
 	}
+	if s.Disk == nil && s.File != "" { // its disk has failed, or does not answer
+		t.row("file", "%s", s.File)
+		return
+	}
 	file := fmt.Sprintf("%s, of which %s are free", status.Size(s.FileBytes), status.Size(s.FreeBytes))
 	if s.Disk == nil {
 		t.row("memory", "%s; mail is lost when the relay stops", file)

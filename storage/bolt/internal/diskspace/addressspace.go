@@ -38,6 +38,9 @@ func CanMap(from, to, limit int64) bool {
 
 // Shortage returns why a commit that needs the given number of bytes has found no space.
 func (d *Space) Shortage(need int64) error {
+	if err := d.failure(); err != nil {
+		return err
+	}
 	if size := d.size.Load(); !CanMap(size, size+max(need+reserveBytes, MaxGrowth), d.MapLimit) && d.CheckDisk(need) == nil {
 		return ErrAddressSpace
 	}

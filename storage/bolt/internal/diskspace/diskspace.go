@@ -5,6 +5,7 @@
 package diskspace
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/diskwatch"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/internal/disk"
 )
@@ -34,15 +36,18 @@ const (
 type Space struct {
 	Floor    int64 // bytes of the disk's free space that deposits leave to others
 	MapLimit int64 // see the function of this name
+	// Watch times the calls to the disk. It may be nil.
+	Watch *diskwatch.Watch
 
 	mu   sync.RWMutex // guards file against Open; the writer may read it without mu
 	file *os.File     // the store's file, opened a second time
 
 	// Only the writer changes these. Other goroutines read them in Ready.
-	size       atomic.Int64 // bytes of the file, all allocated
-	used       atomic.Int64 // bytes of the file up to the last page that bbolt has used
-	free       atomic.Int64 // bytes in free pages below used
-	fragmented atomic.Int64 // free when it last had no run long enough for a deposit; 0 if it had
+	size       atomic.Int64            // bytes of the file, all allocated
+	used       atomic.Int64            // bytes of the file up to the last page that bbolt has used
+	free       atomic.Int64            // bytes in free pages below used
+	fragmented atomic.Int64            // free when it last had no run long enough for a deposit; 0 if it had
+	refused    atomic.Pointer[refusal] // nil if the last allocation has worked
 
 	// For WriteAhead; used by the writer only.
 	lastUsed int64 // at its last call
@@ -120,8 +125,8 @@ func (d *Space) FreeBytes() int64 {
 }
 
 // Reserve makes space for deposits that need pageCount pages, and returns the size up to
-// which bbolt may fill the file for them. It returns storage.ErrDiskFull if neither the
-// disk nor the file has enough free space.
+// which bbolt may fill the file for them. It returns the error of Grow if the file has not
+// enough free space either.
 func (d *Space) Reserve(pageCount int64) (maxSize int64, err error) {
 	need := pageCount * pages.Size
 	if err := d.Grow(need); err != nil && !d.fitsInside(need) {
@@ -140,7 +145,7 @@ func (d *Space) fitsInside(need int64) bool {
 func (d *Space) SetFragmented() { d.fragmented.Store(max(d.free.Load(), 1)) }
 
 // Grow extends the file, if necessary, until need bytes are free after those that bbolt
-// uses.
+// uses. The error is storage.ErrDiskFull, or a Failure.
 func (d *Space) Grow(need int64) error {
 	size := d.size.Load()
 	least := d.used.Load() + need + reserveBytes
@@ -152,21 +157,32 @@ func (d *Space) Grow(need int64) error {
 	}
 	step := min(max(size/8, MinGrowth), MaxGrowth)
 	for _, want := range []int64{max(least, size+step), least} {
-		if !CanMap(size, want, d.MapLimit) || d.CheckDisk(want-size) != nil {
+		if !CanMap(size, want, d.MapLimit) {
 			continue
 		}
-		err := d.allocate(size, want)
-		if err == nil {
-			d.fragmented.Store(0)
-			d.size.Store(want)
-			return nil
-		}
-		// A failed allocation may have extended the file by a part.
-		if err := d.file.Truncate(size); err != nil {
+		if err := d.extend(size, want); !errors.Is(err, storage.ErrDiskFull) {
 			return err
 		}
 	}
 	return fmt.Errorf("growing the store by %d KiB: %w", (least-size)>>10, storage.ErrDiskFull)
+}
+
+// extend makes the file grow from one size to another, or leaves it as it is.
+func (d *Space) extend(from, to int64) error {
+	if err := d.CheckDisk(to - from); errors.Is(err, storage.ErrDiskFull) {
+		return err
+	} else if err != nil {
+		return d.refuse(to-from, err)
+	}
+	defer d.Watch.Begin(to - from)()
+	if err := d.allocate(from, to); err != nil {
+		// A failed allocation may have extended the file by a part.
+		return d.refuse(to-from, cmp.Or(d.file.Truncate(from), err))
+	}
+	d.fragmented.Store(0)
+	d.refused.Store(nil)
+	d.size.Store(to)
+	return nil
 }
 
 // CheckDisk returns storage.ErrDiskFull if the disk has fewer free bytes above its floor.
@@ -184,6 +200,7 @@ func (d *Space) CheckDisk(bytes int64) error {
 // DiskFree returns how many bytes of the disk are free for this process. It reports false for a file
 // system without a size, such as the one that OpenMemory uses.
 func (d *Space) DiskFree() (free int64, limited bool, err error) {
+	defer d.Watch.Begin(0)()
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	if free, limited, err = disk.Free(d.file); err != nil {
@@ -195,6 +212,9 @@ func (d *Space) DiskFree() (free int64, limited bool, err error) {
 // allocate extends the file and allocates disk blocks for the new part.
 func (d *Space) allocate(from, to int64) error {
 	err := unix.Fallocate(int(d.file.Fd()), 0, from, to-from)
+	for errors.Is(err, unix.EINTR) { // tmpfs gives up at any signal
+		err = unix.Fallocate(int(d.file.Fd()), 0, from, to-from)
+	}
 	if !unsupported(err) {
 		return err
 	}
@@ -209,12 +229,18 @@ func (d *Space) allocate(from, to int64) error {
 
 // Ready returns nil if there is space for a deposit of need bytes now.
 func (d *Space) Ready(need int64) error {
+	if err := d.failure(); err != nil {
+		return err
+	}
 	short := d.used.Load() + need + reserveBytes - d.size.Load()
 	if short <= 0 || d.fitsInside(need) {
 		return nil
 	}
 	if size := d.size.Load(); !CanMap(size, size+short, d.MapLimit) {
 		return ErrAddressSpace
+	}
+	if r := d.refused.Load(); r != nil && short >= r.bytes {
+		return storage.ErrDiskFull
 	}
 	return d.CheckDisk(short)
 }

@@ -1,0 +1,137 @@
+package bolt
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdmail/holdmail/storage"
+)
+
+const diskTimeout = 30 * time.Second
+
+func openWatched(t *testing.T) *Store {
+	t.Helper()
+	o := smallOptions()
+	o.DiskTimeout = diskTimeout
+	return mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+}
+
+// addSlowly deposits a body for ann, in a commit that ends after a delay.
+func (s *Store) addSlowly(t *testing.T, body []byte, delay time.Duration) error {
+	t.Helper()
+	d, err := s.newDeposit([]storage.Envelope{{Recipients: []string{"ann"}, Body: body}})
+	if err != nil {
+		return err
+	}
+	return s.add(t.Context(), d.task(func(t *txn) error {
+		t.tx.OnCommit(func() { time.Sleep(delay) })
+		return t.deposit(d)
+	}))
+}
+
+func TestACommitThatStallsInBothSyncsIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openWatched(t)
+		if err := errors.Join(s.addSlowly(t, []byte("slow"), 20*time.Second), s.Mailbox().Ready(t.Context())); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestAllCallersLeaveACommitThatHangsAndItEndsWhole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, began := openWatched(t), time.Now()
+		deposit := func() error {
+			_, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("refused")})
+			return err
+		}
+		queued := make(chan error, 1)
+		time.AfterFunc(time.Second, func() { queued <- deposit() })
+		late := bytes.Repeat([]byte("late "), 10_000)
+		for _, call := range []struct {
+			name string
+			err  error
+		}{
+			{"the deposit in the commit", s.addSlowly(t, late, time.Hour)}, {"a deposit behind it", <-queued}, {"a new deposit", deposit()},
+			{"Ready", s.Mailbox().Ready(t.Context())}, {"Probe", s.Probe(t.Context())}, {"CheckWriting", s.CheckWriting(t.Context())},
+		} {
+			if !errors.Is(call.err, storage.ErrNotAnswering) {
+				t.Errorf("%s: %v; want %v", call.name, call.err, storage.ErrNotAnswering)
+			}
+		}
+		if took := time.Since(began); took != diskTimeout {
+			t.Errorf("the calls took %v, want %v", took, diskTimeout)
+		}
+
+		time.Sleep(time.Hour)
+		if err := errors.Join(s.Mailbox().Ready(t.Context()), s.Probe(t.Context())); err != nil {
+			t.Errorf("when the disk is back: %v", err)
+		}
+		var kept bytes.Buffer
+		for m, err := range s.Mailbox().List(t.Context(), "ann", "") {
+			if err == nil {
+				_, err = m.Body.WriteTo(&kept)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if failures, _ := s.writer.failures.summary(); !bytes.Equal(kept.Bytes(), late) || failures != 0 {
+			t.Errorf("the mail has %d bytes, after %d failed writes; want only the %d of the late commit, and none", kept.Len(), failures, len(late))
+		}
+	})
+}
+
+// The writer of a 32-bit program waits for the whole copy.
+func TestWaitingForACopyIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openWatched(t)
+		for range 8 {
+			s.mustAdd(t, make([]byte, stepBytes), "bob")
+		}
+		copied := make(chan time.Duration, 1)
+		go func() {
+			began := time.Now()
+			f, err := s.Copy(t.Context(), func(int64) { time.Sleep(20 * time.Second) })
+			if err := errors.Join(err, f.Close()); err != nil {
+				t.Error(err)
+			}
+			copied <- time.Since(began)
+		}()
+		const wait = 3 * diskTimeout
+		err := s.addSlowly(t, []byte("waits"), wait)
+		if took := <-copied; err != nil || took < wait {
+			t.Errorf("a deposit during a copy of %v: %v; want it stored, and a copy of at least %v", took, err, wait)
+		}
+	})
+}
+
+func TestNoMailGoesIntoAFileThatWasRemoved(t *testing.T) {
+	s := openWatched(t)
+	if err := os.Remove(s.path); err != nil {
+		t.Fatal(err)
+	}
+	_, errMail := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("lost")})
+	id, received, err := s.Hooks().Reserve()
+	if err != nil {
+		t.Fatal(err)
+	}
+	errHook := s.Hooks().Add(t.Context(), storage.Delivery{ID: id, Received: received, Sealed: []byte("lost")})
+	for _, err := range []error{errMail, errHook, s.Mailbox().Ready(t.Context())} {
+		if !errors.Is(err, errGone{}) {
+			t.Errorf("got %v, want %v", err, errGone{})
+		}
+	}
+}
+
+func TestAStoreFindsItsFileAfterAChangeOfTheWorkingDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := mustOpen(t, "holdmail.db", smallOptions())
+	t.Chdir(t.TempDir())
+	s.mustAdd(t, []byte("mail"), "ann")
+}
