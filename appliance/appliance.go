@@ -272,7 +272,7 @@ func (a *Appliance) background() []func(context.Context) {
 		a.serveMetrics,
 		a.openPayload.run,
 		a.keepCompact,
-		a.leftBehind.Log,
+		a.leftBehind.Run,
 		a.losses.Run,
 	}
 }

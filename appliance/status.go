@@ -69,6 +69,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 	if stored.store.Disk != nil {
 		stored.store.Disk.CopyOnWrite = files.copyOnWrite
 	}
+	stored.store.Lost = moment(a.leftBehind.Lost())
 	c := a.config
 	return status.Snapshot{
 		Time:          a.clock.Now(),

@@ -22,6 +22,7 @@ func Relay(s status.Snapshot) []Finding {
 	var f findings
 	f.risks(s.Risks)
 	f.clock(s)
+	f.lostStore(s.Store)
 	f.space(s.Store)
 	f.copyOnWrite(s.Store)
 	f.failover(s.Store)

@@ -97,6 +97,8 @@ type Store struct {
 	Problem string `json:"problem,omitempty"`
 	// Failing means that the problem is no lack of room: the disk or the server does not work.
 	Failing bool `json:"failing,omitempty"`
+	// Lost is when the relay has found a new store in the place of the one that it had. It is nil if that has not happened.
+	Lost *time.Time `json:"lost,omitempty"`
 }
 
 // PolicyRoom is the space that delivery policies take.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -28,15 +29,18 @@ const (
 	// readTimeout is how long a server may take. If it takes longer, the result holds for slowPause.
 	readTimeout = 2 * time.Second
 	slowPause   = 4 * time.Minute
+	// identifyInterval is how soon a relay that nobody asks notices a new store in Redis.
+	identifyInterval = time.Minute
 )
 
 // LeftBehind finds the mail in the stores that a relay has used before. It changes none of them, and forgets a store once
-// that has nothing which the relay lacks.
+// that has nothing which the relay lacks. It also notices a new store in the place of the one in use.
 type LeftBehind struct {
 	config  config.Config
 	log     *slog.Logger
 	store   migration.Store // in use, without Hooks
 	atStart positions       // of its file
+	lost    atomic.Pointer[time.Time]
 
 	mu         sync.Mutex // guards the rest; held while stores are read
 	record     record
@@ -45,22 +49,32 @@ type LeftBehind struct {
 	pausedAt   time.Time
 }
 
-// Log logs what Status finds at the start.
-func (l *LeftBehind) Log(ctx context.Context) {
+// Run logs what Status finds at the start. It then asks Redis at intervals which store is in use, until ctx ends.
+func (l *LeftBehind) Run(ctx context.Context) {
 	for _, found := range l.Status(ctx) {
 		l.log.Warn(found.Summary() + ": " + found.Remedy)
 	}
+	for l.config.Engine == "redis" {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(identifyInterval):
+		}
+		l.mu.Lock()
+		l.identify(ctx)
+		l.mu.Unlock()
+	}
 }
 
-// Status returns the former stores that have mail or cannot be read. Without former stores it reads nothing.
+// Status returns the former stores that have mail or cannot be read.
 func (l *LeftBehind) Status(ctx context.Context) []status.LeftBehind {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.identify(ctx)
 	if time.Since(l.pausedAt) < slowPause {
 		return l.found
 	}
 	before := l.record
-	l.identify(ctx)
 	var found []status.LeftBehind
 	var kept []usedStore
 	for _, u := range l.record.Former {
@@ -73,8 +87,6 @@ func (l *LeftBehind) Status(ctx context.Context) []status.LeftBehind {
 		}
 	}
 	if ctx.Err() != nil { // the errors say nothing about the stores
-		l.record = before
-		l.identified = false
 		l.pausedAt = time.Time{}
 		return l.found
 	}
@@ -92,24 +104,6 @@ func (l *LeftBehind) save() (saved bool) {
 		l.log.Warn("the store in use cannot be recorded, so mail that a change of the settings leaves behind may go unnoticed", "cause", err)
 	}
 	return err == nil
-}
-
-// identify asks Redis which store is in use. The server may start after the relay.
-func (l *LeftBehind) identify(ctx context.Context) {
-	if l.identified || l.config.Engine != "redis" {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	origin, err := l.store.Mail.Origin(ctx)
-	if err != nil {
-		return
-	}
-	if url, err := redis.Locate(ctx, l.config.RedisURL, ranOnRedis(l.config)); err == nil {
-		l.record.Current.Origin = origin
-		l.record.Current.URL = url
-		l.identified = true
-	}
 }
 
 // check returns what is wrong with a former store, or nil, and whether to look at it again.

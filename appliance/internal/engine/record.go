@@ -45,6 +45,10 @@ type usedStore struct {
 
 	First time.Time `json:"first,omitzero"` // start with it, or with the store that it is a copy of
 	Left  time.Time `json:"left,omitzero"`  // the first start without it
+	// Lost is when the relay has found this store new, in the place of another.
+	Lost time.Time `json:"lost,omitzero"`
+	// Earlier has the stores that were in its place, the latest first.
+	Earlier []storage.Origin `json:"earlier,omitempty"`
 	// Shared is how far it is the same as another file, if one of the two is a copy of the other.
 	Shared *positions `json:"shared,omitempty"`
 	Copied bool       `json:"copied,omitempty"` // its whole folder, to the next one

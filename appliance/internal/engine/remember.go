@@ -32,7 +32,11 @@ func Remember(c config.Config, opened Stores, log *slog.Logger) *LeftBehind {
 		l.store.Mail = s.Transfer()
 	}
 	all := readRecords(c)
-	l.record.follow(pastOf(l.record, all, c), c, time.Now().UTC().Truncate(time.Millisecond))
+	past := pastOf(l.record, all, c)
+	l.record.follow(past, c, time.Now().UTC().Truncate(time.Millisecond))
+	if i := slices.IndexFunc(past, l.record.Current.is); i >= 0 && past[i].Left.IsZero() && c.Engine != "memory" {
+		_ = l.compare(context.Background(), past[i]) // a file that cannot be read is a problem of its own
+	}
 	if c.Engine == "memory" && len(l.record.Former) == 0 { // such a relay needs no file
 		return l
 	}

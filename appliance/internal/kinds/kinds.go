@@ -22,6 +22,7 @@ const (
 // The store.
 const (
 	StoreFails      Kind = "store-fails"
+	StoreLost       Kind = "store-lost"
 	DiskFull        Kind = "disk-full"
 	StoreFull       Kind = "store-full"
 	BytesNearlyFull Kind = "bytes-nearly-full"

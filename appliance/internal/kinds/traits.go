@@ -78,5 +78,9 @@ var traits = sync.OnceValue(func() map[Kind]Traits {
 		HookExpired:        {Event: true, Loss: true, Source: Relay, Replaces: []Kind{HookExpiring}},
 		HookRefused:        {Event: true, Loss: true, Source: Relay},
 		OtherEvent:         {Event: true},
+		StoreLost: {Event: true, Loss: true, Source: Store, Replaces: []Kind{
+			StoreFails, DiskFull, StoreFull, BytesNearlyFull, CountNearlyFull, MailExpiring, MailboxFull,
+			QueueNearlyFull, WebhooksWaiting, WebhooksExpiring, CopiesWaiting, DeadLetters,
+		}},
 	}
 })

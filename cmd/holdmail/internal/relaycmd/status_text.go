@@ -94,6 +94,9 @@ func (t *table) store(s status.Store, now time.Time) {
 	if s.Redis != nil && s.Redis.Shortfall {
 		t.row("", "new mail is refused: %s", status.ShortfallAdvice)
 	}
+	if s.Lost != nil {
+		t.row("new store", "since %s; the one before was lost", s.Lost.Local().Format("2006-01-02 15:04"))
+	}
 	if s.Damaged > 0 {
 		t.row("DAMAGED", "%d messages or parts of the file cannot be read; holdmail check finds all, and holdmail salvage copies the rest", s.Damaged)
 	}

@@ -1,0 +1,49 @@
+//go:build slow
+
+package engine
+
+import (
+	"testing"
+
+	"github.com/holdmail/holdmail/storage/redis/redistest"
+)
+
+func TestRedisThatLosesItsKeysIsALoss(t *testing.T) {
+	u, server := newUser(t), redistest.New(t)
+	server.Start(t)
+	c := u.settings("ARCHON_DIDCOMM_DB=redis\nARCHON_REDIS_URL=" + server.URL)
+	want := func(when string, r relay, lost bool) {
+		t.Helper()
+		r.left.Status(t.Context())
+		if at := r.left.Lost(); at.IsZero() == lost {
+			t.Errorf("%s the loss is at %v; want one: %v", when, at, lost)
+		}
+	}
+	r := u.start(c)
+	r.deposit(0)
+	want("at the first start", r, false)
+	server.Kill(t)
+	want("while the server is down", r, false)
+	server.Start(t)
+	want("after a restart of the server", r, false)
+
+	server.Do(t, "SWAPDB", 0, 5)
+	r.deposit(0)
+	want("when a running relay has filled a new store", r, true)
+	server.Do(t, "SWAPDB", 0, 5)
+	want("when the keys are back", r, false)
+	u.must(r.Close())
+
+	server.Do(t, "FLUSHALL")
+	if u.lostAt(c).IsZero() {
+		t.Error("no loss is reported of keys that were lost between two starts")
+	}
+
+	server.Do(t, "FLUSHALL")
+	file := u.settings("", "ARCHON_DIDCOMM_PORT=4300", "HOLDMAIL_DATA="+u.home+"/other")
+	u.run(file, "", 1)
+	u.migrate(file, c)
+	if at := u.lostAt(c); !at.IsZero() {
+		t.Errorf("after a migration the loss is at %v; want none", at)
+	}
+}
