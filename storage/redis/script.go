@@ -28,6 +28,7 @@ var scriptLists = [][]string{
 	{"totals", "stale", "challenges"},
 	{"totals", "expired", "mail", "adopt", "stale", "reconcile"},
 	{"totals", "expired", "ids", "owners", "mail", "adopt", "stale", "extras", "deposit", "add"},
+	{"totals", "expired", "mail", "extras", "sweep"},
 	{"totals", "expired", "ids", "owners", "mail", "adopt", "stale", "extras", "deposit", "note", "settle"},
 	{"totals", "expired", "ids", "mail", "adopt", "pages", "remeasure", "list"},
 	{"totals", "expired", "owners", "mail", "adopt", "remove"},

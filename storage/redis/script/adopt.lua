@@ -76,9 +76,7 @@ local function adopt(recipient)
   end
   local gone = missing(recipient, ours, max_adopted)
   for _, id in ipairs(gone) do
-    local copy = copy_of(recipient, id)
-    tally(recipient, copy, -1)
-    delete(recipient, {[id] = copy}, true)
+    drop_copy(recipient, id)
     unlisted[id] = nil
   end
   if #gone > max_adopted or #unknown > max_adopted then end_with_backlog(recipient) end

@@ -12,6 +12,12 @@ local now = math.max(own_age, saved_age, clock_age)
 local max_lead = 60 * 60 * 1000
 local lead = head.lead_until and head.clock == head.lead_clock and now < tonumber(head.lead_until) and max_lead or 0
 
+-- server_time returns the time of the server's clock, in milliseconds.
+local function server_time()
+  local t = call('TIME')
+  return t[1] * 1000 + math.floor(t[2] / 1000)
+end
+
 -- save_clock saves the age, and what the next process needs to know about the clock.
 local clock_saved = false
 local function save_clock()

@@ -1,10 +1,5 @@
 -- A mark says which age the store had at a time of the server's clock. See line.go.
 
-local function server_time()
-  local t = call('TIME')
-  return t[1] * 1000 + math.floor(t[2] / 1000)
-end
-
 -- read_clock returns the line, the highest age that was saved, the record of the relay that saved last, the time of the
 -- server, and the mark. The last number is 1 if the server has not changed since the mark.
 function calls.read_clock()

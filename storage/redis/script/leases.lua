@@ -1,8 +1,4 @@
 -- Leases end by the clock of the server, which all relays share.
-local function server_time()
-  local t = call('TIME')
-  return t[1] * 1000 + math.floor(t[2] / 1000)
-end
 
 -- is_free reports whether a delivery is not on lease. All leases are for the same time. If one lasts longer, the clock
 -- was set back.

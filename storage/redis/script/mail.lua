@@ -136,18 +136,24 @@ end
 
 local function next_sequence() return call('HINCRBY', 'holdmail:store', 'sequence', '1') end
 
+-- drop_copy removes a copy that has expired, or whose message is gone.
+local function drop_copy(recipient, id)
+  local copy = copy_of(recipient, id)
+  if copy then
+    tally(recipient, copy, -1)
+    delete(recipient, {[id] = copy}, true)
+  else -- a server that evicts keys has deleted it
+    call('ZREM', 'holdmail:expiry', member_of(recipient, id))
+    call('ZREM', order_key(recipient), id)
+  end
+end
+
 -- expire removes up to max expired copies, and returns how many.
 local function expire(max)
   local expired = call('ZRANGEBYSCORE', 'holdmail:expiry', '-inf', now, 'LIMIT', 0, max)
   for _, member in ipairs(expired) do
     local id, recipient = copy_in(member)
-    local copy = copy_of(recipient, id)
-    if copy then
-      tally(recipient, copy, -1)
-      delete(recipient, {[id] = copy})
-    else -- a server that evicts keys has deleted it
-      call('ZREM', 'holdmail:expiry', member)
-    end
+    drop_copy(recipient, id)
   end
   return #expired
 end

@@ -1,18 +1,6 @@
 -- The reference service removes mail and consumes challenges without changing our index. The calls here compare the
 -- two, a page at a time. See reconcile.go.
 
--- drop_copy removes a copy from the index.
-local function drop_copy(recipient, id)
-  local copy = copy_of(recipient, id)
-  if copy then
-    tally(recipient, copy, -1)
-    delete(recipient, {[id] = copy}, true)
-  else -- a server that evicts keys has deleted it
-    call('ZREM', 'holdmail:expiry', member_of(recipient, id))
-    call('ZREM', order_key(recipient), id)
-  end
-end
-
 local function drop(key, member)
   if key == 'holdmail:challenges' then return call('ZREM', key, member) end
   local id, recipient = copy_at(key, member)
