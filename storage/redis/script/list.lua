@@ -44,8 +44,8 @@ function calls.list()
   if not after then after, last = begin(recipient, from) end
   if not after then return {'invalid'} end
   local reply, found, more = {'ok', ''}, sequences(order_key(recipient), after, last, count)
-  for i = 1, #found, 2 do
-    local id, copy = found[i], copy_of(recipient, found[i])
+  for _, id in ipairs(found) do
+    local copy = copy_of(recipient, id)
     local message = message_within(max, recipient, id, copy)
     if message == '' and #reply > 2 then
       more = true
@@ -58,9 +58,9 @@ function calls.list()
       reply[n + 5], reply[n + 6], reply[n + 7] = copy.sequence, copy.expires - now, copy.shortened and 1 or 0
       max = message == '' and 0 or max - #message
     end
-    after = found[i + 1]
+    after = copy.sequence
   end
-  if more then reply[2] = cursor(after, last) end
+  if more then reply[2] = cursor(string.format('%.0f', after), last) end
   return reply
 end
 

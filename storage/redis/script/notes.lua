@@ -8,15 +8,15 @@ function calls.notes()
     after, last = string.format('%.0f', after), call('HGET', 'holdmail:store', 'sequence') or '0'
   end
   local reply, found, more = {'ok', ''}, sequences('holdmail:notes', after, last, count)
-  for i = 1, #found, 2 do
+  for _, sequence in ipairs(found) do
     if max <= 0 then
       more = true
       break
     end
-    local note = note_of(tonumber(found[i]))
+    local note = note_of(tonumber(sequence))
     for _, v in ipairs(note or {}) do reply[#reply + 1] = v end
     max = max - (note and #note[2] or 0)
-    after = found[i + 1]
+    after = sequence
   end
   if more then reply[2] = cursor(after, last) end
   return reply

@@ -13,8 +13,7 @@ local function first(count, found)
   return found, more
 end
 
--- sequences returns up to count members between two positions of an index, each with its sequence number, and
--- whether there are more.
+-- sequences returns up to count members between two positions of an index, and whether there are more.
 local function sequences(key, after, last, count)
-  return first(2 * count, call('ZRANGEBYSCORE', key, '(' .. after, last, 'WITHSCORES', 'LIMIT', 0, count + 1))
+  return first(count, call('ZRANGEBYSCORE', key, '(' .. after, last, 'LIMIT', 0, count + 1))
 end
