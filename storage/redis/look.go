@@ -20,7 +20,7 @@ func (s *Store) look(ctx context.Context) error {
 		return err
 	}
 	v.changed = v.goal == 0 || listings != v.listings
-	v.listings, v.nextLook = listings, time.Now().Add(surveyPause)
+	v.listings, v.nextLook = listings, s.nextLook()
 	if !v.changed && v.ended >= v.goal {
 		err = s.sample(ctx)
 	}
@@ -29,6 +29,10 @@ func (s *Store) look(ctx context.Context) error {
 	}
 	return err
 }
+
+// nextLook returns when the background looks again. The pause is a small part of the life of mail, because an inbox that
+// the reference service has emptied looks expired after that life.
+func (s *Store) nextLook() time.Time { return time.Now().Add(min(surveyPause, s.markInterval())) }
 
 // dropExpired removes some expired mail from the totals. A sample would take it for mail that the reference service has
 // removed.

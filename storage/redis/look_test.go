@@ -185,3 +185,13 @@ func BenchmarkGrowthSurvey(b *testing.B) {
 		}
 	})
 }
+
+func TestTheSurveyLooksManyTimesInAShortLife(t *testing.T) {
+	t.Parallel()
+	s := newSurveyed(t, 1)
+	s.store.opts.MessageTTL = 20 * time.Second
+	s.idle()
+	if pause := time.Until(s.store.survey.nextLook); pause > time.Second {
+		t.Errorf("the next look is in %v; want at most a second", pause)
+	}
+}

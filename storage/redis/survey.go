@@ -32,7 +32,7 @@ type survey struct {
 func (v *survey) isWhole() bool { return v.ended >= v.goal || time.Since(v.endedAt) < surveyPause }
 
 const (
-	// surveyPause is the time after a look or a round until the next look that nobody waits for.
+	// surveyPause is the longest time after a look or a round until the next look that nobody waits for.
 	surveyPause = 30 * time.Second
 	// backgroundSteps is how many steps a round that nobody waits for makes at a time.
 	backgroundSteps = 4
@@ -116,7 +116,7 @@ func (s *Store) surveyStep(ctx context.Context) (err error) {
 	if err == nil && v.pages.ended && len(v.mailboxes) == 0 {
 		v.ended = v.begun
 		if v.ended <= v.goal {
-			v.endedAt, v.nextLook = time.Now(), time.Now().Add(surveyPause)
+			v.endedAt, v.nextLook = time.Now(), s.nextLook()
 		}
 	}
 	return err
