@@ -55,7 +55,7 @@ type Message struct {
 	Size     int64     // of the body, in bytes
 
 	Position  uint64        // in its store. It grows in the order of arrival
-	Left      time.Duration // until the message expires
+	Left      time.Duration // until the message expires, or until the engine's server deletes it if that is earlier
 	Shortened bool          // as in Envelope
 
 	// Body writes the body, once. While it writes, no transaction is open and at

@@ -231,11 +231,13 @@ func TestARunningRelayRenewsTheMarkAndProlongsMail(t *testing.T) {
 	})
 	s.server.Do(t, "EXPIRE", key, 600)
 	s.server.Do(t, "EXPIRE", "didcomm:inbox:"+ann, 600)
+	skew := s.server.Text(t, "HGET", "holdmail:store", "skew")
 	// To a relay whose clock stands still, a pause of the server is a jump.
 	s.server.Do(t, "CLIENT", "PAUSE", 2500)
 	redistest.WaitFor(t, "the mail is not prolonged", func() bool {
 		return s.server.Do(t, "TTL", key).(int64) > 600 && s.server.Do(t, "TTL", "didcomm:inbox:"+ann).(int64) > 600
 	})
+	redistest.WaitFor(t, "no sweep follows the jump", func() bool { return s.server.Text(t, "HGET", "holdmail:store", "skew") > skew })
 }
 
 func TestTheSharedClockCostsNoCall(t *testing.T) {

@@ -27,10 +27,14 @@ func TestRedisExpired(t *testing.T) {
 func openListing(t *testing.T, args ...string) (storagetest.Engine, *redistest.Server, *clock.Fake) {
 	s, c := redistest.New(t, args...), clock.NewFake(time.Now())
 	s.Start(t)
+	return open(t, s, listingOptions(c)), s, c
+}
+
+func listingOptions(c *clock.Fake) storage.Options {
 	o := storagetest.Options(c)
 	roomy(&o)
 	o.ListExpired = true
-	return open(t, s, o), s, c
+	return o
 }
 
 // countListed removes what has expired, and returns how many copies are listed.

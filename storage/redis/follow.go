@@ -133,7 +133,8 @@ func (s *Store) keepUp(ctx context.Context) {
 	}
 }
 
-// prolong makes the server keep all mail until it expires by the age of the store.
+// prolong makes the server keep all mail until it expires by the age of the store. It then removes what the server has
+// deleted, before its clock may go back.
 func (s *Store) prolong(ctx context.Context) error {
 	for scan := s.pages(); !scan.ended; {
 		r, err := s.call(ctx, "prolong", scan.cursor)
@@ -142,5 +143,5 @@ func (s *Store) prolong(ctx context.Context) error {
 		}
 		scan.turn(r.text(0))
 	}
-	return nil
+	return s.removeExpired(ctx, "expire")
 }

@@ -125,8 +125,9 @@ func (s *Store) removeExpired(ctx context.Context, expire string) error {
 	}
 }
 
-// RemoveExpired removes the expired mail, in short calls. It only reads if there is none, and works even when the memory
-// of the server is full. Deposits remove some too.
+// RemoveExpired removes the mail that has expired, by the age of the store or by the clock of the server, in short calls.
+// It only reads if there is none, except once after that clock has run ahead of the age. It works even when the memory of
+// the server is full. Deposits remove some too.
 func (m *Mailbox) RemoveExpired(ctx context.Context) error {
 	if err := m.store.removeExpired(ctx, "expire"); err != nil {
 		return fmt.Errorf("removing expired mail: %w", err)

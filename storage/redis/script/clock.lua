@@ -13,12 +13,22 @@ local function has_subscriber()
   return found.err ~= nil or found[2] > 0
 end
 
+-- lower_skew keeps the lowest skew that a mark has shown: see sweep.lua. Relays of older versions keep none, so the
+-- keys of their mail must be measured.
+local function lower_skew()
+  local m = call('HMGET', 'holdmail:store', 'skew', 'mark time', 'mark age')
+  local skew = math.min(server_time() - now, tonumber(m[1]) or math.huge, m[2] and m[2] - m[3] or math.huge)
+  call('HSET', 'holdmail:store', 'skew', string.format('%.0f', skew))
+  if not m[1] and call('EXISTS', 'holdmail:expiry') == 1 then call('HSET', 'holdmail:store', 'measured until', 0) end
+end
+
 -- mark_clock makes a mark, and may begin a new line. If the age is a guess and the store has no line yet, a relay of
 -- an older version may be ahead by the time since its last write.
 function calls.mark_clock()
   use_reserve()
   local line, wall, state, guessed = text(), text(), text(), text() == '1'
   save_clock()
+  lower_skew()
   call('HSET', 'holdmail:store', 'line', line, 'mark age', ARGV[2], 'mark time', string.format('%.0f', server_time()),
     'mark wall', wall, 'mark state', state, 'mark run', call('HGET', 'holdmail:store', 'run') or '')
   if guessed and not head.line and has_subscriber() then

@@ -36,6 +36,12 @@ local function message_within(max, recipient, id, copy)
   return message and (#message <= max and message or '') or nil
 end
 
+-- time_left returns the time until a copy expires, or until Redis deletes its message if that comes first.
+local function time_left(recipient, id, copy)
+  local ttl = call('PTTL', message_key(recipient, id))
+  return ttl >= 0 and math.min(copy.expires - now, ttl) or copy.expires - now
+end
+
 -- list returns up to count messages, with up to max bytes of JSON in all. A longer message has a page of its
 -- own, without the JSON.
 function calls.list()
@@ -55,7 +61,7 @@ function calls.list()
       remeasure(recipient, id, copy, message)
       local n = #reply
       reply[n + 1], reply[n + 2], reply[n + 3], reply[n + 4] = id, copy.size - copy.room, copy.received, message
-      reply[n + 5], reply[n + 6], reply[n + 7] = copy.sequence, copy.expires - now, copy.shortened and 1 or 0
+      reply[n + 5], reply[n + 6], reply[n + 7] = copy.sequence, time_left(recipient, id, copy), copy.shortened and 1 or 0
       max = message == '' and 0 or max - #message
     end
     after = copy.sequence

@@ -81,14 +81,25 @@ local function drop_note(sequence)
   if call('ZREM', 'holdmail:notes', sequence) == 1 then log_note_change(-sequence) end
 end
 
--- inbox_expired reports whether Redis may have deleted a mailbox by its TTL, which ends after that of the newest message.
--- It keeps its first answer, because removals change what it reads.
+-- Two readings of the clocks may differ by so many milliseconds.
+local tolerance = 100
+
+-- has_ended reports whether the time of a copy is over, by the age of the store or by the clock of Redis: see sweep.lua.
+local function has_ended(recipient, id, copy)
+  if copy.expires <= now then return true end
+  local skew, early = call('HGET', 'holdmail:store', 'skew'), call('ZSCORE', 'holdmail:early', member_of(recipient, id))
+  local ends = tonumber(early) or skew and copy.expires + skew
+  return ends and ends - tolerance <= server_time()
+end
+
+-- inbox_expired reports whether Redis may have deleted a mailbox by its TTL. That ends with the newest message, or a moment
+-- before, because it is rounded. inbox_expired keeps its first answer, because removals change what it reads.
 local expired_inboxes = {}
 local function inbox_expired(recipient)
   if expired_inboxes[recipient] == nil then
     local id = call('EXISTS', inbox_key(recipient)) == 0 and call('ZRANGE', order_key(recipient), -1, -1)[1]
     local newest = id and copy_of(recipient, id)
-    expired_inboxes[recipient] = newest and newest.expires <= now or false
+    expired_inboxes[recipient] = newest and (has_ended(recipient, id, newest) or call('EXISTS', message_key(recipient, id)) == 1) or false
   end
   return expired_inboxes[recipient]
 end
@@ -96,7 +107,7 @@ end
 -- list_copy lists a copy as expired, unless the reference service has removed it. That takes the id from the mailbox, and
 -- the TTL of a message does not.
 local function list_copy(recipient, id, copy)
-  local all_gone = inbox_expired(recipient) and copy.expires <= now
+  local all_gone = inbox_expired(recipient) and has_ended(recipient, id, copy)
   if copy.extra then return end
   if all_gone or call('SISMEMBER', inbox_key(recipient), id) == 1 or call('EXISTS', message_key(recipient, id)) == 1 then
     local flags = 8 + (copy.shortened and 2 or 0) + (copy.new and 0 or 4)
