@@ -66,6 +66,7 @@ func (r *Record) runningOut(ctx context.Context) (all []waiting, err error) {
 		if err != nil {
 			return err
 		}
+		r.forgetAfterOutage(age)
 		inspected := map[did.ID]waiting{}
 		for owner := range r.Owners.All() {
 			w, err := r.current(ctx, owner, age)
@@ -82,6 +83,14 @@ func (r *Record) runningOut(ctx context.Context) (all []waiting, err error) {
 		return nil
 	})
 	return all, err
+}
+
+// forgetAfterOutage has all mailboxes read again if time has passed that the age lacks. The store's server may have counted it.
+func (r *Record) forgetAfterOutage(age time.Duration) {
+	origin := r.Now().Round(0).Add(-age) // without the monotonic clock, which may stop too
+	if origin.Sub(r.origin).Abs() > time.Second {
+		r.inspected, r.origin = nil, origin
+	}
 }
 
 // current returns the last result of inspect for an owner if it still holds, and otherwise a new one.

@@ -66,8 +66,9 @@ type Record struct {
 
 	updating turn
 
-	inspecting turn               // guards inspected
+	inspecting turn               // guards inspected and origin
 	inspected  map[did.ID]waiting // of the listed owners
+	origin     time.Time          // the wall-clock time minus the store's age, when inspected was begun
 
 	warning turn             // guards retries
 	retries map[did.ID]retry // of warnings that have failed

@@ -312,6 +312,20 @@ func (c *countedLists) List(ctx context.Context, recipient, after string) iter.S
 	return c.Mailbox.List(ctx, recipient, after)
 }
 
+func TestAMailboxIsReadAgainAfterTimeThatTheStoreHasNotCounted(t *testing.T) {
+	w := newWorld(t, 10)
+	w.deposit(storage.Envelope{}, ann)
+	lists := &countedLists{Mailbox: w.store.Mailbox()}
+	w.Mail = lists
+	w.all()
+	w.clock.Step(6 * day)
+	w.all()
+	w.all()
+	if lists.n != 2 {
+		t.Errorf("%d lists, want one before that time and one after it", lists.n)
+	}
+}
+
 func TestALargeMailboxIsNotReadForEachStatus(t *testing.T) {
 	w := newWorld(t, largeMailbox)
 	for range largeMailbox {
