@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
 const month = 30 * 24 * time.Hour
@@ -35,22 +37,35 @@ func TestTheTableOfWrongClocks(t *testing.T) {
 		"a month without power": func(c *clockTrial) {
 			stopped := c.now()
 			c.world.pass(c.t, month)
+			if c.redis != nil {
+				c.relay.kill(c.t)
+				c.redis.Pass(c.t, month)
+				c.lost = 1
+			}
 			c.boot(stopped)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := newClockTrial(t)
-			jobs := []clockJob{c.mail(), c.webhooks(), c.policies(), c.outbox(), c.backups(), c.alerts()}
-			fault(c)
-			for _, job := range jobs {
-				job.whileWrong()
-			}
-			c.synchronise(0)
-			for _, job := range jobs {
-				job.afterwards()
-			}
-		})
+		for _, engine := range []string{"bolt", "redis"} {
+			t.Run(name+" on "+engine, func(t *testing.T) {
+				t.Parallel()
+				newClockTrial(t, engine).run(fault)
+			})
+		}
+	}
+}
+
+func (c *clockTrial) run(fault func(*clockTrial)) {
+	jobs := []clockJob{c.mail(), c.webhooks(), c.policies(), c.outbox(), c.alerts()}
+	if c.redis == nil { // Redis has its own backups
+		jobs = append(jobs, c.backups())
+	}
+	fault(c)
+	for _, job := range jobs {
+		job.whileWrong()
+	}
+	c.synchronise(0)
+	for _, job := range jobs {
+		job.afterwards()
 	}
 }
 
@@ -62,16 +77,23 @@ type clockTrial struct {
 	board, world *boardClock
 	ca           *certificateAuthority
 	watcher      *homeProgram // gets alerts and heartbeats
+
+	redis *redistest.Server // nil with a file; its clock is right
+	lost  int               // messages that Redis has expired, of the mail and of the policies each
 }
 
 // clockJob is the rest of a job that has begun.
 type clockJob struct{ whileWrong, afterwards func() }
 
-func newClockTrial(t *testing.T) *clockTrial {
+func newClockTrial(t *testing.T, engine string) *clockTrial {
 	watcher, ca := startProgram(t), newCertificateAuthority(t)
 	home := pairedHome(t, nil, atHome, "HOLDMAIL_PUBLIC_URL=http://127.0.0.1:1", // which is a problem
 		"SSL_CERT_FILE="+ca.File, "HOLDMAIL_ALERT_URL="+watcher.URL+"/alert", "HOLDMAIL_HEARTBEAT_URL="+watcher.URL+"/beat")
 	c := &clockTrial{t: t, relay: home.relay, home: home, board: moveToBoard(t, home.relay), world: newBoardClock(t), ca: ca, watcher: watcher}
+	if engine == "redis" {
+		c.redis = startRedis(t)
+		c.relay.Env = append(c.relay.Env, onRedisAt(c.redis.URL)...)
+	}
 	c.synchronise(0)
 	c.relay.start(t)
 	return c
@@ -94,7 +116,7 @@ func (c *clockTrial) runWith(clock *boardClock, cmd *exec.Cmd) {
 	mustRun(c.t, cmd)
 }
 
-// mail stays, in its order.
+// mail stays, in its order, or is counted if Redis has expired it.
 func (c *clockTrial) mail() clockJob {
 	ann := newWallet(c.t)
 	var sent []string
@@ -102,10 +124,15 @@ func (c *clockTrial) mail() clockJob {
 		packed := envelope(700, fmt.Sprint(len(sent)), ann)
 		wantDeposit(c.t, c.relay, packed, http.StatusOK)
 		sent = append(sent, string(packed))
-		wantEnvelopes(c.t, c.relay, ann, sent)
+		wantEnvelopes(c.t, c.relay, ann, sent[c.lost:])
 	}
 	exchange()
-	return clockJob{exchange, exchange}
+	return clockJob{exchange, func() {
+		exchange()
+		if got := c.relay.allLosses(c.t).Mail.Expired.Count; got != int64(2*c.lost) {
+			c.t.Errorf("%d messages are counted as expired, want %d", got, 2*c.lost)
+		}
+	}}
 }
 
 // webhooks arrive once, with or without a signed time. A stranger's replay of an old request does not.
@@ -175,7 +202,7 @@ func (c *clockTrial) policies() clockJob {
 			var got []string
 			eventually(c.t, time.Minute, func() (bool, string) {
 				got = append(got, next.take()...)
-				return len(got) == 2, fmt.Sprintf("the next relay has got %q, want two messages", got)
+				return len(got) == 2-c.lost, fmt.Sprintf("the next relay has got %q, want %d messages", got, 2-c.lost)
 			})
 		},
 	}
