@@ -105,6 +105,22 @@ func TestMailThatRedisDeletesIsListedUnlessItWasCollected(t *testing.T) {
 	}
 }
 
+// The entry must be older than the fetch, or the message would count as fetched.
+func TestAFetchDropsAMessageThatRedisHasDeleted(t *testing.T) {
+	t.Parallel()
+	e, s, _ := openListing(t)
+	s.Do(t, "DEL", "didcomm:msg:"+ann+":"+deposit(t, e, "older", ann)[0])
+	deposit(t, e, "newer", ann)
+	s.Do(t, "CONFIG", "SET", "maxmemory", "1")
+	mail(t, e, ann)
+	if totals, err := e.Ledger.Recount(t.Context()); totals.Messages != 1 || err != nil {
+		t.Errorf("the store has %+v, %v; want one message", totals, err)
+	}
+	if got := countListed(t, e); got != 1 {
+		t.Errorf("%d copies are listed; want 1", got)
+	}
+}
+
 func TestExpiredMailIsListedWhenTheMemoryIsFull(t *testing.T) {
 	t.Parallel()
 	e, s, c := openListing(t)

@@ -54,7 +54,7 @@ func (r *Record) countExpired(ctx context.Context) error {
 				events = append(events, total(allWebhooks, c), ofHook(storage.Hook(e.Name), c))
 				continue
 			}
-			events = append(events, mailEvents(e, max(r.fetches.position(e.Name), get(mailboxKey(e.Name)).Fetched), listed())...)
+			events = append(events, mailEvents(e, max(r.fetches.positionBefore(e), get(mailboxKey(e.Name)).Fetched), listed())...)
 		}
 		return events
 	})

@@ -32,12 +32,23 @@ type fetches struct {
 type fetch struct {
 	mailbox  string
 	position uint64
+	since    time.Time // of the first of these fetches
 }
 
 func (f *fetches) position(name storage.Name) uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.byName[name].position
+}
+
+// positionBefore is position for a copy that has expired. It is zero if the copy was gone before the fetches.
+func (f *fetches) positionBefore(e storage.ExpiredCopy) uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if one := f.byName[e.Name]; one.since.Before(e.At) {
+		return one.position
+	}
+	return 0
 }
 
 // Fetched notes that a wallet has got the mail in a mailbox up to a position. It does not block.
@@ -51,11 +62,12 @@ func (r *Record) Fetched(mailbox string, position uint64) {
 			return
 		}
 		f.bytes += fetchBytes + len(mailbox)
+		old.since = r.Now()
 	}
 	if f.byName == nil {
 		f.byName = map[storage.Name]fetch{}
 	}
-	f.byName[name] = fetch{mailbox, max(old.position, position)}
+	f.byName[name] = fetch{mailbox, max(old.position, position), old.since}
 	select {
 	case f.changed <- struct{}{}:
 	default: // the last signal has yet to be seen
@@ -88,6 +100,8 @@ func (r *Record) saveFetches(ctx context.Context) error {
 	if len(all) == 0 {
 		return nil
 	}
+	// The tally has no times of fetches, so what has expired before them is counted first. The next update reports a failure.
+	_ = r.update(ctx)
 	for name, one := range all {
 		for first, err := range r.Mail.List(ctx, one.mailbox, "") {
 			if err != nil {

@@ -312,6 +312,24 @@ func (c *countedLists) List(ctx context.Context, recipient, after string) iter.S
 	return c.Mailbox.List(ctx, recipient, after)
 }
 
+func TestMailThatExpiresBeforeAFetchOfNewerMailIsALoss(t *testing.T) {
+	for name, next := range map[string]func(*world){"at once": func(*world) {}, "after a restart": (*world).restart} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 10)
+			w.deposit(storage.Envelope{}, ann)
+			w.clock.Advance(day)
+			w.deposit(storage.Envelope{}, ann)
+			w.clock.Advance(ttl - day)
+			w.fetch(ann)
+			w.clock.Advance(day)
+			next(w)
+			if got := w.all().Mail; got.Expired.Count != 1 || got.Left.Count != 1 {
+				t.Errorf("%d have expired unread and %d after a fetch; want 1 and 1", got.Expired.Count, got.Left.Count)
+			}
+		})
+	}
+}
+
 func TestAMailboxIsReadAgainAfterTimeThatTheStoreHasNotCounted(t *testing.T) {
 	w := newWorld(t, 10)
 	w.deposit(storage.Envelope{}, ann)

@@ -63,6 +63,10 @@ function calls.list()
       reply[n + 1], reply[n + 2], reply[n + 3], reply[n + 4] = id, copy.size - copy.room, copy.received, message
       reply[n + 5], reply[n + 6], reply[n + 7] = copy.sequence, time_left(recipient, id, copy), copy.shortened and 1 or 0
       max = message == '' and 0 or max - #message
+    elseif now < copy.expires then -- its key is gone
+      use_reserve()
+      drop_copy(recipient, id)
+      save()
     end
     after = copy.sequence
   end
