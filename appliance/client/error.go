@@ -56,6 +56,9 @@ type Error struct {
 
 	// ByRelay means that a relay itself has refused an envelope. Otherwise the answer may be from the proxy of a stopped relay.
 	ByRelay bool
+	// RefusedWith is, after a delivery, the status with which the recipient's relay itself has refused the envelope. It is 0
+	// if the answer does not show that.
+	RefusedWith int
 }
 
 // Error quotes the beginning of the relay's message, because that text is not trusted.
@@ -103,6 +106,7 @@ func errorOf(res *http.Response, b []byte) *Error {
 	limit := answer.Limit(res.Header)
 	e.Limit, e.LimitBytes = limit.Name, limit.Bytes
 	e.ByRelay = answer.IsByRelay()
+	e.RefusedWith = answer.RefusedWith(res.Header)
 	var body struct {
 		Error, Reason, Code string
 		Revision            uint64

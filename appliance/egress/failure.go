@@ -27,6 +27,7 @@ type Failure struct {
 	Status     int           // from the relay; 0 without an answer
 	RetryAfter time.Duration // from the relay; 0 if it did not ask for any
 	Limit      posting.Limit // that the relay has named
+	ByRelay    bool          // the Status is known to be a relay's own, and not a proxy's
 	Cause      error         // for the log, since it may contain addresses; may be nil
 }
 

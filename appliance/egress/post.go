@@ -44,10 +44,11 @@ func post(ctx context.Context, conn net.Conn, to Endpoint, m Message) posting.An
 		if a.Body, err = readAnswer(ctx, res); err != nil {
 			return posting.Answer{Err: err}
 		}
-	case m.Choose != nil && res.StatusCode/100 == 4 && strings.Contains(a.MediaType, "json"):
+	case m.Choose != nil && res.StatusCode >= http.StatusBadRequest && strings.Contains(a.MediaType, "json"):
 		a.Body, _ = readAnswer(ctx, res) // it may be a relay's reason; the status stands without it
 		if f, ok := errors.AsType[*Failure](a.Err); ok {
 			f.Limit = a.Limit(res.Header)
+			f.ByRelay = a.IsByRelay()
 		}
 	}
 	return a

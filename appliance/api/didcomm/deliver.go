@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/posting"
 )
 
 // deliver sends an envelope to another relay, for any client that controls a DID. It
@@ -34,6 +35,9 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 	ids, err := a.Outbound.Deliver(r.Context(), endpoint, packed, limits(a.DeliverLimits, r)...)
 	if f, ok := errors.AsType[*egress.Failure](err); ok {
 		f.Limit.Set(w.Header())
+		if f.ByRelay {
+			w.Header().Set(posting.RefusedWithHeader, strconv.Itoa(f.Status))
+		}
 		return failedDelivery(endpoint, f)
 	}
 	if err != nil {

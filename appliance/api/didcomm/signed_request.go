@@ -10,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/request"
 )
 
@@ -89,7 +90,7 @@ func (a *API) servedOwner(ctx context.Context, proof auth.Redeemed) (did.ID, err
 // checkServed returns an error if this relay has a list of owners, and the owner is not on it.
 func (a *API) checkServed(owner did.ID) error {
 	if a.Serves != nil && !a.Serves(owner) {
-		return &api.Error{Status: http.StatusForbidden, Message: "this relay does this only for the owners on its list"}
+		return &api.Error{Status: http.StatusForbidden, Message: posting.NotServed}
 	}
 	return nil
 }

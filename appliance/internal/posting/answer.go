@@ -41,6 +41,9 @@ func (a Answer) isWrongPath() bool {
 // NotKept begins the text with which a closed relay refuses mail for a stranger.
 const NotKept = "this relay keeps mail only for the owners on its list"
 
+// NotServed is the text with which a closed relay refuses a stranger's call, such as a delivery.
+const NotServed = "this relay does this only for the owners on its list"
+
 // isRelaysRefusal reports whether holdmail or the reference relay has read the envelope and refused it.
 // Other servers answer unknown paths with {"error": ...} too, so only the relays' own texts and codes count.
 // A refusal that is missing here costs one more post, while a wrong match would cost the message.
@@ -52,11 +55,14 @@ func (a Answer) isRelaysRefusal() bool {
 }
 
 // IsByRelay reports whether a refusal is the word of a relay or an agent, and not of a proxy in front of one. Servers of
-// all kinds deny access and paths in JSON, so with those statuses only the relays' own texts count.
+// all kinds deny access, paths and sizes in JSON, so with those statuses only the relays' own texts count.
 func (a Answer) IsByRelay() bool {
 	switch text, _ := a.refusal(); a.Status {
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed:
-		return a.isRelaysRefusal()
+	case http.StatusUnauthorized, http.StatusPaymentRequired, http.StatusForbidden, http.StatusProxyAuthRequired,
+		http.StatusNotFound, http.StatusMethodNotAllowed:
+		return a.isRelaysRefusal() || text == NotServed
+	case http.StatusRequestEntityTooLarge:
+		return a.Limit(nil) != Limit{}
 	default:
 		return text != ""
 	}
