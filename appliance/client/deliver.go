@@ -3,7 +3,9 @@ package client
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -20,12 +22,16 @@ func (c *Client) Deliver(ctx context.Context, sender *identity.Identity, endpoin
 		return nil, err
 	}
 	var answer struct {
-		IDs []string `json:"ids"`
+		IDs   []string        `json:"ids"`
+		Error json.RawMessage `json:"error"`
 	}
 	err = c.post(ctx, "/api/v1/deliver", struct {
 		Proof
 		Endpoint string `json:"endpoint"`
 		Message  string `json:"message"`
 	}{p, endpoint, string(envelope)}, &answer)
+	if err == nil && answer.IDs == nil && answer.Error != nil {
+		return nil, fmt.Errorf("%w: it has the status 200 and an error", errNotRelay)
+	}
 	return answer.IDs, cmp.Or(err, checkIDs(answer.IDs...))
 }
