@@ -2,11 +2,11 @@ package sendcmd
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"reflect"
 	"slices"
 	"time"
 
@@ -37,6 +37,11 @@ func newLetterSender(ctx context.Context, way outbox.Way, self *identity.Identit
 	}
 	directory := transport.Directory{Network: sender.Network, Gatekeeper: way.Gatekeeper, Own: way.Own, Private: way.Private}
 	return letterSender{Sender: sender, way: way, lookup: func(id did.ID) (did.Party, error) { return directory.Party(ctx, id) }}
+}
+
+// isSameWay reports whether two letters have one sender and one way, so that a try of either shows how the other would fare.
+func isSameWay(a, b outbox.Letter) bool {
+	return a.Identity == b.Identity && reflect.DeepEqual(a.Way, b.Way)
 }
 
 func hasHTTPSProxy() bool { return os.Getenv("HTTPS_PROXY") != "" || os.Getenv("https_proxy") != "" }
@@ -115,27 +120,45 @@ func hasKeys(to did.Party, keys [][]byte) bool {
 	return true
 }
 
-// deliver tries the recipient's routes in their order, until one takes the envelope. It returns the most useful
-// error: a temporary failure, else a refusal, else the reason why the first route is unusable.
+// deliver tries the recipient's routes in their order, until one takes the envelope. Otherwise it returns the failure
+// with the best prospect, so that one route's refusal ends no letter that another route may still take.
 func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte) error {
-	var later, refused, unusable error
+	var best error
 	c.Unwrapped = len(envelope)
 	for _, route := range to.Routes {
-		endpoint, wrapped, err := pack.Wrap(envelope, to.ID, route, c.lookup)
-		if err != nil {
-			unusable = cmp.Or(unusable, lookupError(err))
-			continue
+		err := c.sendOn(ctx, route, to.ID, envelope)
+		if err == nil || ctx.Err() != nil {
+			return cli.Interrupted(ctx, err)
 		}
-		switch err := c.Send(ctx, endpoint, wrapped); {
-		case err == nil || ctx.Err() != nil:
-			return err
-		case cli.ExitCode(err) == cli.ExitLater:
-			later = cmp.Or(later, err)
-		default:
-			refused = cmp.Or(refused, err)
+		if best == nil || prospect(err) > prospect(best) {
+			best = err
 		}
 	}
-	return cli.Interrupted(ctx, cmp.Or(later, refused, unusable))
+	return best
+}
+
+func (c letterSender) sendOn(ctx context.Context, route did.Route, to did.ID, envelope []byte) error {
+	endpoint, wrapped, err := pack.Wrap(envelope, to, route, c.lookup)
+	if err != nil {
+		return lookupError(err)
+	}
+	return c.Send(ctx, endpoint, wrapped)
+}
+
+// prospect ranks the failure of a route: the higher it is, the likelier is a later success.
+func prospect(err error) int {
+	failure, wasCalled := errors.AsType[transport.Failure](err)
+	switch {
+	case failure.Verdict == transport.RefusedForNow:
+		return 4
+	case cli.ExitCode(err) == cli.ExitLater:
+		return 3
+	case wasCalled && failure.Verdict == transport.NoWord:
+		return 2
+	case wasCalled:
+		return 1
+	}
+	return 0
 }
 
 // lookupError marks the error of a lookup as temporary if it is.

@@ -166,6 +166,9 @@ func (o *outgoing) settle(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		return o.confirm()
+	case o.earlier.State == outbox.Waiting && transport.FailureIn(err).Verdict == transport.RefusedForGood && isSameWay(o.earlier, o.letter):
+		finish(o.slot, entry{Letter: o.earlier}, outbox.GivenUp, err.Error())
+		return fmt.Errorf("%w; the letter is given up", err)
 	case o.earlier.State == outbox.Waiting && (ctx.Err() != nil || o.noOutbox || cli.ExitCode(err) != cli.ExitLater):
 		return stillWaits(err)
 	case ctx.Err() != nil && o.unkept != nil:

@@ -1,7 +1,6 @@
 package sendcmd
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -20,8 +19,8 @@ const (
 // nextTry returns when to upload an envelope again after a try that has ended with err, or zero for the next command. A
 // relay reads all of an envelope before it finds the mailbox full.
 func nextTry(waitsSince time.Time, size int, err error, now time.Time) time.Time {
-	refusal, ok := errors.AsType[transport.Refusal](err)
-	if !ok || size < largeLetter {
+	refusal := transport.FailureIn(err)
+	if refusal.Verdict != transport.RefusedForNow || size < largeLetter {
 		return time.Time{}
 	}
 	least := minUploadPause

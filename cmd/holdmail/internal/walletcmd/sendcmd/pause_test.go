@@ -46,7 +46,7 @@ func TestThePauseGrowsWithTheWait(t *testing.T) {
 		{0, 1000 * time.Hour, time.Hour},
 		{72 * time.Hour, 0, 4 * time.Hour},
 	} {
-		if got := nextTry(now.Add(-tt.waited), largeLetter, transport.Refusal{Wait: tt.asked}, now).Sub(now); got != tt.want {
+		if got := nextTry(now.Add(-tt.waited), largeLetter, transport.Failure{Verdict: transport.RefusedForNow, Wait: tt.asked}, now).Sub(now); got != tt.want {
 			t.Errorf("after %v, and asked for %v, the pause is %v, want %v", tt.waited, tt.asked, got, tt.want)
 		}
 	}

@@ -145,10 +145,9 @@ func (p Retrier) tryQueue(ctx context.Context, q queue) (d delay) {
 			})
 		}
 		if err != nil {
-			refusal, _ := errors.AsType[transport.Refusal](err)
 			d.left = append(d.left, e)
 			d.why = err
-			d.asked = refusal.Wait
+			d.asked = transport.FailureIn(err).Wait
 			below = e.Size / 2
 		}
 	}
@@ -220,12 +219,11 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, enve
 		return nil
 	}
 	err = c.deliver(ctx, party, envelope)
-	_, isRefusal := errors.AsType[transport.Refusal](err)
 	switch {
 	case err == nil:
 		tell("%s has been sent from the outbox", e)
 		finish(slot, e, outbox.Sent, "")
-	case isRefusal && cli.ExitCode(err) != cli.ExitLater:
+	case transport.FailureIn(err).Verdict == transport.RefusedForGood:
 		giveUp(slot, e, err.Error())
 	default:
 		if e.NextTry = nextTry(e.Since, len(envelope), err, time.Now()); !e.NextTry.IsZero() {

@@ -58,38 +58,6 @@ func waitingFor(to did.ID) outbox.Letter {
 	return outbox.Letter{State: outbox.Waiting, Since: time.Now(), To: to, Way: outbox.Way{Anonymous: true, Private: true}}
 }
 
-func TestALetterWaitsUntilItsRelayTakesOrRefusesIt(t *testing.T) {
-	for _, tt := range []struct {
-		status int
-		body   string
-		want   outbox.State
-	}{
-		{200, `{"ids":["1"]}`, outbox.Sent},
-		{400, `{"error":"not a DIDComm encrypted envelope"}`, outbox.GivenUp},
-		{403, `{"error":"this relay keeps mail only for the owners on its list"}`, outbox.GivenUp},
-		{403, `{"error":"no ads","code":"policy_rejected"}`, outbox.GivenUp},
-		{413, `{"error":"body is over the limit of 1 bytes"}`, outbox.GivenUp},
-		{429, `{"error":"mailbox full"}`, outbox.Waiting},
-		{503, `{"error":"the disk is full"}`, outbox.Waiting},
-		{200, "<html>under construction", outbox.Waiting},
-		{302, "", outbox.Waiting},
-		{400, "<html>", outbox.Waiting},
-		{401, "", outbox.Waiting},
-		{403, "<html>", outbox.Waiting},
-		{404, "404 page not found", outbox.Waiting},
-		{404, `{"error":"Not Found"}`, outbox.Waiting},
-		{413, "<html>", outbox.Waiting},
-	} {
-		to, _ := answering(t, tt.status, tt.body)
-		p := Retrier{mail: t.TempDir()}
-		putLetter(t, p, waitingFor(to))
-		p.RetryAll(t.Context(), false)
-		if got := statesIn(p); got != tt.want {
-			t.Errorf("after %d %s the letter is %q, want %q", tt.status, tt.body, got, tt.want)
-		}
-	}
-}
-
 func TestALetterIsGivenUpOnlyOnceItsSenderIsTold(t *testing.T) {
 	to, _ := answering(t, 403, `{"error":"no ads","code":"policy_rejected"}`)
 	p := Retrier{mail: t.TempDir()}

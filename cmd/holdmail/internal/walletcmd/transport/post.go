@@ -15,7 +15,7 @@ import (
 // maxRedirects is how many redirects one post follows.
 const maxRedirects = 3
 
-const errRedirected forbidden = "it redirects to another path in your own network: if you trust this DID, add --private"
+var errRedirected = errors.New("it redirects to another path in your own network: if you trust this DID, add --private")
 
 // post posts an envelope to the URI of a DID document.
 func (s Sender) post(ctx context.Context, uri string, envelope []byte) error {

@@ -50,8 +50,8 @@ func TestSendFollowsOnlyA307WithinTheOrigin(t *testing.T) {
 		{"a permanent redirect", true, 308, "/inbox", "308"},
 		{"a redirect that drops the body", true, 302, "/inbox", "302"},
 		{"a neighbour that adds a slash", false, 307, "/didcomm/", ""},
-		{"a neighbour that leaves the usual path", false, 307, "/reboot", string(errRedirected)},
-		{"a neighbour that adds a query", false, 307, "/didcomm/?reboot", string(errRedirected)},
+		{"a neighbour that leaves the usual path", false, 307, "/reboot", errRedirected.Error()},
+		{"a neighbour that adds a query", false, 307, "/didcomm/?reboot", errRedirected.Error()},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var arrived []string

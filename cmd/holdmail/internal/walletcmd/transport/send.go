@@ -3,23 +3,11 @@ package transport
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
-	"strconv"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
-
-// DeliverTimeout is longer than a relay's own timeout for an onion service.
-const DeliverTimeout = 150 * time.Second
-
-// passedOn matches the error with which a relay passes on the status of the relay that it has delivered to.
-var passedOn = lazy.Regexp(`^delivery to \S+ failed: (\d{3})$`)
 
 // Sender posts envelopes to endpoints from DID documents.
 type Sender struct {
@@ -40,73 +28,40 @@ type Sender struct {
 }
 
 // Send posts an envelope, with the same bytes at each try. Its error is one sentence, and is marked as temporary if a
-// later call may succeed. The envelope may then have arrived all the same. The error has a Refusal if a relay has answered.
+// later call may succeed. The envelope may then have arrived all the same. The error has a Failure if the endpoint may be called.
 func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) error {
-	left := s.Patience
+	return s.Retry(ctx, func() error { return s.try(ctx, endpoint, envelope).result() })
+}
+
+// Retry calls try again while its error is temporary. It takes the pauses from s.Patience.
+func (s *Sender) Retry(ctx context.Context, try func() error) error {
 	for backoff := time.Second; ; backoff = min(2*backoff, time.Minute) {
-		err := s.try(ctx, endpoint, envelope)
+		err := try()
 		if err == nil || ctx.Err() != nil {
 			return cli.Interrupted(ctx, err)
 		}
-		refusal, _ := errors.AsType[Refusal](err)
-		wait := max(refusal.Wait, backoff)
-		if cli.ExitCode(err) != cli.ExitLater || errors.Is(err, ErrNoTor) || wait > left {
+		wait := max(FailureIn(err).Wait, backoff)
+		if cli.ExitCode(err) != cli.ExitLater || errors.Is(err, ErrNoTor) || wait > s.Patience {
 			return err
 		}
 		if err := s.Pause(ctx, wait, err); err != nil {
 			return err
 		}
-		left -= wait
+		s.Patience -= wait
 	}
 }
 
 // try posts the envelope once.
-func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) (err error) {
-	theirs := "the recipient's relay at " + terminal.Line(endpoint)
-	size := messageSize{posted: int64(len(envelope)), unwrapped: int64(s.Unwrapped)}
-	via := s.Via
-	if via == "" {
-		err = s.post(ctx, endpoint, envelope)
-		if !errors.Is(err, ErrNoTor) || s.Fallback == "" {
-			return explain(theirs, size, err)
-		}
-		if via = s.Fallback; s.OnFallback != nil {
-			s.OnFallback()
-		}
+func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) call {
+	c := call{endpoint: endpoint, size: messageSize{posted: int64(len(envelope)), unwrapped: int64(s.Unwrapped)}}
+	if s.Via != "" {
+		return s.callVia(ctx, s.Via, c, envelope)
 	}
-	noTor := err
-	err = s.deliver(ctx, via, endpoint, envelope)
-	refused, answered := errors.AsType[*client.Error](err)
-	if answered && refused.Status == http.StatusBadGateway {
-		if status := passedOn().FindStringSubmatch(refused.Message); status != nil {
-			n, _ := strconv.Atoi(status[1])
-			return explainPassedOn(theirs, size, n, refused)
-		}
-		if noTor == nil {
-			return asRefusal(refused, cli.Temporary(fmt.Errorf("%s cannot be reached by your relay: %s", theirs, terminal.Line(refused.Message))))
-		}
+	c.err = s.post(ctx, endpoint, envelope)
+	if errors.Is(c.err, ErrNoTor) && s.Fallback != "" {
+		return s.fallBack(ctx, c, envelope)
 	}
-	if err != nil && noTor != nil && answered && refused.Status != http.StatusRequestEntityTooLarge {
-		return cli.Temporary(fmt.Errorf("%s cannot be reached: %w (your relay did not deliver either: %s)", theirs, noTor, terminal.Line(refused.Message)))
-	}
-	if err != nil && noTor != nil && !answered {
-		return explain(theirs, size, noTor)
-	}
-	return explain("your relay at "+via, size, err)
-}
-
-func (s Sender) deliver(ctx context.Context, via, endpoint string, envelope []byte) error {
-	relay, err := s.Relay(ctx, via)
-	if err != nil {
-		return err
-	}
-	defer relay.HTTP.CloseIdleConnections()
-	relay.IdleTimeout = DeliverTimeout
-	_, err = relay.Deliver(ctx, s.Identity, endpoint, envelope)
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Message != "" && refused.Status == http.StatusForbidden {
-		refused.ByRelay = true // it has just given a challenge, and is closed to the sender
-	}
-	return err
+	return c
 }
 
 // Sleep returns nil after d, or the cause of ctx if ctx ends earlier.

@@ -1,0 +1,150 @@
+package sendcmd
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed/installedtest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+func TestMain(m *testing.M) { installedtest.Main(m) }
+
+// onionEndpoint has the form of an onion address, but no service.
+const onionEndpoint = "http://p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion/didcomm"
+
+// answer is what a server says to a post. A body with a brace in front is labelled as JSON.
+type answer struct {
+	status       int
+	body, header string
+}
+
+// standIn gives each caller a challenge, and each post the answer that is set.
+type standIn struct {
+	*httptest.Server
+	answer atomic.Value
+
+	mu     sync.Mutex // guards posted
+	posted []int64    // the sizes of the bodies
+}
+
+func newStandIn(t *testing.T, a answer) *standIn {
+	s := &standIn{}
+	s.answer.Store(a)
+	s.Server = httptest.NewServer(s)
+	t.Cleanup(s.Close)
+	return s
+}
+
+func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Method == http.MethodGet {
+		io.WriteString(w, `{"challenge":"`+strings.Repeat("c", 43)+`"}`)
+		return
+	}
+	size, _ := io.Copy(io.Discard, r.Body)
+	s.mu.Lock()
+	s.posted = append(s.posted, size)
+	s.mu.Unlock()
+	a := s.answer.Load().(answer)
+	if name, value, ok := strings.Cut(a.header, ": "); ok {
+		w.Header().Set(name, value)
+	}
+	if strings.HasPrefix(a.body, "{") {
+		w.Header().Set("Content-Type", "application/json")
+	}
+	w.WriteHeader(a.status)
+	io.WriteString(w, a.body)
+}
+
+// takePosts returns the sizes of the posts since the last call.
+func (s *standIn) takePosts() []int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	posted := s.posted
+	s.posted = nil
+	return posted
+}
+
+// startTor returns the address of a SOCKS proxy that leads every call to the stand-in.
+func startTor(t *testing.T, to *standIn) string {
+	tor := httptest.NewUnstartedServer(to)
+	tor.Listener = socksListener{tor.Listener}
+	tor.Start()
+	t.Cleanup(tor.Close)
+	return tor.Listener.Addr().String()
+}
+
+// socksListener returns each connection after its SOCKS5 handshake.
+type socksListener struct{ net.Listener }
+
+func (l socksListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	read := func(n byte) []byte {
+		b := make([]byte, n)
+		io.ReadFull(conn, b)
+		return b
+	}
+	read(read(2)[1]) // the methods
+	conn.Write([]byte{5, 0})
+	read(read(5)[4] + 2) // the name and the port
+	conn.Write([]byte{5, 0, 0, 1, 0, 0, 0, 0, 0, 0})
+	return conn, nil
+}
+
+// turnTorOff leaves the wallet without Tor.
+func turnTorOff(t *testing.T) {
+	// The port of an open connection stays taken, and nothing listens there.
+	conn, err := net.Dial("tcp", newStandIn(t, answer{}).Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	t.Setenv("ARCHON_DIDCOMM_TOR_PROXY", conn.LocalAddr().String())
+}
+
+// startRelay runs a relay with these settings until the test ends, and returns its URL.
+func startRelay(t *testing.T, settings ...string) string {
+	t.Helper()
+	settings = append(settings, "ARCHON_DIDCOMM_DB=memory", "HOLDMAIL_DATA="+t.TempDir(), "HOLDMAIL_RESOLVERS=key,peer", "HOLDMAIL_RATE_LIMIT=off")
+	c, _, err := config.Load(config.NewFlags(), settings)
+	wallettest.WantError(t, err, "")
+	c.BindAddress, c.Port, c.Page, c.ControlSocket = "127.0.0.1", 0, "", ""
+	ctx, stop := context.WithCancel(t.Context())
+	relay, err := appliance.New(ctx, c, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() { wallettest.WantError(t, relay.Serve(ctx), "") })
+	t.Cleanup(func() { stop(); serving.Wait(); relay.Close() })
+	return "http://" + relay.Addr().String()
+}
+
+// inFrontOf returns the URL of a proxy that changes each 502 of a relay.
+func inFrontOf(t *testing.T, relay string, change func(*http.Response)) string {
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(relay, "http://")})
+	proxy.ModifyResponse = func(res *http.Response) error {
+		if res.StatusCode == http.StatusBadGateway {
+			change(res)
+		}
+		return nil
+	}
+	server := httptest.NewServer(proxy)
+	t.Cleanup(server.Close)
+	return server.URL
+}

@@ -1,0 +1,249 @@
+package sendcmd
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+// fate is what an answer does to a large letter: the exit code of its first send, and its state after a later try.
+type fate struct {
+	code   int
+	state  outbox.State
+	pauses bool
+}
+
+var (
+	arrives    = fate{0, outbox.Sent, false}
+	ends       = fate{cli.ExitFailed, outbox.GivenUp, false}
+	pauses     = fate{cli.ExitLater, outbox.Waiting, true}
+	waits      = fate{cli.ExitLater, outbox.Waiting, false}
+	failsFirst = fate{cli.ExitFailed, outbox.Waiting, false}
+)
+
+var (
+	stored      = answer{status: 200, body: `{"ids":["1"]}`}
+	closed      = answer{status: 403, body: `{"error":"this relay keeps mail only for the owners on its list"}`}
+	mailboxFull = answer{429, `{"error":"mailbox full"}`, "Retry-After: 60"}
+	overLimit   = answer{status: 413, body: `{"error":"body is over the limit of 1000 bytes"}`}
+	relayOff    = answer{status: 502, body: "<html>"}
+	proxyLimit  = answer{status: 413, body: "<html>"}
+)
+
+func TestTheTableOfAnswers(t *testing.T) {
+	turnTorOff(t)
+	far := newStandIn(t, stored)
+	tor := startTor(t, far)
+	own := startRelay(t, "ARCHON_DIDCOMM_TOR_PROXY="+tor)
+	older := inFrontOf(t, own, func(res *http.Response) { res.Header.Del("Holdmail-Refused-With") })
+	tunnel := inFrontOf(t, own, func(res *http.Response) {
+		res.Body.Close()
+		res.Header, res.Body = http.Header{}, io.NopCloser(strings.NewReader("<html>"))
+	})
+	direct := newSend(t, own, onionEndpoint)
+	direct.Socks = tor
+	withoutTor := newSend(t, own, onionEndpoint)
+	via := func(relay string) Send {
+		s := withoutTor
+		s.Via = relay
+		return s
+	}
+	for _, tt := range []struct {
+		name        string
+		answer      answer
+		want, older fate // older is for a relay that passes on only the status, the pause and the limit
+	}{
+		{"stored", stored, arrives, arrives},
+		{"a closed relay", closed, ends, waits},
+		{"a policy", answer{status: 403, body: `{"error":"no ads","code":"policy_rejected"}`}, ends, waits},
+		{"no such persona", answer{status: 404, body: `{"error":"no such persona","code":"persona_not_active"}`}, ends, waits},
+		{"the reference service", answer{status: 400, body: `{"error":"Error: Not a DIDComm encrypted message"}`}, ends, waits},
+		{"too large", overLimit, ends, ends},
+		{"a full mailbox", mailboxFull, pauses, pauses},
+		{"a failing relay", answer{status: 500, body: `{"error":"internal error"}`}, pauses, waits},
+		{"a proxy's rate limit", answer{status: 429, body: "<html>"}, pauses, pauses},
+		{"a 401 in a relay's words", answer{status: 401, body: closed.body}, pauses, waits},
+		{"a proxy whose relay is off", relayOff, waits, waits},
+		{"a proxy's 400", answer{status: 400, body: "<html>"}, waits, waits},
+		{"a proxy's 401", answer{status: 401}, waits, waits},
+		{"a gateway's 402", answer{status: 402, body: `{"error":"Payment required"}`}, waits, waits},
+		{"a proxy's 403 that forges the header", answer{403, `{"error":"Forbidden"}`, "Holdmail-Refused-With: 403"}, waits, waits},
+		{"a proxy's 404", answer{status: 404, body: "404 page not found"}, waits, waits},
+		{"a proxy's 413", proxyLimit, failsFirst, failsFirst},
+		{"a proxy's 413 in JSON", answer{status: 413, body: `{"error":"Payload Too Large"}`}, failsFirst, failsFirst},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			far.answer.Store(tt.answer)
+			wantFate(t, "directly", direct, tt.want)
+			wantFate(t, "without Tor", withoutTor, tt.want)
+			wantFate(t, "--via", via(own), tt.want)
+			wantFate(t, "--via an older relay", via(older), tt.older)
+		})
+	}
+	for _, login := range []answer{{status: 200, body: "<html>"}, {302, `{"error":"log in"}`, "Location: /login"}} {
+		far.answer.Store(login)
+		wantFate(t, "a login page, directly", direct, waits)
+		wantFate(t, "a login page, without Tor", withoutTor, waits)
+		wantFate(t, "a login page, --via", via(own), pauses) // the sender's relay has only a 502 of its own for it
+	}
+	far.answer.Store(closed)
+	wallettest.WantError(t, wantFate(t, "--via a tunnel", via(tunnel), waits), "a tunnel has replaced its answer")
+	wallettest.WantError(t, wantFate(t, "--via an older relay", via(older), waits), "your relay got 403 Forbidden, and does not say")
+}
+
+func TestTheAnswersOfTheSendersOwnRelay(t *testing.T) {
+	turnTorOff(t)
+	own := newStandIn(t, stored)
+	withoutTor := newSend(t, own.URL, onionEndpoint)
+	via := withoutTor
+	via.Via = own.URL
+	for _, tt := range []struct {
+		name            string
+		answer          answer
+		via, withoutTor fate
+	}{
+		{"it is the recipient's too, and closed", closed, ends, ends},
+		{"it is the recipient's too, and full", mailboxFull, pauses, pauses},
+		{"it is the recipient's too, with a size limit", answer{status: 413, body: `{"code":"envelope_too_large"}`}, ends, ends},
+		{"it is closed to the sender", answer{status: 403, body: `{"error":"this relay does this only for the owners on its list"}`}, ends, waits},
+		{"its upload limit", overLimit, ends, failsFirst},
+		{"it reaches nobody", answer{status: 502, body: `{"error":"the host is unreachable"}`}, pauses, waits},
+		{"it passes on no status", answer{502, "", "Holdmail-Refused-With: 200"}, waits, waits},
+		{"its proxy's 403", answer{status: 403, body: `{"error":"Forbidden"}`}, waits, waits},
+		{"its proxy's 413", proxyLimit, failsFirst, failsFirst},
+		{"a login page", answer{status: 200, body: "<html>"}, waits, waits},
+		{"a login page in JSON", answer{status: 200, body: `{"error":"log in"}`}, waits, waits},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			own.answer.Store(tt.answer)
+			wantFate(t, "--via", via, tt.via)
+			wantFate(t, "without Tor", withoutTor, tt.withoutTor)
+		})
+	}
+}
+
+func TestALetterEndsOnlyIfNoEndpointMayStillTakeIt(t *testing.T) {
+	at := func(a answer) string { return newStandIn(t, a).URL }
+	untrusted := httptest.NewTLSServer(http.NotFoundHandler())
+	defer untrusted.Close()
+	for _, tt := range []struct {
+		name, a, b string
+		want       fate
+	}{
+		{"closed and stored", at(closed), at(stored), arrives},
+		{"closed and off", at(closed), at(relayOff), waits},
+		{"closed and a proxy's 413", at(closed), at(proxyLimit), failsFirst},
+		{"closed and untrusted", at(closed), untrusted.URL, failsFirst},
+		{"closed and never called", at(closed), "http://mistyped.onion", ends},
+		{"full and off", at(mailboxFull), at(relayOff), pauses},
+	} {
+		s := newSend(t, tt.a, tt.a)
+		s.To = withEndpoints(tt.a, tt.b)
+		wantFate(t, tt.name, s, tt.want)
+		s.To = withEndpoints(tt.b, tt.a)
+		wantFate(t, tt.name+", reversed", s, tt.want)
+	}
+}
+
+func TestARepeatEndsALetterOnlyByARefusalOnItsOwnWay(t *testing.T) {
+	theirs := newStandIn(t, proxyLimit)
+	s := newSend(t, onionEndpoint, theirs.URL)
+	leave(t, s)
+	wallettest.WantError(t, run(t, s), "the letter still waits")
+
+	via := s
+	via.Via = newStandIn(t, overLimit).URL
+	wallettest.WantError(t, run(t, via), "the letter still waits")
+
+	theirs.answer.Store(closed)
+	err := run(t, s)
+	if got := fateIn(NewRetrier(s.CorrespondentFlags), err); got != ends {
+		t.Errorf("got %+v, want %+v; the error is %v", got, ends, err)
+	}
+}
+
+func withEndpoints(endpoints ...string) string {
+	to := "did:peer:2.Ez6LSbysY2xFMRpGMhb7tFTLMpeuPRaqaWM1yECx2AtzE3KCc"
+	for _, endpoint := range endpoints {
+		to += ".S" + base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"t":"dm","s":{"uri":%q}}`, endpoint))
+	}
+	return to
+}
+
+// newSend returns the command with which a sender at one relay writes a large letter to a recipient at another.
+func newSend(t *testing.T, own, theirs string) Send {
+	to, _ := wallettest.SavedIdentity(t, theirs)
+	s := Send{To: string(to.DID()), Text: new(strings.Repeat("x", largeLetter*3/4))}
+	_, s.Identity = wallettest.SavedIdentity(t, own)
+	s.Mail = t.TempDir()
+	s.Private = true
+	return s
+}
+
+// run runs a command without showing what it prints.
+func run(t *testing.T, s Send) (err error) {
+	wallettest.Printed(t, func() error { err = s.Run(t.Context()); return nil })
+	return err
+}
+
+// wantFate tries a letter as a first send, and as a letter that waits. It returns the error of the first send.
+func wantFate(t *testing.T, path string, s Send, want fate) error {
+	t.Helper()
+	s.Mail = t.TempDir()
+	p := NewRetrier(s.CorrespondentFlags)
+	first := run(t, s)
+	wantFirst := want
+	if want.code != cli.ExitLater {
+		wantFirst.state = "" // it leaves nothing in the outbox
+	}
+	if got := fateIn(p, first); got != wantFirst {
+		t.Errorf("%s, a first send: got %+v, want %+v; the error is %v", path, got, wantFirst, first)
+	}
+	if want != waits { // or else it waits already, without a pause
+		leave(t, s)
+	}
+	_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), false); return nil })
+	if got := fateIn(p, first); got != want {
+		t.Errorf("%s, a letter that waits: got %+v, want %+v; the news is %s", path, got, want, said)
+	}
+	return first
+}
+
+func fateIn(p Retrier, err error) fate {
+	f := fate{state: statesIn(p)}
+	f.pauses = slices.ContainsFunc(p.entries(), func(e entry) bool { return !e.NextTry.IsZero() })
+	if err != nil {
+		f.code = cli.ExitCode(err)
+	}
+	return f
+}
+
+// leave puts the letter of a command into the outbox, as after an outage.
+func leave(t *testing.T, s Send) {
+	t.Helper()
+	to, err := s.recipient()
+	c, senderErr := s.letterSender(t.Context(), to)
+	slot, slotErr := outbox.In(s.Mail).Lock(outbox.ID(draft{text: *s.Text}.digest(c.from(), did.Party{ID: to.DID})))
+	if err := cmp.Or(err, senderErr, slotErr); err != nil {
+		t.Fatal(err)
+	}
+	defer slot.Unlock()
+	party, err := c.party(to.DID)
+	wallettest.WantError(t, err, "")
+	envelope, err := c.encrypt(draft{text: *s.Text}, time.Now(), party)
+	wallettest.WantError(t, err, "")
+	l := outbox.Letter{State: outbox.Waiting, Since: time.Now(), Identity: c.Identity.DID(), To: to.DID, Way: c.way}
+	wallettest.WantError(t, slot.Save(l, envelope), "")
+}
