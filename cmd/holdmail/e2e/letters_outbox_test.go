@@ -319,7 +319,9 @@ func TestTheLettersOfAReplacedIdentityStillGo(t *testing.T) {
 	old := f.ann.DID
 	f.leave(t, "left", "repeated")
 	f.ann.says(t, 0, []string{"identity", "new", "--relay", f.relay.URL, "--replace"}, "holdmail outbox --identity "+f.ann.path("identity-old-1.json"))
-	f.leave(t, "repeated")
+	f.door.set(doorOff)
+	f.ann.says(t, 75, toBob("repeated"), "still waits in the outbox")
+	f.door.set(doorOpen)
 	f.ann.says(t, 0, toBob("repeated"), "has been sent", "a retry of an earlier message")
 	for _, l := range f.bob.reads(t, "left,repeated") {
 		if l.From != old {

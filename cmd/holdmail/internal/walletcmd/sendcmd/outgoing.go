@@ -44,12 +44,17 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 		return context.Cause(ctx)
 	}
 	err := o.prepare(ctx, p)
-	isAhead := func(l outbox.Letter) bool {
-		return l.To.Canonical() == o.to.DID.Canonical() && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
+	isForRecipient := func(l outbox.Letter) bool { return l.To.Canonical() == o.to.DID.Canonical() }
+	isOlder := func(l outbox.Letter) bool {
+		return l.ID != id && isForRecipient(l) && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
 	}
+	var left queue
 	if err == nil {
-		p.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && isAhead(l) })
-		err = o.settle(ctx, o.try(ctx))
+		left, err = o.sendOlder(ctx, p, isOlder)
+		if err == nil {
+			err = o.try(ctx)
+		}
+		err = o.settle(ctx, err)
 	}
 	if o.slot != nil {
 		o.slot.Unlock()
@@ -57,7 +62,8 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	// The other letters need the memory.
 	o.draft = draft{}
 	o.envelope = nil
-	p.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isAhead(l) })
+	newerMayGo := err == nil && len(left) == 0
+	p.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isOlder(l) && (newerMayGo || !isForRecipient(l)) })
 	return err
 }
 
@@ -85,6 +91,10 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	if o.Identity != nil {
 		o.letter.Identity = o.Identity.DID()
 	}
+	if o.earlier.State == outbox.Waiting { // its sender relies on the outbox, and on its place there
+		o.letter.State = outbox.Waiting
+		o.letter.Since = o.earlier.Since
+	}
 	if o.earlier.State != "" && !o.earlier.Draft && (o.unknown != nil || hasKeys(o.party, o.earlier.Keys)) {
 		o.letter.Keys = o.earlier.Keys
 		o.envelope = earlier
@@ -102,9 +112,6 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 		o.earlier.State = outbox.Started
 	} else if o.envelope, err = o.encrypt(o.draft, time.Now(), o.party); err != nil {
 		return err
-	}
-	if o.earlier.State == outbox.Waiting { // its sender relies on the outbox
-		o.letter.State = outbox.Waiting
 	}
 	o.save()
 	return nil
@@ -182,7 +189,7 @@ func (o *outgoing) settle(ctx context.Context, err error) error {
 		o.letter.Reason = err.Error()
 		o.letter.NextTry = nextTry(o.letter.Since, len(o.envelope), err, time.Now())
 		o.save()
-		if o.unkept != nil && o.earlier.State == outbox.Waiting {
+		if o.earlier.State == outbox.Waiting {
 			return stillWaits(err)
 		}
 		if o.unkept != nil {

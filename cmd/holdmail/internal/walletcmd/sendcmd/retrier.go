@@ -30,6 +30,7 @@ type entry struct {
 	outbox.Letter
 	box outbox.Outbox
 	err error // why the letter cannot be read; without an ID, why the outbox cannot
+	why error // why the letter still waits after its turn
 }
 
 // files returns the identity file, and the names that --replace has given to earlier ones.

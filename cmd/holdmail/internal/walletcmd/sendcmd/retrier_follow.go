@@ -64,7 +64,7 @@ func (p Retrier) Follow(ctx context.Context) {
 			if plan := plans[q[0].queueName()]; busy < maxQueues && plan.isDue(time.Now()) {
 				plan.running = true
 				busy++
-				running.Go(func() { results <- result{plan, p.tryQueue(ctx, q)} })
+				running.Go(func() { results <- result{plan, delayOf(p.tryQueue(ctx, q))} })
 			}
 		}
 		select {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -28,7 +27,7 @@ var (
 	errNoSender = errors.New("the identity that has written it is missing: name its file with --identity")
 )
 
-// queue is the letters that wait for one recipient on one way, oldest first.
+// queue is the letters that wait for one recipient, oldest first.
 type queue []entry
 
 // delay is what is left of a queue after a try.
@@ -38,7 +37,25 @@ type delay struct {
 	asked time.Duration // the pause that the relay wants
 }
 
-func (e entry) queueName() string { return fmt.Sprint(e.box, e.Identity, e.To.Canonical(), e.Way) }
+// delayOf omits the letters that wait only for another command, which tells what becomes of them.
+func delayOf(left queue) (d delay) {
+	for _, e := range left {
+		if !errors.Is(e.why, outbox.ErrBusy) {
+			d.left = append(d.left, e)
+			d.why = e.why
+			d.asked = transport.FailureIn(e.why).Wait
+		}
+	}
+	return d
+}
+
+func (d delay) warn() {
+	if len(d.left) > 0 {
+		cli.Warn("%s", d)
+	}
+}
+
+func (e entry) queueName() string { return string(e.To.Canonical()) }
 
 // RetryAll tries all letters again, and tells what became of them. With offline it only names those that wait.
 func (p Retrier) RetryAll(ctx context.Context, offline bool) {
@@ -59,8 +76,8 @@ func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 		turns <- struct{}{}
 		running.Go(func() {
 			defer func() { <-turns }()
-			if d := p.tryQueue(ctx, q); len(d.left) > 0 && ctx.Err() == nil {
-				cli.Warn("%s", d)
+			if left := p.tryQueue(ctx, q); ctx.Err() == nil {
+				delayOf(left).warn()
 			}
 		})
 	}
@@ -76,7 +93,8 @@ func (p Retrier) sort(chosen func(outbox.Letter) bool) (queues []queue, notes []
 		case e.err != nil:
 			notes = append(notes, p.damageText(e))
 		case e.IsForgotten():
-			if err := withSlot(e, func(slot *outbox.Slot, _ []byte) error { return slot.Remove() }); err != nil {
+			err := withSlot(e, func(slot *outbox.Slot, _ []byte) error { return slot.Remove() })
+			if err != nil && !errors.Is(err, outbox.ErrBusy) {
 				notes = append(notes, fmt.Sprintf("%s has expired, and cannot be removed from the outbox: %v", e, err))
 			}
 		case e.State == outbox.Started && isInterrupted(e):
@@ -102,11 +120,12 @@ func isInterrupted(e entry) bool {
 	return err == nil && l.State == outbox.Started
 }
 
-// withSlot calls f with the slot of an entry, unless another command has changed the entry or is at work on it.
+// withSlot calls f with the slot of an entry, unless another command has changed the entry. While another command is
+// at work on it, the error is outbox.ErrBusy, marked as temporary.
 func withSlot(e entry, f func(slot *outbox.Slot, envelope []byte) error) error {
 	slot, err := e.box.Lock(e.ID)
 	if errors.Is(err, outbox.ErrBusy) {
-		return nil
+		return cli.Temporary(err)
 	}
 	if err != nil {
 		return err
@@ -124,34 +143,35 @@ func withSlot(e entry, f func(slot *outbox.Slot, envelope []byte) error) error {
 	return f(slot, envelope)
 }
 
-// tryQueue tries the letters in their order. After a failure it tries only much smaller ones, for which a mailbox may
-// still have room, so that a relay that is off costs few tries.
-func (p Retrier) tryQueue(ctx context.Context, q queue) (d delay) {
-	below := int64(math.MaxInt64)
+// tryQueue tries the letters in their order, and returns those that still wait. A letter behind an obstacle is not
+// tried, so a relay that is off costs few tries.
+func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 	for _, e := range q {
-		if e.Size >= below || ctx.Err() != nil {
-			d.left = append(d.left, e)
-			continue
+		if obstacle, found := left.obstacleOf(e); found {
+			e.why = obstacle.why
+		} else {
+			e.why = p.takeTurn(ctx, e)
 		}
-		err := cmp.Or(p.heldBack(e.Letter), checkPause(e.Letter, time.Now()))
-		if err == nil {
-			err = withSlot(e, func(slot *outbox.Slot, envelope []byte) error {
-				err := p.tryLetter(ctx, slot, e, envelope)
-				if !e.IsExpired() || !isFailedTry(ctx, err) {
-					return err
-				}
-				giveUp(slot, e, fmt.Sprintf("it has waited for seven days, and its last try has failed: %v", err))
-				return nil
-			})
-		}
-		if err != nil {
-			d.left = append(d.left, e)
-			d.why = err
-			d.asked = transport.FailureIn(err).Wait
-			below = e.Size / 2
+		if e.why != nil {
+			left = append(left, e)
 		}
 	}
-	return d
+	return left
+}
+
+// takeTurn tries a letter if it is due, and gives it up if that was its last try. It returns an error if the letter waits on.
+func (p Retrier) takeTurn(ctx context.Context, e entry) error {
+	if err := cmp.Or(ctx.Err(), p.heldBack(e.Letter), checkPause(e.Letter, time.Now())); err != nil {
+		return err
+	}
+	return withSlot(e, func(slot *outbox.Slot, envelope []byte) error {
+		err := p.tryLetter(ctx, slot, e, envelope)
+		if !e.IsExpired() || !isFailedTry(ctx, err) {
+			return err
+		}
+		giveUp(slot, e, fmt.Sprintf("it has waited for seven days, and its last try has failed: %v", err))
+		return nil
+	})
 }
 
 // isFailedTry reports whether an error of tryLetter may end a letter whose time is over. A certificate that is not valid

@@ -1,0 +1,68 @@
+package sendcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+)
+
+// goesBefore reports whether a letter goes before a newer one. A much smaller one may overtake it, because a full mailbox
+// may still have room for that.
+func (e entry) goesBefore(newer entry) bool { return newer.Size >= e.Size/2 }
+
+// obstacleOf returns the first of the letters that are left after their turn for which a newer one must wait. A failed
+// try says nothing about another way, but a letter that pauses has not been tried.
+func (left queue) obstacleOf(newer entry) (entry, bool) {
+	for _, e := range left {
+		pauses := checkPause(e.Letter, time.Now()) != nil
+		if e.goesBefore(newer) && (pauses || isSameWay(e.Letter, newer.Letter)) {
+			return e, true
+		}
+	}
+	return entry{}, false
+}
+
+// endPauses makes all letters due if one of them goes before the letter of a send. That send would upload as much itself.
+func (q queue) endPauses(newer entry) {
+	if slices.ContainsFunc(q, func(e entry) bool { return e.goesBefore(newer) }) {
+		for i := range q {
+			q[i].NextTry = time.Time{}
+		}
+	}
+}
+
+// sendOlder tries the chosen letters, which are for the recipient of o, and returns those that are left. While one of
+// them holds up o, it retries as for o itself, and in the end returns a temporary error.
+func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.Letter) bool) (left queue, err error) {
+	own := entry{Letter: o.letter}
+	own.Size = int64(len(o.envelope))
+	var notes []string
+	err = o.Retry(ctx, func() error {
+		var queues []queue
+		queues, notes = p.sort(chosen)
+		older := slices.Concat(queues...)
+		older.endPauses(own)
+		left = p.tryQueue(ctx, older)
+		// After an error that fails a first send, such as a proxy's size limit, the letter needs an answer of its own.
+		delayed := slices.DeleteFunc(slices.Clone(left), func(e entry) bool { return cli.ExitCode(e.why) != cli.ExitLater })
+		obstacle, found := delayed.obstacleOf(own)
+		if !found {
+			return nil
+		}
+		o.letter.NoFallback = obstacle.NoFallback // it has had no try of its own to decide that
+		return obstacle.why
+	})
+	if ctx.Err() != nil {
+		return left, context.Cause(ctx)
+	}
+	cli.WarnEach(notes)
+	delayOf(left).warn()
+	if err != nil { // without the verdict, which is about the other letter
+		return left, cli.Temporary(fmt.Errorf("an older letter to this recipient goes first: %v", err))
+	}
+	return left, nil
+}

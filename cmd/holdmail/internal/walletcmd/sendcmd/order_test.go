@@ -1,0 +1,173 @@
+package sendcmd
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+// penPals are a sender and the relay of a recipient. A letter is known by the size of its text, in units of 10 KB.
+type penPals struct {
+	Send
+	theirs *standIn
+}
+
+func newPenPals(t *testing.T, a answer) penPals {
+	theirs := newStandIn(t, a)
+	return penPals{newSend(t, onionEndpoint, theirs.URL), theirs}
+}
+
+func (p penPals) letter(size int) Send {
+	p.Text = new(strings.Repeat("x", size*10_000))
+	return p.Send
+}
+
+// sendLater sends letters that must end with the exit code 75.
+func (p penPals) sendLater(t *testing.T, sizes ...int) {
+	t.Helper()
+	for _, size := range sizes {
+		wallettest.WantTemporary(t, run(t, p.letter(size)), true)
+	}
+}
+
+func (p penPals) retrier() Retrier { return NewRetrier(p.CorrespondentFlags) }
+
+// read tries the outbox as read does, and returns the news.
+func (p penPals) read(t *testing.T) string {
+	_, said := wallettest.Printed(t, func() error { p.retrier().RetryAll(t.Context(), false); return nil })
+	return said
+}
+
+// wantPosts fails the test unless these letters were posted since the last call, in this order.
+func (p penPals) wantPosts(t *testing.T, want ...int) {
+	t.Helper()
+	var got []int
+	for _, bytes := range p.theirs.takePosts() {
+		got = append(got, int(bytes*3/4/10_000)) // without base64 and the keys
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("posted the letters %v, want %v", got, want)
+	}
+}
+
+func TestANewLetterWaitsBehindOneThatPauses(t *testing.T) {
+	p := newPenPals(t, mailboxFull)
+	p.sendLater(t, 10, 9)
+	p.wantPosts(t, 10, 10)
+	p.NoOutbox = true
+	p.sendLater(t, 7)
+	p.wantPosts(t, 10)
+
+	p.theirs.answer.Store(stored)
+	p.read(t)
+	p.wantPosts(t)
+	wallettest.WantError(t, run(t, p.letter(1)), "")
+	p.wantPosts(t, 1)
+	wallettest.WantError(t, run(t, p.letter(8)), "")
+	p.wantPosts(t, 10, 9, 8)
+}
+
+func TestALetterWaitsBehindOneThatWaitsForAnother(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.sendLater(t, 10, 6, 4)
+	p.read(t)
+	p.wantPosts(t, 10, 10, 10, 10)
+}
+
+func TestAFailedRepeatKeepsItsPlace(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.sendLater(t, 2, 3, 2)
+	p.wantPosts(t, 2, 2, 2)
+	p.theirs.answer.Store(stored)
+	p.read(t)
+	p.wantPosts(t, 2, 3)
+}
+
+func TestARepeatOfASmallLetterLetsNoLargeOneOvertake(t *testing.T) {
+	p := newPenPals(t, mailboxFull)
+	p.sendLater(t, 10, 1, 9)
+	p.theirs.takePosts()
+	p.theirs.answer.Store(stored)
+	wallettest.WantError(t, run(t, p.letter(1)), "")
+	p.wantPosts(t, 1)
+}
+
+func TestAPauseHoldsUpLettersOnAllWays(t *testing.T) {
+	p := newPenPals(t, mailboxFull)
+	p.sendLater(t, 10)
+	p.Anonymous = true
+	leave(t, p.letter(9))
+	p.theirs.answer.Store(stored)
+	p.read(t)
+	p.wantPosts(t, 10)
+}
+
+func TestAWayThatFailsHoldsUpNoOtherWay(t *testing.T) {
+	p := newPenPals(t, stored)
+	via := p
+	via.Via = newStandIn(t, relayOff).URL
+	via.sendLater(t, 2)
+	wallettest.WantError(t, run(t, p.letter(3)), "")
+}
+
+func TestAProxysLimitFailsANewLetterBehindAnOlderOne(t *testing.T) {
+	p := newPenPals(t, proxyLimit)
+	leave(t, p.letter(2))
+	err := run(t, p.letter(3))
+	wallettest.WantError(t, err, "too large")
+	wallettest.WantTemporary(t, err, false)
+}
+
+func TestNoLetterOvertakesOneThatAnotherCommandIsSending(t *testing.T) {
+	p := newPenPals(t, stored)
+	leave(t, p.letter(2))
+	first := p.retrier().entries()[0]
+	slot, err := first.box.Lock(first.ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.sendLater(t, 3)
+	if said := p.read(t); said != "" {
+		t.Errorf("read says %q, want no news", said)
+	}
+	slot.Unlock()
+	p.read(t)
+	p.wantPosts(t, 2, 3)
+}
+
+func TestSendRetriesTheOlderLetterInPlaceOfItsOwn(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	leave(t, p.letter(2))
+	older := p.retrier().entries()[0]
+	o := outgoing{letter: older.Letter, envelope: make([]byte, older.Size)}
+	o.Patience = 10 * time.Second
+	o.Pause = func(context.Context, time.Duration, error) error {
+		p.theirs.answer.Store(stored)
+		return nil
+	}
+	wallettest.Printed(t, func() error {
+		_, err := o.sendOlder(t.Context(), p.retrier(), func(outbox.Letter) bool { return true })
+		return err
+	})
+	p.wantPosts(t, 2, 2)
+	if o.Patience != 9*time.Second {
+		t.Errorf("%v of --retry are left, want 9s", o.Patience)
+	}
+}
+
+func TestALetterBehindOneForTorDoesNotGoThroughTheOwnRelay(t *testing.T) {
+	own := newStandIn(t, stored)
+	p := penPals{newSend(t, own.URL, onionEndpoint), own}
+	t.Setenv("ARCHON_DIDCOMM_TOR_PROXY", startTor(t, newStandIn(t, relayOff)))
+	p.sendLater(t, 2, 3)
+	first := p.retrier().entries()[0]
+	wallettest.Printed(t, func() error { return cancelLetter(t.Context(), first) })
+	turnTorOff(t)
+	p.read(t)
+	p.wantPosts(t)
+}
