@@ -129,8 +129,8 @@ func (o Outbox) Letter(id string) (Letter, error) {
 	if err != nil {
 		return Letter{}, err
 	}
-	if stat.Size() > maxFile {
-		return Letter{}, fmt.Errorf("%s is too large for a letter: it has %d bytes, and the limit is 64 MiB", f.Name(), stat.Size())
+	if err := CheckSize(f.Name(), stat.Size()); err != nil {
+		return Letter{}, err
 	}
 	line, err := bufio.NewReader(f).ReadBytes('\n')
 	l := Letter{ID: id, Since: stat.ModTime(), Size: stat.Size() - int64(len(line))}
@@ -142,6 +142,14 @@ func (o Outbox) Letter(id string) (Letter, error) {
 		return Letter{}, fmt.Errorf("%s is damaged, or from a later release", f.Name())
 	}
 	return l, nil
+}
+
+// CheckSize returns an error if a file of this size, in bytes, is too large to be read as a letter.
+func CheckSize(path string, size int64) error {
+	if size > maxFile {
+		return fmt.Errorf("%s is too large for a letter: it has %d bytes, and the limit is 64 MiB", path, size)
+	}
+	return nil
 }
 
 func (o Outbox) path(name string) string { return filepath.Join(string(o), name) }

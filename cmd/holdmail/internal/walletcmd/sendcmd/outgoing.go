@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -108,7 +109,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 		if o.envelope, err = o.seal(o.draft); err != nil {
 			return notKept(o.unknown, err)
 		}
-	} else if o.envelope = o.unsent().Envelope(); o.envelope != nil {
+	} else if o.envelope = o.loadUnsent(); o.envelope != nil {
 		o.earlier.State = outbox.Started
 	} else if o.envelope, err = o.encrypt(o.draft, time.Now(), o.party); err != nil {
 		return err
@@ -128,6 +129,20 @@ func (o *outgoing) loadEarlier() []byte {
 	}
 	o.earlier = l
 	return envelope
+}
+
+// loadUnsent returns the envelope that a send without the outbox has left for this message, or nil.
+func (o *outgoing) loadUnsent() []byte {
+	unsent := o.unsent()
+	stat, err := os.Stat(string(unsent))
+	if err != nil {
+		return nil
+	}
+	if err := outbox.CheckSize(string(unsent), stat.Size()); err != nil {
+		cli.Warn("the message is encrypted anew, and may be shown twice, because %v", err)
+		return nil
+	}
+	return unsent.Envelope()
 }
 
 // keepSender makes a repeat with the identity of the first try and its relays, if that identity was replaced since.

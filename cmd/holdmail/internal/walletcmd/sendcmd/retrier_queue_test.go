@@ -82,6 +82,23 @@ func TestAnOversizedFileHoldsUpNoOtherLetter(t *testing.T) {
 	}
 }
 
+func TestAnOversizedUnsentEnvelopeIsNotSent(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.NoOutbox = true
+	p.sendLater(t, 2)
+	kept, err := filepath.Glob(filepath.Join(p.Mail, "unsent", "*"))
+	if err != nil || len(kept) != 1 {
+		t.Fatalf("unsent has %q, %v; want one file", kept, err)
+	}
+	wallettest.WantError(t, os.Truncate(kept[0], 64<<20+1), "")
+	p.theirs.answer.Store(stored)
+	_, said := wallettest.Printed(t, func() error { return p.letter(2).Run(t.Context()) })
+	if !strings.Contains(said, "too large for a letter") {
+		t.Errorf("send says %q, want that the file is too large", said)
+	}
+	p.wantPosts(t, 2, 2)
+}
+
 func TestAgeAloneEndsNoOpenLetter(t *testing.T) {
 	for state, want := range map[outbox.State]outbox.State{outbox.Started: outbox.Started, outbox.Waiting: outbox.Waiting, outbox.GivenUp: "", outbox.Sent: ""} {
 		p := Retrier{mail: t.TempDir(), offline: true}
