@@ -38,6 +38,31 @@ func TestHookNewPrintsTheURLForTheSender(t *testing.T) {
 	}
 }
 
+func TestATypedRelayIsPrintedEvenIfPullCallsIt(t *testing.T) {
+	t.Parallel()
+	const public = "https://mail.example.org"
+	h := pairedHome(t, nil, "HOLDMAIL_PUBLIC_URL="+public)
+	h.relay.start(t)
+	h.run(t, "pair", "--relay", h.relay.URL)
+	variable := []string{"HOLDMAIL_PULL_RELAY=" + h.relay.URL}
+	for _, tt := range []struct {
+		want      string
+		args, env []string
+	}{
+		{h.relay.URL, []string{"new", "door", "--relay", h.relay.URL}, nil},
+		{"door " + h.relay.URL, []string{"list", "--relay=" + h.relay.URL}, nil},
+		{"door " + h.relay.URL, []string{"list", "--relay", h.relay.URL}, variable},
+		{"door " + public, []string{"list"}, variable},
+		{"door " + public, []string{"list"}, nil},
+	} {
+		command := h.holdmail(binary, append([]string{"hook"}, tt.args...)...)
+		command.Env = append(command.Env, tt.env...)
+		if got, stderr, _ := outcomeOf(t, command); !strings.HasPrefix(got, tt.want+"/hooks/") {
+			t.Errorf("with %v, hook %v prints %q, want %s\n%s", tt.env, tt.args, got, tt.want, stderr)
+		}
+	}
+}
+
 func TestTheHeaderThatNamesTheSenderStaysAtTheRelay(t *testing.T) {
 	t.Parallel()
 	h, receiver := pairedHome(t, nil, "HOLDMAIL_FORWARDING_HEADER=X-Visitor"), startProgram(t)

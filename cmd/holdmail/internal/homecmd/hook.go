@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
@@ -164,6 +165,10 @@ func (l hookList) Run(ctx context.Context) error {
 	warnOfHooks(path, hooks)
 	relay := l.forSenders(ctx, l.Relay)
 	for _, h := range hooks {
+		if l.file.typed[relayVariable] && h.Relay != "" && h.URL(h.Relay) != h.URL(relay) {
+			cli.Warn("%s keeps its URL, because Twilio signs it; to change it, run: %s hook secret %[1]s --relay %[3]s",
+				h.Name, cli.ProgramName(), terminal.ShellWord(relay))
+		}
 		if _, err := fmt.Println(h.Name, h.URL(cmp.Or(h.Relay, relay))); err != nil {
 			return err
 		}

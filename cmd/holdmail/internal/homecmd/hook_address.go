@@ -21,13 +21,13 @@ const (
 
 // forSenders returns the URL at which senders reach the relay that this computer calls at relay, which may be "". It warns
 // if services on the Internet cannot. It calls only a relay that has no public address here, so the call shows this
-// computer to nobody outside. A URL that is not the one in the settings is the user's choice, and stays.
+// computer to nobody outside. A URL on the command line is the user's choice, and stays.
 func (s pullSettings) forSenders(ctx context.Context, relay string) string {
 	if relay == "" || isPublic(relay) {
 		return relay
 	}
 	advice := "for senders on the Internet, give the relay a public address with sudo holdmail setup"
-	if relay == s.setting(relayVariable) {
+	if !s.file.typed[relayVariable] {
 		public, err := s.askPublicURL(ctx, relay)
 		if err != nil {
 			advice = "the relay cannot be asked for a public address (" + err.Error() + ")"

@@ -18,6 +18,7 @@ import (
 type settingsFile struct {
 	config.File
 	flags    map[string]*kong.Flag // of all commands, by their variables
+	typed    map[string]bool       // the variables whose flags are on the command line
 	values   map[string]string     // that take the place of the environment's
 	problems []problem
 	lastLine map[string]int // of each variable in the file
@@ -33,7 +34,7 @@ type problem struct {
 // readSettings reads the file at path, which may be missing, and checks it and the environment.
 func readSettings(path string, command *kong.Context) *settingsFile {
 	file, err := config.ReadFile(path)
-	f := &settingsFile{File: file, flags: ownFlags(command.Model.Node), values: map[string]string{}}
+	f := &settingsFile{File: file, flags: ownFlags(command.Model.Node), typed: typedFlags(command), values: map[string]string{}}
 	if err != nil {
 		f.problems = append(f.problems, problem{error: errors.New(strings.TrimPrefix(err.Error(), config.ErrInvalid.Error()+": ")), stops: true})
 	}
@@ -45,7 +46,7 @@ func readSettings(path string, command *kong.Context) *settingsFile {
 		f.lastLine[e.Name] = e.Line
 	}
 	for _, e := range append(environment(), file.Entries...) {
-		if !f.checkName(e) || !f.isInForce(e, command) {
+		if !f.checkName(e) || !f.isInForce(e) {
 			continue
 		}
 		if err := f.whyIgnored(e); err != nil {
@@ -79,9 +80,20 @@ func ownFlags(command *kong.Node) map[string]*kong.Flag {
 	return all
 }
 
+// typedFlags returns the variables that the flags on a command line stand for.
+func typedFlags(command *kong.Context) map[string]bool {
+	typed := map[string]bool{}
+	for _, p := range command.Path {
+		if p.Flag != nil && len(p.Flag.Envs) > 0 {
+			typed[p.Flag.Envs[0]] = true
+		}
+	}
+	return typed
+}
+
 // isInForce reports whether no flag, no variable of the environment and no later line overrides an entry.
-func (f *settingsFile) isInForce(e config.Entry, command *kong.Context) bool {
-	if slices.ContainsFunc(command.Path, func(p *kong.Path) bool { return p.Flag != nil && slices.Contains(p.Flag.Envs, e.Name) }) {
+func (f *settingsFile) isInForce(e config.Entry) bool {
+	if f.typed[e.Name] {
 		return false
 	}
 	_, inEnvironment := os.LookupEnv(e.Name)
