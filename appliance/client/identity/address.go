@@ -16,13 +16,16 @@ import (
 
 // The derivation of an address from its recovery phrase must never change: docs/cli.md describes it.
 const (
-	entropyBytes  = 16 // twelve words
+	entropyBytes  = 16
+	addressWords  = 12 // for these bytes
 	signingInfo   = "holdmail address Ed25519"
 	agreementInfo = "holdmail address X25519"
 )
 
 // ErrOtherRelay means that a valid recovery phrase was not made for an address at any of the given endpoints.
 var ErrOtherRelay = errors.New("the recovery phrase does not belong to an address at this relay")
+
+var errOtherDID = errors.New("the recovery phrase does not belong to the DID")
 
 // NewAddress returns an identity with a new recovery phrase, and the Ed25519 and X25519 keys that follow from it. Its
 // did:peer:2 contains both, and the endpoint of its relay, which is also its list of relays. It is not saved.
@@ -47,8 +50,8 @@ func isFor(entropy []byte, endpoint string) bool {
 }
 
 // Recover returns the identity that NewAddress has made with a recovery phrase, for one of the endpoints. The phrase
-// may be written as for Import. The error is a TextError if it is not valid, and ErrOtherRelay if no endpoint fits. It
-// never contains the phrase.
+// may be written as for Import, with any text before and after it. The error is a TextError if it is not valid, and
+// ErrOtherRelay if no endpoint fits. It never contains the phrase.
 func Recover(phrase []byte, endpoints ...string) (*Identity, error) {
 	text, err := durable.DecodeText(phrase)
 	if err != nil {
@@ -57,14 +60,16 @@ func Recover(phrase []byte, endpoints ...string) (*Identity, error) {
 	if isFile(text) {
 		return nil, TextError{errors.New("this is an identity file, which names its relay itself")}
 	}
-	words, err := phraseWords(strings.ToLower(withoutComments(text)))
+	phrases, err := phrasesIn(strings.ToLower(withoutComments(text)))
 	if err != nil {
 		return nil, TextError{err}
 	}
-	if words == nil {
-		return nil, TextError{errors.New("want a recovery phrase of 12 words")}
+	for _, words := range phrases {
+		if i, err := recoverAt(words, endpoints); !errors.Is(err, ErrOtherRelay) {
+			return i, err
+		}
 	}
-	return recoverAt(words, endpoints)
+	return nil, ErrOtherRelay
 }
 
 func recoverAt(words, endpoints []string) (*Identity, error) {
@@ -82,15 +87,18 @@ func recoverAt(words, endpoints []string) (*Identity, error) {
 
 // recoverDID returns the identity of an address, if the words are its recovery phrase.
 func recoverDID(id did.ID, words []string) (*Identity, error) {
-	var endpoints []string
+	i, err := recoverAt(words, endpointsOf(id))
+	if err != nil || i.id != id {
+		return nil, errOtherDID
+	}
+	return i, nil
+}
+
+func endpointsOf(id did.ID) (endpoints []string) {
 	for _, service := range did.PeerServices(id) {
 		endpoints = append(endpoints, service.Endpoints...)
 	}
-	i, err := recoverAt(words, endpoints)
-	if err != nil || i.id != id {
-		return nil, errors.New("the recovery phrase does not belong to the DID")
-	}
-	return i, nil
+	return endpoints
 }
 
 // addressOf returns the identity with the keys of a phrase, at an endpoint.

@@ -29,7 +29,7 @@ func (e TextError) Unwrap() error { return e.error }
 // wallet, in which position tells the key. Hex digits are a secp256k1 key unless the DID contains a key
 // on another curve. The text may be saved in any way that durable.DecodeText reads. Except for a JWK, it may have comments.
 // A phrase also gives the AgreementKey, unless the DID contains its keys. For a DID from NewAddress it must be the
-// phrase of that address.
+// phrase of that address, which may stand among other text.
 //
 // secret may also be the contents of an identity file. Only then may name be "".
 //
@@ -50,12 +50,15 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 	if undecoded != nil {
 		return nil, TextError{undecoded}
 	}
+	if address, err := Recover(secret, endpointsOf(id)...); err == nil && address.id == id {
+		return address, nil
+	}
 	key, words, err := parseKey(id, text, position)
 	if err != nil {
 		return nil, TextError{err}
 	}
 	if public, _, _ := publicKey(id); words != nil && id.Method() == "peer" && public.Curve == did.Ed25519 {
-		return recoverDID(id, words) // an address of ours, whose phrase gives both keys
+		return nil, errOtherDID // Recover has tried the words
 	}
 	keyID := name
 	if _, fragment, _ := strings.Cut(name, "#"); fragment == "" {

@@ -22,6 +22,51 @@ type writtenWord struct {
 	letters string
 }
 
+// phrasesIn returns the whole text and each run of twelve words in it, as far as they have the checksum of a recovery
+// phrase, or else an error. One run in 16 has it by chance, so only an endpoint can tell which is the phrase of an
+// address.
+func phrasesIn(text string) (phrases [][]string, err error) {
+	written := splitPhrase(text)
+	if len(written) < minWords {
+		return nil, errors.New("want a recovery phrase of 12 words")
+	}
+	if words, err := checkedWords(slices.Clone(written)); err == nil {
+		phrases = append(phrases, words)
+	} else if len(written) <= addressWords {
+		return nil, err
+	}
+	for end := addressWords; end <= len(written); end++ {
+		if words, err := checkedWords(numberedFromOne(written[end-addressWords : end])); err == nil {
+			phrases = append(phrases, words)
+		}
+	}
+	if phrases == nil {
+		return nil, errors.New("no 12 words in a row are a recovery phrase: to learn which word is wrong, leave out all other text")
+	}
+	return phrases, nil
+}
+
+// numberedFromOne returns a copy of a run of words, whose numbers do not count the text before it.
+func numberedFromOne(run []writtenWord) []writtenWord {
+	run = slices.Clone(run)
+	before := slices.MinFunc(run, byNumber).number - 1
+	for i := range run {
+		run[i].number -= before
+	}
+	return run
+}
+
+func byNumber(a, b writtenWord) int { return a.number - b.number }
+
+// checkedWords is like wholeWords, and also returns an error unless the words are a recovery phrase.
+func checkedWords(written []writtenWord) ([]string, error) {
+	words, err := wholeWords(written)
+	if err != nil {
+		return nil, err
+	}
+	return words, checkPhrase(words)
+}
+
 // phraseWords returns the whole words of a text in lower case, in the order of their numbers. It returns neither words nor an
 // error if the text does not look like a recovery phrase. The error contains no word.
 func phraseWords(text string) ([]string, error) {
@@ -29,7 +74,12 @@ func phraseWords(text string) ([]string, error) {
 	if len(written) < minWords {
 		return nil, nil
 	}
-	slices.SortStableFunc(written, func(a, b writtenWord) int { return a.number - b.number })
+	return wholeWords(written)
+}
+
+// wholeWords sorts written words by their numbers, and completes those that are shortened.
+func wholeWords(written []writtenWord) ([]string, error) {
+	slices.SortStableFunc(written, byNumber)
 	list := strings.Fields(english)
 	words := make([]string, len(written))
 	for i, w := range written {
