@@ -56,6 +56,19 @@ func (i *Identity) KeyID() string {
 // Relays returns the URLs of the relays that have mail for the DID, as SetRelays saved them.
 func (i *Identity) Relays() []string { return i.relays }
 
+// Includes reports whether i can replace other: it has the same DID, and each key, key id and phrase that other has.
+// Their lists of relays may differ.
+func (i *Identity) Includes(other *Identity) bool {
+	return i.id == other.id && i.key.public == other.key.public &&
+		includesKey(i.agreement, other.agreement) && includesKey(i.former, other.former) &&
+		(other.KeyID() == "" || other.KeyID() == i.KeyID()) &&
+		(other.phrase == "" || other.phrase == i.phrase)
+}
+
+func includesKey(key, other *ecdh.PrivateKey) bool {
+	return other == nil || key != nil && key.Equal(other)
+}
+
 // Sign signs text to prove control of the DID. It returns 128 hex digits: r and s of ECDSA,
 // or R and S of EdDSA. The caller must check the form of a text that comes from a relay:
 // its signature could be valid for another purpose.

@@ -83,6 +83,9 @@ func saveIdentity(i *identity.Identity, path string) error {
 			return err
 		}
 	}
+	if err := wallet.FinishSetAside(file); err != nil {
+		return err
+	}
 	if err := i.Save(file); err != nil {
 		return err
 	}

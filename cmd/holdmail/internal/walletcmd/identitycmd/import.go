@@ -14,7 +14,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // maxKey is the size limit of a private key, in bytes of text.
@@ -22,12 +21,12 @@ const maxKey = 64 << 10
 
 // identityImport saves an existing identity.
 type identityImport struct {
-	DID     string  `arg:"" optional:"" name:"did" did:"" help:"The DID, or a copy of an identity file. A DID may be followed by # and the name of the key that senders encrypt for."`
+	DID     string  `arg:"" optional:"" name:"did" did:"" help:"The DID, a copy of an identity file, or a file with a recovery phrase and its line. A DID may be followed by # and the name of the key that senders encrypt for."`
 	Key     string  `placeholder:"FILE" help:"File with a recovery phrase, a copy of an identity file, or the private key that signs for the DID: a JWK, an Ed25519 key in PEM, or 64 hex digits. The default is standard input."`
 	Relay   *string `placeholder:"URL" help:"Instead of the DID, with the phrase of \"holdmail identity show --phrase\": URL or onion name of the relay in the address."`
 	Account uint32  `placeholder:"NUMBER" help:"With the phrase of an Archon wallet: the account of the identity, as the wallet shows it; the default is 0."`
 	Index   uint32  `placeholder:"NUMBER" help:"With the phrase of an Archon wallet: the index of the identity, as the wallet shows it; the default is 0."`
-	File    string  `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json. Another identity in it is set aside, with its mail."`
+	File    string  `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json. Another identity in it is set aside, with its mail. One that was set aside gets its mail back."`
 }
 
 // Run prints the DID once the identity is saved.
@@ -50,31 +49,6 @@ func (i identityImport) Run(ctx context.Context) error {
 		return err
 	}
 	adviseOnTwoComputers(imported)
-	return nil
-}
-
-// save saves an identity, and prints its DID. It sets aside another identity that is in the file, or the same one if that
-// lacks its encryption key.
-func (i identityImport) save(ctx context.Context, imported *identity.Identity) error {
-	file, err := wallet.IdentityFile(i.File)
-	if err != nil {
-		return err
-	}
-	if !paths.IsTaken(file) {
-		return saveIdentity(imported, i.File)
-	}
-	present, err := identity.Open(file)
-	if err == nil && present.DID() == imported.DID() && (present.AgreementKey() != nil || imported.AgreementKey() == nil) {
-		if imported.Phrase() == "" { // its key may be another
-			return fmt.Errorf("%s: file exists, and has this DID already: to keep both, choose another file with --file", file)
-		}
-		cli.Warn("%s has this identity already, and stays as it is", file)
-		return wallet.PrintLines([]string{string(present.DID())})
-	}
-	if err := wallet.ReplaceIdentity(imported, file); err != nil {
-		return err
-	}
-	adviseOnOldAddresses(ctx, file, "")
 	return nil
 }
 
@@ -109,8 +83,12 @@ func (i *identityImport) placeArgument() error {
 }
 
 func (i identityImport) identityOf(ctx context.Context, secret []byte) (*identity.Identity, error) {
+	phrase, relay := cutImportLine(string(secret))
 	if i.Relay != nil {
-		return recoverAddress(ctx, *i.Relay, secret)
+		return recoverAddress(ctx, *i.Relay, []byte(phrase))
+	}
+	if i.DID == "" && relay != "" {
+		return recoverAddress(ctx, relay, []byte(phrase))
 	}
 	imported, err := identity.Import(i.DID, secret, identity.Position{Account: i.Account, Index: i.Index})
 	if i.DID == "" && errors.Is(err, did.ErrNotDID) && !errors.As(err, new(identity.TextError)) {
@@ -126,6 +104,7 @@ func (i identityImport) readSecret(ctx context.Context) ([]byte, error) {
 	}
 	const words = 12
 	phrase, err := cli.AskSecret(ctx, "Recovery phrase of twelve words (it is not shown; an empty line ends it): ", func(text string) bool {
+		text, _ = cutImportLine(text)
 		return len(strings.FieldsFunc(text, func(c rune) bool { return !unicode.IsLetter(c) })) >= words
 	})
 	return []byte(phrase), err

@@ -11,9 +11,21 @@ import (
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
+
+// importLine matches the line that printPhrase tells owners to keep, also after an editor has changed its dashes and quotes.
+var importLine = lazy.Regexp(`(?i)holdmail\s+identity\s+import\s+\p{Pd}+relay[\s=]+['"‘“]?([^\s'"’”,;\x60]+)`)
+
+// cutImportLine returns a text without the line that printPhrase tells owners to keep, and the relay in that line, or "".
+func cutImportLine(text string) (rest, relay string) {
+	if found := importLine().FindStringSubmatch(text); found != nil {
+		relay = strings.TrimSuffix(found[1], ".")
+	}
+	return importLine().ReplaceAllString(text, ""), relay
+}
 
 // recoverAddress returns the address that a phrase was made for. It calls the relay only if no spelling of the typed URL
 // fits, because the relay may have a base path or another name.

@@ -19,13 +19,16 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 )
 
+// nextMark follows the name of an identity file in the name of the file that is about to replace it.
+const nextMark = ".new-"
+
 // ReplaceIdentity saves an identity in the place of another, which it sets aside. Then it prints the DID. After an error
 // the file has one of the two.
 func ReplaceIdentity(created *identity.Identity, file string) error {
 	if _, err := identity.Open(file); err != nil {
 		return fmt.Errorf("%w; holdmail sets aside only an identity: move that file away, or choose another with --file", err)
 	}
-	next := file + ".new-" + rand.Text()[:10]
+	next := file + nextMark + rand.Text()[:10]
 	defer os.Remove(next) // does nothing once the file is renamed
 	if err := created.Save(next); err != nil {
 		return fmt.Errorf("the identity in %s stays, because the new one cannot be saved: %w", file, err)
@@ -39,10 +42,7 @@ func ReplaceIdentity(created *identity.Identity, file string) error {
 
 // setAside gives an identity file and the folder with its mail names that are not in use, and gives its name to next.
 func setAside(file, next string) error {
-	aside := file
-	for n := 1; paths.IsTaken(aside) || paths.IsTaken(MailOf(aside)); n++ {
-		aside = asideName(file, n)
-	}
+	aside := freeAsideName(file)
 	if os.Mkdir(MailOf(file), 0o700) == nil { // to lock out a read that is about to save its first message
 		defer os.Remove(MailOf(aside)) // both only if they are empty
 		defer os.Remove(MailOf(file))
@@ -84,6 +84,18 @@ func renameAll(moves []move) error {
 	return nil
 }
 
+// freeAsideName returns a name that neither an identity nor mail has. Its number is the highest, because it is the latest.
+func freeAsideName(file string) string {
+	n := 1
+	if all := AsidesOf(file); len(all) > 0 {
+		n = all[0].number + 1
+	}
+	for paths.IsTaken(asideName(file, n)) || paths.IsTaken(MailOf(asideName(file, n))) {
+		n++
+	}
+	return asideName(file, n)
+}
+
 func asideName(file string, n int) string {
 	return fmt.Sprintf("%s-old-%d.json", strings.TrimSuffix(file, ".json"), n)
 }
@@ -112,6 +124,9 @@ func AsidesOf(file string) (all []OldIdentity) {
 	slices.SortFunc(all, func(a, b OldIdentity) int { return cmp.Compare(b.number, a.number) })
 	return all
 }
+
+// HasMail reports whether an old identity has a mail folder.
+func (old OldIdentity) HasMail() bool { return paths.IsTaken(MailOf(old.File)) }
 
 // Command returns the command that gets the mail of an old identity from a relay, or from its own if that is "".
 func (old OldIdentity) Command(relay, socks string) string {

@@ -1,0 +1,61 @@
+package identitycmd
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+// The example of the manual.
+const (
+	keptRelay   = "https://mail.example.org/didcomm"
+	keptPhrase  = "wolf disagree donkey arena pumpkin twenty crouch head cross slam rent amazing"
+	keptWarning = "Whoever has these words can read your mail and write in your name. Keep them away from this computer, with this line:"
+	keptLine    = "    holdmail identity import --relay " + keptRelay
+)
+
+func TestThePhraseIsAcceptedWithWhatOwnersAreToldToKeep(t *testing.T) {
+	owner, _ := wallettest.SavedIdentity(t, keptRelay)
+	phrase, columns := owner.Phrase(), ""
+	for i, words := 0, strings.Fields(phrase); i < 6; i++ {
+		columns += fmt.Sprintf("%d. %.4s\t%d. %.4s\n", i+1, words[i], i+7, words[i+6])
+	}
+	for name, text := range map[string]string{
+		"the line after it":    phrase + "\n" + keptLine + "\n",
+		"the line before it":   keptLine + "\r\n\r\n" + phrase,
+		"all on one line":      phrase + keptLine,
+		"the whole screen":     "pi$ holdmail identity show --phrase\n" + phrase + "\n" + keptWarning + "\n" + keptLine + "\npi$ ",
+		"the set-up's screen":  "AGE-SECRET-KEY-1QQ8Z\nThe recovery phrase brings back your identity.\n" + phrase + "\n" + keptWarning + "\n" + keptLine,
+		"a label and a date":   "Holdmail, 29.12.2026\nRecovery phrase: " + phrase + "\n" + keptLine + ".",
+		"columns":              "My 12 words\n" + columns + keptLine,
+		"a comment":            phrase + "\n#" + keptLine,
+		"a quoted URL":         phrase + "\nholdmail identity import --relay='" + keptRelay + "'",
+		"an editor's spelling": phrase + "\nHoldmail identity import –relay\n“mail.example.org”",
+	} {
+		for way, i := range map[string]identityImport{"alone": {}, "--relay": {Relay: new(keptRelay)}, "the DID": {DID: string(owner.DID())}} {
+			if got, err := i.identityOf(t.Context(), []byte(text)); err != nil || got.DID() != owner.DID() {
+				t.Errorf("%s, with %s: error = %v, want the identity", name, way, err)
+			}
+		}
+	}
+}
+
+func TestATypedRelayWinsOverTheLine(t *testing.T) {
+	text := keptPhrase + "\nholdmail identity import --relay ftp://wrong"
+	_, err := identityImport{Relay: new(keptRelay)}.identityOf(t.Context(), []byte(text))
+	wallettest.WantError(t, err, "")
+}
+
+func TestAMistakeInAKeptPhraseIsNamed(t *testing.T) {
+	mistyped := strings.Replace(keptPhrase, "pumpkin", "bumpkin", 1)
+	for text, want := range map[string]string{
+		mistyped + "\n" + keptLine:                      "word 5 of the recovery phrase is mistyped",
+		mistyped + "\n" + keptWarning + "\n" + keptLine: "leave out all other text",
+		keptLine: "want a recovery phrase",
+	} {
+		_, err := identityImport{}.identityOf(t.Context(), []byte(text))
+		wallettest.WantError(t, err, want)
+	}
+}
