@@ -117,21 +117,32 @@ func TestPROXYHeaders(t *testing.T) {
 }
 
 func TestAProxyThatSendsNoHeaderTimesOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		relay, proxy := net.Pipe()
-		defer proxy.Close()
-		l := requireProxyHeader(oneConnListener{conn: relay})
-		conn, err := l.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		start := time.Now()
-		if _, err := conn.Read(make([]byte, 1)); err == nil || time.Since(start) != proxyHeaderTimeout {
-			t.Errorf("Read = %v after %v, want an error after %v", err, time.Since(start), proxyHeaderTimeout)
-		}
-	})
+	for name, listen := range map[string]func(net.Listener) net.Listener{
+		"any peer": requireProxyHeader,
+		"a trusted proxy": func(l net.Listener) net.Listener {
+			return proxyHeaderFrom(l, []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")})
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			relay, proxy := net.Pipe()
+			defer proxy.Close()
+			conn, err := listen(oneConnListener{conn: trustedConn{relay}}).Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			start := time.Now()
+			if _, err := conn.Read(make([]byte, 1)); err == nil || time.Since(start) != 5*time.Second {
+				t.Errorf("%s: Read = %v after %v, want an error after 5s", name, err, time.Since(start))
+			}
+		})
+	}
 }
+
+// trustedConn is a connection from 192.0.2.1.
+type trustedConn struct{ net.Conn }
+
+func (trustedConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1} }
 
 // oneConnListener returns the same connection from each Accept.
 type oneConnListener struct {
