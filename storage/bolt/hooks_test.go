@@ -182,6 +182,9 @@ func TestRecountFindsDamagedDeliveries(t *testing.T) {
 		{"a body is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.DeleteBucket(bodyKey(id[:])) })},
 		{"the first piece is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.Bucket(bodyKey(id[:])).Delete(pieceKey(0)) })},
 		{"the last piece is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.Bucket(bodyKey(id[:])).Delete(pieceKey(3)) })},
+		{"a piece has other bytes", inTree(func(b *bbolt.Bucket, id ids.Delivery) error {
+			return b.Bucket(bodyKey(id[:])).Put(pieceKey(1), bytes.Repeat([]byte{1}, pieceBytes))
+		})},
 		{"an id is newer than the last one", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error { return b.SetSequence(0) })},
 		{"a key is too short", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error { return b.Put([]byte("short"), []byte("x")) })},
 	} {
@@ -236,8 +239,8 @@ func TestDamagedPagesOfDeliveries(t *testing.T) {
 				break
 			}
 			sealed, err := s.Hooks().Sealed(t.Context(), k.ID)
-			if err == nil && len(sealed) != len(want[k.ID]) {
-				t.Errorf("page %d: a delivery of %d bytes was read as %d", page, len(want[k.ID]), len(sealed))
+			if err == nil && !bytes.Equal(sealed, want[k.ID]) {
+				t.Errorf("page %d: a delivery of %d bytes was read as %d other bytes", page, len(want[k.ID]), len(sealed))
 			}
 		}
 		s.deliver(t, []byte("new"), "hook 1") // may fail, but must not panic
