@@ -14,35 +14,12 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/bolt"
-	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/migration"
 	"github.com/holdmail/holdmail/storage/redis"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 	"github.com/holdmail/holdmail/storage/storagetest"
 	"github.com/holdmail/holdmail/storage/table"
 )
-
-// side is an open store.
-type side struct {
-	storagetest.Engine
-	migration.Store
-	remover    migration.Remover
-	needsNames bool
-}
-
-func openBolt(t testing.TB, path string) side {
-	t.Helper()
-	s, err := bolt.Open(path, bolt.Options{Options: options()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { s.Close() })
-	return side{
-		Engine: storagetest.Engine{Mail: s.Mailbox(), Notes: s.Mailbox(), Policies: s.Mailbox(), Ledger: s, Hooks: s.Hooks(), HookLedger: s.Hooks(), Close: s.Close},
-		Store:  migration.Store{Mail: s.Transfer(), Hooks: s.Hooks(), Table: table.Table{Rows: s.Rows()}},
-	}
-}
 
 func openRedis(t testing.TB, url string) side {
 	t.Helper()
@@ -57,12 +34,6 @@ func openRedis(t testing.TB, url string) side {
 		remover:    s.Transfer(),
 		needsNames: true,
 	}
-}
-
-func options() storage.Options {
-	o := storagetest.Options(clock.System{})
-	o.Caps.RecipientBytes, o.Caps.TotalBytes = 1<<30, 1<<30
-	return o
 }
 
 // newSide returns an empty store of either engine.
@@ -85,62 +56,6 @@ func eachDirection(t *testing.T, test func(t *testing.T, from, to side)) {
 				test(t, newSide(t, from), newSide(t, to))
 			})
 		}
-	}
-}
-
-// migrate copies everything. In these tests, the first line of a body has the names of the mailboxes.
-func migrate(t testing.TB, from, to side) migration.Result {
-	t.Helper()
-	r, err := migrationOf(from, to).Run(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r
-}
-
-func migrationOf(from, to side) *migration.Migration {
-	return &migration.Migration{From: from.Store, To: to.Store, NeedsNames: to.needsNames, Recipients: func(body []byte) []string {
-		line, _, _ := bytes.Cut(body, []byte("\n"))
-		return strings.Split(string(line), ",")
-	}}
-}
-
-func (s side) deposit(t testing.TB, e storage.Envelope, text string) []string {
-	t.Helper()
-	e.Body = []byte(strings.Join(e.Recipients, ",") + "\n" + text)
-	ids, err := s.Engine.Mail.Add(t.Context(), e)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ids
-}
-
-// mailbox returns what a mailbox has, without the first lines.
-func (s side) mailbox(t testing.TB, recipient string) (ids, texts []string, received []time.Time) {
-	t.Helper()
-	for m, err := range s.Engine.Mail.List(t.Context(), recipient, "") {
-		if err != nil {
-			t.Fatal(err)
-		}
-		var body strings.Builder
-		if _, err := m.Body.WriteTo(&body); err != nil {
-			t.Fatal(err)
-		}
-		_, text, _ := strings.Cut(body.String(), "\n")
-		ids, texts, received = append(ids, m.ID), append(texts, text), append(received, m.Received)
-	}
-	return ids, texts, received
-}
-
-func (s side) want(t testing.TB, recipient string, want ...string) {
-	t.Helper()
-	if _, texts, _ := s.mailbox(t, recipient); !slices.Equal(texts, want) {
-		t.Errorf("the mailbox of %s has %.200q; want %.200q", recipient, texts, want)
-	}
-	if totals, err := s.Ledger.Totals(t.Context()); err != nil {
-		t.Error(err)
-	} else if counted, err := s.Ledger.Recount(t.Context()); counted != totals || err != nil {
-		t.Errorf("the totals are %+v; a recount gives %+v, %v", totals, counted, err)
 	}
 }
 

@@ -19,59 +19,11 @@ import (
 	"github.com/holdmail/holdmail/storage/table"
 )
 
-func (s side) deliver(t testing.TB) string {
-	t.Helper()
-	id, received, err := s.Engine.Hooks.Reserve()
-	if err == nil {
-		err = s.Engine.Hooks.Add(t.Context(), storage.Delivery{ID: id, Hook: storage.Hook{1}, Received: received, Sealed: []byte("sealed")})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return id
-}
-
-func (s side) acknowledge(t testing.TB, id string) {
-	t.Helper()
-	if n, err := s.Engine.Hooks.Remove(t.Context(), []string{id}); n != 1 || err != nil {
-		t.Fatalf("Remove = %d, %v", n, err)
-	}
-}
-
-func (s side) wantDeliveries(t testing.TB, want ...string) {
-	t.Helper()
-	var got []string
-	for d, err := range s.Engine.Hooks.List(t.Context(), "") {
-		if err != nil {
-			t.Fatal(err)
-		}
-		got = append(got, d.ID)
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("the deliveries are %v; want %v", got, want)
-	}
-}
-
-func (s side) removeFirst(t testing.TB, recipient string) {
-	t.Helper()
-	ids, _, _ := s.mailbox(t, recipient)
-	if n, err := s.Engine.Mail.Remove(t.Context(), recipient, ids[:1]); n != 1 || err != nil {
-		t.Fatalf("Remove = %d, %v", n, err)
-	}
-}
-
 func (s side) setPolicy(t testing.TB, recipient, document string) {
 	t.Helper()
 	record := storage.PolicyRecord{Revision: 1, Document: []byte(document)}
 	if err := s.Policies.SetPolicy(t.Context(), storage.PolicyScope{Recipient: recipient}, record, storage.Source{}); err != nil {
 		t.Fatal(err)
-	}
-}
-
-func wantRefusal(t testing.TB, from, to side) {
-	t.Helper()
-	if _, err := migrationOf(from, to).Run(t.Context()); !errors.Is(err, migration.ErrReturning) {
-		t.Errorf("Run = %v; want %v", err, migration.ErrReturning)
 	}
 }
 
