@@ -72,6 +72,15 @@ func TestNamedPersonaIsChangedOnlyByItsControllers(t *testing.T) {
 	}
 }
 
+func TestTheNameOfAControllerKeyCountsOnlyForTheOperator(t *testing.T) {
+	w := newWorld(t)
+	ann, bob := w.registered(), w.registered()
+	q := w.personaRequest(ann, registerNamed, "work")
+	q.Controllers = []string{"#root"} // bob has a key of this name too
+	w.want(w.setNamed(ann, q), accepted)
+	w.want(w.named(bob, "work"), openpayload.PersonaTaken)
+}
+
 func TestRequestsForNamedPersonasThatAreRefused(t *testing.T) {
 	for _, tt := range []struct {
 		name string
