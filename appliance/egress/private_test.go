@@ -34,7 +34,7 @@ func wantHidden(t *testing.T, c *egress.Courier, endpoints map[string]string) {
 			_, err := send(t, c, endpoint)
 			took := time.Since(start)
 			f, ok := errors.AsType[*egress.Failure](err)
-			if !ok || f.Party != egress.Host || f.Message != unreachable || f.Status != 0 || f.RetryAfter != 0 {
+			if !ok || f.Party != egress.Host || f.Message != unreachable || f.Status != 0 || f.RetryAfter != 0 || f.ByRelay {
 				t.Errorf("%s: %v (%+v), want only: %s", name, err, f, unreachable)
 			}
 			if took < want {
@@ -51,6 +51,7 @@ func TestFailuresAtPrivateAddressesLookTheSame(t *testing.T) {
 	answer := func(status int, body string) string {
 		return serve(t, valid, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Retry-After", "7")
+			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(status)
 			io.WriteString(w, body)
 		})
@@ -65,6 +66,7 @@ func TestFailuresAtPrivateAddressesLookTheSame(t *testing.T) {
 		"unknown authority":   serve(t, newAuthority(t).issue(t, "", soon), func(http.ResponseWriter, *http.Request) {}),
 		"another name":        serve(t, ca.issue(t, "nas.example", soon), func(http.ResponseWriter, *http.Request) {}),
 		"404":                 answer(404, ""),
+		"a closed relay":      answer(403, `{"error":"this relay keeps mail only for the owners on its list"}`),
 		"503":                 answer(503, ""),
 		"redirect":            answer(307, ""),
 		"not accepted":        answer(200, "<html>"),

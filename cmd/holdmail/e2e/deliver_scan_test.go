@@ -75,7 +75,7 @@ func TestDeliverDoesNotRevealThePrivateNetwork(t *testing.T) {
 					took := time.Since(start)
 					mu.Lock()
 					defer mu.Unlock()
-					said := fmt.Sprintf("%d %s, Retry-After %q (%v)", a.Status, a.Body, a.Header.Get("Retry-After"), err)
+					said := fmt.Sprintf("%d %s, Retry-After %q, refused with %q (%v)", a.Status, a.Body, a.Header.Get("Retry-After"), a.Header.Get("Holdmail-Refused-With"), err)
 					says[said] = append(says[said], name)
 					times = append(times, took)
 					t.Logf("%-20s %v after %v", name, said, took.Round(time.Microsecond))
