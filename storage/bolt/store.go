@@ -178,6 +178,7 @@ func (s *Store) start() error {
 	if err := s.mapFirstPages(); err != nil {
 		return errors.Join(err, space.Close())
 	}
+	go s.writer.leadAll()
 	s.closeOnce = sync.OnceValue(s.close)
 	s.forgetCopied(context.Background())
 	if err := s.adoptPolicies(); err != nil {

@@ -58,7 +58,7 @@ func (t *task) answer(err error) {
 	t.outcome <- err
 }
 
-// writer does all writing to the file, one commit at a time. A caller that finds the writer idle starts the leader. This
+// writer does all writing to the file, one commit at a time. A caller that finds the writer idle wakes the leader. This
 // goroutine commits tasks in batches until none waits, so that many callers share the two syncs of a commit. No caller
 // leads: it would be scheduled too late to keep the disk busy, and could not leave a disk that hangs. A caller gets the
 // outcome of its task only after the sync.
@@ -68,12 +68,13 @@ type writer struct {
 	log   *slog.Logger
 
 	mu      sync.Mutex // guards idle, waiting, leading, closed and linger
-	idle    *sync.Cond // signalled when the last leader has finished
+	idle    *sync.Cond // signalled when the leader has finished
 	waiting []*task
-	leading bool // there is a leader
+	leading bool // the leader is at work
 	closed  bool
 	linger  linger
 	came    chan struct{} // wakes a leader that lingers
+	first   chan *task    // wakes an idle leader; closed with the writer
 
 	limitLogged bool // see shortage; used by the leader only
 
@@ -95,7 +96,7 @@ type writer struct {
 }
 
 func newWriter(s *Store, d *diskspace.Space) *writer {
-	w := &writer{store: s, space: d, log: s.opts.Log, came: make(chan struct{}, 1)}
+	w := &writer{store: s, space: d, log: s.opts.Log, came: make(chan struct{}, 1), first: make(chan *task, 1)}
 	w.idle = sync.NewCond(&w.mu)
 	w.running, w.stop = context.WithCancel(context.Background())
 	return w
@@ -147,7 +148,7 @@ func (w *writer) run(t *task) error {
 	}
 }
 
-// submit hands t to the leader, and starts one if there is none.
+// submit hands t to the leader.
 func (w *writer) submit(t *task) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -163,7 +164,7 @@ func (w *writer) submit(t *task) error {
 		}
 	default:
 		w.leading = true
-		go w.leadAll(t)
+		w.first <- t
 	}
 	return nil
 }
@@ -175,10 +176,13 @@ func (w *writer) withdraw(t *task) {
 	w.waiting = slices.DeleteFunc(w.waiting, func(other *task) bool { return other == t })
 }
 
-// leadAll commits t and all that follow, until no task waits.
-func (w *writer) leadAll(t *task) {
-	for ; t != nil; t = w.next() {
-		w.lead(t)
+// leadAll commits each first task and all that follow it, until the writer is closed. A new goroutine for each would have
+// to grow its stack again.
+func (w *writer) leadAll() {
+	for t := range w.first {
+		for ; t != nil; t = w.next() {
+			w.lead(t)
+		}
 	}
 }
 
@@ -282,6 +286,7 @@ func (w *writer) close() {
 	for w.leading {
 		w.idle.Wait()
 	}
+	close(w.first)
 }
 
 func (w *writer) isClosed() bool {
