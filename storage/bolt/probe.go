@@ -44,7 +44,7 @@ func (w *writer) findFile() error {
 		return nil
 	}
 	defer w.space.Watch.Begin(0)()
-	err := isFileAt(w.space.File(), w.store.path)
+	err := isFileAt(w.space.File(), w.store.absolute)
 	w.gone.Store(errors.Is(err, fs.ErrNotExist) || errors.Is(err, errReplaced))
 	return err
 }

@@ -60,7 +60,8 @@ type Options struct {
 // Store is an open store.
 type Store struct {
 	opts        Options
-	path        string
+	path        string               // as it was given: the process may lack access to the folders above a relative one
+	absolute    string               // where commits look for the file, also after a change of the working directory
 	memory      *os.File             // the file of OpenMemory, which has its path only while it is open
 	replacing   sync.RWMutex         // held by each reader; guards db against replaceFile
 	db          *bbolt.DB            // the leader of the writer may use it without replacing
@@ -117,10 +118,6 @@ func (o Options) withDefaults() Options {
 }
 
 func open(path string, o Options) (*Store, error) {
-	path, err := filepath.Abs(path) // each commit looks for the file, also after a change of the working directory
-	if err != nil {
-		return nil, err
-	}
 	if err := create(path); err != nil {
 		return nil, err
 	}
@@ -139,11 +136,15 @@ func open(path string, o Options) (*Store, error) {
 func openFile(path string, o Options) (_ *Store, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer guard.Recover(&err)
+	absolute, err := filepath.Abs(path)
+	if err != nil {
+		return nil, err
+	}
 	db, err := openCurrent(path, o.openFile)
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{opts: o.withDefaults(), path: path, db: db, challenges: challenge.New(o.Options), copying: make(chan struct{}, 1)}
+	s := &Store{opts: o.withDefaults(), path: path, absolute: absolute, db: db, challenges: challenge.New(o.Options), copying: make(chan struct{}, 1)}
 	s.policies.caps = o.Policies
 	s.buffers.New = func() any { return new([pieceBytes]byte) }
 	if err := s.start(); err != nil {
