@@ -179,7 +179,9 @@ func (s *Store) start() error {
 	if err := s.mapFirstPages(); err != nil {
 		return errors.Join(err, space.Close())
 	}
-	go s.writer.leadAll()
+	if space.Watch != nil {
+		go s.writer.leadForCallers()
+	}
 	s.closeOnce = sync.OnceValue(s.close)
 	s.forgetCopied(context.Background())
 	if err := s.adoptPolicies(); err != nil {

@@ -58,23 +58,25 @@ func (t *task) answer(err error) {
 	t.outcome <- err
 }
 
-// writer does all writing to the file, one commit at a time. A caller that finds the writer idle wakes the leader. This
-// goroutine commits tasks in batches until none waits, so that many callers share the two syncs of a commit. No caller
-// leads: it would be scheduled too late to keep the disk busy, and could not leave a disk that hangs. A caller gets the
-// outcome of its task only after the sync.
+// writer does all writing to the file, one commit at a time. A caller that finds the writer idle becomes the leader, and
+// commits its task. If others have come meanwhile, a goroutine takes the lead and commits them in batches until
+// none waits, so that many callers share the two syncs of a commit. A waiting caller would be scheduled too late to keep
+// the disk busy. A caller gets the outcome of its task only after the sync.
+//
+// With Options.DiskTimeout, one goroutine leads for all callers, because a leader cannot leave a disk that hangs.
 type writer struct {
 	store *Store
 	space *diskspace.Space
 	log   *slog.Logger
 
 	mu      sync.Mutex // guards idle, waiting, leading, closed and linger
-	idle    *sync.Cond // signalled when the leader has finished
+	idle    *sync.Cond // signalled when the last leader has finished
 	waiting []*task
-	leading bool // the leader is at work
+	leading bool // there is a leader
 	closed  bool
 	linger  linger
 	came    chan struct{} // wakes a leader that lingers
-	first   chan *task    // wakes an idle leader; closed with the writer
+	first   chan *task    // for leadForCallers; closed with the writer
 
 	limitLogged bool // see shortage; used by the leader only
 
@@ -133,8 +135,12 @@ func (w *writer) do(ctx context.Context, t *task) error {
 // run is like do, and does not wait for a repair.
 func (w *writer) run(t *task) error {
 	t.outcome = make(chan error, 1)
-	if err := w.submit(t); err != nil {
+	isFirst, err := w.submit(t)
+	if err != nil {
 		return err
+	}
+	if isFirst {
+		w.beginLead(t)
 	}
 	if t.alone != nil { // its caller would close files that it still uses
 		return <-t.outcome
@@ -148,25 +154,36 @@ func (w *writer) run(t *task) error {
 	}
 }
 
-// submit hands t to the leader.
-func (w *writer) submit(t *task) error {
+// submit adds t to the tasks that wait, or reports that it is the first of a new lead.
+func (w *writer) submit(t *task) (isFirst bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.linger.came()
-	switch {
-	case w.closed:
-		return storage.ErrClosed
-	case w.leading:
-		w.waiting = append(w.waiting, t)
-		select {
-		case w.came <- struct{}{}:
-		default:
-		}
-	default:
-		w.leading = true
-		w.first <- t
+	if w.closed {
+		return false, storage.ErrClosed
 	}
-	return nil
+	if !w.leading {
+		w.leading = true
+		return true, nil
+	}
+	w.waiting = append(w.waiting, t)
+	select {
+	case w.came <- struct{}{}:
+	default:
+	}
+	return false, nil
+}
+
+// beginLead commits the first task of a lead, or hands it to leadForCallers.
+func (w *writer) beginLead(t *task) {
+	if w.space.Watch != nil {
+		w.first <- t
+		return
+	}
+	w.lead(t)
+	if next := w.next(); next != nil {
+		go w.leadAll(next)
+	}
 }
 
 // withdraw drops t, unless the leader has taken it.
@@ -176,13 +193,17 @@ func (w *writer) withdraw(t *task) {
 	w.waiting = slices.DeleteFunc(w.waiting, func(other *task) bool { return other == t })
 }
 
-// leadAll commits each first task and all that follow it, until the writer is closed. A new goroutine for each would have
-// to grow its stack again.
-func (w *writer) leadAll() {
+// leadForCallers leads until the writer is closed. A new goroutine for each lead would have to grow its stack again.
+func (w *writer) leadForCallers() {
 	for t := range w.first {
-		for ; t != nil; t = w.next() {
-			w.lead(t)
-		}
+		w.leadAll(t)
+	}
+}
+
+// leadAll commits t and all that follow, until no task waits.
+func (w *writer) leadAll(t *task) {
+	for ; t != nil; t = w.next() {
+		w.lead(t)
 	}
 }
 
