@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/alert"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/hang"
-	"github.com/holdmail/holdmail/appliance/internal/outgoing"
+	"github.com/holdmail/holdmail/appliance/internal/push"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -37,8 +37,8 @@ func SendTestAlert(ctx context.Context, c config.Config) error {
 }
 
 // wayOut returns the rule for the alerts, heartbeats and notifications of a relay.
-func wayOut(c config.Config) outgoing.Rule {
-	return outgoing.Rule{TorProxy: c.TorProxy, OnlyTor: addresses.OnlyOnion(c), Proxy: http.ProxyFromEnvironment}
+func wayOut(c config.Config) push.Rule {
+	return push.Rule{TorProxy: c.TorProxy, OnlyTor: addresses.OnlyOnion(c), Proxy: http.ProxyFromEnvironment}
 }
 
 // alertOptions returns where alerts go, by which way, and under which name.

@@ -31,9 +31,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/hang"
 	"github.com/holdmail/holdmail/appliance/internal/losses"
 	"github.com/holdmail/holdmail/appliance/internal/notifications"
-	"github.com/holdmail/holdmail/appliance/internal/outgoing"
 	"github.com/holdmail/holdmail/appliance/internal/permissions"
 	"github.com/holdmail/holdmail/appliance/internal/problems"
+	"github.com/holdmail/holdmail/appliance/internal/push"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/page"
@@ -357,7 +357,7 @@ func (a *Appliance) logStart() {
 		a.log.Info("passing the calls of wallets on to an Archon node", "url", c.NodeURL)
 	}
 	if slices.ContainsFunc(a.notifications.Status(), func(n status.Notifications) bool { return n.NoProxy }) {
-		outgoing.WarnOfNoProxy(a.log, "notifications")
+		push.WarnOfNoProxy(a.log, "notifications")
 	}
 	if a.openPayload != nil {
 		a.log.Info("answering the calls of OpenPayload", "url", a.openPayload.url(), "live", c.OpenPayload.Live)

@@ -30,7 +30,7 @@ func layers() [][]string {
 			"appliance/backups", "appliance/internal/dismissals", "appliance/status", "appliance/unixsocket",
 			"cmd/holdmail/e2e/internal/faultdisk", "cmd/holdmail/e2e/internal/tornet",
 		},
-		{"appliance/internal/outgoing"},
+		{"appliance/internal/push"},
 		{"appliance/webhook/pull/internal/signature", "storage/bolt/pages", "appliance/internal/backupstate", "storage/table", "appliance/operator", "appliance/request", "appliance/owners", "appliance/policy", "appliance/notify", "appliance/notify/subscription"},
 		{"storage/bolt/internal/changes", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "storage/bolt/internal/pagecache", "storage/bolt/internal/stream"},
 		{"storage/bolt/boltfile"},

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/alert"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
-	"github.com/holdmail/holdmail/appliance/internal/outgoing"
+	"github.com/holdmail/holdmail/appliance/internal/push"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -52,7 +52,7 @@ func (w Watch) Once(ctx context.Context) error { return w.watcher().Once(ctx, ti
 
 func (w Watch) watcher() *alert.Watcher {
 	return alert.New(alert.Options{
-		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, Way: outgoing.Rule{TorProxy: w.TorProxy, OnlyTor: w.OnlyTor, Proxy: w.Proxy},
+		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, Way: push.Rule{TorProxy: w.TorProxy, OnlyTor: w.OnlyTor, Proxy: w.Proxy},
 		StateFile: w.StateFile, Name: w.Name, Check: w.check, Log: w.Log, Posted: w.Posted,
 	})
 }

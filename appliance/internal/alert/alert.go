@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
-	"github.com/holdmail/holdmail/appliance/internal/outgoing"
+	"github.com/holdmail/holdmail/appliance/internal/push"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -46,7 +46,7 @@ type Result struct {
 // Options configure a Watcher.
 type Options struct {
 	AlertURL, HeartbeatURL string // either may be ""
-	Way                    outgoing.Rule
+	Way                    push.Rule
 
 	StateFile string // remembers what was posted; "" keeps that in memory
 	// Inherit, if not "", is the state file of another Watcher that has ended. Its problems move to StateFile.

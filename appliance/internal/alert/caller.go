@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/outgoing"
+	"github.com/holdmail/holdmail/appliance/internal/push"
 	"github.com/holdmail/holdmail/appliance/notify"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -32,7 +32,7 @@ func newCaller(o Options, address, what string) *caller {
 	c.calls.Tor = o.Way.NeedsTor(address)
 	c.calls.NoProxy = o.Way.Forbids(address)
 	if c.calls.NoProxy {
-		outgoing.WarnOfNoProxy(o.Log, what)
+		push.WarnOfNoProxy(o.Log, what)
 	}
 	return c
 }
@@ -48,7 +48,7 @@ func (c *caller) ping(ctx context.Context, now time.Time) {
 
 // call makes a request and counts it. It logs the first failure of a series.
 func (c *caller) call(ctx context.Context, now time.Time, request func() error) error {
-	err := outgoing.ErrNoProxy
+	err := push.ErrNoProxy
 	if !c.status().NoProxy {
 		err = request()
 	}

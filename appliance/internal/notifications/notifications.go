@@ -17,7 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
-	"github.com/holdmail/holdmail/appliance/internal/outgoing"
+	"github.com/holdmail/holdmail/appliance/internal/push"
 	"github.com/holdmail/holdmail/appliance/notify"
 	"github.com/holdmail/holdmail/appliance/notify/subscription"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -32,7 +32,7 @@ type Service struct {
 
 	urls    []func(mailbox string) string // of each in All
 	listed  *listed                       // nil without a file of owners
-	way     outgoing.Rule
+	way     push.Rule
 	peers   *redis.Peers
 	changed chan struct{} // has an element if another relay has changed the URLs; nil if there can be none
 }
@@ -45,7 +45,7 @@ type Owners interface {
 
 // Open returns the notifiers that the settings ask for. list may be nil unless the settings name a file of owners.
 // ownHost is the host of the relay's public URL, or "".
-func Open(c config.Config, list Owners, ownHost string, way outgoing.Rule, s engine.Stores, log *slog.Logger) (Service, error) {
+func Open(c config.Config, list Owners, ownHost string, way push.Rule, s engine.Stores, log *slog.Logger) (Service, error) {
 	peers := s.Peers
 	n := Service{way: way, peers: peers}
 	if peers != nil {

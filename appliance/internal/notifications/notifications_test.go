@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
-	"github.com/holdmail/holdmail/appliance/internal/outgoing"
+	"github.com/holdmail/holdmail/appliance/internal/push"
 )
 
 // ownerURLs is a list of owners.
@@ -23,7 +23,7 @@ type ownerURLs map[did.ID]string
 func (o ownerURLs) URL(mailbox string) string { return o[did.ID(mailbox)] }
 func (o ownerURLs) All() iter.Seq[did.ID]     { return maps.Keys(o) }
 
-func open(t *testing.T, owners ownerURLs, way outgoing.Rule) Service {
+func open(t *testing.T, owners ownerURLs, way push.Rule) Service {
 	t.Helper()
 	var c config.Config
 	c.Mailboxes.File = "owners"
@@ -43,7 +43,7 @@ func TestAWarningCountsOnlyIfAURLAcceptsIt(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	n := open(t, ownerURLs{"ann": server.URL, "bob": server.URL + "/gone"}, outgoing.Rule{})
+	n := open(t, ownerURLs{"ann": server.URL, "bob": server.URL + "/gone"}, push.Rule{})
 	// A wallet has set the same URL as the list.
 	n.All, n.urls = append(n.All, n.All[0]), append(n.urls, ownerURLs{"ann": server.URL}.URL)
 	for _, tt := range []struct {
@@ -60,7 +60,7 @@ func TestAWarningCountsOnlyIfAURLAcceptsIt(t *testing.T) {
 
 func TestAURLFailsUntilItWorksOrLeavesTheList(t *testing.T) {
 	owners := ownerURLs{"ann": "healed", "bob": "failing", "cat": "new", "dan": "", "eve": "removed"}
-	n := open(t, owners, outgoing.Rule{})
+	n := open(t, owners, push.Rule{})
 	for _, url := range []string{"healed", "failing", "removed"} {
 		n.listed.called(url, errors.New("refused"))
 	}
@@ -77,10 +77,10 @@ func TestAURLFailsUntilItWorksOrLeavesTheList(t *testing.T) {
 
 func TestAURLThatNeedsAMissingProxyIsReportedBeforeItsFirstCall(t *testing.T) {
 	owners := ownerURLs{"ann": "https://push.example/ann"}
-	if got := open(t, owners, outgoing.Rule{OnlyTor: true}).Status(); len(got) != 1 || !got[0].NoProxy {
+	if got := open(t, owners, push.Rule{OnlyTor: true}).Status(); len(got) != 1 || !got[0].NoProxy {
 		t.Errorf("behind Tor, Status = %+v, want that the proxy is missing", got)
 	}
-	if got := open(t, owners, outgoing.Rule{}).Status(); len(got) != 0 {
+	if got := open(t, owners, push.Rule{}).Status(); len(got) != 0 {
 		t.Errorf("Status = %+v, want nothing", got)
 	}
 }

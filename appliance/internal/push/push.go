@@ -1,8 +1,8 @@
-// Package outgoing has the one rule for the calls that a relay or a home computer makes on its own behalf: alerts,
+// Package push has the one rule for the calls that a relay or a home computer makes on its own behalf: alerts,
 // heartbeats and notifications. It decides whether a call goes through Tor, through a proxy, directly, or not at all.
 //
 // It does not know what the calls say.
-package outgoing
+package push
 
 import (
 	"cmp"
