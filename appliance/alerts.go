@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/hang"
 	"github.com/holdmail/holdmail/appliance/internal/push"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -38,7 +39,7 @@ func SendTestAlert(ctx context.Context, c config.Config) error {
 
 // wayOut returns the rule for the alerts, heartbeats and notifications of a relay.
 func wayOut(c config.Config) push.Rule {
-	return push.Rule{TorProxy: c.TorProxy, OnlyTor: addresses.OnlyOnion(c), Proxy: http.ProxyFromEnvironment}
+	return push.Rule{Rule: outgoing.Rule{TorProxy: c.TorProxy, OnlyTor: addresses.OnlyOnion(c)}, Proxy: http.ProxyFromEnvironment}
 }
 
 // alertOptions returns where alerts go, by which way, and under which name.

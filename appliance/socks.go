@@ -4,8 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // socksTimeout is how long the proxy may take to answer a greeting.
@@ -14,7 +15,7 @@ const socksTimeout = 3 * time.Second
 // checkSOCKS returns an error unless a SOCKS5 proxy answers at an address. It requests no connection through the proxy.
 func checkSOCKS(ctx context.Context, address string) error {
 	deadline := time.Now().Add(socksTimeout)
-	conn, err := (&net.Dialer{Deadline: deadline}).DialContext(ctx, "tcp", address)
+	conn, err := outgoing.Dialer{Timeout: socksTimeout}.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ func layers() [][]string {
 	return [][]string{
 		{"storage/filelock", "storage/fsynctest", "storage/internal/disk", "storage/internal/disk/disktest", "cmd/holdmail/internal/disktest", "cmd/holdmail/internal/proxytest", "storage/bolt/internal/diskwatch", "appliance/internal/garbage", "appliance/internal/hang", "appliance/internal/pipetest", "appliance/internal/kinds", "appliance/internal/lazy", "cmd/holdmail/internal/lazy", "cmd/holdmail/internal/paths"},
 		{"ratelimit/quota", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookage", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/onion", "cmd/holdmail/internal/whole", "appliance/internal/retryafter", "appliance/internal/posting", "appliance/internal/earlyanswer", "cmd/holdmail/e2e/internal/poll"},
+		{"appliance/outgoing"},
 		{
 			"appliance/client/idle", "appliance/internal/runnable", "appliance/did", "appliance/internal/spelling", "appliance/torrc",
 			"appliance/webhook", "appliance/webhook/seal", "appliance/webhook/pull/target",
@@ -91,7 +92,7 @@ func importers() map[string][]string {
 		"github.com/rs/cors":                        {"appliance/api/cors.go"},
 		"go.etcd.io/bbolt":                          {"storage/bolt", "storage/bolt/boltfile", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "appliance/webhook/pull/journal"},
 		"golang.org/x/crypto":                       {"appliance/ingress/certificate", "appliance/policy", "cmd/holdmail/internal/walletcmd/pack"},
-		"golang.org/x/net":                          {"appliance/egress", "appliance/internal/lan", "appliance/operator"},
+		"golang.org/x/net":                          {"appliance/outgoing", "appliance/internal/lan", "appliance/operator"},
 		"golang.org/x/sync":                         {},
 		"golang.org/x/sys":                          {},
 		"golang.org/x/text":                         {"cmd/holdmail/internal/walletcmd/contacts"},

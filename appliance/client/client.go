@@ -20,7 +20,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/lan"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
@@ -29,10 +29,8 @@ const (
 	defaultMaxMessages = 10_000   // fits a full mailbox
 	defaultIdleTimeout = time.Minute
 	maxShortAnswer     = 4 << 20          // bytes of an answer without messages: fits 100,000 ids
-	maxHeader          = 64 << 10         // bytes of an answer's header
 	maxError           = 64 << 10         // bytes of an answer that is not a 200
 	torRoundTrip       = 30 * time.Second // at most, through six relays of Tor
-	neighbourTimeout   = 30 * time.Second // to find a .local name and connect
 )
 
 // Client calls one relay. It is safe for concurrent use.
@@ -75,42 +73,36 @@ type Client struct {
 	After string
 
 	base     string
-	proxied  bool          // set by Through
+	proxied  bool          // calls go through a SOCKS proxy
 	selftest bool          // marks every call as part of a self-test
 	losses   *lossReceiver // set by WithLosses; a pointer, so that clients stay comparable
 }
 
 // New returns a client for the relay at base, an http or https URL. A trailing slash
 // and the base path /didcomm are optional.
-func New(base string) (*Client, error) {
+func New(base string) (*Client, error) { return NewWith(base, outgoing.Dialer{}) }
+
+// NewWith is like New for a client whose connections d makes.
+func NewWith(base string, d outgoing.Dialer) (*Client, error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
 		return nil, errors.New("a relay's address is an http or https URL without query, such as https://relay.example")
 	}
 	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	transport := newTransport()
-	if strings.HasSuffix(strings.ToLower(u.Hostname()), ".local") {
-		transport.DialContext = (&lan.Dialer{Timeout: neighbourTimeout}).DialContext
-	}
+	d.Neighbours = strings.HasSuffix(strings.ToLower(u.Hostname()), ".local")
 	return &Client{
-		HTTP:        &http.Client{Transport: transport, CheckRedirect: noRedirects},
+		HTTP:        &http.Client{Transport: d.ClientTransport(), CheckRedirect: noRedirects},
 		MaxAnswer:   defaultMaxAnswer,
 		MaxMessages: defaultMaxMessages,
 		IdleTimeout: defaultIdleTimeout,
 		Patience:    defaultIdleTimeout,
 		base:        strings.TrimRight(base, "/"),
+		proxied:     d.Rule != outgoing.Rule{} && d.NeedsTor(u.Hostname()),
 	}, nil
 }
 
 // URL returns the address that the client calls.
 func (c *Client) URL() string { return c.base }
-
-func newTransport() *http.Transport {
-	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.MaxResponseHeaderBytes = maxHeader
-	t.DisableCompression = true // encrypted mail cannot be compressed, and a hostile relay could send a bomb
-	return t
-}
 
 // Through sends all calls through a SOCKS5 proxy, such as Tor's. The proxy looks up the
 // relay's name, so that the name does not leak to a DNS server.
@@ -119,8 +111,7 @@ func (c *Client) Through(socks string) error {
 	if n, portErr := strconv.ParseUint(port, 10, 16); err != nil || portErr != nil || n == 0 || host == "" {
 		return errors.New("a SOCKS proxy is an address and a port, such as 127.0.0.1:9050")
 	}
-	transport := newTransport()
-	transport.Proxy = http.ProxyURL(&url.URL{Scheme: "socks5h", Host: socks})
+	transport := outgoing.Dialer{Proxy: http.ProxyURL(&url.URL{Scheme: "socks5h", Host: socks})}.ClientTransport()
 	transport.TLSHandshakeTimeout = torRoundTrip
 	c.HTTP.Transport, c.proxied = transport, true
 	return nil

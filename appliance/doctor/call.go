@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/internal/lan"
+	"github.com/holdmail/holdmail/appliance/notify"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -45,15 +45,15 @@ func isListener(s status.Snapshot, a status.Address) bool {
 
 // askHealth makes one call, on a connection that begins with preamble.
 func askHealth(ctx context.Context, s status.Snapshot, a status.Address, preamble string) (self *bool, err error) {
-	relay, err := clientFor(s, a, preamble)
+	base := strings.TrimRight(a.URL, "/")
+	if a.Kind == status.UnixSocket {
+		base = "http://localhost"
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/health?instance="+url.QueryEscape(s.Instance), nil)
 	if err != nil {
 		return nil, err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, relay.URL()+"/health?instance="+url.QueryEscape(s.Instance), nil)
-	if err != nil {
-		return nil, err
-	}
-	res, err := relay.HTTP.Do(request)
+	res, err := clientFor(s, a, preamble).Do(request)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return nil, failed.Err
 	} else if err != nil {
@@ -70,46 +70,29 @@ func askHealth(ctx context.Context, s status.Snapshot, a status.Address, preambl
 }
 
 // clientFor returns a client for one call to an address.
-func clientFor(s status.Snapshot, a status.Address, preamble string) (*client.Client, error) {
-	base := a.URL
-	if a.Kind == status.UnixSocket {
-		base = "http://localhost"
-	}
-	relay, err := client.New(base)
-	if err != nil {
-		return nil, err
-	}
-	relay.HTTP.Timeout = reachTimeout
+func clientFor(s status.Snapshot, a status.Address, preamble string) *http.Client {
+	d := outgoing.Dialer{Timeout: connectTimeout, Neighbours: strings.HasSuffix(strings.ToLower(hostOf(a)), ".local")}
+	timeout := reachTimeout
 	if a.Kind == status.Onion {
-		if err := relay.Through(s.Tor.Proxy); err != nil {
-			return nil, err
+		d.TorProxy, timeout = s.Tor.Proxy, onionTimeout
+	}
+	transport := outgoing.Over(func(ctx context.Context, network, address string) (net.Conn, error) {
+		if a.Kind == status.UnixSocket {
+			network, address = "unix", a.URL
 		}
-		relay.HTTP.Timeout = onionTimeout
-	}
-	transport := relay.HTTP.Transport.(*http.Transport)
-	transport.DisableKeepAlives = true
-	if isListener(s, a) {
-		transport.Proxy = nil
-	}
-	transport.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
-		conn, err := dialAddress(ctx, a, address)
+		conn, err := d.DialContext(ctx, network, address)
 		if err == nil && preamble != "" {
 			_, _ = io.WriteString(conn, preamble) // the request then fails too
 		}
 		return conn, err
+	})
+	if !isListener(s, a) {
+		d.Proxy = http.ProxyFromEnvironment
+		transport = d.Transport()
 	}
-	return relay, nil
-}
-
-// dialAddress connects to the socket of a, or else to hostPort.
-func dialAddress(ctx context.Context, a status.Address, hostPort string) (net.Conn, error) {
-	if a.Kind == status.UnixSocket {
-		return (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "unix", a.URL)
-	}
-	if strings.HasSuffix(strings.ToLower(hostOf(a)), ".local") {
-		return (&lan.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", hostPort)
-	}
-	return (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", hostPort)
+	transport.DisableKeepAlives = true
+	transport.ForceAttemptHTTP2 = true
+	return notify.WithoutRedirects(&http.Client{Transport: transport, Timeout: timeout})
 }
 
 // wrongAnswer is an answer that a relay does not give.

@@ -9,8 +9,8 @@ import (
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
-	"github.com/holdmail/holdmail/appliance/internal/lan"
 	"github.com/holdmail/holdmail/appliance/internal/runnable"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
@@ -74,7 +74,7 @@ func (f *findings) target(ctx context.Context, h HomeComputer, to, place string)
 	if port == "" {
 		port = u.Scheme // the name of its default port
 	}
-	conn, err := (&lan.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), port))
+	conn, err := outgoing.Dialer{Timeout: dialTimeout, Neighbours: true}.DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), port))
 	if err != nil {
 		do, what := "check that its computer is on and in this network", "no connection can be made to"
 		if errors.Is(err, syscall.ECONNREFUSED) {

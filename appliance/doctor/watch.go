@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/alert"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/push"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -51,8 +52,9 @@ func (w Watch) Run(ctx context.Context) {
 func (w Watch) Once(ctx context.Context) error { return w.watcher().Once(ctx, time.Now()) }
 
 func (w Watch) watcher() *alert.Watcher {
+	way := push.Rule{Rule: outgoing.Rule{TorProxy: w.TorProxy, OnlyTor: w.OnlyTor}, Proxy: w.Proxy}
 	return alert.New(alert.Options{
-		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, Way: push.Rule{TorProxy: w.TorProxy, OnlyTor: w.OnlyTor, Proxy: w.Proxy},
+		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, Way: way,
 		StateFile: w.StateFile, Name: w.Name, Check: w.check, Log: w.Log, Posted: w.Posted,
 	})
 }

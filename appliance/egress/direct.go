@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"syscall"
+
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // errNotPublic means that the host has no public address, or that its name could not be
@@ -34,9 +36,8 @@ func (c *Courier) dialPublic(ctx context.Context, to Endpoint) (net.Conn, error)
 // If it fails, dialled reports whether it tried to connect to any address.
 func dialHost(ctx context.Context, to Endpoint, allowed func(netip.Addr) bool) (conn net.Conn, dialled bool, err error) {
 	var tried atomic.Bool
-	dialer := &net.Dialer{Control: func(_, address string, _ syscall.RawConn) error {
-		at, err := netip.ParseAddrPort(address)
-		if err != nil || !allowed(at.Addr()) {
+	dialer := outgoing.Dialer{Allow: func(_ context.Context, at netip.AddrPort) error {
+		if !allowed(at.Addr()) {
 			return ErrForbidden
 		}
 		tried.Store(true)

@@ -10,14 +10,13 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/netip"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // ErrForbidden means that the rules do not allow an address, a port, a scheme or a
@@ -53,29 +52,17 @@ func (r Rules) Client(timeout time.Duration) *http.Client {
 		config = &tls.Config{}
 	}
 	config.MinVersion = tls.VersionTLS12
-	dialer := &net.Dialer{Timeout: timeout, ControlContext: r.control}
-	return &http.Client{
-		Timeout:       timeout,
-		CheckRedirect: checkRedirect,
-		Transport: httpsOnly{&http.Transport{
-			Proxy:                  nil, // ignore the environment
-			DialContext:            dialer.DialContext,
-			TLSClientConfig:        config,
-			TLSHandshakeTimeout:    timeout,
-			DisableKeepAlives:      true,
-			DisableCompression:     true, // a small answer must not expand in memory
-			MaxConnsPerHost:        maxConnections,
-			MaxResponseHeaderBytes: maxHeader,
-		}},
-	}
+	t := outgoing.Dialer{Timeout: timeout, Allow: r.allowNow}.Transport()
+	t.TLSClientConfig = config
+	t.TLSHandshakeTimeout = timeout
+	t.DisableKeepAlives = true
+	t.MaxConnsPerHost = maxConnections
+	t.MaxResponseHeaderBytes = maxHeader
+	return &http.Client{Timeout: timeout, CheckRedirect: checkRedirect, Transport: httpsOnly{t}}
 }
 
-// control implements net.Dialer.ControlContext, which is called before each connection.
-func (r Rules) control(ctx context.Context, _, address string, _ syscall.RawConn) error {
-	at, err := netip.ParseAddrPort(address)
-	if err != nil {
-		return fmt.Errorf("%w: not an IP address", ErrForbidden)
-	}
+// allowNow is like Allow, and also asks where this machine is.
+func (r Rules) allowNow(ctx context.Context, at netip.AddrPort) error {
 	if a := at.Addr(); r.Elsewhere && (!elsewhere(a) || slices.Contains(addressesOf(ctx, r.OwnHost), a.Unmap())) {
 		return fmt.Errorf("%w: its address", ErrForbidden)
 	}

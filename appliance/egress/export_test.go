@@ -5,9 +5,6 @@ import (
 	"slices"
 )
 
-// Nearby lets tests call nearby.
-var Nearby = nearby
-
 // NewPublicCourier returns a Courier that treats some addresses of this machine as public, so
 // that tests see the failures of public hosts. By default these are all loopback addresses.
 func NewPublicCourier(o Options, prefixes ...string) *Courier {

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/url"
 	"strconv"
 	"strings"
 
-	"golang.org/x/net/proxy"
-
 	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // dialOnion connects to an onion service through the proxy. The proxy looks up the
@@ -25,67 +25,29 @@ func (c *Courier) dialOnion(ctx context.Context, to Endpoint) (net.Conn, error) 
 	}
 	// Tor uses separate circuits for different credentials (IsolateSOCKSAuth, on by
 	// default).
-	credentials := &proxy.Auth{User: "holdmail", Password: c.circuit(to.Host)}
-	forward := &proxyDialer{}
-	dialer, err := proxy.SOCKS5("tcp", c.options.Proxy, credentials, forward)
+	d := outgoing.Dialer{Rule: outgoing.Rule{TorProxy: c.options.Proxy}, Login: url.UserPassword("holdmail", c.circuit(to.Host))}
+	conn, err := d.DialContext(ctx, "tcp", to.address())
 	if err != nil {
-		return nil, failed(Proxy, "the proxy for onion services cannot be used", err)
-	}
-	conn, err := dialer.(proxy.ContextDialer).DialContext(ctx, "tcp", to.address())
-	if err != nil {
-		return nil, proxyFailure(err, forward.answered)
+		return nil, proxyFailure(err)
 	}
 	return conn, nil
 }
 
-// proxyDialer connects to the proxy. It returns a *Failure of the proxy, which the
-// caller can tell from a failure of the onion service.
-type proxyDialer struct {
-	net.Dialer
-	answered bool // the proxy has sent at least one byte
-}
-
-// DialContext implements proxy.ContextDialer.
-func (d *proxyDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := d.Dialer.DialContext(ctx, network, address)
-	switch {
-	case err == nil:
-		return &proxyConn{conn, &d.answered}, nil
-	case timedOut(err):
-		return nil, failed(Proxy, "the proxy for onion services did not take a connection in time", err)
-	}
-	return nil, failed(Proxy, "the proxy for onion services cannot be reached", err)
-}
-
-// proxyConn sets answered when the proxy sends its first byte.
-type proxyConn struct {
-	net.Conn
-	answered *bool
-}
-
-// Read implements net.Conn.
-func (c *proxyConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	*c.answered = *c.answered || n > 0
-	return n, err
-}
-
-// proxyFailure explains an error of a connection through the proxy. answered reports
-// whether the proxy has sent anything.
-func proxyFailure(err error, answered bool) *Failure {
-	if f, ok := errors.AsType[*Failure](err); ok {
-		return f
-	}
-	if wrapped, ok := errors.AsType[*net.OpError](err); ok && strings.HasPrefix(wrapped.Op, "socks") {
-		err = wrapped.Err // the outer error contains the onion name, which must not be logged
+// proxyFailure explains an error of a connection through the proxy.
+func proxyFailure(err error) *Failure {
+	if step, ok := errors.AsType[*net.OpError](err); ok {
+		err = step.Err // the outer error contains the onion name, which must not be logged
+		if step.Op == "proxyconnect" && timedOut(err) {
+			return failed(Proxy, "the proxy for onion services did not answer in time", err)
+		} else if step.Op == "proxyconnect" {
+			return failed(Proxy, "the proxy for onion services cannot be reached", err)
+		}
 	}
 	if code, ok := replyCode(err); ok {
 		party, message := explainReply(code)
 		return failed(party, message, err)
 	}
 	switch {
-	case timedOut(err) && !answered:
-		return failed(Proxy, "the proxy for onion services did not answer in time", err)
 	case timedOut(err):
 		return failed(Onion, "the onion service was not reached in time", err)
 	case strings.Contains(err.Error(), "authentication"):

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/earlyanswer"
 	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/internal/retryafter"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 const (
@@ -101,14 +102,11 @@ func transportOver(conn net.Conn) *http.Transport {
 		used = true
 		return conn, nil
 	}
-	return &http.Transport{
-		Proxy:                  nil, // ignore the environment
-		DialContext:            dial,
-		DialTLSContext:         dial, // conn already uses TLS
-		DisableCompression:     true, // a small answer must not expand in memory
-		MaxIdleConnsPerHost:    -1,   // do not read on after the answer
-		MaxResponseHeaderBytes: maxHeader,
-	}
+	t := outgoing.Over(dial)
+	t.DialTLSContext = t.DialContext // conn already uses TLS
+	t.MaxIdleConnsPerHost = -1       // do not read on after the answer
+	t.MaxResponseHeaderBytes = maxHeader
+	return t
 }
 
 // checkStatus returns a *Failure for any status other than 2xx.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // unreachable is the message of every failure at a host without a public address.
@@ -62,7 +63,7 @@ func sleep(ctx context.Context, d time.Duration) {
 }
 
 // elsewhere reports whether a is a public address outside the network of this machine.
-func elsewhere(a netip.Addr) bool { return ipaddr.Public(a) && !nearby(a) }
+func elsewhere(a netip.Addr) bool { return ipaddr.Public(a) && !outgoing.Nearby(a) }
 
 // addressesOf returns the addresses of ownHost, the name or address under which the Internet
 // reaches this machine, or "". In a home these are the router's, which may show its own services to
@@ -71,7 +72,7 @@ func addressesOf(ctx context.Context, ownHost string) []netip.Addr {
 	if ownHost == "" {
 		return nil
 	}
-	own, err := net.DefaultResolver.LookupNetIP(ctx, "ip", ownHost)
+	own, err := outgoing.Resolver("").LookupNetIP(ctx, "ip", ownHost)
 	if err != nil {
 		return nil // the Internet does not reach this machine by that name
 	}
@@ -79,28 +80,4 @@ func addressesOf(ctx context.Context, ownHost string) []netip.Addr {
 		own[i] = own[i].Unmap()
 	}
 	return own
-}
-
-// siteBits is the length of the IPv6 prefix that a provider usually gives to one home.
-const siteBits = 56
-
-// nearby reports whether a is an address of this machine or, for IPv6, of its site. Such an
-// address can be public, and still a firewall may keep everybody else from connecting to it.
-//
-// It compares a with the address from which the kernel would connect to it. That sends no
-// packet, and needs no netlink socket, which the systemd unit forbids.
-func nearby(a netip.Addr) bool {
-	const anyPort = 9
-	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(a, anyPort)))
-	if err != nil {
-		return false // no route, so that a connection fails as well
-	}
-	defer conn.Close()
-	own := conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
-	a = a.Unmap()
-	if a.Is4() {
-		return a == own
-	}
-	site, err := own.WithZone("").Prefix(siteBits)
-	return err == nil && site.Contains(a.WithZone(""))
 }

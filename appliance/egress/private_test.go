@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 const unreachable = "no relay was reached: the endpoint's host is unknown, or in a private network"
@@ -161,7 +162,7 @@ func TestFailuresAtTheRelaysOwnPublicAddressAreHidden(t *testing.T) {
 // The public address of a machine leads past its firewall if the machine itself connects.
 func TestAddressesOfThisMachineAreNearby(t *testing.T) {
 	for address, want := range map[string]bool{"127.0.0.1": true, "::1": true, "::ffff:127.0.0.1": true} {
-		if got := egress.Nearby(netip.MustParseAddr(address)); got != want {
+		if got := outgoing.Nearby(netip.MustParseAddr(address)); got != want {
 			t.Errorf("%s: nearby = %t, want %t", address, got, want)
 		}
 	}

@@ -1,6 +1,10 @@
 package notify
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/holdmail/holdmail/appliance/outgoing"
+)
 
 // maxHeader is the size limit of an answer's header, in bytes.
 const maxHeader = 16 << 10
@@ -8,11 +12,11 @@ const maxHeader = 16 << 10
 // LocalClient returns a client for URLs that the owner of the relay has chosen. It may reach any
 // address.
 func LocalClient() *http.Client {
-	return WithoutRedirects(&http.Client{Transport: &http.Transport{
-		DisableKeepAlives:      true,
-		DisableCompression:     true,
-		MaxResponseHeaderBytes: maxHeader,
-	}})
+	t := outgoing.Dialer{}.Transport()
+	t.DisableKeepAlives = true
+	t.ForceAttemptHTTP2 = true
+	t.MaxResponseHeaderBytes = maxHeader
+	return WithoutRedirects(&http.Client{Transport: t})
 }
 
 // WithoutRedirects makes a client return redirects as they are.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/push"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -60,7 +60,7 @@ func reasonOf(err error) string {
 	switch {
 	case answered:
 		return answer.Error()
-	case errors.Is(err, errHeld), errors.Is(err, errUnknownCheck), errors.Is(err, errIgnored), errors.Is(err, push.ErrNoProxy):
+	case errors.Is(err, errHeld), errors.Is(err, errUnknownCheck), errors.Is(err, errIgnored), errors.Is(err, outgoing.ErrNoProxy):
 		return err.Error()
 	case hasStep && step.Op == "proxyconnect":
 		return "the proxy cannot be reached"

@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"strings"
 	"syscall"
+
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // ErrNotRunning means that no program listens on a Unix socket.
@@ -21,12 +23,8 @@ const maxReason = 1 << 10 // size limit of the reason for an error, in bytes
 // program's reason if it refuses, ErrNotRunning if the program does not run, and fs.ErrPermission if this
 // user may not open the socket. program is its name in messages.
 func Ask(ctx context.Context, program, socket, method, path string, body io.Reader) (answer io.ReadCloser, err error) {
-	transport := &http.Transport{
-		DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", socket)
-		},
-	}
+	transport := outgoing.Over(func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", socket) })
+	transport.DisableKeepAlives = true
 	r, err := http.NewRequestWithContext(ctx, method, "http://socket"+path, body)
 	if err != nil {
 		return nil, err

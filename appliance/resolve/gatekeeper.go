@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -46,15 +45,7 @@ func NewGatekeeper(base string) (*Gatekeeper, error) {
 				}
 				return nil
 			},
-			Transport: &http.Transport{
-				Proxy:                  nil, // the environment's proxy settings do not apply to the Gatekeeper
-				DialContext:            (&net.Dialer{Timeout: gatekeeperTimeout}).DialContext,
-				TLSHandshakeTimeout:    gatekeeperTimeout,
-				MaxConnsPerHost:        maxConnections,
-				MaxIdleConnsPerHost:    maxConnections,
-				IdleConnTimeout:        90 * time.Second,
-				MaxResponseHeaderBytes: 64 << 10,
-			},
+			Transport: gatekeeperTransport(),
 		},
 	}, nil
 }

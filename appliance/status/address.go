@@ -3,10 +3,9 @@ package status
 import (
 	"net/netip"
 	"net/url"
-	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // Address is one way to a relay.
@@ -34,19 +33,16 @@ func KindOf(address string) AddressKind {
 	if u, err := url.Parse(address); err == nil {
 		host = strings.ToLower(strings.TrimSuffix(u.Hostname(), "."))
 	}
-	endsIn := func(suffixes ...string) bool {
-		return slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix("."+host, s) })
-	}
 	ip, err := netip.ParseAddr(host)
 	switch isIP := err == nil; {
-	case endsIn(".onion"):
+	case strings.HasSuffix("."+host, ".onion"):
 		return Onion
-	case endsIn(".localhost"), isIP && ip.Unmap().IsLoopback():
+	case strings.HasSuffix("."+host, ".localhost"), isIP && ip.Unmap().IsLoopback():
 		return ThisMachine
-	case isIP && ipaddr.Public(ip):
-		return PublicIP
-	case isIP, !strings.Contains(host, "."), endsIn(".local", ".lan", ".home", ".home.arpa", ".internal", ".fritz.box"):
+	case outgoing.IsNear(host):
 		return LocalNetwork
+	case isIP:
+		return PublicIP
 	}
 	return Domain
 }

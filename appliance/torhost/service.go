@@ -5,10 +5,10 @@
 package torhost
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // ErrNoName means that Tor has not created the onion service yet.
@@ -65,7 +66,7 @@ const dialTimeout = 5 * time.Second // on this machine
 
 // CheckSocks returns nil if Tor listens on its SOCKS port.
 func CheckSocks(address string) error {
-	c, err := net.DialTimeout("tcp", address, dialTimeout)
+	c, err := outgoing.Dialer{Timeout: dialTimeout}.DialContext(context.Background(), "tcp", address)
 	if err != nil {
 		return fmt.Errorf("no program listens at %s, Tor's SOCKS port: start Tor (sudo systemctl enable --now tor), or set its port with --socks", address)
 	}
@@ -79,7 +80,7 @@ func CheckTarget(target string, tor User) error {
 	if filepath.IsAbs(target) {
 		network = "unix"
 	}
-	c, err := net.DialTimeout(network, target, dialTimeout)
+	c, err := outgoing.Dialer{Timeout: dialTimeout}.DialContext(context.Background(), network, target)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return tor.mayConnect(target) // the socket exists, but this process may not use it

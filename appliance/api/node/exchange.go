@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/client/idle"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 const (
@@ -22,18 +23,16 @@ const (
 	dialTimeout = 10 * time.Second
 )
 
+// newTransport ignores the proxies of the environment, and leaves answers compressed.
 func newTransport() *http.Transport {
-	return &http.Transport{
-		Proxy:                  nil, // the environment's proxy settings do not apply to the node
-		DialContext:            (&net.Dialer{Timeout: dialTimeout}).DialContext,
-		TLSHandshakeTimeout:    dialTimeout,
-		DisableCompression:     true, // answers are passed on as they are
-		MaxResponseHeaderBytes: 16 << 10,
-		MaxIdleConnsPerHost:    16,
-		// The reference's servers close a connection that is idle for five seconds. A POST that
-		// arrives at that moment would fail.
-		IdleConnTimeout: 4 * time.Second,
-	}
+	t := outgoing.Dialer{Timeout: dialTimeout}.Transport()
+	t.TLSHandshakeTimeout = dialTimeout
+	t.MaxResponseHeaderBytes = 16 << 10
+	t.MaxIdleConnsPerHost = 16
+	// The reference's servers close a connection that is idle for five seconds. A POST that
+	// arrives at that moment would fail.
+	t.IdleConnTimeout = 4 * time.Second
+	return t
 }
 
 // exchange sends r to the node, and the answer to w, both as they arrive.

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/acme"
+
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 const userAgent = "holdmail"
@@ -82,12 +84,11 @@ func (o *orderer) register(ctx context.Context) (*acme.Client, error) {
 
 // newTransport returns a transport that trusts the authorities in ca, or the system's authorities if ca is nil.
 func newTransport(ca *x509.CertPool) *http.Transport {
-	return &http.Transport{
-		Proxy:             http.ProxyFromEnvironment,
-		TLSClientConfig:   &tls.Config{RootCAs: ca, MinVersion: tls.VersionTLS12},
-		ForceAttemptHTTP2: true,
-		IdleConnTimeout:   30 * time.Second, // the next request is hours away
-	}
+	t := outgoing.Dialer{Proxy: http.ProxyFromEnvironment}.Transport()
+	t.TLSClientConfig = &tls.Config{RootCAs: ca, MinVersion: tls.VersionTLS12}
+	t.ForceAttemptHTTP2 = true
+	t.IdleConnTimeout = 30 * time.Second // the next request is hours away
+	return t
 }
 
 // prove returns an order for which the server has verified the control of domain. It uses

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/push"
 	"github.com/holdmail/holdmail/appliance/notify"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -29,7 +30,7 @@ func newCaller(o Options, address, what string) *caller {
 	}
 	c := &caller{url: address, what: what, log: o.Log}
 	c.notifier = notify.New(notify.Options{Client: o.Way.Client(what, o.Log)})
-	c.calls.Tor = o.Way.NeedsTor(address)
+	c.calls.Tor = o.Way.TakesTor(address)
 	c.calls.NoProxy = o.Way.Forbids(address)
 	if c.calls.NoProxy {
 		push.WarnOfNoProxy(o.Log, what)
@@ -48,7 +49,7 @@ func (c *caller) ping(ctx context.Context, now time.Time) {
 
 // call makes a request and counts it. It logs the first failure of a series.
 func (c *caller) call(ctx context.Context, now time.Time, request func() error) error {
-	err := push.ErrNoProxy
+	err := outgoing.ErrNoProxy
 	if !c.status().NoProxy {
 		err = request()
 	}

@@ -19,12 +19,10 @@ import (
 // remember is how long the addresses of a .local name are used, unless none of them answers.
 const remember = time.Minute
 
-// Dialer makes TCP connections. It is safe for concurrent use.
-type Dialer struct {
-	Timeout time.Duration // for finding the name and connecting, together
-
-	mu    sync.Mutex       // guards known
-	known map[string]found // by name; the owner of the computer chooses the names
+// known has the addresses of .local names, which the owner of the computer chooses.
+var known struct {
+	sync.Mutex
+	names map[string]found
 }
 
 type found struct {
@@ -32,21 +30,22 @@ type found struct {
 	at        time.Time
 }
 
-// DialContext is like net.Dialer.DialContext. Its errors are of the type *net.OpError, with the Op "dial".
-func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+// Dial makes a TCP connection with d, whose Timeout is for finding the name and connecting, together. Its errors are of
+// the type *net.OpError, with the Op "dial".
+func Dial(ctx context.Context, d net.Dialer, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
 	defer cancel()
 	host, port, _ := net.SplitHostPort(address)
-	addresses, err := d.lookUp(ctx, host)
+	addresses, err := lookUp(ctx, host, d.Timeout/2)
 	if !isLocal(host) && !slices.ContainsFunc(addresses, isPrivate4) {
-		return (&net.Dialer{}).DialContext(ctx, network, address) // which tries IPv4 and IPv6 at the same time
+		return d.DialContext(ctx, network, address) // which tries IPv4 and IPv6 at the same time
 	}
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
-	conn, err := dialInOrder(ctx, network, inOrder(addresses, isLocal(host)), port)
+	conn, err := dialInOrder(ctx, d, network, inOrder(addresses, isLocal(host)), port)
 	if err != nil {
-		d.keep(host, nil)
+		keep(host, nil)
 	}
 	return conn, err
 }
@@ -55,30 +54,30 @@ func isLocal(host string) bool {
 	return strings.HasSuffix(strings.TrimSuffix(strings.ToLower(host), "."), ".local")
 }
 
-func (d *Dialer) lookUp(ctx context.Context, host string) ([]netip.Addr, error) {
+func lookUp(ctx context.Context, host string, timeout time.Duration) ([]netip.Addr, error) {
 	if !isLocal(host) {
 		return fromResolver(ctx, host)
 	}
-	d.mu.Lock()
-	last := d.known[host]
-	d.mu.Unlock()
+	known.Lock()
+	last := known.names[host]
+	known.Unlock()
 	if len(last.addresses) > 0 && time.Since(last.at) < remember {
 		return last.addresses, nil
 	}
-	addresses, err := findLocal(ctx, host, min(d.Timeout/2, maxSearch), fromResolver, fromSystem, fromNeighbours)
+	addresses, err := findLocal(ctx, host, min(timeout, maxSearch), fromResolver, fromSystem, fromNeighbours)
 	if slices.ContainsFunc(addresses, netip.Addr.Is4) { // otherwise the answer with one may have been lost
-		d.keep(host, addresses)
+		keep(host, addresses)
 	}
 	return addresses, err
 }
 
-func (d *Dialer) keep(host string, addresses []netip.Addr) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.known == nil {
-		d.known = map[string]found{}
+func keep(host string, addresses []netip.Addr) {
+	known.Lock()
+	defer known.Unlock()
+	if known.names == nil {
+		known.names = map[string]found{}
 	}
-	d.known[host] = found{addresses, time.Now()}
+	known.names[host] = found{addresses, time.Now()}
 }
 
 func isPrivate4(a netip.Addr) bool { return a.Is4() && a.IsPrivate() }
@@ -99,12 +98,12 @@ func inOrder(addresses []netip.Addr, neighbour bool) []netip.Addr {
 }
 
 // dialInOrder gives each address an equal part of the time that is left. It returns the error of the first.
-func dialInOrder(ctx context.Context, network string, addresses []netip.Addr, port string) (net.Conn, error) {
+func dialInOrder(ctx context.Context, d net.Dialer, network string, addresses []netip.Addr, port string) (net.Conn, error) {
 	deadline, _ := ctx.Deadline()
 	var failures []error
 	for i, a := range addresses {
-		dialer := net.Dialer{Timeout: time.Until(deadline) / time.Duration(len(addresses)-i)}
-		conn, err := dialer.DialContext(ctx, network, net.JoinHostPort(a.String(), port))
+		d.Timeout = time.Until(deadline) / time.Duration(len(addresses)-i)
+		conn, err := d.DialContext(ctx, network, net.JoinHostPort(a.String(), port))
 		if err == nil {
 			return conn, nil
 		}

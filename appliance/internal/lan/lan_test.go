@@ -69,17 +69,17 @@ func TestAddressThatFailsIsForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, port, _ := net.SplitHostPort(l.Addr().String())
-	d := &Dialer{Timeout: time.Minute}
-	d.keep("home.local", addresses("127.0.0.2 127.0.0.1"))
-	conn, err := d.DialContext(t.Context(), "tcp", "home.local:"+port)
+	d := net.Dialer{Timeout: time.Minute}
+	keep("home.local", addresses("127.0.0.2 127.0.0.1"))
+	conn, err := Dial(t.Context(), d, "tcp", "home.local:"+port)
 	if err != nil {
 		t.Fatal(err)
 	}
 	conn.Close()
 	l.Close()
-	_, err = d.DialContext(t.Context(), "tcp", "home.local:"+port)
-	if failed, ok := errors.AsType[*net.OpError](err); !ok || failed.Op != "dial" || len(d.known["home.local"].addresses) > 0 {
-		t.Errorf("%v, and %v is known; want an error of dialling, and no address", err, d.known)
+	_, err = Dial(t.Context(), d, "tcp", "home.local:"+port)
+	if failed, ok := errors.AsType[*net.OpError](err); !ok || failed.Op != "dial" || len(known.names["home.local"].addresses) > 0 {
+		t.Errorf("%v, and %v is known; want an error of dialling, and no address", err, known.names)
 	}
 }
 

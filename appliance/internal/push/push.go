@@ -1,5 +1,5 @@
-// Package push has the one rule for the calls that a relay or a home computer makes on its own behalf: alerts,
-// heartbeats and notifications. It decides whether a call goes through Tor, through a proxy, directly, or not at all.
+// Package push gives the HTTP client for the calls that a relay or a home computer makes on its own behalf: alerts,
+// heartbeats and notifications.
 //
 // It does not know what the calls say.
 package push
@@ -11,16 +11,12 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/lan"
-	"github.com/holdmail/holdmail/appliance/ipaddr"
-	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 const (
@@ -29,30 +25,24 @@ const (
 	maxHeader  = 16 << 10    // of an answer, in bytes
 )
 
-// ErrNoProxy means that a call was not made.
-var ErrNoProxy = errors.New("the call must go through Tor, and no Tor proxy is set")
-
-var (
-	errPublic = errors.New("a local name has a public address")
-	errLocal  = errors.New("a client may not name a host in the own network")
-)
+var errLocal = errors.New("a client may not name a host in the own network")
 
 // Rule chooses the way of each call.
 type Rule struct {
-	TorProxy string // host and port of Tor's SOCKS5 proxy; may be ""
-	OnlyTor  bool   // no host outside the own network may learn this machine's address
+	outgoing.Rule
 	// Proxy, if not nil, chooses the proxy for a URL outside the own network, like that of an http.Transport. For a call
 	// through TorProxy, it supplies only the login.
 	Proxy func(*http.Request) (*url.URL, error)
 }
 
-// NeedsTor reports whether a URL is called through Tor, or not at all.
-func (r Rule) NeedsTor(address string) bool {
-	return status.KindOf(address) == status.Onion || r.OnlyTor && !status.KindOf(address).IsNear()
+// TakesTor reports whether a URL is called through Tor, or not at all.
+func (r Rule) TakesTor(address string) bool {
+	u, err := url.Parse(address)
+	return err == nil && r.NeedsTor(u.Hostname())
 }
 
 // Forbids reports whether a URL is not called.
-func (r Rule) Forbids(address string) bool { return r.NeedsTor(address) && r.TorProxy == "" }
+func (r Rule) Forbids(address string) bool { return r.TakesTor(address) && r.TorProxy == "" }
 
 // WarnOfNoProxy logs that calls are not made. what names them, in the plural.
 func WarnOfNoProxy(log *slog.Logger, what string) {
@@ -62,19 +52,8 @@ func WarnOfNoProxy(log *slog.Logger, what string) {
 // Client returns a client for URLs that the operator has chosen. It follows no redirect, and logs the first call that it
 // does not make. what names the calls, in the plural.
 func (r Rule) Client(what string, log *slog.Logger) *http.Client {
-	w := &ways{rule: r, warn: sync.OnceFunc(func() { WarnOfNoProxy(log, what) })}
-	w.tor = &http.Transport{Proxy: func(request *http.Request) (*url.URL, error) {
-		return &url.URL{Scheme: "socks5h", Host: r.TorProxy, User: r.socksLogin(request, what)}, nil // Tor looks up the name
-	}}
-	w.near = &http.Transport{DialContext: r.dialNear(&lan.Dialer{Timeout: timeout})}
-	w.far = &http.Transport{Proxy: r.Proxy}
-	for _, t := range []*http.Transport{w.tor, w.near, w.far} {
-		t.DisableKeepAlives = true
-		t.DisableCompression = true
-		t.MaxResponseHeaderBytes = maxHeader
-	}
 	return &http.Client{
-		Transport:     w,
+		Transport:     &ways{rule: r, what: what, warn: sync.OnceFunc(func() { WarnOfNoProxy(log, what) })},
 		Timeout:       torTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
@@ -86,32 +65,46 @@ func (r Rule) ForClients(direct *http.Client, what string, log *slog.Logger) *ht
 		return direct
 	}
 	c := r.Client(what, log)
-	c.Transport.(*ways).near = nil
+	c.Transport.(*ways).onlyFar = true
 	return c
 }
 
 // ways is the transport of a Rule.
 type ways struct {
-	rule     Rule
-	tor, far *http.Transport
-	near     *http.Transport // nil if the own network may not be called
-	warn     func()
+	rule    Rule
+	what    string
+	onlyFar bool // the own network may not be called
+	warn    func()
 }
 
 // RoundTrip implements http.RoundTripper.
 func (w *ways) RoundTrip(r *http.Request) (*http.Response, error) {
-	switch address := r.URL.String(); {
-	case w.rule.Forbids(address):
+	host := r.URL.Hostname()
+	d := outgoing.Dialer{Rule: w.rule.Rule, Timeout: timeout}
+	switch {
+	case w.rule.Forbids(r.URL.String()):
 		w.warn()
-		return nil, ErrNoProxy
-	case w.rule.NeedsTor(address):
-		return w.tor.RoundTrip(r)
-	case !status.KindOf(address).IsNear():
-		return withoutTor(w.far, r)
-	case w.near == nil:
+		return nil, outgoing.ErrNoProxy
+	case d.NeedsTor(host):
+		d.Login = w.rule.socksLogin(r, w.what)
+		return oneCall(d).RoundTrip(r)
+	case w.onlyFar:
 		return nil, errLocal
+	case outgoing.IsNear(host):
+		d.Neighbours = strings.HasSuffix(strings.ToLower(host), ".local")
+	default:
+		d.Proxy = w.rule.Proxy
 	}
-	return withoutTor(w.near, r)
+	return withoutTor(oneCall(d), r)
+}
+
+// oneCall returns a transport that keeps no connection.
+func oneCall(d outgoing.Dialer) *http.Transport {
+	t := d.Transport()
+	t.DisableKeepAlives = true
+	t.ForceAttemptHTTP2 = true
+	t.MaxResponseHeaderBytes = maxHeader
+	return t
 }
 
 // withoutTor makes a call that needs less time than the client allows.
@@ -131,26 +124,4 @@ func (r Rule) socksLogin(request *http.Request, what string) *url.Userinfo {
 		}
 	}
 	return url.UserPassword("holdmail", what)
-}
-
-// dialNear returns how to connect to a host in the own network.
-func (r Rule) dialNear(multicast *lan.Dialer) func(ctx context.Context, network, address string) (net.Conn, error) {
-	var plain net.Dialer
-	if r.OnlyTor {
-		plain.Control = refusePublic
-	}
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		if host, _, _ := net.SplitHostPort(address); strings.HasSuffix(strings.ToLower(host), ".local") {
-			return multicast.DialContext(ctx, network, address)
-		}
-		return plain.DialContext(ctx, network, address)
-	}
-}
-
-// refusePublic keeps a name that only looks local from revealing the address of this machine.
-func refusePublic(_, address string, _ syscall.RawConn) error {
-	if at, err := netip.ParseAddrPort(address); err != nil || ipaddr.Public(at.Addr()) {
-		return errPublic
-	}
-	return nil
 }

@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // startProxy starts a SOCKS5 proxy for one call, which it answers itself. The channel gets the name that was asked for.
@@ -62,12 +64,12 @@ func startServer(t *testing.T) (address string) {
 
 func TestTheProxyLooksUpTheNamesOfCallsThroughTor(t *testing.T) {
 	for host, onlyTor := range map[string]bool{"push.invalid": true, "push.onion": false} {
-		r, address := Rule{OnlyTor: onlyTor}, "http://"+host+"/topic"
+		r, address := Rule{Rule: outgoing.Rule{OnlyTor: onlyTor}}, "http://"+host+"/topic"
 		var log strings.Builder
 		forbidden := r.Client("alerts", slog.New(slog.NewTextHandler(&log, nil)))
 		for range 2 {
-			if err := call(forbidden, address); !errors.Is(err, ErrNoProxy) {
-				t.Errorf("%s without a proxy: %v, want %v", host, err, ErrNoProxy)
+			if err := call(forbidden, address); !errors.Is(err, outgoing.ErrNoProxy) {
+				t.Errorf("%s without a proxy: %v, want %v", host, err, outgoing.ErrNoProxy)
 			}
 		}
 		if strings.Count(log.String(), "alerts are not sent") != 1 {
@@ -85,7 +87,7 @@ func TestTheProxyLooksUpTheNamesOfCallsThroughTor(t *testing.T) {
 }
 
 func TestOnlyTheOperatorMayChooseTheOwnNetwork(t *testing.T) {
-	near, r := startServer(t), Rule{OnlyTor: true}
+	near, r := startServer(t), Rule{Rule: outgoing.Rule{OnlyTor: true}}
 	if err := call(newClient(r), near); err != nil {
 		t.Errorf("the operator's call without Tor: %v", err)
 	}
@@ -97,14 +99,6 @@ func TestOnlyTheOperatorMayChooseTheOwnNetwork(t *testing.T) {
 	}
 	if err := call(clients, "http://push.invalid/topic"); err != nil || <-names != "push.invalid" {
 		t.Errorf("a client's call through Tor: %v", err)
-	}
-}
-
-func TestALocalNameMustHaveALocalAddress(t *testing.T) {
-	for address, want := range map[string]error{"192.168.1.20:80": nil, "[::1]:80": nil, "93.184.216.34:80": errPublic} {
-		if got := refusePublic("tcp", address, nil); got != want {
-			t.Errorf("refusePublic(%s) = %v, want %v", address, got, want)
-		}
 	}
 }
 
@@ -126,7 +120,7 @@ func TestAProxyCarriesOnlyCallsThatLeaveTheOwnNetwork(t *testing.T) {
 func TestASocksProxyGetsOnlyItsOwnLogin(t *testing.T) {
 	through := http.ProxyURL(&url.URL{Scheme: "socks5", Host: "proxy.invalid", User: url.UserPassword("ann", "secret")})
 	for proxy, want := range map[string]string{"proxy.invalid:1080": "ann:secret", "127.0.0.1:9050": "holdmail:alerts"} {
-		if got := (Rule{TorProxy: proxy, Proxy: through}).socksLogin(httptest.NewRequest(http.MethodGet, "https://push.invalid/topic", nil), "alerts").String(); got != want {
+		if got := (Rule{Rule: outgoing.Rule{TorProxy: proxy}, Proxy: through}).socksLogin(httptest.NewRequest(http.MethodGet, "https://push.invalid/topic", nil), "alerts").String(); got != want {
 			t.Errorf("the login for %s is %q, want %q", proxy, got, want)
 		}
 	}

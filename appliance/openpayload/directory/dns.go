@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/openpayload"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -32,13 +33,7 @@ type DNS struct {
 
 // NewDNS returns a DNS that asks the server at an IP address and port. If the address is "", it asks the system's resolver.
 func NewDNS(server string, log *slog.Logger) *DNS {
-	resolver := new(net.Resolver)
-	if server != "" {
-		resolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, network, server)
-		}}
-	}
-	return &DNS{lookup: resolver.LookupTXT, log: log, running: quota.Usage{}}
+	return &DNS{lookup: outgoing.Resolver(server).LookupTXT, log: log, running: quota.Usage{}}
 }
 
 func (n *DNS) available() error {

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"sync"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // maxConnectionAge is how long pull uses a connection to the relay.
@@ -14,7 +16,7 @@ const maxConnectionAge = 5 * time.Minute
 // connections is a transport that can replace its connections. Polls never leave a connection idle, so it
 // would otherwise lead to the old address of a relay for as long as a server answers there.
 type connections struct {
-	socks  string // host:port of a proxy, or ""
+	rule   outgoing.Rule
 	maxAge time.Duration
 	adjust func(*http.Transport) // for tests; may be nil
 
@@ -49,23 +51,18 @@ func (c *connections) renew() bool {
 
 // open needs the lock.
 func (c *connections) open() {
-	c.current, c.opened = newTransport(c.socks), time.Now().Round(0)
+	c.current, c.opened = newTransport(c.rule), time.Now().Round(0)
 	if c.adjust != nil {
 		c.adjust(c.current)
 	}
 }
 
-func newTransport(socks string) *http.Transport {
-	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.MaxResponseHeaderBytes = 64 << 10
-	t.DisableCompression = true // a hostile relay could send a bomb
+func newTransport(rule outgoing.Rule) *http.Transport {
+	// Tor uses a new circuit for new credentials (IsolateSOCKSAuth, on by default). It would
+	// otherwise keep the circuit to the old place of an onion service.
+	t := outgoing.Dialer{Rule: rule, Login: url.UserPassword("holdmail", rand.Text())}.ClientTransport()
 	// After a sleep, the computer has a dead connection. Without pings, HTTP/2 would use
 	// it for another quarter of an hour.
 	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: 15 * time.Second, PingTimeout: 10 * time.Second}
-	if socks != "" {
-		// Tor uses a new circuit for new credentials (IsolateSOCKSAuth, on by default). It would
-		// otherwise keep the circuit to the old place of an onion service.
-		t.Proxy = http.ProxyURL(&url.URL{Scheme: "socks5h", Host: socks, User: url.UserPassword("holdmail", rand.Text())})
-	}
 	return t
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
@@ -59,7 +60,7 @@ func NewRelay(address, token, socks string) (*Relay, error) {
 	}
 	// A redirect would send the token to another server.
 	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	c := &connections{socks: socks, maxAge: maxConnectionAge}
+	c := &connections{rule: outgoing.Rule{TorProxy: socks, Always: socks != ""}, maxAge: maxConnectionAge}
 	return &Relay{
 		base: u.String(), token: token, idleTimeout: 30 * time.Second,
 		http: &http.Client{Transport: c, CheckRedirect: noRedirects}, connections: c,

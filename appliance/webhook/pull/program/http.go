@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/lan"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
@@ -33,14 +33,11 @@ func NewHTTP(url string, timeout time.Duration) (*HTTP, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.Proxy = nil
 	// Shorter than timeout, so that a computer that is asleep counts as unreachable and
 	// not as a failed try.
-	transport.DialContext = (&lan.Dialer{Timeout: min(timeout/2, maxDial)}).DialContext
-	transport.DisableCompression = true // send only the sender's own Accept-Encoding
-	transport.DisableKeepAlives = true  // on an old connection, a program that stopped looks like one that failed
-	transport.MaxResponseHeaderBytes = 64 << 10
+	dialer := outgoing.Dialer{Timeout: min(timeout/2, maxDial), Neighbours: true, Proxy: http.ProxyURL(nil)}
+	transport := dialer.ClientTransport() // which sends only the sender's own Accept-Encoding
+	transport.DisableKeepAlives = true    // on an old connection, a program that stopped looks like one that failed
 	return &HTTP{target: to, client: &http.Client{
 		Transport:     transport,
 		Timeout:       timeout,

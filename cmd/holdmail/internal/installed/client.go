@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // Client returns a client for Config.LocalURL. With HTTPS, it connects to the relay's port on this machine if the port
@@ -26,19 +27,26 @@ func ClientAndAddress(c config.Config) (relay *client.Client, called string, err
 	if err != nil || !c.HTTPS.On() || c.ProxyProtocol || !strings.HasPrefix(c.LocalURL(), "https:") || !isOpenHere(port) {
 		return relay, c.LocalURL(), err
 	}
-	transport := relay.HTTP.Transport.(*http.Transport)
-	transport.Proxy = nil
-	transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
-	transport.DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, port)
-	}
+	relay.HTTP.Transport = TransportTo(port)
 	return relay, "https://" + port, nil
+}
+
+// TransportTo returns a transport that leads to a port of this machine, whatever a URL says. It does not verify the
+// certificate there.
+func TransportTo(port string) *http.Transport {
+	t := outgoing.Over(func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return outgoing.Dialer{}.DialContext(ctx, network, port)
+	})
+	t.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
+	t.TLSHandshakeTimeout = askTimeout
+	t.ForceAttemptHTTP2 = true
+	return t
 }
 
 // isOpenHere reports whether a port accepts connections, and is on this machine. A connection from a machine to one of
 // its own addresses has that address at both ends.
 func isOpenHere(port string) bool {
-	probe, err := net.DialTimeout("tcp", port, askTimeout)
+	probe, err := outgoing.Dialer{Timeout: askTimeout}.DialContext(context.Background(), "tcp", port)
 	if err != nil {
 		return false
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -81,7 +82,7 @@ func (f HTTPSFlags) port(ctx context.Context, relay installed.Relay, c config.Co
 	if !strings.HasSuffix(cli.HostOf(c.HTTPS.Directory), ".letsencrypt.org") {
 		return c.Port, nil
 	}
-	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", domain)
+	found, err := outgoing.Resolver("").LookupNetIP(ctx, "ip", domain)
 	if unknown, ok := errors.AsType[*net.DNSError](err); ok && unknown.IsNotFound {
 		return 0, fmt.Errorf("%s has no address: first create a DNS record that points to your public address; nothing was changed", domain)
 	}

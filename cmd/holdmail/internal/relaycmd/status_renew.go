@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -161,7 +162,7 @@ func whyKept(r status.Renewal, now time.Time) string {
 // signalRelay sends a signal to the process that listens at a socket. Unlike a call at the socket, a signal needs root
 // or the relay's user, so the group that may see the status cannot use up the limits of the ACME server.
 func signalRelay(ctx context.Context, socket string, signal unix.Signal) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
+	conn, err := outgoing.Dialer{}.DialContext(ctx, "unix", socket)
 	if err != nil {
 		return err
 	}

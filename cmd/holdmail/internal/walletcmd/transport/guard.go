@@ -2,18 +2,15 @@ package transport
 
 import (
 	"context"
-	"errors"
-	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -49,48 +46,25 @@ func (n Network) Foreign(address string, private bool) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	relay, err := n.remote(to.String())
-	if err != nil || to.Onion() {
-		return relay, err
-	}
-	transport, noSOCKS := relay.HTTP.Transport.(*http.Transport)
-	if !noSOCKS || !IsDirect(to.String()) && proxyFor(to.String()) != nil {
+	address = to.String()
+	switch {
+	case to.Onion():
+		return n.remote(address, nil)
+	case n.ruleFor(address).NeedsTor(to.Host), !IsDirect(address) && proxyFor(address) != nil:
 		if to.Deliverable() != nil { // only the proxy knows the address
 			return nil, errPlainHTTP
 		}
-		return relay, nil
-	}
-	transport.Proxy = nil
-	if strings.HasSuffix(to.Host, ".local") {
+		return n.remote(address, nil)
+	case strings.HasSuffix(to.Host, ".local"):
 		if !private {
 			return nil, errPrivate
 		}
-		return relay, nil // its own dialer asks the neighbours for the name
+		return n.remote(address, func(context.Context, netip.AddrPort) error { return nil }) // a neighbour may have any address
 	}
-	transport.DialContext = n.guard(to, private)
-	relay.HTTP.Transport = plainErrors{Transport: transport}
-	return relay, nil
-}
-
-// guard returns a function that connects to the addresses of to that are allowed.
-func (n Network) guard(to egress.Endpoint, private bool) func(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer := egress.Rules{Ports: []uint16{to.Port}, Elsewhere: true}.Dialer()
-	onInternet := dialer.ControlContext
-	dialer.Timeout = dialTimeout
-	dialer.ControlContext = func(ctx context.Context, network, address string, conn syscall.RawConn) error {
-		at, err := netip.ParseAddrPort(address)
-		if err != nil {
-			return err
-		}
-		return n.allow(to, ipaddr.Unwrap(at.Addr()), onInternet(ctx, network, address, conn) == nil, private)
-	}
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := dialer.DialContext(ctx, network, address)
-		if reason, ok := errors.AsType[forbidden](err); ok {
-			err = plainError{reason}
-		}
-		return conn, err
-	}
+	return n.remote(address, func(_ context.Context, at netip.AddrPort) error {
+		a := at.Addr()
+		return n.allow(to, ipaddr.Unwrap(a), ipaddr.Public(a) && !outgoing.Nearby(a), private)
+	})
 }
 
 // allow returns nil if to may be called at the address a.

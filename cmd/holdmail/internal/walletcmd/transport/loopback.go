@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"io/fs"
 	"net"
@@ -34,7 +33,7 @@ func IsPlainLoopback(address string) bool {
 // loopbackTransport calls an http address on this machine. If that fails because the relay has changed to HTTPS, it
 // repeats the request there, and stays there.
 type loopbackTransport struct {
-	plain   *http.Transport
+	plain   *http.Client
 	network Network
 	address string
 	secure  atomic.Pointer[client.Client]
@@ -45,7 +44,7 @@ func (t *loopbackTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if secure := t.secure.Load(); secure != nil {
 		return secure.HTTP.Transport.RoundTrip(redirected(r, secure))
 	}
-	res, err := t.plain.RoundTrip(r)
+	res, err := t.plain.Transport.RoundTrip(r)
 	// A port for HTTPS answers with a bare 400, or hangs up during an upload.
 	failed := err != nil || res.StatusCode == http.StatusBadRequest && res.Header.Get("Content-Type") == ""
 	if !failed || r.Context().Err() != nil || r.Body != nil && r.GetBody == nil {
@@ -128,9 +127,7 @@ func overTLS(ctx context.Context, port, path string) *client.Client {
 	if err != nil {
 		return nil
 	}
-	transport := relay.HTTP.Transport.(*http.Transport)
-	transport.Proxy = nil
-	transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
+	relay.HTTP.Transport = installed.TransportTo(port)
 	if _, err := relay.Endpoint(ctx); err != nil {
 		relay.HTTP.CloseIdleConnections()
 		return nil

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
@@ -36,40 +38,45 @@ func (n Network) Apart() Network {
 	return n
 }
 
-// through sends all calls of relay through a SOCKS5 proxy. They fail with closed if the proxy accepts no connection.
-// Tor isolates circuits by SOCKS credentials, so a network that is apart uses a random password.
-func (n Network) through(relay *client.Client, socks string, closed error) error {
-	if err := relay.Through(socks); err != nil {
-		return err
+// remote returns a client that calls a relay at its address. allow may be nil, and is as in an outgoing.Dialer.
+func (n Network) remote(address string, allow func(context.Context, netip.AddrPort) error) (*client.Client, error) {
+	host := cli.HostOf(address)
+	d := outgoing.Dialer{Rule: n.ruleFor(address), Allow: allow, Timeout: dialTimeout}
+	if n.apart { // Tor isolates circuits by SOCKS credentials
+		d.Login = url.UserPassword("holdmail", rand.Text())
 	}
-	transport := relay.HTTP.Transport.(*http.Transport)
-	if n.apart {
-		transport.Proxy = http.ProxyURL(&url.URL{Scheme: "socks5h", Host: socks, User: url.UserPassword("holdmail", rand.Text())})
+	relay, err := client.NewWith(address, d)
+	if err != nil {
+		return nil, err
 	}
-	dial := transport.DialContext
-	transport.DialContext = func(ctx context.Context, network, proxy string) (net.Conn, error) {
-		conn, err := dial(ctx, network, proxy)
-		if err != nil && ctx.Err() == nil {
-			err = plainError{closed}
-		}
-		return conn, err
+	words := plainErrors{Client: &http.Client{Transport: relay.HTTP.Transport}, toOnion: onion.Is(host)}
+	switch {
+	case words.toOnion && !onion.ValidHost(host):
+		return nil, errOnionName
+	case words.toOnion:
+		relay.IdleTimeout = onionTimeout
+		words.closed = fmt.Errorf("%w, and nothing listens at %s: install and start Tor, or name its SOCKS port with --socks", ErrNoTor, d.TorProxy)
+	case d.Always:
+		words.closed = fmt.Errorf("no SOCKS proxy listens at %s", n.socks)
 	}
-	relay.HTTP.Transport = plainErrors{transport, onion.Is(cli.HostOf(relay.URL()))}
-	return nil
+	relay.HTTP.Transport = words
+	return relay, nil
 }
 
-func (n Network) throughTor(relay *client.Client, address string) error {
-	if !onion.ValidHost(cli.HostOf(address)) {
-		return errOnionName
+// ruleFor returns the rule for the calls to a relay.
+func (n Network) ruleFor(address string) outgoing.Rule {
+	if !onion.Is(cli.HostOf(address)) {
+		if n.socks == "" || IsDirect(address) {
+			return outgoing.Rule{}
+		}
+		return outgoing.Rule{TorProxy: n.socks, Always: true}
 	}
 	socks := cmp.Or(n.socks, n.settings.TorProxy)
 	proxy := proxyFor(address)
 	if socks == "" && proxy != nil && strings.HasPrefix(proxy.Scheme, "socks5") {
 		socks = proxy.Host
 	}
-	socks = cmp.Or(socks, defaultTor)
-	relay.IdleTimeout = onionTimeout
-	return n.through(relay, socks, fmt.Errorf("%w, and nothing listens at %s: install and start Tor, or name its SOCKS port with --socks", ErrNoTor, socks))
+	return outgoing.Rule{TorProxy: cmp.Or(socks, defaultTor), Always: true}
 }
 
 // IsOwnOnion reports whether an address has the onion name in the settings of this machine's relay.
@@ -87,27 +94,30 @@ func proxyFor(address string) *url.URL {
 	return proxy
 }
 
-// plainError is an error of a dialer that needs no further words.
-type plainError struct{ error }
-
-func (e plainError) Unwrap() error { return e.error }
-
-// plainErrors removes what a transport adds to a plainError, and puts Tor's replies into words.
+// plainErrors puts the errors of a connection into words.
 type plainErrors struct {
-	*http.Transport
+	*http.Client
 	toOnion bool
+	closed  error // for a proxy that accepts no connection; may be nil
 }
 
 // RoundTrip implements http.RoundTripper.
 func (p plainErrors) RoundTrip(r *http.Request) (*http.Response, error) {
 	res, err := p.Transport.RoundTrip(r)
-	if plain, ok := errors.AsType[plainError](err); ok {
-		err = plain
-	} else if reason, ok := egress.ExplainSOCKS(err); ok && r.Context().Err() == nil {
+	if err == nil || r.Context().Err() != nil {
+		return res, err
+	}
+	if reason, ok := errors.AsType[forbidden](err); ok {
+		return nil, reason
+	}
+	if step, ok := errors.AsType[*net.OpError](err); ok && step.Op == "proxyconnect" && p.closed != nil {
+		return nil, p.closed
+	}
+	if reason, ok := egress.ExplainSOCKS(err); ok && p.closed != nil {
 		if !p.toOnion {
 			reason = "the SOCKS proxy gets no connection to it"
 		}
 		err = errors.New(strings.Replace(reason, "the onion service cannot be reached", "Tor does not find the service", 1))
 	}
-	return res, err
+	return nil, err
 }

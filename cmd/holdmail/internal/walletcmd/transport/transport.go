@@ -9,7 +9,6 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -17,7 +16,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/egress"
-	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
@@ -49,9 +47,9 @@ func (n Network) Relay(ctx context.Context, address string) (*client.Client, err
 			return relay, nil
 		}
 	}
-	relay, err := n.remote(address)
+	relay, err := n.remote(address, nil)
 	if err == nil && IsPlainLoopback(address) {
-		relay.HTTP.Transport = &loopbackTransport{plain: relay.HTTP.Transport.(*http.Transport), network: n, address: address}
+		relay.HTTP.Transport = &loopbackTransport{plain: &http.Client{Transport: relay.HTTP.Transport}, network: n, address: address}
 	}
 	return relay, err
 }
@@ -100,21 +98,6 @@ func (n Network) here(ctx context.Context, address string) *client.Client {
 		}
 	}
 	return nil
-}
-
-// remote returns a client that calls a relay at its address.
-func (n Network) remote(address string) (*client.Client, error) {
-	relay, err := client.New(address)
-	host := cli.HostOf(address)
-	switch {
-	case err != nil:
-		return nil, err
-	case onion.Is(host):
-		return relay, n.throughTor(relay, address)
-	case n.socks != "" && !IsDirect(address):
-		return relay, n.through(relay, n.socks, fmt.Errorf("no SOCKS proxy listens at %s", n.socks))
-	}
-	return relay, nil
 }
 
 // SameRelay reports whether two URLs name the same relay, with or without /didcomm.

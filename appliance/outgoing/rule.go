@@ -1,0 +1,43 @@
+// Package outgoing makes the connections of the relay, the wallet and pull. It decides whether one goes directly, by a
+// proxy, through Tor, or not at all.
+//
+// It does not know what the calls say, nor who has named their hosts: package egress guards the own network.
+package outgoing
+
+import (
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/appliance/onion"
+)
+
+// ErrNoProxy means that a call was not made.
+var ErrNoProxy = errors.New("the call must go through Tor, and no Tor proxy is set")
+
+// Rule says which hosts are called through Tor. Onion services always are.
+type Rule struct {
+	TorProxy string // host and port of Tor's SOCKS5 proxy; may be ""
+	OnlyTor  bool   // no host outside the own network may learn this machine's address
+	Always   bool   // hosts in the own network are called through Tor too
+}
+
+// NeedsTor reports whether a host is called through Tor, or not at all.
+func (r Rule) NeedsTor(host string) bool {
+	return r.Always || onion.Is(host) || r.OnlyTor && !IsNear(host)
+}
+
+// IsNear reports whether a host is this machine or in its network, as far as its name or address tells.
+func IsNear(host string) bool {
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	if a, err := netip.ParseAddr(host); err == nil {
+		return !ipaddr.Public(a)
+	}
+	endsIn := func(suffix string) bool { return strings.HasSuffix("."+host, suffix) }
+	if !strings.Contains(host, ".") {
+		return !endsIn(".onion")
+	}
+	return slices.ContainsFunc([]string{".localhost", ".local", ".lan", ".home", ".home.arpa", ".internal", ".fritz.box"}, endsIn)
+}

@@ -1,0 +1,53 @@
+package outgoing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+
+	"golang.org/x/net/proxy"
+)
+
+// dialTor connects through the proxy. That looks up the name, so this machine sends no DNS query for it.
+func (d Dialer) dialTor(ctx context.Context, address string) (net.Conn, error) {
+	if d.TorProxy == "" {
+		return nil, ErrNoProxy
+	}
+	conn, err := (&net.Dialer{Timeout: usualTimeout}).DialContext(ctx, "tcp", d.TorProxy)
+	if err != nil {
+		return nil, &net.OpError{Op: "proxyconnect", Net: "tcp", Err: err}
+	}
+	var login *proxy.Auth
+	if d.Login != nil {
+		password, _ := d.Login.Password()
+		login = &proxy.Auth{User: d.Login.Username(), Password: password}
+	}
+	open := &proxyConn{Conn: conn}
+	socks, _ := proxy.SOCKS5("tcp", d.TorProxy, login, open) // never fails
+	if _, err = socks.(proxy.ContextDialer).DialContext(ctx, "tcp", address); err == nil {
+		return conn, nil
+	}
+	conn.Close()
+	if !open.answered && (errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
+		err = &net.OpError{Op: "proxyconnect", Net: "tcp", Err: fmt.Errorf("%s does not answer: %w", d.TorProxy, context.DeadlineExceeded)}
+	}
+	return nil, err
+}
+
+// proxyConn is an open connection to the proxy, in the form that the SOCKS library takes.
+type proxyConn struct {
+	net.Conn
+	answered bool // the proxy has sent at least one byte
+}
+
+// Dial implements proxy.Dialer.
+func (c *proxyConn) Dial(_, _ string) (net.Conn, error) { return c, nil }
+
+// Read implements net.Conn.
+func (c *proxyConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.answered = c.answered || n > 0
+	return n, err
+}

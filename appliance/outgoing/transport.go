@@ -1,0 +1,54 @@
+package outgoing
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+const (
+	maxHeader    = 64 << 10         // of an answer, in bytes
+	torRoundTrip = 30 * time.Second // at most, through six relays of Tor
+)
+
+// Over returns a transport for HTTP/1.1 whose connections come from dial. It uses no proxy and has no time limits. It
+// does not decompress, so that a small answer cannot expand in memory.
+func Over(dial func(ctx context.Context, network, address string) (net.Conn, error)) *http.Transport {
+	return &http.Transport{DialContext: dial, DisableCompression: true, MaxResponseHeaderBytes: maxHeader}
+}
+
+// Transport is like Over for the connections and the proxy of d.
+func (d Dialer) Transport() *http.Transport {
+	t := Over(d.DialContext)
+	t.Proxy = d.proxyFor
+	return t
+}
+
+// ClientTransport is like Transport, with the other settings of http.DefaultTransport: HTTP/2, its time limits, and the
+// proxies of the environment unless d has a Proxy. A zero Dialer also leaves it the connections.
+func (d Dialer) ClientTransport() *http.Transport {
+	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.DisableCompression = true
+	t.MaxResponseHeaderBytes = maxHeader
+	if d.Proxy != nil {
+		t.Proxy = d.Proxy
+	}
+	if d.Rule != (Rule{}) || d.Allow != nil || d.Neighbours {
+		d.Proxy = t.Proxy
+		t.DialContext = d.DialContext
+		t.Proxy = d.proxyFor
+	}
+	if d.Rule != (Rule{}) {
+		t.TLSHandshakeTimeout = torRoundTrip
+	}
+	return t
+}
+
+func (d Dialer) proxyFor(r *http.Request) (*url.URL, error) {
+	if d.Proxy == nil || d.OnlyTor || d.Allow != nil || d.takesTor(r.URL.Hostname()) {
+		return nil, nil
+	}
+	return d.Proxy(r)
+}
