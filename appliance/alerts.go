@@ -39,7 +39,7 @@ func SendTestAlert(ctx context.Context, c config.Config) error {
 
 // wayOut returns the rule for the alerts, heartbeats and notifications of a relay.
 func wayOut(c config.Config) push.Rule {
-	return push.Rule{Rule: outgoing.Rule{TorProxy: c.TorProxy, OnlyTor: addresses.OnlyOnion(c)}, Proxy: http.ProxyFromEnvironment}
+	return push.Rule{Rule: outgoing.Rule{TorProxy: c.TorProxy, OnlyTor: addresses.OnionIsPrivate(c)}, Proxy: http.ProxyFromEnvironment}
 }
 
 // alertOptions returns where alerts go, by which way, and under which name.

@@ -55,6 +55,7 @@ type Config struct {
 	WebPrivate bool     // a did:web may lead to a private address
 
 	TorProxy       string         // host and port of the SOCKS5 proxy for onion services; "" for none
+	ShowIP         bool           // a relay with only an onion address need not hide its IP address
 	DeliverPrivate []netip.Prefix // private addresses to which envelopes may be delivered
 	MaxDeliveries  int            // to other relays at the same time
 	RouteTimeout   time.Duration  // after which a delivery policy goes on without a relay that cannot be reached

@@ -42,6 +42,15 @@ func onOff(field *bool) parser {
 	}}
 }
 
+// offOn accepts a switch that sets its field when it is off.
+func offOn(field *bool) parser {
+	return parser{want: "on or off", set: func(text string) bool {
+		on, err := spelling.Switch(text)
+		*field = !on && err == nil
+		return err == nil
+	}}
+}
+
 // yes accepts a switch that gives a consent.
 func yes(field *bool) parser {
 	return parser{want: "yes or no", set: onOff(field).set}

@@ -94,6 +94,8 @@ func groups(c *Config) []group {
 		{"Tor", "holdmail tor --write sets what most relays need. All clients from Tor share these limits, so a flood through Tor does not affect other clients.", "tor.md", []setting{
 			{"HOLDMAIL_ONION_NAME", "onion-name", "", onionName(&c.OnionName),
 				"the relay's onion name, published if it has no public URL"},
+			{"HOLDMAIL_HIDE_IP", "hide-ip", "on", offOn(&c.ShowIP),
+				"whether a relay or an identity with only an onion address calls the Internet only through Tor"},
 			{"HOLDMAIL_ONION_LISTEN", "onion-listen", autoListen, onionListen(&c.Onion.Listen),
 				"where Tor connects to the relay; auto is the Unix socket onion.sock in $RUNTIME_DIRECTORY, or off if that is not set"},
 			{"HOLDMAIL_ONION_MODE", "onion-mode", "0660", fileMode(&c.Onion.Mode),

@@ -63,6 +63,9 @@ func OnlyOnion(c config.Config) bool {
 	return hasOnion && !slices.Contains(named, status.Domain) && !slices.Contains(named, status.PublicIP)
 }
 
+// OnionIsPrivate reports whether nobody outside the own network may learn the relay's onion name together with an IP address.
+func OnionIsPrivate(c config.Config) bool { return OnlyOnion(c) && !c.ShowIP }
+
 // outerPort returns the port at which clients reach the names of the certificates. A router may forward it to another.
 func outerPort(c config.Config, names []string, own string) string {
 	u, err := url.Parse(c.PublicURL)

@@ -21,7 +21,7 @@ func (v Variables) address() Variables {
 
 // outbound returns the settings that say how the relay reaches others, and its onion name.
 func (v Variables) outbound() Variables {
-	return v.Only("HOLDMAIL_ONION_NAME", "ARCHON_DIDCOMM_TOR_PROXY", "HOLDMAIL_DELIVER_PRIVATE", "ARCHON_GATEKEEPER_URL", "HOLDMAIL_NODE_URL")
+	return v.Only("HOLDMAIL_ONION_NAME", "HOLDMAIL_HIDE_IP", "ARCHON_DIDCOMM_TOR_PROXY", "HOLDMAIL_DELIVER_PRIVATE", "ARCHON_GATEKEEPER_URL", "HOLDMAIL_NODE_URL")
 }
 
 // partialConfig loads a selection of settings. It ignores errors, which are conflicts with the settings that are left out.

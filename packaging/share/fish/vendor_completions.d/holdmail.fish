@@ -69,6 +69,7 @@ complete -c holdmail -n '__holdmail_has serve' -l listen-unix-mode -x -d 'permis
 complete -c holdmail -n '__holdmail_has serve' -l listen-unix-source -x -d 'how proxies on the Unix socket pass the client'\''s address'
 complete -c holdmail -n '__holdmail_has serve' -l base-path -x -d 'path below which the relay answers, besides /'
 complete -c holdmail -n '__holdmail_has serve' -l onion-name -x -d 'the relay'\''s onion name, published if it has no public URL'
+complete -c holdmail -n '__holdmail_has serve' -l hide-ip -x -d 'whether a relay or an identity with only an onion address calls the Internet only through Tor'
 complete -c holdmail -n '__holdmail_has serve' -l onion-listen -x -d 'where Tor connects to the relay'
 complete -c holdmail -n '__holdmail_has serve' -l onion-mode -x -d 'permissions of the Unix socket for Tor'
 complete -c holdmail -n '__holdmail_has serve' -l onion-group -x -d 'without systemd, the group of Tor'\''s socket'
