@@ -3,19 +3,15 @@ package appliance
 import (
 	"context"
 	"errors"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/internal/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/alert"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/hang"
-	"github.com/holdmail/holdmail/appliance/internal/push"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -35,11 +31,6 @@ func SendTestAlert(ctx context.Context, c config.Config) error {
 		return errors.New("HOLDMAIL_ALERT_URL is unset")
 	}
 	return alert.Test(ctx, alertOptions(c))
-}
-
-// wayOut returns the rule for the alerts, heartbeats and notifications of a relay.
-func wayOut(c config.Config) push.Rule {
-	return push.Rule{Rule: outgoing.Rule{TorProxy: c.TorProxy, OnlyTor: addresses.OnionIsPrivate(c)}, Proxy: http.ProxyFromEnvironment}
 }
 
 // alertOptions returns where alerts go, by which way, and under which name.

@@ -67,6 +67,7 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 		WaitLimits:      admission.Quota(a.waiters.Max()).Limits,
 		DeliverLimits:   admission.Quota(a.forwarding.Max()).Limits,
 		LookupLimits:    admission.Quota(resolve.MaxServiceRequests).Limits,
+		TorDelay:        torDelay(a.config),
 	}
 	if a.owners != nil {
 		calls.Serves = a.owners.Keeps
@@ -98,6 +99,7 @@ func (a *Appliance) node(budgets *admission.Admission) api.Table {
 	maxCalls := max(a.connections/16, 1)
 	calls := node.New(node.Options{
 		URL:         a.config.NodeURL,
+		Way:         wayTo(a.config, a.config.NodeURL),
 		UploadLimit: a.config.UploadLimit,
 		MaxCalls:    maxCalls,
 		MaxWaiting:  4 * maxCalls,

@@ -31,6 +31,7 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 		Slots:        dispatchSlots,
 		Personas:     a.stores.Mailbox,
 		Rows:         a.stores.Rows,
+		TorDelay:     torDelay(c),
 		RouteTimeout: c.RouteTimeout,
 		Arrived: func(mailboxes []string) {
 			a.waiters.Wake(mailboxes)

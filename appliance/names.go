@@ -18,8 +18,10 @@ import (
 // newDirectory returns what finds the services that policies name. Each has slots of its own for lookups,
 // so the clients of one cannot use up the slots of another.
 func newDirectory(c config.Config, r resolvers) *services.Directory {
+	resolver := resolve.NewServices(newCourier(c), r.forServices)
+	resolver.Timeout += torDelay(c)
 	return &services.Directory{
-		Resolver:  resolve.NewServices(newCourier(c), r.forServices),
+		Resolver:  resolver,
 		Local:     r.local,
 		Names:     ownNames(c),
 		Endpoints: ownEndpoints(c),

@@ -50,6 +50,9 @@ func (a *Appliance) newOpenPayload() *openPayload {
 			Caps: parcel.Caps{All: c.MaxBytes, Box: c.MaxBytes / 2, Staged: c.MaxBytes / 2, Source: c.MaxBytes / 4, Unaddressed: c.MaxBytes / 8},
 		}),
 	}
+	if wayForClients(a.config).OnlyTor {
+		p.directory.DNS = directory.HiddenDNS()
+	}
 	p.parcels.Expired = a.losses.ParcelExpired
 	if a.owners != nil {
 		p.directory.Serves = a.owners.Keeps

@@ -35,7 +35,7 @@ func newOutbound(c config.Config, mail *mailbox.Service, slots *outbound.Slots) 
 }
 
 func newCourier(c config.Config) *egress.Courier {
-	return egress.NewCourier(egress.Options{Proxy: c.TorProxy, Private: c.DeliverPrivate, OwnHost: ownHost(c)})
+	return egress.NewCourier(egress.Options{Proxy: c.TorProxy, OnlyTor: wayForClients(c).OnlyTor, Private: c.DeliverPrivate, OwnHost: ownHost(c)})
 }
 
 // ownHost returns the host of the public URL, or "".

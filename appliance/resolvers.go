@@ -31,12 +31,13 @@ func openResolvers(c config.Config) (resolvers, error) {
 		case config.ResolverPeer:
 			r.add(name, resolve.NewPeer())
 		case config.ResolverWeb:
-			r.addRemote(name, resolve.NewWeb(egress.Rules{Ports: c.WebPorts, Private: c.WebPrivate}))
+			r.addRemote(name, resolve.NewWeb(egress.Rules{Ports: c.WebPorts, Private: c.WebPrivate, Way: wayForClients(c)}))
 		case config.ResolverGatekeeper:
 			gatekeeper, err := resolve.NewGatekeeper(c.Gatekeeper)
 			if err != nil {
 				return resolvers{}, errors.Join(err, r.Close())
 			}
+			gatekeeper.Follow(wayTo(c, c.Gatekeeper))
 			r.gatekeeper, r.forServices = &resolve.Watched{Resolver: gatekeeper}, gatekeeper
 			r.addRemote("", r.gatekeeper)
 			r.open = append(r.open, gatekeeper)

@@ -171,18 +171,6 @@ func (a *Appliance) expectsGatekeeper() bool {
 	return false
 }
 
-// torStatus returns nil if the relay does not use Tor.
-func torStatus(ctx context.Context, c config.Config) *status.Tor {
-	s := status.Tor{Name: c.OnionName, Listen: c.Onion.Listen, Proxy: c.TorProxy}
-	if s == (status.Tor{}) {
-		return nil
-	}
-	if s.Proxy != "" {
-		s.ProxyProblem = text(checkSOCKS(ctx, s.Proxy))
-	}
-	return &s
-}
-
 // replacedProgram returns the path of this program if another file has been installed there.
 func replacedProgram() string {
 	path, errPath := os.Executable()

@@ -127,7 +127,7 @@ func groups(c *Config) []group {
 		}},
 		{"Delivery to other relays", "Reach onion services, or relays in your own network.", "deliver.md", []setting{
 			{"ARCHON_DIDCOMM_TOR_PROXY", "tor-proxy", "", torProxy(&c.TorProxy),
-				"address of Tor's SOCKS5 port, for deliveries to onion services"},
+				"address of Tor's SOCKS5 port, for onion services, and for all outside calls of a relay that hides its IP address"},
 			{"HOLDMAIL_DELIVER_PRIVATE", "deliver-private", "off", privateNetworks(&c.DeliverPrivate),
 				"private addresses to which the relay delivers; off keeps clients from probing your network"},
 			{"HOLDMAIL_MAX_DELIVERIES", "max-deliveries", "16", number(&c.MaxDeliveries, 1, 10_000),

@@ -107,6 +107,8 @@ type Options struct {
 	Slots     int      // of Sender
 	Others    []Outbox // of other protocols than DIDComm
 	Personas  Personas // nil leaves them out of reports
+	// TorDelay is added to the time in which a service must be found.
+	TorDelay time.Duration
 	// RouteTimeout is how long a target may be out of reach until a plan goes on without it, if it has no standby.
 	RouteTimeout time.Duration
 	// Listed reports whether the owner of a mailbox is on the relay's list. Nil means that none is.

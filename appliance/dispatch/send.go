@@ -29,7 +29,7 @@ func (s *Service) send(ctx context.Context, d delivery) error {
 	if to.here() {
 		return s.place(ctx, d, to.service)
 	}
-	looking, cancel := context.WithTimeout(ctx, lookupTimeout)
+	looking, cancel := context.WithTimeout(ctx, lookupTimeout+s.TorDelay)
 	defer cancel()
 	found, err := d.queue.outbox.Directory.Locate(looking, policy.Target{ServiceDID: to.DID, ServiceID: to.ID}, to.Type)
 	if err != nil {

@@ -20,7 +20,6 @@ import (
 const (
 	connectTimeout = 15 * time.Second // to find a name and connect
 	reachTimeout   = 20 * time.Second // for the whole call
-	onionTimeout   = 45 * time.Second // for the whole call through Tor, which must first build circuits
 	maxHealth      = 4 << 10          // bytes of an answer that are read
 )
 
@@ -74,7 +73,7 @@ func clientFor(s status.Snapshot, a status.Address, preamble string) *http.Clien
 	d := outgoing.Dialer{Timeout: connectTimeout, Neighbours: strings.HasSuffix(strings.ToLower(hostOf(a)), ".local")}
 	timeout := reachTimeout
 	if a.Kind == status.Onion {
-		d.TorProxy, timeout = s.Tor.Proxy, onionTimeout
+		d.TorProxy, timeout = s.Tor.Proxy, outgoing.TorTimeout
 	}
 	transport := outgoing.Over(func(ctx context.Context, network, address string) (net.Conn, error) {
 		if a.Kind == status.UnixSocket {

@@ -8,7 +8,7 @@ import (
 )
 
 // notifications finds only the operator's own URLs wrong: everyone can set a URL that fails.
-func (f *findings) notifications(all []status.Notifications) {
+func (f *findings) notifications(all []status.Notifications, t *status.Tor) {
 	for _, n := range all {
 		held := ""
 		if n.HeldUntil != nil {
@@ -16,9 +16,13 @@ func (f *findings) notifications(all []status.Notifications) {
 		}
 		switch {
 		case n.NoProxy:
-			f.wrong(kinds.CallNeedsTor, setTorProxy, "notifications to the URLs of %s cannot be sent: they must go through Tor, and the relay has no Tor proxy", n.Of).about(n.Of)
+			f.wrong(kinds.CallNeedsTor, setTorProxy+"; "+allowDirect, "notifications to the URLs of %s cannot be sent: they must go through Tor, and the relay has no Tor proxy", n.Of).about(n.Of)
 		case n.Failing > 0 && n.Of == status.ListedURLs:
-			f.wrong(kinds.NotificationsFail, notificationAdvice(n.Reason)+doctorNames, "notifications fail for %d of the owners on the list: %s%s", n.Failing, n.Reason, held)
+			advice := notificationAdvice(n.Reason)
+			if t != nil && t.HidesIP {
+				advice += "; " + allowDirect
+			}
+			f.wrong(kinds.NotificationsFail, advice+doctorNames, "notifications fail for %d of the owners on the list: %s%s", n.Failing, n.Reason, held)
 		case n.Failing > 0:
 			f.hint("wallets have set these URLs, so only their owners can correct them", "%s; the last failure: %s%s", n.Summary(), n.Reason, held)
 		case n.Sent == 0 && n.Of == status.ListedURLs:

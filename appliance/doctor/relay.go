@@ -31,10 +31,11 @@ func Relay(s status.Snapshot) []Finding {
 	f.addresses(s)
 	f.certificates(s)
 	f.tor(s.Tor)
-	f.gatekeeper(s.Gatekeeper)
+	f.hiding(s.Tor)
+	f.gatekeeper(s.Gatekeeper, s.Tor)
 	f.webhooks(s)
 	f.losses(s)
-	f.notifications(s.Notifications)
+	f.notifications(s.Notifications, s.Tor)
 	f.alerts(s.Alerts)
 	f.copies(s)
 	f.deadLetters(s)
@@ -134,14 +135,14 @@ func (f *findings) access(s status.Snapshot) {
 	}
 }
 
-func (f *findings) gatekeeper(g *status.Gatekeeper) {
+func (f *findings) gatekeeper(g *status.Gatekeeper, t *status.Tor) {
 	switch {
 	case g == nil || g.Problem == "" && g.Answered == nil: // nobody has needed it
 	case g.Problem != "" && g.Unexpected:
 		f.hint("anybody can ask for such a DID; if you use Archon, start the Gatekeeper and set ARCHON_GATEKEEPER_URL, which makes this a problem",
 			"a client has asked for a DID that needs a Gatekeeper, and the Gatekeeper does not answer: %s", g.Problem)
 	case g.Problem != "":
-		f.wrong(kinds.Gatekeeper, "start the Gatekeeper, correct ARCHON_GATEKEEPER_URL, or remove gatekeeper from HOLDMAIL_RESOLVERS if you do not need it; the next fetch for such a DID tests it",
+		f.wrong(kinds.Gatekeeper, "start the Gatekeeper, correct ARCHON_GATEKEEPER_URL, or remove gatekeeper from HOLDMAIL_RESOLVERS if you do not need it; the next fetch for such a DID tests it"+withoutTor(t, g.URL),
 			"owners of some DIDs cannot fetch their mail, because the Gatekeeper does not answer: %s", g.Problem)
 	default:
 		f.ok("the Gatekeeper answers at %s", g.URL)

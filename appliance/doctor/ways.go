@@ -15,10 +15,38 @@ func (f *findings) addresses(s status.Snapshot) {
 func (f *findings) tor(t *status.Tor) {
 	switch {
 	case t == nil || t.Proxy == "":
+	case t.ProxyProblem != "" && t.HidesIP:
+		f.wrong(kinds.Tor, "start Tor (sudo systemctl restart tor), or correct ARCHON_DIDCOMM_TOR_PROXY; "+allowDirect,
+			"the relay can call nothing outside its own network, because Tor cannot be reached: %s", t.ProxyProblem)
 	case t.ProxyProblem != "":
 		f.wrong(kinds.Tor, "start Tor (sudo systemctl restart tor), or correct ARCHON_DIDCOMM_TOR_PROXY",
 			"mail for onion services cannot be delivered, because Tor cannot be reached: %s", t.ProxyProblem)
 	default:
 		f.ok("the SOCKS port of Tor can be reached at %s", t.Proxy)
+	}
+}
+
+// allowDirect is the last remedy for a call that fails through Tor.
+const allowDirect = "HOLDMAIL_HIDE_IP=off calls all but onion services directly, and shows your IP address"
+
+// withoutTor returns allowDirect as a further remedy, if it applies to a URL.
+func withoutTor(t *status.Tor, address string) string {
+	if kind := status.KindOf(address); t == nil || !t.HidesIP || kind.IsNear() || kind == status.Onion {
+		return ""
+	}
+	return "; " + allowDirect
+}
+
+// hiding says whether a relay with an onion address hides its IP address.
+func (f *findings) hiding(t *status.Tor) {
+	const shows = "the relay does not hide its IP address, because %s"
+	switch {
+	case t == nil:
+	case t.HidesIP:
+		f.ok("the relay hides its IP address: it calls the Internet only through Tor")
+	case t.Remedy != "":
+		f.wrong(kinds.ShowsIP, t.Remedy, shows, t.ShowsIP)
+	case t.ShowsIP != "":
+		f.ok(shows, t.ShowsIP)
 	}
 }

@@ -26,6 +26,7 @@ type Timeouts struct {
 // Options configure a Courier.
 type Options struct {
 	Proxy   string         // host:port of the SOCKS5 proxy for onion services; may be ""
+	OnlyTor bool           // all hosts outside the own network are called through Proxy
 	Private []netip.Prefix // allowed addresses besides public addresses
 	OwnHost string         // name or address under which the Internet reaches this machine; may be ""
 	TLS     *tls.Config    // trusted authorities; nil means the system's authorities
@@ -68,9 +69,9 @@ type Target struct {
 
 // Courier posts request bodies to endpoints that untrusted clients name. It reaches
 // onion services through the proxy, and does not look up their names anywhere else. It
-// connects to all other hosts directly and ignores the proxies of the environment.
-// Every request uses a new connection, and every onion service gets Tor circuits of its
-// own. A Courier is safe for concurrent use.
+// connects to all other hosts directly, unless the options forbid that, and ignores the
+// proxies of the environment. Every request uses a new connection, and every host gets
+// Tor circuits of its own. A Courier is safe for concurrent use.
 type Courier struct {
 	options Options
 	public  func(netip.Addr) bool // is elsewhere, except in tests
@@ -102,10 +103,16 @@ func (c *Courier) Send(ctx context.Context, to Endpoint, m Message) error {
 		return err
 	}
 	start := time.Now()
-	if to.Onion() {
+	switch {
+	case to.Onion():
 		err = c.exchange(ctx, c.options.Onion, c.dialOnion, to, m)
-	} else {
+	case !c.options.OnlyTor:
 		err = c.exchange(ctx, c.options.Clearnet, c.dialPublic, to, m)
+	case c.privateDialer().TakesTor(ctx, to.address()):
+		// The guard of dialPublic would tell a client which addresses are this machine's. An exit is a stranger to them.
+		err = exitFailure(c.exchange(ctx, c.options.Onion, c.dialTor, to, m))
+	default:
+		err = errNotPublic
 	}
 	if errors.Is(err, errNotPublic) {
 		err = c.sendPrivately(ctx, start, c.dialPrivate, to, m)

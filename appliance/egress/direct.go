@@ -18,33 +18,27 @@ import (
 var errNotPublic = errors.New("the host has no public address")
 
 // dialPublic connects to a public address of a host, and ignores its other addresses. An
-// address that belongs to the network of this machine does not count as public.
+// address that belongs to the network of this machine does not count as public. It checks
+// the address after the DNS lookup, just before it connects, so that a second lookup cannot
+// return another address.
 func (c *Courier) dialPublic(ctx context.Context, to Endpoint) (net.Conn, error) {
 	own := addressesOf(ctx, c.options.OwnHost)
-	conn, dialled, err := dialHost(ctx, to, func(a netip.Addr) bool { return c.public(a) && !slices.Contains(own, a.Unmap()) })
+	var dialled atomic.Bool
+	dialer := outgoing.Dialer{Allow: func(_ context.Context, at netip.AddrPort) error {
+		if !c.public(at.Addr()) || slices.Contains(own, at.Addr().Unmap()) {
+			return ErrForbidden
+		}
+		dialled.Store(true)
+		return nil
+	}}
+	conn, err := dialer.DialContext(ctx, "tcp", to.address())
 	switch {
 	case err == nil:
 		return conn, nil
-	case !dialled:
+	case !dialled.Load():
 		return nil, errNotPublic
 	}
 	return nil, dialFailure(err)
-}
-
-// dialHost connects to an address that is allowed. It checks the address after the DNS
-// lookup, just before it connects, so that a second lookup cannot return another address.
-// If it fails, dialled reports whether it tried to connect to any address.
-func dialHost(ctx context.Context, to Endpoint, allowed func(netip.Addr) bool) (conn net.Conn, dialled bool, err error) {
-	var tried atomic.Bool
-	dialer := outgoing.Dialer{Allow: func(_ context.Context, at netip.AddrPort) error {
-		if !allowed(at.Addr()) {
-			return ErrForbidden
-		}
-		tried.Store(true)
-		return nil
-	}}
-	conn, err = dialer.DialContext(ctx, "tcp", to.address())
-	return conn, tried.Load(), err
 }
 
 // dialFailure explains why a host could not be reached. A DNS error contains the host's

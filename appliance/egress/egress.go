@@ -7,11 +7,13 @@ package egress
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"time"
 
@@ -39,6 +41,9 @@ type Rules struct {
 	// is the name or address under which the Internet reaches this machine, or "".
 	Elsewhere bool
 	OwnHost   string
+
+	// Way says which hosts are called through Tor. Only the exit then sees their addresses, and refuses private ones.
+	Way outgoing.Rule
 }
 
 // Client returns an HTTP client that follows r. It makes https requests only, and
@@ -52,13 +57,13 @@ func (r Rules) Client(timeout time.Duration) *http.Client {
 		config = &tls.Config{}
 	}
 	config.MinVersion = tls.VersionTLS12
-	t := outgoing.Dialer{Timeout: timeout, Allow: r.allowNow}.Transport()
+	t := outgoing.Dialer{Rule: r.Way, Login: url.UserPassword("holdmail", rand.Text()), Timeout: timeout, Allow: r.allowNow}.Transport()
 	t.TLSClientConfig = config
 	t.TLSHandshakeTimeout = timeout
 	t.DisableKeepAlives = true
 	t.MaxConnsPerHost = maxConnections
 	t.MaxResponseHeaderBytes = maxHeader
-	return &http.Client{Timeout: timeout, CheckRedirect: checkRedirect, Transport: httpsOnly{t}}
+	return &http.Client{Timeout: timeout, CheckRedirect: checkRedirect, Transport: checked{r, t}}
 }
 
 // allowNow is like Allow, and also asks where this machine is.
@@ -81,15 +86,24 @@ func (r Rules) Allow(at netip.AddrPort) error {
 	return nil
 }
 
-// httpsOnly rejects every scheme but https, also after a redirect.
-type httpsOnly struct{ next http.RoundTripper }
+// checked rejects what a URL shows to be forbidden, also after a redirect.
+type checked struct {
+	rules Rules
+	next  http.RoundTripper
+}
 
 // RoundTrip implements http.RoundTripper.
-func (h httpsOnly) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.Scheme != "https" {
+func (c checked) RoundTrip(r *http.Request) (*http.Response, error) {
+	port, _ := portOf(r.URL) // 0 is never allowed
+	switch {
+	case r.URL.Scheme != "https":
 		return nil, fmt.Errorf("%w: its scheme", ErrForbidden)
+	case !slices.Contains(c.rules.Ports, port):
+		return nil, fmt.Errorf("%w: its port", ErrForbidden)
+	case c.rules.Way.OnlyTor && !c.rules.Private && outgoing.IsNear(r.URL.Hostname()): // not even its lookup is made
+		return nil, fmt.Errorf("%w: its address", ErrForbidden)
 	}
-	return h.next.RoundTrip(r)
+	return c.next.RoundTrip(r)
 }
 
 func checkRedirect(r *http.Request, via []*http.Request) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -23,14 +24,36 @@ func (c *Courier) dialOnion(ctx context.Context, to Endpoint) (net.Conn, error) 
 	if !onion.ValidHost(to.Host) {
 		return nil, notEndpoint("its host is not a valid onion name: want 56 characters and .onion, with the right checksum")
 	}
+	return c.dialTor(ctx, to)
+}
+
+func (c *Courier) dialTor(ctx context.Context, to Endpoint) (net.Conn, error) {
 	// Tor uses separate circuits for different credentials (IsolateSOCKSAuth, on by
 	// default).
-	d := outgoing.Dialer{Rule: outgoing.Rule{TorProxy: c.options.Proxy}, Login: url.UserPassword("holdmail", c.circuit(to.Host))}
+	d := outgoing.Dialer{Rule: outgoing.Rule{TorProxy: c.options.Proxy, Always: true}, Login: url.UserPassword("holdmail", c.circuit(to.Host))}
 	conn, err := d.DialContext(ctx, "tcp", to.address())
 	if err != nil {
 		return nil, proxyFailure(err)
 	}
 	return conn, nil
+}
+
+// exitFailure returns the error of a call through Tor to a host that is no onion service. If a direct call might work, it
+// says how to allow one.
+func exitFailure(err error) error {
+	f, ok := errors.AsType[*Failure](err)
+	switch {
+	case !ok:
+		return err
+	case f.Party == Proxy:
+		f.Message = strings.Replace(f.Message, "the proxy for onion services", "the Tor proxy", 1)
+	case f.Party == Onion:
+		f.Party, f.Message = Host, "Tor gets no connection to the endpoint's host"
+	case f.Status != http.StatusForbidden || f.ByRelay:
+		return err
+	}
+	f.Message += "; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor"
+	return err
 }
 
 // proxyFailure explains an error of a connection through the proxy.

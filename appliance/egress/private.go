@@ -39,11 +39,23 @@ func (c *Courier) sendPrivately(ctx context.Context, start time.Time, by dial, t
 
 // dialPrivate connects to any address that the options allow.
 func (c *Courier) dialPrivate(ctx context.Context, to Endpoint) (net.Conn, error) {
-	conn, _, err := dialHost(ctx, to, c.options.allow)
+	if c.options.OnlyTor && len(c.options.Private) == 0 {
+		return nil, ErrForbidden // without a lookup, which the name server may pass on to the Internet
+	}
+	conn, err := c.privateDialer().DialContext(ctx, "tcp", to.address())
 	if err != nil {
 		return nil, dialFailure(err)
 	}
 	return conn, nil
+}
+
+func (c *Courier) privateDialer() outgoing.Dialer {
+	return outgoing.Dialer{Rule: outgoing.Rule{OnlyTor: c.options.OnlyTor}, Allow: func(_ context.Context, at netip.AddrPort) error {
+		if !c.options.allow(at.Addr()) {
+			return ErrForbidden
+		}
+		return nil
+	}}
 }
 
 // allow reports whether deliveries may go to a.

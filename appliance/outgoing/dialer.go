@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/lan"
-	"github.com/holdmail/holdmail/appliance/ipaddr"
 )
 
 // usualTimeout is that of net/http.
@@ -25,7 +24,8 @@ type Dialer struct {
 	Rule
 	// Login, if not nil, is given to Tor, which keeps the calls of different logins on different circuits.
 	Login *url.Userinfo
-	// Timeout limits a direct connection, with the lookup of its name. The default is 30 seconds.
+	// Timeout limits a direct connection, with the lookup of its name. The default is 30 seconds. One through Tor has
+	// TorTimeout.
 	Timeout time.Duration
 	// Neighbours also asks the own network for a name that ends in .local, and prefers private IPv4 addresses. It is not
 	// for names that strangers choose, because the answers are kept.
@@ -40,17 +40,19 @@ type Dialer struct {
 // DialContext is like net.Dialer.DialContext. Through Tor, its error is ErrNoProxy or a *net.OpError, whose Op is
 // "proxyconnect" if the proxy has not answered, and otherwise "socks connect".
 func (d Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	if host, _, _ := net.SplitHostPort(address); d.takesTor(host) {
+	if d.TakesTor(ctx, address) {
 		return d.dialTor(ctx, address)
 	}
 	dialer := net.Dialer{Timeout: cmp.Or(d.Timeout, usualTimeout), ControlContext: d.control}
+	if host, _, _ := net.SplitHostPort(address); d.OnlyTor && !IsNear(host) {
+		dialer.Resolver = hostsFile()
+		return dialer.DialContext(ctx, network, address)
+	}
 	if d.Neighbours {
 		return lan.Dial(ctx, dialer, network, address)
 	}
 	return dialer.DialContext(ctx, network, address)
 }
-
-func (d Dialer) takesTor(host string) bool { return d.Rule != Rule{} && d.NeedsTor(host) }
 
 // control implements net.Dialer.ControlContext. It keeps a name that only looks local from revealing the address of
 // this machine.
@@ -62,7 +64,7 @@ func (d Dialer) control(ctx context.Context, _, address string, _ syscall.RawCon
 	switch {
 	case err != nil:
 		return err
-	case d.OnlyTor && ipaddr.Public(at.Addr()) && !Nearby(at.Addr()):
+	case d.OnlyTor && !isOwn(at.Addr()):
 		return errPublic
 	case d.Allow != nil:
 		return d.Allow(ctx, at)

@@ -3,7 +3,16 @@ package outgoing
 import (
 	"net"
 	"net/netip"
+
+	"github.com/holdmail/holdmail/appliance/ipaddr"
 )
+
+// isOwn reports whether a connection to a stays in the own network. Of the addresses that are not public, those of 6to4
+// and Teredo lead to the Internet all the same.
+func isOwn(a netip.Addr) bool {
+	isTunnel := netip.MustParsePrefix("2002::/16").Contains(a) || netip.MustParsePrefix("2001::/32").Contains(a)
+	return !ipaddr.Public(a) && !isTunnel || Nearby(a)
+}
 
 // siteBits is the length of the IPv6 prefix that a provider usually gives to one home.
 const siteBits = 56

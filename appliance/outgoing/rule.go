@@ -9,10 +9,15 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/ipaddr"
 	"github.com/holdmail/holdmail/appliance/onion"
 )
+
+// TorTimeout is how long Tor may take for a connection. A slow onion service needs most of a minute, and Tor itself waits
+// two minutes for a dead one.
+const TorTimeout = 90 * time.Second
 
 // ErrNoProxy means that a call was not made.
 var ErrNoProxy = errors.New("the call must go through Tor, and no Tor proxy is set")
@@ -27,6 +32,14 @@ type Rule struct {
 // NeedsTor reports whether a host is called through Tor, or not at all.
 func (r Rule) NeedsTor(host string) bool {
 	return r.Always || onion.Is(host) || r.OnlyTor && !IsNear(host)
+}
+
+// Extend returns the time limit of a call that has this limit without Tor.
+func (r Rule) Extend(limit time.Duration) time.Duration {
+	if r.OnlyTor || r.Always {
+		return limit + TorTimeout
+	}
+	return limit
 }
 
 // IsNear reports whether a host is this machine or in its network, as far as its name or address tells.

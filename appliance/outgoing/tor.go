@@ -15,6 +15,8 @@ func (d Dialer) dialTor(ctx context.Context, address string) (net.Conn, error) {
 	if d.TorProxy == "" {
 		return nil, ErrNoProxy
 	}
+	ctx, cancel := context.WithTimeout(ctx, TorTimeout)
+	defer cancel()
 	conn, err := (&net.Dialer{Timeout: usualTimeout}).DialContext(ctx, "tcp", d.TorProxy)
 	if err != nil {
 		return nil, &net.OpError{Op: "proxyconnect", Net: "tcp", Err: err}

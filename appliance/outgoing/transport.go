@@ -47,7 +47,7 @@ func (d Dialer) ClientTransport() *http.Transport {
 }
 
 func (d Dialer) proxyFor(r *http.Request) (*url.URL, error) {
-	if d.Proxy == nil || d.OnlyTor || d.Allow != nil || d.takesTor(r.URL.Hostname()) {
+	if d.Proxy == nil || d.OnlyTor || d.Allow != nil || d.Rule != (Rule{}) && d.NeedsTor(r.URL.Hostname()) {
 		return nil, nil
 	}
 	return d.Proxy(r)

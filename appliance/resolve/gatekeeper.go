@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 const (
@@ -39,13 +40,8 @@ func NewGatekeeper(base string) (*Gatekeeper, error) {
 		Timeout: gatekeeperTimeout,
 		base:    strings.TrimRight(base, "/"),
 		http: &http.Client{
-			CheckRedirect: func(_ *http.Request, via []*http.Request) error {
-				if len(via) > maxRedirects {
-					return fixedError("too many redirects")
-				}
-				return nil
-			},
-			Transport: gatekeeperTransport(),
+			CheckRedirect: limitRedirects,
+			Transport:     gatekeeperTransport(outgoing.Rule{}),
 		},
 	}, nil
 }

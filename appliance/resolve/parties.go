@@ -1,9 +1,11 @@
 package resolve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
 )
@@ -14,8 +16,9 @@ var ErrNotAsked = errors.New("the DID was not looked up")
 // Parties looks up the keys and routes of DIDs, for sending and opening messages. It has no cache. The zero
 // Parties makes no requests, and knows only the DIDs that contain their documents.
 type Parties struct {
-	Web        Getter      // for did:web, or nil
-	Gatekeeper *Gatekeeper // for the remaining methods, or nil
+	Web        Getter        // for did:web, or nil
+	Gatekeeper *Gatekeeper   // for the remaining methods, or nil
+	Timeout    time.Duration // of a lookup; the default is 15 seconds
 }
 
 // Party returns the keys and routes of id. Its errors are ErrNotAsked, ErrNotFound, ErrUnreachable, and the errors of
@@ -25,7 +28,7 @@ func (p Parties) Party(ctx context.Context, id did.ID) (did.Party, error) {
 	if !errors.Is(err, did.ErrElsewhere) {
 		return party, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, serviceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(p.Timeout, serviceTimeout))
 	defer cancel()
 	document, err := p.document(ctx, id)
 	if err != nil {

@@ -35,6 +35,8 @@ type Getter interface {
 // document, so it does so under the rules for deliveries, which also lead to any host that a client names.
 // It remembers the services of the last 128 DIDs for five minutes. It is safe for concurrent use.
 type Services struct {
+	Timeout time.Duration // of a lookup; NewServices sets 15 seconds
+
 	web        Getter
 	gatekeeper *Gatekeeper
 	known      *lru.Cache[did.ID, knownServices]
@@ -54,7 +56,7 @@ func NewServices(web Getter, gatekeeper *Gatekeeper) *Services {
 	if err != nil {
 		panic("resolve: " + err.Error()) // only a size below 1 is an error
 	}
-	return &Services{web, gatekeeper, known, make(chan struct{}, MaxServiceRequests)}
+	return &Services{serviceTimeout, web, gatekeeper, known, make(chan struct{}, MaxServiceRequests)}
 }
 
 // Services returns the services in the document of id. It returns ErrNotFound if the DID does not exist,
@@ -69,7 +71,7 @@ func (s *Services) Services(ctx context.Context, id did.ID) ([]did.Service, erro
 	if k, ok := s.known.Get(id); ok && time.Now().Before(k.expires) {
 		return k.services, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, serviceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	select {
 	case s.slots <- struct{}{}:
@@ -85,7 +87,7 @@ func (s *Services) Services(ctx context.Context, id did.ID) ([]did.Service, erro
 }
 
 func (s *Services) lookUp(ctx context.Context, id did.ID) ([]did.Service, error) {
-	document, err := Parties{s.web, s.gatekeeper}.document(ctx, id)
+	document, err := Parties{Web: s.web, Gatekeeper: s.gatekeeper}.document(ctx, id)
 	if errors.Is(err, ErrNotAsked) {
 		return nil, fmt.Errorf("%w: its method has no resolver", ErrNotFound)
 	}

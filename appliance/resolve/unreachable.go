@@ -23,11 +23,16 @@ func unreachable(server string, err error) error {
 	var dns *net.DNSError
 	var certificate *tls.CertificateVerificationError
 	var errno syscall.Errno
+	step, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case errors.As(err, &fixed):
 		return fmt.Errorf("%w: %s: %w", ErrUnreachable, server, fixed)
 	case errors.Is(err, context.Canceled):
 		return fmt.Errorf("%w: %s: %w", ErrUnreachable, server, context.Canceled)
+	case step != nil && step.Op == "proxyconnect":
+		return fmt.Errorf("%w: %s is called through Tor or another proxy, which cannot be reached", ErrUnreachable, server)
+	case step != nil && step.Op == "socks connect":
+		return fmt.Errorf("%w: %s is called through Tor or another proxy, which gets no connection to it", ErrUnreachable, server)
 	case errors.Is(err, context.DeadlineExceeded), os.IsTimeout(err):
 		return fmt.Errorf("%w: %s did not answer in time: %w", ErrUnreachable, server, context.DeadlineExceeded)
 	case errors.As(err, &dns):

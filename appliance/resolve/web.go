@@ -25,21 +25,23 @@ const webMediaTypes = "application/did+json, application/did+ld+json, applicatio
 // Web resolves did:web. It requests the document over https from the host that the DID
 // names, if its egress rules allow that host.
 type Web struct {
-	http  *http.Client
-	slots chan struct{} // holds one value per request in progress
+	http    *http.Client
+	timeout time.Duration
+	slots   chan struct{} // holds one value per request in progress
 }
 
 // NewWeb returns a resolver that connects only where rules allow. It makes at most 16
 // requests at the same time, and at most two to the same host. A request may take five
-// seconds, and a document may have 64 KiB.
+// seconds, or longer through Tor, and a document may have 64 KiB.
 func NewWeb(rules egress.Rules) *Web {
-	return &Web{http: rules.Client(webTimeout), slots: make(chan struct{}, maxWebRequests)}
+	timeout := rules.Way.Extend(webTimeout)
+	return &Web{http: rules.Client(timeout), timeout: timeout, slots: make(chan struct{}, maxWebRequests)}
 }
 
 // Resolve implements Resolver. A document with an id other than the DID counts as not
 // found.
 func (w *Web) Resolve(ctx context.Context, id did.ID) (did.Document, error) {
-	ctx, cancel := context.WithTimeout(ctx, webTimeout)
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
 	select {
 	case w.slots <- struct{}{}:

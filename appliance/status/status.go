@@ -246,6 +246,11 @@ type Tor struct {
 	Proxy  string `json:"proxy,omitempty"`  // SOCKS5 port of Tor
 	// ProxyProblem says why no SOCKS5 proxy answers there. It is empty if one does.
 	ProxyProblem string `json:"proxyProblem,omitempty"`
+
+	// A relay with an onion address either hides its IP address, or says why not.
+	HidesIP bool   `json:"hidesIp,omitempty"`
+	ShowsIP string `json:"showsIp,omitempty"`
+	Remedy  string `json:"remedy,omitempty"` // for ShowsIP; "" if the owner has chosen it
 }
 
 // Refusal is a reason for which the relay has refused requests, or failed to answer them.

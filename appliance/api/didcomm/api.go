@@ -100,6 +100,9 @@ type API struct {
 	DeliverLimits   func(*http.Request) []quota.Limit
 	LookupLimits    func(*http.Request) []quota.Limit
 
+	// TorDelay is added to the time in which the targets of a policy must be found.
+	TorDelay time.Duration
+
 	lookups lookups
 
 	buffers sync.Pool // of *bufio.Writer, for message lists

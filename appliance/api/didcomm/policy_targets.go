@@ -48,7 +48,7 @@ func (a *API) checkTargets(r *http.Request, p *policy.Policy) error {
 		}
 		defer a.lookups.end(mine)
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout+a.TorDelay)
 	defer cancel()
 	for _, t := range targets {
 		if err := a.checkTarget(ctx, t); err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/ratelimit"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 	"github.com/holdmail/holdmail/ratelimit/quota"
@@ -22,6 +23,9 @@ type Options struct {
 	UploadLimit int64  // maximum size of a request's body, in bytes
 	MaxCalls    int    // that the node answers at the same time
 	MaxWaiting  int    // calls that wait, of which one client may have half; 0 means twice MaxCalls
+
+	// Way says whether the node is called through Tor.
+	Way outgoing.Rule
 
 	// Patience is how long a call waits in all if a budget or the node refuses it with 429. If it is above
 	// zero, all calls are charged by Charge. Otherwise the router charges those without a body.
@@ -50,7 +54,7 @@ func New(o Options) *API {
 	s.maxWaiting = cmp.Or(int64(o.MaxWaiting), s.maxWaiting)
 	return &API{
 		Options:   o,
-		transport: newTransport(),
+		transport: newTransport(o.Way),
 		slots:     s,
 		name:      "holdmail-" + rand.Text()[:8],
 	}

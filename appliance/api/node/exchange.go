@@ -24,9 +24,9 @@ const (
 )
 
 // newTransport ignores the proxies of the environment, and leaves answers compressed.
-func newTransport() *http.Transport {
-	t := outgoing.Dialer{Timeout: dialTimeout}.Transport()
-	t.TLSHandshakeTimeout = dialTimeout
+func newTransport(way outgoing.Rule) *http.Transport {
+	t := outgoing.Dialer{Rule: way, Login: url.UserPassword("holdmail", "node"), Timeout: dialTimeout}.Transport()
+	t.TLSHandshakeTimeout = way.Extend(dialTimeout)
 	t.MaxResponseHeaderBytes = 16 << 10
 	t.MaxIdleConnsPerHost = 16
 	// The reference's servers close a connection that is idle for five seconds. A POST that
@@ -39,7 +39,7 @@ func newTransport() *http.Transport {
 func (a *API) exchange(w http.ResponseWriter, r *http.Request, to *url.URL, wait *patience) (err error) {
 	ctx, cancel := context.WithTimeout(r.Context(), maxDuration)
 	defer cancel()
-	ctx, timer := idle.WithTimeout(ctx, a.IdleTimeout, 0)
+	ctx, timer := idle.WithTimeout(ctx, a.IdleTimeout, a.Way.Extend(0))
 	defer timer.Stop()
 
 	in := r.WithContext(ctx)

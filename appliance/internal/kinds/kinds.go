@@ -65,6 +65,7 @@ const (
 // What a relay calls.
 const (
 	Tor               Kind = "tor-unreachable"
+	ShowsIP           Kind = "shows-ip-address"
 	Gatekeeper        Kind = "gatekeeper-unreachable"
 	NotificationsFail Kind = "notifications-fail"
 	CallNeedsTor      Kind = "call-needs-tor"

@@ -86,6 +86,7 @@ func (w *ways) RoundTrip(r *http.Request) (*http.Response, error) {
 		w.warn()
 		return nil, outgoing.ErrNoProxy
 	case d.NeedsTor(host):
+		d.Always = true // a client may have chosen a name in the hosts file
 		d.Login = w.rule.socksLogin(r, w.what)
 		return oneCall(d).RoundTrip(r)
 	case w.onlyFar:

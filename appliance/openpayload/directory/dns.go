@@ -36,7 +36,14 @@ func NewDNS(server string, log *slog.Logger) *DNS {
 	return &DNS{lookup: outgoing.Resolver(server).LookupTXT, log: log, running: quota.Usage{}}
 }
 
+// HiddenDNS returns a DNS that refuses all lookups, for a relay that hides its IP address. Tor carries no TXT lookup.
+func HiddenDNS() *DNS { return &DNS{} }
+
 func (n *DNS) available() error {
+	if n != nil && n.lookup == nil {
+		return openpayload.NotFound.Errorf("this relay calls the Internet only through Tor, which cannot look up TXT records: " +
+			"its operator can enter the persona with holdmail openpayload persona add, or set HOLDMAIL_HIDE_IP=off")
+	}
 	if n == nil {
 		return openpayload.NotFound.Errorf("this directory has only named personas: choose a name without a dot")
 	}

@@ -51,8 +51,15 @@ func withWayOut(ctx context.Context, relay installed.Relay, c config.Config) con
 	fields := map[string]*string{"HOLDMAIL_PUBLIC_URL": &c.PublicURL, "HOLDMAIL_ONION_NAME": &c.OnionName, "ARCHON_DIDCOMM_TOR_PROXY": &c.TorProxy}
 	running, _ := cli.AskRelay(ctx, relay.WithoutCallerEnv().Sockets(), control.InForce)
 	for _, s := range running.Values {
-		if field := fields[s.Name]; field != nil && (s.From == config.FromFlag || s.From == config.FromEnvironment) {
+		if s.From != config.FromFlag && s.From != config.FromEnvironment {
+			continue
+		}
+		if field := fields[s.Name]; field != nil {
 			*field = s.Value
+		}
+		var hide config.Switch
+		if s.Name == "HOLDMAIL_HIDE_IP" && hide.UnmarshalText([]byte(s.Value)) == nil {
+			c.ShowIP = !bool(hide)
 		}
 	}
 	return c

@@ -82,7 +82,7 @@ complete -c holdmail -n '__holdmail_has serve' -l gatekeeper -x -d 'URL of the A
 complete -c holdmail -n '__holdmail_has serve' -l web-ports -x -d 'ports that a did:web may name, so that clients cannot reach other services'
 complete -c holdmail -n '__holdmail_has serve' -l web-private -x -d 'whether a did:web may lead to a private address'
 complete -c holdmail -n '__holdmail_has serve' -l node-url -x -d 'URL of the Archon node that gets the wallets'\'' other calls'
-complete -c holdmail -n '__holdmail_has serve' -l tor-proxy -x -d 'address of Tor'\''s SOCKS5 port, for deliveries to onion services'
+complete -c holdmail -n '__holdmail_has serve' -l tor-proxy -x -d 'address of Tor'\''s SOCKS5 port, for onion services, and for all outside calls of a relay that hides its IP address'
 complete -c holdmail -n '__holdmail_has serve' -l deliver-private -x -d 'private addresses to which the relay delivers'
 complete -c holdmail -n '__holdmail_has serve' -l max-deliveries -x -d 'maximum number of concurrent deliveries to other relays'
 complete -c holdmail -n '__holdmail_has serve' -l route-timeout -x -d 'time after which a delivery policy continues without an unreachable relay that has no standby'

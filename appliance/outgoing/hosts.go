@@ -1,0 +1,39 @@
+package outgoing
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/appliance/onion"
+)
+
+// TakesTor reports whether d connects to a host and port through Tor, or not at all.
+//
+// If only Tor may leave the own network, no name server may hear of a domain. A domain in the own network therefore needs
+// a line in the hosts file, with an address that d allows.
+func (d Dialer) TakesTor(ctx context.Context, address string) bool {
+	host, portText, _ := net.SplitHostPort(address)
+	if d.Rule == (Rule{}) || !d.NeedsTor(host) {
+		return false
+	}
+	if d.Always || onion.Is(host) {
+		return true
+	}
+	port, _ := strconv.ParseUint(portText, 10, 16)        // the connection fails without one
+	listed, _ := hostsFile().LookupNetIP(ctx, "ip", host) // most names are not there
+	return !slices.ContainsFunc(listed, func(a netip.Addr) bool {
+		return !ipaddr.Public(a) && (d.Allow == nil || d.Allow(ctx, netip.AddrPortFrom(a.Unmap(), uint16(port))) == nil)
+	})
+}
+
+// hostsFile returns a resolver that asks no name server.
+func hostsFile() *net.Resolver {
+	return &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		return nil, errors.New("the name is not in the hosts file")
+	}}
+}

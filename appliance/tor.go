@@ -1,0 +1,85 @@
+package appliance
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/addresses"
+	"github.com/holdmail/holdmail/appliance/internal/push"
+	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// wayOut returns the rule for the alerts, heartbeats and notifications of a relay.
+func wayOut(c config.Config) push.Rule {
+	return push.Rule{Rule: outgoing.Rule{TorProxy: c.TorProxy, OnlyTor: addresses.OnionIsPrivate(c)}, Proxy: http.ProxyFromEnvironment}
+}
+
+// wayForClients returns the rule for the calls that clients cause. A relay without a Tor proxy makes them directly, and
+// doctor reports that.
+func wayForClients(c config.Config) outgoing.Rule {
+	if c.TorProxy == "" || !addresses.OnionIsPrivate(c) {
+		return outgoing.Rule{}
+	}
+	return outgoing.Rule{TorProxy: c.TorProxy, OnlyTor: true}
+}
+
+// torDelay returns how much longer a lookup for a client may take than without Tor.
+func torDelay(c config.Config) time.Duration { return wayForClients(c).Extend(0) }
+
+// wayTo returns the rule for the calls to a Gatekeeper or a node. They name the keys of DIDs, which an exit of Tor could
+// replace in plain HTTP.
+func wayTo(c config.Config, address string) outgoing.Rule {
+	if status.KindOf(address).IsNear() || isPlainOutside(address) {
+		return outgoing.Rule{}
+	}
+	return wayForClients(c)
+}
+
+// isPlainOutside reports whether a URL is on the Internet, and has no TLS.
+func isPlainOutside(address string) bool {
+	kind := status.KindOf(address)
+	return strings.HasPrefix(strings.ToLower(address), "http:") && (kind == status.Domain || kind == status.PublicIP)
+}
+
+// torStatus returns nil if the relay does not use Tor.
+func torStatus(ctx context.Context, c config.Config) *status.Tor {
+	s := status.Tor{Name: c.OnionName, Listen: c.Onion.Listen, Proxy: c.TorProxy}
+	s.HidesIP, s.ShowsIP, s.Remedy = exposure(c)
+	if s == (status.Tor{}) {
+		return nil
+	}
+	if s.Proxy != "" {
+		s.ProxyProblem = text(checkSOCKS(ctx, s.Proxy))
+	}
+	return &s
+}
+
+// exposure reports whether a relay with an onion address hides its IP address. If not, it says why, and returns a remedy
+// unless the owner wants it so.
+func exposure(c config.Config) (hides bool, why, remedy string) {
+	const or = "; if you use Tor only to get past a router, set HOLDMAIL_HIDE_IP=off"
+	plain := func(variable string) (bool, string, string) {
+		return false, "it calls " + variable + " directly, since an exit of Tor could forge an answer in plain http",
+			"set " + variable + " to an https or onion URL, or to one in your own network" + or
+	}
+	switch {
+	case c.OnionName == "" && !addresses.OnlyOnion(c):
+		return false, "", ""
+	case !addresses.OnlyOnion(c):
+		return false, "it also has a public URL", ""
+	case c.ShowIP:
+		return false, "HOLDMAIL_HIDE_IP is off", ""
+	case c.TorProxy == "":
+		return false, "it has no Tor proxy, and calls other hosts directly", "set ARCHON_DIDCOMM_TOR_PROXY, usually to 127.0.0.1:9050" + or
+	case slices.Contains(c.Resolvers, config.ResolverGatekeeper) && isPlainOutside(c.Gatekeeper):
+		return plain("ARCHON_GATEKEEPER_URL")
+	case isPlainOutside(c.NodeURL):
+		return plain("HOLDMAIL_NODE_URL")
+	}
+	return true, "", ""
+}
