@@ -23,6 +23,7 @@ type Watch struct {
 	HeartbeatURL string // gets a GET every five minutes; may be ""
 
 	TorProxy string // host and port of Tor's SOCKS5 proxy, for onion URLs; may be ""
+	FindTor  bool   // without TorProxy, Tor is looked for as an outgoing.Rule says
 	OnlyTor  bool   // all URLs outside the own network are called through TorProxy, or not at all
 	// Proxy, if not nil, chooses the proxy for a URL outside the own network, like that of an http.Transport. For a call
 	// through TorProxy, it supplies only the login.
@@ -52,7 +53,7 @@ func (w Watch) Run(ctx context.Context) {
 func (w Watch) Once(ctx context.Context) error { return w.watcher().Once(ctx, time.Now()) }
 
 func (w Watch) watcher() *alert.Watcher {
-	way := push.Rule{Rule: outgoing.Rule{TorProxy: w.TorProxy, OnlyTor: w.OnlyTor}, Proxy: w.Proxy}
+	way := push.Rule{Rule: outgoing.Rule{TorProxy: w.TorProxy, FindTor: w.FindTor, OnlyTor: w.OnlyTor}, Proxy: w.Proxy}
 	return alert.New(alert.Options{
 		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, Way: way,
 		StateFile: w.StateFile, Name: w.Name, Check: w.check, Log: w.Log, Posted: w.Posted,

@@ -33,7 +33,7 @@ type Dialer struct {
 	// Allow, if not nil, gets each address after the lookup, just before a direct connection, which its error prevents.
 	Allow func(ctx context.Context, at netip.AddrPort) error
 	// Proxy, if not nil, chooses a proxy for the other requests of a transport, like that of an http.Transport. It is not
-	// asked if only Tor may leave the own network, nor if Allow must see the address.
+	// used if only Tor may leave the own network, nor if Allow must see the address. For FindTor it is the environment.
 	Proxy func(*http.Request) (*url.URL, error)
 }
 

@@ -25,6 +25,7 @@ var ErrNoProxy = errors.New("the call must go through Tor, and no Tor proxy is s
 // Rule says which hosts are called through Tor. Onion services always are.
 type Rule struct {
 	TorProxy string // host and port of Tor's SOCKS5 proxy; may be ""
+	FindTor  bool   // without TorProxy: a SOCKS proxy of the environment, else the ports 9050 and 9150
 	OnlyTor  bool   // no host outside the own network may learn this machine's address
 	Always   bool   // hosts in the own network are called through Tor too
 }

@@ -1,6 +1,7 @@
 package outgoing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,28 +13,26 @@ import (
 
 // dialTor connects through the proxy. That looks up the name, so this machine sends no DNS query for it.
 func (d Dialer) dialTor(ctx context.Context, address string) (net.Conn, error) {
-	if d.TorProxy == "" {
-		return nil, ErrNoProxy
-	}
 	ctx, cancel := context.WithTimeout(ctx, TorTimeout)
 	defer cancel()
-	conn, err := (&net.Dialer{Timeout: usualTimeout}).DialContext(ctx, "tcp", d.TorProxy)
+	host, _, _ := net.SplitHostPort(address)
+	conn, at, err := d.connectToProxy(ctx, host)
 	if err != nil {
-		return nil, &net.OpError{Op: "proxyconnect", Net: "tcp", Err: err}
+		return nil, err
 	}
 	var login *proxy.Auth
-	if d.Login != nil {
-		password, _ := d.Login.Password()
-		login = &proxy.Auth{User: d.Login.Username(), Password: password}
+	if user := cmp.Or(d.Login, at.User); user != nil {
+		password, _ := user.Password()
+		login = &proxy.Auth{User: user.Username(), Password: password}
 	}
 	open := &proxyConn{Conn: conn}
-	socks, _ := proxy.SOCKS5("tcp", d.TorProxy, login, open) // never fails
+	socks, _ := proxy.SOCKS5("tcp", at.Host, login, open) // never fails
 	if _, err = socks.(proxy.ContextDialer).DialContext(ctx, "tcp", address); err == nil {
 		return conn, nil
 	}
 	conn.Close()
 	if !open.answered && (errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
-		err = &net.OpError{Op: "proxyconnect", Net: "tcp", Err: fmt.Errorf("%s does not answer: %w", d.TorProxy, context.DeadlineExceeded)}
+		err = &net.OpError{Op: "proxyconnect", Net: "tcp", Err: fmt.Errorf("%s does not answer: %w", at.Host, context.DeadlineExceeded)}
 	}
 	return nil, err
 }

@@ -40,7 +40,7 @@ func (d Dialer) ClientTransport() *http.Transport {
 		t.DialContext = d.DialContext
 		t.Proxy = d.proxyFor
 	}
-	if d.Rule != (Rule{}) {
+	if d.OnlyTor || d.Always {
 		t.TLSHandshakeTimeout = torRoundTrip
 	}
 	return t

@@ -42,7 +42,9 @@ func (r Rule) TakesTor(address string) bool {
 }
 
 // Forbids reports whether a URL is not called.
-func (r Rule) Forbids(address string) bool { return r.TakesTor(address) && r.TorProxy == "" }
+func (r Rule) Forbids(address string) bool {
+	return r.TakesTor(address) && r.TorProxy == "" && !r.FindTor
+}
 
 // WarnOfNoProxy logs that calls are not made. what names them, in the plural.
 func WarnOfNoProxy(log *slog.Logger, what string) {
@@ -87,6 +89,7 @@ func (w *ways) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, outgoing.ErrNoProxy
 	case d.NeedsTor(host):
 		d.Always = true // a client may have chosen a name in the hosts file
+		d.Proxy = w.rule.Proxy
 		d.Login = w.rule.socksLogin(r, w.what)
 		return oneCall(d).RoundTrip(r)
 	case w.onlyFar:

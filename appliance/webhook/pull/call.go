@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
 	"time"
 
@@ -44,6 +45,12 @@ func decode(value any) func(io.Reader) error {
 func (r *Relay) call(ctx context.Context, c call) error {
 	ctx, timer := idle.WithTimeout(ctx, r.idleTimeout, c.wait)
 	defer timer.Stop()
+	if r.connections.rule.Always { // a connection through Tor has a longer limit of its own
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+			GetConn: func(string) { timer.Pause() },
+			GotConn: func(httptrace.GotConnInfo) { timer.Resume() },
+		})
+	}
 	err := r.send(ctx, c, timer)
 	if err != nil && context.Cause(ctx) == idle.ErrTimeout {
 		return fmt.Errorf("the relay does not answer: %w", idle.ErrTimeout)

@@ -41,26 +41,32 @@ type Relay struct {
 // URL must be https, http on this machine, or http to an onion service. socks is the
 // host:port of a SOCKS proxy for all calls, or "". An onion service needs one.
 func NewRelay(address, token, socks string) (*Relay, error) {
+	return NewRelayWith(address, token, outgoing.Rule{TorProxy: socks, Always: socks != ""})
+}
+
+// NewRelayWith is like NewRelay for calls that follow a rule.
+func NewRelayWith(address, token string, rule outgoing.Rule) (*Relay, error) {
 	u, err := url.Parse(strings.TrimRight(address, "/"))
 	if err != nil || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
 		return nil, errors.New("want a URL such as https://relay.example")
 	}
 	isOnion := onion.Is(u.Hostname())
 	switch {
-	case isOnion && socks == "":
+	case isOnion && rule.TorProxy == "" && !rule.FindTor:
 		return nil, errors.New("an onion service needs a SOCKS proxy, such as Tor's at 127.0.0.1:9050")
 	case u.Scheme == "https", u.Scheme == "http" && (isOnion || isLoopback(u.Hostname())):
 	default:
 		return nil, errors.New("want https, since others could read the token in transit; http works for this machine and for onion services")
 	}
-	if socks != "" {
-		if _, _, err := net.SplitHostPort(socks); err != nil {
+	if rule.TorProxy != "" {
+		if _, _, err := net.SplitHostPort(rule.TorProxy); err != nil {
 			return nil, errors.New("want a host and a port for the SOCKS proxy, such as 127.0.0.1:9050")
 		}
 	}
 	// A redirect would send the token to another server.
 	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	c := &connections{rule: outgoing.Rule{TorProxy: socks, Always: socks != ""}, maxAge: maxConnectionAge}
+	rule.Always = rule.Always || isOnion
+	c := &connections{rule: rule, maxAge: maxConnectionAge}
 	return &Relay{
 		base: u.String(), token: token, idleTimeout: 30 * time.Second,
 		http: &http.Client{Transport: c, CheckRedirect: noRedirects}, connections: c,

@@ -24,6 +24,14 @@ func isOnion(address string) bool {
 	return err == nil && onion.Is(u.Hostname())
 }
 
+// CompleteOnion puts http:// before an onion name, which may have a port and a path. It returns any other text as it is.
+func CompleteOnion(typed string) string {
+	if plain := "http://" + strings.TrimSpace(typed); !strings.Contains(typed, "://") && !strings.Contains(typed, "@") && isOnion(plain) {
+		return plain
+	}
+	return typed
+}
+
 // HostOf returns the host of a URL in lower case, without the port.
 func HostOf(address string) string {
 	u, err := url.Parse(address)

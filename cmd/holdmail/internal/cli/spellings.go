@@ -46,10 +46,14 @@ func (switchMapper) Decode(from *kong.DecodeContext, target reflect.Value) error
 	return nil
 }
 
-// decodeString changes the name of a choice to the letter case in which the command declares it, and unwraps a pasted DID.
+// decodeString changes the name of a choice to the letter case in which the command declares it, unwraps a pasted DID,
+// and makes a URL of a relay's bare onion name.
 func decodeString(from *kong.DecodeContext, target reflect.Value) error {
 	if err := from.Scan.PopValueInto("string", target.Addr().Interface()); err != nil {
 		return err
+	}
+	if from.Value.Tag.Has("relay") {
+		target.SetString(CompleteOnion(target.String()))
 	}
 	if from.Value.Tag.Has("did") {
 		id, err := UnwrapDID(target.String())

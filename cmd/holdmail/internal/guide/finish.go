@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 // prove sends the largest envelope through the public URL, where a proxy may refuse it. tor --write tests an onion address.
@@ -65,7 +65,7 @@ func (d *dialogue) showInvitation(s state) {
 		return
 	}
 	d.heading("Three lines for a friend")
-	if address.Kind.IsNear() || !strings.HasPrefix(address.URL, "https:") {
+	if address.Kind == status.Onion || transport.IsAtHome(address.URL) {
 		d.say("Note that %s.", address.Reach())
 	}
 	if s.closed {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -44,7 +45,7 @@ func (f homeFlags) open() (h homeComputer, err error) {
 			return h, fmt.Errorf("--socks: %w", err)
 		}
 	}
-	if h.relay, err = pull.NewRelay(f.Relay, h.key.Token(), f.Socks); err != nil {
+	if h.relay, err = pull.NewRelayWith(f.Relay, h.key.Token(), f.rule()); err != nil {
 		return h, f.wrongSetting("--relay", "HOLDMAIL_PULL_RELAY", f.Relay, err)
 	}
 	if h.hooks, err = f.hooksFile(f.Hooks); err != nil {
@@ -52,6 +53,11 @@ func (f homeFlags) open() (h homeComputer, err error) {
 	}
 	h.state, err = f.stateFolder(f.State)
 	return h, err
+}
+
+// rule returns the rule for the calls to the relay.
+func (f homeFlags) rule() outgoing.Rule {
+	return outgoing.Rule{TorProxy: f.Socks, FindTor: isOnion(f.Relay), Always: f.Socks != "" || isOnion(f.Relay)}
 }
 
 // failed calls each for the deliveries in the log that were refused or set aside.

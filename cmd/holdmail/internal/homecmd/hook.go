@@ -29,7 +29,7 @@ type Hooks struct {
 type hookNew struct {
 	Name     string   `arg:"" help:"Name of the hook, such as github. It replaces {hook} in the URL of pull --to."`
 	Hooks    string   `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"Hooks file; the default is ~/.config/holdmail/hooks."`
-	Relay    string   `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" help:"URL of the relay for the sender; the default is its public URL, or else the one that pull calls."`
+	Relay    string   `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" relay:"" help:"URL of the relay for the sender; the default is its public URL, or else the one that pull calls."`
 	Deadline string   `placeholder:"3s" help:"How long senders wait for an answer; the maximum and the default are 9s, but the default is 2.5s with --verify slack."`
 	Paths    string   `placeholder:"PATH,..." help:"Accept requests below these paths, such as /webhook/,/webhook-test/, and nowhere else."`
 	To       []string `placeholder:"URL" sep:"none" help:"URL of the program for this hook, or exec: and the path of a program to run; repeat the flag for several. The default is pull --to."`
@@ -149,7 +149,7 @@ func withRelay(h pull.Hook, relay string) (pull.Hook, error) {
 type hookList struct {
 	pullSettings
 	Hooks string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"Hooks file; the default is ~/.config/holdmail/hooks."`
-	Relay string `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" help:"URL of the relay for senders; the default is its public URL, or else the one that pull calls."`
+	Relay string `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" relay:"" help:"URL of the relay for senders; the default is its public URL, or else the one that pull calls."`
 }
 
 // Run prints a line for each hook: its name and its URL.

@@ -13,11 +13,8 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
-// How long the relay may take to name its public URL.
-const (
-	askTimeout    = 5 * time.Second
-	askTorTimeout = 45 * time.Second
-)
+// askTimeout is how long the relay may take to name its public URL, without Tor.
+const askTimeout = 5 * time.Second
 
 // forSenders returns the URL at which senders reach the relay that this computer calls at relay, which may be "". It warns
 // if services on the Internet cannot. It calls only a relay that has no public address here, so the call shows this
@@ -51,11 +48,7 @@ func (s pullSettings) askPublicURL(ctx context.Context, relay string) (string, e
 	if err != nil {
 		return "", err
 	}
-	timeout := askTimeout
-	if flags.Socks != "" {
-		timeout = askTorTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, flags.rule().Extend(askTimeout))
 	defer cancel()
 	answer, err := computer.relay.Status(ctx)
 	return answer.PublicURL, err

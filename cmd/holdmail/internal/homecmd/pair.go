@@ -19,7 +19,7 @@ import (
 // Pair makes the key for webhook deliveries.
 type Pair struct {
 	pullSettings
-	Relay       string `placeholder:"URL" help:"Save the URL of the relay in ~/.config/holdmail/pull.env. An existing key stays."`
+	Relay       string `placeholder:"URL" relay:"" help:"Save the URL of the relay in ~/.config/holdmail/pull.env. An existing key stays."`
 	File        string `placeholder:"FILE" env:"HOLDMAIL_PULL_KEY" help:"Key file; the default is ~/.config/holdmail/relay.json."`
 	Show        bool   `help:"Print the setup code of the existing key."`
 	Adopt       bool   `help:"Bind the existing key to this computer, after it was restored or moved from another computer."`

@@ -16,42 +16,31 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
-const (
-	relayVariable = ownPrefix + "RELAY"
-	torProxy      = "127.0.0.1:9050"
-)
+const relayVariable = ownPrefix + "RELAY"
 
 // CheckRelay returns an error if holdmail pull would not fetch from a URL, even with Tor's proxy.
 func CheckRelay(address string) error {
 	if err := config.CheckURL(address); err != nil {
 		return fmt.Errorf("want a URL such as https://relay.example: %w", err)
 	}
-	_, err := pull.NewRelay(address, "", torProxy)
+	_, err := pull.NewRelayWith(address, "", homeFlags{Relay: address}.rule())
 	return err
 }
 
-// saveRelay writes the URL of the relay to the settings file, and keeps the other lines. An onion service also gets Tor's
-// proxy, unless the file names a proxy.
+// saveRelay writes the URL of the relay to the settings file, and keeps the other lines.
 func (s pullSettings) saveRelay(address string) error {
 	path, err := s.settingsFile()
 	if err != nil {
 		return err
 	}
 	address = strings.TrimRight(address, "/")
-	socks, _ := s.file.Lookup(socksVariable)
-	addsProxy := isOnion(address) && socks.Value == ""
-	err = editPrivate(path, func(text string) string {
-		if addsProxy {
-			text = config.SetVariable(text, socksVariable, torProxy)
-		}
-		return config.SetVariable(text, relayVariable, address)
-	})
+	err = editPrivate(path, func(text string) string { return config.SetVariable(text, relayVariable, address) })
 	if err != nil {
 		return fmt.Errorf("saving the URL of the relay: %w", err)
 	}
 	fmt.Fprintf(os.Stderr, "%s=%s is in %s\n", relayVariable, address, path)
-	if addsProxy {
-		fmt.Fprintf(os.Stderr, "%s=%s is there too, so Tor must run on this computer\n", socksVariable, torProxy)
+	if isOnion(address) && s.setting(socksVariable) == "" {
+		fmt.Fprintf(os.Stderr, "Tor must run on this computer, or %s must name its SOCKS port\n", socksVariable)
 	}
 	warnOfRelay(address)
 	return nil

@@ -41,7 +41,8 @@ func (c Pull) alert(ctx context.Context, computer homeComputer, target string, r
 	}
 	host, _ := os.Hostname() // the name is only a help
 	w := doctor.Watch{
-		AlertURL: c.AlertURL, TorProxy: c.socksProxy(), OnlyTor: c.socksProxy() != "", Proxy: http.ProxyFromEnvironment,
+		AlertURL: c.AlertURL, TorProxy: c.socksProxy(), OnlyTor: c.socksProxy() != "" || isOnion(c.Relay),
+		FindTor: isOnion(c.Relay), Proxy: http.ProxyFromEnvironment,
 		StateFile: filepath.Join(computer.state, alertsName), Name: "holdmail pull on " + cmp.Or(host, "a home computer"),
 		Check: c.alertCheck(computer, target, report), Posted: report.posted, Log: log,
 	}

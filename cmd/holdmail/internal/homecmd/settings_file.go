@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // settingsFile is pull.env together with the environment, as one command sees them.
@@ -125,7 +126,7 @@ func (f *settingsFile) checkValue(e config.Entry) error {
 	case e.Name == alertVariable:
 		return f.errorAt(e, checkAlertURL(e.Value))
 	case e.Name == relayVariable, e.Name == ownPrefix+"TO" && !strings.HasPrefix(e.Value, "exec:"):
-		if err := config.CheckURL(e.Value); err != nil {
+		if err := config.CheckURL(cli.CompleteOnion(e.Value)); err != nil {
 			f.note(f.errorAt(e, fmt.Errorf("the URL is mistyped: %w", err)), false)
 		}
 	case flag != nil:

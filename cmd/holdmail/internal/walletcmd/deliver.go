@@ -10,12 +10,12 @@ import (
 
 // Deliver asks a relay to deliver an envelope to another relay.
 type Deliver struct {
-	Endpoint string  `arg:"" help:"URL of the recipient's relay: https, or an onion service."`
-	Via      string  `placeholder:"URL" help:"URL of the relay that delivers; the default is the relay on this machine."`
-	Socks    string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for calls to the delivering relay, such as Tor's at 127.0.0.1:9050."`
+	Endpoint string  `arg:"" relay:"" help:"URL of the recipient's relay: https, or an onion service."`
+	Via      string  `placeholder:"URL" relay:"" help:"URL of the relay that delivers; the default is the relay on this machine."`
+	Socks    string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for calls to the delivering relay; the default for an onion name is Tor's."`
 	File     string  `placeholder:"FILE" help:"File with the envelope; the default is standard input."`
 	Identity string  `placeholder:"FILE" help:"Identity file of the sender; the default is ~/.config/holdmail/identity.json."`
-	Audience *string `placeholder:"URL" help:"Public URL of the delivering relay. The command fails if another relay answers."`
+	Audience *string `placeholder:"URL" relay:"" help:"Public URL of the delivering relay. The command fails if another relay answers."`
 }
 
 func (d Deliver) Validate() error { return wallet.CheckAudience(d.Audience) }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -49,6 +50,11 @@ func (d Deposit) Validate() error {
 
 // Run prints the message ids, one for each recipient.
 func (d Deposit) Run(ctx context.Context) error {
+	// The envelope may name its sender, who is probably the owner of the usual identity.
+	if file, err := wallet.IdentityFile(""); err == nil {
+		owner, _ := identity.Open(file) // a deposit needs none
+		d.OnlyOnion = wallet.HasOnlyOnion(owner)
+	}
 	relay, err := d.Client()
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 // Fetch fetches the mail of an identity.
 type Fetch struct {
 	wallet.OwnerFlags
-	Relay []string       `sep:"none" placeholder:"URL" help:"URL of a relay. Repeat the flag to fetch from several relays at once. The default is the list of \"holdmail identity relays\"."`
+	Relay []string       `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag to fetch from several relays at once. The default is the list of \"holdmail identity relays\"."`
 	Out   string         `placeholder:"FOLDER" help:"Folder to save messages in, one file each, and print their paths. The default is to print each message as a line of JSON."`
 	Keep  bool           `help:"Leave the messages at the relay."`
 	Wait  config.Seconds `placeholder:"SECONDS" help:"How long to wait for a message if there is none, up to 60s; the default is 0."`

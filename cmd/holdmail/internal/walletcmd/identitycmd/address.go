@@ -2,7 +2,9 @@ package identitycmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/egress"
@@ -43,7 +45,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	warnOfReach(at, survey)
+	warnOfReach(survey)
 	if n.Replace {
 		adviseOnOldAddresses(ctx, file, n.Socks)
 	}
@@ -57,7 +59,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 func (n identityNew) survey(ctx context.Context, at egress.Endpoint) (transport.Survey, error) {
 	network := transport.NewNetwork(n.Socks)
 	s := network.Survey(ctx, at)
-	if s.Err != nil {
+	if s.Err != nil && !(at.Onion() && isTimeout(s.Err)) { // a second wait for a dead onion service would take as long
 		if other := network.OtherScheme(ctx, at); other != "" {
 			return s, fmt.Errorf("no identity was created, because the relay does not answer at %s, but at %s: give that URL to --relay", at, other)
 		}
@@ -65,14 +67,18 @@ func (n identityNew) survey(ctx context.Context, at egress.Endpoint) (transport.
 	return s, context.Cause(ctx)
 }
 
+func isTimeout(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
 // warnOfReach warns if friends cannot reach the relay.
-func warnOfReach(at egress.Endpoint, s transport.Survey) {
+func warnOfReach(s transport.Survey) {
 	chosen := status.Address{Kind: status.KindOf(s.Endpoint), URL: s.Endpoint}
 	better := "give the relay an onion address or HTTPS, and create an identity with that address"
 	if best := status.ForSenders([]status.Address{chosen, {Kind: status.KindOf(s.Name), URL: s.Name}}); best != chosen && s.Name != "" {
 		better = "create an identity with --relay " + best.URL
 	}
-	if chosen.Kind.IsNear() || at.Deliverable() != nil {
+	if transport.IsAtHome(s.Endpoint) {
 		cli.Warn("%s; for friends elsewhere, %s", chosen.Reach(), better)
 	}
 	if s.Err != nil {

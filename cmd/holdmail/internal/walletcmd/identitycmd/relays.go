@@ -14,7 +14,7 @@ import (
 
 // identityRelays sets or prints the relays of an identity.
 type identityRelays struct {
-	URLs []string `arg:"" optional:"" name:"url" help:"URLs of all relays that have mail for the identity. Without any, the command prints the list."`
+	URLs []string `arg:"" optional:"" name:"url" relay:"" help:"URLs of all relays that have mail for the identity. Without any, the command prints the list."`
 	None bool     `help:"Remove the list."`
 	File string   `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
 }

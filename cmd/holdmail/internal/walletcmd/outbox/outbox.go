@@ -52,8 +52,9 @@ type Way struct {
 	Socks      string   `json:"socks,omitzero"`
 	Via        string   `json:"via,omitzero"`
 	Gatekeeper string   `json:"gatekeeper,omitzero"`
-	Proxied    bool     `json:"proxied,omitzero"` // HTTPS_PROXY was set; its URL may contain a password
-	Own        []string `json:"own,omitzero"`     // the sender's relays
+	Proxied    bool     `json:"proxied,omitzero"`   // HTTPS_PROXY was set; its URL may contain a password
+	OnlyOnion  bool     `json:"onlyOnion,omitzero"` // the sender has no other outside address, and has not allowed direct calls
+	Own        []string `json:"own,omitzero"`       // the sender's relays
 }
 
 // Letter describes an envelope in an Outbox.

@@ -20,7 +20,7 @@ import (
 // policyCopyTo gives another relay copies.
 type policyCopyTo struct {
 	policyFlags
-	To string `arg:"" name:"relay" did:"" help:"URL of the other relay, or a DID that has one."`
+	To string `arg:"" name:"relay" did:"" relay:"" help:"URL of the other relay, or a DID that has one."`
 }
 
 // Run returns once the relay has the new policy.
@@ -41,7 +41,7 @@ func (c policyCopyTo) Run(ctx context.Context) error {
 // policyForwardTo sends mail on to another relay.
 type policyForwardTo struct {
 	policyFlags
-	To string `arg:"" name:"relay" did:"" help:"URL of the other relay, or a DID that has one."`
+	To string `arg:"" name:"relay" did:"" relay:"" help:"URL of the other relay, or a DID that has one."`
 }
 
 // Run returns once the relay has the new policy, and the identity has the other relay on its list.
@@ -161,7 +161,7 @@ func (f policyFlags) find(ctx context.Context, a account, name, step string) (po
 		address = "https://relay.invalid" // not called: the DID says where its document is
 		typo = did.ID(name).CheckForm()
 	}
-	lookup, err := f.clientFor(address)
+	lookup, err := f.clientFor(a.owner, address)
 	if err := cmp.Or(err, typo); err != nil {
 		return policy.Target{}, fmt.Errorf("%s: %w", name, err)
 	}

@@ -34,10 +34,10 @@ type Policies struct {
 
 // policyFlags find the policy of an identity.
 type policyFlags struct {
-	Relay    string  `placeholder:"URL" help:"URL of the relay that has your mailbox; the default is the first of \"holdmail identity relays\", or else the relay on this machine."`
-	Socks    string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for relays outside your network, such as Tor's at 127.0.0.1:9050."`
+	Relay    string  `placeholder:"URL" relay:"" help:"URL of the relay that has your mailbox; the default is the first of \"holdmail identity relays\", or else the relay on this machine."`
+	Socks    string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for relays outside your network; the default for an onion name is Tor's."`
 	Identity string  `placeholder:"FILE" help:"Identity file; the default is ~/.config/holdmail/identity.json."`
-	Audience *string `placeholder:"URL" help:"Public URL of the relay that has your mailbox, if you reach it through a different URL."`
+	Audience *string `placeholder:"URL" relay:"" help:"Public URL of the relay that has your mailbox, if you reach it through a different URL."`
 	Persona  string  `placeholder:"NAME" help:"Use the policy of one of your personas, such as work, instead of your own."`
 }
 
@@ -83,11 +83,11 @@ func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*cl
 	if err != nil {
 		return nil, "", err
 	}
-	relay, err := f.clientFor(address)
+	relay, err := f.clientFor(owner, address)
 	if flags.URL == "" && f.Socks == "" {
 		relay, err = flags.Client() // knows the way to the relay of this machine
 	} else if owner != nil && wallet.IsOwnRelay(owner, flags.URL) {
-		relay, err = transport.NewNetwork(f.Socks).Relay(ctx, address)
+		relay, err = wallet.NetworkOf(owner, f.Socks).Relay(ctx, address)
 	}
 	if err != nil {
 		return nil, "", err
@@ -105,8 +105,8 @@ func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*cl
 
 // clientFor returns a client for the relay at address. It uses the SOCKS proxy only for relays outside
 // the local network.
-func (f policyFlags) clientFor(address string) (*client.Client, error) {
-	flags := cli.RelayFlags{URL: address, Socks: f.Socks}
+func (f policyFlags) clientFor(owner *identity.Identity, address string) (*client.Client, error) {
+	flags := cli.RelayFlags{URL: address, Socks: f.Socks, OnlyOnion: wallet.HasOnlyOnion(owner)}
 	if transport.IsDirect(address) {
 		flags.Socks = ""
 	}

@@ -31,7 +31,7 @@ func (f policyForwardTo) addRelay(ctx context.Context, a account, target policy.
 	if strings.HasPrefix(f.To, "did:") {
 		// The target has the DID that the user has typed. For a URL it has one that the other relay has chosen.
 		address = services.Describe(target)
-		if !wallet.IsListed(inUse, address) && !f.isRelay(ctx, address) {
+		if !wallet.IsListed(inUse, address) && !f.isRelay(ctx, a.owner, address) {
 			cli.Warn("your mail goes to %s", UnreadText(f.To, file, inUse))
 			return
 		}
@@ -73,11 +73,11 @@ func (f policyFlags) relaysInUse(a account) []string {
 }
 
 // isRelay reports whether a relay answers at an address. Other agents take envelopes too, and have none to fetch.
-func (f policyFlags) isRelay(ctx context.Context, address string) bool {
+func (f policyFlags) isRelay(ctx context.Context, owner *identity.Identity, address string) bool {
 	if !cli.IsHTTP(address) {
 		return false
 	}
-	relay, err := transport.NewNetwork(f.Socks).Relay(ctx, address)
+	relay, err := wallet.NetworkOf(owner, f.Socks).Relay(ctx, address)
 	if err == nil {
 		_, err = relay.Endpoint(ctx)
 	}

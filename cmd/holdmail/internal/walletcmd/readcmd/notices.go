@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/policycmd"
@@ -30,7 +29,7 @@ const (
 // false, a call has failed and there may be more.
 func (c collector) notices(ctx context.Context, address string) (notices []string, sure bool) {
 	timeout := noticeTimeout
-	if c.source.socks != "" || onion.Is(cli.HostOf(address)) {
+	if c.RuleFor(address).NeedsTor(cli.HostOf(address)) {
 		timeout = proxiedNoticeTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -60,7 +60,7 @@ func (c collector) waitingForOld(ctx context.Context, address string) (notices [
 // hasMail reports whether a relay has mail for an old identity, and leaves it there as unread. It warns of new losses.
 // The call shares neither a connection nor a Tor circuit with those of another identity.
 func (c collector) hasMail(ctx context.Context, address string, old wallet.OldIdentity) (bool, error) {
-	c.Network = c.Apart()
+	c.Network = c.Apart().OfOnion(wallet.HasOnlyOnion(old.Identity))
 	relay, err := c.connect(ctx, address)
 	if err != nil {
 		return false, err

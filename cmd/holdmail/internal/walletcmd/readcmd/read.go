@@ -17,7 +17,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -33,7 +32,7 @@ type Read struct {
 	JSON        bool        `name:"json" help:"Print each message as a line of JSON."`
 	Attachments string      `placeholder:"FOLDER" help:"Folder to save attachments in; the default is one folder per message inside the --mail folder."`
 	LookUp      bool        `help:"Look up the key of a sender such as a did:web, whose host then learns your IP address."`
-	Relay       []string    `sep:"none" placeholder:"URL" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
+	Relay       []string    `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
 	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of one answer of a relay; more mail comes in several. The default is ${default}."`
 	wallet.CorrespondentFlags
 }
@@ -91,7 +90,7 @@ func (r Read) print(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c := collector{Network: transport.NewNetwork(r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer)}
+	c := collector{Network: wallet.NetworkOf(owner, r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer)}
 	c.fetchState = fetchState{read: r, places: &places{}}
 	if len(c.relays) == 0 {
 		c.relays = wallet.RelaysOf(owner)

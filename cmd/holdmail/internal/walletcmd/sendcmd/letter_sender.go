@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
@@ -29,14 +30,25 @@ type letterSender struct {
 // newLetterSender returns a letterSender that tries once. self may be nil for an anonymous way. An anonymous message goes through
 // the sender's relay only on request, because that relay learns who has sent it.
 func newLetterSender(ctx context.Context, way outbox.Way, self *identity.Identity) letterSender {
-	sender := transport.Sender{Network: transport.NewNetwork(way.Socks), Identity: self, Own: way.Own, Via: way.Via, Private: way.Private}
+	network := transport.NewNetwork(way.Socks).OfOnion(way.OnlyOnion)
+	sender := transport.Sender{Network: network, Identity: self, Own: way.Own, Via: way.Via, Private: way.Private}
 	if way.Anonymous {
 		sender.Network = sender.Apart()
 	} else if len(way.Own) > 0 && way.Via == "" && way.Socks == "" {
-		sender.Fallback = way.Own[0]
+		sender.Fallback = fallbackOn(way)
 	}
 	directory := transport.Directory{Network: sender.Network, Gatekeeper: way.Gatekeeper, Own: way.Own, Private: way.Private}
 	return letterSender{Sender: sender, way: way, lookup: func(id did.ID) (did.Party, error) { return directory.Party(ctx, id) }}
+}
+
+// fallbackOn returns the relay that delivers if this machine has no Tor. A sender with only an onion address then reaches
+// a relay only in the own network.
+func fallbackOn(way outbox.Way) string {
+	near := slices.IndexFunc(way.Own, func(address string) bool { return status.KindOf(address).IsNear() })
+	if way.OnlyOnion && near >= 0 {
+		return way.Own[near]
+	}
+	return way.Own[0]
 }
 
 // isSameWay reports whether two letters have one sender and one way, so that a try of either shows how the other would fare.

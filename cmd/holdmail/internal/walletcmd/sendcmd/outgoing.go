@@ -153,6 +153,7 @@ func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
 	if self := p.sender(o.earlier.Identity); self != nil {
 		way := o.way
 		way.Own = o.earlier.Way.Own
+		way.OnlyOnion = way.OnlyOnion || o.earlier.Way.OnlyOnion
 		c := newLetterSender(ctx, way, self)
 		c.Patience = o.Patience
 		c.Pause = o.Pause

@@ -78,7 +78,7 @@ type Survey struct {
 
 // Survey asks the relay at an address for its endpoint. If it does not answer, an address without a path gets the usual one.
 func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
-	ctx, cancel := context.WithTimeoutCause(ctx, surveyTimeout, errors.New("timed out"))
+	ctx, cancel := context.WithTimeoutCause(ctx, n.RuleFor(at.String()).Extend(surveyTimeout), errors.New("timed out"))
 	defer cancel()
 	candidates := []egress.Endpoint{at}
 	usual := at.Path == "" || at.Path == usualPath

@@ -2,8 +2,10 @@ package transport
 
 import (
 	"context"
+	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/ipaddr"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 const dialTimeout = 15 * time.Second
@@ -47,24 +50,31 @@ func (n Network) Foreign(address string, private bool) (*client.Client, error) {
 		return nil, err
 	}
 	address = to.String()
+	d := n.dialer(address)
+	d.Allow = func(_ context.Context, at netip.AddrPort) error {
+		a := at.Addr()
+		return n.allow(to, ipaddr.Unwrap(a), ipaddr.Public(a) && !outgoing.Nearby(a), private)
+	}
+	viaProxy := !d.OnlyTor && !IsDirect(address) && proxyFor(address) != nil
 	switch {
 	case to.Onion():
-		return n.remote(address, nil)
-	case n.ruleFor(address).NeedsTor(to.Host), !IsDirect(address) && proxyFor(address) != nil:
+		return n.remote(address)
+	case viaProxy, d.TakesTor(context.Background(), net.JoinHostPort(to.Host, strconv.Itoa(int(to.Port)))):
 		if to.Deliverable() != nil { // only the proxy knows the address
 			return nil, errPlainHTTP
 		}
-		return n.remote(address, nil)
+		if viaProxy {
+			d.Allow = nil
+		}
 	case strings.HasSuffix(to.Host, ".local"):
 		if !private {
 			return nil, errPrivate
 		}
-		return n.remote(address, func(context.Context, netip.AddrPort) error { return nil }) // a neighbour may have any address
+		d.Allow = func(context.Context, netip.AddrPort) error { return nil } // a neighbour may have any address
+	case d.OnlyTor && !IsDirect(address) && !private && len(n.settings.DeliverPrivate) == 0:
+		return nil, errPrivate // without a lookup, which the name server may pass on to the Internet
 	}
-	return n.remote(address, func(_ context.Context, at netip.AddrPort) error {
-		a := at.Addr()
-		return n.allow(to, ipaddr.Unwrap(a), ipaddr.Public(a) && !outgoing.Nearby(a), private)
-	})
+	return cli.Connect(address, d)
 }
 
 // allow returns nil if to may be called at the address a.

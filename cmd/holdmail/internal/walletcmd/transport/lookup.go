@@ -7,14 +7,18 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/resolve"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 const (
-	maxDocument = 128 << 10 // bytes
+	maxDocument   = 128 << 10        // bytes
+	lookupTimeout = 15 * time.Second // without Tor
 	// usualGatekeeper is the default Gatekeeper of a relay.
 	usualGatekeeper = "http://localhost:4224"
 )
@@ -30,7 +34,7 @@ type Directory struct {
 // Party returns the keys and routes of a DID. It asks the host of a did:web. For other methods it asks the Gatekeeper
 // that the user or the settings name, or else the user's first relay, which passes the call on to its node.
 func (d Directory) Party(ctx context.Context, id did.ID) (did.Party, error) {
-	party, err := resolve.Parties{Web: d}.Party(ctx, id)
+	party, err := resolve.Parties{Web: d, Timeout: d.RuleFor("https://relay.invalid").Extend(lookupTimeout)}.Party(ctx, id)
 	if !errors.Is(err, resolve.ErrNotAsked) {
 		return party, err
 	}
@@ -64,6 +68,11 @@ func (d Directory) gatekeepers() (addresses []string) {
 }
 
 func (d Directory) ask(ctx context.Context, address string, id did.ID) (did.Party, error) {
+	if d.RuleFor(address).OnlyTor && d.socks == "" && isPlainOutside(address) {
+		cli.Warn("%s is called without Tor and learns your IP address, since an exit of Tor could forge a key in plain http: use https", address)
+		d.onlyOnion = false
+	}
+	rule := d.RuleFor(address)
 	way, err := d.Relay(ctx, address)
 	if err != nil {
 		return did.Party{}, err
@@ -73,8 +82,18 @@ func (d Directory) ask(ctx context.Context, address string, id did.ID) (did.Part
 		return did.Party{}, err
 	}
 	defer gatekeeper.Close()
+	gatekeeper.Follow(rule)
 	gatekeeper.Through(way.HTTP.Transport)
-	return resolve.Parties{Gatekeeper: gatekeeper}.Party(ctx, id)
+	party, err := resolve.Parties{Gatekeeper: gatekeeper, Timeout: rule.Extend(lookupTimeout)}.Party(ctx, id)
+	if errors.Is(err, resolve.ErrUnreachable) && !rule.Always && rule.NeedsTor(cli.HostOf(address)) {
+		err = fmt.Errorf("%w (%s)", err, cli.AllowDirect)
+	}
+	return party, err
+}
+
+// isPlainOutside reports whether a URL is on the Internet, and has no TLS.
+func isPlainOutside(address string) bool {
+	return IsAtHome(address) && !status.KindOf(address).IsNear()
 }
 
 // Get implements resolve.Getter, under the rules of Foreign.

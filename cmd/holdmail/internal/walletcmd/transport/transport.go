@@ -26,10 +26,11 @@ const askTimeout = 10 * time.Second
 
 // Network says how this machine reaches relays.
 type Network struct {
-	socks    string        // for all relays outside the user's network; may be ""
-	settings config.Config // as installed.OutboundSettings returns them
-	hasRelay bool
-	apart    bool // as Apart says
+	socks     string        // for all relays outside the user's network; may be ""
+	settings  config.Config // as installed.OutboundSettings returns them
+	hasRelay  bool
+	apart     bool // as Apart says
+	onlyOnion bool // as OfOnion says
 }
 
 // NewNetwork returns the network of this machine. socks is the proxy that the user has chosen, or "".
@@ -47,7 +48,7 @@ func (n Network) Relay(ctx context.Context, address string) (*client.Client, err
 			return relay, nil
 		}
 	}
-	relay, err := n.remote(address, nil)
+	relay, err := n.remote(address)
 	if err == nil && IsPlainLoopback(address) {
 		relay.HTTP.Transport = &loopbackTransport{plain: &http.Client{Transport: relay.HTTP.Transport}, network: n, address: address}
 	}

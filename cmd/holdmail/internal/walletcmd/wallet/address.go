@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
@@ -37,11 +39,34 @@ func IsOwnRelay(owner *identity.Identity, address string) bool {
 	return (len(AddressRelays(owner)) > 0 || transport.IsPlainLoopback(address)) && IsListed(RelaysOf(owner), address)
 }
 
+// HasOnlyOnion reports whether the only address of an identity outside its own network is an onion. owner may be nil.
+//
+// The DID decides, so that a copy to a friend's relay ends no protection. If that has no outside address, the first one in
+// the list of relays does.
+func HasOnlyOnion(owner *identity.Identity) bool {
+	if owner == nil {
+		return false
+	}
+	isNear := func(address string) bool { return status.KindOf(address).IsNear() }
+	outside := slices.DeleteFunc(EndpointsIn(owner.DID()), isNear)
+	if len(outside) == 0 {
+		listed := slices.DeleteFunc(slices.Clone(owner.Relays()), isNear)
+		outside = listed[:min(1, len(listed))]
+	}
+	return len(outside) > 0 && !slices.ContainsFunc(outside, func(address string) bool { return status.KindOf(address) != status.Onion })
+}
+
+// NetworkOf returns the network for the calls of an identity, which may be nil. socks is the value of --socks.
+func NetworkOf(owner *identity.Identity, socks string) transport.Network {
+	return transport.NewNetwork(socks).OfOnion(HasOnlyOnion(owner))
+}
+
 // ClientOf returns a client for the relay at which owner has mail.
 func ClientOf(ctx context.Context, owner *identity.Identity, relay cli.RelayFlags) (*client.Client, error) {
 	if IsOwnRelay(owner, relay.URL) {
-		return transport.NewNetwork(relay.Socks).Relay(ctx, relay.URL)
+		return NetworkOf(owner, relay.Socks).Relay(ctx, relay.URL)
 	}
+	relay.OnlyOnion = HasOnlyOnion(owner)
 	return relay.Client()
 }
 

@@ -25,8 +25,8 @@ type MailFlags struct {
 type CorrespondentFlags struct {
 	MailFlags
 	ContactsFlag
-	Socks      string `placeholder:"HOST:PORT" help:"SOCKS5 proxy for all calls that leave your network. Without it, only onion addresses use a proxy: Tor's."`
-	Gatekeeper string `placeholder:"URL" help:"Archon node that looks up a did:cid; the default is your relay's node."`
+	Socks      string `placeholder:"HOST:PORT" help:"SOCKS5 proxy for all calls that leave your network. Without it, Tor is used for onion addresses, and for all those calls if yours is one."`
+	Gatekeeper string `placeholder:"URL" relay:"" help:"Archon node that looks up a did:cid; the default is your relay's node."`
 	Private    bool   `help:"Allow addresses from a DID that are in your own network or on this machine."`
 }
 

@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/outgoing"
+)
+
+// torIdleTimeout is how long a call through Tor may stand still, with the time in which Tor builds its circuits.
+const torIdleTimeout = 2 * time.Minute
+
+// AllowDirect is the last remedy for a call that goes through Tor only because the identity has an onion address.
+const AllowDirect = "HOLDMAIL_HIDE_IP=off calls it without Tor, and shows it your IP address"
+
+// ErrNoTor means that a call was to go through Tor, and Tor's SOCKS port is closed.
+var ErrNoTor = errors.New("needs Tor")
+
+// RuleFor returns the rule for the calls of a command. socks is the value of --socks, and onlyOnion says that the calls
+// are those of an identity whose only outside address is an onion.
+func RuleFor(socks string, onlyOnion bool, settings config.Config) outgoing.Rule {
+	return outgoing.Rule{TorProxy: cmp.Or(socks, settings.TorProxy), FindTor: true, OnlyTor: onlyOnion && !settings.ShowIP}
+}
+
+// Connect returns a client for the relay at an address, whose connections d makes. It puts the errors of Tor into words.
+func Connect(address string, d outgoing.Dialer) (*client.Client, error) {
+	d.Always = d.Always || isOnion(address)
+	relay, err := client.NewWith(address, d)
+	if err != nil {
+		return nil, err
+	}
+	if d.NeedsTor(HostOf(address)) {
+		relay.IdleTimeout = torIdleTimeout
+	}
+	relay.HTTP.Transport = plainErrors{&http.Client{Transport: relay.HTTP.Transport}, d.Rule}
+	return relay, nil
+}
+
+// plainErrors is a transport that puts the errors of a proxy into words.
+type plainErrors struct {
+	*http.Client
+	rule outgoing.Rule
+}
+
+// RoundTrip implements http.RoundTripper.
+func (p plainErrors) RoundTrip(r *http.Request) (*http.Response, error) {
+	res, err := p.Transport.RoundTrip(r)
+	if host := r.URL.Hostname(); err != nil && r.Context().Err() == nil && p.rule.NeedsTor(host) {
+		err = p.explain(err, host)
+	}
+	return res, err
+}
+
+// explain returns the error of a call through the proxy to a host.
+func (p plainErrors) explain(err error, host string) error {
+	const startTor = "install and start Tor, or name its SOCKS port with --socks"
+	step, _ := errors.AsType[*net.OpError](err)
+	closed := step != nil && step.Op == "proxyconnect"
+	reason, failed := egress.ExplainSOCKS(err)
+	switch toOnion := onion.Is(host); {
+	case closed && toOnion:
+		return reworded{fmt.Errorf("an onion address %w, and %v: %s", ErrNoTor, step.Err, startTor), err}
+	case failed && toOnion:
+		return reworded{errors.New(strings.Replace(reason, "the onion service cannot be reached", "Tor does not find the service", 1)), err}
+	case closed && p.rule.Always:
+		return reworded{fmt.Errorf("no SOCKS proxy listens at %s", p.rule.TorProxy), err}
+	case failed && p.rule.Always:
+		return reworded{errors.New("the SOCKS proxy gets no connection to it"), err}
+	case closed:
+		return reworded{fmt.Errorf("your address is an onion, so the call %w, and %v: %s; %s", ErrNoTor, step.Err, startTor, AllowDirect), err}
+	case failed:
+		return reworded{errors.New("Tor gets no connection to it; if it refuses Tor, " + AllowDirect), err}
+	case !toOnion && !p.rule.Always && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
+		return fmt.Errorf("%w; if it refuses Tor, %s", err, AllowDirect)
+	}
+	return err
+}
+
+// reworded is an error with other words than its cause.
+type reworded struct{ words, cause error }
+
+func (r reworded) Error() string { return r.words.Error() }
+
+func (r reworded) Unwrap() []error { return []error{r.words, r.cause} }
