@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/alert"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/hang"
@@ -36,7 +37,7 @@ func SendTestAlert(ctx context.Context, c config.Config) error {
 // alertOptions returns where alerts go, by which way, and under which name.
 func alertOptions(c config.Config) alert.Options {
 	o := alert.Options{AlertURL: c.AlertURL, HeartbeatURL: c.HeartbeatURL, Way: wayOut(c), Name: "holdmail relay"}
-	if u, err := url.Parse(c.Endpoint()); err == nil && u.Host != "" {
+	if u, err := url.Parse(addresses.OutsideEndpoint(c)); err == nil && u.Host != "" {
 		o.Name += " " + u.Host
 	}
 	if machine, err := os.Hostname(); err == nil && !o.Way.OnlyTor { // the name might tell who runs the onion service

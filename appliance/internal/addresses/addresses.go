@@ -66,6 +66,15 @@ func OnlyOnion(c config.Config) bool {
 // OnionIsPrivate reports whether nobody outside the own network may learn the relay's onion name together with an IP address.
 func OnionIsPrivate(c config.Config) bool { return OnlyOnion(c) && !c.ShowIP }
 
+// OutsideEndpoint returns the endpoint by which the relay names itself outside the own network. It is c.Endpoint, unless
+// that would show an address of the own network beside a private onion name.
+func OutsideEndpoint(c config.Config) string {
+	if OnionIsPrivate(c) && c.OnionName != "" && status.KindOf(c.PublicURL).IsNear() {
+		c.PublicURL = ""
+	}
+	return c.Endpoint()
+}
+
 // outerPort returns the port at which clients reach the names of the certificates. A router may forward it to another.
 func outerPort(c config.Config, names []string, own string) string {
 	u, err := url.Parse(c.PublicURL)

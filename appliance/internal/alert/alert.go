@@ -85,6 +85,7 @@ func New(o Options) *Watcher {
 		heartbeat: newCaller(o, o.HeartbeatURL, "heartbeats"),
 		scrubber:  newScrubber(o.AlertURL, o.HeartbeatURL),
 	}
+	w.scrubber.hideAddresses = o.Way.OnlyTor && o.Way.TakesTor(o.AlertURL)
 	if w.posts != nil {
 		w.state = openState(o.StateFile, o.AlertURL, o.Log)
 		w.state.inherit(o.Inherit)

@@ -1,10 +1,12 @@
 package alert
 
 import (
+	"net/netip"
 	"net/url"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
@@ -18,6 +20,8 @@ var (
 	hookPattern = lazy.Regexp(`/hooks/[^\s"',;):]+`)
 	// urlPattern matches the scheme, the login, the host and the rest of a URL.
 	urlPattern = lazy.Regexp(`(?i)([a-z][a-z0-9+]*://)(\S*@)?([^\s/?#"]*)((?:[^\s"]*[^\s"',;).:])?)`)
+	// hostPattern matches what may be an IPv6 address, the start of a URL, and what may be an IPv4 address or a host name.
+	hostPattern = lazy.Regexp(`(?i)\b[0-9a-f]{1,4}:[0-9a-f:]*:[0-9a-f]+|://[\w-]+(\.[\w-]+)*|[\w-]+(\.[\w-]+)+`)
 	// plainPath matches a path that is no secret: a usual base path, or the number of a Redis database.
 	plainPath = lazy.Regexp(`^(/didcomm|/[0-9]{1,2})?(/health)?/?$`)
 	// tokenPattern matches what is long enough for a key or the id of a hook, and onion names.
@@ -27,7 +31,10 @@ var (
 )
 
 // scrubber removes from a text what must not reach a push service, whatever a check has put there.
-type scrubber struct{ secrets []string }
+type scrubber struct {
+	secrets       []string
+	hideAddresses bool // the post names a private onion service
+}
 
 // newScrubber returns a scrubber that also removes these URLs, and the parts of them that may be secret.
 func newScrubber(urls ...string) (s scrubber) {
@@ -64,6 +71,9 @@ func (s scrubber) text(text string) string {
 		text = strings.ReplaceAll(text, secret, hidden)
 	}
 	text = urlPattern().ReplaceAllStringFunc(text, withoutSecrets)
+	if s.hideAddresses {
+		text = hostPattern().ReplaceAllStringFunc(text, withoutAddress)
+	}
 	text = didPattern().ReplaceAllString(text, "(a DID)")
 	text = hookPattern().ReplaceAllString(text, "/hooks/"+hidden)
 	text = tokenPattern().ReplaceAllStringFunc(text, func(token string) string {
@@ -73,6 +83,23 @@ func (s scrubber) text(text string) string {
 		return hidden
 	})
 	return shorten(terminal.Text(strings.Join(strings.Fields(text), " ")), maxText)
+}
+
+// withoutAddress hides a match of hostPattern if it is an IP address or a name of the own network. Loopback stays, because
+// it is the same everywhere.
+func withoutAddress(match string) string {
+	host := strings.TrimPrefix(match, "://")
+	address := "http://" + host
+	if strings.Contains(host, ":") {
+		if _, err := netip.ParseAddr(host); err != nil { // such as a time
+			return match
+		}
+		address = "http://[" + host + "]"
+	}
+	if kind := status.KindOf(address); kind == status.LocalNetwork || kind == status.PublicIP {
+		return strings.TrimSuffix(match, host) + hidden
+	}
+	return match
 }
 
 // withoutSecrets returns the scheme and the host of a URL, and its path if that is a plain one.

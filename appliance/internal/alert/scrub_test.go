@@ -1,6 +1,11 @@
 package alert
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/push"
+	"github.com/holdmail/holdmail/appliance/outgoing"
+)
 
 func TestTextsLoseTheirSecretsAndNothingElse(t *testing.T) {
 	const onion = "http://2gzyxa5ihm7nsggfxnu52rck2vv4rvmdlkiu3zzui5du4xyclen53wid.onion/didcomm"
@@ -28,6 +33,26 @@ func TestTextsLoseTheirSecretsAndNothingElse(t *testing.T) {
 		}
 		if got := s.text(text); got != want {
 			t.Errorf("text(%q) = %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestPostsThatMustPassTorNameNoAddress(t *testing.T) {
+	const harmless = "at 12:30:05, version 1.2.3 of relay.db at http://127.0.0.1:4236, [::1]:9050 and https://gk.example"
+	onlyTor := push.Rule{Rule: outgoing.Rule{OnlyTor: true}}
+	for text, want := range map[string]string{
+		"http://192.168.1.5:4236/didcomm fails: dial tcp 11.0.0.5:4236.": "http://...:4236/didcomm fails: dial tcp ...:4236.",
+		"http://[2a00:1:2::5]:4236 and fd00::5 fail":                     "http://[...]:4236 and ... fail",
+		"the certificate for pi.fritz.box, at https://pi/didcomm":        "the certificate for ..., at https://.../didcomm",
+		harmless: harmless,
+	} {
+		if got := New(Options{AlertURL: "https://ntfy.example/a", Way: onlyTor}).scrubber.text(text); got != want {
+			t.Errorf("text(%q) = %q, want %q", text, got, want)
+		}
+		for _, o := range []Options{{AlertURL: "http://nas.lan/a", Way: onlyTor}, {AlertURL: "https://ntfy.example/a"}} {
+			if got := New(o).scrubber.text(text); got != text {
+				t.Errorf("without Tor, for %s: text(%q) = %q, want no change", o.AlertURL, text, got)
+			}
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/push"
 	"github.com/holdmail/holdmail/appliance/notify"
@@ -144,7 +145,7 @@ const urlsTopic = "notify urls"
 func (n Service) openClients(c config.Config, s engine.Stores) (*subscription.Service, error) {
 	peers := s.Peers
 	o := subscription.Options{
-		URLs: subscription.NewFile(notifyFile(c)), Codes: subscription.NewFile(""), Max: c.MaxNotifyURLs, Name: c.Endpoint(),
+		URLs: subscription.NewFile(notifyFile(c)), Codes: subscription.NewFile(""), Max: c.MaxNotifyURLs, Name: addresses.OutsideEndpoint(c),
 		Changed: func() { peers.Tell(urlsTopic, nil) }, Now: s.Now,
 	}
 	if peers != nil {
