@@ -10,25 +10,26 @@ import (
 	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/openpayload/relay"
+	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/resolve"
 )
 
-// apis returns the calls that the relay answers.
-func (a *Appliance) apis(budgets *admission.Admission) []api.Table {
-	tables := []api.Table{a.didcomm(budgets), {Routes: nameRoutes(a.config)}}
-	if len(a.webhooks) > 0 {
-		tables = append(tables, a.hooks(budgets))
-	}
+// apis returns a function that returns the calls of the relay, apart from those for webhooks. In them the relay names
+// itself by endpoint, which may be "". The calls for all endpoints share their state and their budgets.
+func (a *Appliance) apis(budgets *admission.Admission) func(endpoint string) []api.Table {
+	mail := a.newMailbox(budgets)
+	deliveries := newOutbound(a.config, mail, a.forwarding)
+	var node api.Table
 	if a.config.NodeURL != "" {
-		tables = append(tables, a.node(budgets))
+		node = a.node(budgets)
 	}
-	if a.openPayload != nil {
-		tables = append(tables, a.payloads(budgets))
+	payloads := a.payloads(budgets)
+	return func(endpoint string) []api.Table {
+		return []api.Table{a.didcomm(mail, deliveries, endpoint), {Routes: nameRoutes(endpoint)}, node, payloads(endpoint)}
 	}
-	return tables
 }
 
-func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
+func (a *Appliance) newMailbox(budgets *admission.Admission) *mailbox.Service {
 	mail := &mailbox.Service{
 		Store:         a.stores.Mailbox,
 		MaxRecipients: a.config.MaxRecipients,
@@ -50,11 +51,14 @@ func (a *Appliance) didcomm(budgets *admission.Admission) api.Table {
 		mail.Confirm = server.Confirm
 	}
 	mail.Ordinary = a.stores.Ordinary
-	endpoint := a.config.Endpoint()
+	return mail
+}
+
+func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service, endpoint string) api.Table {
 	calls := &didcomm.API{
 		Mailbox:         mail,
 		Verifier:        &auth.Verifier{Challenges: a.stores.Challenges, Resolver: a.resolvers, Audience: endpoint},
-		Outbound:        newOutbound(a.config, mail, a.forwarding),
+		Outbound:        deliveries,
 		Policies:        a.policiesForClients(),
 		Services:        newDirectory(a.config, a.resolvers),
 		Report:          a.reportFor,

@@ -188,8 +188,7 @@ func (a *Appliance) open() (err error) {
 // newHandler returns what answers all requests.
 func (a *Appliance) newHandler() http.Handler {
 	budgets := newAdmission(a.config, a.stores.Peers)
-	router := api.Router(a.config.BasePath, a.requestLog, budgets.Charge, a.apis(budgets)...)
-	return inOrder(router,
+	return inOrder(a.newRouter(budgets),
 		request.Begin,
 		connlimit.TrackRequests,
 		request.Identify(a.sources),

@@ -24,7 +24,8 @@ func TestEveryCallHasAClassWithABudget(t *testing.T) {
 	defer a.Close()
 	limiter := ratelimit.New(ratelimit.Options{Budgets: admissionOptions(c).Budgets, MaxSources: 1})
 	calls := 0
-	for _, table := range a.apis(newAdmission(c, nil)) {
+	budgets := newAdmission(c, nil)
+	for _, table := range append(a.apis(budgets)(""), a.hooks(budgets)("")) {
 		for _, route := range table.Routes {
 			calls++
 			want := ratelimit.Read

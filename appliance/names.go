@@ -51,11 +51,11 @@ func Addresses(c config.Config) []status.Address {
 	return addresses.List(c, c.HTTPS.Domains, netip.AddrPortFrom(bound, c.Port), nil)
 }
 
-// nameRoutes returns the calls that answer with the document of this relay's DID. A did:web without a path
+// nameRoutes returns the calls that answer with the document of the DID for endpoint. A did:web without a path
 // has it at the second of them.
-func nameRoutes(c config.Config) (routes []api.Route) {
+func nameRoutes(endpoint string) (routes []api.Route) {
 	answer := api.Refuse(http.StatusNotFound, "this relay has no public name: set HOLDMAIL_PUBLIC_URL or HOLDMAIL_ONION_NAME")
-	if endpoint := c.Endpoint(); endpoint != "" {
+	if endpoint != "" {
 		_, document := services.NameOf(endpoint)
 		answer = api.Static("application/did+json", document)
 	}

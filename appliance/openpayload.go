@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/admission"
 	"github.com/holdmail/holdmail/appliance/api"
@@ -91,17 +92,15 @@ func (p *openPayload) isHere(url string) bool {
 	return place.Here
 }
 
-// payloads returns the calls of OpenPayload.
-func (a *Appliance) payloads(budgets *admission.Admission) api.Table {
-	const topic = "cached"
+// payloads returns a function that returns the calls of OpenPayload, for one of the relay's endpoints.
+func (a *Appliance) payloads(budgets *admission.Admission) func(endpoint string) api.Table {
 	c, p, peers := a.config.OpenPayload, a.openPayload, a.stores.Peers
+	if p == nil {
+		return func(string) api.Table { return api.Table{} }
+	}
 	budgets = budgets.Apart(openPayloadClass, openpayload.MaxEnvelopeBytes)
-	calls := &payloads.API{
-		Relay: &relay.Service{
-			Directory: p.directory, Parcels: p.parcels, Policies: a.dispatch, Followup: a.dispatch, Services: p.services,
-			Ceilings: openpayload.Ceilings(c.TTL), URL: p.url(), Charge: budgets.ChargeRest, StepsLeftOut: a.dispatch.StepsLeftOut,
-			NoRoom: a.losses.ParcelRefused, Live: p.live, LiveCopy: c.LiveCopy, Cached: func(text []byte) { peers.Tell(topic, text) },
-		},
+	calls := payloads.API{
+		Relay:     a.payloadRelay(budgets, p.url()),
 		Proofs:    &proof.Verifier{Directory: p.directory, IsHere: p.isHere, Now: a.stores.Now, Started: a.counters.started, HasUnlisted: p.parcels.HasUnlisted},
 		Directory: p.directory, Parcels: p.parcels, Charge: budgets.Charge, PrivateRules: a.owners != nil,
 	}
@@ -113,9 +112,28 @@ func (a *Appliance) payloads(budgets *admission.Admission) api.Table {
 		calls.Proofs.Peers = peers
 	}
 	if peers != nil && p.live != nil {
-		peers.Hear(topic, calls.Relay.PushCached)
+		peers.Hear(cachedTopic, calls.Relay.PushCached)
 	}
-	return api.Table{Routes: calls.Routes()}
+	return func(endpoint string) api.Table {
+		named := calls
+		if endpoint != a.config.Endpoint() {
+			named.Relay = a.payloadRelay(budgets, strings.TrimSuffix(endpoint, a.config.BasePath))
+		}
+		return api.Table{Routes: named.Routes()}
+	}
+}
+
+// cachedTopic is the topic of the message that a relay has put a parcel into the cache.
+const cachedTopic = "cached"
+
+// payloadRelay returns what accepts the envelopes of OpenPayload, and names this relay by url.
+func (a *Appliance) payloadRelay(budgets *admission.Admission, url string) *relay.Service {
+	c, p := a.config.OpenPayload, a.openPayload
+	return &relay.Service{
+		Directory: p.directory, Parcels: p.parcels, Policies: a.dispatch, Followup: a.dispatch, Services: p.services,
+		Ceilings: openpayload.Ceilings(c.TTL), URL: url, Charge: budgets.ChargeRest, StepsLeftOut: a.dispatch.StepsLeftOut,
+		NoRoom: a.losses.ParcelRefused, Live: p.live, LiveCopy: c.LiveCopy, Cached: func(text []byte) { a.stores.Peers.Tell(cachedTopic, text) },
+	}
 }
 
 // openPayloadClass begins the names of the classes that OpenPayload is charged to.

@@ -41,7 +41,7 @@ func layers() [][]string {
 			"appliance/internal/tally", "appliance/webhook/queue", "appliance/webhook/pairing", "appliance/webhook/pull/journal",
 			"storage/age", "storage/challenge", "storage/migration", "storage/policyroom", "storage/redis/redistest", "storage/storagetest",
 		},
-		{"appliance/internal/losses"},
+		{"appliance/internal/losses", "appliance/internal/apart"},
 		{"appliance/internal/turnedaway"},
 		{
 			"appliance/admission", "appliance/api/hooks", "appliance/api/node", "appliance/ingress", "appliance/outbound",

@@ -49,11 +49,14 @@ func openWebhooks(c config.Config, stores engine.Stores, connections int) (all [
 	return all, nil
 }
 
-// hooks returns the calls for webhooks.
-func (a *Appliance) hooks(budgets *admission.Admission) api.Table {
+// hooks returns a function that returns the calls for webhooks. publicURL is the beginning of every hook's URL, or "" if
+// that is taken from each request.
+func (a *Appliance) hooks(budgets *admission.Admission) func(publicURL string) api.Table {
+	if len(a.webhooks) == 0 {
+		return func(string) api.Table { return api.Table{} }
+	}
 	o := hooks.Options{
 		Unauthorized: budgets.Unauthorized,
-		PublicURL:    hookURL(a.config),
 		ClientHeader: a.config.ForwardingHeader,
 		MaxBody:      a.config.Webhook.MaxBody,
 		Caps:         a.config.Webhook.Caps,
@@ -66,8 +69,11 @@ func (a *Appliance) hooks(budgets *admission.Admission) api.Table {
 		}
 		o.Computers = append(o.Computers, home)
 	}
-	calls := hooks.New(o)
-	return api.Table{Routes: calls.Routes(), Rules: calls.Rules()}
+	return func(publicURL string) api.Table {
+		o.PublicURL = publicURL
+		calls := hooks.New(o)
+		return api.Table{Routes: calls.Routes(), Rules: calls.Rules()}
+	}
 }
 
 // hookURL returns the beginning of every hook's URL, or "" if the relay has no public URL.

@@ -22,6 +22,11 @@ func OwnAddresses() []netip.Addr {
 	if all := ownIPv4(); len(all) > 0 {
 		return all
 	}
+	return OwnIPv6()
+}
+
+// OwnIPv6 returns the lasting IPv6 addresses at which other machines may reach this one.
+func OwnIPv6() []netip.Addr {
 	table, _ := os.ReadFile("/proc/self/net/if_inet6") // missing without IPv6
 	return lastingIPv6(string(table))
 }
