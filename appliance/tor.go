@@ -76,10 +76,10 @@ func exposure(c config.Config) (hides bool, why, remedy string) {
 		return false, "HOLDMAIL_HIDE_IP is off", ""
 	case c.TorProxy == "":
 		return false, "it has no Tor proxy, and calls other hosts directly", "set ARCHON_DIDCOMM_TOR_PROXY, usually to 127.0.0.1:9050" + or
-	case slices.Contains(c.Resolvers, config.ResolverGatekeeper) && isPlainOutside(c.Gatekeeper):
-		return plain("ARCHON_GATEKEEPER_URL")
 	case isPlainOutside(c.NodeURL):
 		return plain("HOLDMAIL_NODE_URL")
+	case slices.Contains(c.Resolvers, config.ResolverGatekeeper) && isPlainOutside(c.Gatekeeper):
+		return plain("ARCHON_GATEKEEPER_URL")
 	}
 	return true, "", ""
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/resolve"
 )
 
@@ -285,6 +286,22 @@ func TestNewGatekeeperAcceptsOnlyHTTPURLs(t *testing.T) {
 	for _, base := range []string{"http://localhost:4224", "https://user:secret@host/gate/"} {
 		if _, err := resolve.NewGatekeeper(base); err != nil {
 			t.Errorf("NewGatekeeper(%q): %v", base, err)
+		}
+	}
+}
+
+func TestAnExitOfTorGetsNoLookupInPlainHTTP(t *testing.T) {
+	for to, want := range map[string]string{
+		"http://far.invalid":  "it redirects to plain HTTP",
+		"https://far.invalid": "is called through Tor or another proxy, which cannot be reached",
+	} {
+		g := newGatekeeper(t, func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, to, http.StatusFound) })
+		g.Follow(outgoing.Rule{TorProxy: "127.0.0.1:1", OnlyTor: true})
+		if _, err := g.Resolve(t.Context(), "did:cid:a"); !errors.Is(err, resolve.ErrUnreachable) || !strings.Contains(err.Error(), want) {
+			t.Errorf("after a redirect to %s: %v, want %q", to, err, want)
+		}
+		if g.Timeout <= outgoing.TorTimeout {
+			t.Errorf("a lookup has %v, in which Tor may not even connect", g.Timeout)
 		}
 	}
 }

@@ -48,3 +48,25 @@ func TestOpenAddress(t *testing.T) {
 		})
 	}
 }
+
+func TestWhichIdentitiesHaveOnlyAnOnion(t *testing.T) {
+	const onion, public, near = "http://p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion/didcomm", "https://relay.example", "http://pi.local:4236"
+	for _, tt := range []struct {
+		endpoint string
+		relays   []string
+		want     bool
+	}{
+		{"", nil, false},
+		{near, nil, false},
+		{onion, nil, true},
+		{onion, []string{public, near}, true},
+		{public, []string{onion}, false},
+		{near, []string{near, onion, public}, true},
+		{"", []string{onion}, true},
+		{"", []string{public, onion}, false},
+	} {
+		if owner, _ := wallettest.SavedIdentity(t, tt.endpoint, tt.relays...); HasOnlyOnion(owner) != tt.want {
+			t.Errorf("with %q in the DID and the relays %q: want %v", tt.endpoint, tt.relays, tt.want)
+		}
+	}
+}
