@@ -76,6 +76,7 @@ type Client struct {
 	proxied  bool          // calls go through a SOCKS proxy
 	selftest bool          // marks every call as part of a self-test
 	losses   *lossReceiver // set by WithLosses; a pointer, so that clients stay comparable
+	spare    *spare        // set by Eager
 }
 
 // New returns a client for the relay at base, an http or https URL. A trailing slash

@@ -17,10 +17,14 @@ func (c *Client) Deliver(ctx context.Context, sender *identity.Identity, endpoin
 	if !utf8.Valid(envelope) { // encoding it as JSON would change it
 		return nil, errors.New("the envelope is not text in UTF-8")
 	}
-	p, err := c.Prove(ctx, sender)
-	if err != nil {
-		return nil, err
-	}
+	err = c.withProof(ctx, sender, func(p Proof) (err error) {
+		ids, err = c.deliverWith(ctx, p, endpoint, envelope)
+		return err
+	})
+	return ids, err
+}
+
+func (c *Client) deliverWith(ctx context.Context, p Proof, endpoint string, envelope []byte) (ids []string, err error) {
 	var answer struct {
 		IDs   []string        `json:"ids"`
 		Error json.RawMessage `json:"error"`

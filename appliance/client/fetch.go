@@ -2,11 +2,13 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
 )
 
 // ErrLongAnswer means that an answer is longer than Client.MaxAnswer. The messages that were complete
@@ -46,7 +48,8 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 		Losses  bool   `json:"losses,omitempty"`
 		Peek    bool   `json:"peek,omitempty"`
 		After   string `json:"after,omitempty"`
-	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.After})
+		Next    bool   `json:"next,omitempty"`
+	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.After, c.spare != nil})
 	if err != nil {
 		return err
 	}
@@ -57,16 +60,26 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 		return err
 	}
 	defer answer.Close()
-	return readMessages(answer, c.MaxMessages, c.MaxEnvelope, c.losses, save)
+	var offered json.RawMessage
+	err = readMessages(answer, c.MaxMessages, c.MaxEnvelope, c.losses, &offered, save)
+	if next := (challenge{Audience: p.Audience}); json.Unmarshal(offered, &next.Text) == nil {
+		c.spare.put(did.ID(p.DID), next)
+	}
+	return err
+}
+
+// FetchEach is like Receive but makes the proof itself.
+func (c *Client) FetchEach(ctx context.Context, owner *identity.Identity, wait time.Duration, save func(Message) error) error {
+	return c.withProof(ctx, owner, func(p Proof) error { return c.Receive(ctx, p, wait, save) })
 }
 
 // MarkRead tells the relay that the owner has saved the message that follows the one with the id after, and all earlier
 // ones. It is for mail that was fetched with Peek, and stays at the relay. It fetches that one message again.
 func (c *Client) MarkRead(ctx context.Context, owner *identity.Identity, after string) error {
-	p, err := c.Prove(ctx, owner)
-	if err != nil {
-		return err
-	}
+	return c.withProof(ctx, owner, func(p Proof) error { return c.markReadWith(ctx, p, after) })
+}
+
+func (c *Client) markReadWith(ctx context.Context, p Proof, after string) error {
 	r, err := jsonRequest("/api/v1/messages/fetch", struct {
 		Proof
 		After string `json:"after,omitempty"`
@@ -81,7 +94,7 @@ func (c *Client) MarkRead(ctx context.Context, owner *identity.Identity, after s
 		return err
 	}
 	defer answer.Close()
-	err = readMessages(answer, 1, c.MaxEnvelope, nil, func(Message) error { return nil })
+	err = readMessages(answer, 1, c.MaxEnvelope, nil, nil, func(Message) error { return nil })
 	if errors.Is(err, ErrTooMany) { // the reference service knows neither pages nor unread mail
 		return nil
 	}

@@ -34,7 +34,7 @@ func TestNoLossesKeepTheOwnerFromItsMail(t *testing.T) {
 			saved := 0
 			receiver := &lossReceiver{func(l status.Losses) { got = append(got, l) }}
 			answer := strings.NewReader(`{` + tt.members + `"messages":[{"id":"a","message":"m"}]}`)
-			err := readMessages(answer, 1, 0, receiver, func(Message) error { saved++; return nil })
+			err := readMessages(answer, 1, 0, receiver, nil, func(Message) error { saved++; return nil })
 			if err != nil || saved != 1 || !slices.Equal(got, tt.want) {
 				t.Errorf("got %v, %d messages and the error %v; want %v and 1 message", got, saved, err, tt.want)
 			}

@@ -88,13 +88,12 @@ const maxIDs = 10_000
 // returns how many there were.
 func (c *Client) Remove(ctx context.Context, owner *identity.Identity, ids []string) (removed int, err error) {
 	for {
-		p, err := c.Prove(ctx, owner)
-		if err != nil {
-			return removed, err
-		}
 		next := min(len(ids), maxIDs)
-		n, err := c.removeWith(ctx, p, ids[:next])
-		removed += n
+		err = c.withProof(ctx, owner, func(p Proof) error {
+			n, err := c.removeWith(ctx, p, ids[:next])
+			removed += n
+			return err
+		})
 		ids = ids[next:]
 		if err != nil || len(ids) == 0 {
 			return removed, err

@@ -9,8 +9,9 @@ import (
 
 // readMessages reads the response to a fetch and calls save for each message as soon as
 // it is complete. It holds one message at a time, and returns ErrTooMany after max. maxEnvelope
-// is Client.MaxEnvelope. Members may come in any order, and unknown ones are skipped.
-func readMessages(response io.Reader, max int, maxEnvelope int64, losses *lossReceiver, save func(Message) error) error {
+// is Client.MaxEnvelope. Members may come in any order, and unknown ones are skipped. The member "challenge"
+// goes into next, unless that is nil.
+func readMessages(response io.Reader, max int, maxEnvelope int64, losses *lossReceiver, next *json.RawMessage, save func(Message) error) error {
 	if maxEnvelope == 0 {
 		maxEnvelope = math.MaxInt64
 	}
@@ -23,6 +24,9 @@ func readMessages(response io.Reader, max int, maxEnvelope int64, losses *lossRe
 			losses.receive(member)
 			losses = nil // a second one is skipped
 			return err
+		}
+		if name == "challenge" && next != nil {
+			return r.value(next)
 		}
 		if name != "messages" {
 			return r.skip()

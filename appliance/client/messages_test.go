@@ -18,7 +18,7 @@ import (
 
 // read returns the messages that readMessages saves, also if it fails later.
 func read(r io.Reader) (messages []Message, err error) {
-	err = readMessages(r, math.MaxInt, 0, nil, func(m Message) error {
+	err = readMessages(r, math.MaxInt, 0, nil, nil, func(m Message) error {
 		messages = append(messages, m)
 		return nil
 	})
@@ -96,7 +96,7 @@ func TestReadMessagesSavesCompleteMessagesOfACutAnswer(t *testing.T) {
 
 func TestReadMessagesStopsWhenSaveFails(t *testing.T) {
 	diskFull, calls := errors.New("disk full"), 0
-	err := readMessages(strings.NewReader(`{"messages":[{"id":"a","message":"m"},{"id":"b","message":"m"}]}`), math.MaxInt, 0, nil, func(Message) error {
+	err := readMessages(strings.NewReader(`{"messages":[{"id":"a","message":"m"},{"id":"b","message":"m"}]}`), math.MaxInt, 0, nil, nil, func(Message) error {
 		calls++
 		return diskFull
 	})
@@ -119,7 +119,7 @@ func TestReadMessagesHoldsOneMessageAtATime(t *testing.T) {
 	// The message, a buffer that doubles until the escaped one fits, and small things.
 	allowed := uint64(size + 2*len(escaped) + 64<<10)
 	before, saved := heapInUse(), 0
-	err := readMessages(io.MultiReader(parts...), math.MaxInt, 0, nil, func(m Message) error {
+	err := readMessages(io.MultiReader(parts...), math.MaxInt, 0, nil, nil, func(m Message) error {
 		saved++
 		if held := heapInUse() - before; held > allowed {
 			t.Errorf("holds %d KiB at message %d, want at most %d", held>>10, saved, allowed>>10)
@@ -253,7 +253,7 @@ func TestReadMessagesLimitsTheSizeOfAnEnvelope(t *testing.T) {
 		{long(10) + "," + long(max) + "," + long(10), 1, ErrTooLong},
 	} {
 		saved := 0
-		err := readMessages(strings.NewReader(`{"messages":[`+tt.answer+`]}`), math.MaxInt, max, nil, func(Message) error {
+		err := readMessages(strings.NewReader(`{"messages":[`+tt.answer+`]}`), math.MaxInt, max, nil, nil, func(Message) error {
 			saved++
 			return nil
 		})

@@ -60,25 +60,26 @@ func (c *Client) PolicyCeilings(ctx context.Context, id did.ID, persona string, 
 // again with the proof in the query.
 func (c *Client) askAbout(ctx context.Context, id did.ID, reader *identity.Identity, ask func(query string) error) error {
 	query := url.Values{"did": {string(id)}}
-	err := ask("?" + query.Encode())
-	refused, ok := errors.AsType[*Error](err)
-	if !ok || refused.Status != http.StatusBadRequest || reader == nil || reader.DID().Canonical() != id.Canonical() {
+	askNow := func() error { return ask("?" + query.Encode()) }
+	if reader == nil || reader.DID().Canonical() != id.Canonical() {
+		return askNow()
+	}
+	err := c.challengeDuring(ctx, reader.DID(), askNow)
+	if refused, ok := errors.AsType[*Error](err); !ok || refused.Status != http.StatusBadRequest {
 		return err
 	}
-	p, err := c.proveNamed(ctx, reader)
-	if err != nil {
-		return err
-	}
-	query.Set("challenge", p.Challenge)
-	query.Set("signature", p.Signature)
-	query.Set("audience", p.Audience)
-	return ask("?" + query.Encode())
+	return c.named().withProof(ctx, reader, func(p Proof) error {
+		query.Set("challenge", p.Challenge)
+		query.Set("signature", p.Signature)
+		query.Set("audience", p.Audience)
+		return askNow()
+	})
 }
 
 // SetPolicy replaces the policy and the constraints of owner, or of its persona with a name.
 // r.Revision must be the last one plus one.
 func (c *Client) SetPolicy(ctx context.Context, owner *identity.Identity, persona string, r PolicyRecord) error {
-	p, err := c.proveNamed(ctx, owner)
+	p, err := c.named().Prove(ctx, owner)
 	if err != nil {
 		return err
 	}
@@ -105,7 +106,7 @@ func (c *Client) SetPolicy(ctx context.Context, owner *identity.Identity, person
 // PolicyReport returns what waits for other relays because of the owner's policies, and what has failed. Its texts are the
 // relay's, and may contain anything.
 func (c *Client) PolicyReport(ctx context.Context, owner *identity.Identity) (r status.Routes, err error) {
-	p, err := c.proveNamed(ctx, owner)
+	p, err := c.named().Prove(ctx, owner)
 	if err != nil {
 		return r, err
 	}
@@ -123,11 +124,11 @@ func (c *Client) PolicyReport(ctx context.Context, owner *identity.Identity) (r 
 	return answer.Routes, err
 }
 
-// proveNamed is like Prove but never makes a plain proof. Calls for policies do not accept those.
-func (c *Client) proveNamed(ctx context.Context, signer *identity.Identity) (Proof, error) {
+// named returns a copy of c that never makes a plain proof. Calls for policies do not accept those.
+func (c *Client) named() *Client {
 	named := *c
 	named.NamedOnly = true
-	return named.Prove(ctx, signer)
+	return &named
 }
 
 func policyPath(id did.ID, persona string) string {

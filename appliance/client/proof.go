@@ -52,6 +52,11 @@ func (c *Client) proveAs(ctx context.Context, id did.ID, signer *identity.Identi
 	if err != nil {
 		return Proof{}, err
 	}
+	return c.sign(ch, id, signer)
+}
+
+// sign returns the proof for id over a challenge.
+func (c *Client) sign(ch challenge, id did.ID, signer *identity.Identity) (Proof, error) {
 	audience, err := c.audienceFor(ch)
 	if err != nil {
 		return Proof{}, err

@@ -71,16 +71,12 @@ var errNewer = errors.New("the other messages are newer")
 //
 // Mail that stays at the relay counts as read only once it is saved, and never with Relay.Peek.
 func (p Pickup) Run(ctx context.Context) error {
-	proof, err := p.Relay.Prove(ctx, p.Owner)
-	if err != nil {
-		return err
-	}
 	var saved []string // ids
 	var taken error
 	stays := staying{last: p.Relay.After}
 	peeking := *p.Relay
 	peeking.Peek = true
-	err = peeking.Receive(ctx, proof, p.Wait, func(m client.Message) error {
+	err := peeking.FetchEach(ctx, p.Owner, p.Wait, func(m client.Message) error {
 		if err := p.checkAge(m); err != nil {
 			return err
 		}

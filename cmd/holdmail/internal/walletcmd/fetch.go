@@ -78,11 +78,15 @@ func (f Fetch) pickups(ctx context.Context) (relays []string, pickups []pickup.P
 		pickups = make([]pickup.Pickup, 1)
 		pickups[0], err = f.Pickup(ctx, owner)
 	}
+	if err != nil {
+		return nil, nil, err
+	}
 	for i := range pickups {
+		pickups[i].Relay = pickups[i].Relay.Eager()
 		pickups[i].Wait = time.Duration(f.Wait) * time.Second
 		pickups[i].Leave = f.Keep
 	}
-	return relays, pickups, err
+	return relays, pickups, nil
 }
 
 // run saves the mail of all pickups in store.

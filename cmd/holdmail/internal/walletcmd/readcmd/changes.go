@@ -48,7 +48,9 @@ func (w *warnings) update(subject string, texts []string, sure bool) {
 // watchNotices prints the notices of one relay until ctx ends.
 func (c collector) watchNotices(ctx context.Context, address string, w *warnings) {
 	for pause := minPause; ; pause = min(2*pause, noticeInterval) {
-		notices, sure := c.notices(ctx, address)
+		limited, cancel := context.WithTimeout(ctx, c.noticeTimeout(address))
+		notices, sure := c.notices(limited, address)
+		cancel()
 		if ctx.Err() != nil {
 			return
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -26,6 +25,7 @@ type collector struct {
 	relays    []string // none means the relay of this machine
 	maxAnswer int64
 	source    source
+	losses    *lossQueue // nil warns of losses at once
 }
 
 // addresses returns the URL of each relay. "" stands for the relay of this machine.
@@ -49,6 +49,15 @@ func (c collector) connect(ctx context.Context, address string) (relay *client.C
 	return relay, err
 }
 
+// connectEager is like connect for a client that saves round trips.
+func (c collector) connectEager(ctx context.Context, address string) (*client.Client, error) {
+	relay, err := c.connect(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	return relay.Eager(), nil
+}
+
 // collect fetches from all relays at once. It calls show after each, so a relay that is slow holds up no other mail.
 // Warnings come last, where the mail does not push them off the screen.
 func (c collector) collect(ctx context.Context, show func() error) error {
@@ -58,21 +67,19 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	}
 	errs := make([]error, len(addresses))
 	done := make(chan struct{})
-	losses := make([]*status.Losses, len(addresses))
 	notices := make([][]string, len(addresses))
+	c.losses = &lossQueue{}
 	var running sync.WaitGroup
 	for i, address := range addresses {
 		running.Go(func() {
-			relay, err := c.connect(ctx, address)
-			errs[i] = err
+			finishNotices := c.startNotices(ctx, address)
+			relay, err := c.connectEager(ctx, address)
 			if err == nil {
-				relay = relay.WithLosses(func(l status.Losses) { losses[i] = &l })
-				errs[i] = c.fetch(ctx, relay, c.inbox.Store(), 0)
+				err = c.fetch(ctx, c.withLosses(relay, address), c.inbox.Store(), 0)
 			}
-			done <- struct{}{} // the mail is shown while the slower questions are asked
-			if errs[i] == nil {
-				notices[i] = c.noticesOnce(ctx, address)
-			}
+			errs[i] = err
+			done <- struct{}{} // the mail is shown while slower questions go on
+			notices[i] = finishNotices(err == nil)
 		})
 	}
 	for range addresses {
@@ -82,11 +89,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 		}
 	}
 	running.Wait()
-	for i, l := range losses {
-		if l != nil {
-			c.warnOfNewLosses(addresses[i], *l)
-		}
-	}
+	c.losses.warn()
 	cli.WarnEach(append(slices.Concat(notices...), c.savedForOld()...))
 	switch {
 	case err != nil || ctx.Err() != nil:

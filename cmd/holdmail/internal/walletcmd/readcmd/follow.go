@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
@@ -86,12 +85,12 @@ func (c collector) watch(ctx context.Context, address string, fetched chan<- str
 			wait = 0 // to learn at once of losses, and that it works again
 		}
 		if relay == nil || err != nil { // the way to it may be another after a restart
-			relay, err = c.connect(ctx, address)
+			relay, err = c.connectEager(ctx, address)
 		}
 		if err == nil {
 			caller := relay
 			if wait == 0 || start.Sub(asked).Abs() >= lossesInterval {
-				caller = relay.WithLosses(func(l status.Losses) { c.warnOfNewLosses(address, l) })
+				caller = c.withLosses(relay, address)
 				asked = start.Round(0) // by the wall clock, which also runs while the computer sleeps
 			}
 			err = c.fetch(ctx, caller, store, wait)

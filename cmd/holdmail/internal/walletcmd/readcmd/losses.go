@@ -2,8 +2,10 @@ package readcmd
 
 import (
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -11,6 +13,35 @@ import (
 
 // lossMemory is how long a relay keeps a count after the last loss, at least. It may then start again from zero.
 const lossMemory = 30 * 24 * time.Hour
+
+// lossQueue keeps warnings of losses until the mail is printed.
+type lossQueue struct {
+	mu       sync.Mutex // guards warnings
+	warnings []func()
+}
+
+// add keeps a warning. A nil queue prints it at once.
+func (q *lossQueue) add(warn func()) {
+	if q == nil {
+		warn()
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.warnings = append(q.warnings, warn)
+}
+
+// warn prints the warnings. All calls of add must have returned.
+func (q *lossQueue) warn() {
+	for _, warn := range q.warnings {
+		warn()
+	}
+}
+
+// withLosses returns a copy of relay whose fetches also ask for the owner's losses, and warn of new ones.
+func (c collector) withLosses(relay *client.Client, address string) *client.Client {
+	return relay.WithLosses(func(l status.Losses) { c.losses.add(func() { c.warnOfNewLosses(address, l) }) })
+}
 
 // warnOfNewLosses prints the losses at a relay that no read has printed. It saves them once they are written, so a failure
 // repeats a warning and never drops one.

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -19,21 +20,27 @@ import (
 
 const (
 	// The time that a relay has for all questions of notices, directly and through a proxy that builds new circuits.
-	noticeTimeout        = 15 * time.Second
-	proxiedNoticeTimeout = time.Minute
+	directNoticeTimeout  = 15 * time.Second
+	proxiedNoticeTimeout = 90 * time.Second
 	// onlyForOwners is in the error of a closed relay for a DID that is not on its list.
 	onlyForOwners = "only for the owners on its list"
 )
 
+// noticeTimeout returns the time that a relay has for all questions of notices.
+func (c collector) noticeTimeout(address string) time.Duration {
+	if c.RuleFor(address).NeedsTor(cli.HostOf(address)) {
+		return proxiedNoticeTimeout
+	}
+	return directNoticeTimeout
+}
+
 // notices asks a relay about mail that a fetch from it does not bring, and returns a warning for each kind. If sure is
 // false, a call has failed and there may be more.
 func (c collector) notices(ctx context.Context, address string) (notices []string, sure bool) {
-	timeout := noticeTimeout
-	if c.RuleFor(address).NeedsTor(cli.HostOf(address)) {
-		timeout = proxiedNoticeTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+	var old []string
+	var errOld error
+	var asking sync.WaitGroup
+	asking.Go(func() { old, errOld = c.waitingForOld(ctx, address) })
 	record, err := c.policyAt(ctx, address)
 	refused, _ := errors.AsType[*client.Error](err)
 	if refused != nil && refused.Status == http.StatusForbidden && strings.Contains(refused.Message, onlyForOwners) {
@@ -46,17 +53,32 @@ func (c collector) notices(ctx context.Context, address string) (notices []strin
 				policycmd.UnreadText(target, c.source.file, c.relays)))
 		}
 	}
-	old, errOld := c.waitingForOld(ctx, address)
+	asking.Wait()
 	return append(notices, old...), !client.Temporary(err) && errOld == nil && ctx.Err() == nil
 }
 
-// noticesOnce is like notices for a command that does not ask again.
-func (c collector) noticesOnce(ctx context.Context, address string) []string {
-	notices, sure := c.notices(ctx, address)
-	if !sure && ctx.Err() == nil && len(c.oldIdentities()) > 0 {
-		return append(notices, relayName(address)+" has not answered all questions, so it may have mail for an old address of yours; the next read asks again")
+// startNotices asks for notices during a fetch, for a command that does not ask again. Call finish when the fetch has
+// ended. The time limit begins only then, because the fetch may fill the line. After a failed fetch there are no notices.
+func (c collector) startNotices(ctx context.Context, address string) (finish func(fetched bool) []string) {
+	limited, stop := context.WithCancel(ctx)
+	var notices []string
+	var sure bool
+	var asking sync.WaitGroup
+	asking.Go(func() { notices, sure = c.notices(limited, address) })
+	return func(fetched bool) []string {
+		defer stop()
+		if !fetched {
+			stop()
+			asking.Wait()
+			return nil
+		}
+		defer time.AfterFunc(c.noticeTimeout(address), stop).Stop()
+		asking.Wait()
+		if !sure && ctx.Err() == nil && len(c.oldIdentities()) > 0 {
+			return append(notices, relayName(address)+" has not answered all questions, so it may have mail for an old address of yours; the next read asks again")
+		}
+		return notices
 	}
-	return notices
 }
 
 // policyAt returns the owner's policy at a relay. If the relay is closed to the owner, the error is a 403.
@@ -66,21 +88,20 @@ func (c collector) policyAt(ctx context.Context, address string) (client.PolicyR
 		return client.PolicyRecord{}, err
 	}
 	defer relay.HTTP.CloseIdleConnections()
-	record, err := relay.Policy(ctx, c.owner.DID(), "", nil)
-	if refused, ok := errors.AsType[*client.Error](err); !ok || refused.Status != http.StatusBadRequest {
-		return record, err // only a closed relay wants a proof
+	if !c.read.Follow { // nobody waits for its questions
+		relay = relay.Eager()
 	}
-	name, err := relay.Endpoint(ctx)
-	if err != nil {
-		return record, err
-	}
-	if address == "" || c.IsHere(ctx, address) {
-		relay.Audience = cmp.Or(name, policy.Here)
-	}
-	if relay.Audience != "" || transport.SameRelay(name, address) {
-		if record, err = relay.Policy(ctx, c.owner.DID(), "", c.owner); !errors.Is(err, client.ErrAudience) {
-			return record, err
+	record, err := relay.Policy(ctx, c.owner.DID(), "", c.owner) // only a closed relay wants the proof
+	if errors.Is(err, client.ErrAudience) && (address == "" || c.IsHere(ctx, address)) {
+		name, errName := relay.Endpoint(ctx)
+		if errName != nil {
+			return record, errName
 		}
+		relay.Audience = cmp.Or(name, policy.Here)
+		record, err = relay.Policy(ctx, c.owner.DID(), "", c.owner)
+	}
+	if !errors.Is(err, client.ErrAudience) {
+		return record, err
 	}
 	// A relay shows a policy only for a proof with its name. It checks the list for a delivery too, and one without an
 	// endpoint goes nowhere.

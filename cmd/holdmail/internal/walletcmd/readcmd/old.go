@@ -6,13 +6,17 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
+
+// maxOldAtOnce is for how many old identities one relay is asked at the same time.
+const maxOldAtOnce = 4
 
 // errFound ends a fetch at its first message.
 var errFound = errors.New("there is a message")
@@ -41,10 +45,20 @@ func (c collector) waitingForOld(ctx context.Context, address string) (notices [
 	if c.source.fixedRelays && !wallet.IsListed(wallet.RelaysOf(c.owner), address) {
 		return nil, nil
 	}
-	for _, old := range c.oldIdentities() {
-		found, err := c.hasMail(ctx, address, old)
-		switch {
-		case found:
+	olds := c.oldIdentities()
+	found, errs := make([]bool, len(olds)), make([]error, len(olds))
+	var asking errgroup.Group
+	asking.SetLimit(maxOldAtOnce)
+	for i, old := range olds {
+		asking.Go(func() error {
+			found[i], errs[i] = c.hasMail(ctx, address, old)
+			return nil
+		})
+	}
+	asking.Wait()
+	for i, old := range olds {
+		switch err := errs[i]; {
+		case found[i]:
 			notices = append(notices, fmt.Sprintf("mail for an old address of yours waits at %s; to get it, run: %s", relayName(address), old.Command(address, c.source.socks)))
 		case errors.Is(err, client.ErrAudience) && wallet.IsListed(wallet.RelaysOf(old.Identity), address):
 			notices = append(notices, fmt.Sprintf("%s is not asked about mail for an old address of yours, because it does not call itself by that URL: "+
@@ -71,12 +85,8 @@ func (c collector) hasMail(ctx context.Context, address string, old wallet.OldId
 	// The relay must not get a proof that it could use at another relay of the old identity.
 	theirs := wallet.RelaysOf(old.Identity)
 	relay.NamedOnly = address != "" && !cli.IsThisMachine(cli.HostOf(address)) && (len(theirs) != 1 || !wallet.IsListed(theirs, address))
-	ofOld := collector{owner: old.Identity, isOld: true, inbox: inbox.Inbox(wallet.MailOf(old.File)), source: source{file: old.File}}
-	relay = relay.WithLosses(func(l status.Losses) { ofOld.warnOfNewLosses(address, l) })
-	proof, err := relay.Prove(ctx, old.Identity)
-	if err == nil {
-		err = relay.Receive(ctx, proof, 0, func(client.Message) error { return errFound })
-	}
+	ofOld := collector{owner: old.Identity, isOld: true, inbox: inbox.Inbox(wallet.MailOf(old.File)), source: source{file: old.File}, losses: c.losses}
+	err = ofOld.withLosses(relay, address).FetchEach(ctx, old.Identity, 0, func(client.Message) error { return errFound })
 	if errors.Is(err, errFound) || errors.Is(err, client.ErrTooLong) {
 		return true, nil
 	}
