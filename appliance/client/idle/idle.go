@@ -17,10 +17,11 @@ import (
 const MinSpeed = 1 << 10
 
 const (
-	// maxBuffered is how many bytes of an upload may still be in the buffers of the system and of a proxy, such as Tor.
-	maxBuffered = 8 << 20
-	// drainedPerTimeout is how many of them must leave within one timeout: 10 KiB per second, if that is a minute.
-	drainedPerTimeout = 600 << 10
+	// maxBuffered is how many bytes of an upload may still be in the buffers of the system and of a proxy, such as Tor,
+	// on a line as slow as MinSpeed. On a faster line, more have the time to leave.
+	maxBuffered = 1 << 20
+	// drainedPerTimeout is how many of them must leave within one timeout: MinSpeed, if that is a minute.
+	drainedPerTimeout = 60 * MinSpeed
 )
 
 // ErrTimeout is the cause of a context that a Timer canceled.
@@ -37,6 +38,7 @@ type Timer struct {
 	left     time.Duration // when the timer was started or paused
 	started  time.Time     // zero while it is paused
 	moved    int64         // bytes since the timeout began
+	wait     time.Duration // that the server was asked for, until its answer begins
 	buffered int64         // bytes of an upload that may not have arrived
 }
 
@@ -50,7 +52,7 @@ func WithTimeout(ctx context.Context, timeout, wait time.Duration) (context.Cont
 		wait = 0
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	t := &Timer{timeout: timeout, cancel: cancel, left: timeout + wait, started: time.Now()}
+	t := &Timer{timeout: timeout, cancel: cancel, wait: wait, left: timeout + wait, started: time.Now()}
 	t.timer = time.AfterFunc(t.left, func() { cancel(ErrTimeout) })
 	return ctx, t
 }
@@ -60,13 +62,15 @@ func (t *Timer) Reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.buffered = 0
-	t.reset()
+	t.wait = 0
+	t.reset(0)
 }
 
-func (t *Timer) reset() {
-	t.left = t.timeout
+// reset starts the timeout anew, and adds extra to it.
+func (t *Timer) reset(extra time.Duration) {
+	t.left = t.timeout + extra
 	t.moved = 0
-	if t.timeout < math.MaxInt64/(1+maxBuffered/drainedPerTimeout) {
+	if t.timeout < math.MaxInt64/(2+maxBuffered/drainedPerTimeout) {
 		t.left += t.timeout * time.Duration(t.buffered/drainedPerTimeout)
 	}
 	if !t.started.IsZero() {
@@ -84,13 +88,9 @@ func (t *Timer) start() {
 func (t *Timer) Progress(bytes int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.progress(bytes)
-}
-
-func (t *Timer) progress(bytes int) {
 	t.moved += int64(bytes)
 	if t.moved >= int64(t.timeout.Seconds()*MinSpeed) {
-		t.reset()
+		t.reset(0)
 	}
 }
 
@@ -135,8 +135,9 @@ func (r reader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Upload is like Reader for the body of a request. Buffers take megabytes at once, and then drain unseen, so the timeout
-// grows with the bytes that were read, until Reset.
+// Upload is like Reader for the body of a request. Each read starts the timeout anew, because the connection has taken
+// all earlier bytes. Buffers take many at once, and then drain unseen, so the timeout grows with the bytes that were
+// read, until Reset.
 func (t *Timer) Upload(r io.Reader) io.Reader { return upload{r, t} }
 
 type upload reader
@@ -146,6 +147,8 @@ func (u upload) Read(p []byte) (int, error) {
 	u.timer.mu.Lock()
 	defer u.timer.mu.Unlock()
 	u.timer.buffered = min(u.timer.buffered+int64(n), maxBuffered)
-	u.timer.progress(n)
+	if n > 0 {
+		u.timer.reset(u.timer.wait)
+	}
 	return n, err
 }

@@ -103,9 +103,9 @@ func TestAnUploadGetsTheTimeToLeaveTheBuffers(t *testing.T) {
 		answered bool
 		want     time.Duration
 	}{
-		{"a small one", 100 << 10, false, time.Minute},
-		{"90 seconds at 20 KiB per second", 1800 << 10, false, 4 * time.Minute},
-		{"more than buffers hold", 32 << 20, false, 14 * time.Minute},
+		{"a small one", 50 << 10, false, time.Minute},
+		{"500 seconds at 1 KiB per second", 500 << 10, false, 9 * time.Minute},
+		{"more than buffers hold", 32 << 20, false, 18 * time.Minute},
 		{"the answer has begun", 1800 << 10, true, time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -122,4 +122,18 @@ func TestAnUploadGetsTheTimeToLeaveTheBuffers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheTimeToConnectIsNotTakenFromAnUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, timer := idle.WithTimeout(t.Context(), time.Minute, 30*time.Second)
+		defer timer.Stop()
+		time.Sleep(50 * time.Second)
+		start := time.Now()
+		io.Copy(io.Discard, timer.Upload(bytes.NewReader(make([]byte, 50<<10))))
+		<-ctx.Done()
+		if took := time.Since(start); took != 90*time.Second {
+			t.Errorf("canceled %v after the upload, want the timeout and the wait", took)
+		}
+	})
 }
