@@ -24,6 +24,7 @@ type request struct {
 	mediaType    string        // of body
 	body         io.Reader     // may be nil
 	size         int64         // of body, in bytes; -1 if unknown
+	isMail       bool          // the body has an envelope
 	again        []byte        // the body once more, for a redirect that keeps it; may be nil
 	maxAnswer    int64         // in bytes
 	wait         time.Duration // how long the relay may wait for mail before it answers
@@ -48,6 +49,12 @@ func (c *Client) open(ctx context.Context, r request) (*answer, error) {
 
 // send does not ask for a 100 Continue, because Archon's gateway answers that with a 502.
 func (c *Client) send(ctx context.Context, r request, timer *idle.Timer) (*http.Response, error) {
+	if r.isMail {
+		var end func()
+		r.body, end = reported(ctx, r.body, true, r.size)
+		defer end()
+		ctx = withSmallBuffer(ctx)
+	}
 	var body io.Reader
 	if r.body != nil {
 		body = timer.Upload(r.body)

@@ -29,11 +29,16 @@ func (c *Client) deliverWith(ctx context.Context, p Proof, endpoint string, enve
 		IDs   []string        `json:"ids"`
 		Error json.RawMessage `json:"error"`
 	}
-	err = c.post(ctx, "/api/v1/deliver", struct {
+	r, err := jsonRequest("/api/v1/deliver", struct {
 		Proof
 		Endpoint string `json:"endpoint"`
 		Message  string `json:"message"`
-	}{p, endpoint, string(envelope)}, &answer)
+	}{p, endpoint, string(envelope)})
+	if err != nil {
+		return nil, err
+	}
+	r.isMail = len(envelope) > 0
+	err = c.call(ctx, r, &answer)
 	if err == nil && answer.IDs == nil && answer.Error != nil {
 		return nil, fmt.Errorf("%w: it has the status 200 and an error", errNotRelay)
 	}

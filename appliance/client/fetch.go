@@ -60,8 +60,10 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 		return err
 	}
 	defer answer.Close()
+	mail, end := reported(ctx, answer, false, -1)
+	defer end()
 	var offered json.RawMessage
-	err = readMessages(answer, c.MaxMessages, c.MaxEnvelope, c.losses, &offered, save)
+	err = readMessages(mail, c.MaxMessages, c.MaxEnvelope, c.losses, &offered, save)
 	if next := (challenge{Audience: p.Audience}); json.Unmarshal(offered, &next.Text) == nil {
 		c.spare.put(did.ID(p.DID), next)
 	}

@@ -74,6 +74,7 @@ func (c *Client) DepositFrom(ctx context.Context, envelope io.Reader, size int64
 		mediaType: envelopeType,
 		body:      envelope,
 		size:      size,
+		isMail:    envelope != nil,
 	}, &answer)
 	if err == nil && len(answer.IDs) == 0 {
 		err = fmt.Errorf("%w: it has no message id", errNotRelay)

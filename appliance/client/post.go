@@ -49,7 +49,7 @@ func (c *Client) postOnce(ctx context.Context, url string, envelope []byte) post
 	defer timer.Stop()
 	res, err := c.send(ctx, request{
 		method: http.MethodPost, url: url, mediaType: envelopeType,
-		body: bytes.NewReader(envelope), size: int64(len(envelope)), again: envelope,
+		body: bytes.NewReader(envelope), size: int64(len(envelope)), again: envelope, isMail: true,
 	}, timer)
 	if err != nil {
 		return posting.Answer{Err: err}

@@ -43,7 +43,7 @@ func (d Deliver) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ids, err := relay.Deliver(ctx, sender, d.Endpoint, envelope)
+	ids, err := relay.Deliver(cli.ShowTransfers(ctx), sender, d.Endpoint, envelope)
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, file.explain(err)))
 	}

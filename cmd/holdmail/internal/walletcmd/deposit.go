@@ -64,7 +64,7 @@ func (d Deposit) Run(ctx context.Context) error {
 		return err
 	}
 	defer envelope.Close()
-	ids, err := relay.DepositFrom(ctx, envelope, envelope.size, client.Labels{Tag: d.Tag, TTL: time.Duration(d.TTL)})
+	ids, err := relay.DepositFrom(cli.ShowTransfers(ctx), envelope, envelope.size, client.Labels{Tag: d.Tag, TTL: time.Duration(d.TTL)})
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, envelope.explain(err)))
 	}

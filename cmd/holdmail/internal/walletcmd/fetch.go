@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -39,12 +40,13 @@ func (f Fetch) Validate() error {
 
 // Run fetches and saves all waiting mail.
 func (f Fetch) Run(ctx context.Context) error {
+	ctx = cli.ShowTransfers(ctx)
 	relays, pickups, err := f.pickups(ctx)
 	if err != nil {
 		return err
 	}
 	if f.Out == "" {
-		return f.run(ctx, relays, pickups, pickup.Lines{Out: os.Stdout}, nil)
+		return f.run(ctx, relays, pickups, printedLines{pickup.Lines{Out: os.Stdout}}, nil)
 	}
 	folder, err := pickup.OpenFolder(f.Out, &savedPaths{})
 	if err != nil {
@@ -59,6 +61,15 @@ func (f Fetch) Run(ctx context.Context) error {
 		err = f.run(ctx, relays, pickups, folder, history)
 	}
 	return cmp.Or(err, folder.Close())
+}
+
+// printedLines prints messages where the progress of their transfer may be shown.
+type printedLines struct{ pickup.Lines }
+
+// Save implements pickup.Store.
+func (l printedLines) Save(m client.Message) error {
+	defer cli.HideTransfers()()
+	return l.Lines.Save(m)
 }
 
 // pickups returns a Pickup for each relay of a list: the --relay flags, or else the identity's

@@ -16,5 +16,6 @@ func (s *savedPaths) Write(line []byte) (int, error) {
 		s.checked = true
 		cli.WarnIfReadable(strings.TrimSuffix(string(line), "\n"))
 	}
+	defer cli.HideTransfers()()
 	return os.Stdout.Write(line)
 }

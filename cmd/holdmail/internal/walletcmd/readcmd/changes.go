@@ -3,7 +3,6 @@ package readcmd
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -80,6 +79,6 @@ func (c collector) reload(w *warnings) (_ collector, changed bool, err error) {
 	}
 	c.owner = saved
 	c.relays = relays
-	fmt.Fprintln(os.Stderr, "holdmail: the list of relays has changed; fetching from", terminal.Line(relayName(strings.Join(relays, ", "))))
+	cli.Tell("the list of relays has changed; fetching from %s", terminal.Line(relayName(strings.Join(relays, ", "))))
 	return c, true, nil
 }

@@ -81,6 +81,7 @@ func (d *display) show(e inbox.Entry) error {
 		d.warned = d.warned || a.Path != "" && cli.WarnIfReadable(a.Path)
 	}
 	d.shown++
+	defer cli.HideTransfers()()
 	if d.flags.JSON {
 		return l.WriteJSON(os.Stdout)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -40,7 +39,7 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 		c.places.put(mailbox, place{s.after, from.since})
 	}
 	if s.forWallet > 0 {
-		fmt.Fprintf(os.Stderr, "holdmail: new messages that stay at the relay for your wallet: %d\n", s.forWallet)
+		cli.Tell("new messages that stay at the relay for your wallet: %d", s.forWallet)
 	}
 	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk {
 		return fmt.Errorf("mail stays at the relay, because it cannot be saved: %w", err)

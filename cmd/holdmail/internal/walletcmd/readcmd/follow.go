@@ -3,13 +3,10 @@ package readcmd
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -134,7 +131,7 @@ func retryAfter(err error) time.Duration {
 func report(relay string, before, err error) {
 	switch {
 	case err == nil && before != nil:
-		fmt.Fprintf(os.Stderr, "holdmail: fetching from %s works again\n", terminal.Text(relay))
+		cli.Tell("fetching from %s works again", relay)
 	case err != nil && (before == nil || cli.ExitCode(err) != cli.ExitLater && before.Error() != err.Error()):
 		cli.Warn("fetching from %s failed, retrying: %v", relay, err)
 	}

@@ -58,6 +58,7 @@ func (r Read) Validate() error {
 // Run prints the mail, and tries the letters in the outbox again.
 func (r Read) Run(ctx context.Context) error {
 	debug.SetGCPercent(wallet.FrugalGC)
+	ctx = cli.ShowTransfers(ctx)
 	p := sendcmd.NewRetrier(r.CorrespondentFlags)
 	if r.Follow {
 		var running sync.WaitGroup

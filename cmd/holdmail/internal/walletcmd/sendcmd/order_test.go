@@ -145,7 +145,7 @@ func TestSendRetriesTheOlderLetterInPlaceOfItsOwn(t *testing.T) {
 	leave(t, p.letter(2))
 	older := p.retrier().entries()[0]
 	o := outgoing{letter: older.Letter, envelope: make([]byte, older.Size)}
-	o.Patience = 10 * time.Second
+	o.Until = time.Now().Add(time.Hour)
 	o.Pause = func(context.Context, time.Duration, error) error {
 		p.theirs.answer.Store(stored)
 		return nil
@@ -155,9 +155,6 @@ func TestSendRetriesTheOlderLetterInPlaceOfItsOwn(t *testing.T) {
 		return err
 	})
 	p.wantPosts(t, 2, 2)
-	if o.Patience != 9*time.Second {
-		t.Errorf("%v of --retry are left, want 9s", o.Patience)
-	}
 }
 
 func TestALetterBehindOneForTorDoesNotGoThroughTheOwnRelay(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -37,7 +38,8 @@ type outgoing struct {
 	earlier  outbox.Letter // that this one repeats; it has no state if there is none
 }
 
-// send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and all others last.
+// send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and newer ones
+// last. Letters to others go meanwhile, so that neither waits for the other's relay.
 func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	box, id := o.place(p)
 	o.slot, o.unkept = awaitSlot(ctx, box, id)
@@ -49,6 +51,11 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	isOlder := func(l outbox.Letter) bool {
 		return l.ID != id && isForRecipient(l) && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
 	}
+	others := p
+	others.until = o.Until
+	var meanwhile sync.WaitGroup
+	defer meanwhile.Wait()
+	meanwhile.Go(func() { others.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isForRecipient(l) }) })
 	var left queue
 	if err == nil {
 		left, err = o.sendOlder(ctx, p, isOlder)
@@ -63,8 +70,9 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	// The other letters need the memory.
 	o.draft = draft{}
 	o.envelope = nil
-	newerMayGo := err == nil && len(left) == 0
-	p.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isOlder(l) && (newerMayGo || !isForRecipient(l)) })
+	if err == nil && len(left) == 0 {
+		others.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && isForRecipient(l) && !isOlder(l) })
+	}
 	return err
 }
 
@@ -155,7 +163,7 @@ func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
 		way.Own = o.earlier.Way.Own
 		way.OnlyOnion = way.OnlyOnion || o.earlier.Way.OnlyOnion
 		c := newLetterSender(ctx, way, self)
-		c.Patience = o.Patience
+		c.Until = o.Until
 		c.Pause = o.Pause
 		o.letterSender = c
 	}
@@ -221,6 +229,7 @@ func (o *outgoing) settle(ctx context.Context, err error) error {
 
 // confirm says that the letter has arrived, and only then forgets it: a closed terminal leaves it for a repeat.
 func (o *outgoing) confirm() error {
+	defer cli.HideTransfers()()
 	warnOfLoopback(o.Sender, o.to.DID)
 	if _, err := fmt.Println("sent to", cmp.Or(o.to.Name, string(o.to.DID))); err != nil {
 		return err
@@ -263,7 +272,7 @@ func awaitSlot(ctx context.Context, box outbox.Outbox, id string) (*outbox.Slot,
 			return slot, err
 		}
 		if waited == patience {
-			tell("%v; waiting for it", err)
+			cli.Tell("%v; waiting for it", err)
 		}
 		if err := transport.Sleep(ctx, pause); err != nil {
 			return nil, err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
@@ -17,6 +18,10 @@ type Retrier struct {
 	mail         string // the folder of --mail, or ""
 	socks        string // of the present command
 	offline      bool
+	// until, if it is not zero, is the time after which a try does not begin if it has had to wait for a failed one.
+	until time.Time
+	// pausesSilent makes a letter pause whose try has held up the command.
+	pausesSilent bool
 }
 
 // NewRetrier returns the Retrier for the outbox that the flags name.

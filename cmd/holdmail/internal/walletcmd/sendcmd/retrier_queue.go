@@ -24,6 +24,7 @@ const maxQueues = 4
 
 var (
 	errOffline  = errors.New("this command sends nothing")
+	errLate     = errors.New("the time of --retry has passed before its turn")
 	errNoSender = errors.New("the identity that has written it is missing: name its file with --identity")
 )
 
@@ -72,11 +73,14 @@ func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	cli.WarnEach(notes)
 	var running sync.WaitGroup
 	turns := make(chan struct{}, maxQueues)
-	for _, q := range queues {
+	p.pausesSilent = true
+	for i, q := range queues {
 		turns <- struct{}{}
 		running.Go(func() {
 			defer func() { <-turns }()
-			if left := p.tryQueue(ctx, q); ctx.Err() == nil {
+			if i >= maxQueues && p.isLate() {
+				delay{left: q, why: errLate}.warn()
+			} else if left := p.tryQueue(ctx, q); ctx.Err() == nil {
 				delayOf(left).warn()
 			}
 		})
@@ -149,6 +153,8 @@ func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 	for _, e := range q {
 		if obstacle, found := left.obstacleOf(e); found {
 			e.why = obstacle.why
+		} else if len(left) > 0 && p.isLate() {
+			e.why = cli.Temporary(errLate)
 		} else {
 			e.why = p.takeTurn(ctx, e)
 		}
@@ -158,6 +164,8 @@ func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 	}
 	return left
 }
+
+func (p Retrier) isLate() bool { return !p.until.IsZero() && time.Now().After(p.until) }
 
 // takeTurn tries a letter if it is due, and gives it up if that was its last try. It returns an error if the letter waits on.
 func (p Retrier) takeTurn(ctx context.Context, e entry) error {
@@ -238,15 +246,20 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, enve
 		giveUp(slot, e, "the recipient has changed their keys, and could not open it")
 		return nil
 	}
+	start := time.Now()
 	err = c.deliver(ctx, party, envelope)
 	switch {
 	case err == nil:
-		tell("%s has been sent from the outbox", e)
+		cli.Tell("%s has been sent from the outbox", e)
 		finish(slot, e, outbox.Sent, "")
 	case transport.FailureIn(err).Verdict == transport.RefusedForGood:
 		giveUp(slot, e, err.Error())
 	default:
-		if e.NextTry = nextTry(e.Since, len(envelope), err, time.Now()); !e.NextTry.IsZero() {
+		e.NextTry = nextTry(e.Since, len(envelope), err, time.Now())
+		if p.pausesSilent && e.NextTry.IsZero() && ctx.Err() == nil {
+			e.NextTry = nextTryAfterSilence(e.Since, start, time.Now())
+		}
+		if !e.NextTry.IsZero() {
 			slot.Save(e.Letter, envelope) // a failure only costs another upload
 		}
 		return err

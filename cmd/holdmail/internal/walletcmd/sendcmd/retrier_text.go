@@ -3,7 +3,6 @@ package sendcmd
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -12,11 +11,6 @@ import (
 
 // shortID is how many characters of its id name a letter.
 const shortID = 8
-
-// tell prints news that is no warning on standard error.
-func tell(format string, args ...any) {
-	fmt.Fprintln(os.Stderr, "holdmail:", terminal.Text(fmt.Sprintf(format, args...)))
-}
 
 func dateOf(t time.Time) string { return t.Local().Format("2006-01-02 at 15:04 MST") }
 

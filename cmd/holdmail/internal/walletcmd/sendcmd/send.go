@@ -30,7 +30,7 @@ type Send struct {
 	Attach    []string       `sep:"none" placeholder:"FILE" help:"File to send with the text. Repeat the flag for several."`
 	Anonymous bool           `help:"Hide the sender from the recipient. This needs no identity."`
 	Via       string         `placeholder:"URL" help:"URL of your relay, to have it deliver the message."`
-	Retry     config.Seconds `default:"10" placeholder:"SECONDS" help:"Total time to wait between retries if the relay is down or busy, before the message goes into the outbox; the default is ${default}."`
+	Retry     config.Seconds `default:"10" placeholder:"SECONDS" help:"For how long to begin new tries if the relay is down or busy, before the message goes into the outbox; the default is ${default}. A try that has begun is not cut short."`
 	NoOutbox  bool           `env:"HOLDMAIL_SEND_NO_OUTBOX" help:"Leave nothing in the outbox if the message cannot be delivered now. For scripts that retry by themselves."`
 	wallet.CorrespondentFlags
 }
@@ -52,6 +52,7 @@ func (s Send) Validate() error {
 // Run prints one line once the recipient's relay has the message. It also tries the letters in the outbox again.
 func (s Send) Run(ctx context.Context) error {
 	debug.SetGCPercent(wallet.FrugalGC)
+	ctx = cli.ShowTransfers(ctx)
 	to, err := s.recipient()
 	if err != nil {
 		return err
@@ -66,9 +67,11 @@ func (s Send) Run(ctx context.Context) error {
 	if o.unknown != nil && (ctx.Err() != nil || cli.ExitCode(o.unknown) != cli.ExitLater) {
 		return cli.Interrupted(ctx, o.unknown)
 	}
+	typing := time.Now()
 	if o.draft, err = readDraft(ctx, s.Text, s.Attach); err != nil {
 		return err
 	}
+	o.Until = o.Until.Add(time.Since(typing)) // the time to write the message does not count
 	if o.mail, err = s.Inbox(); err != nil {
 		return err
 	}
@@ -104,7 +107,7 @@ func (s Send) letterSender(ctx context.Context, to contacts.Contact) (letterSend
 		way.Via = via.String()
 	}
 	c := newLetterSender(ctx, way, self)
-	c.Patience = time.Duration(s.Retry) * time.Second
+	c.Until = time.Now().Add(time.Duration(s.Retry) * time.Second)
 	c.Pause = pause
 	return c, nil
 }
@@ -124,7 +127,9 @@ func (s Send) self() (*identity.Identity, error) {
 // pause waits before a retry, and tells a person why.
 func pause(ctx context.Context, d time.Duration, why error) error {
 	if cli.IsTerminal(os.Stderr) {
+		show := cli.HideTransfers()
 		fmt.Fprintf(os.Stderr, "%s; retrying in %v\n", terminal.Text(why.Error()), d)
+		show()
 	}
 	return transport.Sleep(ctx, d)
 }

@@ -17,7 +17,7 @@ type Sender struct {
 	Via      string             // the relay that delivers all envelopes, or ""
 	Fallback string             // the relay that delivers to onion addresses if this machine has no Tor, or ""
 	Private  bool               // allows all endpoints in the sender's network
-	Patience time.Duration      // the sum of the pauses between tries
+	Until    time.Time          // after which only a first try begins
 	// Unwrapped is the size of the recipient's own envelope, in bytes, if Send gets it inside forwards for mediators. Less
 	// fits then.
 	Unwrapped int
@@ -33,21 +33,26 @@ func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) erro
 	return s.Retry(ctx, func() error { return s.try(ctx, endpoint, envelope).result() })
 }
 
-// Retry calls try again while its error is temporary. It takes the pauses from s.Patience.
-func (s *Sender) Retry(ctx context.Context, try func() error) error {
+// Retry calls try again while its error is temporary. The first try always runs, no other begins after s.Until, and
+// none is cut short.
+func (s Sender) Retry(ctx context.Context, try func() error) error {
 	for backoff := time.Second; ; backoff = min(2*backoff, time.Minute) {
 		err := try()
 		if err == nil || ctx.Err() != nil {
 			return cli.Interrupted(ctx, err)
 		}
-		wait := max(FailureIn(err).Wait, backoff)
-		if cli.ExitCode(err) != cli.ExitLater || errors.Is(err, ErrNoTor) || wait > s.Patience {
+		left := time.Until(s.Until)
+		wait := backoff
+		if backoff == time.Second { // a single second still has room for one retry
+			wait = min(backoff, (left / 2).Round(time.Millisecond))
+		}
+		wait = max(wait, FailureIn(err).Wait)
+		if cli.ExitCode(err) != cli.ExitLater || errors.Is(err, ErrNoTor) || wait >= left {
 			return err
 		}
 		if err := s.Pause(ctx, wait, err); err != nil {
 			return err
 		}
-		s.Patience -= wait
 	}
 }
 

@@ -74,7 +74,10 @@ func TestSendFollowsTheAnswers(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			url, _ := replying(t, tt.replies)
 			var pauses []time.Duration
-			way := Sender{Identity: sender, Private: true, Patience: 10 * s, Pause: func(_ context.Context, d time.Duration, _ error) error {
+			way := Sender{Identity: sender, Private: true, Until: time.Now().Add(time.Hour), Pause: func(_ context.Context, d time.Duration, why error) error {
+				if d > 4*s { // the last error stands
+					return why
+				}
 				pauses = append(pauses, d)
 				return nil
 			}}
