@@ -87,6 +87,10 @@ func (c *Client) send(ctx context.Context, r request, timer *idle.Timer) (*http.
 	return res, nil
 }
 
+// maxRead is how many bytes of an answer are read at once. net/http fills the whole buffer from a large chunk before it
+// returns, which would hide from the timer that the answer moves.
+const maxRead = 32 << 10
+
 // answer reads the body of an answer, up to max bytes.
 type answer struct {
 	ctx       context.Context // of the call, for the cause of an error
@@ -97,7 +101,7 @@ type answer struct {
 
 // Read implements io.Reader. More than max bytes are an error.
 func (a *answer) Read(p []byte) (int, error) {
-	p = p[:min(int64(len(p)), a.left+1)] // one byte more shows that the answer is too long
+	p = p[:min(int64(len(p)), a.left+1, maxRead)] // one byte more shows that the answer is too long
 	a.timer.Resume()
 	n, err := a.body.Read(p)
 	a.timer.Progress(n)

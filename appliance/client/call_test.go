@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -122,4 +123,32 @@ func TestTemporary(t *testing.T) {
 	if err := newClient(t, "http://127.0.0.1:1").Health(t.Context()); !client.Temporary(err) {
 		t.Errorf("connection refused: %v is not temporary", err)
 	}
+}
+
+// oneChunk is a relay whose answer comes at 4 KiB a second. Like a chunk of HTTP, it fills the buffer of each read.
+type oneChunk struct{ io.Reader }
+
+func (c oneChunk) RoundTrip(r *http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(slowBody{r.Context(), c.Reader})}, nil
+}
+
+type slowBody struct {
+	ctx context.Context
+	io.Reader
+}
+
+func (b slowBody) Read(p []byte) (int, error) {
+	n, err := b.Reader.Read(p)
+	time.Sleep(time.Duration(n) * time.Second / (4 << 10))
+	return n, cmp.Or(context.Cause(b.ctx), err)
+}
+
+func TestALargeMessageArrivesOnASlowLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClient(t, "http://relay.example")
+		c.HTTP.Transport = oneChunk{strings.NewReader(`{"messages":[{"id":"a","message":"` + strings.Repeat("m", 2<<20) + `"}]}`)}
+		if _, err := c.FetchWith(t.Context(), client.Proof{}); err != nil {
+			t.Errorf("FetchWith: %v, want the message", err)
+		}
+	})
 }
