@@ -134,13 +134,25 @@ func (c *Courier) Get(ctx context.Context, from Endpoint, mediaTypes string, acc
 // dial opens a connection without TLS.
 type dial func(ctx context.Context, to Endpoint) (net.Conn, error)
 
-// minStreamSpeed is how many bytes of a Stream add a second to the timeout of its request.
-const minStreamSpeed = 64 << 10
+// How many bytes of a body add a second to the timeout of its request.
+const (
+	minSpeed    = 64 << 10
+	minTorSpeed = 4 << 10
+)
+
+// uploadTime returns what the size of m adds to the timeout of its request.
+func (c *Courier) uploadTime(to Endpoint, m Message) time.Duration {
+	speed := int64(minSpeed)
+	if to.Onion() || c.options.OnlyTor {
+		speed = minTorSpeed
+	}
+	return time.Duration(max(m.StreamBytes, int64(len(m.Body)))/speed) * time.Second
+}
 
 // exchange posts m where m.Choose says. Without that it posts to one target after the other, until
 // one answers with another status than 404 and 405.
 func (c *Courier) exchange(ctx context.Context, timeouts Timeouts, by dial, to Endpoint, m Message) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeouts.Total+time.Duration(m.StreamBytes/minStreamSpeed)*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, timeouts.Total+c.uploadTime(to, m))
 	defer cancel()
 	post := func(path posting.Path) posting.Answer {
 		return c.postTo(ctx, timeouts.Connect, by, to.Below(string(path)), m)

@@ -95,3 +95,13 @@ func TestRulesHoldThroughTor(t *testing.T) {
 		t.Errorf("Tor was asked for %q", host)
 	}
 }
+
+func TestALargeBodyHasMoreTimeThroughTor(t *testing.T) {
+	ca, tor, _ := farAway(t, http.StatusOK)
+	c := egress.NewCourier(egress.Options{Proxy: tor, OnlyTor: true, TLS: ca.trust(), Onion: egress.Timeouts{Connect: time.Minute, Total: 1}})
+	accept := egress.Target{Accept: func(int, []byte) error { return nil }}
+	m := egress.Message{Body: make([]byte, 63<<10), Targets: []egress.Target{accept}, Progress: func(int) {}}
+	if err := c.Send(t.Context(), egress.Endpoint{Scheme: "https", Host: "far.example", Port: 443}, m); err != nil {
+		t.Error(err)
+	}
+}

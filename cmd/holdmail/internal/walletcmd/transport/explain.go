@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // relay names the relay that the error of a call is about.
@@ -33,6 +34,8 @@ func (c call) explain(verdict Verdict) error {
 		return fmt.Errorf("%s refused the message (%s)", c.relay(), quote(answer))
 	case verdict == RefusedForNow || client.Temporary(answer):
 		return c.explainDelay(answer)
+	case c.byExit && c.via == "" && answer.Status == http.StatusForbidden:
+		return fmt.Errorf("%s cannot be reached: the answer (%s) may be from a proxy in front of it that refuses Tor; %s", c.relay(), quote(answer), cli.AllowDirect)
 	case c.passedOn:
 		return fmt.Errorf("%s has not taken the message: your relay got %s, and does not say that this answer is the relay's own", c.relay(), quote(answer))
 	}

@@ -15,7 +15,7 @@ type Sender struct {
 	Identity *identity.Identity // proves itself to Via and Fallback; may be nil without them
 	Own      []string           // the sender's relays, which may be at private addresses
 	Via      string             // the relay that delivers all envelopes, or ""
-	Fallback string             // the relay that delivers to onion addresses if this machine has no Tor, or ""
+	Fallback string             // the relay that delivers what needs Tor if this machine has none, or ""
 	Private  bool               // allows all endpoints in the sender's network
 	Until    time.Time          // after which only a first try begins
 	// Unwrapped is the size of the recipient's own envelope, in bytes, if Send gets it inside forwards for mediators. Less
@@ -47,7 +47,7 @@ func (s Sender) Retry(ctx context.Context, try func() error) error {
 			wait = min(backoff, (left / 2).Round(time.Millisecond))
 		}
 		wait = max(wait, FailureIn(err).Wait)
-		if cli.ExitCode(err) != cli.ExitLater || errors.Is(err, ErrNoTor) || wait >= left {
+		if cli.ExitCode(err) != cli.ExitLater || errors.Is(err, cli.ErrNoTor) || wait >= left {
 			return err
 		}
 		if err := s.Pause(ctx, wait, err); err != nil {
@@ -59,11 +59,12 @@ func (s Sender) Retry(ctx context.Context, try func() error) error {
 // try posts the envelope once.
 func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) call {
 	c := call{endpoint: endpoint, size: messageSize{posted: int64(len(envelope)), unwrapped: int64(s.Unwrapped)}}
+	c.byExit = s.RuleFor(endpoint).NeedsTor(cli.HostOf(endpoint)) && !s.RuleFor(endpoint).Always
 	if s.Via != "" {
 		return s.callVia(ctx, s.Via, c, envelope)
 	}
 	c.err = s.post(ctx, endpoint, envelope)
-	if errors.Is(c.err, ErrNoTor) && s.Fallback != "" {
+	if errors.Is(c.err, cli.ErrNoTor) && s.Fallback != "" {
 		return s.fallBack(ctx, c, envelope)
 	}
 	return c

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -207,5 +208,14 @@ func TestAnUntrustedCertificateIsNotTriedAgain(t *testing.T) {
 	err := Sender{Private: true}.Send(t.Context(), server.URL, []byte("{}"))
 	if err == nil || cli.ExitCode(err) != cli.ExitFailed || !strings.Contains(err.Error(), "is not trusted") {
 		t.Errorf("Send = %v, want a lasting error about the certificate", err)
+	}
+}
+
+func TestA403ForAnExitOfTorNamesTheSetting(t *testing.T) {
+	for _, byExit := range []bool{false, true} {
+		err := call{endpoint: "https://relay.example", byExit: byExit, err: &client.Error{Status: http.StatusForbidden}}.result()
+		if strings.Contains(err.Error(), "HOLDMAIL_HIDE_IP=off") != byExit {
+			t.Errorf("through an exit = %v: %v", byExit, err)
+		}
 	}
 }

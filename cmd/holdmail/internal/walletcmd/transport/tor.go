@@ -14,9 +14,6 @@ import (
 
 const errOnionName forbidden = "the onion name is mistyped: want 56 characters and .onion, with the right checksum"
 
-// ErrNoTor is cli.ErrNoTor.
-var ErrNoTor = cli.ErrNoTor
-
 // Apart returns a network in which no client shares a Tor circuit with another. A relay then cannot link an
 // anonymous message to a fetch from the same machine.
 func (n Network) Apart() Network {

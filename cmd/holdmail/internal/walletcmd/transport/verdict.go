@@ -69,6 +69,7 @@ type call struct {
 	endpoint string // of the recipient
 	via      string // the sender's relay, if err is about that one
 	passedOn bool   // the sender's relay has got the answer in err
+	byExit   bool   // the endpoint is called through Tor only because the sender has an onion address
 	size     messageSize
 	err      error
 }

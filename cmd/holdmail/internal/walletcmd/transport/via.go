@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
@@ -40,7 +41,7 @@ func (s Sender) fallBack(ctx context.Context, direct call, envelope []byte) call
 	if c.err == nil || c.passedOn {
 		return c
 	}
-	if errors.Is(c.err, ErrNoTor) { // the sender's relay has an onion address too
+	if errors.Is(c.err, cli.ErrNoTor) { // the sender's relay has an onion address too
 		return direct
 	}
 	if answer, ok := errors.AsType[*client.Error](c.err); ok && isTooLarge(answer) {
