@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -36,8 +37,8 @@ func startSOCKS(t testing.TB, service string) (address string, names chan string
 	return l.Addr().String(), names
 }
 
-func serveSOCKS(conn net.Conn, service string, names chan<- string) {
-	defer conn.Close()
+// acceptSOCKS reads the request of a SOCKS5 client, and returns the name or address and the port that it asks for.
+func acceptSOCKS(conn net.Conn) (host, port string) {
 	read := func(n byte) []byte {
 		b := make([]byte, n)
 		io.ReadFull(conn, b)
@@ -51,8 +52,22 @@ func serveSOCKS(conn net.Conn, service string, names chan<- string) {
 	} else {
 		conn.Write([]byte{5, 0})
 	}
-	names <- string(read(read(5)[4]))
-	read(2) // port
+	switch kind := read(4)[3]; kind {
+	case 1:
+		host = net.IP(read(net.IPv4len)).String()
+	case 4:
+		host = net.IP(read(net.IPv6len)).String()
+	default:
+		host = string(read(read(1)[0]))
+	}
+	number := read(2)
+	return host, strconv.Itoa(int(number[0])<<8 | int(number[1]))
+}
+
+func serveSOCKS(conn net.Conn, service string, names chan<- string) {
+	defer conn.Close()
+	name, _ := acceptSOCKS(conn)
+	names <- name
 	if service == "" {
 		conn.Write([]byte{5, 0xF0, 0, 1, 0, 0, 0, 0, 0, 0})
 		return

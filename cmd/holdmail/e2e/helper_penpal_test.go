@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,9 +19,10 @@ import (
 
 // penPal is a person who uses send and read.
 type penPal struct {
-	DID  did.ID
-	home string
-	env  []string
+	DID     did.ID
+	home    string
+	env     []string
+	machine []string // the command that runs a program on the person's machine; nil is this one
 }
 
 // newPenPal returns a person without an identity, on a machine without a relay, Tor and a Gatekeeper.
@@ -45,7 +47,8 @@ func (p *penPal) at(t testing.TB, relay string, flags ...string) *penPal {
 func (p *penPal) path(name string) string { return filepath.Join(p.home, ".config/holdmail", name) }
 
 func (p *penPal) command(args ...string) *exec.Cmd {
-	cmd := exec.Command(tested, args...)
+	all := slices.Concat(p.machine, []string{tested}, args)
+	cmd := exec.Command(all[0], all[1:]...)
 	cmd.Dir, cmd.Env = p.home, append(os.Environ(), p.env...)
 	return cmd
 }

@@ -84,7 +84,7 @@ func (r *relay) wantDNSPersona(t *testing.T, want personaState) {
 }
 
 // checkDNSPersonas gets all challenges from one relay, and uses them at another one with the same store.
-func checkDNSPersonas(t *testing.T, dns *txtServer, first, second *relay) {
+func checkDNSPersonas(t *testing.T, dns *nameServer, first, second *relay) {
 	ann, bob := withCacheAt(t, first), withCacheAt(t, first)
 	c := ann.claimDomain(t, first, "register_persona")
 	missing := c.verify(t, second)

@@ -20,21 +20,25 @@ import (
 
 // Network is a Tor network with three authorities and three relays.
 type Network struct {
+	Nodes string // more lines for the torrc of each node; set it before Start
 	Torrc string // lines that make a Tor part of the network
 
 	dir   string // has a folder for each node
 	nodes []*Process
 }
 
-// Await waits until the consensus has all nodes: a client that reads an earlier one
+// Ready reports whether the consensus has all nodes: a client that reads an earlier one
 // knows too few relays to reach an onion service for a long time.
+func (n *Network) Ready() (ready bool, reason string) {
+	consensus, err := os.ReadFile(filepath.Join(n.dir, "authority0", "cached-microdesc-consensus"))
+	known := strings.Count(string(consensus), "\nr ")
+	return known == len(n.nodes), fmt.Sprintf("the consensus knows %d nodes of %d (%v)", known, len(n.nodes), err)
+}
+
+// Await waits until the network is ready.
 func (n *Network) Await(t testing.TB) {
 	t.Helper()
-	poll.Until(t, 2*time.Minute, func() (bool, string) {
-		consensus, err := os.ReadFile(filepath.Join(n.dir, "authority0", "cached-microdesc-consensus"))
-		known := strings.Count(string(consensus), "\nr ")
-		return known == len(n.nodes), fmt.Sprintf("the consensus knows %d nodes of %d (%v)", known, len(n.nodes), err)
-	})
+	poll.Until(t, 2*time.Minute, n.Ready)
 }
 
 // Start creates the authorities, which every node must know, and starts all nodes in dir. findPort returns another
@@ -66,7 +70,7 @@ func (n *Network) Start(dir string, findPort func() (string, error)) error {
 
 func (n *Network) run(name, lines string) error {
 	dir := filepath.Join(n.dir, name)
-	node, err := Run(dir, n.Torrc+"Nickname "+name+"\nDataDirectory "+dir+"\n"+lines)
+	node, err := Run(dir, n.Torrc+"Nickname "+name+"\nDataDirectory "+dir+"\n"+lines+n.Nodes)
 	if err == nil {
 		n.nodes = append(n.nodes, node)
 	}
