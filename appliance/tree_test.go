@@ -62,7 +62,7 @@ func layers() [][]string {
 		{"cmd/holdmail/internal/walletcmd/identitycmd", "cmd/holdmail/internal/walletcmd/readcmd"},
 		{"cmd/holdmail/internal/datacmd", "cmd/holdmail/internal/homecmd", "cmd/holdmail/internal/torcmd", "cmd/holdmail/internal/walletcmd"},
 		{"cmd/holdmail/internal/backupcmd", "cmd/holdmail/internal/guide", "cmd/holdmail/internal/takeover", "cmd/holdmail/internal/relaycmd"},
-		{"cmd/holdmail", "cmd/holdmail/e2e"},
+		{"cmd/holdmail", "cmd/holdmail/e2e", "cmd/holdmail/e2e/internal/runtornet"},
 		// The deprecated packages are last, so that the program cannot import them.
 		{"appliance/delivery", "appliance/identity", "appliance/pairing", "appliance/pickup", "appliance/pull/ledger", "appliance/seal", "storage/memory"},
 		{"appliance/pull"},

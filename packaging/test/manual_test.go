@@ -25,7 +25,7 @@ type example struct {
 var (
 	exampleLine = regexp.MustCompile(`^(pi|ben|desk|new)\$ (.*)`)
 	// abbreviated matches a long random word of which the manual shows the start. The same start means the same word.
-	abbreviated = regexp.MustCompile(`(did:peer:2\.|hm1\.|AGE-SECRET-KEY-1|https://mail\.example\.org/hooks/)\w+\.\.\.`)
+	abbreviated = regexp.MustCompile(`(did:peer:2\.|hm1\.|AGE-SECRET-KEY-1|https://mail\.example\.org/hooks/)\w+\.\.\.|\w+\.\.\.onion`)
 	// varying matches what differs from run to run: dates, times, durations, sizes, versions and random ids.
 	varying = regexp.MustCompile(`\d{4}-\d\d-\d\d|\w{3} [ \d]\d \d\d:\d\d:\d\d|\d\d:\d\d(:\d\d)?( [A-Z]{3,4})?|\b[\d.]+(µs|ms|s|m)\b|\b[\d.]+ (bytes|[KMGT]iB)|\b[0-9a-f]{7,16}\b|` +
 		recoveryPhrase.String())
@@ -107,7 +107,11 @@ func (r *reader) try(s session, e *example) error {
 func (r *reader) matches(shown, out string) bool {
 	for _, short := range abbreviated.FindAllStringSubmatch(shown, -1) {
 		if r.words[short[0]] == "" {
-			for _, word := range regexp.MustCompile(regexp.QuoteMeta(short[1])+`[\w.-]*[\w-]`).FindAllString(out, -1) {
+			whole := regexp.QuoteMeta(short[1]) + `[\w.-]*[\w-]`
+			if strings.HasSuffix(short[0], ".onion") {
+				whole = `\w{56}\.onion`
+			}
+			for _, word := range regexp.MustCompile(whole).FindAllString(out, -1) {
 				if !slices.Contains(slices.Collect(maps.Values(r.words)), word) {
 					r.words[short[0]] = word
 					break
@@ -135,7 +139,7 @@ func TestTheManual(t *testing.T) {
 	defer func() { t.Log("the terminals have shown:\n" + screen.String()) }()
 	terminals := map[string]session{"pi": pi.login(t, &screen), "ben": pi.loginAs(t, "ben", &screen), "desk": pi.loginAs(t, "desk", &screen)}
 	r, toHappen := reader{words: map[string]string{}}, happenings()
-	for _, e := range manualExamples(t) {
+	for _, e := range slices.DeleteFunc(manualExamples(t), (*example).isForTor) {
 		if script, due := toHappen[e.section]; due {
 			pi.run(t, script)
 			delete(toHappen, e.section)
