@@ -19,17 +19,28 @@ import (
 type namespace struct {
 	name       string
 	resolvConf string // the file that its programs see as /etc/resolv.conf
+	hosts      string // and as /etc/hosts
 }
 
 func newNamespace(t testing.TB, nameServer string) namespace {
 	t.Helper()
-	n := namespace{fmt.Sprintf("holdmail-n-%d-%d", os.Getpid(), networks.Add(1)), filepath.Join(t.TempDir(), "resolv.conf")}
+	dir := t.TempDir()
+	n := namespace{fmt.Sprintf("holdmail-n-%d-%d", os.Getpid(), networks.Add(1)), filepath.Join(dir, "resolv.conf"), filepath.Join(dir, "hosts")}
 	if err := os.WriteFile(n.resolvConf, []byte("nameserver "+nameServer+"\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
+	n.nameItself(t)
 	mustIP(t, "netns", "add", n.name)
 	t.Cleanup(func() { mustIP(t, "netns", "delete", n.name) })
 	return n
+}
+
+// nameItself writes a hosts file in which the names mean this machine.
+func (n namespace) nameItself(t testing.TB, names ...string) {
+	t.Helper()
+	if err := os.WriteFile(n.hosts, []byte("127.0.0.1 localhost "+strings.Join(names, " ")+"\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // configure runs commands of ip on the machine.
@@ -42,7 +53,8 @@ func (n namespace) configure(t testing.TB, commands ...string) {
 
 // command returns the words that run a program on the machine.
 func (n namespace) command(program ...string) []string {
-	return slices.Concat([]string{"ip", "netns", "exec", n.name, "sh", "-ec", `mount --bind "$0" /etc/resolv.conf; exec "$@"`, n.resolvConf}, program)
+	const script = `mount --bind "$0" /etc/resolv.conf; mount --bind "$1" /etc/hosts; shift; exec "$@"`
+	return slices.Concat([]string{"ip", "netns", "exec", n.name, "sh", "-ec", script, n.resolvConf, n.hosts}, program)
 }
 
 // within calls open on the machine n. The sockets, files of /proc and processes that open creates belong to n.

@@ -4,8 +4,10 @@ package e2e
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -26,6 +28,7 @@ func relayFeatures() []feature {
 		{"proof by did:web", callsInternet, proofBy("web", wallet.webDocument, "HOLDMAIL_RESOLVERS=web")},
 		{"proof by a Gatekeeper", callsInternet, proofBy("cid", wallet.document, "ARCHON_GATEKEEPER_URL="+outsideGatekeeper)},
 		{"call to a node", callsInternet, callToNode},
+		{"domain in the hosts file", callsNobody, domainAtHome},
 	}
 }
 
@@ -85,6 +88,27 @@ func callToNode(t *testing.T, h *household) {
 	})
 	if want := "hyperswarm"; !strings.Contains(string(a.Body), want) {
 		t.Errorf("the answer is %s, want the node's with %q", a.Body, want)
+	}
+}
+
+// The operator has chosen the node. A client names the same host, and must not get there.
+func domainAtHome(t *testing.T, h *household) {
+	const domain = "nas.example"
+	h.nameItself(t, domain)
+	var calls atomic.Int32
+	serveTLS(t, h.listen(t, "127.0.0.1:443"), h.outside.ca.issue(t, domain), func(w http.ResponseWriter, _ *http.Request) {
+		calls.Add(1)
+		w.Header().Set("Content-Type", "application/json")
+		io.WriteString(w, "[]")
+	})
+	r := h.start(t, "HOLDMAIL_NODE_URL=https://"+domain, "HOLDMAIL_RESOLVERS=key,web")
+	if err := errorUnlessOK(r.send(t, request{Method: http.MethodGet, Path: "/api/v1/registries"})); err != nil || h.tor.calls.Load() > 0 {
+		t.Errorf("the call to the node: %v, after %d connections through Tor", err, h.tor.calls.Load())
+	}
+	ann := newWallet(t)
+	ann.DID = "did:web:" + domain
+	if _, err := r.fetch(ann); err == nil || calls.Load() != 1 {
+		t.Errorf("the fetch of a did:web there: %v, and the host has got %d calls, want only the first", err, calls.Load())
 	}
 }
 
