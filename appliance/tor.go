@@ -34,7 +34,10 @@ func torDelay(c config.Config) time.Duration { return wayForClients(c).Extend(0)
 // wayTo returns the rule for the calls to a Gatekeeper or a node. They name the keys of DIDs, which an exit of Tor could
 // replace in plain HTTP.
 func wayTo(c config.Config, address string) outgoing.Rule {
-	if status.KindOf(address).IsNear() || isPlainOutside(address) {
+	switch kind := status.KindOf(address); {
+	case kind == status.Onion:
+		return outgoing.Rule{TorProxy: c.TorProxy, Always: true}
+	case kind.IsNear(), isPlainOutside(address):
 		return outgoing.Rule{}
 	}
 	return wayForClients(c)

@@ -19,6 +19,7 @@ func TestWhetherARelayHidesItsIPAddress(t *testing.T) {
 		clients, gatekeeper, alerts bool // only through Tor
 	}{
 		{settings: tor},
+		{settings: tor + " HOLDMAIL_NODE_URL=http://" + name, gatekeeper: true},
 		{settings: onion + tor, line: "hides its", clients: true, alerts: true},
 		{settings: "HOLDMAIL_PUBLIC_URL=http://" + name + tor, line: "hides its", clients: true, alerts: true},
 		{settings: onion + tor + " HOLDMAIL_PUBLIC_URL=http://pi.lan:4236", line: "hides its", clients: true, alerts: true},
@@ -35,7 +36,7 @@ func TestWhetherARelayHidesItsIPAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := [3]bool{wayForClients(c).OnlyTor, wayTo(c, c.Gatekeeper).OnlyTor, wayOut(c).OnlyTor}
+		got := [3]bool{wayForClients(c).OnlyTor, wayTo(c, c.Gatekeeper).NeedsTor("node.example"), wayOut(c).OnlyTor}
 		if want := [3]bool{tt.clients, tt.gatekeeper, tt.alerts}; got != want {
 			t.Errorf("%s: only Tor for clients, the Gatekeeper and alerts = %v, want %v", tt.settings, got, want)
 		}

@@ -32,6 +32,7 @@ func Relay(s status.Snapshot) []Finding {
 	f.certificates(s)
 	f.tor(s.Tor)
 	f.hiding(s.Tor)
+	f.priceOfHiding(s.Refusals)
 	f.gatekeeper(s.Gatekeeper, s.Tor)
 	f.webhooks(s)
 	f.losses(s)

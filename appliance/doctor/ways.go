@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"strings"
+
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -48,5 +50,15 @@ func (f *findings) hiding(t *status.Tor) {
 		f.wrong(kinds.ShowsIP, t.Remedy, shows, t.ShowsIP)
 	case t.ShowsIP != "":
 		f.ok(shows, t.ShowsIP)
+	}
+}
+
+// priceOfHiding names the requests that have failed only because of HOLDMAIL_HIDE_IP. They are no problem, since any
+// stranger can cause them.
+func (f *findings) priceOfHiding(all []status.Refusal) {
+	for _, r := range all {
+		if strings.Contains(r.Reason, "HOLDMAIL_HIDE_IP=off") {
+			f.hint("that matters only if they are yours or your friends'; see docs/tor.md", "%d requests within the last hour got this answer: %s", r.Count, r.Reason)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -98,6 +99,9 @@ func TestNothingReplacesTor(t *testing.T) {
 				t.Errorf("with the proxy %q: %v after %d lookups; want %q after none", proxy, err, lookups, want)
 			}
 		}
+	}
+	if proxy, err := d.proxyFor(httptest.NewRequest(http.MethodGet, "http://192.168.1.5", nil)); proxy != nil || err != nil {
+		t.Errorf("a call in the own network may leave it by the proxy %v: %v", proxy, err)
 	}
 }
 

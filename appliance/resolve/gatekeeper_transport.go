@@ -17,7 +17,8 @@ func (g *Gatekeeper) Follow(rule outgoing.Rule) {
 	g.Timeout = rule.Extend(gatekeeperTimeout)
 	g.http.Transport = gatekeeperTransport(rule)
 	g.http.CheckRedirect = func(next *http.Request, via []*http.Request) error {
-		if host := next.URL.Hostname(); next.URL.Scheme != "https" && rule.OnlyTor && rule.NeedsTor(host) && !onion.Is(host) {
+		byExit := rule.NeedsTor(next.URL.Hostname()) && !onion.Is(next.URL.Hostname())
+		if byExit && next.URL.Scheme != "https" && (rule.OnlyTor || onion.Is(via[0].URL.Hostname())) {
 			return fixedError("it redirects to plain HTTP, where an exit of Tor could forge the answer")
 		}
 		return limitRedirects(next, via)

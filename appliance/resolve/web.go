@@ -27,6 +27,7 @@ const webMediaTypes = "application/did+json, application/did+ld+json, applicatio
 type Web struct {
 	http    *http.Client
 	timeout time.Duration
+	onlyTor bool
 	slots   chan struct{} // holds one value per request in progress
 }
 
@@ -35,7 +36,7 @@ type Web struct {
 // seconds, or longer through Tor, and a document may have 64 KiB.
 func NewWeb(rules egress.Rules) *Web {
 	timeout := rules.Way.Extend(webTimeout)
-	return &Web{http: rules.Client(timeout), timeout: timeout, slots: make(chan struct{}, maxWebRequests)}
+	return &Web{http: rules.Client(timeout), timeout: timeout, onlyTor: rules.Way.OnlyTor, slots: make(chan struct{}, maxWebRequests)}
 }
 
 // Resolve implements Resolver. A document with an id other than the DID counts as not
@@ -52,17 +53,25 @@ func (w *Web) Resolve(ctx context.Context, id did.ID) (did.Document, error) {
 	status, body, err := w.request(ctx, id)
 	switch {
 	case err != nil:
-		return did.Document{}, webError(err)
+		return did.Document{}, w.withRemedy(webError(err))
 	case status == http.StatusNotFound || status == http.StatusGone:
 		return did.Document{}, fmt.Errorf("%w: according to its host (%d)", ErrNotFound, status)
 	case status != http.StatusOK:
-		return did.Document{}, fmt.Errorf("%w: did:web: its host answered %d", ErrUnreachable, status)
+		return did.Document{}, w.withRemedy(fmt.Errorf("%w: did:web: its host answered %d", ErrUnreachable, status))
 	}
 	doc, err := did.ParseAuthentication(body, id)
 	if doc.ID != string(id) {
 		return did.Document{}, fmt.Errorf("%w: its host has no document with this id", ErrNotFound)
 	}
 	return doc, err
+}
+
+// withRemedy names the setting if a host may be unreachable only through Tor.
+func (w *Web) withRemedy(err error) error {
+	if w.onlyTor && errors.Is(err, ErrUnreachable) {
+		return fmt.Errorf("%w; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor", err)
+	}
+	return err
 }
 
 func (w *Web) request(ctx context.Context, id did.ID) (status int, body []byte, err error) {

@@ -62,7 +62,7 @@ func (a *API) exchange(w http.ResponseWriter, r *http.Request, to *url.URL, wait
 			failure = http.ErrAbortHandler
 		}
 		if failure != nil {
-			err = explain(ctx, upload, failure)
+			err = a.explain(ctx, upload, failure)
 		}
 	}()
 	proxy := &httputil.ReverseProxy{
@@ -112,7 +112,7 @@ func (a *API) rewrite(out *http.Request, to *url.URL) {
 
 // explain returns the response to a failed exchange. It tells the client which side failed, and
 // only the log why.
-func explain(ctx context.Context, upload *api.Upload, failure error) error {
+func (a *API) explain(ctx context.Context, upload *api.Upload, failure error) error {
 	if e, ok := errors.AsType[*api.Error](failure); ok {
 		return e
 	}
@@ -125,7 +125,11 @@ func explain(ctx context.Context, upload *api.Upload, failure error) error {
 	case cause != nil:
 		return cause // errBusy, or the client has disconnected
 	}
-	return &api.Error{Status: http.StatusBadGateway, Message: "the node cannot be reached", Cause: loggable(failure)}
+	message := "the node cannot be reached"
+	if a.Way.OnlyTor {
+		message += " through Tor; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor"
+	}
+	return &api.Error{Status: http.StatusBadGateway, Message: message, Cause: loggable(failure)}
 }
 
 // loggable returns err if it is about the connection or the certificate. Other errors may quote

@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
@@ -128,5 +129,30 @@ func TestEachNewConnectionUsesANewCircuitOfTor(t *testing.T) {
 	}
 	if first, second := <-requests, <-requests; first.password == second.password {
 		t.Errorf("two connections have the password %q; want another for each", first.password)
+	}
+}
+
+func TestTheTimeInWhichTorConnectsIsNotIdle(t *testing.T) {
+	h := newHome(t)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			defer conn.Close()
+			readRequest(conn)
+			time.Sleep(1200 * time.Millisecond) // longer than a call may be idle
+			connect(conn, strings.TrimPrefix(h.relay.url, "http://"))
+		}
+	}()
+	r, err := pull.NewRelay("http://"+strings.Repeat("a", 56)+".onion", h.key.Token(), l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.ShortTimeouts(nil)
+	if _, err := r.Status(t.Context()); err != nil {
+		t.Error(err)
 	}
 }

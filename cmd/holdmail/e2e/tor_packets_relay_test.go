@@ -76,6 +76,9 @@ func proofBy(method string, document func(wallet) string, setting string) func(*
 			_, err := r.fetch(ann)
 			return err
 		})
+		if method == "web" && h.state == torStopped {
+			r.logs(t, "HOLDMAIL_HIDE_IP=off")
+		}
 	}
 }
 
@@ -86,6 +89,9 @@ func callToNode(t *testing.T, h *household) {
 		a = r.send(t, request{Method: http.MethodGet, Path: "/api/v1/registries"})
 		return errorUnlessOK(a)
 	})
+	if h.state == torStopped {
+		r.logs(t, "HOLDMAIL_HIDE_IP=off")
+	}
 	if want := "hyperswarm"; !strings.Contains(string(a.Body), want) {
 		t.Errorf("the answer is %s, want the node's with %q", a.Body, want)
 	}

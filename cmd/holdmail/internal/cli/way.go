@@ -7,7 +7,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -27,9 +29,19 @@ const AllowDirect = "HOLDMAIL_HIDE_IP=off calls it without Tor, and shows it you
 // ErrNoTor means that a call was to go through Tor, and Tor's SOCKS port is closed.
 var ErrNoTor = errors.New("needs Tor")
 
+// warnOfHideIP warns of a mistyped value, with which the rule stays on.
+var warnOfHideIP = sync.OnceFunc(func() {
+	if err := config.CheckEntered("HOLDMAIL_HIDE_IP", os.Getenv("HOLDMAIL_HIDE_IP")); err != nil {
+		Warn("%v", err)
+	}
+})
+
 // RuleFor returns the rule for the calls of a command. socks is the value of --socks, and onlyOnion says that the calls
 // are those of an identity whose only outside address is an onion.
 func RuleFor(socks string, onlyOnion bool, settings config.Config) outgoing.Rule {
+	if onlyOnion {
+		warnOfHideIP()
+	}
 	return outgoing.Rule{TorProxy: cmp.Or(socks, settings.TorProxy), FindTor: true, OnlyTor: onlyOnion && !settings.ShowIP}
 }
 

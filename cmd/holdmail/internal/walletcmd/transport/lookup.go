@@ -34,7 +34,8 @@ type Directory struct {
 // Party returns the keys and routes of a DID. It asks the host of a did:web. For other methods it asks the Gatekeeper
 // that the user or the settings name, or else the user's first relay, which passes the call on to its node.
 func (d Directory) Party(ctx context.Context, id did.ID) (did.Party, error) {
-	party, err := resolve.Parties{Web: d, Timeout: d.RuleFor("https://relay.invalid").Extend(lookupTimeout)}.Party(ctx, id)
+	anyHost := d.RuleFor("https://host.invalid")
+	party, err := resolve.Parties{Web: d, Timeout: anyHost.Extend(lookupTimeout)}.Party(ctx, id)
 	if !errors.Is(err, resolve.ErrNotAsked) {
 		return party, err
 	}
@@ -109,6 +110,9 @@ func (d Directory) Get(ctx context.Context, from egress.Endpoint, mediaTypes str
 	}
 	req.Header.Set("Accept", mediaTypes)
 	res, err := host.HTTP.Do(req)
+	if reason, ok := errors.AsType[forbidden](err); ok {
+		return reason
+	}
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return failed.Err
 	}
