@@ -39,7 +39,7 @@ func effectsInPullEnv() []effect {
 		pull    = "$H pull --once; $H hook log"
 		replay  = "$H pull --once --to @APP/fails --try-for 0 >/dev/null 2>&1; $H hook replay --failed"
 		doctor  = "$H doctor home"
-		proxied = `dial tcp 127\.0\.0\.1:@CLOSED`
+		proxied = `proxyconnect tcp: (dial tcp|nothing listens at) 127\.0\.0\.1:@CLOSED`
 		// Go uses no proxy for a loopback address. It takes 0.0.0.0, which is this machine too, for another.
 		far = "HOLDMAIL_PULL_RELAY=https://0.0.0.0:@CLOSED\n"
 	)
