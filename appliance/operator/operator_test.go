@@ -21,7 +21,9 @@ import (
 func TestASilentClientLosesItsConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clients := pipetest.Listen()
-		go operator.Serve(t.Context(), clients, http.NotFoundHandler(), slog.New(slog.DiscardHandler))
+		var g sync.WaitGroup
+		t.Cleanup(g.Wait)
+		g.Go(func() { operator.Serve(t.Context(), clients, http.NotFoundHandler(), slog.New(slog.DiscardHandler)) })
 		if got := pipetest.OpenFor(clients.Send(t, "GET / HTTP/1.1\r\nHost: rel")); got != 5*time.Second {
 			t.Errorf("the connection stays open for %v, want 5s", got)
 		}

@@ -31,7 +31,8 @@ for i in 1 2 3 4 5; do systemctl restart holdmail; done`)
 		// A changed address or port is no reason to fail, and the old port is closed.
 		b.run(t, `echo ARCHON_BIND_ADDRESS=127.0.0.1 >>/etc/holdmail/holdmail.env; systemctl restart holdmail; `+selftest)
 		b.run(t, `echo ARCHON_DIDCOMM_PORT=4300 >>/etc/holdmail/holdmail.env; systemctl restart holdmail
-`+selftest+` http://127.0.0.1:4300; test -z "$(ss -lnt | grep :4236)"; systemctl stop holdmail; ! ss -lnt | grep :4300`)
+`+selftest+` http://127.0.0.1:4300; test -z "$(ss -lnt | grep :4236)"; systemctl stop holdmail`)
+		b.await(t, recovery, "! ss -lnt | grep :4300") // systemd closes the sockets that it keeps a moment after the stop
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,7 +18,9 @@ func TestASilentClientLosesItsConnectionToThePortForChallenges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, clients := slog.New(slog.DiscardHandler), pipetest.Listen()
 		keeper := certificate.OpenACME(certificate.ACMEOptions{Folder: t.TempDir(), Log: log}) // without a domain it orders nothing
-		go (&Set{keeper: keeper, http01: clients, log: log}).Renew(t.Context())
+		var g sync.WaitGroup
+		t.Cleanup(g.Wait)
+		g.Go(func() { (&Set{keeper: keeper, http01: clients, log: log}).Renew(t.Context()) })
 		if got := pipetest.OpenFor(clients.Send(t, "GET / HTTP/1.1\r\nHost: rel")); got != 10*time.Second {
 			t.Errorf("the connection stays open for %v, want 10s", got)
 		}
