@@ -182,7 +182,8 @@ func ConnOf(conn net.Conn) *Conn {
 	}
 }
 
-// TrackRequests keeps a connection from being closed as idle while next answers a request on it.
+// TrackRequests keeps a connection from being closed as idle while next answers a request on it, and from being
+// reset before the client has read the answer.
 func TrackRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn := ConnOf(request.Of(r).Conn)
@@ -199,7 +200,7 @@ func TrackRequests(next http.Handler) http.Handler {
 			})
 			defer conn.update(func() { conn.requests-- })
 		}
-		next.ServeHTTP(w, r)
+		serveAndLinger(next, w, r)
 	})
 }
 
