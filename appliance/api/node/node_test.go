@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -523,9 +524,11 @@ func TestDataIsPassedOnAsItArrives(t *testing.T) {
 }
 
 func TestUploadsAreLimited(t *testing.T) {
-	var received int64
+	var received atomic.Int64
 	relay, _ := newRelay(serve(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		received, _ = io.Copy(io.Discard, r.Body)
+		if n, err := io.Copy(io.Discard, r.Body); err == nil { // an upload that was cut off may end during the next one
+			received.Store(n)
+		}
 	})))
 	at := serve(t, relay) + "/api/v1/ipfs/data"
 	for _, tt := range []struct {
@@ -556,8 +559,8 @@ func TestUploadsAreLimited(t *testing.T) {
 				t.Fatal(err)
 			}
 			answer.Body.Close()
-			if answer.StatusCode != tt.status || tt.status == 200 && received != int64(tt.size) {
-				t.Errorf("answer = %d, and the node got %d bytes; want %d", answer.StatusCode, received, tt.status)
+			if answer.StatusCode != tt.status || tt.status == 200 && received.Load() != int64(tt.size) {
+				t.Errorf("answer = %d, and the node got %d bytes; want %d", answer.StatusCode, received.Load(), tt.status)
 			}
 		})
 	}
