@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -156,6 +157,22 @@ func TestReleasedRelayFindsTheMailThatItHasLeftBehind(t *testing.T) {
 		}
 		h.serve(t, "HOME="+h.path)
 		wantValues(t, "status", h.run(t, "status", "--json"), jsonValues(t, []byte(`{"leftBehind":[{"store":"`+h.path+`/old","messages":1}]}`)))
+	})
+}
+
+// The report of a loss ends when the mail would have expired, so the test moves the time that the release has written.
+func TestReleasedRelayStillReportsItsLostStore(t *testing.T) {
+	forReleasesWith(t, "lost.tar.gz", func(t *testing.T, h releasedHome) {
+		var written []byte
+		for _, f := range untar(t, releasedFile(t, h.release, "lost.tar.gz")) {
+			if found := regexp.MustCompile(`"lost":"[^"]+"`).Find(f.contents); found != nil {
+				written = found
+			}
+		}
+		lost := `"lost":"` + time.Now().UTC().Add(-time.Hour).Format(time.RFC3339) + `"`
+		h.unpack(t, "lost.tar.gz", "/home/ann", h.path, string(written), lost)
+		h.serve(t, "HOME="+h.path)
+		wantValues(t, "status", h.run(t, "status", "--json"), jsonValues(t, []byte(`{"store":{`+lost+`}}`)))
 	})
 }
 

@@ -6,7 +6,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -183,4 +185,26 @@ func drain(texts chan string) (all []string) {
 	}
 	slices.Sort(all)
 	return all
+}
+
+// The letter is for a public relay, and the command that tries it again calls only a relay on this machine.
+func TestReleasedLetterOfAnOnionIdentityGoesOnlyThroughTor(t *testing.T) {
+	forReleasesWith(t, "hidden.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "hidden.tar.gz")
+		dialled := make(chan struct{}, 16)
+		tor := httptest.NewUnstartedServer(http.NotFoundHandler())
+		tor.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+			if state == http.StateNew {
+				dialled <- struct{}{}
+			}
+		}
+		tor.Listener = socksListener{tor.Listener}
+		tor.Start()
+		defer tor.Close()
+		h.env = []string{"ARCHON_DIDCOMM_TOR_PROXY=" + tor.Listener.Addr().String()}
+		h.try(t, "read", "--relay", h.serve(t, "ARCHON_DIDCOMM_DB=memory")) // the stand-in knows no TLS
+		if len(dialled) == 0 {
+			t.Errorf("the letter was not tried through Tor; the outbox has:\n%s", h.run(t, "outbox"))
+		}
+	})
 }

@@ -2,10 +2,10 @@
 # Has the program of a release write its fixtures, and records what it prints about them.
 #
 #     sudo bash write.sh PROGRAM FOLDER [home] [redis] [database] [whole] [wallet] [used] [results] [moved] [sentinels] [nightly]
-#                                       [paused] [failed]
+#                                       [paused] [failed] [lost] [hidden]
 #
-# The parts from wallet on need release 9e60005 or later, and those from paused on 3b302049. The part nightly needs the
-# recovery key of whole.
+# The parts from wallet on need release 9e60005 or later, those from paused on 3b302049, and those from lost on e30bfcc2.
+# The part nightly needs the recovery key of whole.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
 #
@@ -553,6 +553,31 @@ write_failed() {
 	if HOLDMAIL_DATA=/proc/holdmail HOLDMAIL_ALERT_URL=$onion/alerts ARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:9050 holdmail serve; then return 1; fi
 	stop "$proxy" || true
 	cp "$state/failed-start.json" $out
+}
+
+# write_lost saves the records of a relay whose file was deleted with a message in it.
+write_lost() {
+	new_home
+	export HOLDMAIL_DATA=~/data
+	start
+	deposit lost "$(holdmail identity show)"
+	stop "$relay"
+	rm data/holdmail.db
+	start
+	await prints '"lost"' holdmail status --json
+	stop "$relay"
+	pack lost.tar.gz .local data
+}
+
+# write_hidden leaves a letter for a public relay, from an identity that has only an onion address.
+write_hidden() {
+	new_home
+	holdmail identity new --relay $friend --file may.json
+	mv may.json "$config/identity.json"
+	holdmail contact add Joe "$(holdmail identity new --relay $public --file joe.json)"
+	holdmail send --retry 0 Joe 'Only through Tor' || [ $? -eq 75 ]
+	grep -rq onlyOnion "$config/identity.mail/outbox"
+	pack hidden.tar.gz .config/holdmail/{contacts,identity.json,identity.mail}
 }
 
 python3 -c 'import ctypes; exit(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512)) != 5)' ||
