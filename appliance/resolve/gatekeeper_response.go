@@ -40,6 +40,8 @@ func parseResponse(status int, body []byte) ([]byte, error) {
 	switch {
 	case r.Resolution.Error == "internalError":
 		return nil, fmt.Errorf("%w: the Gatekeeper reports an internal error", ErrUnreachable)
+	case r.Error == "no such call":
+		return nil, fmt.Errorf("%w: a relay answers in the place of the Gatekeeper (%d)", ErrUnreachable, status)
 	case r.Resolution.Error != "", status != http.StatusOK && r.Error != "":
 		return nil, fmt.Errorf("%w: according to the Gatekeeper (%d)", ErrNotFound, status)
 	case status != http.StatusOK, r.Document == nil, string(r.Document) == "null":

@@ -83,6 +83,7 @@ func TestGatekeeperResponses(t *testing.T) {
 		{"an internal error", 200, `{"didResolutionMetadata":{"error":"internalError"},"didDocument":{}}`, resolve.ErrUnreachable},
 		{"500", 500, `{"error":"DID not found"}`, resolve.ErrUnreachable},
 		{"503", 503, found("did:cid:ann"), resolve.ErrUnreachable},
+		{"the 404 of a relay", 404, `{"error":"no such call"}`, resolve.ErrUnreachable},
 		{"401", 401, `{"error":"Unauthorized"}`, resolve.ErrUnreachable},
 		{"204", 204, ``, resolve.ErrUnreachable},
 		{"an empty body", 200, ``, resolve.ErrUnreachable},

@@ -20,6 +20,9 @@ const (
 	maxTestAnswer = 64 << 10 // bytes
 )
 
+// errLimited is the result of a test that has met a rate limit, which may be a proxy's. It neither begins nor ends a problem.
+var errLimited = errors.New("the node limits the rate of calls")
+
 // health is what the calls and the tests have shown about the node. Any client can make a call fail, so only a test
 // begins or ends a problem.
 type health struct {
@@ -52,6 +55,9 @@ func (h *health) beginTest() bool {
 func (h *health) endTest(problem error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if errors.Is(problem, errLimited) {
+		return
+	}
 	if h.problem = problem; problem == nil {
 		h.answered = time.Now()
 	}
@@ -80,8 +86,8 @@ func (a *API) test(ctx context.Context, id did.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Way.Extend(testTimeout))
 	defer cancel()
 	err := a.lookUp(ctx, id)
-	if err == nil {
-		return nil
+	if err == nil || errors.Is(err, errLimited) {
+		return err
 	}
 	e, ok := errors.AsType[*api.Error](a.explain(ctx, nil, err))
 	if !ok {
@@ -93,8 +99,7 @@ func (a *API) test(ctx context.Context, id did.ID) error {
 	return errors.New(e.Message)
 }
 
-// lookUp returns nil if the node answers a look-up, even with a rate limit. Older nodes refuse an unknown DID in
-// JSON, which tells them from a proxy without a node behind it.
+// lookUp returns nil if a node answers a look-up.
 func (a *API) lookUp(ctx context.Context, id did.ID) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, a.URL+"/api/v1/did/"+string(id), nil)
 	if err != nil {
@@ -107,13 +112,36 @@ func (a *API) lookUp(ctx context.Context, id did.ID) error {
 	}
 	defer answer.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(answer.Body, maxTestAnswer))
-	switch answer.StatusCode {
-	case http.StatusOK, http.StatusTooManyRequests:
+	switch {
+	case answer.StatusCode == http.StatusTooManyRequests:
+		return errLimited
+	case err != nil:
 		return err
-	case http.StatusBadRequest, http.StatusNotFound, http.StatusGone:
-		if json.Valid(text) {
-			return nil
-		}
+	case isLookUp(answer.StatusCode, text):
+		return nil
+	case answer.StatusCode == http.StatusOK:
+		return &api.Error{Status: http.StatusBadGateway, Message: "the answer to a look-up does not come from a node"}
 	}
 	return &api.Error{Status: http.StatusBadGateway, Message: fmt.Sprintf("the node answered a look-up with %d", answer.StatusCode)}
+}
+
+// isLookUp reports whether an answer is the result of a look-up. Older nodes refuse an unknown DID with an error in JSON,
+// and so does a relay that does not know the path.
+func isLookUp(status int, text []byte) bool {
+	var said struct {
+		Document   json.RawMessage `json:"didDocument"`
+		Resolution json.RawMessage `json:"didResolutionMetadata"`
+		Error      string          `json:"error"`
+	}
+	if json.Unmarshal(text, &said) != nil {
+		return false
+	}
+	isResult := said.Document != nil || said.Resolution != nil
+	switch status {
+	case http.StatusOK:
+		return isResult
+	case http.StatusBadRequest, http.StatusNotFound, http.StatusGone:
+		return isResult || said.Error != "" && said.Error != "no such call"
+	}
+	return false
 }

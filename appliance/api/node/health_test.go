@@ -18,6 +18,8 @@ import (
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 
+const unknownDID = `{"didDocument":{},"didResolutionMetadata":{"error":"notFound"}}`
+
 // behaviour is how a node answers.
 type behaviour func(*http.Request) (*http.Response, error)
 
@@ -79,7 +81,7 @@ func (n *watchedNode) check(t *testing.T) string {
 }
 
 func TestOnlyAFailedTestIsAProblem(t *testing.T) {
-	well, refusal := answers(200, "{}"), answers(500, "Error: Invalid operation")
+	well, refusal := answers(200, unknownDID), answers(500, "Error: Invalid operation")
 	for name, tt := range map[string]struct {
 		onCall, onTest behaviour
 		want           string
@@ -94,6 +96,10 @@ func TestOnlyAFailedTestIsAProblem(t *testing.T) {
 		"broken":               {refusal, refusal, "the node answered a look-up with 500"},
 		"redirects":            {answers(301, ""), answers(301, ""), "the node answered a look-up with 301"},
 		"asks for payment":     {answers(402, "{}"), answers(402, "{}"), "the node answered a look-up with 402"},
+		"a web page":           {refusal, answers(200, "<html>"), "the answer to a look-up does not come from a node"},
+		"another program":      {refusal, answers(200, `{"status":"ok"}`), "the answer to a look-up does not come from a node"},
+		"another's 404":        {refusal, answers(404, `{"message":"no route"}`), "the node answered a look-up with 404"},
+		"a relay":              {refusal, answers(404, `{"error":"no such call"}`), "the node answered a look-up with 404"},
 		"a proxy without node": {answers(404, "not found"), answers(404, "not found"), "the node answered a look-up with 404"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -123,7 +129,9 @@ func TestTheNodeIsTestedOnlyUntilItAnswers(t *testing.T) {
 	n.call(t)
 	want("after a failed call", true, 1)
 	want("without a call", true, 2)
-	n.onTest = answers(200, "{}")
-	want("when the node is back", false, 3)
-	want("after that", false, 3)
+	n.onTest = answers(429, "")
+	want("at a rate limit, which may be a proxy's", true, 3)
+	n.onTest = answers(200, unknownDID)
+	want("when the node is back", false, 4)
+	want("after that", false, 4)
 }
