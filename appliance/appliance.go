@@ -7,7 +7,6 @@ package appliance
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -68,7 +67,7 @@ type Appliance struct {
 	nodeTestPause   time.Duration
 	counters        counters
 	sockets         *systemd.Sockets
-	instance        string // random; tells this run from other relays
+	instance        *problems.Instance
 	dismissals      *dismissals.List
 
 	stores        engine.Stores
@@ -125,7 +124,7 @@ func newWithClock(ctx context.Context, c config.Config, log *slog.Logger, machin
 		nodeTestPause:   nodeTestPause,
 		counters:        newCounters(c, log),
 		sockets:         sockets,
-		instance:        rand.Text(),
+		instance:        newInstance(c),
 		dismissals:      openDismissals(c, log),
 		stores:          opened,
 	}
@@ -179,7 +178,9 @@ func (a *Appliance) open() (err error) {
 	a.openPayload = a.newOpenPayload()
 	a.dispatch = a.newDispatch()
 	a.handler = a.newHandler()
-	a.files.Call(filesTimeout, a.readFiles) // so that there are earlier results
+	if files, read := a.files.Call(filesTimeout, a.readFiles); read { // and later calls have earlier results
+		a.endDismissals(files)
+	}
 	a.figures = status.InTurn(a.snapshot)
 	a.problems = a.newProblems()
 	a.alerts = a.newAlerts()
@@ -199,6 +200,7 @@ func (a *Appliance) newHandler() http.Handler {
 		connlimit.LimitBodies(newMemory(a.config, a.connections)),
 		connlimit.LimitStreams(connlimit.StallTimeout),
 		api.CORS, // before LimitRequests, so that pages can read its refusals
+		a.instance.AnswerChecks,
 		connlimit.LimitRequests,
 		api.IgnoreTrailingSlash,
 	)

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -31,6 +33,25 @@ func (a *Appliance) newProblems() *problems.Collector {
 		c.Watch()
 	}
 	return c
+}
+
+func newInstance(c config.Config) *problems.Instance {
+	var codes []string
+	for _, s := range c.Webhook.Setups {
+		codes = append(codes, s.Code())
+	}
+	return problems.NewInstance(c.BasePath, codes)
+}
+
+// endDismissals makes the checks count again that the settings and files of this run pass.
+func (a *Appliance) endDismissals(files fileFigures) {
+	var passed []string
+	for _, path := range []string{a.config.DataFolder, a.config.File, onionFolder(a.config)} {
+		if !slices.ContainsFunc(files.risks, func(r durable.Risk) bool { return r.Path == path && r.Memory }) {
+			passed = append(passed, kinds.LostAtReboot.KeyAbout(path))
+		}
+	}
+	_ = a.dismissals.End(passed...) // the relay tries again when it stops, and logs a failure
 }
 
 // examine returns the status after a test of the store. With withOwners, the problems name the owners whom they concern.

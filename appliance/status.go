@@ -74,7 +74,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 	return status.Snapshot{
 		Time:          a.clock.Now(),
 		Version:       c.Version,
-		Instance:      a.instance,
+		Instance:      a.instance.Name(),
 		Dismissed:     a.dismissals.All(),
 		UptimeSeconds: int64(time.Since(a.counters.started).Seconds()),
 		Address:       a.Addr().String(),

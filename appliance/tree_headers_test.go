@@ -56,8 +56,7 @@ func TestAPageCanReadTheHeadersThatTheClientsRead(t *testing.T) {
 	exposed := strings.Split(w.Header().Get("Access-Control-Expose-Headers"), ", ")
 
 	read := headersThatClientsRead(t)
-	delete(read, "Content-Type")                  // a page can always read it
-	delete(read, "Access-Control-Expose-Headers") // doctor knows a relay by it
+	delete(read, "Content-Type") // a page can always read it
 	if got := slices.Sorted(maps.Keys(read)); !slices.Equal(got, exposed) {
 		t.Errorf("api.CORS exposes %q, want those that the clients read: %v", exposed, read)
 	}

@@ -80,6 +80,7 @@ func (f *findings) untested(a status.Address, why, advice string) {
 }
 
 func (f *findings) address(ctx context.Context, s status.Snapshot, a status.Address) {
+	reached := false
 	switch {
 	case a.Kind == status.Onion && (s.Tor == nil || s.Tor.Proxy == ""):
 		f.untested(a, "the relay has no Tor proxy", "set ARCHON_DIDCOMM_TOR_PROXY to the SOCKS port of Tor, or run sudo holdmail tor --test")
@@ -90,26 +91,33 @@ func (f *findings) address(ctx context.Context, s status.Snapshot, a status.Addr
 			f.unreached(s, a, err)
 		} else {
 			f.answered(s, a, self)
-			f.wayToHooks(ctx, s, a)
+			reached = !slices.ContainsFunc(*f, Finding.Wrong)
 		}
 	}
+	f.wayToHooks(ctx, s, a, reached)
 }
 
-// answered reports which relay has answered. self is nil if the answer does not say.
+const sameRedis = "that is right if both relays use the same Redis database"
+
+// answered reports which relay has answered. self is nil if the answer does not say, which only an older relay leaves open.
 func (f *findings) answered(s status.Snapshot, a status.Address, self *bool) {
 	switch {
 	case self != nil && *self:
-		f.ok("the relay answers at %s (%s)", a.URL, a.Kind)
+		f.passed(kinds.AddressUnreachable, a.URL, "the relay answers at %s (%s)", a.URL, a.Kind)
 	case s.Instance == "": // an older relay cannot be told from others
 		f.ok("a relay answers at %s (%s)", a.URL, a.Kind)
 	case self == nil:
 		f.hint("it is another relay, or a proxy drops the query of the URL: deposit a message there, and see whether holdmail status counts it",
 			"a relay answers at %s (%s), but does not say whether it is this one", a.URL, a.Kind)
 	case s.Store.Server != "":
-		f.hint("that is right if both relays use the same Redis database", "another relay answers at %s (%s)", a.URL, a.Kind)
+		f.hint(sameRedis, "another relay answers at %s (%s)", a.URL, a.Kind)
 	default:
-		f.fails(s, a, cause{why: "another relay answers there", do: "stop the other relay if this one replaces it, and " + routeOf(s, a).redirect()})
+		f.fails(s, a, otherRelay(s, a))
 	}
+}
+
+func otherRelay(s status.Snapshot, a status.Address) cause {
+	return cause{why: "another relay answers there", do: "stop the other relay if this one replaces it, and " + routeOf(s, a).redirect()}
 }
 
 // unreached explains the error of a call to an address.

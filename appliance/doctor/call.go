@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -42,26 +43,65 @@ func isListener(s status.Snapshot, a status.Address) bool {
 	return a.Kind == status.UnixSocket || err == nil && a.URL != s.Endpoint && strings.HasSuffix(s.Address, ":"+u.Port())
 }
 
-// askHealth makes one call, on a connection that begins with preamble.
+// answersChecks reports whether a relay answers the calls of doctor apart from all others. The name of an older relay's
+// instance has no signature.
+func answersChecks(s status.Snapshot) bool { return strings.Contains(s.Instance, "-") }
+
+// answer is what a relay says to a check, or to a call of /health that it does not know as one.
+type answer struct {
+	Check       string // names the call, so that no cache and no other route can give the answer
+	Ready, Self *bool
+}
+
+// askHealth calls an address, on connections that begin with preamble.
 func askHealth(ctx context.Context, s status.Snapshot, a status.Address, preamble string) (self *bool, err error) {
-	base := strings.TrimRight(a.URL, "/")
+	health := strings.TrimRight(a.URL, "/") + "/health"
 	if a.Kind == status.UnixSocket {
-		base = "http://localhost"
+		health = "http://localhost/health"
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/health?instance="+url.QueryEscape(s.Instance), nil)
+	client, check := clientFor(s, a, preamble), rand.Text()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, health+"?instance="+url.QueryEscape(s.Instance)+"&check="+check, nil)
 	if err != nil {
 		return nil, err
 	}
-	res, body, err := send(clientFor(s, a, preamble), request)
+	res, body, err := send(client, request)
 	if err != nil {
 		return nil, err
 	}
-	var health struct{ Ready, Self *bool }
-	isHealth := json.Unmarshal(body, &health) == nil && health.Ready != nil
-	if !isHealth || res.StatusCode != http.StatusOK && res.StatusCode != http.StatusServiceUnavailable {
+	var said answer
+	isJSON := json.Unmarshal(body, &said) == nil
+	switch {
+	case isJSON && said.Check == check && said.Self != nil:
+		return said.Self, nil
+	case !isJSON || said.Ready == nil || res.StatusCode != http.StatusOK && res.StatusCode != http.StatusServiceUnavailable:
+		return nil, wrongAnswer{res, body}
+	case !answersChecks(s), said.Self != nil && !*said.Self:
+		return said.Self, nil
+	}
+	// Many programs say that they are ready. So does the relay, if a proxy has dropped the query.
+	self, err = askByPath(ctx, client, health+"/"+s.Instance, "health")
+	if code := statusOf(err); code != 0 && code != http.StatusTooManyRequests {
 		return nil, wrongAnswer{res, body}
 	}
-	return health.Self, nil
+	return self, err
+}
+
+// askByPath makes a check whose URL ends in the name of the instance. It accepts only the answer of the named route, and
+// then self is not nil.
+func askByPath(ctx context.Context, client *http.Client, address, route string) (self *bool, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, nil)
+	if err != nil {
+		return nil, err
+	}
+	res, body, err := send(client, request)
+	if err != nil {
+		return nil, err
+	}
+	var said answer
+	if json.Unmarshal(body, &said) != nil || said.Check != route || said.Self == nil {
+		return nil, wrongAnswer{res, body}
+	}
+	return said.Self, nil
 }
 
 // send returns the response to a request, and the start of its body.
@@ -77,7 +117,7 @@ func send(client *http.Client, request *http.Request) (*http.Response, []byte, e
 	return res, body, nil
 }
 
-// clientFor returns a client for one call to an address.
+// clientFor returns a client that makes a new connection for each call to an address.
 func clientFor(s status.Snapshot, a status.Address, preamble string) *http.Client {
 	d := outgoing.Dialer{Timeout: connectTimeout, Neighbours: strings.HasSuffix(strings.ToLower(hostOf(a)), ".local")}
 	timeout := reachTimeout

@@ -21,6 +21,7 @@ type Finding struct {
 	Hint string `json:"hint,omitempty"`
 
 	// Kind and Subject are those of a status.Problem. A hint that has them says why that problem was not tested.
+	// A finding that has them, and neither Do nor Hint, says that the check for that problem has passed.
 	Kind    string `json:"kind,omitempty"`
 	Subject string `json:"subject,omitempty"`
 	// Key identifies a problem while its words and figures change. If it is empty, Text does.
@@ -59,6 +60,11 @@ type findings []Finding
 
 func (f *findings) ok(format string, values ...any) {
 	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...)})
+}
+
+// passed adds the success of a check that can be dismissed. subject may be "".
+func (f *findings) passed(kind kinds.Kind, subject, format string, values ...any) {
+	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Kind: string(kind), Subject: subject})
 }
 
 // hint adds advice that changes no exit code and raises no alert. The result is valid until the next finding is added.

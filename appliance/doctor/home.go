@@ -121,13 +121,22 @@ func (f *findings) hooks(h HomeComputer) {
 	}
 }
 
+// errNoRelay means that a server has answered with JSON that names no key.
+var errNoRelay = errors.New("the answer does not come from a relay")
+
 // relay checks that the relay answers, seals for this computer, and has space. It returns the relay's status,
 // which is empty without an answer, the losses there, and the error that it has reported.
 func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus, pull.Losses, error) {
 	hooks, _ := h.Hooks() // an error is reported already
 	s, losses, err := h.Relay.Losses(ctx, hooks)
+	if err == nil && s.KeyID == "" {
+		err = errNoRelay
+	}
 	if err == nil {
 		err = s.CheckKey(h.Key)
+	}
+	if err != nil { // the figures may be those of another server, or for another computer
+		s, losses = pull.RelayStatus{}, pull.Losses{}
 	}
 	address := "HOLDMAIL_PULL_RELAY in " + h.Files.Settings
 	switch {

@@ -127,6 +127,7 @@ func TestHomeFindsEachProblem(t *testing.T) {
 		{"nearly full", "start holdmail pull", func(h *home) { h.depth = 80 }},
 		{"nearly full", "start holdmail pull", func(h *home) { h.bytes = 800 }},
 		{"belongs to another computer", "CONCH_RELAY_SETUP", func(h *home) { h.keyID = "0123456789abcdef" }},
+		{"does not come from a relay", "HOLDMAIL_PULL_RELAY", func(h *home) { h.keyID, h.ttl = "", 9999*time.Hour }},
 		{"refuses this computer's token", "CONCH_RELAY_SETUP", func(h *home) { h.setup = newKey(t).Setup() }},
 		{"does not accept webhooks", "CONCH_RELAY_SETUP", func(h *home) { h.status = http.StatusNotFound }},
 		{"answered 503", "on the relay's machine", func(h *home) { h.status = http.StatusServiceUnavailable }},

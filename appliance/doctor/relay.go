@@ -58,7 +58,7 @@ func (f *findings) risks(all []durable.Risk) {
 
 func (f *findings) clock(s status.Snapshot) {
 	if s.ClockSynced {
-		f.ok("the clock is synchronised")
+		f.passed(kinds.Clock, "", "the clock is synchronised")
 		return
 	}
 	also := ""

@@ -118,7 +118,7 @@ func (a *API) Routes() []api.Route {
 		{Method: http.MethodPut, Path: "/relay/v1/hooks", Class: api.ChargedByHandler, Handler: a.authenticated(limitUploads(register))},
 		{Method: http.MethodGet, Path: "/relay/v1/next", Class: api.ChargedByHandler, Handler: a.authenticated(next)},
 		{Method: http.MethodPost, Path: "/relay/v1/ack", Class: api.ChargedByHandler, Handler: a.authenticated(limitUploads(acknowledge))},
-		{Method: http.MethodGet, Path: "/relay/v1/status", Class: api.ChargedByHandler, Handler: a.authenticated(status)},
+		{Method: http.MethodGet, Path: "/relay/v1/status", Class: api.ChargedByHandler, Handler: a.asCheck(a.authenticated(status))},
 	}...)
 }
 

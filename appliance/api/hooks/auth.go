@@ -29,6 +29,18 @@ func (a *API) authenticated(h call) api.Handler {
 	}
 }
 
+// asCheck returns a handler whose errors count as no refusals if the caller is a home computer. Its checks ask every few
+// minutes, and such an error turns no request of a sender away.
+func (a *API) asCheck(h api.Handler) api.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if a.computerWith(token(r)) != nil {
+			info := request.Of(r)
+			info.Refusals, info.Traffic = nil, nil
+		}
+		return h(w, r)
+	}
+}
+
 // computerWith returns the home computer that has a token, or nil.
 func (a *API) computerWith(token string) *computer {
 	for _, c := range a.computers {

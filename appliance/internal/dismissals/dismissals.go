@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -72,6 +73,19 @@ func (l *List) Replace(all map[string]time.Time) error {
 	if l.unsaved && l.path == "" {
 		return errors.New("the relay has no data folder")
 	}
+	return l.save()
+}
+
+// End ends the dismissals of the checks with these keys, and keeps all others. An error means that this is not saved.
+func (l *List) End(keys ...string) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	rest := maps.Clone(l.all)
+	maps.DeleteFunc(rest, func(key string, _ time.Time) bool { return slices.Contains(keys, key) })
+	if len(rest) == len(l.all) {
+		return nil
+	}
+	l.all, l.unsaved = rest, true
 	return l.save()
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -71,5 +72,21 @@ func (c *Collector) call(ctx context.Context, s status.Snapshot) {
 	isUntested := func(f doctor.Finding) bool { return f.Key != "" && !f.Wrong() }
 	next.again = len(next.failing) > 0 || slices.ContainsFunc(next.findings, isUntested) && s.Time.Sub(c.Started) < SettleTime
 	c.called.Store(next)
-	_ = c.Dismissals.Replace(dismissed.Standing(next.findings)) // the relay tries again when it stops, and logs a failure
+	c.endDismissals(next.findings)
+}
+
+// endDismissals makes the checks that have passed count again. It ends no other dismissal, because some checks were not
+// made, and only the command makes others.
+func (c *Collector) endDismissals(all []doctor.Finding) {
+	var passed []string
+	for _, f := range all {
+		switch kind := kinds.Kind(f.Kind); {
+		case kind == "" || f.Wrong() || f.Hint != "":
+		case f.Subject == "":
+			passed = append(passed, kind.Key())
+		default:
+			passed = append(passed, kind.KeyAbout(f.Subject))
+		}
+	}
+	_ = c.Dismissals.End(passed...) // the relay tries again when it stops, and logs a failure
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/alert"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -36,6 +37,7 @@ func (c *Collector) Check(ctx context.Context, now time.Time, afresh bool) alert
 		return alert.Result{Partial: true}
 	}
 	s.Time = now
+	c.endDismissals(doctor.Relay(s))
 	called := c.called.Load()
 	failing, unnotified := c.Notified()
 	r := alert.Result{Untested: append(untested(s, called), unnotified...), Unread: unread(s)}

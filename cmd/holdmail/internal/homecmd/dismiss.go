@@ -32,9 +32,7 @@ func (d Check) Dismiss(_ context.Context, found []doctor.Finding) error {
 	if d.home != "" && !paths.Exists(state) { // root would make a folder that the service cannot use
 		return fmt.Errorf("%s is missing: start holdmail pull first", state)
 	}
-	all := newest(readDismissed(state))
-	maps.Copy(all, latest)
-	b, err := json.Marshal(all)
+	b, err := json.Marshal(WithDismissed(readDismissed(state), latest))
 	if err != nil {
 		return err
 	}
@@ -43,6 +41,13 @@ func (d Check) Dismiss(_ context.Context, found []doctor.Finding) error {
 	}
 	// The file has only hashes and times. The user of the service must be able to read it if root has written it.
 	return durable.ReplaceFile(filepath.Join(state, dismissedName), b, 0o644)
+}
+
+// WithDismissed adds the latest dismissals to earlier ones, of which it keeps a bounded number.
+func WithDismissed(earlier, latest doctor.Dismissed) doctor.Dismissed {
+	all := newest(earlier)
+	maps.Copy(all, latest)
+	return all
 }
 
 // newest returns up to maxDismissed entries.

@@ -87,7 +87,7 @@ func (d Doctor) running(ctx context.Context, socket string, s status.Snapshot) r
 	found := slices.Concat(settings, checkRunning(ctx, s), stuck)
 	return relayReport{
 		found:     append(doctor.InFile(relay.File, found), atBoot(relay)...),
-		dismissed: s.Dismissed, socket: socket, old: s.Instance == "",
+		dismissed: s.Dismissed, socket: socket, old: s.Instance == "", partial: stuck != nil,
 	}
 }
 

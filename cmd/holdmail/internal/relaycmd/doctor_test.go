@@ -1,11 +1,20 @@
 package relaycmd
 
 import (
+	"context"
+	"log/slog"
+	"maps"
 	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 func TestSettingsThatCannotBeReadGetAHint(t *testing.T) {
@@ -28,6 +37,47 @@ func TestAFailedDismissalIsAnErrorOnlyIfThereIsSomethingToDismiss(t *testing.T) 
 		tt.report.socket = filepath.Join(t.TempDir(), "missing.sock")
 		if err := tt.report.Dismiss(t.Context()); (err != nil) != tt.wantErr {
 			t.Errorf("%s: dismiss = %v, want an error = %t", tt.name, err, tt.wantErr)
+		}
+	}
+}
+
+func TestDoctorEndsOnlyTheDismissalsOfChecksThatHavePassed(t *testing.T) {
+	before := doctor.Dismissed{"passes": {}, "untested": {}, "uncounted event": time.Unix(1000, 0)}
+	found := []doctor.Finding{{Key: "untested", Hint: "try later"}, {Key: "new", Do: "correct it", Optional: true}}
+	dismiss := func(r relayReport, ctx context.Context) {
+		if err := r.Dismiss(ctx); err != nil {
+			t.Error(err)
+		}
+	}
+	for _, tt := range []struct {
+		name, want string
+		partial    bool
+		run        func(relayReport, context.Context)
+	}{
+		{"doctor", "meanwhile,uncounted event,untested", false, relayReport.EndDismissals},
+		{"a check hangs", "meanwhile,passes,uncounted event,untested", true, relayReport.EndDismissals},
+		{"--dismiss", "meanwhile,new,uncounted event,untested", false, dismiss},
+	} {
+		var kept atomic.Pointer[map[string]time.Time]
+		kept.Store(new(map[string]time.Time(maps.Clone(before))))
+		(*kept.Load())["meanwhile"] = time.Time{}
+		socket := filepath.Join(t.TempDir(), "s")
+		relay, err := control.Open(control.Options{
+			Socket: socket, Log: slog.New(slog.DiscardHandler),
+			Status:  func(context.Context) status.Snapshot { return status.Snapshot{Dismissed: *kept.Load()} },
+			Dismiss: func(all map[string]time.Time) error { kept.Store(&all); return nil },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		var g sync.WaitGroup
+		g.Go(func() { relay.Serve(ctx) })
+		tt.run(relayReport{found: found, dismissed: before, socket: socket, partial: tt.partial}, ctx)
+		stop()
+		g.Wait()
+		if got := strings.Join(slices.Sorted(maps.Keys(*kept.Load())), ","); got != tt.want {
+			t.Errorf("%s: %s are dismissed, want %s", tt.name, got, tt.want)
 		}
 	}
 }
