@@ -158,7 +158,7 @@ var (
 	// ErrNotReplicated means that a failover of the server could lose a write. It wraps ErrUnavailable.
 	ErrNotReplicated error = notReplicated{}
 	// ErrNotAnswering means that a call to the disk has hung for too long. A write that has begun may still end, and is
-	// then whole. It wraps ErrUnavailable.
+	// then whole: see FollowThrough. It wraps ErrUnavailable.
 	ErrNotAnswering error = notAnswering{}
 	// ErrInvalidID means that a text is not an id of this mailbox or of a delivery, and
 	// never was.

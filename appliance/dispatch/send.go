@@ -87,7 +87,7 @@ func (s *Service) limits(d delivery) []quota.Limit {
 
 // place stores an envelope in the mailbox or in the archive here, unless it is there already.
 func (s *Service) place(ctx context.Context, d delivery, where service) error {
-	err := d.queue.outbox.Sender.Load(ctx, outbound.Stored{Size: d.Size, Body: d.Body}, func(packed []byte) error {
+	return d.queue.outbox.Sender.Load(ctx, outbound.Stored{Size: d.Size, Body: d.Body}, func(packed []byte) error {
 		stored := false
 		result := func(p *plan) {
 			stored = p.has(where)
@@ -101,8 +101,4 @@ func (s *Service) place(ctx context.Context, d delivery, where service) error {
 			return []storage.Envelope{j.copyHere(where, packed, left)}
 		})
 	}, s.limits(d)...)
-	if err == nil && where == mailboxHere {
-		d.queue.outbox.Arrived([]string{d.Mailbox})
-	}
-	return err
 }

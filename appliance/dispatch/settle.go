@@ -41,13 +41,16 @@ func (s *Service) save(ctx context.Context, d delivery, result func(*plan)) bool
 //
 // The end of ctx does not stop it: a result that is lost makes this relay send the envelope again.
 func (s *Service) change(ctx context.Context, d delivery, result func(*plan), copies func(j job, left time.Duration) []storage.Envelope) error {
-	defer d.queue.outbox.index.touch(d.ID)
-	for {
-		err := s.changeNow(context.WithoutCancel(ctx), d, result, copies)
-		if !errors.Is(err, storage.ErrChanged) { // by the result of another target
-			return ignoreGone(err)
+	_, err := storage.FollowThrough(context.WithoutCancel(ctx), func(ctx context.Context) (none struct{}, err error) {
+		defer d.queue.outbox.index.touch(d.ID)
+		for {
+			err := s.changeNow(ctx, d, result, copies)
+			if !errors.Is(err, storage.ErrChanged) { // by the result of another target
+				return none, ignoreGone(err)
+			}
 		}
-	}
+	})
+	return err
 }
 
 // changeNow does what change does, unless the state changes at the same time.
@@ -76,6 +79,9 @@ func (s *Service) changeNow(ctx context.Context, d delivery, result func(*plan),
 	}
 	if err := s.settle(ctx, d, settlement); err != nil {
 		return err
+	}
+	if slices.ContainsFunc(settlement.Add, func(e storage.Envelope) bool { return e.Recipients[0] == j.Mailbox }) {
+		d.queue.outbox.Arrived([]string{j.Mailbox})
 	}
 	if slices.ContainsFunc(j.due(n.Left), func(i int) bool { return !slices.Contains(due, i) }) {
 		d.queue.outbox.index.touch(d.ID) // before the scan

@@ -38,7 +38,7 @@ func (m *Recent) Hear(text []byte) {
 			continue
 		}
 		key := recentKey(s.Key)
-		if known, ok := m.messages.Peek(key); ok && (known.storing != nil || now.Sub(known.at) < m.window) {
+		if known, ok := m.messages.Peek(key); ok && (known.storing != nil || m.counts(known, now)) {
 			continue // this relay has stored the same message, or is doing so
 		}
 		m.messages.Add(key, recentMessage{id: s.ID, at: now, ttl: s.TTL})

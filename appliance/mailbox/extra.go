@@ -110,9 +110,14 @@ func (s *Service) storeExtra(ctx context.Context, packed []byte, extra [][]copie
 			continue
 		}
 		for one := range slices.Chunk(extra[i], 1) {
-			if _, err := s.keep(ctx, s.batchOf(ctx, packed, one), one); err != nil {
-				s.Followup.Skipped(one[0].mailbox, one[0].job)
-			}
+			// The deposit can do without this copy, so its sender does not get the error.
+			_, _ = storage.FollowThrough(ctx, func(ctx context.Context) ([]string, error) {
+				ids, err := s.keep(ctx, s.batchOf(ctx, packed, one), one)
+				if err != nil {
+					s.Followup.Skipped(one[0].mailbox, one[0].job)
+				}
+				return ids, err
+			})
 		}
 	}
 }

@@ -23,10 +23,10 @@ func (s *Service) depositOrdinary(ctx context.Context, packed []byte, labels Lab
 		return nil, false, nil
 	}
 	c := copies{mailbox: mailboxes[0], names: mailboxes, ttl: s.longestTTL()}
-	ids, err = s.Recent.depositUnknown(ctx, packed, c, func(all []copies) ([]string, error) {
+	ids, err = s.Recent.depositUnknown(ctx, packed, c, func(ctx context.Context, all []copies) ([]string, error) {
+		done = true
 		b := s.batchOf(ctx, packed, all)
 		if err := s.charge(ctx, b.cost()); err != nil {
-			done = true
 			return nil, err
 		}
 		ids, err := s.Ordinary.AddUnlessPolicy(ctx, b.envelopes[0])
@@ -34,8 +34,7 @@ func (s *Service) depositOrdinary(ctx context.Context, packed []byte, labels Lab
 			s.announce(all, ids)
 		}
 		s.countRefused(all, nil, err)
-		done = !errors.Is(err, storage.ErrChanged)
 		return ids, err
 	})
-	return ids, done, err
+	return ids, done && !errors.Is(err, storage.ErrChanged), err
 }

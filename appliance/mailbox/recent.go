@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"github.com/holdmail/holdmail/storage"
 )
 
 const (
@@ -16,6 +18,9 @@ const (
 
 	// maxRecent is how many messages are remembered for that, in about 5 MB of memory.
 	maxRecent = 20_000
+
+	// maxOutcomeWait is how long a repeat waits for the outcome of a deposit whose sender has got an error.
+	maxOutcomeWait = 3 * time.Second
 )
 
 // Recent remembers the messages of the last ten minutes. A sender that repeats an envelope gets the
@@ -32,8 +37,8 @@ type Recent struct {
 	// Stored, if not nil, is called with a text for Hear of the other relays. It must not block.
 	Stored func(text []byte)
 
-	now    func() time.Time
-	window time.Duration
+	now         func() time.Time
+	shortestTTL time.Duration
 
 	mu       sync.Mutex // guards messages
 	messages *simplelru.LRU[recentKey, recentMessage]
@@ -61,7 +66,41 @@ type recentMessage struct {
 	id      string
 	at      time.Time     // when it was deposited
 	ttl     time.Duration // from then to its expiry
-	storing chan struct{} // closed when the store has answered; nil once the message is stored
+	delay   time.Duration // from then until it was stored
+	storing *attempt      // nil once the message is stored
+}
+
+// attempt is a deposit that is storing messages.
+type attempt struct {
+	answered chan struct{} // closed when its sender has an answer
+	err      error         // that answer
+	ended    chan struct{} // closed when its outcome is known, which may be after the answer
+}
+
+// await returns nil once the outcome is known. If that takes longer than the answer, it returns the same answer.
+func (a *attempt) await(ctx context.Context) error {
+	select {
+	case <-a.answered:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	select {
+	case <-a.ended:
+		return nil
+	case <-time.After(maxOutcomeWait):
+		return a.err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// storeFunc stores copies, and returns an id for each, or "". It may return ids together with an error.
+type storeFunc func(ctx context.Context, missing []copies) (ids []string, err error)
+
+// counts reports whether a message still stands for its repeats.
+func (m *Recent) counts(known recentMessage, now time.Time) bool {
+	age := now.Sub(known.at)
+	return age < min(m.shortestTTL, known.ttl) && (known.storing != nil || age < known.delay+repeatWindow)
 }
 
 // isLike reports whether m stays about as long as c would. An attacker could otherwise deposit an envelope
@@ -79,7 +118,7 @@ func NewRecent(ttl time.Duration) *Recent {
 	if err != nil {
 		panic(err) // maxRecent is below one
 	}
-	return &Recent{now: time.Now, window: min(repeatWindow, ttl), messages: messages}
+	return &Recent{now: time.Now, shortestTTL: ttl, messages: messages}
 }
 
 // deposit returns an id for each mailbox, in their order. It calls store with the copies for those that
@@ -87,10 +126,11 @@ func NewRecent(ttl time.Duration) *Recent {
 // return an error although some copies are stored: it remembers those that have an id.
 //
 // While another deposit stores the same envelope, deposit waits for its end: no sender gets an id
-// before the message is on the disk.
-func (m *Recent) deposit(ctx context.Context, envelope []byte, all []copies, store func(missing []copies) (ids []string, err error)) ([]string, error) {
+// before the message is on the disk. Copies that are stored after deposit has returned an error are remembered too: store
+// runs within storage.FollowThrough.
+func (m *Recent) deposit(ctx context.Context, envelope []byte, all []copies, store storeFunc) ([]string, error) {
 	if m == nil {
-		return store(all)
+		return storage.FollowThrough(ctx, func(ctx context.Context) ([]string, error) { return store(ctx, all) })
 	}
 	keys := make([]recentKey, len(all))
 	digest := sha256.Sum256(envelope)
@@ -102,9 +142,9 @@ func (m *Recent) deposit(ctx context.Context, envelope []byte, all []copies, sto
 
 // depositUnknown is like deposit, but does nothing if it remembers the envelope for this mailbox. A failure of store
 // would make it forget that.
-func (m *Recent) depositUnknown(ctx context.Context, envelope []byte, c copies, store func([]copies) ([]string, error)) ([]string, error) {
+func (m *Recent) depositUnknown(ctx context.Context, envelope []byte, c copies, store storeFunc) ([]string, error) {
 	if m == nil {
-		return store([]copies{c})
+		return m.deposit(ctx, envelope, []copies{c}, store)
 	}
 	key := recentKeyOf(sha256.Sum256(envelope), c)
 	m.mu.Lock()
@@ -117,16 +157,14 @@ func (m *Recent) depositUnknown(ctx context.Context, envelope []byte, c copies, 
 }
 
 // depositKeys is deposit with the key of each of the copies.
-func (m *Recent) depositKeys(ctx context.Context, keys []recentKey, all []copies, store func([]copies) ([]string, error)) ([]string, error) {
-	done := make(chan struct{})
-	ids, other := m.claim(keys, all, done)
+func (m *Recent) depositKeys(ctx context.Context, keys []recentKey, all []copies, store storeFunc) ([]string, error) {
+	own := &attempt{answered: make(chan struct{}), ended: make(chan struct{})}
+	ids, other := m.claim(keys, all, own)
 	for other != nil {
-		select {
-		case <-other:
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := other.await(ctx); err != nil {
+			return nil, err
 		}
-		ids, other = m.claim(keys, all, done)
+		ids, other = m.claim(keys, all, own)
 	}
 	var missing []copies
 	for i, id := range ids {
@@ -137,31 +175,35 @@ func (m *Recent) depositKeys(ctx context.Context, keys []recentKey, all []copies
 	if len(missing) == 0 {
 		return ids, nil
 	}
-	defer close(done) // also after a panic, so that no deposit waits for ever
-	defer func() { m.tell(m.finish(keys, ids, done)) }()
-	stored, err := store(missing)
-	for i := range ids {
-		if ids[i] == "" && len(stored) > 0 {
-			ids[i], stored = stored[0], stored[1:]
+	defer close(own.answered) // also after a panic, so that no deposit waits for ever
+	result, err := storage.FollowThrough(ctx, func(ctx context.Context) ([]string, error) {
+		defer close(own.ended)
+		defer func() { m.tell(m.finish(keys, ids, own)) }()
+		stored, err := store(ctx, missing)
+		for i := range ids {
+			if ids[i] == "" && len(stored) > 0 {
+				ids[i], stored = stored[0], stored[1:]
+			}
 		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	return ids, nil
+		if err != nil {
+			return nil, err
+		}
+		return ids, nil
+	})
+	own.err = err
+	return result, err
 }
 
-// claim returns the id of each message, or "" for those that the caller must store, until it closes
-// done. If another deposit is storing one of the messages, claim claims none and returns the channel
-// that this deposit will close.
-func (m *Recent) claim(keys []recentKey, all []copies, done chan struct{}) (ids []string, other <-chan struct{}) {
+// claim returns the id of each message, or "" for those that the attempt own must store. If another attempt is storing
+// one of the messages, claim claims none and returns that attempt.
+func (m *Recent) claim(keys []recentKey, all []copies, own *attempt) (ids []string, other *attempt) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.now()
 	ids = make([]string, len(keys))
 	for i, key := range keys {
 		known, ok := m.messages.Peek(key)
-		if !ok || now.Sub(known.at) >= min(m.window, known.ttl) || !known.isLike(all[i], now) {
+		if !ok || !m.counts(known, now) || !known.isLike(all[i], now) {
 			continue
 		}
 		if known.storing != nil {
@@ -171,7 +213,7 @@ func (m *Recent) claim(keys []recentKey, all []copies, done chan struct{}) (ids 
 	}
 	for i, key := range keys {
 		if ids[i] == "" {
-			m.messages.Add(key, recentMessage{at: now, ttl: all[i].ttl, storing: done})
+			m.messages.Add(key, recentMessage{at: now, ttl: all[i].ttl, storing: own})
 		}
 	}
 	return ids, nil
@@ -179,16 +221,16 @@ func (m *Recent) claim(keys []recentKey, all []copies, done chan struct{}) (ids 
 
 // finish enters the ids of the messages that a deposit has stored, and returns these messages. It forgets those
 // without an id.
-func (m *Recent) finish(keys []recentKey, ids []string, done chan struct{}) (stored []remoteMessage) {
+func (m *Recent) finish(keys []recentKey, ids []string, own *attempt) (stored []remoteMessage) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i, key := range keys {
 		switch claimed, ok := m.messages.Peek(key); {
-		case !ok || claimed.storing != done:
+		case !ok || claimed.storing != own:
 		case ids[i] == "":
 			m.messages.Remove(key)
 		default:
-			m.messages.Add(key, recentMessage{id: ids[i], at: claimed.at, ttl: claimed.ttl})
+			m.messages.Add(key, recentMessage{id: ids[i], at: claimed.at, ttl: claimed.ttl, delay: m.now().Sub(claimed.at)})
 			stored = append(stored, remoteMessage{key[:], ids[i], claimed.ttl})
 		}
 	}

@@ -17,7 +17,7 @@ type numberingStore struct {
 	err    error
 }
 
-func (s *numberingStore) store(all []copies) (ids []string, err error) {
+func (s *numberingStore) store(_ context.Context, all []copies) (ids []string, err error) {
 	time.Sleep(s.delay)
 	if s.err != nil {
 		return nil, s.err

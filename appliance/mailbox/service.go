@@ -71,7 +71,8 @@ type Service struct {
 //
 // Deposit stores the envelope in all these mailboxes or returns an error. After an error it is in none
 // of them, unless delivery policies treat it differently for some recipients, and it is large or space is
-// short. A repeated deposit then stores it for the others.
+// short. A repeated deposit then stores it for the others. If the store does not know its outcome in time, the envelope may
+// be stored after the error. It is then announced and remembered like any other.
 //
 // The error is
 // ErrNotEnvelope if packed is not a valid envelope, ErrNoOwner if it could never be fetched,
@@ -107,7 +108,7 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 		return nil, err
 	}
 	var fresh []copies
-	ids, err = s.Recent.deposit(ctx, packed, accepted, func(missing []copies) ([]string, error) {
+	ids, err = s.Recent.deposit(ctx, packed, accepted, func(ctx context.Context, missing []copies) ([]string, error) {
 		fresh = missing
 		ids, err := s.store(ctx, packed, missing)
 		s.countLeftOut(missing, ids)
@@ -160,7 +161,9 @@ func (s *Service) takeBack(ctx context.Context, packed []byte, all, fresh []copi
 	if back == nil {
 		return nil
 	}
-	_, err := s.Recent.deposit(ctx, packed, back, func(missing []copies) ([]string, error) { return s.store(ctx, packed, missing) })
+	_, err := s.Recent.deposit(ctx, packed, back, func(ctx context.Context, missing []copies) ([]string, error) {
+		return s.store(ctx, packed, missing)
+	})
 	return err
 }
 

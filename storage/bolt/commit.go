@@ -57,6 +57,10 @@ func (w *writer) current(tasks []*task) []*task {
 // fails, the others are committed without it. If the free space is not enough for all
 // tasks, it passes them to noSpace.
 func (w *writer) commitTogether(tasks []*task, noSpace func([]*task)) {
+	if broken := w.broken.Load(); broken != nil { // by an earlier task of the batch
+		w.fail(tasks, broken.err)
+		return
+	}
 	for grown := false; len(tasks) > 0; {
 		results := make([]error, len(tasks))
 		failed, err := w.try(tasks, results)
@@ -85,6 +89,7 @@ func (w *writer) commitTogether(tasks []*task, noSpace func([]*task)) {
 			noSpace(tasks)
 			return
 		default:
+			w.noteFailed(tasks, results)
 			w.fail(tasks, w.setBroken(err))
 			return
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
 	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/internal/late"
 )
 
 const (
@@ -30,6 +31,35 @@ const (
 type failure struct {
 	err  error         // for the callers
 	over chan struct{} // closed when err no longer applies
+}
+
+// failedCommit is a commit that may have reached the disk although it has failed.
+type failedCommit struct {
+	id       int
+	missing  bool          // the file was without it when it was opened again
+	repaired chan struct{} // closed when missing is final, and the disk has accepted another commit
+}
+
+// noteFailed tells the tasks of a commit that has failed how they can learn their outcome. It must come before setBroken.
+func (w *writer) noteFailed(tasks []*task, results []error) {
+	if w.committed == 0 {
+		return
+	}
+	w.failed = &failedCommit{id: w.committed + 1, repaired: make(chan struct{})}
+	for i, t := range tasks {
+		t.failed, t.result = w.failed, results[i]
+	}
+}
+
+// isKept waits for the end of the repair, and reports whether a commit that has failed is on the disk.
+func (w *writer) isKept(c *failedCommit) bool {
+	select {
+	case <-c.repaired:
+		return !c.missing
+	case <-time.After(late.MaxSearch):
+	case <-w.running.Done():
+	}
+	return false
 }
 
 // setBroken stops all writing, and returns the error for the callers. It is called when a commit fails
@@ -53,7 +83,12 @@ func (w *writer) repair(cause error) {
 		switch {
 		case err == nil:
 			w.log.Info("the store's file is intact, and writing continues")
+			failed := w.failed
+			w.failed = nil
 			w.setState(nil)
+			if failed != nil {
+				close(failed.repaired)
+			}
 			return
 		case w.running.Err() != nil:
 			return
@@ -226,6 +261,9 @@ func (s *Store) checkUnchanged(tx *bbolt.Tx) error {
 		return fmt.Errorf("the disk has lost commits that it had confirmed: the last is %d, and it should be %d: %w", found, last, errDamaged)
 	case found > last+1:
 		return errors.New("another process has changed the file: restart the relay")
+	}
+	if failed := s.writer.failed; failed != nil && tx.ID() < failed.id {
+		failed.missing = true
 	}
 	shares, err := loadShares(tx)
 	if err != nil { // the rest of the mail is worth more than exact shares

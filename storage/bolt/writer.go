@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/engineinfo"
+	"github.com/holdmail/holdmail/storage/internal/late"
 )
 
 // A batch is full when it reaches one of these.
@@ -48,6 +49,11 @@ type task struct {
 	alone func() error // takes the place of work if the task must run between two commits
 
 	answered bool // used by the leader only
+
+	// failed is the commit of the task, if that has failed and may be on the disk, and result is the task's outcome if so.
+	// The leader sets both before it answers.
+	failed *failedCommit
+	result error
 }
 
 // frees reports whether the task may use the free space that deposits leave alone.
@@ -85,8 +91,9 @@ type writer struct {
 
 	// Number of the last successful commit, or 0 if the file may be another one. Used by the leader only.
 	committed int
-	synced    time.Time  // of the last successful commit since Open; used by the leader only
-	freeList  pages.Head // of the list of free pages; zero if the file has none
+	failed    *failedCommit // until the repair has ended; used by the leader and then by the repair
+	synced    time.Time     // of the last successful commit since Open; used by the leader only
+	freeList  pages.Head    // of the list of free pages; zero if the file has none
 
 	broken   atomic.Pointer[failure] // nil while the store can write
 	gone     atomic.Bool             // the last deposit or Probe has not found the file at its path
@@ -119,7 +126,8 @@ func (w *writer) setCommitted(db *bbolt.DB) error {
 
 // do commits t, alone or with other tasks, and returns its outcome. If ctx ends before the
 // commit begins, t is not committed. Later do waits for the disk even if ctx ends, because
-// the outcome would be unknown otherwise. It waits no longer once the disk does not answer.
+// the outcome would be unknown otherwise. It waits no longer once the disk does not answer, except within
+// storage.FollowThrough.
 func (w *writer) do(ctx context.Context, t *task) error {
 	if w.space.Watch.IsStalled() {
 		return storage.ErrNotAnswering
@@ -135,7 +143,7 @@ func (w *writer) do(ctx context.Context, t *task) error {
 
 // run is like do, and does not wait for a repair.
 func (w *writer) run(t *task) error {
-	t.outcome = make(chan error, 1)
+	t.outcome, t.failed = make(chan error, 1), nil
 	isFirst, err := w.submit(t)
 	if err != nil {
 		return err
@@ -147,12 +155,17 @@ func (w *writer) run(t *task) error {
 		return <-t.outcome
 	}
 	select {
-	case err := <-t.outcome:
-		return err
+	case err = <-t.outcome:
 	case <-w.space.Watch.Stalled():
-		w.withdraw(t)
-		return storage.ErrNotAnswering
+		if w.withdraw(t) || !late.Release(t.ctx, storage.ErrNotAnswering) {
+			return storage.ErrNotAnswering
+		}
+		err = <-t.outcome
 	}
+	if t.failed != nil && late.Release(t.ctx, err) && w.isKept(t.failed) {
+		return t.result
+	}
+	return err
 }
 
 // submit adds t to the tasks that wait, or reports that it is the first of a new lead.
@@ -187,11 +200,13 @@ func (w *writer) beginLead(t *task) {
 	}
 }
 
-// withdraw drops t, unless the leader has taken it.
-func (w *writer) withdraw(t *task) {
+// withdraw drops t, unless the leader has taken it. It reports whether it has dropped t.
+func (w *writer) withdraw(t *task) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	before := len(w.waiting)
 	w.waiting = slices.DeleteFunc(w.waiting, func(other *task) bool { return other == t })
+	return len(w.waiting) < before
 }
 
 // leadForCallers leads until the writer is closed. A new goroutine for each lead would have to grow its stack again.

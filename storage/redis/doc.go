@@ -19,7 +19,7 @@
 // # The other files
 //
 //   - Connecting: address.go, dial.go, dialurl.go, connection.go, server.go, warnings.go.
-//   - Calls and their answers: queue.go, reply.go, pages.go, pattern.go.
+//   - Calls and their answers: queue.go, reply.go, pages.go, pattern.go; an answer that is missing in late.go.
 //   - Mail: list.go, ordinary.go, notes.go, figures.go; its JSON in body.go, escape.go and unescape.go.
 //   - Time and expiry: line.go, clock.go, follow.go.
 //   - Changes by the reference service: reconcile.go, survey.go, look.go, backlog.go.

@@ -47,9 +47,9 @@ func (m *Mailbox) addAll(ctx context.Context, envelopes []storage.Envelope, scop
 		return nil, fmt.Errorf("depositing: %w", err)
 	}
 	defer release()
-	args, recipients, err := m.deposit(ctx, envelopes)
+	args, received, err := m.deposit(ctx, envelopes)
 	if err == nil {
-		ids, err = m.add(ctx, recipients, "add", append(args, scope)...)
+		ids, err = m.add(ctx, envelopes, received, "add", append(args, scope)...)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("depositing: %w", err)
@@ -76,20 +76,27 @@ func (s *Store) reserveCopies(ctx context.Context, envelopes []storage.Envelope)
 	return func() { s.copies.Release(size) }, nil
 }
 
-// add makes a call that adds mail, and returns the ids for each envelope, given the number of its recipients.
-func (m *Mailbox) add(ctx context.Context, recipients []int, call string, args ...any) (ids [][]string, err error) {
+// add makes a call that adds envelopes with the time received, and returns the ids for each.
+func (m *Mailbox) add(ctx context.Context, envelopes []storage.Envelope, received time.Time, call string, args ...any) (ids [][]string, err error) {
 	var r reply
 	err = m.store.withFreshCounts(ctx, func() (err error) {
 		r, err = m.store.callWithSpace(ctx, "expire", call, args...)
 		return err
 	})
 	if err != nil {
+		look := func(ctx context.Context) (found bool, err error) {
+			ids, err = m.find(ctx, envelopes, received)
+			return ids != nil, err
+		}
+		if len(envelopes) > 0 && m.store.isStoredLate(ctx, err, look) {
+			return ids, nil
+		}
 		return nil, err
 	}
 	at := 0
-	for _, n := range recipients {
+	for _, e := range envelopes {
 		var of []string
-		for range n {
+		for range distinct(e.Recipients) {
 			of = append(of, r.text(at))
 			at++
 		}
@@ -135,11 +142,11 @@ func (m *Mailbox) RemoveExpired(ctx context.Context) error {
 	return nil
 }
 
-// deposit returns the limits and the envelopes as arguments, and the number of each one's recipients.
-func (m *Mailbox) deposit(ctx context.Context, envelopes []storage.Envelope) (args []any, recipients []int, err error) {
-	now, err := m.store.now(ctx)
+// deposit returns the limits and the envelopes as arguments, and the time at which they count as received.
+func (m *Mailbox) deposit(ctx context.Context, envelopes []storage.Envelope) (args []any, now time.Time, err error) {
+	now, err = m.store.now(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, now, err
 	}
 	caps, shares := m.store.opts.Caps, m.store.opts.Shares
 	limits := appendNumber(make([]byte, 0, 21*8), m.store.clockSlack().Milliseconds())
@@ -154,7 +161,7 @@ func (m *Mailbox) deposit(ctx context.Context, envelopes []storage.Envelope) (ar
 	for _, e := range envelopes {
 		to := distinct(e.Recipients)
 		if len(to) == 0 {
-			return nil, nil, errors.New("an envelope without recipients")
+			return nil, now, errors.New("an envelope without recipients")
 		}
 		ttl, room := m.store.opts.MessageTTL, 0
 		if e.TTL != 0 {
@@ -165,19 +172,18 @@ func (m *Mailbox) deposit(ctx context.Context, envelopes []storage.Envelope) (ar
 		}
 		rest, err := messageEnd(e.Body, now)
 		if err != nil {
-			return nil, nil, err
+			return nil, now, err
 		}
 		args = append(args, len(e.Body)+room, ttl.Milliseconds(), e.Source.Onion, e.Source.Name, now.Format(timeFormat), rest, room, e.Note, e.Shortened, len(to))
 		for _, name := range to {
 			quoted, err := jsontext.AppendQuote(nil, name)
 			if err != nil {
-				return nil, nil, fmt.Errorf("the name of a mailbox: %w", err)
+				return nil, now, fmt.Errorf("the name of a mailbox: %w", err)
 			}
 			args = append(args, name, quoted, extraIn(e.Extras, name), slices.Contains(e.Listed, name))
 		}
-		recipients = append(recipients, len(to))
 	}
-	return args, recipients, nil
+	return args, now, nil
 }
 
 // extraIn tells the scripts whether a recipient's copy is an extra one: see extras.lua.

@@ -46,7 +46,7 @@ func (r *Rows) Change(ctx context.Context, c storage.RowChange) error {
 	if len(exceeded) > 0 {
 		err = storage.CountError{Key: exceeded.text(0)}
 	}
-	if err != nil {
+	if err != nil && !r.store.isStoredLate(ctx, err, func(ctx context.Context) (bool, error) { return r.hasRows(ctx, c) }) {
 		return fmt.Errorf("changing rows: %w", err)
 	}
 	return nil

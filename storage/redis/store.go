@@ -61,6 +61,7 @@ type Store struct {
 	issued     *challenge.Table // by this process; it limits them per client
 	deliveries ids.Deliveries
 	copies     *semaphore.Weighted
+	lateWrites lateWrites
 	backlogs   *semaphore.Weighted             // held while one is adopted
 	policies   chan struct{}                   // has an element while a policy is changed
 	policyRoom policyroom.Room[string, string] // guarded by policies
@@ -105,7 +106,8 @@ func Open(o Options) (*Store, error) {
 	s := &Store{
 		opened: time.Now(), opts: o, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), address: address, issued: challenge.New(o.Options),
 		copies: semaphore.NewWeighted(o.CopyBytes), policies: make(chan struct{}, 1), backlogs: semaphore.NewWeighted(1),
-		groups: newGroups(),
+		lateWrites: newLateWrites(),
+		groups:     newGroups(),
 	}
 	s.pool = &redis.Pool{
 		DialContext: s.dial, TestOnBorrowContext: s.test,
@@ -198,7 +200,7 @@ func (s *Store) send(ctx context.Context, name string, args ...any) (reply, erro
 		}
 		s.release(c)
 		if !isReadOnly(err) {
-			return r, s.explain(err)
+			return r, markUnknown(s.explain(err))
 		}
 		s.suspect() // the server has become a replica, and has changed nothing
 	}

@@ -115,21 +115,26 @@ func (s *Service) deliver(ctx context.Context, a parcel.Arrival, labels mailbox.
 		s.countLeftOut(a.Box, leftOut && err == nil && r.Delivered)
 		return r, err
 	}
-	r, err := s.add(ctx, &a)
-	if isFull(err) && s.NoRoom != nil {
-		s.NoRoom(to.DID)
-	}
-	if err != nil || !r.Delivered {
+	r, err := storage.FollowThrough(ctx, func(ctx context.Context) (parcel.Receipt, error) {
+		r, err := s.add(ctx, &a)
+		if isFull(err) && s.NoRoom != nil {
+			s.NoRoom(to.DID)
+		}
+		if err != nil || !r.Delivered {
+			return r, err
+		}
+		s.countLeftOut(a.Box, leftOut)
+		if pushable && slices.Contains(a.Route.Shelves, openpayload.Cache) {
+			s.announce(a.Box, a.ID)
+		}
+		if a.Route.Note != nil {
+			s.Policies.JobsStored()
+		}
+		return r, nil
+	})
+	if err != nil || !r.Delivered || a.Route.Note == nil {
 		return r, err
 	}
-	s.countLeftOut(a.Box, leftOut)
-	if pushable && slices.Contains(a.Route.Shelves, openpayload.Cache) {
-		s.announce(a.Box, a.ID)
-	}
-	if a.Route.Note == nil {
-		return r, nil
-	}
-	s.Policies.JobsStored()
 	if s.Followup == nil || a.CopyFor != "" { // another relay does not pass on where the copies are
 		return r, nil
 	}
