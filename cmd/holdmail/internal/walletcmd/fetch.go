@@ -18,7 +18,7 @@ import (
 type Fetch struct {
 	wallet.OwnerFlags
 	Relay []string       `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag to fetch from several relays at once. The default is the list of \"holdmail identity relays\"."`
-	Out   string         `placeholder:"FOLDER" help:"Folder to save messages in, one file each, and print their paths. The default is to print each message as a line of JSON."`
+	Out   string         `placeholder:"FOLDER" help:"Folder to save messages in, one file each, and print their paths. The default is to print each message as a line of JSON, and at a terminal also to save it for \"holdmail read\"."`
 	Keep  bool           `help:"Leave the messages at the relay."`
 	Wait  config.Seconds `placeholder:"SECONDS" help:"How long to wait for a message if there is none, up to 60s; the default is 0."`
 }
@@ -106,13 +106,17 @@ func (f Fetch) run(ctx context.Context, relays []string, pickups []pickup.Pickup
 	if f.Keep {
 		again = ""
 	}
-	if len(relays) == 0 {
-		pickups[0].Store = store
-		return wallet.ExplainFetch(cli.Interrupted(ctx, pickups[0].Run(ctx)), again)
+	if len(relays) > 0 {
+		store = pickup.NewOnce(store, history)
 	}
-	once := pickup.NewOnce(store, history)
 	for i := range pickups {
-		pickups[i].Store = once
+		pickups[i].Store = store
+	}
+	if f.Out == "" && !f.Keep && (cli.IsTerminal(os.Stdout) || isPseudoTerminal(pipeName(os.Stdout))) {
+		defer f.saveForRead(pickups)()
+	}
+	if len(relays) == 0 {
+		return wallet.ExplainFetch(cli.Interrupted(ctx, pickups[0].Run(ctx)), again)
 	}
 	errs := pickup.RunAll(ctx, pickups, wallet.RelayTimeout)
 	for i, err := range errs {

@@ -1,9 +1,11 @@
 package readcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/durable"
@@ -19,6 +21,7 @@ var errReplaced = errors.New("was replaced or removed")
 type source struct {
 	file        string // of the identity; with "", it never changes
 	socks       string // as in the flag
+	command     string // that saves the mail; "" means read
 	fixedRelays bool   // the relays are from flags, not from the file
 }
 
@@ -50,7 +53,7 @@ func (c collector) current() (*identity.Identity, error) {
 			break
 		}
 	}
-	return nil, cli.Temporary(fmt.Errorf("the identity in %s %w, so this read ends: %s", c.source.file, errReplaced, advice))
+	return nil, cli.Temporary(fmt.Errorf("the identity in %s %w, so this %s ends: %s", c.source.file, errReplaced, cmp.Or(c.source.command, "read"), advice))
 }
 
 // hold calls use while the inbox belongs to the owner, and otherwise returns errReplaced. The path of the inbox is that
@@ -72,6 +75,16 @@ func (c collector) holdToWrite(write func() error) error {
 		return err
 	}
 	return c.hold(write)
+}
+
+// StoreForFetch returns a store with which fetch saves mail where read finds it. file is the owner's identity file, and
+// socks the value of --socks. The store saves nothing once the file has another identity.
+func StoreForFetch(owner *identity.Identity, file, socks string) *inbox.Store {
+	c := collector{owner: owner, inbox: inbox.Inbox(wallet.MailOf(file)), source: source{file: file, socks: socks, command: "fetch"}}
+	if stat, err := os.Stat(file); err == nil && !stat.Mode().IsRegular() {
+		c.source.file = "" // a pipe can be read only once
+	}
+	return c.held(c.inbox.Store())
 }
 
 // held returns a store that saves and syncs nothing once the identity is replaced, so that the mail stays at the relay.
