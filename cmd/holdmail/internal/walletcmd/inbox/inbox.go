@@ -2,7 +2,7 @@
 //
 // An envelope arrives in new/, under a name that is derived from its bytes. Once it has been shown it moves to seen/,
 // and its name gets a number. The time of its file is when it arrived at the relay. The package opens no envelope, so
-// nothing that a sender writes into one can hide another.
+// nothing that a sender writes into one can hide another. An envelope that may open only later also has a mark in unopened/.
 package inbox
 
 import (
@@ -36,6 +36,9 @@ const (
 // ErrBusy means that new entries were not shown, and stay new.
 var ErrBusy = errors.New("the new messages are saved, but another read is still printing: stop it, and read again")
 
+// ErrLater is what a function that shows entries returns for one that it leaves for a later call.
+var ErrLater = errors.New("the entry is shown later")
+
 // Inbox is the path of a folder with mail. Several processes may use it at the same time.
 type Inbox string
 
@@ -66,7 +69,7 @@ func (in Inbox) parseSeen(name string) (Entry, bool) {
 }
 
 // ShowNew calls show for each new entry, oldest first. An entry stays new until show has returned nil for it. It stops
-// at the first error. It returns ErrBusy if another process shows entries for long.
+// at the first error other than ErrLater. It returns ErrBusy if another process shows entries for long.
 func (in Inbox) ShowNew(ctx context.Context, show func(Entry) error) error {
 	files, err := os.ReadDir(in.path(newFolder))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -97,17 +100,20 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 		if known[e.ID] { // a copy, or it was fetched again before its acknowledgement
 			err = durable.Remove(e.Path)
 		} else {
-			last++
-			e.Number, e.SeenAt = last, in.path(seenFolder, fmt.Sprintf("%06d-%s", last, e.ID))
-			if err = show(e); err == nil {
+			e.Number, e.SeenAt = last+1, in.path(seenFolder, fmt.Sprintf("%06d-%s", last+1, e.ID))
+			switch err = show(e); {
+			case err == nil:
+				last++
 				err = durable.Rename(e.Path, e.SeenAt)
+			case errors.Is(err, ErrLater):
+				err = nil
 			}
 		}
 		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
 			break
 		}
 	}
-	return cmp.Or(err, in.record(recorded))
+	return cmp.Or(err, in.syncMarks(), in.record(recorded))
 }
 
 // waiting returns the new entries, oldest first and without numbers.

@@ -19,6 +19,7 @@ type Letter struct {
 	Arrived  time.Time `json:"arrived"`
 	Envelope string    `json:"envelope"`        // the path of its file
 	Error    string    `json:"error,omitempty"` // why it does not open
+	Cause    error     `json:"-"`               // of Error
 
 	Proved  bool   `json:"proved"`
 	From    did.ID `json:"from,omitempty"`    // only if Proved

@@ -52,10 +52,11 @@ func (o *Opener) Open(e inbox.Entry) (Letter, error) {
 	l := Letter{Number: e.Number, New: e.IsNew(), Arrived: e.Arrived.UTC().Truncate(time.Millisecond), Envelope: e.SeenAt}
 	envelope, err := readFile(e.Path, o.MaxBytes)
 	if err != nil {
-		l.Error = err.Error()
+		l.Error, l.Cause = err.Error(), err
 		return l, nil
 	}
 	opened, lookedUp, err := o.decrypt(e, envelope)
+	l.Cause = err
 	if unknown, ok := errors.AsType[*pack.SenderError](err); ok {
 		l.Claimed = string(unknown.Sender)
 		err = fmt.Errorf("it needs the key of its sender: %w; \"holdmail read --look-up %d\" asks for it", unknown.Err, e.Number)
@@ -70,15 +71,15 @@ func (o *Opener) Open(e inbox.Entry) (Letter, error) {
 	return l, cmp.Or(o.attach(&l, e, opened.Message.Attachments), err)
 }
 
-// IsBasic reports whether the envelope of an entry opens, and has a basic message. It saves the keys that it has looked
-// up, so that Open needs no second lookup.
-func (o *Opener) IsBasic(e inbox.Entry, envelope []byte) bool {
+// IsBasic reports whether the envelope of an entry has a basic message. The error says why it does not open. IsBasic saves
+// the keys that it has looked up, so that Open needs no second lookup.
+func (o *Opener) IsBasic(e inbox.Entry, envelope []byte) (bool, error) {
 	opened, lookedUp, err := o.decrypt(e, envelope)
 	if err != nil {
-		return false
+		return false, err
 	}
 	o.keepSenders(e, lookedUp) // after a failure, Open tries again and reports it
-	return opened.Message.Type == pack.BasicType
+	return opened.Message.Type == pack.BasicType, nil
 }
 
 // decrypt opens the envelope of an entry. It also returns the senders for which it has needed Lookup.

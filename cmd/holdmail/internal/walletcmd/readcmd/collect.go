@@ -77,8 +77,12 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 			if err == nil {
 				err = c.fetch(ctx, c.withLosses(relay, address), c.inbox.Store(), 0)
 			}
-			errs[i] = err
+			sortAgain := err == nil && !c.unsorted.isEmpty()
 			done <- struct{}{} // the mail is shown while slower questions go on
+			if sortAgain && c.senders.wait(ctx) {
+				err = c.fetch(ctx, relay, c.inbox.Store(), 0)
+			}
+			errs[i] = err
 			notices[i] = finishNotices(err == nil)
 		})
 	}

@@ -24,8 +24,11 @@ const (
 
 // fetchState is what all fetches of one read share.
 type fetchState struct {
-	read   Read
-	places *places // may be nil
+	read      Read
+	places    *places // may be nil
+	directory *directory
+	senders   *lookups  // of new mail
+	unsorted  *unsorted // nil unless the mailbox is a wallet's, and read removes mail from it
 }
 
 // fetch saves the mail at one relay, and acknowledges what may be removed. A fetch that waits begins after the messages
@@ -33,7 +36,7 @@ type fetchState struct {
 func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox.Store, wait time.Duration) error {
 	mailbox := string(c.owner.DID()) + " " + relay.URL()
 	from := c.places.take(mailbox, wait > 0, time.Now())
-	s := c.newSorter(ctx, c.held(store), from.after)
+	s := c.newSorter(c.held(store), from.after)
 	err := c.fetchAnswers(ctx, *relay, s, wait)
 	if err == nil {
 		c.places.put(mailbox, place{s.after, from.since})

@@ -22,12 +22,14 @@ const (
 	lossesInterval = 5 * time.Minute
 )
 
-// follow fetches mail and calls show until ctx ends, which is no error. Only a failure of show and errReplaced end it
-// earlier.
+// follow fetches mail until ctx ends, which is no error. Only a failure of show and errReplaced end it earlier. It calls
+// show after each fetch, and every fileInterval for lookups that have ended and for mail that another command has saved.
 func (c collector) follow(ctx context.Context, show func() error) (err error) {
 	var w warnings
 	w.update("saved", c.savedForOld(), true)
 	for err == nil && ctx.Err() == nil {
+		relays := c.relays
+		c.directory.relays.Store(&relays)
 		c, err = c.followList(ctx, show, &w)
 	}
 	return err
@@ -60,9 +62,9 @@ func (c collector) followList(ctx context.Context, show func() error, w *warning
 				return next, err
 			}
 		case <-fetched:
-			if err := c.hold(show); err != nil && ctx.Err() == nil && !errors.Is(err, inbox.ErrBusy) {
-				return c, err
-			}
+		}
+		if err := c.hold(show); err != nil && ctx.Err() == nil && !errors.Is(err, inbox.ErrBusy) {
+			return c, err
 		}
 	}
 }

@@ -1,8 +1,9 @@
 package readcmd
 
 import (
-	"context"
 	"crypto/ed25519"
+	"errors"
+	"sync"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -17,18 +18,22 @@ import (
 type sorter struct {
 	store   *inbox.Store
 	keepAll bool
-	// isBasic is nil unless the mailbox is a wallet's. isNew says that the inbox did not have the envelope.
-	isBasic func(e inbox.Entry, envelope string, isNew bool) bool
+
+	// These are set if the mailbox is a wallet's, from which only basic messages are removed.
+	unsorted *unsorted
+	opener   letter.Opener
+	senders  *asker
 
 	after     string // the relay's id of the last message that stays
 	removed   int    // messages that may be acknowledged
 	forWallet int    // new messages that stay for the wallet
 }
 
-func (c collector) newSorter(ctx context.Context, store *inbox.Store, after string) *sorter {
-	s := &sorter{store: store, keepAll: c.read.Keep || c.read.Archive, after: after}
-	if !s.keepAll && isOfWallet(c.owner) {
-		s.isBasic = c.basicTest(ctx)
+func (c collector) newSorter(store *inbox.Store, after string) *sorter {
+	s := &sorter{store: store, keepAll: c.read.Keep || c.read.Archive, after: after, unsorted: c.unsorted}
+	if s.unsorted != nil {
+		s.opener, s.senders = c.opener(), c.senders.asker(patience)
+		s.opener.Contacts, _ = c.read.ReadContacts() // the display warns of the error
 	}
 	return s
 }
@@ -39,12 +44,9 @@ func (s *sorter) Save(m client.Message) error {
 	if err != nil {
 		return err
 	}
-	if !s.keepAll && (s.isBasic == nil || s.isBasic(e, m.Envelope, isNew)) {
+	if !s.keepAll && (s.unsorted == nil || s.isBasic(e, m.Envelope, isNew)) {
 		s.removed++
 		return nil
-	}
-	if isNew && !s.keepAll {
-		s.forWallet++
 	}
 	s.after = m.ID
 	return pickup.ErrLeave
@@ -53,32 +55,54 @@ func (s *sorter) Save(m client.Message) error {
 // Sync implements pickup.Store.
 func (s *sorter) Sync() error { return s.store.Sync() }
 
-// maxLookedUp is how many senders one fetch keeps in memory.
-const maxLookedUp = 100
-
-// basicTest returns a sorter.isBasic. It looks up senders only for new envelopes: others come again with each read, and
-// their failed lookups would use up the time of the new ones.
-func (c collector) basicTest(ctx context.Context) func(inbox.Entry, string, bool) bool {
-	d := c.read.displayWithoutContacts(ctx, c)
-	d.refresh()
-	lookUp := d.opener.Lookup
-	lookedUp := map[did.ID]did.Party{}
-	return func(e inbox.Entry, envelope string, isNew bool) bool {
-		d.opener.Lookup = func(id did.ID) (did.Party, error) {
-			if party, ok := lookedUp[id]; ok {
-				return party, nil
-			}
-			if !isNew {
-				return did.Party{}, letter.ErrNotLookedUp
-			}
-			party, err := lookUp(id)
-			if err == nil && len(lookedUp) < maxLookedUp {
-				lookedUp[id] = party
-			}
-			return party, err
-		}
-		return d.opener.IsBasic(e, []byte(envelope))
+// isBasic reports whether an envelope is known to have a basic message, and counts the new ones that stay for the wallet.
+// It looks up senders only for new envelopes: others come again with each read, and their failed lookups would use up the
+// time of the new ones.
+func (s *sorter) isBasic(e inbox.Entry, envelope string, isNew bool) bool {
+	s.opener.Lookup = s.senders.lookups.known
+	if isNew {
+		s.opener.Lookup = s.senders.party
 	}
+	basic, err := s.opener.IsBasic(e, []byte(envelope))
+	isNew = s.unsorted.take(e) || isNew
+	switch {
+	case isNew && errors.Is(err, errRunning):
+		s.unsorted.add(e)
+	case isNew && !basic:
+		s.forWallet++
+	}
+	return basic
+}
+
+// unsorted has the new entries that a fetch has left at a wallet's relay because their lookups had not ended.
+type unsorted struct {
+	mu  sync.Mutex // guards ids
+	ids map[string]bool
+}
+
+func (u *unsorted) add(e inbox.Entry) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.ids[e.ID] = true
+}
+
+// take removes an entry, and reports whether it was there.
+func (u *unsorted) take(e inbox.Entry) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	found := u.ids[e.ID]
+	delete(u.ids, e.ID)
+	return found
+}
+
+// isEmpty also accepts a nil u.
+func (u *unsorted) isEmpty() bool {
+	if u == nil {
+		return true
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return len(u.ids) == 0
 }
 
 // isOfWallet reports whether another program has made an identity, and may need its mail. That is each identity with an

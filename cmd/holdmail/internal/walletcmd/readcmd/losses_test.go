@@ -14,7 +14,7 @@ import (
 
 func collectorOf(t *testing.T, relays ...string) collector {
 	owner, _ := wallettest.SavedIdentity(t, "")
-	return collector{owner: owner, inbox: inbox.Inbox(t.TempDir()), relays: relays, maxAnswer: 1 << 20}
+	return collector{fetchState: fetchState{directory: &directory{}}, owner: owner, inbox: inbox.Inbox(t.TempDir()), relays: relays, maxAnswer: 1 << 20}
 }
 
 func TestReadWarnsOfEachLossOnce(t *testing.T) {

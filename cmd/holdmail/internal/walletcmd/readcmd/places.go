@@ -17,8 +17,9 @@ type place struct {
 
 // places has a place for each mailbox. A nil one remembers nothing.
 type places struct {
-	mu        sync.Mutex // guards ofMailbox
+	mu        sync.Mutex // guards all below
 	ofMailbox map[string]place
+	expired   time.Time // places from before it are not used
 }
 
 // take returns the place of a mailbox if resume is set, and else its start. It forgets the place, so the fetch after a
@@ -32,7 +33,7 @@ func (p *places) take(mailbox string, resume bool, now time.Time) place {
 	defer p.mu.Unlock()
 	last, ok := p.ofMailbox[mailbox]
 	delete(p.ofMailbox, mailbox)
-	if !ok || !resume || now.Sub(last.since) > placeLife {
+	if !ok || !resume || now.Sub(last.since) > placeLife || last.since.Before(p.expired) {
 		return start
 	}
 	return last
@@ -49,6 +50,13 @@ func (p *places) put(mailbox string, next place) {
 		p.ofMailbox = map[string]place{}
 	}
 	p.ofMailbox[mailbox] = next
+}
+
+// expire makes the next fetches begin at the start, because a message that has stayed there may now be one to remove.
+func (p *places) expire(now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.expired = now
 }
 
 // isEmpty reports whether no fetch has left a message at a relay.

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
@@ -91,27 +92,22 @@ func (r Read) print(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c := collector{Network: wallet.NetworkOf(owner, r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer)}
-	c.fetchState = fetchState{read: r, places: &places{}}
-	if len(c.relays) == 0 {
-		c.relays = wallet.RelaysOf(owner)
-	}
-	c.source = r.source()
-	d := r.newDisplay(ctx, c)
-	for _, e := range earlier {
-		if err := cmp.Or(context.Cause(ctx), d.show(e)); err != nil {
-			return err
-		}
-	}
-	showNew := func() error { return folder.ShowNew(ctx, d.show) }
+	c := r.newCollector(ctx, owner, folder)
+	defer c.senders.close()
+	d := r.newDisplay(c, earlier)
 	switch {
 	case len(r.Numbers) > 0: // only those were asked for
-	case r.Offline:
-		err = showNew()
+		err = d.showNumbers(ctx)
+		warnOfUnopened(d.failed)
 	case r.Follow:
-		return c.follow(ctx, func() error { d.refresh(); return showNew() })
+		f := follower{display: d}
+		defer f.close()
+		if err := d.showEarlier(ctx); err != nil {
+			return err
+		}
+		return c.follow(ctx, func() error { return f.show(ctx) })
 	default:
-		err = c.collect(ctx, showNew)
+		err = c.readOnce(ctx, d)
 	}
 	if errors.Is(err, inbox.ErrBusy) {
 		return cli.Temporary(err)
@@ -123,6 +119,47 @@ func (r Read) print(ctx context.Context) error {
 		cli.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
 	}
 	return cmp.Or(err, d.unsaved)
+}
+
+// newCollector returns the collector of a read. The caller must close its senders.
+func (r Read) newCollector(ctx context.Context, owner *identity.Identity, folder inbox.Inbox) collector {
+	c := collector{Network: wallet.NetworkOf(owner, r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer), source: r.source()}
+	if len(c.relays) == 0 {
+		c.relays = wallet.RelaysOf(owner)
+	}
+	c.fetchState = fetchState{read: r, places: &places{}, directory: r.newDirectory(c)}
+	c.senders = newLookups(ctx, c.directory, maxSenders)
+	if !r.Keep && !r.Archive && isOfWallet(owner) {
+		c.unsorted = &unsorted{ids: map[string]bool{}}
+	}
+	return c
+}
+
+// readOnce prints the earlier and the new messages, then those whose senders were slow to look up, and last those that an
+// earlier read could not open.
+func (c collector) readOnce(ctx context.Context, d *display) error {
+	retries := d.startRound(ctx)
+	defer retries.close()
+	err := d.showEarlier(ctx)
+	if err != nil {
+		return err
+	}
+	show := func() error { err = d.showAll(ctx); return err }
+	var unfetched error // a relay that fails holds up no mail that is saved
+	if !c.read.Offline {
+		unfetched = c.collect(ctx, show)
+	}
+	for again := c.read.Offline || c.unsorted != nil || d.isWaiting(); again && err == nil; again = d.isWaiting() {
+		c.senders.wait(ctx)
+		err = cmp.Or(context.Cause(ctx), c.hold(show))
+	}
+	if err == nil {
+		err = retries.finish(ctx, func() error { return c.hold(func() error { return retries.show(ctx) }) })
+	}
+	if err == nil {
+		warnOfUnopened(append(retries.failed, d.failed...))
+	}
+	return cmp.Or(err, unfetched)
 }
 
 // choose returns the earlier messages that the flags ask for.

@@ -1,0 +1,217 @@
+package readcmd
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+)
+
+const (
+	// patience is how long other mail waits for lookups that bring no keys.
+	patience = time.Second
+	// lookupTime is how long failed lookups may take in total, so that strangers cannot make a read endless.
+	lookupTime = 20 * time.Second
+	maxAtOnce  = 4    // lookups
+	maxSenders = 1000 // whose answers are in memory
+)
+
+// errRunning means that the lookup of a sender goes on.
+var errRunning = errors.New("the lookup has not ended")
+
+// finder is the part of directory that lookups call.
+type finder interface {
+	refusal(did.ID) error
+	party(context.Context, did.ID) (did.Party, error)
+}
+
+// lookups looks up senders in the background, each once. It is safe for concurrent use.
+type lookups struct {
+	finder      finder
+	maxFailures int // of passing ones, after which the other lookups are put off
+	ctx         context.Context
+	stop        func()
+	working     sync.WaitGroup
+
+	mu       sync.Mutex // guards all below
+	answers  map[did.ID]*answer
+	queue    []*answer
+	workers  int
+	wasted   time.Duration // by lookups that have failed
+	failures int
+}
+
+// answer is the result of one lookup. party and err are valid once done is closed.
+type answer struct {
+	id    did.ID
+	asked time.Time
+	done  chan struct{}
+	party did.Party
+	err   error
+}
+
+// newLookups returns lookups that end with ctx. The caller must call close.
+func newLookups(ctx context.Context, f finder, maxFailures int) *lookups {
+	ctx, stop := context.WithCancel(ctx)
+	return &lookups{finder: f, maxFailures: maxFailures, ctx: ctx, stop: stop, answers: map[did.ID]*answer{}}
+}
+
+// close ends the lookups that run, and waits for them.
+func (l *lookups) close() {
+	l.stop()
+	l.working.Wait()
+}
+
+// start returns the answer for a sender, and begins its lookup if there is none.
+func (l *lookups) start(id did.ID) *answer {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if a, ok := l.answers[id]; ok {
+		return a
+	}
+	a := &answer{id: id, asked: time.Now(), done: make(chan struct{}), err: l.finder.refusal(id)}
+	if a.err == nil && len(l.answers) >= maxSenders {
+		a.err = errPutOff
+	}
+	if a.err != nil {
+		close(a.done)
+		return a
+	}
+	l.answers[id] = a
+	l.queue = append(l.queue, a)
+	if l.workers < maxAtOnce {
+		l.workers++
+		l.working.Go(l.work)
+	}
+	return a
+}
+
+// work makes the lookups in the queue, until that is empty.
+func (l *lookups) work() {
+	for a := l.next(); a != nil; a = l.next() {
+		start := time.Now()
+		a.party, a.err = l.finder.party(l.ctx, a.id)
+		l.mu.Lock()
+		if a.err != nil {
+			l.wasted += time.Since(start)
+		}
+		if mayPass(a.err) {
+			l.failures++
+		}
+		l.mu.Unlock()
+		close(a.done)
+	}
+}
+
+// next takes a lookup from the queue. If it returns nil, the worker must end.
+func (l *lookups) next() *answer {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for len(l.queue) > 0 {
+		a := l.queue[0]
+		l.queue = l.queue[1:]
+		if l.wasted <= lookupTime && l.failures < l.maxFailures && l.ctx.Err() == nil {
+			return a
+		}
+		a.err = errPutOff
+		close(a.done)
+	}
+	l.workers--
+	return nil
+}
+
+// known returns the result for a sender without waiting, and begins no lookup.
+func (l *lookups) known(id did.ID) (did.Party, error) {
+	l.mu.Lock()
+	a, ok := l.answers[id]
+	l.mu.Unlock()
+	if !ok {
+		return did.Party{}, letter.ErrNotLookedUp
+	}
+	return a.result()
+}
+
+// wait reports whether the lookups that have begun end before ctx does.
+func (l *lookups) wait(ctx context.Context) bool {
+	l.mu.Lock()
+	answers := maps.Clone(l.answers)
+	l.mu.Unlock()
+	for _, a := range answers {
+		select {
+		case <-a.done:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// wereSlow reports whether failed lookups have taken longer than mail waits for them.
+func (l *lookups) wereSlow() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.wasted > patience
+}
+
+// forget drops the results that are not needed, because nodes recover and senders change their keys.
+func (l *lookups) forget(needed map[did.ID]bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.answers, func(id did.ID, a *answer) bool { return a.isDone() && !needed[id] })
+	if l.workers == 0 {
+		l.wasted, l.failures = 0, 0
+	}
+}
+
+func (a *answer) isDone() bool {
+	select {
+	case <-a.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// result returns errRunning until the lookup has ended.
+func (a *answer) result() (did.Party, error) {
+	if !a.isDone() {
+		return did.Party{}, errRunning
+	}
+	return a.party, a.err
+}
+
+// asker gets the senders for one pass over some mail. It waits for a quick node, so that the mail keeps its order.
+type asker struct {
+	lookups *lookups
+	left    time.Duration   // of the time for lookups that bring no keys
+	late    map[did.ID]bool // senders for which it has returned errRunning
+}
+
+func (l *lookups) asker(patience time.Duration) *asker {
+	return &asker{lookups: l, left: patience, late: map[did.ID]bool{}}
+}
+
+// party is a pack.Lookup. Once it has returned errRunning for a sender it always does, so that no letter overtakes an
+// earlier one of that sender.
+func (a *asker) party(id did.ID) (did.Party, error) {
+	if a.late[id] {
+		return did.Party{}, errRunning
+	}
+	answer, start := a.lookups.start(id), time.Now()
+	select {
+	case <-answer.done:
+	case <-time.After(min(a.left, patience-start.Sub(answer.asked))): // another pass may have waited already
+	}
+	party, err := answer.result()
+	if err != nil {
+		a.left -= time.Since(start)
+	}
+	if errors.Is(err, errRunning) {
+		a.late[id] = true
+	}
+	return party, err
+}

@@ -1,0 +1,181 @@
+package readcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/resolve"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+// downNode fails each lookup that the flags allow, after a delay.
+type downNode struct {
+	directory
+	delay time.Duration
+	calls atomic.Int32
+}
+
+func (n *downNode) party(ctx context.Context, _ did.ID) (did.Party, error) {
+	n.calls.Add(1)
+	select {
+	case <-time.After(n.delay):
+	case <-ctx.Done():
+	}
+	return did.Party{}, passing{errors.New("the node is down")}
+}
+
+// displayWithUnopened returns a display whose inbox has an unopened letter from each of count senders.
+func displayWithUnopened(t *testing.T, node *downNode, method string, count int) *display {
+	t.Helper()
+	in := inbox.Inbox(t.TempDir())
+	store := in.Store()
+	for i := range count {
+		wallettest.WantError(t, store.Save(client.Message{Envelope: fmt.Sprint(i)}), "")
+	}
+	wallettest.WantError(t, errors.Join(store.Sync(), in.ShowNew(t.Context(), func(e inbox.Entry) error {
+		return in.MarkUnopened(e, did.ID(fmt.Sprintf("did:%s:s%d", method, e.Number)))
+	})), "")
+	return &display{inbox: in, senders: &lookups{finder: node}}
+}
+
+// tryAll makes the round of a read, and returns how long that takes.
+func tryAll(t *testing.T, d *display) time.Duration {
+	t.Helper()
+	start, r := time.Now(), d.startRound(t.Context())
+	defer r.close()
+	wallettest.WantError(t, r.finish(t.Context(), func() error { return r.show(t.Context()) }), "")
+	return time.Since(start)
+}
+
+// inBubble runs a test with a fake clock, which begins at the time that new files get.
+func inBubble(t *testing.T, test func(*testing.T)) {
+	now := time.Now()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(now))
+		test(t)
+	})
+}
+
+func TestARoundCostsLittleForAnyNumberOfLetters(t *testing.T) {
+	node := &downNode{}
+	d := displayWithUnopened(t, node, "cid", 60)
+	tryAll(t, d)
+	left, _ := d.inbox.Unopened()
+	if got := node.calls.Load(); got < 1 || got >= maxRoundFailures+maxAtOnce || len(left) != 60 {
+		t.Errorf("%d lookups, and %d letters are left; want about %d, and all 60", got, len(left), maxRoundFailures)
+	}
+}
+
+func TestARoundLooksUpAWebSenderOnlyOnRequest(t *testing.T) {
+	node := &downNode{}
+	d := displayWithUnopened(t, node, "web", 1)
+	tryAll(t, d)
+	unasked := node.calls.Load()
+	node.flags.LookUp = true
+	tryAll(t, d)
+	if unasked != 0 || node.calls.Load() != 1 {
+		t.Errorf("%d lookups without --look-up and %d in all, want 0 and 1", unasked, node.calls.Load())
+	}
+}
+
+func TestFewReadsWaitForANodeThatHangs(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		const timeout = 10 * time.Second
+		d := displayWithUnopened(t, &downNode{delay: timeout}, "cid", 20)
+		for _, step := range []struct {
+			name  string
+			after time.Duration
+			shown int
+			want  time.Duration
+		}{
+			{"with new mail", 0, 1, patience},
+			{"without new mail", 0, 0, timeout},
+			{"soon after that", 0, 0, patience},
+			{"much later, with new mail", time.Hour, 1, timeout},
+		} {
+			time.Sleep(step.after)
+			d.shown = step.shown
+			if got := tryAll(t, d); got < step.want || got > 2*step.want {
+				t.Errorf("a read %s waits for %v, want %v", step.name, got, step.want)
+			}
+		}
+	})
+}
+
+func TestAPassWaitsOnceForManySenders(t *testing.T) {
+	for _, delay := range []time.Duration{patience / 3, 10 * patience} {
+		synctest.Test(t, func(t *testing.T) {
+			senders := newLookups(t.Context(), &downNode{delay: delay}, maxSenders)
+			defer senders.close()
+			start, pass := time.Now(), senders.asker(patience)
+			for i := range 2 * maxSenders {
+				pass.party(did.ID(fmt.Sprint("did:cid:s", i)))
+			}
+			if got := time.Since(start); got != patience || len(senders.answers) != maxSenders {
+				t.Errorf("waited for %v, and holds %d answers; want %v and %d", got, len(senders.answers), patience, maxSenders)
+			}
+			senders.wait(t.Context())
+			if got := time.Since(start); got > lookupTime+delay {
+				t.Errorf("the lookups end after %v, want at most %v", got, lookupTime+delay)
+			}
+		})
+	}
+}
+
+func TestFollowTriesLessOftenWithTime(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		node := &downNode{}
+		d := displayWithUnopened(t, node, "cid", 1)
+		d.senders = newLookups(t.Context(), node, maxSenders)
+		d.asker = d.senders.asker(0)
+		f := follower{display: d}
+		defer f.close()
+		wallettest.Printed(t, func() (err error) {
+			for start := time.Now(); err == nil && time.Since(start) < time.Hour; time.Sleep(fileInterval) {
+				err = f.show(t.Context())
+			}
+			return err
+		})
+		if got := node.calls.Load(); got < 55 || got > 80 {
+			t.Errorf("%d lookups in an hour, want about one a minute", got)
+		}
+	})
+}
+
+// webHost answers each request for a document in the same way.
+type webHost struct {
+	status int
+	body   string
+}
+
+func (h webHost) Get(_ context.Context, _ egress.Endpoint, _ string, accept func([]byte) error) error {
+	if h.status != http.StatusOK {
+		return &egress.Failure{Party: egress.Relay, Status: h.status}
+	}
+	return accept([]byte(h.body))
+}
+
+func TestWhichAnswersOfAWebHostLast(t *testing.T) {
+	for host, want := range map[webHost]error{
+		{404, ""}:                           resolve.ErrNotFound,
+		{301, ""}:                           resolve.ErrNotFound,
+		{200, `{"id":"did:web:b.example"}`}: resolve.ErrNotFound,
+		{200, "<html>"}:                     resolve.ErrUnreachable,
+		{302, ""}:                           resolve.ErrUnreachable,
+		{503, ""}:                           resolve.ErrUnreachable,
+	} {
+		if _, err := (resolve.Parties{Web: pageAsOutage{host}}).Party(t.Context(), "did:web:a.example"); !errors.Is(err, want) {
+			t.Errorf("after %v, the error is %v, want %v", host, err, want)
+		}
+	}
+}
