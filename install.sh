@@ -256,10 +256,22 @@ install_help() {
 	change cp -r "$files/share/." "$share/"
 }
 
+closed_way='the relay refuses mail from the Internet'
+
+# report_closed_way warns if the relay refuses the Internet although its settings show a way in.
+# The relay's status knows best. Without one, the command checks the settings.
+report_closed_way() { # report_closed_way STATUS COMMAND...
+	text=$1
+	shift
+	[ -n "$text" ] || text=$("$@" config check 2>&1) || true
+	say "$text" | sed -n "s/^.*\($closed_way\)/warning: \1/p" >&2
+}
+
 # check_settings lets the new version read the relay's settings. If one is wrong, the exit code is 78.
 check_settings() {
 	status=0
-	with_settings "$bin/holdmail.new" config check >/dev/null || status=$?
+	with_settings "$bin/holdmail.new" config check >/dev/null 2>"$work/output" || status=$?
+	grep -v "$closed_way" "$work/output" >&2 || true # report_closed_way says that at the end
 	[ $status -ne 78 ] || die "the new version cannot use this relay's settings, so the old version stays"
 }
 
@@ -391,7 +403,8 @@ install_service() {
 	change briefly "$shown" with_settings "$bin/holdmail" selftest || die "the relay runs, but its selftest fails; see $log"
 	resume_backups
 	[ $dry = no ] || return 0
-	address=$(with_settings "$bin/holdmail" status 2>/dev/null | sed -n 's/^for senders  *//p')
+	relay_status=$(with_settings "$bin/holdmail" status 2>/dev/null) || relay_status=
+	address=$(say "$relay_status" | sed -n 's/^for senders  *//p')
 	[ $upgrade = yes ] || say
 	[ -z "$address" ] || say "address:   ${address%"$(setting "$bin/holdmail" HOLDMAIL_BASE_PATH)"}"
 	if [ $upgrade = no ]; then
@@ -401,6 +414,7 @@ install_service() {
 		say "create an address to send and read mail:   $bin/holdmail identity new --relay URL"
 		say "or an identity that only fetches mail:     $bin/holdmail identity new"
 	fi
+	report_closed_way "$relay_status" with_settings "$bin/holdmail"
 	advise
 	[ -z "$other_relays" ] || say "$other_relays"
 }
@@ -415,10 +429,11 @@ advise() {
 		fi
 		return
 	fi
-	missing=", an address for others"
-	for name in HOLDMAIL_PUBLIC_URL HOLDMAIL_TLS_CERT HOLDMAIL_ONION_NAME HOLDMAIL_TRUSTED_PROXIES; do
-		[ -z "$(setting "$bin/holdmail" $name)" ] || missing=
-	done
+	missing=
+	case $address in
+	https:*) ;; # it may be from the certificate files
+	*) ! say "$relay_status" | grep -q '^endpoint  *none' || missing=", an address for others" ;;
+	esac
 	[ -e "$settings/backup.json" ] || manager is-enabled --quiet holdmail-backup.timer || missing="$missing, backups"
 	[ -n "$(setting "$bin/holdmail" HOLDMAIL_ALERT_URL)" ] || missing="$missing, alerts"
 	[ -z "$missing" ] || say "set up ${missing#, }:  sudo holdmail setup"
@@ -695,8 +710,9 @@ main() {
 	elif [ $service = yes ]; then
 		install_service
 	elif [ $run = yes ]; then
-		foreground=yes
+		foreground=yes # the relay logs its warnings
 	else
+		[ $dry = yes ] || report_closed_way '' "$bin/holdmail"
 		say "start it with: $bin/holdmail serve"
 	fi
 	case :$PATH: in

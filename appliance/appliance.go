@@ -356,6 +356,9 @@ func (a *Appliance) logStart() {
 	if c.Onion.Listen != "" {
 		a.log.Info("listening for Tor", "address", c.Onion.Listen, "circuits", c.Onion.Circuits)
 	}
+	if way := a.ways(a.certificates.Names()).ClosedWay(); way != "" {
+		a.log.Warn("refusing mail from the Internet, although the relay has " + way + ": to take it, set HOLDMAIL_PUBLIC_URL, which ends the hiding of the IP address")
+	}
 	if a.owners != nil {
 		a.log.Info("using a list of owners", "owners", a.owners.Len(), "file", c.Mailboxes.File)
 	}

@@ -22,16 +22,16 @@ import (
 	"github.com/holdmail/holdmail/appliance/ingress/connlimit"
 )
 
-// addCertificate adds a self-signed certificate for 127.0.0.1 to the settings. It returns a pool that
+// addCertificate adds a self-signed certificate for 127.0.0.1 and some domains to the settings. It returns a pool that
 // trusts the certificate.
-func addCertificate(t testing.TB, c *config.Config) *x509.CertPool {
+func addCertificate(t testing.TB, c *config.Config, domains ...string) *x509.CertPool {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		SerialNumber: big.NewInt(1), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, DNSNames: domains,
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 	}
 	chain, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)

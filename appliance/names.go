@@ -48,7 +48,7 @@ func Addresses(c config.Config) []status.Address {
 	if err != nil { // it is a name
 		bound = netip.IPv4Unspecified()
 	}
-	return addresses.List(c, c.HTTPS.Domains, netip.AddrPortFrom(bound, c.Port), nil)
+	return addresses.Of(c, addresses.Machine{Names: c.HTTPS.Domains, Listener: netip.AddrPortFrom(bound, c.Port)}).Open()
 }
 
 // nameRoutes returns the calls that answer with the document of the DID for endpoint. A did:web without a path

@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/internal/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -49,6 +50,11 @@ func (a *Appliance) endDismissals(files fileFigures) {
 	for _, path := range []string{a.config.DataFolder, a.config.File, onionFolder(a.config)} {
 		if !slices.ContainsFunc(files.risks, func(r durable.Risk) bool { return r.Path == path && r.Memory }) {
 			passed = append(passed, kinds.LostAtReboot.KeyAbout(path))
+		}
+	}
+	for _, way := range []string{addresses.ByCertificate, addresses.ByProxy, addresses.ByBoth} {
+		if way != a.ways(files.names).ClosedWay() {
+			passed = append(passed, kinds.InternetRefused.KeyAbout(way))
 		}
 	}
 	_ = a.dismissals.End(passed...) // the relay tries again when it stops, and logs a failure

@@ -70,7 +70,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		stored.store.Disk.CopyOnWrite = files.copyOnWrite
 	}
 	stored.store.Lost = moment(a.leftBehind.Lost())
-	c := a.config
+	c, ways := a.config, a.ways(files.names)
 	return status.Snapshot{
 		Time:          a.clock.Now(),
 		Version:       c.Version,
@@ -79,14 +79,14 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		UptimeSeconds: int64(time.Since(a.counters.started).Seconds()),
 		Address:       a.Addr().String(),
 		Endpoint:      c.Endpoint(),
-		Addresses:     addresses.List(c, files.names, a.Addr().(*net.TCPAddr).AddrPort(), lan.OwnAddresses()),
+		Addresses:     ways.Open(),
 		Access:        a.access(),
 		Written:       a.counters.writes.Today(),
 		ClockSynced:   a.clock.Synced(),
 		Resolvers:     c.Resolvers,
 		Gatekeeper:    a.gatekeeperStatus(),
 		Node:          a.nodeStatus(),
-		Tor:           torStatus(ctx, c),
+		Tor:           torStatus(ctx, c, ways),
 		Notifications: a.notifications.Status(),
 		Alerts:        a.alerts.watcher.Status(),
 		History:       a.counters.traffic.History(),
@@ -108,6 +108,11 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		BackupUnit:    files.backupUnit,
 		UnsavedOnion:  files.unsavedOnion,
 	}
+}
+
+// ways returns the list of the relay's addresses. names are those in its certificates.
+func (a *Appliance) ways(names []string) addresses.List {
+	return addresses.Of(a.config, addresses.Machine{Names: names, Listener: a.Addr().(*net.TCPAddr).AddrPort(), Own: lan.OwnAddresses()})
 }
 
 // fileFigures are the figures that come from files other than the store.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/addresses"
+	"github.com/holdmail/holdmail/appliance/internal/certificates"
 	"github.com/holdmail/holdmail/appliance/internal/push"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -49,10 +50,21 @@ func isPlainOutside(address string) bool {
 	return strings.HasPrefix(strings.ToLower(address), "http:") && (kind == status.Domain || kind == status.PublicIP)
 }
 
+// TorOf returns what the settings of a relay and its certificate files say about its use of Tor. It makes no call, so
+// ProxyProblem is empty. It leaves out certificate files that this process cannot read.
+func TorOf(c config.Config) status.Tor {
+	return torOf(c, addresses.Of(c, addresses.Machine{Names: certificates.NamesInFile(c.HTTPS.CertFile)}))
+}
+
+func torOf(c config.Config, ways addresses.List) status.Tor {
+	s := status.Tor{Name: c.OnionName, Listen: c.Onion.Listen, Proxy: c.TorProxy, ClosedWay: ways.ClosedWay()}
+	s.HidesIP, s.ShowsIP, s.Remedy = exposure(c, ways)
+	return s
+}
+
 // torStatus returns nil if the relay does not use Tor.
-func torStatus(ctx context.Context, c config.Config) *status.Tor {
-	s := status.Tor{Name: c.OnionName, Listen: c.Onion.Listen, Proxy: c.TorProxy}
-	s.HidesIP, s.ShowsIP, s.Remedy = exposure(c)
+func torStatus(ctx context.Context, c config.Config, ways addresses.List) *status.Tor {
+	s := torOf(c, ways)
 	if s == (status.Tor{}) {
 		return nil
 	}
@@ -64,16 +76,16 @@ func torStatus(ctx context.Context, c config.Config) *status.Tor {
 
 // exposure reports whether a relay with an onion address hides its IP address. If not, it says why, and returns a remedy
 // unless the owner wants it so.
-func exposure(c config.Config) (hides bool, why, remedy string) {
+func exposure(c config.Config, ways addresses.List) (hides bool, why, remedy string) {
 	const or = "; if you use Tor only to get past a router, set HOLDMAIL_HIDE_IP=off"
 	plain := func(variable string) (bool, string, string) {
 		return false, "it calls " + variable + " directly, since an exit of Tor could forge an answer in plain http",
 			"set " + variable + " to an https or onion URL, or to one in your own network" + or
 	}
 	switch {
-	case c.OnionName == "" && !addresses.OnlyOnion(c):
+	case c.OnionName == "" && !ways.OnlyOnion():
 		return false, "", ""
-	case !addresses.OnlyOnion(c):
+	case !ways.OnlyOnion():
 		return false, "it also has a public URL", ""
 	case c.ShowIP:
 		return false, "HOLDMAIL_HIDE_IP is off", ""

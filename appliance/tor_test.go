@@ -1,12 +1,18 @@
 package appliance
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/addresses"
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -43,7 +49,7 @@ func TestWhetherARelayHidesItsIPAddress(t *testing.T) {
 		if tt.clients != (torDelay(c) > 0) {
 			t.Errorf("%s: lookups get %v more", tt.settings, torDelay(c))
 		}
-		lines := slices.DeleteFunc(doctor.Relay(status.Snapshot{Tor: torStatus(t.Context(), c)}), func(f doctor.Finding) bool {
+		lines := slices.DeleteFunc(doctor.Relay(status.Snapshot{Tor: torStatus(t.Context(), c, addresses.Of(c, addresses.Machine{}))}), func(f doctor.Finding) bool {
 			return !strings.Contains(f.Text, "its IP address")
 		})
 		switch {
@@ -53,5 +59,57 @@ func TestWhetherARelayHidesItsIPAddress(t *testing.T) {
 		case tt.problem && !strings.Contains(lines[0].Do, "HOLDMAIL_HIDE_IP=off"):
 			t.Errorf("%s: the remedy %q does not name the setting", tt.settings, lines[0].Do)
 		}
+	}
+}
+
+func isInternetRefused(p status.Problem) bool { return p.Kind == string(kinds.InternetRefused) }
+
+func TestAClosedWayIsPostedWithoutItsDomainAndCanBeDismissed(t *testing.T) {
+	const domain = "mail.example.org"
+	posts := make(chan string, 100)
+	service := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		text, _ := io.ReadAll(r.Body)
+		posts <- string(text)
+	}))
+	defer service.Close()
+	c := testConfig(t)
+	c.OnionName, c.AlertURL = testOnion, service.URL
+	addCertificate(t, &c, domain)
+	a := startUnwatched(t, c, func(s *status.Snapshot) { s.Certificates, s.Addresses = nil, nil })
+	a.alerts.watcher.Round(t.Context(), a.alerts.watcher.Round(t.Context(), time.Now()))
+	if len(posts) != 1 {
+		t.Fatalf("%d posts, want one", len(posts))
+	}
+	if post := <-posts; !strings.Contains(post, "refuses mail from the Internet") || !strings.Contains(post, "HOLDMAIL_PUBLIC_URL") || strings.Contains(post, domain) {
+		t.Errorf("the post is %q, want the problem and its remedy, and no domain", post)
+	}
+	s := a.snapshot(t.Context())
+	if got := status.ForSenders(s.Addresses).URL; got != onionEndpoint || s.AddressOf(status.Domain) != "" {
+		t.Errorf("addresses = %v, want the onion address for senders, and no domain", s.Addresses)
+	}
+	if got := TorOf(c); got != *s.Tor {
+		t.Errorf("TorOf = %+v, and the relay says %+v", got, *s.Tor)
+	}
+
+	if err := a.dismissals.Replace(doctor.Dismiss(doctor.Relay(s))); err != nil {
+		t.Fatal(err)
+	}
+	for _, names := range [][]string{{domain}, nil} { // a start with the domain, and one without
+		a.endDismissals(fileFigures{names: names})
+		a.problems.Check(t.Context(), time.Now(), true)
+		if got := slices.ContainsFunc(a.problems.Status(t.Context()).Problems, isInternetRefused); got != (names == nil) {
+			t.Errorf("after a start with the names %q, it is a problem = %t", names, got)
+		}
+	}
+}
+
+func TestAStrangerAloneCausesNoProblemAtARelayThatHides(t *testing.T) {
+	r, _, a := onionRelay(t, func(*config.Config) {})
+	before := a.problems.Status(t.Context()).Problems
+	if got := r.call("POST", "/didcomm", "{}", "X-Forwarded-For", "203.0.113.9"); got.StatusCode != http.StatusServiceUnavailable {
+		t.Fatalf("a stranger gets %s, want 503", got.Status)
+	}
+	if after := a.problems.Status(t.Context()).Problems; len(after) != len(before) || slices.ContainsFunc(after, isInternetRefused) {
+		t.Errorf("problems = %+v, want those of before: %+v", after, before)
 	}
 }

@@ -29,6 +29,7 @@ func Relay(s status.Snapshot) []Finding {
 	f.leftBehind(s.LeftBehind)
 	f.access(s)
 	f.addresses(s)
+	f.closedWay(s.Tor)
 	f.certificates(s)
 	f.tor(s.Tor)
 	f.hiding(s.Tor)

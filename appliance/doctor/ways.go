@@ -14,6 +14,18 @@ func (f *findings) addresses(s status.Snapshot) {
 	}
 }
 
+// closedWay reports a relay that refuses the Internet, although its settings look as if mail should come from there. It
+// goes by the settings alone, because any stranger can cause a refusal.
+func (f *findings) closedWay(t *status.Tor) {
+	if t == nil || t.ClosedWay == "" {
+		return
+	}
+	f.wrong(kinds.InternetRefused, "to take that mail, set HOLDMAIL_PUBLIC_URL to the relay's address on the Internet, which ends the hiding of its IP address; "+
+		"if only Tor and your own network should reach it, run sudo holdmail doctor --dismiss",
+		"the relay refuses mail from the Internet, although it has %s: without a public URL, it hides behind its onion address", t.ClosedWay).
+		about(t.ClosedWay).Optional = true
+}
+
 func (f *findings) tor(t *status.Tor) {
 	switch {
 	case t == nil || t.Proxy == "":

@@ -30,7 +30,7 @@ type Snapshot struct {
 
 	Address   string    `json:"address"`            // where the relay listens
 	Endpoint  string    `json:"endpoint,omitempty"` // URL for DID documents
-	Addresses []Address `json:"addresses"`          // every way to the relay, the endpoint first
+	Addresses []Address `json:"addresses"`          // that do not refuse senders, the endpoint first
 	Access    *Access   `json:"access,omitempty"`   // nil if the relay is too old to report it
 
 	Store       Store        `json:"store"`
@@ -252,6 +252,9 @@ type Tor struct {
 	HidesIP bool   `json:"hidesIp,omitempty"`
 	ShowsIP string `json:"showsIp,omitempty"`
 	Remedy  string `json:"remedy,omitempty"` // for ShowsIP; "" if the owner has chosen it
+
+	// ClosedWay names the settings that show a way in from the Internet, if the relay refuses mail that comes that way.
+	ClosedWay string `json:"closedWay,omitempty"`
 }
 
 // Refusal is a reason for which the relay has refused requests, or failed to answer them.

@@ -226,3 +226,23 @@ func TestAFailedDownloadOfGoNamesTheNextStep(t *testing.T) {
 	b.fails(t, "chmod o+w /root/source; "+install, "run chmod -R o-w")
 	b.run(t, `test ! -e /usr/local/bin/holdmail; test -z "$(ls /root/.cache/holdmail)"`)
 }
+
+func TestAnUpgradeSaysThatTheRelayRefusesTheInternetAndGoesOn(t *testing.T) {
+	for name, way := range map[string]struct{ first, again string }{
+		"script":  {unpack + "sh install.sh", "cd /root/holdmail; " + newer + "sh install.sh"},
+		"package": {installPackage, installPackage},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := boot(t, "bookworm")
+			b.run(t, way.first)
+			b.run(t, "printf 'HOLDMAIL_ONION_NAME=p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion\\nHOLDMAIL_TRUSTED_PROXIES=127.0.0.1\\n' >>"+settingsFile)
+			for _, want := range []int{1, 0} {
+				if out := b.run(t, way.again); strings.Count(out, "warning: the relay refuses mail from the Internet") != want {
+					t.Errorf("the upgrade printed:\n%s\nwant %d warnings", out, want)
+				}
+				b.run(t, "holdmail selftest; holdmail doctor relay --dismiss || true")
+			}
+		})
+	}
+}

@@ -3,6 +3,8 @@ package certificates
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
+	"os"
 	"slices"
 	"strings"
 
@@ -17,8 +19,24 @@ func (c *Set) Names() []string {
 	case c.files == nil:
 		return slices.DeleteFunc(slices.Clone(c.settings.Domains), func(domain string) bool { return c.ordered(domain) == nil })
 	}
-	var names []string
-	leaf := c.fromFiles()
+	return namesIn(c.fromFiles())
+}
+
+// NamesInFile returns the names of the first certificate in a PEM file, or none if it cannot be read.
+func NamesInFile(path string) []string {
+	if stat, err := os.Stat(path); err != nil || !stat.Mode().IsRegular() { // reading a pipe would block
+		return nil
+	}
+	text, _ := os.ReadFile(path) // an error leaves no block
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil {
+			return namesIn(leaf)
+		}
+	}
+	return nil
+}
+
+func namesIn(leaf *x509.Certificate) (names []string) {
 	for _, name := range leaf.DNSNames {
 		names = append(names, strings.ToLower(name))
 	}

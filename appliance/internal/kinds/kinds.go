@@ -54,6 +54,7 @@ const (
 // The ways to a relay.
 const (
 	NoAddress          Kind = "no-address"
+	InternetRefused    Kind = "internet-refused"
 	AddressUnreachable Kind = "address-unreachable"
 	CertificateMissing Kind = "certificate-missing"
 	CertificateExpired Kind = "certificate-expired"

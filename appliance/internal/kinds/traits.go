@@ -60,6 +60,7 @@ var traits = sync.OnceValue(func() map[Kind]Traits {
 		CopiesWaiting:      {Source: Store},
 		CopiesFailed:       {Event: true, Loss: true, Source: Store, Replaces: []Kind{CopiesWaiting}},
 		DeadLetters:        {Source: Store},
+		InternetRefused:    {Replaces: []Kind{InternetRefused}},
 		CertificateMissing: {Replaces: []Kind{CertificateExpired, CertificateEarly, CertificateOverdue, RenewalFails}},
 		CertificateExpired: {Replaces: []Kind{CertificateMissing, CertificateEarly, CertificateOverdue, RenewalFails}},
 		CertificateEarly:   {Replaces: []Kind{CertificateOverdue, RenewalFails}},

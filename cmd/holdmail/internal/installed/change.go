@@ -27,6 +27,8 @@ type Change struct {
 	Check func(before, after config.Loaded) error
 	// Test, if it is not nil, is called once the service has started. An error undoes the change.
 	Test func(ctx context.Context, after config.Config) error
+	// Made, if it is not nil, is called when the change stands.
+	Made func(before, after config.Config)
 }
 
 // ErrUndone means that a change has failed, and that the relay has its old files again.
@@ -43,9 +45,15 @@ func (r Relay) Apply(ctx context.Context, c Change) (config.Loaded, error) {
 		return config.Loaded{}, err
 	}
 	defer unlock()
-	text, after, err := r.WithoutCallerEnv().plan(c) // the service does not see this shell's variables
+	text, before, after, err := r.WithoutCallerEnv().plan(c) // the service does not see this shell's variables
 	if err != nil {
 		return after, err
+	}
+	made := func() (config.Loaded, error) {
+		if c.Made != nil {
+			c.Made(before.Config, after.Config)
+		}
+		return after, nil
 	}
 	dropIns := r.DropInsFor(after.Config)
 	maps.Copy(dropIns, c.DropIns)
@@ -55,7 +63,7 @@ func (r Relay) Apply(ctx context.Context, c Change) (config.Loaded, error) {
 	}
 	if !r.HasService() {
 		giveToVolume(r.File)
-		return after, nil
+		return made()
 	}
 	err = r.reload(ctx)
 	if err != nil {
@@ -64,7 +72,7 @@ func (r Relay) Apply(ctx context.Context, c Change) (config.Loaded, error) {
 		err = c.Test(ctx, after.Config)
 	}
 	if err == nil {
-		return after, nil
+		return made()
 	}
 	if failed := undo(); failed != nil {
 		return after, errors.Join(err, fmt.Errorf("restoring the old settings: %w", failed))
@@ -114,26 +122,26 @@ func Lock(file string) (unlock func() error, err error) {
 	return open.Close, nil
 }
 
-// plan returns the new text of the settings file, and the settings that result.
-func (r Relay) plan(c Change) (text string, after config.Loaded, err error) {
-	before, err := r.Load()
+// plan returns the new text of the settings file, the settings as they are, and those that result.
+func (r Relay) plan(c Change) (text string, before, after config.Loaded, err error) {
+	before, err = r.Load()
 	if before.Config.Settings == nil { // a wrong value may be what the change corrects
-		return "", after, err
+		return "", before, after, err
 	}
 	if text, err = r.Edit(c.Set); err != nil {
-		return "", after, err
+		return "", before, after, err
 	}
 	file, err := config.ParseFile(r.File, []byte(text))
 	if err != nil {
-		return "", after, err
+		return "", before, after, err
 	}
 	if after, err = r.load(file, r.stores.IsEmpty); err != nil {
-		return "", after, fmt.Errorf("%w\nnothing was changed", WithProblems(err, after))
+		return "", before, after, fmt.Errorf("%w\nnothing was changed", WithProblems(err, after))
 	}
 	if c.Check != nil {
 		err = c.Check(before, after)
 	}
-	return text, after, err
+	return text, before, after, err
 }
 
 // write replaces the drop-ins, and then the settings. If the settings have a secret, only their owner can read them

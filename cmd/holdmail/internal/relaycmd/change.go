@@ -53,6 +53,7 @@ func applyChange(ctx context.Context, relay installed.Relay, c installed.Change)
 	if err := checkContainerAllows(c.Set); err != nil {
 		return config.Config{}, err
 	}
+	c.Made = func(before, after config.Config) { cli.WarnEach(relaycli.HidingWarnings(before, after)) }
 	after, err := relay.Apply(ctx, c)
 	if err != nil {
 		return after.Config, cli.AsRoot(err)

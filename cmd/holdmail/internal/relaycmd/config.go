@@ -12,6 +12,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/owners"
@@ -129,6 +130,7 @@ func (c configCheck) Run(ctx context.Context) error {
 		err = checkNamedFiles(loaded.Config)
 		loaded.Problems = append(loaded.Problems, namedFileProblems(loaded)...)
 		checkRestartKeepsMail(ctx, &loaded)
+		checkClosedWay(ctx, relay, &loaded)
 	}
 	cli.WarnEach(loaded.Problems)
 	cli.WarnEach(loaded.Warnings)
@@ -142,6 +144,19 @@ func (c configCheck) Run(ctx context.Context) error {
 	}
 	fmt.Println("ok", relay.File)
 	return nil
+}
+
+// checkClosedWay adds a warning if the relay would refuse the Internet against its settings, unless the running relay has
+// that dismissed. It is no problem of the file, because the owner may want it so.
+func checkClosedWay(ctx context.Context, relay installed.Relay, loaded *config.Loaded) {
+	tor := appliance.TorOf(loaded.Config)
+	if tor.ClosedWay == "" {
+		return
+	}
+	running, _ := relaycli.AskRelay(ctx, relay.Sockets(), control.Status) // a stopped relay tells no dismissals
+	if text := relaycli.ClosedWay(&tor, running.Dismissed); text != "" {
+		loaded.Warnings = append(loaded.Warnings, text)
+	}
 }
 
 // checkNamedFiles returns an error if a file that the relay needs to start is missing or invalid.

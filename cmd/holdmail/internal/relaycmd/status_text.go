@@ -9,6 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 )
 
 // table is text in two columns.
@@ -36,6 +37,9 @@ func statusText(s status.Snapshot, installed string) string {
 	}
 	if a := status.ForSenders(s.Addresses); a.URL != "" {
 		t.row("for senders", "%s", a.URL)
+	}
+	if text := relaycli.ClosedWay(s.Tor, s.Dismissed); text != "" {
+		t.row("NO INTERNET", "%s", text) // install.sh and the Debian package print this line
 	}
 	if s.Access != nil {
 		t.row("access", "%s", s.Access.Summary())

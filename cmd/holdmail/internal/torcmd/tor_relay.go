@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 )
 
 const (
@@ -41,6 +43,7 @@ func (s Setup) changeRelay(ctx context.Context, relay installed.Relay, name, tar
 	// An earlier run may have been interrupted before the restart.
 	outdated := s.managed() && relay.HasService() && (torhost.CheckTarget(target, s.owner()) != nil || !torhost.OpenedSince(target, files...))
 	if changed || outdated {
+		change.Made = func(before, after config.Config) { cli.WarnEach(relaycli.HidingWarnings(before, after)) }
 		if _, err := relay.Apply(ctx, change); err != nil {
 			return err
 		}
