@@ -394,6 +394,7 @@ func (a *Appliance) Close() error {
 	}
 	a.closeLosses()
 	a.saveDismissals()
+	a.leftBehind.Close()
 	if err := a.stores.Close(); err != nil {
 		return fmt.Errorf("closing the store: %w", err)
 	}

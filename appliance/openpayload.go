@@ -47,7 +47,7 @@ func (a *Appliance) newOpenPayload() *openPayload {
 			Table: records, MaxDIDs: c.MaxDIDs, Now: a.stores.Now, Deleted: a.forgetDID, DNS: directory.NewDNS(c.DNS, a.log),
 		},
 		parcels: parcel.New(parcel.Options{
-			Table: records, Window: c.Window, Now: a.stores.Now, Log: a.log,
+			Table: table.Table{Rows: a.stores.ParcelRows}, Window: c.Window, Now: a.stores.Now, Log: a.log,
 			Caps: parcel.Caps{All: c.MaxBytes, Box: c.MaxBytes / 2, Staged: c.MaxBytes / 2, Source: c.MaxBytes / 4, Unaddressed: c.MaxBytes / 8},
 		}),
 	}

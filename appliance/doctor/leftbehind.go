@@ -1,16 +1,21 @@
 package doctor
 
 import (
+	"time"
+
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
-// leftBehind reports the stores that a change of the settings has led the relay away from.
+// leftBehind reports the stores that a change of the settings has led the relay away from, or that others have replaced.
 func (f *findings) leftBehind(all []status.LeftBehind) {
 	for _, l := range all {
 		subject := "mail in "
 		if l.Problem != "" { // to dismiss this must not hide mail that is found later
 			subject = "no access to "
+		}
+		if l.Replaced { // one place may have had several stores
+			subject = l.Since.UTC().Format(time.RFC3339Nano) + " "
 		}
 		f.wrong(kinds.LeftBehind, l.Remedy+". If you do not need that mail, run sudo holdmail doctor --dismiss", "%s", l.Summary()).about(subject + l.Store).lastAt(l.Since)
 	}

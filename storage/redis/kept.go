@@ -8,6 +8,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gomodule/redigo/redis"
 
@@ -22,12 +23,22 @@ func (s *Store) Transfer() *Transfer { return &Transfer{s} }
 
 // Origin identifies this store.
 func (t *Transfer) Origin(ctx context.Context) (o storage.Origin, err error) {
+	o, _, err = t.Identify(ctx)
+	return o, err
+}
+
+// Identify returns the origin, and when the store was begun, by the clock of its server. A backup has the same time. The time
+// is zero for a store of an older version.
+func (t *Transfer) Identify(ctx context.Context) (o storage.Origin, created time.Time, err error) {
 	r, err := t.store.call(ctx, "origin")
 	if err != nil {
-		return o, fmt.Errorf("identifying the store: %w", err)
+		return o, created, fmt.Errorf("identifying the store: %w", err)
+	}
+	if millis := r.number(1); millis != 0 {
+		created = time.UnixMilli(millis).UTC()
 	}
 	_, err = hex.Decode(o[:], r.bytes(0))
-	return o, err
+	return o, created, err
 }
 
 // eachKey calls fn for all keys that match a pattern, some of them perhaps twice. They have the type kind, unless that is "".

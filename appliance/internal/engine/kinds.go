@@ -47,7 +47,12 @@ func OpenWithClock(ctx context.Context, c config.Config, log *slog.Logger, machi
 	}
 	options := Options(c, log)
 	options.Start, options.Clock, options.ListExpired = ctx, machine, true
-	return k.open(c, options)
+	opened, err := k.open(c, options)
+	if err != nil {
+		return Stores{}, err
+	}
+	opened.clock = machine
+	return opened.watched(c), nil
 }
 
 // HasDataFolder reports whether the relay may keep files, such as the URLs for notifications.

@@ -1,20 +1,22 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/hang"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -31,50 +33,118 @@ const (
 	slowPause   = 4 * time.Minute
 	// identifyInterval is how soon a relay that nobody asks notices a new store in Redis.
 	identifyInterval = time.Minute
+	// emptyInterval is how soon the record says that a file has no mail any more. Each change of the record is a write.
+	emptyInterval = 5 * time.Minute
+	// arrivalPause is the shortest time between two updates of the record for new mail.
+	arrivalPause = time.Second
+	// closeTimeout is how long a relay that stops waits for the last update.
+	closeTimeout = time.Second
 )
 
 // LeftBehind finds the mail in the stores that a relay has used before. It changes none of them, and forgets a store once
-// that has nothing which the relay lacks. It also notices a new store in the place of the one in use.
+// that has nothing which the relay lacks. It also notices another store in the place of the one in use.
 type LeftBehind struct {
-	config  config.Config
-	log     *slog.Logger
-	store   migration.Store // in use, without Hooks
-	atStart positions       // of its file
-	lost    atomic.Pointer[time.Time]
+	config   config.Config
+	log      *slog.Logger
+	store    migration.Store // in use
+	figures  Reporter
+	arrivals *arrivals
+	clock    storage.Clock
+	atStart  positions // of its file
+	lost     atomic.Pointer[time.Time]
 
 	mu         sync.Mutex // guards the rest; held while stores are read
 	record     record
-	identified bool // Redis has said which store is in use
+	saved      []byte    // the text of the record when it was last saved
+	unsaved    bool      // the last save has failed
+	boot       time.Time // of the machine, by its clock at the last update
+	identified bool      // Redis has said which store is in use
 	found      []status.LeftBehind
 	pausedAt   time.Time
 }
 
-// Run logs what Status finds at the start. It then asks Redis at intervals which store is in use, until ctx ends.
+// Run logs what Status finds at the start. It then keeps the record of the store in use up to date, until ctx ends.
 func (l *LeftBehind) Run(ctx context.Context) {
-	for _, found := range l.Status(ctx) {
-		l.log.Warn(found.Summary() + ": " + found.Remedy)
+	// A disk that hangs must not keep the relay from stopping.
+	hang.Unless(ctx.Done(), func() (none struct{}) {
+		for _, found := range l.Status(ctx) {
+			l.log.Warn(found.Summary() + ": " + found.Remedy)
+		}
+		if l.config.Engine != "memory" {
+			l.watch(ctx)
+		}
+		return none
+	})
+}
+
+// watch updates the record when mail arrives, and at intervals.
+func (l *LeftBehind) watch(ctx context.Context) {
+	interval := emptyInterval
+	if l.config.Engine == "redis" {
+		interval = identifyInterval
 	}
-	for l.config.Engine == "redis" {
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(identifyInterval):
+		case <-tick.C:
+			l.update(ctx, true)
+		case <-l.arrivals.signal:
+			l.update(ctx, false)
+			tick.Reset(interval)
+			select {
+			case <-ctx.Done():
+			case <-time.After(arrivalPause):
+			}
 		}
-		l.mu.Lock()
-		l.identify(ctx)
-		l.mu.Unlock()
 	}
 }
 
-// Status returns the former stores that have mail or cannot be read.
+// Close records whether the store has mail. Call it after the last request, and before the store is closed. A nil
+// LeftBehind does nothing.
+func (l *LeftBehind) Close() {
+	if l == nil || l.config.Engine == "memory" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	hang.Unless(ctx.Done(), func() (none struct{}) {
+		l.update(ctx, true)
+		return none
+	})
+}
+
+// update brings the record up to date. With look, it also asks the store whether it has mail.
+func (l *LeftBehind) update(ctx context.Context, look bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.updateLocked(ctx, look)
+}
+
+func (l *LeftBehind) updateLocked(ctx context.Context, look bool) {
+	l.followClock()
+	known := l.identify(ctx)
+	if l.config.Engine != "memory" {
+		l.takeArrivals()
+	}
+	if look && known {
+		l.lookForMail(ctx)
+		l.takeArrivals()
+	}
+	l.publishLost()
+	l.save()
+}
+
+// Status returns the former stores that have mail or cannot be read, and those that had mail when they were replaced.
 func (l *LeftBehind) Status(ctx context.Context) []status.LeftBehind {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.identify(ctx)
+	l.updateLocked(ctx, false)
 	if time.Since(l.pausedAt) < slowPause {
 		return l.found
 	}
-	before := l.record
 	var found []status.LeftBehind
 	var kept []usedStore
 	for _, u := range l.record.Former {
@@ -90,19 +160,25 @@ func (l *LeftBehind) Status(ctx context.Context) []status.LeftBehind {
 		l.pausedAt = time.Time{}
 		return l.found
 	}
-	l.found = found
 	l.record.Former = kept
-	if !reflect.DeepEqual(before, l.record) {
-		l.save()
-	}
-	return found
+	l.found = append(found, l.checkReplaced(ctx)...)
+	l.save()
+	return l.found
 }
 
+// save writes the record if it has changed. It logs the first of a series of failures.
 func (l *LeftBehind) save() (saved bool) {
+	text := l.record.text()
+	if bytes.Equal(text, l.saved) {
+		return true
+	}
 	err := l.record.save(l.config)
-	if err != nil {
+	if err == nil {
+		l.saved = text
+	} else if !l.unsaved {
 		l.log.Warn("the store in use cannot be recorded, so mail that a change of the settings leaves behind may go unnoticed", "cause", err)
 	}
+	l.unsaved = err != nil
 	return err == nil
 }
 
@@ -112,18 +188,28 @@ func (l *LeftBehind) check(ctx context.Context, u *usedStore) (left *status.Left
 		return nil, false
 	}
 	waiting, err := l.read(ctx, *u)
-	mayHaveMail := time.Since(u.Left) < u.TTL
+	mayHaveMail := l.now().Sub(u.Left) < u.TTL
 	switch {
-	case waiting.InUse, u.Engine == "bolt" && errors.Is(err, fs.ErrNotExist): // its disk may be mounted later
+	case waiting.InUse:
 		return nil, mayHaveMail
-	case err != nil && (!mayHaveMail || u.Copied || l.hasMigrated(ctx, *u)):
+	case u.Engine == "bolt" && errors.Is(err, fs.ErrNotExist): // its disk may be mounted later
+		if l.lacksMailOf(ctx, *u) && !u.isDeleted() {
+			return l.unreadable(*u, errors.New("its file is missing, perhaps with its disk")), true
+		}
+		return nil, mayHaveMail
+	case err != nil && (!mayHaveMail || u.Copied || l.hasMigrated(ctx, u.Origin)):
 		return nil, false
 	case err != nil:
 		return l.unreadable(*u, err), true
 	case !mayHaveMail && len(waiting.Records) > 0: // a closed store does not age over a reboot
 		return nil, true
 	}
-	u.Origin = waiting.Origin
+	if waiting.Origin != u.Origin {
+		if l.lacksMailOf(ctx, *u) && !u.isEmptied(waiting) {
+			l.addReplaced(*u)
+		}
+		u.Origin, u.MailUntil = waiting.Origin, time.Time{}
+	}
 	left = &status.LeftBehind{Store: u.Name, Since: u.Left, Partial: waiting.Partial, Remedy: l.remedy(*u, l.isTwin(*u) || waiting.HasRow)}
 	for _, r := range l.lacking(ctx, u, waiting) {
 		if r.Delivery == "" {
@@ -135,7 +221,31 @@ func (l *LeftBehind) check(ctx context.Context, u *usedStore) (left *status.Left
 	if left.Messages+left.Deliveries == 0 {
 		return nil, false
 	}
+	u.Counted, u.Device = true, deviceOf(u.Name)
 	return left, true
+}
+
+// lacksMailOf reports whether a former store had mail that has not expired, and that the store in use may lack.
+func (l *LeftBehind) lacksMailOf(ctx context.Context, u usedStore) bool {
+	return l.now().Before(u.MailUntil) && !u.Copied && !l.isTwin(u) && !l.hasMigrated(ctx, u.Origin)
+}
+
+// isDeleted reports whether a store whose mail was reported has gone from a disk that is still there. The owner has then
+// given that mail up.
+func (u usedStore) isDeleted() bool { return u.Counted && u.Device == deviceOf(u.Name) }
+
+// isEmptied is isDeleted for a database of Redis.
+func (u usedStore) isEmptied(now storage.Waiting) bool {
+	return u.Counted && now.Origin == storage.Origin{}
+}
+
+// deviceOf returns the disk of a folder, or of the nearest folder above it that exists. It returns 0 for a URL.
+func deviceOf(folder string) uint64 {
+	var stat syscall.Stat_t
+	for filepath.IsAbs(folder) && syscall.Stat(folder, &stat) != nil && folder != "/" {
+		folder = filepath.Dir(folder)
+	}
+	return uint64(stat.Dev) // it has 32 bits on some boards
 }
 
 // isTwin reports whether a store is a copy of the one in use, or its original.
@@ -179,8 +289,10 @@ func isHidden(c config.Config) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-func (l *LeftBehind) hasMigrated(ctx context.Context, u usedStore) bool {
-	row, err := l.store.Table.Get(ctx, migration.RecordKey(u.Origin))
+func (l *LeftBehind) hasMigrated(ctx context.Context, from storage.Origin) bool {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	row, err := l.store.Table.Get(ctx, migration.RecordKey(from))
 	return err == nil && row != nil
 }
 

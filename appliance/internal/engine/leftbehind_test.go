@@ -13,16 +13,18 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/migration"
 )
 
 // user has a home folder, and starts relays by hand.
 type user struct {
 	*testing.T
-	home string
+	home  string
+	clock storage.Clock
 }
 
-func newUser(t *testing.T) user { return user{t, t.TempDir()} }
+func newUser(t *testing.T) user { return user{t, t.TempDir(), clock.System{}} }
 
 func (u user) must(err error) {
 	u.Helper()
@@ -55,9 +57,15 @@ type relay struct {
 func (u user) start(c config.Config) relay {
 	u.Helper()
 	log := slog.New(slog.DiscardHandler)
-	opened, err := Open(u.Context(), c, log)
+	opened, err := OpenWithClock(u.Context(), c, log, u.clock)
 	u.must(err)
 	return relay{u, opened, Remember(c, opened, log)}
+}
+
+// Close stops the relay. With Stores.Close it crashes.
+func (r relay) Close() error {
+	r.left.Close()
+	return r.Stores.Close()
 }
 
 func (r relay) deposit(ttl time.Duration) {
@@ -75,7 +83,7 @@ func (r relay) webhook() {
 	r.must(hooks.Add(r.Context(), storage.Delivery{ID: id, Received: received, Sealed: []byte("sealed")}))
 }
 
-// want compares what is left behind, as "folder messages+deliveries" or "folder unreadable".
+// want compares what is left behind, as "folder messages+deliveries", "folder unreadable" or "folder replaced".
 func (r relay) want(want string) []status.LeftBehind {
 	r.Helper()
 	var got []string
@@ -84,6 +92,9 @@ func (r relay) want(want string) []status.LeftBehind {
 		count := fmt.Sprintf("%d+%d", l.Messages, l.Deliveries)
 		if l.Problem != "" {
 			count = "unreadable"
+		}
+		if l.Replaced {
+			count = "replaced"
 		}
 		got = append(got, strings.Replace(l.Store, r.home, "~", 1)+" "+count)
 	}

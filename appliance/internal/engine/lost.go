@@ -7,39 +7,123 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/migration"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 
+// replacedStore is a store that had mail when the relay found another one in its place.
+type replacedStore struct {
+	Engine    string         `json:"engine"`
+	Name      string         `json:"name"`
+	Origin    storage.Origin `json:"origin"`
+	Since     time.Time      `json:"since"`
+	MailUntil time.Time      `json:"mailUntil"`
+	// Migrated means that the store in use has its mail. If it comes back for more mail, the trace of that migration proves
+	// nothing any more, and the entry then has Again.
+	Migrated bool `json:"migrated,omitempty"`
+	Again    bool `json:"again,omitempty"`
+}
+
+// maxReplaced is how many of these a relay remembers.
+const maxReplaced = 32
+
 // Lost returns when the relay has found a new store in the place of the one that it had, or the zero time. It does not
 // wait for Status.
 func (l *LeftBehind) Lost() time.Time { return *cmp.Or(l.lost.Load(), &time.Time{}) }
 
-// compare notes whether the store in use is a new one in the place of the store before.
-func (l *LeftBehind) compare(ctx context.Context, before usedStore) error {
-	now := &l.record.Current
-	now.Lost, now.Earlier = before.Lost, before.Earlier
-	// Another URL is another place: a relay on Redis follows mail that is moved to the database of its setting.
-	if now.Origin != before.Origin && before.Origin != (storage.Origin{}) && now.URL == before.URL {
-		isNew, err := l.isNew(ctx)
-		if err != nil {
-			return err
-		}
-		now.Lost = time.Time{}
-		now.Earlier = slices.Concat([]storage.Origin{before.Origin}, before.Earlier[:min(len(before.Earlier), maxFormer-1)])
-		if isNew {
-			now.Lost = time.Now().UTC().Truncate(time.Millisecond)
-			l.log.Error("the store is a new one, and the mail of the one before is lost: see holdmail doctor", "store", now.Name)
-		}
+// publishLost sets the result of Lost. The report lasts as long as the lost mail would have, and at least as long as a usual
+// message, because policies are lost too.
+func (l *LeftBehind) publishLost() {
+	current := &l.record.Current
+	if !current.Lost.IsZero() && current.LostUntil.IsZero() { // e30bfcc2 has written the record
+		current.LostUntil = current.Lost.Add(current.TTL)
 	}
-	l.lost.Store(new(now.Lost))
+	if !l.now().Before(current.LostUntil) {
+		current.Lost, current.LostUntil = time.Time{}, time.Time{}
+	}
+	l.lost.Store(new(current.Lost))
+}
+
+// compare notes what it means if the store in use is another one than the store before in the same place.
+func (l *LeftBehind) compare(ctx context.Context, before usedStore) error {
+	current, now := &l.record.Current, l.now()
+	current.Lost, current.LostUntil, current.Earlier = before.Lost, before.LostUntil, before.Earlier
+	current.Empty, current.MailUntil = before.Empty, before.MailUntil
+	// Another URL is another place: a relay on Redis follows mail that is moved to the database of its setting.
+	if current.Origin == before.Origin || before.Origin == (storage.Origin{}) || current.URL != before.URL {
+		return nil
+	}
+	isNew, err := l.isNew(ctx, before)
+	if err != nil {
+		return err
+	}
+	current.Lost, current.LostUntil, current.Empty, current.MailUntil = time.Time{}, time.Time{}, false, time.Time{}
+	current.Earlier = slices.Concat([]storage.Origin{before.Origin}, before.Earlier[:min(len(before.Earlier), maxFormer-1)])
+	if isNew && before.Left.IsZero() { // an owner who comes back to a folder may have emptied it
+		current.Lost, current.LostUntil = now, later(now.Add(l.config.MessageTTL), before.MailUntil)
+		l.log.Error("the store is a new one, and the mail of the one before is lost: see holdmail doctor", "store", current.Name)
+	}
+	if !before.Empty && before.MailUntil.IsZero() && !before.Lost.IsZero() { // e30bfcc2 has not recorded whether it had mail
+		before.MailUntil = now.Add(before.TTL)
+	}
+	if !isNew || !before.isDeleted() {
+		l.addReplaced(before)
+	}
 	return nil
 }
 
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// addReplaced remembers a store that is no longer in its place, if it has mail.
+func (l *LeftBehind) addReplaced(u usedStore) {
+	entry := replacedStore{Engine: u.Engine, Name: u.Name, Origin: u.Origin, Since: l.now(), MailUntil: u.MailUntil}
+	if !entry.Since.Before(entry.MailUntil) {
+		return
+	}
+	if lost := l.record.Current.Lost; u.is(l.record.Current) && !lost.IsZero() {
+		entry.Since = lost
+	}
+	all := []replacedStore{entry}
+	for _, earlier := range l.record.Replaced {
+		if earlier.Origin == u.Origin {
+			all[0].Again = earlier.Migrated || earlier.Again
+		} else if len(all) < maxReplaced {
+			all = append(all, earlier)
+		}
+	}
+	l.record.Replaced = all
+}
+
+// checkReplaced returns the replaced stores whose mail the relay lacks. It forgets a store when its mail has expired.
+func (l *LeftBehind) checkReplaced(ctx context.Context) (found []status.LeftBehind) {
+	var kept []replacedStore
+	for _, r := range l.record.Replaced {
+		isBack := r.Origin == l.record.Current.Origin
+		if isBack && !r.Migrated && !r.Again || !l.now().Before(r.MailUntil) {
+			continue
+		}
+		r.Migrated = r.Migrated || !r.Again && l.hasMigrated(ctx, r.Origin)
+		kept = append(kept, r)
+		if !isBack && !r.Migrated && !r.Since.Equal(l.record.Current.Lost) { // Lost reports the latter
+			found = append(found, status.LeftBehind{Store: r.Name, Since: r.Since, Replaced: true, Remedy: l.remedyForReplaced(r)})
+		}
+	}
+	l.record.Replaced = kept
+	return found
+}
+
 // isNew reports whether the store in use has begun empty, rather than as a restore, a copy or the target of a migration.
-func (l *LeftBehind) isNew(ctx context.Context) (bool, error) {
-	if l.atStart != (positions{}) || slices.Contains(l.record.Current.Earlier, l.record.Current.Origin) {
+// A store in Redis that is older than the one before was restored. Its mail proves nothing: it may have arrived since.
+func (l *LeftBehind) isNew(ctx context.Context, before usedStore) (bool, error) {
+	current := l.record.Current
+	if l.atStart != (positions{}) || slices.Contains(current.Earlier, current.Origin) || current.Engine == "redis" && !current.Created.After(before.Created) {
 		return false, nil
 	}
 	migrations, _ := path.Split(migration.RecordKey(storage.Origin{}))
@@ -49,28 +133,30 @@ func (l *LeftBehind) isNew(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// identify asks Redis which store is in use. The server may start after the relay, and may lose its keys at any time.
-func (l *LeftBehind) identify(ctx context.Context) {
-	if l.config.Engine != "redis" {
-		return
+// identify asks Redis which store is in use, and reports whether the relay knows. The server may start after the relay, and
+// may lose its keys at any time.
+func (l *LeftBehind) identify(ctx context.Context) bool {
+	server, ok := l.store.Mail.(*redis.Transfer)
+	if !ok {
+		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	before := l.record.Current
-	origin, err := l.store.Mail.Origin(ctx)
+	origin, created, err := server.Identify(ctx)
 	if err != nil || l.identified && origin == before.Origin {
-		return
+		return err == nil
 	}
 	url, err := redis.Locate(ctx, l.config.RedisURL, ranOnRedis(l.config))
 	if err != nil {
-		return
+		return false
 	}
-	l.record.Current.Origin = origin
-	l.record.Current.URL = url
+	l.record.Current.Origin, l.record.Current.Created, l.record.Current.URL = origin, created, url
 	if l.compare(ctx, before) != nil {
 		l.record.Current = before
-		return
+		return false
 	}
 	l.identified = true
-	l.save()
+	l.lookForMail(ctx)
+	return true
 }

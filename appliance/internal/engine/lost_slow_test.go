@@ -32,6 +32,7 @@ func TestRedisThatLosesItsKeysIsALoss(t *testing.T) {
 	want("when a running relay has filled a new store", r, true)
 	server.Do(t, "SWAPDB", 0, 5)
 	want("when the keys are back", r, false)
+	r.want(c.Store() + " replaced")
 	u.must(r.Close())
 
 	server.Do(t, "FLUSHALL")
@@ -45,5 +46,33 @@ func TestRedisThatLosesItsKeysIsALoss(t *testing.T) {
 	u.migrate(file, c)
 	if at := u.lostAt(c); !at.IsZero() {
 		t.Errorf("after a migration the loss is at %v; want none", at)
+	}
+}
+
+func TestARestoredRedisIsNoLoss(t *testing.T) {
+	for name, release := range map[string]bool{"of this version": false, "of a release": true} {
+		t.Run(name, func(t *testing.T) {
+			old, u, server := newUser(t), newUser(t), redistest.New(t)
+			server.Start(t)
+			settings := "ARCHON_DIDCOMM_DB=redis\nARCHON_REDIS_URL=" + server.URL
+			old.run(old.settings(settings), "", 1)
+			if release {
+				server.Do(t, "HDEL", "holdmail:store", "created")
+			}
+			server.Do(t, "SWAPDB", 0, 5)
+			c := u.settings(settings)
+			u.run(c, "", 0)
+			server.Do(t, "SWAPDB", 0, 5)
+			u.run(c, "", 0)
+			if at := u.lostAt(c); !at.IsZero() {
+				t.Errorf("the loss is at %v; want none", at)
+			}
+
+			server.Do(t, "FLUSHALL")
+			old.run(old.settings(settings), "", 1)
+			if u.lostAt(c).IsZero() {
+				t.Error("no loss is reported of keys that were lost before another relay has stored mail")
+			}
+		})
 	}
 }

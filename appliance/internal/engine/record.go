@@ -31,6 +31,8 @@ type record struct {
 
 	Current usedStore   `json:"current"`
 	Former  []usedStore `json:"former,omitempty"` // that may have mail, the latest first
+	// Replaced has the stores that had mail when others took their places, the latest first.
+	Replaced []replacedStore `json:"replaced,omitempty"`
 
 	path string
 }
@@ -45,8 +47,17 @@ type usedStore struct {
 
 	First time.Time `json:"first,omitzero"` // start with it, or with the store that it is a copy of
 	Left  time.Time `json:"left,omitzero"`  // the first start without it
-	// Lost is when the relay has found this store new, in the place of another.
-	Lost time.Time `json:"lost,omitzero"`
+	// Created is when a store in Redis was begun, by the clock of its server. It is zero if e30bfcc2 or an earlier release did that.
+	Created time.Time `json:"created,omitzero"`
+	// MailUntil is when its last mail expires. It is zero if the store is Empty, or if that is unknown.
+	MailUntil time.Time `json:"mailUntil,omitzero"`
+	Empty     bool      `json:"empty,omitempty"`
+	// Lost is when the relay has found this store new, in the place of another. The report of that ends at LostUntil.
+	Lost      time.Time `json:"lost,omitzero"`
+	LostUntil time.Time `json:"lostUntil,omitzero"`
+	// Counted means that the relay has reported the mail of this former store. Device is the disk that its folder was on.
+	Counted bool   `json:"counted,omitempty"`
+	Device  uint64 `json:"device,omitempty"`
 	// Earlier has the stores that were in its place, the latest first.
 	Earlier []storage.Origin `json:"earlier,omitempty"`
 	// Shared is how far it is the same as another file, if one of the two is a copy of the other.
@@ -160,10 +171,7 @@ func readRecords(c config.Config) (all []record) {
 
 // save writes the record to the first folder that takes it, unless the file has that text already.
 func (r *record) save(c config.Config) (err error) {
-	text, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
+	text := r.text()
 	name := fmt.Sprintf("%.8x.json", sha256.Sum256([]byte(r.Address)))
 	for _, folder := range recordFolders(c) {
 		path := filepath.Join(folder, name)
@@ -175,6 +183,12 @@ func (r *record) save(c config.Config) (err error) {
 		err = cmp.Or(err, failure)
 	}
 	return err
+}
+
+// text returns the record as it is saved.
+func (r *record) text() []byte {
+	text, _ := json.Marshal(r) // only a time after the year 9999 could fail, and the next start leaves out an empty file
+	return text
 }
 
 func writeIfChanged(path string, text []byte) error {

@@ -3,6 +3,7 @@ package engine
 import (
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
@@ -27,6 +28,19 @@ func (l *LeftBehind) remedy(u usedStore, related bool) string {
 		return "run " + migrateCommand(c, from, l.record.Current.URL, "") + " to add that mail to the new mail"
 	}
 	return "stop the relay, run " + migrateCommand(c, from, to, "") + " to add that mail to the new mail, and start the relay again"
+}
+
+// remedyForReplaced says how the mail of a store comes back that is no longer in its place.
+func (l *LeftBehind) remedyForReplaced(r replacedStore) string {
+	migrate := migrateCommand(l.config, "FOLDER", l.record.Current.Name, "")
+	if l.config.Engine == "redis" {
+		migrate = migrateCommand(l.config, "FOLDER", l.record.Current.URL, "")
+	}
+	if r.Engine == "redis" {
+		return "if the files of that Redis server still exist, start a second server on them, and run " + strings.Replace(migrate, "FOLDER", "ITS-URL", 1)
+	}
+	return "if a disk is missing, stop the relay and mount the disk. Otherwise stop the relay, copy the other file to a new FOLDER as " + config.DatabaseName +
+		", and run " + migrate + ". A file below a mount point shows when the disk is unmounted, and one that a restore has replaced is beside the present one"
 }
 
 func (l *LeftBehind) unreadable(u usedStore, cause error) *status.LeftBehind {

@@ -23,21 +23,33 @@ const maxFormer = 8
 // the first deposit. It reads no other store, and only logs an error.
 func Remember(c config.Config, opened Stores, log *slog.Logger) *LeftBehind {
 	l := &LeftBehind{config: c, log: log, record: newRecord(c), store: migration.Store{Table: table.Table{Rows: opened.Rows}}}
+	l.figures, l.arrivals, l.clock = opened.Figures, opened.arrivals, opened.clock
+	l.boot = l.now().Add(-l.clock.Elapsed())
 	switch s := opened.Figures.(type) {
 	case *bolt.Store:
-		l.store.Mail = s.Transfer()
+		l.store.Mail, l.store.Hooks = s.Transfer(), s.Hooks()
 		l.record.Current.Origin, _ = s.Transfer().Origin(context.Background()) // a file always has one
 		l.atStart.Envelope, l.atStart.Delivery, _ = s.Transfer().Newest()      // without them, no mail counts as copied
 	case *redis.Store:
-		l.store.Mail = s.Transfer()
+		l.store.Mail, l.store.Hooks = s.Transfer(), s.Hooks()
 	}
 	all := readRecords(c)
 	past := pastOf(l.record, all, c)
-	l.record.follow(past, c, time.Now().UTC().Truncate(time.Millisecond))
-	if i := slices.IndexFunc(past, l.record.Current.is); i >= 0 && past[i].Left.IsZero() && c.Engine != "memory" {
+	for _, earlier := range all {
+		if l.record.sameRelay(earlier, c.StateFolder) {
+			l.record.Replaced = append(l.record.Replaced, earlier.Replaced...)
+		}
+	}
+	l.record.follow(past, c, l.now())
+	if i := slices.IndexFunc(past, l.record.Current.is); i >= 0 && c.Engine != "memory" {
 		_ = l.compare(context.Background(), past[i]) // a file that cannot be read is a problem of its own
 	}
-	if c.Engine == "memory" && len(l.record.Former) == 0 { // such a relay needs no file
+	if c.Engine == "bolt" {
+		l.lookForMail(context.Background())
+	}
+	l.publishLost()
+	if c.Engine == "memory" && len(l.record.Former)+len(l.record.Replaced) == 0 { // such a relay needs no file
+		l.saved = l.record.text()
 		return l
 	}
 	if l.save() {
@@ -85,7 +97,7 @@ func (r *record) follow(past []usedStore, c config.Config, now time.Time) {
 		before := past[i]
 		r.Current.First, shared = before.First, before.Shared
 		if r.Current.Engine == "redis" { // until the server has answered
-			r.Current.Origin, r.Current.URL = before.Origin, before.URL
+			r.Current.Origin, r.Current.Created, r.Current.URL = before.Origin, before.Created, before.URL
 		}
 	}
 	noted, _ := c.Noted()

@@ -28,6 +28,7 @@ type Stores struct {
 	Ordinary      mailbox.Ordinary // nil for an engine without a server
 	Challenges    auth.Challenges
 	Rows          storage.Rows
+	ParcelRows    storage.Rows                                         // the same, for the messages of OpenPayload
 	Webhooks      func(storage.Computer) (queue.Store, queue.Registry) // the registry is nil for an engine that serves one relay
 	RemoveExpired func(context.Context) error                          // removes expired mail and webhook deliveries
 	Figures       Reporter
@@ -36,6 +37,9 @@ type Stores struct {
 	Server        Server           // nil for an engine without a server
 	Now           func() time.Time // the best known wall-clock time
 	io.Closer
+
+	arrivals *arrivals
+	clock    storage.Clock // of the machine
 }
 
 // MailStore keeps mail and delivery policies.

@@ -11,7 +11,9 @@ end
 function calls.begin()
   use_reserve()
   local run, new_secret = text(), text()
-  call('HSETNX', 'holdmail:store', 'secret', new_secret)
+  if call('HSETNX', 'holdmail:store', 'secret', new_secret) == 1 then
+    call('HSET', 'holdmail:store', 'created', string.format('%.0f', server_time()))
+  end
   if call('HGET', 'holdmail:store', 'run') ~= run then
     calls.end_challenges()
     call('HINCRBY', 'holdmail:store', 'sequence', 2 ^ 32)

@@ -1,6 +1,6 @@
 -- What a store keeps is read, to copy it to another one.
 
-function calls.origin() return {'ok', redis.sha1hex(secret .. 'origin'):sub(1, 32)} end
+function calls.origin() return {'ok', redis.sha1hex(secret .. 'origin'):sub(1, 32), call('HGET', 'holdmail:store', 'created') or 0} end
 
 -- kept_page returns some of the copies after a position, and where the next page begins, or "0" after the last
 -- one. It may return a copy twice.
