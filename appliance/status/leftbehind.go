@@ -21,7 +21,7 @@ type LeftBehind struct {
 // Summary says what is known about the store.
 func (l LeftBehind) Summary() string {
 	if l.Replaced {
-		return fmt.Sprintf("mail is left behind in an earlier store in %s, which the present one has hidden or replaced since %s", l.Store, l.Since.Local().Format("2006-01-02 15:04"))
+		return fmt.Sprintf("mail is left behind in an earlier store in %s, which the present one has hidden or replaced since %s", l.Store, l.Since.Local().Format("2006-01-02 15:04 MST"))
 	}
 	if l.Problem != "" {
 		return fmt.Sprintf("the relay has kept its mail in %s before, and cannot tell whether any is left there: %s", l.Store, l.Problem)
