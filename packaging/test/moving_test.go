@@ -31,8 +31,9 @@ func (b box) followsAdvice(t *testing.T, fault, want string) {
 func checkMoves(t *testing.T, b box) {
 	// A new relay takes over a disk with its list of owners, unless it cannot start there.
 	b.run(t, "cd /root/holdmail; sh install.sh; HOME=/root holdmail identity show >/mnt/usb/holdmail/owners")
-	b.fails(t, "mkdir /srv/bad; echo damaged >/srv/bad/holdmail.db; holdmail setup --data /srv/bad", "the old settings are back")
-	b.run(t, selftest+"; grep damaged /srv/bad/holdmail.db; test ! -e "+dataDropIn)
+	b.fails(t, "mkdir /srv/bad; echo damaged >/srv/bad/holdmail.db; holdmail setup --data /srv/bad", "belongs to another program")
+	b.fails(t, "mkdir -p /srv/odd/holdmail.db; holdmail setup --data /srv/odd", "the old settings are back")
+	b.run(t, selftest+"; grep damaged /srv/bad/holdmail.db; test -d /srv/odd/holdmail.db; test ! -e "+dataDropIn)
 	b.says(t, "holdmail setup --data /mnt/usb/holdmail; "+isClosed, "has taken over", "the relay is closed", "/etc/fstab has no line for /mnt/usb")
 	b.run(t, `export HOME=/root; kid=$(holdmail identity show --kid)
 echo '{"protected":"e30","ciphertext":"bW92ZWQ","recipients":[{"header":{"kid":"'$kid'"}}]}' | holdmail deposit`)

@@ -35,7 +35,7 @@ func (s *Store) Copy(ctx context.Context, progress func(copied int64)) (*os.File
 	}}
 	f, err := c.copy(ctx, s.path)
 	if err != nil {
-		return nil, fmt.Errorf("copying the store: %w", err)
+		return nil, fmt.Errorf("copying the store: %w", judge(ctx, s.path, boltfile.Store, err))
 	}
 	return f, nil
 }
@@ -55,7 +55,7 @@ func (s *Store) beginCopy(ctx context.Context) (end func(), err error) {
 func CopyFile(ctx context.Context, path string, progress func(copied int64)) (*os.File, error) {
 	f, err := copyFile(ctx, path, progress)
 	if err != nil {
-		return nil, fmt.Errorf("copying the store %s: %w", path, err)
+		return nil, fmt.Errorf("copying the store %s: %w", path, judge(ctx, path, boltfile.Store, err))
 	}
 	return f, nil
 }
@@ -69,6 +69,9 @@ func copyFile(ctx context.Context, path string, progress func(copied int64)) (*o
 		return nil, err
 	}
 	defer db.Close()
+	if err := boltfile.View(db, checkHead); err != nil { // no restore would accept the copy
+		return nil, err
+	}
 	space, err := diskspace.New(path, 0)
 	if err != nil {
 		return nil, err

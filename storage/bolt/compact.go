@@ -39,7 +39,7 @@ func (s *Store) Compact(ctx context.Context) (Compacted, error) {
 		err = storage.ErrClosed
 	}
 	if err != nil {
-		return done, fmt.Errorf("compacting the store: %w", err)
+		return done, fmt.Errorf("compacting the store: %w", judge(ctx, s.path, boltfile.Store, err))
 	}
 	return done, nil
 }

@@ -18,11 +18,15 @@ type Returning struct {
 	Bytes    int64
 }
 
-// compare finds out how the present store differs from the backup. A damaged store is no reason to
+// compare finds out how the present store differs from the backup. A store that cannot be used is no reason to
 // refuse a restore, so it counts as unknown.
 func (r *Restoration) compare(ctx context.Context, backup *Store) error {
-	if r.present == nil || inspect(ctx, r.path, backup.opts.Log) != nil {
+	if r.present == nil {
 		return nil
+	}
+	if err := inspect(ctx, r.path, backup.opts.Log); err != nil {
+		r.Unusable = judge(ctx, r.path, boltfile.Store, err)
+		return context.Cause(ctx)
 	}
 	db, err := openReadOnly(r.path)
 	if err != nil {
@@ -33,6 +37,7 @@ func (r *Restoration) compare(ctx context.Context, backup *Store) error {
 		err := boltfile.View(db, func(now *bbolt.Tx) error { return r.compareMail(backup, old, now) })
 		if errors.Is(err, errDamaged) {
 			r.Known, r.Returning, r.Newer = false, nil, 0
+			r.Unusable = judge(ctx, r.path, boltfile.Store, err)
 			return nil
 		}
 		return err
@@ -41,6 +46,9 @@ func (r *Restoration) compare(ctx context.Context, backup *Store) error {
 
 // compareMail sets Known, Returning and Newer, if both are states of the same store.
 func (r *Restoration) compareMail(backup *Store, old, now *bbolt.Tx) error {
+	if err := checkHead(now); err != nil { // the secret may be damaged
+		return err
+	}
 	if !bytes.Equal(old.Bucket(headBucket).Get(secretKey), now.Bucket(headBucket).Get(secretKey)) {
 		return nil // the backup is of another store
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
@@ -36,8 +37,11 @@ func openCurrent(path string, openFile func(string, int, os.FileMode) (*os.File,
 // path. It then returns an error, because the file that it has opened is no longer the store.
 func openLocked(path string, o *bbolt.Options) (*bbolt.DB, error) {
 	db, f, err := guard.Open(path, *o)
+	if errors.Is(err, berrors.ErrTimeout) { // waiting for the file's lock
+		return nil, ErrInUse
+	}
 	if err != nil {
-		return nil, explainOpen(err)
+		return nil, err
 	}
 	if err := isFileAt(f, path); err != nil {
 		return nil, errors.Join(err, db.Close())

@@ -16,11 +16,11 @@ const otherDisk = ": the database needs another disk, for example with ext4"
 // puts a file there, because a later start would find that file and not ask again.
 func checkDisk(path string) error {
 	if err := checkInPlace(path); err != nil {
-		return &Refusal{err, otherDisk}
+		return refuse(err, otherDisk)
 	}
 	err := durable.SyncNames(filepath.Dir(path))
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
-		return &Refusal{err, otherDisk}
+		return refuse(err, otherDisk)
 	}
 	return nil // the caller meets any other error itself
 }

@@ -27,7 +27,7 @@
 //   - Delivery policies: policies.go, personas.go, policyroom.go, policytotals.go, policyuse.go, policycheck.go.
 //   - Other records: challenges.go, rows.go.
 //   - Damage: check.go, checkentries.go, recount.go, damages.go, despitedamage.go, salvage.go,
-//     salvageindex.go, salvagelog.go.
+//     salvagestate.go, salvageindex.go, salvagelog.go.
 //   - Backup and restore: backup.go, restore.go, compare.go, later.go.
 //   - Compaction: compact.go, mostlyfree.go, copykeys.go, bucketpath.go, replace.go, replaceable.go.
 //   - 32-bit systems: sizelimit.go, streamed.go.

@@ -1,9 +1,11 @@
 package bolt
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 
 	"go.etcd.io/bbolt"
 
@@ -12,28 +14,18 @@ import (
 )
 
 // IsEmpty reports whether the store at path is missing, or has no mail, no webhook delivery, no policy and no record of
-// OpenPayload. It changes nothing, and reads only a few pages of a file of any version. The error is ErrInUse if a
-// relay has the store open.
+// OpenPayload. It changes nothing, and reads only a few pages of a file of any version that is not empty. The error is
+// ErrInUse if a relay has the store open.
 func IsEmpty(path string) (bool, error) {
 	empty, err := isEmpty(path)
 	if err != nil {
-		return false, fmt.Errorf("reading the store %s: %w", path, err)
+		return false, fmt.Errorf("reading the store %s: %w", path, judge(context.Background(), path, boltfile.Store, err))
 	}
 	return empty, nil
 }
 
 func isEmpty(path string) (empty bool, err error) {
-	if _, err := fileSize(path); errors.Is(err, fs.ErrNotExist) {
-		return true, nil
-	} else if err != nil {
-		return false, err
-	}
-	db, err := openReadOnly(path)
-	if err != nil {
-		return false, err
-	}
-	defer db.Close()
-	err = boltfile.View(db, func(tx *bbolt.Tx) error {
+	err = viewClosed(path, lockTimeout, func(tx *bbolt.Tx) error {
 		version, err := checkSchema(tx)
 		if err != nil {
 			return err
@@ -42,6 +34,12 @@ func isEmpty(path string) (empty bool, err error) {
 		empty = !records && !hasPolicies(tx, version) && !hasOpenPayload(tx, version)
 		return err
 	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return true, nil
+	}
+	if err == nil && empty { // callers replace an empty store, so the head alone must not decide that
+		err = inspect(context.Background(), path, slog.New(slog.DiscardHandler))
+	}
 	return empty, err
 }
 

@@ -7,13 +7,53 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"time"
 
 	"go.etcd.io/bbolt"
-	berrors "go.etcd.io/bbolt/errors"
 
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
+
+// Inspect returns the error with which Open would refuse the file at path for its content, or for a disk that cannot
+// read, lock or map it. It changes nothing. The error is ErrInUse if a relay has the store open, and fs.ErrNotExist if
+// there is no store.
+func Inspect(ctx context.Context, path string) error {
+	err := inspect(ctx, path, slog.New(slog.DiscardHandler))
+	if err == nil {
+		err = viewClosed(path, lockTimeout, checkHead)
+	}
+	if err != nil {
+		return fmt.Errorf("opening the store %s: %w", path, explainRefusal(ctx, path, err))
+	}
+	return nil
+}
+
+// viewClosed calls fn in a read transaction of a store that no process has open. Like inspect, it refuses a file whose
+// first pages are damaged, but it reads only a few pages.
+func viewClosed(path string, wait time.Duration, fn func(*bbolt.Tx) error) error {
+	size, err := fileSize(path)
+	if err != nil {
+		return err
+	}
+	o := boltOptions()
+	o.ReadOnly, o.Timeout = true, wait
+	db, err := openLocked(path, o)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, _, err := inspectTop(pages.Open(f, size)); err != nil {
+		return err
+	}
+	return boltfile.View(db, fn)
+}
 
 // inspect checks an existing file before anything can write to it: that it is a holdmail
 // store, that this program can read its version, and that it is complete.
@@ -46,14 +86,7 @@ func inspect(ctx context.Context, path string, log *slog.Logger) error {
 const trustedBytes = 64 << 20
 
 func inspectPages(ctx context.Context, f *pages.File, size int64) error {
-	last, err := guard.LastState(f)
-	if err == nil {
-		err = f.Complete(last)
-	}
-	if err != nil {
-		return err
-	}
-	head, err := readHead(f, last)
+	last, head, err := inspectTop(f)
 	if err != nil {
 		return err
 	}
@@ -75,16 +108,22 @@ func inspectPages(ctx context.Context, f *pages.File, size int64) error {
 	return nil
 }
 
-// readHead returns a function that returns values of headBucket.
-func readHead(f *pages.File, s pages.State) (head func(key []byte) []byte, err error) {
-	found, ok, _, err := f.Find(s.Root, headBucket)
+// inspectTop returns the last state of a complete file, and a function that returns values of its headBucket.
+func inspectTop(f *pages.File) (last pages.State, head func(key []byte) []byte, err error) {
+	if last, err = guard.LastState(f); err != nil {
+		return last, nil, err
+	}
+	if err := f.Complete(last); err != nil {
+		return last, nil, err
+	}
+	found, ok, _, err := f.Find(last.Root, headBucket)
 	if err != nil {
-		return nil, err
+		return last, nil, err
 	}
 	if !ok || found.Bucket == nil {
-		return nil, errForeign
+		return last, nil, errNoHead
 	}
-	return func(key []byte) []byte {
+	return last, func(key []byte) []byte {
 		e, _, _, _ := f.Find(*found.Bucket, key) // Verify finds the damage, if there is any
 		return e.Value
 	}, nil
@@ -109,7 +148,7 @@ func openReadOnly(path string) (*bbolt.DB, error) {
 	return openLocked(path, o)
 }
 
-var errEmpty = errors.New("the file is empty, which a holdmail store never is: restore a backup, or move the file away to start a new store")
+var errEmpty = fmt.Errorf("the file is empty: %w", errDamaged)
 
 func fileSize(path string) (int64, error) {
 	st, err := os.Stat(path)
@@ -130,16 +169,4 @@ var (
 	ErrInUse = errors.New("already in use by another process")
 
 	errNoFile = errors.New("not a regular file")
-	errFormat = errors.New("not a bbolt file, or its first pages are damaged")
 )
-
-// explainOpen replaces bbolt's errors when it opens a file by clearer ones.
-func explainOpen(err error) error {
-	switch {
-	case errors.Is(err, berrors.ErrTimeout): // waiting for the file's lock
-		return ErrInUse
-	case errors.Is(err, berrors.ErrInvalid), errors.Is(err, berrors.ErrVersionMismatch), errors.Is(err, berrors.ErrChecksum):
-		return fmt.Errorf("%w: %w", errFormat, err)
-	}
-	return err
-}

@@ -2,6 +2,7 @@ package bolt
 
 import (
 	"bytes"
+	"context"
 
 	"go.etcd.io/bbolt"
 
@@ -33,15 +34,7 @@ type position struct {
 }
 
 func positionOf(path string) (p position, err error) {
-	if _, err := fileSize(path); err != nil {
-		return p, err
-	}
-	db, err := openReadOnly(path)
-	if err != nil {
-		return p, err
-	}
-	defer db.Close()
-	err = boltfile.View(db, func(tx *bbolt.Tx) error {
+	err = viewClosed(path, lockTimeout, func(tx *bbolt.Tx) error {
 		head, log := boltfile.TreeOf(tx, headBucket), boltfile.TreeOf(tx, logBucket)
 		if !head.Exists() || !log.Exists() {
 			return errNoBucket
@@ -50,5 +43,5 @@ func positionOf(path string) (p position, err error) {
 		p = position{bytes.Clone(head.Get(secretKey)), bytes.Clone(clock[:min(len(clock), 8)]), tx.Bucket(logBucket).Sequence()}
 		return nil
 	})
-	return p, err
+	return p, judge(context.Background(), path, boltfile.Copy, err)
 }

@@ -81,7 +81,7 @@ func TestARefusalSaysWhatToDo(t *testing.T) {
 		{unix.EMFILE, ""},
 		{context.Canceled, ""},
 	} {
-		err := explainRefusal("/data/holdmail.db", tt.err)
+		err := explainRefusal(t.Context(), "/data/holdmail.db", tt.err)
 		_, refusal := errors.AsType[*Refusal](err)
 		if refusal != (tt.want != "") || !strings.Contains(err.Error(), tt.want) || !errors.Is(err, tt.err) {
 			t.Errorf("%v becomes %v (%T); want %q", tt.err, err, err, tt.want)

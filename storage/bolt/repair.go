@@ -184,7 +184,7 @@ func (s *Store) reopen() error {
 		return err
 	}
 	if err := inspect(s.writer.running, s.path, s.opts.Log); err != nil {
-		return err
+		return judge(s.writer.running, s.path, boltfile.Store, err)
 	}
 	if err := s.openAgain(before); err != nil {
 		return errors.Join(err, s.openForReading())

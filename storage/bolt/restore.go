@@ -34,6 +34,8 @@ type Restoration struct {
 	Returning []Returning
 	// Newer is how many messages only the present store has.
 	Newer int
+	// Unusable is why the present store cannot be opened, or nil. Replace keeps that file like any other.
+	Unusable error
 
 	path     string   // of the store
 	prepared string   // path of the copy that takes its place
@@ -54,16 +56,16 @@ func PrepareRestore(ctx context.Context, backup, path string, o Options) (*Resto
 func (r *Restoration) prepare(ctx context.Context, backup string, o Options) (err error) {
 	r.present, err = openClosed(r.path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+		return judge(ctx, r.path, boltfile.Store, err)
 	}
 	if err := checkDisk(r.path); err != nil {
 		return err
 	}
 	if err := r.copy(backup); err != nil {
-		return fmt.Errorf("copying the backup: %w", err)
+		return fmt.Errorf("copying the backup: %w", judge(ctx, backup, boltfile.Copy, err))
 	}
 	if err := r.check(ctx, o); err != nil {
-		return fmt.Errorf("checking the backup: %w", err)
+		return fmt.Errorf("checking the backup: %w", judge(ctx, r.prepared, boltfile.Copy, err))
 	}
 	return nil
 }
@@ -74,10 +76,13 @@ func openClosed(path string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if filelock.Try(f, filelock.Shared) != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", path, ErrInUse), f.Close())
+	switch err = filelock.Try(f, filelock.Shared); {
+	case errors.Is(err, filelock.ErrBusy):
+		err = ErrInUse
+	case err == nil:
+		err = isFileAt(f, path) // a relay may have compacted the store since os.Open
 	}
-	if err := isFileAt(f, path); err != nil { // a relay has compacted the store since os.Open
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), f.Close())
 	}
 	return f, nil

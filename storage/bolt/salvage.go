@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/age"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/ids"
 )
@@ -29,7 +31,8 @@ type Salvaged struct {
 // stays as it is. Messages keep their ids. Salvage calls lost with a line for each record, and for each part of
 // the file, that it cannot copy. It needs memory for one message of the largest size.
 //
-// If the index of the mail is damaged, messages that were removed shortly before may come back.
+// If the index of the mail is damaged, or the file was copied while it was in use, messages that were removed shortly
+// before may come back.
 func Salvage(ctx context.Context, from, to string, o Options, lost func(string)) (Salvaged, error) {
 	done, err := salvage(ctx, from, to, o, lost)
 	if err != nil {
@@ -44,40 +47,62 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 	}
 	size, err := fileSize(from)
 	if err != nil {
-		return done, err
+		return done, judge(ctx, from, boltfile.Store, err)
 	}
 	old, err := openToCopy(from)
 	if err != nil {
-		return done, err
+		return done, judge(ctx, from, boltfile.Copy, err)
 	}
 	defer old.Close()
-	s := &salvager{ctx: ctx, file: pages.Open(old, size), lost: lost, clock: o.Clock}
+	s := newSalvager(ctx, old, size, o, lost)
 	if err := s.findRoot(); err != nil {
 		return done, err
+	}
+	if s.root.Missing() && !s.hasRecord() {
+		return done, nothingToSalvage(ctx, from)
 	}
 	s.findHead()
 	if err := s.readVersion(); err != nil {
 		return done, err
 	}
+	if err := s.create(to, o); err != nil {
+		if errors.Is(err, errDamaged) { // is about the new file, which is gone
+			return done, err
+		}
+		return done, judge(ctx, to, boltfile.Copy, err)
+	}
+	return s.done, nil
+}
+
+// nothingToSalvage returns the verdict on a file in which neither a head nor a record was found.
+func nothingToSalvage(ctx context.Context, path string) error {
+	err := judge(ctx, path, boltfile.Copy, errNoHead)
+	if v, ok := errors.AsType[*boltfile.Verdict](err); ok && v.Fault == boltfile.Damaged {
+		v.Remedy = "nothing in this file looks like a holdmail store, so restore a backup, or move the file away to start a new store"
+	} else if ok && v.Fault == boltfile.BadDisk {
+		v.Remedy = "nothing of the store can be read; check the disk's cable and power and try again, or restore a backup on another disk"
+	}
+	return err
+}
+
+// create makes the new store, and gives it its name once it is complete.
+func (s *salvager) create(to string, o Options) error {
 	if err := checkInPlace(to); err != nil {
-		return done, fmt.Errorf("%w: salvage to another disk, and copy the result", err)
+		return fmt.Errorf("%w: salvage to another disk, and copy the result", err)
 	}
 	folder, err := MakeTemporaryFolder(to)
 	if err != nil {
-		return done, err
+		return err
 	}
 	defer os.RemoveAll(folder)
 	path := filepath.Join(folder, "holdmail.db")
 	if err := s.fill(path, o); err != nil {
-		return done, err
+		return err
 	}
 	if err := giveFileToOwner(path, filepath.Dir(to)); err != nil {
-		return done, err
+		return err
 	}
-	if err := durable.MoveNew(path, to); err != nil {
-		return done, err
-	}
-	return s.done, nil
+	return durable.MoveNew(path, to)
 }
 
 // giveFileToOwner makes root give a file to the owner of a folder. Other users keep their files, for example in /tmp.
@@ -99,6 +124,8 @@ func giveFileToOwner(path, folder string) error {
 // salvager reads a damaged store, and writes another.
 type salvager struct {
 	ctx         context.Context
+	old         io.ReaderAt
+	size        int64 // of old
 	file        *pages.File
 	root, head  pages.Tree // of the old store
 	headDamaged bool       // no head is whole, so any of its values may be wrong
@@ -113,30 +140,10 @@ type salvager struct {
 	pages   int64
 }
 
-// findRoot finds the newest state of the store that can be read.
-func (s *salvager) findRoot() error {
-	states, err := s.file.States()
-	if err != nil && !errors.Is(err, errDamaged) && !errors.Is(err, pages.ErrForeign) {
-		return err
-	}
-	for i, state := range states {
-		if s.age(s.headOf(state.Root)) == 0 {
-			continue
-		}
-		if i > 0 {
-			s.lost("the last state of the store: the one before is used, and the last messages may be missing")
-		} else if len(states) < 2 {
-			s.lost("one of the last two states of the store: if it was the last, the last messages are missing")
-		}
-		s.root = state.Root
-		return nil
-	}
-	s.root, err = s.file.FindRoot(s.ctx, string(headBucket), s.age)
-	if errors.Is(err, errDamaged) {
-		return errors.New("nothing in this file looks like a holdmail store")
-	}
-	s.lost("the first two pages: the newest state that could be found is used, and the last messages may be missing")
-	return err
+func newSalvager(ctx context.Context, old io.ReaderAt, size int64, o Options, lost func(string)) *salvager {
+	s := &salvager{ctx: ctx, old: pastBadSectors{old}, size: size, lost: lost, clock: o.Clock}
+	s.file = s.unread()
+	return s
 }
 
 // findHead chooses the head of the root or, if only that one is damaged, the head of the state before.
@@ -145,7 +152,7 @@ func (s *salvager) findHead() {
 	if s.isWhole(s.head) {
 		return
 	}
-	states, _ := s.file.States() // findRoot has reported the error
+	states, _ := s.file.States() // findRoot has reported what is missing
 	if len(states) == 2 {
 		if before := s.headOf(states[1].Root); s.age(before) > 0 && s.isWhole(before) {
 			s.head = before
@@ -265,7 +272,10 @@ func (s *salvager) copyHead(path string, head pages.Tree) error {
 				return err
 			}
 		}
-		return to.Put(secretKey, s.value(head, secretKey))
+		if secret := s.value(head, secretKey); len(secret) == ids.SecretBytes {
+			return to.Put(secretKey, secret)
+		}
+		return nil
 	})
 	return errors.Join(err, db.Close())
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/bbolt"
+
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/ids"
 )
@@ -22,6 +24,9 @@ type salvagedLog struct {
 	oldTTL   int64
 	gaps     []gap    // parts of records that cannot be read
 	unlisted [][]byte // keys of mail that has more copies than the index shows
+
+	incomplete bool // records does not have what the head counts, so other leaves may have the rest
+	mixed      bool // neither does the index, so nothing tells what was removed
 }
 
 // gap is the keys from from up to, but without, to. Nil means that there is no limit.
@@ -37,8 +42,14 @@ func (l *salvagedLog) inGap(key []byte) bool {
 
 func (s *salvager) mailLog(head pages.Tree, o Options) *salvagedLog {
 	notes, _ := s.open(kindOf(noteBucket))
+	records, index := s.countMail(s.root)
+	counted := s.totals(head, totalsKey)
+	if s.headDamaged {
+		counted = index
+	}
 	return &salvagedLog{
 		salvager: s, layout: mailLayout, keyBytes: 8,
+		incomplete: !records.is(counted), mixed: !records.is(counted) && !index.is(counted),
 		index: s.bucket(s.root, mailIndexBucket), notes: notes,
 		oldTTL: s.oldTTL(head, totalsKey, o.MessageTTL),
 	}
@@ -47,7 +58,8 @@ func (s *salvager) mailLog(head pages.Tree, o Options) *salvagedLog {
 func (s *salvager) hookLog(head pages.Tree, o Options) *salvagedLog {
 	return &salvagedLog{
 		salvager: s, layout: hookLayout, keyBytes: len(ids.Delivery{}),
-		oldTTL: s.oldTTL(head, hookTotalsKey, o.HookTTL),
+		incomplete: !s.hasAllDeliveries(s.root, head),
+		oldTTL:     s.oldTTL(head, hookTotalsKey, o.HookTTL),
 	}
 }
 
@@ -61,8 +73,14 @@ func (s *salvager) oldTTL(head pages.Tree, key []byte, ttl time.Duration) int64 
 
 // copy copies all records that can be found, and reports the others.
 func (l *salvagedLog) copy() error {
+	if l.mixed {
+		l.lost("the list of the messages that wait: all that the file has are copied, so removed ones may come back, and others may be missing")
+	}
 	err := l.copyTree(kindOf(l.layout.records))
-	if err == nil && len(l.gaps) > 0 {
+	if err == nil {
+		err = l.flush()
+	}
+	if err == nil {
 		err = l.copyStray()
 	}
 	if err == nil {
@@ -101,12 +119,22 @@ func (l *salvagedLog) copyTree(k kind) error {
 	})
 }
 
-// copyStray copies records of the gaps from leaves to which no branch leads any more.
+// isLater reports whether a key was given out after the state that is copied.
+func (l *salvagedLog) isLater(key []byte) bool {
+	return !l.records.Missing() && sequenceOf(key) > l.records.Sequence
+}
+
+// mayStray reports whether a record with this key may be waiting, although no branch leads to it.
+func (l *salvagedLog) mayStray(key []byte) bool {
+	return l.incomplete || l.isLater(key) || l.inGap(key)
+}
+
+// copyStray copies the records that the tree lacks from any other leaves.
 func (l *salvagedLog) copyStray() error {
 	bodies := map[string]pages.Tree{} // a body may be on the leaf behind its record
-	err := l.file.Scan(l.ctx, func(_ pages.ID, all []pages.Element) error {
+	err := l.unread().Scan(l.ctx, func(_ pages.ID, all []pages.Element) error {
 		for _, e := range all {
-			if e.Bucket != nil && len(e.Key) == l.keyBytes+1 && l.inGap(e.Key) {
+			if e.Bucket != nil && len(e.Key) == l.keyBytes+1 && l.mayStray(e.Key) {
 				bodies[string(e.Key)] = *e.Bucket
 			}
 		}
@@ -115,17 +143,30 @@ func (l *salvagedLog) copyStray() error {
 	if err != nil {
 		return err
 	}
-	return l.file.Scan(l.ctx, func(_ pages.ID, all []pages.Element) error {
+	tried := map[string]bool{} // old versions of a leaf repeat its records
+	for _, key := range l.unlisted {
+		tried[string(key)] = true
+	}
+	return l.unread().Scan(l.ctx, func(_ pages.ID, all []pages.Element) (err error) {
 		for _, e := range all {
-			if e.Bucket != nil || len(e.Key) != l.keyBytes || !l.inGap(e.Key) {
+			if e.Bucket != nil || len(e.Key) != l.keyBytes || !l.mayStray(e.Key) || tried[string(e.Key)] || l.isCopied(e.Key) {
 				continue
 			}
-			if err := l.strayRecord(e, bodies[string(bodyKey(e.Key))]); err != nil {
+			if tried[string(e.Key)], err = l.strayRecord(e, bodies[string(bodyKey(e.Key))]); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
+}
+
+// isCopied reports whether the new store has a record.
+func (l *salvagedLog) isCopied(key []byte) (has bool) {
+	_ = l.to.view(func(tx *bbolt.Tx) error { // after an error, the next commit fails too
+		has = tx.Bucket(l.layout.records).Get(key) != nil
+		return nil
+	})
+	return has
 }
 
 // salvagedRecord is a record whose body is whole.
@@ -180,17 +221,24 @@ func (l *salvagedLog) liveRecord(e pages.Element) error {
 	return l.keep(r, copies)
 }
 
-// strayRecord copies a record of a leaf to which no branch leads, if it is whole and has a copy.
-func (l *salvagedLog) strayRecord(e pages.Element, apart pages.Tree) error {
+// strayRecord copies a record of a leaf to which no branch leads, if it is whole and has a copy. It reports whether the
+// record is settled, so that its other versions do not matter.
+func (l *salvagedLog) strayRecord(e pages.Element, apart pages.Tree) (settled bool, err error) {
 	r, err := l.read(e, apart)
-	if err != nil {
-		return l.damaged(e.Key, err)
+	switch proven := err == nil && r.checked && !r.mended && r.checkHead(e.Key) == nil; {
+	case !proven && !l.inGap(e.Key): // it may be the value of another bucket
+		return false, nil
+	case err != nil:
+		return false, l.damaged(e.Key, err)
 	}
 	copies := l.copies(e.Key, r.record, apart)
 	if len(copies) == 0 {
-		return nil // an old version of a page has it, and it was removed since
+		return true, nil // an old version of a page has it, and it was removed since
 	}
-	return l.keep(r, copies)
+	if r.room > 0 && (l.mixed || l.isLater(e.Key)) && l.value(l.notes, e.Key) == nil {
+		l.lost(kindOf(noteBucket).entryName(e.Key) + ", so its message is not sent on")
+	}
+	return true, l.keep(r, copies)
 }
 
 // keep adds a record to the new store.
@@ -265,17 +313,18 @@ type salvagedCopy struct {
 	share share
 }
 
-// copies returns the copies of a record. If the index cannot be read, an owner may have removed its copy. The
+// copies returns the copies of a record. If the index cannot tell, an owner may have removed its copy. The
 // copy then comes back, because otherwise one that was not removed could be lost.
 func (l *salvagedLog) copies(key []byte, r record, apart pages.Tree) (sure []salvagedCopy) {
 	var unsure []salvagedCopy
+	unknown := (l.mixed || l.isLater(key)) && r.checked && r.checkHead(key) == nil // to the index
 	for _, o := range l.ownersOf(r, apart) {
 		e, ok, _, err := l.file.Find(l.index, entryKey(o, key))
 		found, errEntry := decodeEntry(e.Value)
 		switch {
 		case !l.layout.indexed():
 			sure = append(sure, salvagedCopy{owner: o})
-		case err != nil || ok && errEntry != nil:
+		case err != nil || ok && errEntry != nil || !ok && unknown:
 			unsure = append(unsure, salvagedCopy{o, toNewOwner})
 		case ok:
 			sure = append(sure, salvagedCopy{o, found.share})

@@ -112,14 +112,14 @@ func kinds() []kind {
 func checkSchema(tx *bbolt.Tx) (version int, err error) {
 	head := tx.Bucket(headBucket)
 	if head == nil {
-		return 0, errForeign
+		return 0, errNoHead
 	}
 	return parseVersion(string(head.Get(schemaKey)))
 }
 
 var (
-	errForeign = errors.New("this bbolt file belongs to another program: it has no holdmail record")
-	errNewer   = errors.New("run the newer holdmail that wrote it")
+	errNoHead = fmt.Errorf("its head is missing: %w", errDamaged) // boltfile.Judge finds out whose file it is
+	errNewer  = errors.New("run the newer holdmail that wrote it")
 )
 
 func parseVersion(text string) (version int, err error) {

@@ -170,7 +170,8 @@ func (s share) save(b *bbolt.Bucket, held storage.Totals) error {
 func loadShares(tx *bbolt.Tx) (*shareTotals, error) {
 	b := tx.Bucket(shareBucket)
 	if b == nil || !closedInOrder(tx) {
-		return countShares(tx)
+		t, err := countShares(tx)
+		return t, cmp.Or(err, checkIndexCount(tx))
 	}
 	t := &shareTotals{}
 	for s, held := range t.all() {
@@ -183,6 +184,27 @@ func loadShares(tx *bbolt.Tx) (*shareTotals, error) {
 		return countShares(tx)
 	}
 	return t, nil
+}
+
+// checkIndexCount returns an error if the index does not list as many messages as the head counts, as in a copy that was
+// made while mail arrived. No fetch would notice what the index lacks.
+func checkIndexCount(tx *bbolt.Tx) (err error) {
+	defer guard.Recover(&err)
+	state, err := readState(tx, totalsKey)
+	if err != nil {
+		return err
+	}
+	var listed int64
+	err = treeOf(tx, mailIndexBucket).ForEach(func(k, _ []byte) error {
+		if _, isTotals := mailLayout.totalsOwner(k); !isTotals {
+			listed++
+		}
+		return nil
+	})
+	if err == nil && listed != state.totals.Messages {
+		err = fmt.Errorf("it lists %d messages, and the totals say %d: %w", listed, state.totals.Messages, errDamaged)
+	}
+	return err
 }
 
 // countShares counts all mail in tx. With an error it returns what it has counted: all but the damaged entries, up to

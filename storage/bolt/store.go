@@ -87,13 +87,14 @@ type Store struct {
 // Open upgrades a file that an older holdmail wrote. The older holdmail then refuses to
 // open it.
 //
-// Open returns an error that says why if another process has the file open, if the file is
-// not a holdmail store, if a newer holdmail wrote it, or if it is damaged. The error is a
-// *Refusal if another try cannot help.
+// Open returns an error that says why if another process has the file open, or if a newer
+// holdmail wrote it. For a file that is damaged, another program's, or on a disk that cannot serve
+// it, the error wraps a *boltfile.Verdict. The error is a *Refusal if another try cannot help.
 func Open(path string, o Options) (*Store, error) {
-	s, err := open(path, o.withDefaults())
+	o = o.withDefaults()
+	s, err := open(path, o)
 	if err != nil {
-		return nil, fmt.Errorf("opening the store %s: %w", path, explainRefusal(path, err))
+		return nil, fmt.Errorf("opening the store %s: %w", path, explainRefusal(o.Start, path, err))
 	}
 	return s, nil
 }

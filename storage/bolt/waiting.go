@@ -1,8 +1,10 @@
 package bolt
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -19,19 +21,7 @@ const maxPassed = 100_000
 // ReadWaiting lists up to limit envelopes and limit deliveries of the store at path, and looks for a row. It changes
 // nothing, and does not wait for a relay that has the store open. The error is fs.ErrNotExist if there is no store.
 func ReadWaiting(path string, clock storage.Clock, limit int, row string) (w storage.Waiting, err error) {
-	if _, err := fileSize(path); err != nil {
-		return w, err
-	}
-	o := boltOptions()
-	o.ReadOnly, o.Timeout = true, time.Nanosecond
-	db, err := openLocked(path, o)
-	if errors.Is(err, ErrInUse) {
-		return storage.Waiting{InUse: true}, nil
-	} else if err != nil {
-		return w, err
-	}
-	defer db.Close()
-	err = boltfile.View(db, func(tx *bbolt.Tx) error {
+	err = viewClosed(path, time.Nanosecond, func(tx *bbolt.Tx) error {
 		version, err := checkSchema(tx)
 		if err != nil {
 			return err
@@ -48,7 +38,10 @@ func ReadWaiting(path string, clock storage.Clock, limit int, row string) (w sto
 		w.HasRow = kindOf(rowBucket).isIn(version) && treeOf(tx, extrasBucket).Bucket(rowBucket).Get([]byte(row)) != nil
 		return errors.Join(addWaiting(&w, tx, mailLayout, now.Age(), limit), addWaiting(&w, tx, hookLayout, now.Age(), limit))
 	})
-	return w, err
+	if errors.Is(err, ErrInUse) {
+		return storage.Waiting{InUse: true}, nil
+	}
+	return w, judge(context.Background(), path, boltfile.Store, err)
 }
 
 // addWaiting adds the unexpired records of a log to w, newest first. It leaves out damaged ones.
@@ -63,11 +56,13 @@ func addWaiting(w *storage.Waiting, tx *bbolt.Tx, l layout, now time.Duration, l
 	}
 	c := treeOf(tx, l.records).Cursor()
 	k, v := c.Last()
+	hasRecords := false
 	for passed, found := 0, 0; k != nil; k, v = c.Prev() {
 		passed++
 		if len(k) != keyBytes {
 			continue
 		}
+		hasRecords = true
 		if passed > maxPassed || found == limit {
 			w.Partial = true
 			break
@@ -82,6 +77,9 @@ func addWaiting(w *storage.Waiting, tx *bbolt.Tx, l layout, now time.Duration, l
 			record.Delivery = ids.Delivery(k).String()
 		}
 		w.Records, found = append(w.Records, record), found+1
+	}
+	if !hasRecords {
+		return fmt.Errorf("the totals count %d records, and none is found: %w", state.totals.Messages, errDamaged)
 	}
 	return nil
 }

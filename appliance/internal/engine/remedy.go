@@ -1,11 +1,13 @@
 package engine
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // remedy says how the mail of a former store comes back. migrate refuses related stores, of which one has mail of the other.
@@ -44,10 +46,25 @@ func (l *LeftBehind) remedyForReplaced(r replacedStore) string {
 }
 
 func (l *LeftBehind) unreadable(u usedStore, cause error) *status.LeftBehind {
-	first := "if there is mail, "
+	first, problem := "if there is mail, ", cause.Error()
 	if u.Engine == "redis" {
 		first = "check that the server runs, and add its password to the URL that follows; " + first
 	}
-	problem := strings.TrimSuffix(terminal.Line(cause.Error()), ".")
+	if v, ok := errors.AsType[*boltfile.Verdict](cause); ok {
+		first, problem = beforeMigration(v.Fault, DataFile(u.in(l.config))), v.Evidence
+	}
+	problem = strings.TrimSuffix(terminal.Line(problem), ".")
 	return &status.LeftBehind{Store: u.Name, Since: u.Left, Problem: problem, Remedy: first + l.remedy(u, l.isTwin(u))}
+}
+
+// beforeMigration returns the step that makes the file of a former store readable.
+func beforeMigration(f boltfile.Fault, file string) string {
+	file, aside := terminal.ShellWord(file), terminal.ShellWord(file+".damaged")
+	switch f {
+	case boltfile.Damaged:
+		return "run mv -n " + file + " " + aside + " and holdmail salvage " + aside + " " + file + "; if that finds mail, "
+	case boltfile.Foreign:
+		return "that file has no mail; if you have the store that was there, put it back, and "
+	}
+	return "make the disk work again, or put a copy of the folder on a local disk and name that below; then "
 }

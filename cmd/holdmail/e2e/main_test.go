@@ -8,6 +8,7 @@
 //	clients_   browsers and other people's libraries
 //	crash_     killed relays, full disks and disk errors
 //	disks_     what works on the disks that people have
+//	verdicts_  what each command says of a database or a journal that it cannot use
 //	clocks_    wrong clocks, as on boards without a clock chip
 //	soak_      everything at the same time, for minutes or hours
 //	power_     power cuts

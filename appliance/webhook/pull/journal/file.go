@@ -1,11 +1,11 @@
 package journal
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -37,15 +37,12 @@ var (
 
 // Open opens the journal at path, and creates the file if it does not exist. The folder must
 // exist. Only the owner can read a new file, and the deliveries in it are encrypted with the
-// pairing key. Open returns an error if another process has the file open, if it belongs to
-// another program, or if it is damaged.
+// pairing key. Open returns ErrInUse if another process has the file open. For a file that is
+// damaged, another program's, or on a disk that cannot serve it, the error wraps a *boltfile.Verdict.
 func Open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	j, err := open(path, key, limits)
-	if errors.Is(err, ErrDamaged) {
-		err = fmt.Errorf("%w; move the file away, and holdmail pull creates a new one, without the deliveries that wait in this one", err)
-	}
 	if err != nil {
-		return nil, fmt.Errorf("opening the journal %s: %w", path, err)
+		return nil, fmt.Errorf("opening the journal %s: %w", path, judge(path, err))
 	}
 	return j, nil
 }
@@ -58,15 +55,11 @@ func open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	if err := verify(path); err != nil {
 		return nil, err
 	}
-	db, err := boltfile.Open(path, bbolt.Options{
-		Timeout: lockTimeout, PageSize: pages.Size, FreelistType: bbolt.FreelistMapType,
-		OpenFile:       durable.OpenFile,
-		NoFreelistSync: true, // it can be long after many deliveries were removed; Close writes it
-	})
+	db, err := openForWriting(path)
 	if err != nil {
-		return nil, openError(err)
+		return nil, err
 	}
-	j := &Journal{db: db, facts: facts, limits: limits, ledger: ledger{shares: newShares()}, log: usage{shares: newShares()}}
+	j := &Journal{db: db, path: path, facts: facts, limits: limits, ledger: ledger{shares: newShares()}, log: usage{shares: newShares()}}
 	j.recent.file.path = path + resultsSuffix
 	err = j.initialize()
 	if err == nil {
@@ -84,24 +77,28 @@ func open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	return j, nil
 }
 
+// openForWriting opens a file that is verified, empty or missing. If a full disk takes only a part of the first pages,
+// the file stays empty, because the next start would call that part damaged.
+func openForWriting(path string) (*bbolt.DB, error) {
+	db, err := boltfile.Open(path, bbolt.Options{
+		Timeout: lockTimeout, PageSize: pages.Size, FreelistType: bbolt.FreelistMapType,
+		OpenFile:       durable.OpenFile,
+		NoFreelistSync: true, // it can be long after many deliveries were removed; Close writes it
+	})
+	if st, errStat := os.Stat(path); durable.IsFull(err) && errStat == nil && st.Size() < newFileBytes {
+		err = errors.Join(err, os.Truncate(path, 0))
+	}
+	return db, err
+}
+
+// newFileBytes is the size of a bbolt file before its first commit.
+const newFileBytes = 4 * pages.Size
+
 // lockTimeout is how long Open waits for another process to close the file.
 const lockTimeout = time.Second
 
-// openError describes why bbolt cannot open the file.
-func openError(err error) error {
-	switch {
-	case errors.Is(err, berrors.ErrTimeout):
-		return ErrInUse
-	case errors.Is(err, os.ErrNotExist), errors.Is(err, os.ErrPermission):
-		return err
-	case errors.Is(err, storage.ErrDamaged):
-		return explainDamage(err)
-	case durable.IsFull(err), strings.HasPrefix(err.Error(), "truncate: "): // on Windows bbolt grows the file, and keeps only the text of the cause
-		return fmt.Errorf("it cannot grow: %w", err)
-	default:
-		return fmt.Errorf("it is not a journal, or damaged: %w", err)
-	}
-}
+// firstCommit is the number of the commit that creates the trees. A later state without them is not a new file.
+const firstCommit = 2
 
 // initialize creates the trees in a new file, and the missing ones in a file of version 1. It
 // refuses the file of another program. A file that has all trees opens on a full disk too.
@@ -109,7 +106,7 @@ func (j *Journal) initialize() error {
 	hasTrees := false
 	err := j.update(func(tx *bbolt.Tx) error {
 		first, _ := boltfile.Wrap(tx.Cursor().Bucket()).Cursor().First()
-		isNew := first == nil
+		isNew := first == nil && tx.ID() == firstCommit
 		if !isNew {
 			if err := checkHead(tx); err != nil {
 				return err
@@ -138,10 +135,13 @@ func (j *Journal) initialize() error {
 func checkHead(tx *bbolt.Tx) error {
 	head := boltfile.TreeOf(tx, headTree)
 	if !head.Exists() || !boltfile.TreeOf(tx, ledgerTree).Exists() {
-		return errors.New("it belongs to another program")
+		return fmt.Errorf("a bucket is missing: %w", storage.ErrDamaged) // judge finds out whose file it is
 	}
-	if got := head.Get(schemaKey); len(got) != 1 || got[0] < 1 || got[0] > schemaVersion {
-		return fmt.Errorf("its version is %v, and this holdmail reads %d", got, schemaVersion)
+	switch got := head.Get(schemaKey); {
+	case len(got) != 1 || got[0] < 1:
+		return fmt.Errorf("its version is %v: %w", got, storage.ErrDamaged)
+	case got[0] > schemaVersion:
+		return fmt.Errorf("its version is %d, and this holdmail reads %d: run the newer holdmail that wrote it", got[0], schemaVersion)
 	}
 	return nil
 }
@@ -176,15 +176,32 @@ func (j *Journal) Close() error {
 
 // update runs fn in a transaction, which is on the disk once update returns nil.
 func (j *Journal) update(fn func(*bbolt.Tx) error) error {
-	return explainDamage(boltfile.Update(j.db, fn))
+	return j.judgeDamage(boltfile.Update(j.db, fn))
 }
 
-func (j *Journal) view(fn func(*bbolt.Tx) error) error { return explainDamage(boltfile.View(j.db, fn)) }
+func (j *Journal) view(fn func(*bbolt.Tx) error) error { return j.judgeDamage(boltfile.View(j.db, fn)) }
 
-// explainDamage returns ErrDamaged instead of storage.ErrDamaged, which people would take for the store of the relay.
-func explainDamage(err error) error {
+// judgeDamage returns the verdict on a page that cannot be read, and any other error as it is.
+func (j *Journal) judgeDamage(err error) error {
 	if errors.Is(err, storage.ErrDamaged) {
-		return fmt.Errorf("%w: %s", ErrDamaged, strings.ReplaceAll(err.Error(), ": "+storage.ErrDamaged.Error(), ""))
+		return judge(j.path, err)
 	}
 	return err
 }
+
+// judge returns the verdict on the file at path, whose use has failed.
+func judge(path string, err error) error {
+	if errors.Is(err, berrors.ErrTimeout) { // waiting for the file's lock
+		return ErrInUse
+	}
+	err = boltfile.Judge(context.Background(), path, boltfile.Journal, err)
+	if errors.Is(err, storage.ErrDamaged) {
+		return unreadable{err}
+	}
+	return err
+}
+
+// unreadable is a verdict that matches ErrDamaged.
+type unreadable struct{ error }
+
+func (u unreadable) Unwrap() []error { return []error{u.error, ErrDamaged} }

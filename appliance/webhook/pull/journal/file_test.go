@@ -62,7 +62,7 @@ func TestOpenRefusesOtherFiles(t *testing.T) {
 	_, missing := os.Open(nowhere) // in the words of this system
 
 	for path, want := range map[string]string{
-		text: "not a journal, or damaged", foreign: "another program", f.path: "another holdmail pull", nowhere: missing.Error(),
+		text: "another program: it is text", foreign: "another program", f.path: "another holdmail pull", nowhere: missing.Error(),
 	} {
 		before, _ := os.ReadFile(path)
 		if _, err := journal.Open(path, f.key, f.limits); err == nil || !strings.Contains(err.Error(), want) {

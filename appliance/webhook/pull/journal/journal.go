@@ -48,6 +48,7 @@ type Limits struct {
 // Journal is an open journal. It is safe for concurrent use.
 type Journal struct {
 	db     *bbolt.DB
+	path   string
 	facts  cipher.AEAD // encrypts the facts about deliveries
 	limits Limits
 	since  time.Time

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 
 	"go.etcd.io/bbolt"
@@ -13,7 +12,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
-// verify returns ErrDamaged if bbolt cannot read a file. After a crash bbolt reads the whole file in a
+// verify returns an error if bbolt cannot read a file. After a crash bbolt reads the whole file in a
 // goroutine of its own, and a damaged page would end the process there with a stack trace.
 func verify(path string) error {
 	if st, err := os.Stat(path); errors.Is(err, os.ErrNotExist) || err == nil && st.Size() == 0 {
@@ -21,7 +20,7 @@ func verify(path string) error {
 	}
 	db, err := boltfile.Open(path, bbolt.Options{Timeout: lockTimeout, ReadOnly: true}) // locks the file
 	if err != nil {
-		return openError(err)
+		return err
 	}
 	defer db.Close()
 	file, err := os.Open(path)
@@ -29,10 +28,7 @@ func verify(path string) error {
 		return err
 	}
 	defer file.Close()
-	if err := verifyPages(file); err != nil {
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
-	}
-	return nil
+	return verifyPages(file)
 }
 
 func verifyPages(file *os.File) error {

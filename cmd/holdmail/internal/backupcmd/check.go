@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
 
@@ -67,13 +68,17 @@ func report(found status.Check) error {
 // checkFile copies the file into a temporary folder beside it, because a relay may convert its
 // database when it starts. It reads everything in the copy, and tests a relay that uses it.
 func checkFile(ctx context.Context, file string) (err error) {
+	// The verdict must be about the file and its disk, not about the copy. The copy reports any other error.
+	if err := bolt.Inspect(ctx, file); verdictIn(err) != nil {
+		return err
+	}
 	folder, err := bolt.MakeTemporaryFolder(file)
 	if err != nil {
-		return err
+		return fmt.Errorf("making room for a copy of %s: %w", file, boltfile.Judge(ctx, file, boltfile.Store, err))
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(folder)) }()
 	if err := copyClosed(file, filepath.Join(folder, config.DatabaseName)); err != nil {
-		return fmt.Errorf("copying %s: %w", file, err)
+		return fmt.Errorf("copying %s: %w", file, boltfile.Judge(ctx, file, boltfile.Store, err))
 	}
 	settings, err := trialSettings(folder)
 	if err != nil {
@@ -87,6 +92,12 @@ func checkFile(ctx context.Context, file string) (err error) {
 		return cli.Interrupted(ctx, err)
 	}
 	return trialBelowLimit(ctx, settings, bolt.CanGrow)
+}
+
+// verdictIn returns the verdict on a database that err has, or nil.
+func verdictIn(err error) *boltfile.Verdict {
+	v, _ := errors.AsType[*boltfile.Verdict](err)
+	return v
 }
 
 // trialBelowLimit runs the trial, unless the file is too large to accept a deposit. That refusal would look like damage.
@@ -109,8 +120,10 @@ func copyClosed(from, to string) error {
 		return err
 	}
 	defer in.Close()
-	if err := filelock.Try(in, filelock.Shared); err != nil {
+	if err := filelock.Try(in, filelock.Shared); errors.Is(err, filelock.ErrBusy) {
 		return errors.New("a relay is using it: stop the relay first")
+	} else if err != nil {
+		return err
 	}
 	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/migration"
 	records "github.com/holdmail/holdmail/storage/table"
 )
@@ -83,7 +84,7 @@ func (m Migrate) copy(ctx context.Context, c config.Config, from, to place) (r m
 	if !from.isRedis() {
 		database, err := m.copyDatabase(ctx, c, from)
 		if err != nil {
-			return r, err
+			return r, boltfile.Judge(ctx, from.File, boltfile.Store, err)
 		}
 		defer database.Close()
 		// The copy has no name, so the engine opens it through its descriptor.
@@ -134,6 +135,8 @@ func warnAboveCaps(held storage.Totals, c config.Config) {
 // explainMigration says what to do after an error.
 func explainMigration(err error) error {
 	switch {
+	case verdictIn(err) != nil: // it has its remedy
+		return err
 	case strings.Contains(err.Error(), "NOAUTH "):
 		return fmt.Errorf("%w; put the password into the URL, or set ARCHON_REDIS_URL to the relay's value", err)
 	case errors.Is(err, storage.ErrUnavailable):

@@ -17,7 +17,9 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
+	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // preparedMail is the backup's database, staged beside the current one. The zero value keeps the current one.
@@ -45,9 +47,17 @@ func (s *restoration) prepareMail(ctx context.Context) (preparedMail, error) {
 	if errors.Is(err, bolt.ErrInUse) {
 		return preparedMail{}, fmt.Errorf("%w: stop the relay first", err)
 	}
-	s.Surviving = s.Surviving && err == nil && prepared.Known
+	if err != nil {
+		return preparedMail{}, err
+	}
 	if !s.Surviving {
-		return preparedMail{prepared, had}, err
+		return preparedMail{prepared, had}, nil
+	}
+	if why := prepared.Unusable; why != nil && !isBeyondUse(why) {
+		return preparedMail{}, errors.Join(s.mayBeNewer(why), prepared.Close())
+	}
+	if s.Surviving = prepared.Known; !s.Surviving {
+		return preparedMail{prepared, had}, nil
 	}
 	if err := prepared.Close(); err != nil {
 		return preparedMail{}, err
@@ -56,12 +66,29 @@ func (s *restoration) prepareMail(ctx context.Context) (preparedMail, error) {
 		if ctx.Err() != nil {
 			return preparedMail{}, err
 		}
+		if !isBeyondUse(err) {
+			return preparedMail{}, s.mayBeNewer(err)
+		}
 		fmt.Printf("The mail in %s cannot be used: %s\n", s.Config.DataFolder, terminal.Text(err.Error()))
 		s.Surviving = false
 		return s.prepareMail(ctx)
 	}
 	fmt.Printf("%s has survived, and is newer than the backup. Its mail and its files are kept; --replace-mail replaces them.\n", s.Config.DataFolder)
 	return preparedMail{}, nil
+}
+
+// isBeyondUse reports whether an error proves that a file is no whole store. An error of its disk proves nothing.
+func isBeyondUse(err error) bool {
+	if v := verdictIn(err); v != nil {
+		return v.Fault != boltfile.BadDisk
+	}
+	return errors.Is(err, storage.ErrPartlyDamaged)
+}
+
+// mayBeNewer returns the error for a surviving database that could not be checked.
+func (s *restoration) mayBeNewer(why error) error {
+	return fmt.Errorf("the mail in %s may be newer than the backup, and cannot be checked: %w. Then restore again, or add --replace-mail to use the backup's mail",
+		s.Config.DataFolder, why)
 }
 
 // write writes all files. The database comes last, so that a relay never has the mail without the settings that protect
@@ -94,7 +121,9 @@ func (s *restoration) write(ctx context.Context, mail preparedMail) error {
 		path := filepath.Join(s.Config.DataFolder, config.DatabaseName)
 		s.kept(path, kept)
 		cli.WarnIfReadable(path)
-		if mail.Known {
+		if mail.Unusable != nil {
+			fmt.Println(setAside(kept, mail.Unusable))
+		} else if mail.Known {
 			printReturning(mail.Restoration)
 		} else if mail.had {
 			fmt.Println(undelivered(kept))

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // restoreMail restores a backup that is only a database.
@@ -48,7 +49,9 @@ func (r Restore) restoreMail(ctx context.Context, from source) (err error) {
 	from.continueNumbers(c.DataFolder, recorded)
 	cli.WarnIfReadable(filepath.Join(c.DataFolder, config.DatabaseName))
 	fmt.Printf("restored in %s; start the relay now\n", c.DataFolder)
-	if had && !prepared.Known {
+	if prepared.Unusable != nil {
+		fmt.Println(setAside(kept, prepared.Unusable))
+	} else if had && !prepared.Known {
 		fmt.Println(undelivered(kept))
 	} else if kept != "" {
 		fmt.Printf("The mail that was there is in %s. Remove that file when you no longer need it.\n", kept)
@@ -90,6 +93,18 @@ func hasOwnMail(c config.Config) bool {
 func undelivered(kept string) string {
 	return "This relay had mail or policies of its own, which are no longer in use. They are in " + kept +
 		": stop the relay and restore that file to recover them."
+}
+
+// setAside says what the file is that a restore has replaced and could not read. It may have newer mail than the backup.
+func setAside(kept string, why error) string {
+	text, v := "The file that was there is now "+kept+". ", verdictIn(why)
+	switch {
+	case v == nil:
+		return text + "It cannot be opened: " + terminal.Text(why.Error())
+	case v.Fault == boltfile.Foreign:
+		return text + "It has no mail, since " + terminal.Text(v.Evidence) + "."
+	}
+	return text + "Keep it while you miss mail, which holdmail salvage may find in it; " + terminal.Text(v.Evidence) + "."
 }
 
 // printNotBack lists what a backup of the database lacks, and what that means for a relay with the settings c.

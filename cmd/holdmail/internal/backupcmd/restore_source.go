@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // source is the backup that a restore reads. It is read once, because it may be a pipe.
@@ -62,7 +63,7 @@ func (s *source) readKind(ctx context.Context) error {
 	content := bufio.NewReader(s.file)
 	head, err := cli.AwaitInput(ctx, func() ([]byte, error) { return content.Peek(whole.HeadBytes) })
 	if err != nil && err != io.EOF {
-		return err
+		return boltfile.Judge(ctx, s.path, boltfile.Copy, err)
 	}
 	s.content = content
 	s.kind = whole.KindOf(head)

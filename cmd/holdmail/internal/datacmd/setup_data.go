@@ -95,6 +95,9 @@ func planMove(ctx context.Context, folder, envFile string) (m move, err error) {
 	if _, inside := restBelow(m.to, m.from); inside && m.from != m.to {
 		return m, fmt.Errorf("%s is inside the current data folder: name a folder outside %s", folder, m.from)
 	}
+	if err := m.checkDatabases(ctx); err != nil {
+		return m, err
+	}
 	m.dropIn, err = DataUnit(ctx, m.to)
 	return m, err
 }

@@ -1,6 +1,7 @@
 package datacmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -10,12 +11,29 @@ import (
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 const (
 	lostAndFound = "lost+found"
 	ownersName   = "owners" // the usual name of the list of owners
 )
+
+// checkDatabases returns the verdict on a database with which the relay could not start in the new folder. A disk that cannot
+// serve the old one is no obstacle, but a reason to move.
+func (m move) checkDatabases(ctx context.Context) error {
+	if m.from == m.to || m.settings.Config.Engine != "bolt" {
+		return nil
+	}
+	for _, folder := range []string{m.to, m.from} {
+		err := bolt.Inspect(ctx, filepath.Join(folder, config.DatabaseName))
+		if v, ok := errors.AsType[*boltfile.Verdict](err); ok && (folder == m.to || v.Fault != boltfile.BadDisk) {
+			return err
+		}
+	}
+	return nil
+}
 
 // adopts reports whether the new folder has the files of a relay that this one can take over. It returns an error if the
 // move would replace something there, or give the files of others to the relay's user.

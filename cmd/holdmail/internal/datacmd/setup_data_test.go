@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 )
 
-// makeFiles makes files that have their own name as their text. A database like that is damaged, so it counts as mail.
+// makeFiles makes files that have their own name as their text. A database like that cannot be read, so it counts as mail.
 func makeFiles(t *testing.T, root, names string) {
 	t.Helper()
 	for name := range strings.FieldsSeq(names) {
@@ -69,6 +69,19 @@ func TestAMoveReplacesNothingThatSomebodyWouldMiss(t *testing.T) {
 				t.Errorf("after the undoing (%v) the new folder has %q, want %q", err, textsIn(m.to), there)
 			}
 		})
+	}
+}
+
+func TestAMoveDoesNotBeginWithTheFileOfAnotherProgram(t *testing.T) {
+	for file, refused := range map[string]bool{"old/holdmail.db": true, "new/holdmail.db": true, "old/owners": false} {
+		root := t.TempDir()
+		makeFiles(t, root, file)
+		m := move{from: filepath.Join(root, "old"), to: filepath.Join(root, "new")}
+		m.settings.Config.Engine = "bolt"
+		err := m.checkDatabases(t.Context())
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), file+": this file belongs to another program") {
+			t.Errorf("with %s: %v, want a refusal: %v", file, err, refused)
+		}
 	}
 }
 

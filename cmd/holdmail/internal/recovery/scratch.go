@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
@@ -41,7 +42,7 @@ func NewScratch(near string, floor int64) (_ *Scratch, err error) {
 	}
 	s.removeAbandoned()
 	if err := s.create(); err != nil {
-		return nil, errors.Join(fmt.Errorf("making a temporary folder in %s: %w", existing, err), s.Close())
+		return nil, errors.Join(fmt.Errorf("making a temporary folder in %s: %w", existing, judgeDisk(existing, err)), s.Close())
 	}
 	return s, nil
 }
@@ -103,9 +104,15 @@ func (s *Scratch) Path() string { return s.inFolder() + "/" + config.DatabaseNam
 // Write implements io.Writer.
 func (s *Scratch) Write(p []byte) (int, error) {
 	if free, limited, _ := boltfile.FreeAt(s.inFolder()); limited && free-s.floor < int64(len(p)) {
-		return 0, &fs.PathError{Op: "copying the mail to", Path: s.parent.Name(), Err: syscall.ENOSPC}
+		return 0, judgeDisk(s.Path(), &fs.PathError{Op: "copying the mail to", Path: s.parent.Name(), Err: syscall.ENOSPC})
 	}
-	return s.file.Write(p)
+	n, err := s.file.Write(p)
+	return n, judgeDisk(s.Path(), err)
+}
+
+// judgeDisk returns the verdict on a disk that has refused a write, or err.
+func judgeDisk(path string, err error) error {
+	return boltfile.Judge(context.Background(), path, boltfile.Store, err)
 }
 
 // Check reads everything in the database, as a relay with the settings c would. Damage is an error.
@@ -113,23 +120,18 @@ func (s *Scratch) Check(ctx context.Context, c config.Config) (status.Check, err
 	c.Engine = "bolt"
 	c.DataFolder = s.inFolder()
 	c.DiskFloor = 0
-	file, err := s.file.Stat()
-	if err != nil {
-		return status.Check{}, err
-	}
-	if file.Size() == 0 {
-		return status.Check{}, errors.New("the database is empty")
-	}
 	found, err := appliance.Check(ctx, c)
 	if err == nil && len(found.Damaged) > 0 {
-		err = fmt.Errorf("some of the mail is damaged, such as %s", found.Damaged[0])
+		err = fmt.Errorf("%w, such as %s", storage.ErrPartlyDamaged, found.Damaged[0])
 	}
 	return found, err
 }
 
 // CheckDatabase is like Scratch.Check for a copy of the database of a relay that is stopped.
 func CheckDatabase(ctx context.Context, c config.Config) (err error) {
-	database, err := os.OpenFile(filepath.Join(c.DataFolder, config.DatabaseName), openFlags|syscall.O_NOFOLLOW, 0)
+	path := filepath.Join(c.DataFolder, config.DatabaseName)
+	defer func() { err = boltfile.Judge(ctx, path, boltfile.Store, err) }()
+	database, err := os.OpenFile(path, openFlags|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
 	}

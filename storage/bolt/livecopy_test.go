@@ -1,0 +1,197 @@
+package bolt
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/clock"
+)
+
+// moment is a store in use, between two commits.
+type moment struct {
+	file []byte
+	mail map[string][]byte // by id
+}
+
+// liveHistory returns a store after each of its deposits and removals. The seed also chooses the sizes, whether mail is
+// removed, and whether time passes.
+func liveHistory(t *testing.T, seed uint64) (all []moment) {
+	r, now, o := rand.New(rand.NewPCG(seed, 1)), clock.NewFake(time.Now()), smallOptions()
+	o.Clock = now
+	path := t.TempDir() + "/holdmail.db"
+	s := mustOpen(t, path, o)
+	mail, waiting := map[string][]byte{}, []string{}
+	for i := range 40 {
+		now.Advance(time.Duration(seed%2) * time.Millisecond)
+		if seed%3 == 0 && i > 10 && r.IntN(3) == 0 {
+			at := r.IntN(len(waiting))
+			_, err := s.Mailbox().Remove(t.Context(), "ann", waiting[at:at+1])
+			must(t, err)
+			delete(mail, waiting[at])
+			waiting = slices.Delete(waiting, at, at+1)
+		} else {
+			body := bytes.Repeat([]byte{byte(i)}, []int{300, 4100, 1500, 20_000}[r.IntN(1+int(seed%4))])
+			id := s.mustAdd(t, body, "ann")[0]
+			mail[id], waiting = body, append(waiting, id)
+		}
+		file, err := os.ReadFile(path)
+		must(t, err)
+		all = append(all, moment{file[:min(len(file), 1<<20)], maps.Clone(mail)})
+	}
+	return all
+}
+
+// lacking counts the messages that waited during all moments, and that a store does not deliver.
+func lacking(t *testing.T, s *Store, during []moment) (n int) {
+	var delivered [][]byte
+	for m, err := range s.Mailbox().List(t.Context(), "ann", "") {
+		var body bytes.Buffer
+		if err == nil {
+			if _, err := m.Body.WriteTo(&body); err == nil {
+				delivered = append(delivered, body.Bytes())
+			}
+		}
+	}
+	for id, body := range during[0].mail {
+		if during[len(during)-1].mail[id] != nil && !slices.ContainsFunc(delivered, func(b []byte) bool { return bytes.Equal(b, body) }) {
+			n++
+		}
+	}
+	return n
+}
+
+func TestACopyOfAStoreInUseIsDamagedAndSalvageHelps(t *testing.T) {
+	splice := func(first, rest moment) []byte {
+		return slices.Concat(first.file[:2*pageBytes], rest.file[2*pageBytes:])
+	}
+	for _, tt := range []struct {
+		name     string
+		copy     func(during []moment) []byte
+		complete bool // each message is on some page
+		earlier  bool // it may be a whole earlier state, which nothing can tell from the last one
+	}{
+		{"old first pages", func(m []moment) []byte { return splice(m[0], m[len(m)-1]) }, true, false},
+		{"new first pages", func(m []moment) []byte { return splice(m[len(m)-1], m[0]) }, true, true},
+		{"each page later than the one before", func(m []moment) []byte {
+			file := bytes.Clone(m[len(m)-1].file)
+			used := len(bytes.TrimRight(file, "\x00")) / pageBytes
+			for page := range used {
+				copy(file[page*pageBytes:][:pageBytes], m[page*len(m)/used].file[page*pageBytes:])
+			}
+			return file
+		}, false, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			refused := 0
+			for seed := range uint64(4) {
+				all := liveHistory(t, seed)
+				for from := 15; from < 30; from += 2 {
+					during := all[from : from+2+from%9]
+					what, file := fmt.Sprint("seed ", seed, " from ", from), tt.copy(during)
+					if s, err := Open(writeStore(t, file), smallOptions()); err != nil {
+						refused++
+						if !errors.Is(err, storage.ErrDamaged) || !strings.Contains(err.Error(), `with "holdmail salvage"`) {
+							t.Errorf("%s: Open = %v, want damage and salvage", what, err)
+						}
+					} else if n := lacking(t, s, during); s.Close() != nil || n > 0 && s.damages.count() == 0 && !tt.earlier {
+						t.Errorf("%s: the store lacks %d messages, and reports no damage", what, n)
+					}
+					path, reported := writeStore(t, file), false
+					_, err := Salvage(t.Context(), path, path+".new", smallOptions(), func(string) { reported = true })
+					must(t, err)
+					s := mustOpen(t, path+".new", smallOptions())
+					if n := lacking(t, s, during); n > 0 && (tt.complete || !reported) {
+						t.Errorf("%s: the salvaged store lacks %d messages; a loss is reported: %v", what, n, reported)
+					}
+					must(t, s.Close())
+				}
+			}
+			if refused == 0 {
+				t.Error("Open has refused no copy")
+			}
+		})
+	}
+}
+
+// Otherwise salvage would search the free pages of a whole file, and bring back what was removed.
+func TestSalvageTrustsAWholeStore(t *testing.T) {
+	file := newEveryKind(t, 3)
+	s := newSalvager(t.Context(), bytes.NewReader(file), int64(len(file)), everyKindOptions(), func(lost string) { t.Error("lost:", lost) })
+	must(t, s.findRoot())
+	if !s.isWholeState(s.root) {
+		t.Error("the last state does not count as whole")
+	}
+}
+
+func TestSalvageCopiesMailWithoutAnyRoot(t *testing.T) {
+	all := liveHistory(t, 1)
+	last := all[len(all)-1:]
+	for page := range slices.Chunk(last[0].file, pageBytes) {
+		if bytes.Contains(page, secretKey) {
+			clear(page)
+		}
+	}
+	path := writeStore(t, last[0].file)
+	_, err := Salvage(t.Context(), path, path+".new", smallOptions(), func(string) {})
+	must(t, err)
+	if n := lacking(t, mustOpen(t, path+".new", smallOptions()), last); n > 0 {
+		t.Errorf("the salvaged store lacks %d messages, want none", n)
+	}
+}
+
+// badStart is a disk that cannot read the first page of a file.
+type badStart struct{ io.ReaderAt }
+
+func (r badStart) ReadAt(b []byte, at int64) (int, error) {
+	if at < pageBytes {
+		return 0, syscall.EIO
+	}
+	return r.ReaderAt.ReadAt(b, at)
+}
+
+func TestSalvageGoesOnWithoutAFirstPageThatTheDiskCannotRead(t *testing.T) {
+	all := liveHistory(t, 1)
+	last, to := all[len(all)-1:], t.TempDir()+"/new.db"
+	s := newSalvager(t.Context(), badStart{bytes.NewReader(last[0].file)}, int64(len(last[0].file)), smallOptions(), func(string) {})
+	must(t, s.findRoot())
+	s.findHead()
+	must(t, s.create(to, smallOptions()))
+	if n := lacking(t, mustOpen(t, to, smallOptions()), last); n > 0 {
+		t.Errorf("the salvaged store lacks %d messages, want none", n)
+	}
+}
+
+func TestACopyOrACompactionOfAStoreInUseGivesTheVerdict(t *testing.T) {
+	path := newStoreFile(t, true)
+	s := mustOpen(t, path, smallOptions())
+	var root int
+	must(t, s.view(func(tx *bbolt.Tx) error { root = int(tx.Bucket(logBucket).Root()); return nil }))
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	must(t, err)
+	defer f.Close()
+	_, err = f.WriteAt(make([]byte, pageBytes), int64(root)*pageBytes)
+	must(t, err)
+	_, errCopy := s.Copy(t.Context(), func(int64) {})
+	_, errCompact := s.Compact(t.Context())
+	for _, err := range []error{errCopy, errCompact} {
+		if v, ok := errors.AsType[*boltfile.Verdict](err); !ok || v.Fault != boltfile.Damaged {
+			t.Errorf("got %v, want the verdict that the store is damaged", err)
+		}
+	}
+	must(t, isFileAt(f, path))
+}

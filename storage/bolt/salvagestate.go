@@ -1,0 +1,168 @@
+package bolt
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/pages"
+	"github.com/holdmail/holdmail/storage/ids"
+)
+
+// A copy of a file that was in use has pages of several states, each of which looks whole. The first two pages may then
+// lead to the root of another state, and a branch to a leaf of any bucket. So salvage trusts a tree only if it has what the
+// head counts.
+
+// pastBadSectors reads zeros in place of one of the first two pages if the disk cannot deliver it. Salvage can do without them.
+type pastBadSectors struct{ io.ReaderAt }
+
+// ReadAt implements io.ReaderAt.
+func (r pastBadSectors) ReadAt(b []byte, at int64) (int, error) {
+	n, err := r.ReaderAt.ReadAt(b, at)
+	if err != nil && at < 2*pageBytes {
+		clear(b)
+		return len(b), nil
+	}
+	return n, err
+}
+
+// unread returns the old file with no page marked as read.
+func (s *salvager) unread() *pages.File { return pages.Open(s.old, s.size) }
+
+// findRoot finds the newest state of the store that can be read. The root stays missing if there is none.
+func (s *salvager) findRoot() error {
+	states, _ := s.file.States() // without any, the root is searched for
+	named := slices.IndexFunc(states, func(state pages.State) bool { return s.age(s.headOf(state.Root)) > 0 })
+	if named >= 0 {
+		s.root = states[named].Root
+	}
+	newest, err := s.newestRoot()
+	if err != nil {
+		return err
+	}
+	switch {
+	case named >= 0 && s.compareRoots(newest, s.root) > 0 && s.isWholeState(newest):
+		s.root = newest
+	case named < 0:
+		s.root = newest
+	}
+	switch {
+	case s.root.Missing():
+	case named < 0:
+		s.lost("the first two pages: the newest state that could be found is used, and the last messages may be missing")
+	case named > 0:
+		s.lost("the last state of the store: an earlier one is used, and the last messages may be missing")
+	case len(states) < 2:
+		s.lost("one of the last two states of the store: if it was the last, the last messages are missing")
+	}
+	return nil
+}
+
+// newestRoot returns the newest root with a head, wherever it is in the file.
+func (s *salvager) newestRoot() (newest pages.Tree, err error) {
+	err = s.unread().Scan(s.ctx, func(id pages.ID, all []pages.Element) error {
+		isRoot := slices.ContainsFunc(all, func(e pages.Element) bool {
+			return string(e.Key) == string(headBucket) && e.Bucket != nil && s.age(*e.Bucket) > 0
+		})
+		if isRoot && s.compareRoots(pages.At(id), newest) > 0 {
+			newest = pages.At(id)
+		}
+		return nil
+	})
+	return newest, err
+}
+
+// hasRecord reports whether any leaf has a message or a delivery whose head is whole.
+func (s *salvager) hasRecord() (found bool) {
+	_ = s.unread().Scan(s.ctx, func(_ pages.ID, all []pages.Element) error { // the caller meets the end of ctx again
+		found = found || slices.ContainsFunc(all, func(e pages.Element) bool {
+			r, err := decodeRecord(e.Value, 0)
+			return err == nil && r.summed && r.checkHead(e.Key) == nil
+		})
+		return nil
+	})
+	return found
+}
+
+// compareRoots orders two states by time. Within a millisecond, only additions tell.
+func (s *salvager) compareRoots(a, b pages.Tree) int {
+	return cmp.Or(
+		cmp.Compare(s.age(s.headOf(a)), s.age(s.headOf(b))),
+		cmp.Compare(s.bucket(a, logBucket).Sequence, s.bucket(b, logBucket).Sequence),
+		cmp.Compare(s.bucket(a, hookLogBucket).Sequence, s.bucket(b, hookLogBucket).Sequence),
+	)
+}
+
+// isWholeState reports whether all buckets of a root can be read, and agree with its head. A commit that a crash has
+// interrupted may lack pages.
+func (s *salvager) isWholeState(root pages.Tree) bool {
+	head := s.headOf(root)
+	mail, index := s.countMail(root)
+	if !s.isWhole(head) || !mail.is(s.totals(head, totalsKey)) || !index.is(mail) || !s.hasAllDeliveries(root, head) {
+		return false
+	}
+	return !slices.ContainsFunc(kinds(), func(k kind) bool {
+		t, err := k.path.read(s.file, root)
+		if k.check == nil || !k.isIn(schemaVersion) || errors.Is(err, errNoBucket) {
+			return false
+		}
+		return err != nil || !s.count(t, func(e pages.Element) (storage.Totals, error) { return storage.Totals{}, k.check(e.Key, e.Value) }).whole
+	})
+}
+
+// census is what a tree contains, or what the head says that it contains.
+type census struct {
+	storage.Totals
+	whole bool // all of it could be read
+}
+
+func (c census) is(other census) bool { return c.whole && c == other }
+
+// count adds up what each returns for the elements of a tree.
+func (s *salvager) count(t pages.Tree, each func(pages.Element) (storage.Totals, error)) (c census) {
+	c.whole = s.unread().Walk(s.ctx, t, pages.Visitor{
+		Element: func(e pages.Element) error {
+			more, err := each(e)
+			c.Totals = plus(c.Totals, more.Bytes, more.Messages)
+			return err
+		},
+		Damaged: func(_, _ []byte, err error) error { return err },
+	}) == nil
+	return c
+}
+
+func (s *salvager) totals(head pages.Tree, key []byte) census {
+	state, err := decodeState(s.value(head, key))
+	return census{state.totals, err == nil}
+}
+
+// countMail counts the copies of mail by the records, and by the index.
+func (s *salvager) countMail(root pages.Tree) (records, index census) {
+	index = s.count(s.bucket(root, mailIndexBucket), func(e pages.Element) (storage.Totals, error) {
+		if len(e.Key) != len(owner{})+len(sequenceKey(0)) {
+			return storage.Totals{}, errDamaged
+		}
+		if _, isTotals := mailLayout.totalsOwner(e.Key); isTotals {
+			return storage.Totals{}, nil
+		}
+		found, err := decodeEntry(e.Value)
+		return storage.Totals{Bytes: int64(found.size), Messages: 1}, err
+	})
+	return s.countRecords(s.bucket(root, logBucket), len(sequenceKey(0))), index
+}
+
+func (s *salvager) hasAllDeliveries(root, head pages.Tree) bool {
+	return s.countRecords(s.bucket(root, hookLogBucket), len(ids.Delivery{})).is(s.totals(head, hookTotalsKey))
+}
+
+func (s *salvager) countRecords(log pages.Tree, keyBytes int) census {
+	return s.count(log, func(e pages.Element) (storage.Totals, error) {
+		if e.Bucket != nil || len(e.Key) != keyBytes {
+			return storage.Totals{}, nil
+		}
+		r, err := decodeRecord(e.Value, 0)
+		return storage.Totals{Bytes: r.counted() * int64(r.copies), Messages: int64(r.copies)}, err
+	})
+}
