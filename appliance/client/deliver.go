@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"unicode/utf8"
@@ -26,8 +25,7 @@ func (c *Client) Deliver(ctx context.Context, sender *identity.Identity, endpoin
 
 func (c *Client) deliverWith(ctx context.Context, p Proof, endpoint string, envelope []byte) (ids []string, err error) {
 	var answer struct {
-		IDs   []string        `json:"ids"`
-		Error json.RawMessage `json:"error"`
+		IDs []string `json:"ids"`
 	}
 	r, err := jsonRequest("/api/v1/deliver", struct {
 		Proof
@@ -39,8 +37,8 @@ func (c *Client) deliverWith(ctx context.Context, p Proof, endpoint string, enve
 	}
 	r.isMail = len(envelope) > 0
 	err = c.call(ctx, r, &answer)
-	if err == nil && answer.IDs == nil && answer.Error != nil {
-		return nil, fmt.Errorf("%w: it has the status 200 and an error", errNotRelay)
+	if err == nil && answer.IDs == nil { // every relay has a list, even if it is empty
+		return nil, fmt.Errorf("%w: it does not confirm the envelope", errNotRelay)
 	}
 	return answer.IDs, cmp.Or(err, checkIDs(answer.IDs...))
 }

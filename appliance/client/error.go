@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/internal/retryafter"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // errNotRelay means that something other than a relay answered.
@@ -105,7 +106,7 @@ func errorOf(res *http.Response, b []byte) *Error {
 	answer := posting.Answer{Status: res.StatusCode, Body: b, Err: e}
 	limit := answer.Limit(res.Header)
 	e.Limit, e.LimitBytes = limit.Name, limit.Bytes
-	e.ByRelay = answer.IsByRelay()
+	e.ByRelay = verdict.IsByRelay(res.StatusCode, b)
 	e.RefusedWith = answer.RefusedWith(res.Header)
 	var body struct {
 		Error, Reason, Code string

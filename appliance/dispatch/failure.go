@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/resolve"
+	"github.com/holdmail/holdmail/internal/verdict"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -44,7 +45,7 @@ func failureOf(err error) failure {
 	case f.Status == http.StatusInternalServerError: // it may be about this envelope, so Retry-After must not stop others
 		return failure{reason: f.Message, backoff: unwilling}
 	case f.Status != 0:
-		return failure{reason: f.Message, final: outbound.IsFinal(f.Status), backoff: unwilling, retryAfter: f.RetryAfter}
+		return failure{reason: f.Message, final: verdict.Of(f.Status, f.ByRelay, f.RetryAfter).Ends(), backoff: unwilling, retryAfter: f.RetryAfter}
 	case f.Party == egress.Relay:
 		return failure{reason: f.Message, backoff: unwilling, silent: true} // perhaps only because this envelope is large
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/services"
+	"github.com/holdmail/holdmail/internal/verdict"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -63,7 +64,12 @@ func (o *other) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func accept(w io.Writer) { fmt.Fprintf(w, `{"ids":[%q]}`, uuid.NewString()) }
 
 func answering(code int) func(http.ResponseWriter, *http.Request, string) {
-	return func(w http.ResponseWriter, _ *http.Request, _ string) { w.WriteHeader(code) }
+	return func(w http.ResponseWriter, _ *http.Request, _ string) {
+		w.WriteHeader(code)
+		if code == http.StatusForbidden {
+			fmt.Fprintf(w, `{"error":%q}`, mailbox.ErrNotKept)
+		}
+	}
 }
 
 // got returns the bodies that have arrived. Repeats of the last one count once.
@@ -254,7 +260,7 @@ func (c courier) Send(ctx context.Context, to egress.Endpoint, m egress.Message)
 		if res.StatusCode/100 == 2 {
 			return target.Accept(res.StatusCode, answer)
 		}
-		last = &egress.Failure{Party: egress.Relay, Status: res.StatusCode, Message: fmt.Sprintf("the endpoint answered %d", res.StatusCode)}
+		last = &egress.Failure{Party: egress.Relay, Status: res.StatusCode, ByRelay: verdict.IsByRelay(res.StatusCode, answer), Message: fmt.Sprintf("the endpoint answered %d", res.StatusCode)}
 		if res.StatusCode != http.StatusNotFound {
 			break
 		}

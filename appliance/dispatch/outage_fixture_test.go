@@ -31,6 +31,7 @@ const (
 	full   = -6 // 429 with a short Retry-After
 	broken = -7 // 500 with the same
 	crawls = -8 // it accepts after 55 seconds
+	denied = -9 // 403 from its proxy
 )
 
 const week = 7 * 24 * time.Hour
@@ -70,6 +71,8 @@ func (o *outage) Send(ctx context.Context, to egress.Endpoint, e outbound.Stored
 		return &egress.Failure{Party: egress.Host, Message: "down"}
 	case hangs:
 		return &egress.Failure{Party: egress.Relay, Message: "no answer"}
+	case denied:
+		return &egress.Failure{Party: egress.Relay, Status: http.StatusForbidden, Message: "denied"}
 	case full:
 		return &egress.Failure{Party: egress.Relay, Status: http.StatusTooManyRequests, Message: "full", RetryAfter: 5 * time.Second}
 	case broken:
@@ -77,7 +80,7 @@ func (o *outage) Send(ctx context.Context, to egress.Endpoint, e outbound.Stored
 	case busy:
 		return &egress.Failure{Party: egress.Relay, Status: http.StatusTooManyRequests, Message: "busy", RetryAfter: time.Hour}
 	default:
-		return &egress.Failure{Party: egress.Relay, Status: answer, Message: fmt.Sprint("answered ", answer)}
+		return &egress.Failure{Party: egress.Relay, Status: answer, ByRelay: true, Message: fmt.Sprint("answered ", answer)}
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

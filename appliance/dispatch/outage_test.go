@@ -34,6 +34,34 @@ func TestAMessageInNoMailboxIsTriedUntilItExpires(t *testing.T) {
 	}
 }
 
+func TestAProxysRefusalEndsNothingBeforeItsTime(t *testing.T) {
+	inOutage(t, "a copy waits, is reported, and arrives", copyTo("a.example"), func(o *outage) {
+		o.answer(denied, "a")
+		o.mail(week, "one")
+		o.pass(11 * time.Minute)
+		o.wantTarget(ann, "https://a.example: 1 wait, 0 failed, denied, failing true")
+		o.answer(0, "a")
+		o.pass(time.Hour)
+		o.wantAt("a", "one")
+	})
+	inOutage(t, "a copy fails when it expires", copyTo("a.example"), func(o *outage) {
+		o.answer(denied, "a")
+		o.mail(time.Hour, "one", "two")
+		o.pass(time.Hour + time.Minute)
+		o.wantTarget(ann, "https://a.example: 0 wait, 2 failed, denied, failing true")
+	})
+	for life, returns := range map[time.Duration]time.Duration{week: 10 * time.Minute, 4 * time.Minute: 2 * time.Minute} {
+		inOutage(t, fmt.Sprint("a forward becomes a dead letter after ", returns), forwardTo("a.example"), func(o *outage) {
+			o.answer(denied, "a")
+			o.mail(life, "one")
+			o.pass(returns - 30*time.Second)
+			wantBodies(o, "the mailbox", o.bodies(ann))
+			o.pass(time.Minute)
+			wantBodies(o, "the mailbox", o.bodies(ann), "one")
+		})
+	}
+}
+
 func TestAStrandedMessageKeepsItsReason(t *testing.T) {
 	const here = "the mailbox here: 1 wait, 0 failed, " + reasonNoRoom + ", failing true"
 	strand := func(o *outage) {
@@ -61,7 +89,7 @@ func TestAStrandedMessageKeepsItsReason(t *testing.T) {
 
 func TestBadCopiesHoldUpNoOthers(t *testing.T) {
 	for name, plan := range map[string]policy.Action{"copy": copyTo("a.example"), "forward": forwardTo("a.example")} {
-		for _, answer := range []int{http.StatusInternalServerError, http.StatusBadGateway, masked, broken} {
+		for _, answer := range []int{http.StatusInternalServerError, http.StatusBadGateway, masked, broken, denied} {
 			inOutage(t, fmt.Sprint(name, " ", answer), plan, func(o *outage) {
 				o.answer(answer, "bad", "ill")
 				o.mail(week, "bad", "ill", "one", "two", "six")

@@ -36,7 +36,7 @@ func (f *friend) Send(_ context.Context, _ egress.Endpoint, e outbound.Stored, _
 		e.Confirm()
 		return nil
 	default:
-		return &egress.Failure{Party: egress.Relay, Status: code, Message: fmt.Sprint("answered ", code)}
+		return &egress.Failure{Party: egress.Relay, Status: code, ByRelay: true, Message: fmt.Sprint("answered ", code)}
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 func TestAStandbyIsUsedWithinAMinute(t *testing.T) {
-	for _, answer := range []int{down, masked, hangs, busy, http.StatusServiceUnavailable} {
+	for _, answer := range []int{down, masked, hangs, busy, denied, http.StatusServiceUnavailable} {
 		inOutage(t, fmt.Sprint(answer), forwardTo("a.example", "b.example"), func(o *outage) {
 			o.answer(answer, "a")
 			o.mail(week, "one", "two")

@@ -45,7 +45,7 @@ type Message struct {
 	Stream      func() io.Reader
 	StreamBytes int64
 	// Targets are at the same endpoint. A Courier posts to the next one only if the last one
-	// answered 404 or 405. There is at least one.
+	// answered 404 or 405, and not as a relay's own refusal. There is at least one.
 	Targets []Target
 	// Choose, if not nil, takes the place of Targets at an onion service or a public address. It calls post
 	// for each path that it wants to try, and Send returns its error, which must be a *Failure. Other hosts
@@ -55,8 +55,8 @@ type Message struct {
 	Progress func(bytes int)
 	// Get requests a document of the MediaType, without a body.
 	Get bool
-	// Refuses, if not nil, reports whether a status refuses this message for good. Send returns such a status even
-	// from a host without a public address.
+	// Refuses, if not nil, reports whether the sender may learn of a status that ends this message: a relay's own refusal,
+	// or a 413. Send returns such a status even from a host without a public address.
 	Refuses func(status int) bool
 }
 
@@ -150,7 +150,7 @@ func (c *Courier) uploadTime(to Endpoint, m Message) time.Duration {
 }
 
 // exchange posts m where m.Choose says. Without that it posts to one target after the other, until
-// one answers with another status than 404 and 405.
+// one has the path.
 func (c *Courier) exchange(ctx context.Context, timeouts Timeouts, by dial, to Endpoint, m Message) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeouts.Total+c.uploadTime(to, m))
 	defer cancel()
@@ -166,7 +166,7 @@ func (c *Courier) exchange(ctx context.Context, timeouts Timeouts, by dial, to E
 		if err == nil {
 			err = target.Accept(answer.Status, answer.Body)
 		}
-		if f, ok := errors.AsType[*Failure](err); !ok || f.Status != http.StatusNotFound && f.Status != http.StatusMethodNotAllowed {
+		if f, ok := errors.AsType[*Failure](err); !ok || f.ByRelay || f.Status != http.StatusNotFound && f.Status != http.StatusMethodNotAllowed {
 			return err
 		}
 	}

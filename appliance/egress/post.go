@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"strings"
 	"syscall"
 	"time"
 
@@ -17,11 +16,13 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/internal/retryafter"
 	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 const (
 	maxAnswer     = 128 << 10 // bytes: enough for the message ids of 3000 recipients
 	maxRetryAfter = 24 * time.Hour
+	reasonTimeout = 5 * time.Second // for the body of a refusal, which usually comes with its status
 )
 
 // post sends m over conn. The caller must not use conn for anything else.
@@ -45,14 +46,22 @@ func post(ctx context.Context, conn net.Conn, to Endpoint, m Message) posting.An
 		if a.Body, err = readAnswer(ctx, res); err != nil {
 			return posting.Answer{Err: err}
 		}
-	case m.Choose != nil && res.StatusCode >= http.StatusBadRequest && strings.Contains(a.MediaType, "json"):
-		a.Body, _ = readAnswer(ctx, res) // it may be a relay's reason; the status stands without it
+	case res.StatusCode >= http.StatusBadRequest:
+		a.Body = readReason(ctx, conn, res)
 		if f, ok := errors.AsType[*Failure](a.Err); ok {
 			f.Limit = a.Limit(res.Header)
-			f.ByRelay = a.IsByRelay()
+			f.ByRelay = verdict.IsByRelay(a.Status, a.Body)
 		}
 	}
 	return a
+}
+
+// readReason returns the body of a refusal, which may be a relay's word. It returns nil after an error, because the status
+// stands without the body.
+func readReason(ctx context.Context, conn net.Conn, res *http.Response) []byte {
+	defer time.AfterFunc(reasonTimeout, func() { conn.Close() }).Stop()
+	body, _ := readAnswer(ctx, res)
+	return body
 }
 
 // readAnswer returns the whole body of an answer, or a *Failure.

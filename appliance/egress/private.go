@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/ipaddr"
 	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // unreachable is the message of every failure at a host without a public address.
@@ -22,19 +23,24 @@ const unreachable = "no relay was reached: the endpoint's host is unknown, or in
 // The caller must count the delivery as in progress until then, because a free slot would
 // reveal the failure. For the same reason the delivery reports no progress.
 //
-// The one exception is a status for which m.Refuses reports true.
+// The one exception is an answer that ends the message, if m.Refuses reports true for its status.
 func (c *Courier) sendPrivately(ctx context.Context, start time.Time, by dial, to Endpoint, m Message) error {
 	limit := c.options.Clearnet.Connect
 	m.Progress, m.Choose = func(int) {}, nil
 	sending, cancel := context.WithDeadline(ctx, start.Add(limit))
 	err := c.exchange(sending, Timeouts{limit, limit}, by, to, m)
 	cancel()
-	if f, ok := errors.AsType[*Failure](err); err == nil || ok && m.Refuses != nil && m.Refuses(f.Status) {
+	if f, ok := errors.AsType[*Failure](err); err == nil || ok && m.mayReveal(f) {
 		return err
 	}
 	// All connections are closed by now. The tenth hides how long that took.
 	sleep(ctx, time.Until(start.Add(limit+limit/10)))
 	return failed(Host, unreachable, err)
+}
+
+// mayReveal reports whether the sender of m may learn of a failure at a host without a public address.
+func (m Message) mayReveal(f *Failure) bool {
+	return m.Refuses != nil && m.Refuses(f.Status) && verdict.Of(f.Status, f.ByRelay, f.RetryAfter).Ends()
 }
 
 // dialPrivate connects to any address that the options allow.

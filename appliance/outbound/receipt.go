@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/mailbox"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // ErrUnconfirmed means that a relay has taken an envelope, but perhaps not for the recipient that it was sent for.
@@ -63,9 +64,9 @@ func (r receipt) coversAll(packed []byte) bool {
 	return len(slices.DeleteFunc(distinct, func(id string) bool { return id == "" })) >= max(len(named), 1)
 }
 
-// IsFinal reports whether a status refuses an envelope for good. A relay that is being set up or restarted may answer 404
-// for a while.
+// IsFinal reports whether a status usually refuses an envelope for good.
+//
+// Deprecated: A status alone ends no envelope, because a proxy may have answered. See egress.Failure.ByRelay.
 func IsFinal(status int) bool {
-	passing := []int{http.StatusNotFound, http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests}
-	return status/100 == 4 && !slices.Contains(passing, status)
+	return status == http.StatusUnauthorized || status != http.StatusNotFound && verdict.MayEnd(status)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/mailbox"
+	"github.com/holdmail/holdmail/internal/verdict"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 
@@ -36,7 +37,7 @@ func (s *Service) Send(ctx context.Context, to egress.Endpoint, e Stored, limits
 		return err
 	}
 	return s.load(ctx, e, limits, func(ctx context.Context, packed []byte, d *delivery) error {
-		r, err := s.send(ctx, to, egress.Message{Body: packed, Header: e.HeaderFor(e.Recipient), Progress: d.progress, Refuses: IsFinal}, true)
+		r, err := s.send(ctx, to, egress.Message{Body: packed, Header: e.HeaderFor(e.Recipient), Progress: d.progress, Refuses: verdict.MayEnd}, true)
 		switch {
 		case err != nil:
 			return err

@@ -72,8 +72,8 @@ func (x *exchange) choose(post func(posting.Path) posting.Answer) error {
 	return err
 }
 
-// strictTargets accept only a list of ids, or a 202 at the endpoint itself. They are for policies, which give
-// up the copy here, and for private hosts, where any program that answers with JSON would show itself.
+// strictTargets accept only a list of ids, or a 202 without a page or an error at the endpoint itself. They are for
+// policies, which give up the copy here, and for private hosts, where any program that answers with JSON would show itself.
 func (x *exchange) strictTargets() []egress.Target {
 	targets := []egress.Target{
 		{Path: string(posting.Messages), Accept: func(_ int, answer []byte) (err error) {
@@ -84,7 +84,7 @@ func (x *exchange) strictTargets() []egress.Target {
 		{Path: string(posting.Endpoint), Accept: func(status int, answer []byte) (err error) {
 			x.direct = true
 			x.receipt, err = parseReceipt(answer)
-			if status == http.StatusAccepted {
+			if status == http.StatusAccepted && !(posting.Answer{Status: status, Body: answer}).Denies() {
 				return nil // the answer of a standard agent has no ids
 			}
 			return err

@@ -41,6 +41,7 @@ func (f *foreign) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	to = slices.DeleteFunc(slices.Clone(to), func(u *user) bool { return u == f.refuses })
 	if len(to) == 0 {
 		w.WriteHeader(http.StatusForbidden)
+		io.WriteString(w, `{"success":false,"code":"policy_rejected"}`)
 		return
 	}
 	archive := strings.HasPrefix(r.URL.Path, "/archive")

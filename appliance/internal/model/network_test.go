@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // link is the state of the way to a host.
@@ -82,7 +83,7 @@ func (c courier) Send(_ context.Context, to egress.Endpoint, m egress.Message) (
 		case accepted(answer):
 			return target.Accept(answer.Code, answer.Body.Bytes())
 		}
-		err = &egress.Failure{Party: egress.Relay, Status: answer.Code, Message: fmt.Sprint("the endpoint answered ", answer.Code)}
+		err = &egress.Failure{Party: egress.Relay, Status: answer.Code, ByRelay: verdict.IsByRelay(answer.Code, answer.Body.Bytes()), Message: fmt.Sprint("the endpoint answered ", answer.Code)}
 		if answer.Code != http.StatusNotFound {
 			break
 		}

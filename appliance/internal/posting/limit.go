@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // LimitHeader names the limit behind a refusal, where the body does not. The bodies are those of the reference relay.
@@ -40,7 +42,7 @@ func (l Limit) Set(h http.Header) {
 func (a Answer) Limit(h http.Header) Limit {
 	name, number, _ := strings.Cut(h.Get(LimitHeader), "=")
 	text, code := a.refusal()
-	upload, isUpload := strings.CutPrefix(text, "body is over the limit of ")
+	upload, isUpload := strings.CutPrefix(text, verdict.OverLimit)
 	switch {
 	case name == Upload || name == Policy:
 		return Limit{name, positive(number)}

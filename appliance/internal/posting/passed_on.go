@@ -3,6 +3,8 @@ package posting
 import (
 	"net/http"
 	"strconv"
+
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // RefusedWithHeader has the status with which the other relay itself has refused a delivery. The answer lacks it
@@ -21,7 +23,7 @@ func (a Answer) RefusedWith(h http.Header) int {
 	}
 	// The delivering relay may have the recipient's mailbox itself.
 	limit := a.Limit(h).Name
-	if a.isRelaysRefusal() || limit == Policy || limit == Space {
+	if verdict.RefusesEnvelope(a.Body) || limit == Policy || limit == Space {
 		return a.Status
 	}
 	return 0

@@ -51,7 +51,7 @@ func Send(first Path, post func(Path) Answer) (Receipt, error) {
 	}
 	switch {
 	// Some web servers answer every unknown path with an empty 200. This one does not, so its 200 counts.
-	case messages.IsMissing() && endpoint.Err == nil && !endpoint.denies():
+	case messages.IsMissing() && endpoint.Err == nil && !endpoint.Denies():
 		return Receipt{Answer: endpoint.Answer}, nil
 	case messages.IsMissing():
 		return Receipt{}, endpoint.err()
@@ -77,7 +77,7 @@ type try struct {
 // confirms reports whether the answer alone shows that the envelope has arrived.
 func (t try) confirms() bool {
 	switch {
-	case t.Err != nil || t.denies():
+	case t.Err != nil || t.Denies():
 		return false
 	case t.path == Messages:
 		return len(t.IDs()) > 0

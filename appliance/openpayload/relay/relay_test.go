@@ -80,7 +80,7 @@ func TestAnAliasIsSentOnlyToARelayThatMeansTheSameDID(t *testing.T) {
 			w.answer = func(to egress.Endpoint, m egress.Message) (string, error) {
 				calls = append(calls, to.Path+" for "+m.Header().Get(outbound.RecipientHeader))
 				if alias == "unknown" {
-					return "", &egress.Failure{Party: egress.Relay, Status: 404}
+					return "", &egress.Failure{Party: egress.Relay, Status: 404, ByRelay: true}
 				}
 				return fmt.Sprintf(`{"success":true,"recipient_did":%q}`, map[bool]string{true: ann.did, false: "did:openpayload:other"}[same]), nil
 			}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/openpayload"
 	"github.com/holdmail/holdmail/appliance/openpayload/parcel"
 	"github.com/holdmail/holdmail/appliance/outbound"
+	"github.com/holdmail/holdmail/internal/verdict"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 
@@ -67,19 +67,23 @@ func (o outbox) bind(ctx context.Context, base egress.Endpoint, e outbound.Store
 		DID string `json:"recipient_did"`
 	}
 	read := func(_ int, text []byte) error {
-		_ = json.Unmarshal(text, &resolved) // any other answer names no DID
+		if json.Unmarshal(text, &resolved) != nil || resolved.DID == "" {
+			return errNotRelay()
+		}
 		return nil
 	}
-	// A 404 may be about this alias alone, and must not hold up the parcels behind it.
-	refuses := func(status int) bool { return status == http.StatusNotFound || outbound.IsFinal(status) }
 	err = o.poster.Post(ctx, base, egress.Message{
 		Get: true, MediaType: "application/json", Header: e.HeaderFor(id),
-		Targets: []egress.Target{{Path: "/delivery-resolution/" + url.PathEscape(name), Accept: read}}, Refuses: refuses,
+		Targets: []egress.Target{{Path: "/delivery-resolution/" + url.PathEscape(name), Accept: read}}, Refuses: verdict.MayEnd,
 	}, limits...)
-	if f, ok := errors.AsType[*egress.Failure](err); ok && refuses(f.Status) || err == nil && resolved.DID != id {
+	if f, ok := errors.AsType[*egress.Failure](err); ok && verdict.Of(f.Status, f.ByRelay, f.RetryAfter).Ends() || err == nil && resolved.DID != id {
 		err = errUnbound
 	}
 	return id, err
+}
+
+func errNotRelay() error {
+	return &egress.Failure{Party: egress.Relay, Message: "the endpoint's answer is not a relay's"}
 }
 
 // post sends the envelopes of a parcel that a relay lacks, and returns its last answer.
@@ -87,7 +91,7 @@ func (o outbox) post(ctx context.Context, to egress.Endpoint, e outbound.Stored,
 	accept := func(_ int, text []byte) error {
 		last = (answer{})
 		if json.Unmarshal(text, &last) != nil || !last.Success {
-			return &egress.Failure{Party: egress.Relay, Message: "the endpoint's answer is not a relay's"}
+			return errNotRelay()
 		}
 		return nil
 	}
@@ -98,7 +102,7 @@ func (o outbox) post(ctx context.Context, to egress.Endpoint, e outbound.Stored,
 		}
 		err = o.poster.Post(ctx, to, egress.Message{
 			MediaType: "application/json", Header: e.HeaderFor(recipient), Targets: []egress.Target{{Accept: accept}},
-			Stream: func() io.Reader { return o.Open(ctx, b) }, StreamBytes: b.Size, Refuses: outbound.IsFinal,
+			Stream: func() io.Reader { return o.Open(ctx, b) }, StreamBytes: b.Size, Refuses: verdict.MayEnd,
 		}, limits...)
 		return err == nil && last.Code != openpayload.Staged, err
 	})

@@ -41,7 +41,8 @@ func TestForwardedMailThatFindsTheOldMailboxFullStillArrives(t *testing.T) {
 		var open atomic.Bool
 		next := startRecordingServer(t, n.ca, func(w http.ResponseWriter, _ *http.Request) {
 			if !open.Load() {
-				w.WriteHeader(http.StatusForbidden)
+				http.Error(w, `{"error":"no","code":"policy_rejected"}`, http.StatusForbidden)
+				return
 			}
 			io.WriteString(w, `{"ids":["1"]}`)
 		})

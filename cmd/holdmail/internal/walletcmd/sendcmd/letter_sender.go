@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // letterSender packs letters and takes them to their recipients on one way, at the first try and at all later ones.
@@ -161,11 +162,11 @@ func (c letterSender) sendOn(ctx context.Context, route did.Route, to did.ID, en
 func prospect(err error) int {
 	failure, wasCalled := errors.AsType[transport.Failure](err)
 	switch {
-	case failure.Verdict == transport.RefusedForNow:
+	case failure.Verdict == verdict.RefusedForNow:
 		return 4
 	case cli.ExitCode(err) == cli.ExitLater:
 		return 3
-	case wasCalled && failure.Verdict == transport.NoWord:
+	case wasCalled && failure.Verdict != verdict.RefusedForGood:
 		return 2
 	case wasCalled:
 		return 1

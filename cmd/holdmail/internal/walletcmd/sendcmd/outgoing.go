@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 const sendAsNew = "to send the same text as a new message, run the command again"
@@ -197,7 +198,7 @@ func (o *outgoing) settle(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		return o.confirm()
-	case o.earlier.State == outbox.Waiting && transport.FailureIn(err).Verdict == transport.RefusedForGood && isSameWay(o.earlier, o.letter):
+	case o.earlier.State == outbox.Waiting && transport.FailureIn(err).Verdict == verdict.RefusedForGood && isSameWay(o.earlier, o.letter):
 		finish(o.slot, entry{Letter: o.earlier}, outbox.GivenUp, err.Error())
 		return fmt.Errorf("%w; the letter is given up", err)
 	case o.earlier.State == outbox.Waiting && (ctx.Err() != nil || o.noOutbox || cli.ExitCode(err) != cli.ExitLater):

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 // relay reads all of an envelope before it finds the mailbox full.
 func nextTry(waitsSince time.Time, size int, err error, now time.Time) time.Time {
 	refusal := transport.FailureIn(err)
-	if refusal.Verdict != transport.RefusedForNow || size < largeLetter {
+	if refusal.Verdict != verdict.RefusedForNow || size < largeLetter {
 		return time.Time{}
 	}
 	least := minUploadPause

@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 func TestOnlyALargeLetterThatIsRefusedForNowPauses(t *testing.T) {
@@ -46,7 +47,7 @@ func TestThePauseGrowsWithTheWait(t *testing.T) {
 		{0, 1000 * time.Hour, time.Hour},
 		{72 * time.Hour, 0, 4 * time.Hour},
 	} {
-		if got := nextTry(now.Add(-tt.waited), largeLetter, transport.Failure{Verdict: transport.RefusedForNow, Wait: tt.asked}, now).Sub(now); got != tt.want {
+		if got := nextTry(now.Add(-tt.waited), largeLetter, transport.Failure{Verdict: verdict.RefusedForNow, Wait: tt.asked}, now).Sub(now); got != tt.want {
 			t.Errorf("after %v, and asked for %v, the pause is %v, want %v", tt.waited, tt.asked, got, tt.want)
 		}
 	}

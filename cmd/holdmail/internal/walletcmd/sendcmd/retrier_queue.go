@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // maxQueues is how many queues are tried at the same time. Each has a letter in memory.
@@ -252,7 +253,7 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, enve
 	case err == nil:
 		cli.Tell("%s has been sent from the outbox", e)
 		finish(slot, e, outbox.Sent, "")
-	case transport.FailureIn(err).Verdict == transport.RefusedForGood:
+	case transport.FailureIn(err).Verdict == verdict.RefusedForGood:
 		giveUp(slot, e, err.Error())
 	default:
 		e.NextTry = nextTry(e.Since, len(envelope), err, time.Now())

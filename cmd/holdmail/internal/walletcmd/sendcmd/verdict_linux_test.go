@@ -16,6 +16,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+	"github.com/holdmail/holdmail/internal/verdict"
+	"github.com/holdmail/holdmail/internal/verdict/verdicttest"
 )
 
 // This test runs a relay.
@@ -38,43 +40,32 @@ func TestTheTableOfAnswers(t *testing.T) {
 		s.Via = relay
 		return s
 	}
-	for _, tt := range []struct {
-		name        string
-		answer      answer
-		want, older fate // older is for a relay that passes on only the status, the pause and the limit
-	}{
-		{"stored", stored, arrives, arrives},
-		{"a closed relay", closed, ends, waits},
-		{"a policy", answer{status: 403, body: `{"error":"no ads","code":"policy_rejected"}`}, ends, waits},
-		{"no such persona", answer{status: 404, body: `{"error":"no such persona","code":"persona_not_active"}`}, ends, waits},
-		{"the reference service", answer{status: 400, body: `{"error":"Error: Not a DIDComm encrypted message"}`}, ends, waits},
-		{"too large", overLimit, ends, ends},
-		{"a full mailbox", mailboxFull, pauses, pauses},
-		{"a failing relay", answer{status: 500, body: `{"error":"internal error"}`}, pauses, waits},
-		{"a proxy's rate limit", answer{status: 429, body: "<html>"}, pauses, pauses},
-		{"a 401 in a relay's words", answer{status: 401, body: closed.body}, pauses, waits},
-		{"a proxy whose relay is off", relayOff, waits, waits},
-		{"a proxy's 400", answer{status: 400, body: "<html>"}, waits, waits},
-		{"a proxy's 401", answer{status: 401}, waits, waits},
-		{"a gateway's 402", answer{status: 402, body: `{"error":"Payment required"}`}, waits, waits},
-		{"a proxy's 403 that forges the header", answer{403, `{"error":"Forbidden"}`, "Holdmail-Refused-With: 403"}, waits, waits},
-		{"a proxy's 404", answer{status: 404, body: "404 page not found"}, waits, waits},
-		{"a proxy's 413", proxyLimit, failsFirst, failsFirst},
-		{"a proxy's 413 in JSON", answer{status: 413, body: `{"error":"Payload Too Large"}`}, failsFirst, failsFirst},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			far.answer.Store(tt.answer)
-			wantFate(t, "directly", direct, tt.want)
-			wantFate(t, "without Tor", withoutTor, tt.want)
-			wantFate(t, "--via", via(own), tt.want)
-			wantFate(t, "--via an older relay", via(older), tt.older)
+	fates := map[verdict.Verdict]fate{verdict.NoWord: waits, verdict.RefusedForNow: pauses, verdict.TooLarge: failsFirst, verdict.RefusedForGood: ends}
+	for _, a := range verdicttest.Answers() {
+		t.Run(a.Name, func(t *testing.T) {
+			far.answer.Store(answer{a.Status, a.Body, a.Header})
+			want := fates[a.Want]
+			wantFate(t, "directly", direct, want)
+			wantFate(t, "without Tor", withoutTor, want)
+			if a.Status < http.StatusBadRequest { // the sender's relay has only a 502 of its own for it
+				want = pauses
+			}
+			wantFate(t, "--via", via(own), want)
+			// An older relay passes on only the status, the pause and the limit.
+			hasLimit := a.Status == http.StatusRequestEntityTooLarge && !strings.Contains(a.Body, "payload_too_large")
+			switch {
+			case a.Status < http.StatusBadRequest, hasLimit, a.Status == http.StatusTooManyRequests, strings.HasPrefix(a.Header, "Retry-After"):
+			case a.Status == http.StatusRequestEntityTooLarge:
+				want = failsFirst
+			default:
+				want = waits
+			}
+			wantFate(t, "--via an older relay", via(older), want)
 		})
 	}
-	for _, login := range []answer{{status: 200, body: "<html>"}, {302, `{"error":"log in"}`, "Location: /login"}} {
-		far.answer.Store(login)
-		wantFate(t, "a login page, directly", direct, waits)
-		wantFate(t, "a login page, without Tor", withoutTor, waits)
-		wantFate(t, "a login page, --via", via(own), pauses) // the sender's relay has only a 502 of its own for it
+	far.answer.Store(stored)
+	for path, s := range map[string]Send{"directly": direct, "without Tor": withoutTor, "--via": via(own), "--via an older relay": via(older)} {
+		wantFate(t, path, s, arrives)
 	}
 	far.answer.Store(closed)
 	wallettest.WantError(t, wantFate(t, "--via a tunnel", via(tunnel), waits), "a tunnel has replaced its answer")

@@ -9,48 +9,15 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/internal/verdict"
 )
-
-// Verdict says what a try shows about an envelope.
-type Verdict int
-
-const (
-	// NoWord means that the recipient's relay is not known to have answered. An answer may be from a proxy, or from
-	// the login page of a hotel.
-	NoWord Verdict = iota
-	// Stored means that an answer has confirmed the envelope.
-	Stored
-	// RefusedForNow means that a relay has asked for a later try.
-	RefusedForNow
-	// RefusedForGood means that a relay itself has refused the envelope. Only this verdict ends a letter before its time.
-	RefusedForGood
-)
-
-// judge returns the verdict on a call that has ended with err.
-func judge(err error) Verdict {
-	if err == nil {
-		return Stored
-	}
-	answer, ok := errors.AsType[*client.Error](err)
-	if !ok {
-		return NoWord
-	}
-	mayPass := answer.Status == http.StatusUnauthorized || client.Temporary(answer)
-	asksForPause := answer.Status == http.StatusTooManyRequests || answer.RetryAfter > 0
-	switch {
-	case mayPass && (answer.ByRelay || asksForPause):
-		return RefusedForNow
-	case answer.ByRelay && answer.Status >= http.StatusBadRequest:
-		return RefusedForGood
-	}
-	return NoWord
-}
 
 // Failure is the error of a try that has not stored the envelope. It is marked as temporary unless a first send fails with it.
 type Failure struct {
 	error
-	Verdict Verdict
-	Wait    time.Duration // before the next try; 0 if the answer does not say
+	Verdict  verdict.Verdict
+	Wait     time.Duration // before the next try; 0 if the answer does not say
+	TooLarge bool          // a relay or a proxy has refused the size, which says nothing about a smaller envelope
 }
 
 // Unwrap returns the error with the text.
@@ -82,16 +49,19 @@ func (c call) result() error {
 	if errors.Is(c.err, egress.ErrEndpoint) {
 		return fmt.Errorf("%s was not called: %w", c.relay(), c.err)
 	}
-	verdict := judge(c.err)
-	if verdict == Stored {
+	if c.err == nil {
 		return nil
 	}
-	f := Failure{error: c.explain(verdict), Verdict: verdict}
+	f := Failure{TooLarge: isTooLarge(c.err)}
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
-		f.Wait = answer.RetryAfter
+		f.Verdict = verdict.Of(answer.Status, answer.ByRelay, answer.RetryAfter)
+		if !f.TooLarge { // smaller letters would wait too
+			f.Wait = answer.RetryAfter
+		}
 	}
-	// Waiting rarely changes a size limit or a certificate, so a sender who is present learns of them at once.
-	if verdict == RefusedForGood || isTooLarge(c.err) || IsUntrusted(c.err) {
+	f.error = c.explain(f.Verdict)
+	// Waiting rarely changes a certificate, so a sender who is present learns of it at once.
+	if f.Verdict.Ends() || IsUntrusted(c.err) {
 		return f
 	}
 	return cli.Temporary(f)

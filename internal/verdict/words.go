@@ -1,0 +1,87 @@
+package verdict
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// Texts of holdmail's refusals. Wallets and relays of all releases recognize them, so they must not change.
+const (
+	// NotKept begins the text with which a closed relay refuses mail for a stranger.
+	NotKept = "this relay keeps mail only for the owners on its list"
+	// NotServed is the text with which a closed relay refuses a stranger's call, such as a delivery.
+	NotServed = "this relay does this only for the owners on its list"
+	// OverLimit begins the text of a 413. The limit follows, in bytes.
+	OverLimit = "body is over the limit of "
+)
+
+// IsByRelay reports whether an answer with an error status is the word of a relay, and not of a proxy in front of one.
+//
+// Servers of all kinds refuse in JSON, so only the relays' own texts and codes count. A refusal that is missing here costs
+// more tries, while a wrong match would cost the message. With a status that invites a retry, any error in JSON counts.
+func IsByRelay(status int, body []byte) bool {
+	r := parseRefusal(body)
+	switch {
+	case status < http.StatusBadRequest:
+		return false
+	case invitesRetry(status):
+		return r.Error != "" || r.isOpenPayloads()
+	}
+	return r.isAboutEnvelope() || r.isAboutCall() || r.isOpenPayloads()
+}
+
+// RefusesEnvelope reports whether a body says that holdmail or the reference relay has read an envelope, and has refused
+// it for its form or its recipients.
+func RefusesEnvelope(body []byte) bool { return parseRefusal(body).isAboutEnvelope() }
+
+// refusal is the body of an answer. It is zero unless that is a JSON object with members of these types.
+type refusal struct {
+	Error, Code string
+
+	// Only OpenPayload has these.
+	Success *bool
+	Message json.RawMessage
+	Details json.RawMessage
+}
+
+func parseRefusal(body []byte) (r refusal) {
+	if json.Unmarshal(body, &r) != nil {
+		return refusal{}
+	}
+	return r
+}
+
+func (r refusal) beginsWith(texts ...string) bool {
+	return slices.ContainsFunc(texts, func(start string) bool { return strings.HasPrefix(r.Error, start) })
+}
+
+// isAboutEnvelope knows only one text of the reference relay, because that relay also answers 400 while its Redis is down.
+func (r refusal) isAboutEnvelope() bool {
+	return slices.Contains([]string{"policy_rejected", "persona_not_active", "invalid_tag", "invalid_ttl"}, r.Code) ||
+		r.beginsWith(NotKept, "not a DIDComm encrypted envelope", "nobody can prove control of the recipient's DID", "Error: Not a DIDComm encrypted message")
+}
+
+// isAboutCall reports whether a relay refuses the size or the encoding of a request, or a delivery that it was asked for.
+func (r refusal) isAboutCall() bool {
+	return r.Code == "envelope_too_large" || r.beginsWith(
+		OverLimit, "body is not UTF-8", "message is not Unicode text", "content encoding is not one of ",
+		NotServed, "did is not a bare DID", "endpoint and message are required",
+		"invalid endpoint URL", "clearnet endpoint must use https", "endpoint is no address to deliver to",
+	)
+}
+
+// isOpenPayloads reports whether r has a code with which OpenPayload refuses envelopes. Another code counts only in the
+// whole form of such a refusal.
+func (r refusal) isOpenPayloads() bool {
+	const cutOff = `"body ended early"` // the way has failed, and not the envelope
+	if r.Success == nil || *r.Success || r.Code == "" || string(r.Message) == cutOff {
+		return false
+	}
+	codes := []string{
+		"invalid_json", "invalid_envelope", "invalid_target", "recipient_not_found", "message_conflict", "chunk_conflict",
+		"payload_too_large", "unsupported_media_type", "no_delivery_route",
+	}
+	return slices.Contains(codes, r.Code) || r.Message != nil && strings.HasPrefix(string(r.Details), "{")
+}
