@@ -78,6 +78,8 @@ type Letter struct {
 	NoFallback bool `json:"noFallback,omitzero"`
 	// NextTry, if it is not zero, is the time before which other commands leave the letter alone.
 	NextTry time.Time `json:"nextTry,omitzero"`
+	// TooLarge means that a try was refused for the size of the letter, so that it holds up no smaller one.
+	TooLarge bool `json:"tooLarge,omitzero"`
 }
 
 // IsOpen reports whether the letter may still be delivered.

@@ -70,18 +70,3 @@ func TestALateLetterDoesNotFollowAFailedTry(t *testing.T) {
 		}
 	}
 }
-
-func TestALetterPausesAfterASlowFailure(t *testing.T) {
-	now := time.Now()
-	for _, tt := range []struct{ waited, took, want time.Duration }{
-		{time.Hour, 19 * time.Second, 0},
-		{time.Minute, time.Minute, 5 * time.Minute},
-		{time.Hour, time.Minute, 30 * time.Minute},
-		{72 * time.Hour, time.Minute, time.Hour},
-	} {
-		got := nextTryAfterSilence(now.Add(-tt.waited), now.Add(-tt.took), now)
-		if max(got.Sub(now), 0) != tt.want {
-			t.Errorf("after %v, and a try of %v, the next is at %v, want a pause of %v", tt.waited, tt.took, got, tt.want)
-		}
-	}
-}

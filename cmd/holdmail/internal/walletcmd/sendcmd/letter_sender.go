@@ -133,21 +133,29 @@ func hasKeys(to did.Party, keys [][]byte) bool {
 	return true
 }
 
-// deliver tries the recipient's routes in their order, until one takes the envelope. Otherwise it returns the failure
+// deliver tries the recipient's routes in their order, until one takes the envelope. Otherwise the try has the failure
 // with the best prospect, so that one route's refusal ends no letter that another route may still take.
-func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte) error {
-	var best error
+func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte) (t try) {
+	var start time.Time // of the last call at a route
+	pause := c.Pause
+	c.Pause = func(ctx context.Context, d time.Duration, why error) error {
+		defer func() { start = time.Now() }()
+		return pause(ctx, d, why)
+	}
 	c.Unwrapped = len(envelope)
 	for _, route := range to.Routes {
+		start = time.Now()
 		err := c.sendOn(ctx, route, to.ID, envelope)
 		if err == nil || ctx.Err() != nil {
-			return cli.Interrupted(ctx, err)
+			return try{err: cli.Interrupted(ctx, err)}
 		}
-		if best == nil || prospect(err) > prospect(best) {
-			best = err
+		t.held += time.Since(start)
+		t.tooLarge = t.tooLarge || transport.FailureIn(err).TooLarge
+		if t.err == nil || prospect(err) > prospect(t.err) {
+			t.err = err
 		}
 	}
-	return best
+	return t
 }
 
 func (c letterSender) sendOn(ctx context.Context, route did.Route, to did.ID, envelope []byte) error {

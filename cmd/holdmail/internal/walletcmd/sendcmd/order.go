@@ -11,8 +11,18 @@ import (
 )
 
 // goesBefore reports whether a letter goes before a newer one. A much smaller one may overtake it, because a full mailbox
-// may still have room for that.
-func (e entry) goesBefore(newer entry) bool { return newer.Size >= e.Size/2 }
+// may still have room for that. Any smaller one overtakes a letter that was refused for its size.
+func (e entry) goesBefore(newer entry) bool {
+	if e.TooLarge {
+		return newer.Size >= e.Size
+	}
+	return newer.Size >= e.Size/2
+}
+
+// delaysAll reports whether the letters that are left show more than a limit on the size.
+func (left queue) delaysAll() bool {
+	return slices.ContainsFunc(left, func(e entry) bool { return !e.TooLarge })
+}
 
 // obstacleOf returns the first of the letters that are left after their turn for which a newer one must wait. A failed
 // try says nothing about another way, but a letter that pauses has not been tried.

@@ -72,6 +72,17 @@ func TestANewLetterWaitsBehindOneThatPauses(t *testing.T) {
 	p.wantPosts(t, 10, 9, 8)
 }
 
+func TestTheLastTryDecidesThePause(t *testing.T) {
+	p := newPenPals(t, mailboxFull)
+	p.sendLater(t, 10)
+	p.theirs.answer.Store(relayOff)
+	p.sendLater(t, 9)
+	p.theirs.takePosts()
+	p.theirs.answer.Store(stored)
+	p.read(t)
+	p.wantPosts(t, 10, 9)
+}
+
 func TestALetterWaitsBehindOneThatWaitsForAnother(t *testing.T) {
 	p := newPenPals(t, relayOff)
 	p.sendLater(t, 10, 6, 4)
@@ -121,6 +132,57 @@ func TestAProxysLimitFailsANewLetterBehindAnOlderOne(t *testing.T) {
 	err := run(t, p.letter(3))
 	wallettest.WantError(t, err, "too large")
 	wallettest.WantTemporary(t, err, false)
+}
+
+// limitTo lets the recipient's proxy refuse letters from a size on, and pass the others to a relay that stores them.
+func (p penPals) limitTo(size int) {
+	p.theirs.answer.Store(stored)
+	p.theirs.limit.Store(int64(size) * 10_000 * 4 / 3)
+}
+
+func TestALetterThatIsTooLargeHoldsUpNoSmallerOne(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.sendLater(t, 9, 10, 7)
+	p.theirs.takePosts()
+	p.limitTo(9)
+	p.read(t)
+	p.wantPosts(t, 9, 7)
+	if got := p.retrier().entries()[0].Reason; !strings.Contains(got, "too large") {
+		t.Errorf("the outbox has the reason %q, want the size", got)
+	}
+
+	t.Run("while it pauses", func(t *testing.T) {
+		first := p.retrier().entries()[0]
+		first.NextTry = time.Now().Add(time.Hour)
+		wallettest.WantError(t, withSlot(first, func(slot *outbox.Slot, _ outbox.Letter, envelope []byte) error {
+			return slot.Save(first.Letter, envelope)
+		}), "")
+		leave(t, p.letter(8))
+		p.read(t)
+		p.wantPosts(t, 8)
+	})
+	t.Run("after a repeat", func(t *testing.T) {
+		leave(t, p.letter(6))
+		wallettest.WantError(t, run(t, p.letter(9)), "still waits")
+		p.wantPosts(t, 9, 10, 6)
+	})
+	t.Run("after the time of --retry", func(t *testing.T) {
+		leave(t, p.letter(5))
+		late := p.retrier()
+		late.until = time.Now().Add(-time.Second)
+		wallettest.Printed(t, func() error { late.RetryAll(t.Context(), false); return nil })
+		p.wantPosts(t, 9, 5)
+	})
+}
+
+func TestALetterThatIsTooLargeForOneEndpointHoldsUpNoSmallerOne(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.To = withEndpoints(newStandIn(t, relayOff).URL, p.theirs.URL)
+	p.sendLater(t, 9, 7)
+	p.theirs.takePosts()
+	p.limitTo(9)
+	p.read(t)
+	p.wantPosts(t, 9, 7)
 }
 
 func TestNoLetterOvertakesOneThatAnotherCommandIsSending(t *testing.T) {

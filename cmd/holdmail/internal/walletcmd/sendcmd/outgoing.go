@@ -15,7 +15,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
-	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 const sendAsNew = "to send the same text as a new message, run the command again"
@@ -24,11 +23,12 @@ const sendAsNew = "to send the same text as a new message, run the command again
 // command sends the same bytes, however the first has ended. The recipient drops an envelope that it has seen.
 type outgoing struct {
 	letterSender
-	draft   draft
-	to      contacts.Contact
-	party   did.Party
-	unknown error // why party cannot be looked up at the moment, or nil
-	mail    inbox.Inbox
+	draft      draft
+	to         contacts.Contact
+	party      did.Party
+	unknown    error // why party cannot be looked up at the moment, or nil
+	lookupTime time.Duration
+	mail       inbox.Inbox
 	// noOutbox keeps the envelope only for a repeat of the command, in a file that no other command sends.
 	noOutbox bool
 
@@ -57,13 +57,15 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	var meanwhile sync.WaitGroup
 	defer meanwhile.Wait()
 	meanwhile.Go(func() { others.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isForRecipient(l) }) })
-	var left queue
+	newerMayGo := false
 	if err == nil {
-		left, err = o.sendOlder(ctx, p, isOlder)
-		if err == nil {
-			err = o.try(ctx)
+		var left queue
+		var t try
+		if left, t.err = o.sendOlder(ctx, p, isOlder); t.err == nil {
+			t = o.try(ctx)
 		}
-		err = o.settle(ctx, err)
+		err = o.conclude(ctx, t)
+		newerMayGo = (err == nil || t.tooLarge) && !left.delaysAll()
 	}
 	if o.slot != nil {
 		o.slot.Unlock()
@@ -71,7 +73,7 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	// The other letters need the memory.
 	o.draft = draft{}
 	o.envelope = nil
-	if err == nil && len(left) == 0 {
+	if newerMayGo {
 		others.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && isForRecipient(l) && !isOlder(l) })
 	}
 	return err
@@ -104,6 +106,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	if o.earlier.State == outbox.Waiting { // its sender relies on the outbox, and on its place there
 		o.letter.State = outbox.Waiting
 		o.letter.Since = o.earlier.Since
+		o.letter.TooLarge = o.earlier.TooLarge
 	}
 	if o.earlier.State != "" && !o.earlier.Draft && (o.unknown != nil || hasKeys(o.party, o.earlier.Keys)) {
 		o.letter.Keys = o.earlier.Keys
@@ -181,51 +184,63 @@ func (o *outgoing) save() {
 	}
 }
 
-func (o *outgoing) try(ctx context.Context) error {
+func (o *outgoing) try(ctx context.Context) try {
 	switch {
 	case o.earlier.State == outbox.Sent:
-		return nil
+		return try{}
 	case o.unknown != nil:
-		return o.unknown
+		return try{err: o.unknown, held: o.lookupTime}
 	}
 	o.letter.NoFallback = true
 	o.OnFallback = func() { o.letter.NoFallback = false }
-	return o.deliver(ctx, o.party, o.envelope)
+	t := o.deliver(ctx, o.party, o.envelope)
+	t.held += o.lookupTime
+	return t
 }
 
-// settle leaves the outbox as the result of the try demands, and returns the error of the command.
-func (o *outgoing) settle(ctx context.Context, err error) error {
+// conclude leaves the outbox as the try has settled the letter, and returns the error of the command.
+func (o *outgoing) conclude(ctx context.Context, t try) error {
+	hasWaited := o.earlier.State == outbox.Waiting
+	t.bySend, t.interrupted, t.otherWay = true, ctx.Err() != nil, hasWaited && !isSameWay(o.earlier, o.letter)
+	o.letter.Size = int64(len(o.envelope))
+	o.letter = settle(o.letter, t, time.Now())
 	switch {
-	case err == nil:
+	case o.letter.State == outbox.Sent:
 		return o.confirm()
-	case o.earlier.State == outbox.Waiting && transport.FailureIn(err).Verdict == verdict.RefusedForGood && isSameWay(o.earlier, o.letter):
-		finish(o.slot, entry{Letter: o.earlier}, outbox.GivenUp, err.Error())
-		return fmt.Errorf("%w; the letter is given up", err)
-	case o.earlier.State == outbox.Waiting && (ctx.Err() != nil || o.noOutbox || cli.ExitCode(err) != cli.ExitLater):
-		return stillWaits(err)
-	case ctx.Err() != nil && o.unkept != nil:
-		return fmt.Errorf("%w; the letter may have arrived, so a repeat may show it twice: %v", err, o.unkept)
-	case ctx.Err() != nil:
-		return fmt.Errorf("%w; the letter may not have arrived: repeat the command to send it, and it is shown once", err)
-	case cli.ExitCode(err) == cli.ExitLater && o.noOutbox:
-		return fmt.Errorf("%w; the letter is not put into the outbox, so send it again later", err)
-	case cli.ExitCode(err) == cli.ExitLater:
-		o.letter.State = outbox.Waiting
-		o.letter.Reason = err.Error()
-		o.letter.NextTry = nextTry(o.letter.Since, len(o.envelope), err, time.Now())
-		o.save()
-		if o.earlier.State == outbox.Waiting {
-			return stillWaits(err)
+	case hasWaited:
+		return o.concludeRepeat(t)
+	case o.letter.State == outbox.Started && o.unkept != nil:
+		return fmt.Errorf("%w; the letter may have arrived, so a repeat may show it twice: %v", t.err, o.unkept)
+	case o.letter.State == outbox.Started:
+		return fmt.Errorf("%w; the letter may not have arrived: repeat the command to send it, and it is shown once", t.err)
+	case o.letter.State == outbox.GivenUp:
+		if o.earlier.State == "" {
+			o.forget()
 		}
-		if o.unkept != nil {
-			return notKept(err, o.unkept)
-		}
-		o.unsent().Forget() // there is rarely one, and it expires by itself
-		return fmt.Errorf("%w; the letter waits in the outbox for seven days, and each send and read tries it again", err)
-	case o.earlier.State == "":
-		o.forget()
+		return t.err
+	case o.noOutbox:
+		return fmt.Errorf("%w; the letter is not put into the outbox, so send it again later", t.err)
 	}
-	return err
+	o.save()
+	if o.unkept != nil {
+		return notKept(t.err, o.unkept)
+	}
+	o.unsent().Forget() // there is rarely one, and it expires by itself
+	return fmt.Errorf("%w; the letter waits in the outbox for seven days, and each send and read tries it again", t.err)
+}
+
+// concludeRepeat is conclude for a failed repeat of a letter that waits. The letter takes over other options only if a first
+// send with them would have left it in the outbox.
+func (o *outgoing) concludeRepeat(t try) error {
+	if o.letter.State == outbox.GivenUp {
+		finish(o.slot, entry{Letter: o.earlier}, o.letter)
+		return fmt.Errorf("%w; the letter is given up", t.err)
+	}
+	keepsWay := t.otherWay && (o.noOutbox || cli.ExitCode(t.err) != cli.ExitLater)
+	if !t.interrupted && !keepsWay && o.envelope != nil {
+		o.save() // after a failure, the letter waits as it did
+	}
+	return fmt.Errorf("%w; the letter still waits in the outbox, as it did before", t.err)
 }
 
 // confirm says that the letter has arrived, and only then forgets it: a closed terminal leaves it for a repeat.
@@ -253,10 +268,6 @@ func (o *outgoing) forget() {
 	if err := o.slot.Remove(); err != nil {
 		cli.Warn("the letter stays in the outbox, so the same text would count as a retry of it: %v", err)
 	}
-}
-
-func stillWaits(err error) error {
-	return fmt.Errorf("%w; the letter still waits in the outbox, as it did before", err)
 }
 
 // notKept adds to the error of a try that nothing will try again.

@@ -28,6 +28,7 @@ type answer struct {
 type standIn struct {
 	*httptest.Server
 	answer atomic.Value
+	limit  atomic.Int64 // if it is not 0, larger bodies get proxyLimit
 
 	mu     sync.Mutex // guards posted
 	posted []int64    // the sizes of the bodies
@@ -51,6 +52,9 @@ func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.posted = append(s.posted, size)
 	s.mu.Unlock()
 	a := s.answer.Load().(answer)
+	if limit := s.limit.Load(); limit > 0 && size > limit {
+		a = proxyLimit
+	}
 	if name, value, ok := strings.Cut(a.header, ": "); ok {
 		w.Header().Set(name, value)
 	}

@@ -20,8 +20,8 @@ type Retrier struct {
 	offline      bool
 	// until, if it is not zero, is the time after which a try does not begin if it has had to wait for a failed one.
 	until time.Time
-	// pausesSilent makes a letter pause whose try has held up the command.
-	pausesSilent bool
+	// follows means that the tries run beside read --follow, and hold up no command.
+	follows bool
 }
 
 // NewRetrier returns the Retrier for the outbox that the flags name.

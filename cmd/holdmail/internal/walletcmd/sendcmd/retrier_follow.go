@@ -47,6 +47,7 @@ func (p Retrier) Follow(ctx context.Context) {
 		plan *schedule
 		delay
 	}
+	p.follows = true
 	var running sync.WaitGroup
 	defer running.Wait()
 	results := make(chan result, maxQueues)

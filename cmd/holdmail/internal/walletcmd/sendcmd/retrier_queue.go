@@ -3,7 +3,6 @@ package sendcmd
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,7 +16,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
-	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // maxQueues is how many queues are tried at the same time. Each has a letter in memory.
@@ -74,7 +72,6 @@ func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	cli.WarnEach(notes)
 	var running sync.WaitGroup
 	turns := make(chan struct{}, maxQueues)
-	p.pausesSilent = true
 	for i, q := range queues {
 		turns <- struct{}{}
 		running.Go(func() {
@@ -98,7 +95,7 @@ func (p Retrier) sort(chosen func(outbox.Letter) bool) (queues []queue, notes []
 		case e.err != nil:
 			notes = append(notes, p.damageText(e))
 		case e.IsForgotten():
-			err := withSlot(e, func(slot *outbox.Slot, _ []byte) error { return slot.Remove() })
+			err := withSlot(e, func(slot *outbox.Slot, _ outbox.Letter, _ []byte) error { return slot.Remove() })
 			if err != nil && !errors.Is(err, outbox.ErrBusy) {
 				notes = append(notes, fmt.Sprintf("%s has expired, and cannot be removed from the outbox: %v", e, err))
 			}
@@ -125,9 +122,9 @@ func isInterrupted(e entry) bool {
 	return err == nil && l.State == outbox.Started
 }
 
-// withSlot calls f with the slot of an entry, unless another command has changed the entry. While another command is
+// withSlot calls f with the slot of an entry and its content, unless another command has changed the entry. While another command is
 // at work on it, the error is outbox.ErrBusy, marked as temporary.
-func withSlot(e entry, f func(slot *outbox.Slot, envelope []byte) error) error {
+func withSlot(e entry, f func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error) error {
 	slot, err := e.box.Lock(e.ID)
 	if errors.Is(err, outbox.ErrBusy) {
 		return cli.Temporary(err)
@@ -145,7 +142,7 @@ func withSlot(e entry, f func(slot *outbox.Slot, envelope []byte) error) error {
 	case l.State != e.State || l.Draft != e.Draft || !l.Since.Equal(e.Since):
 		return nil
 	}
-	return f(slot, envelope)
+	return f(slot, l, envelope)
 }
 
 // tryQueue tries the letters in their order, and returns those that still wait. A letter behind an obstacle is not
@@ -154,10 +151,11 @@ func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 	for _, e := range q {
 		if obstacle, found := left.obstacleOf(e); found {
 			e.why = obstacle.why
-		} else if len(left) > 0 && p.isLate() {
+			e.TooLarge = e.TooLarge || obstacle.TooLarge // it is at least as large
+		} else if left.delaysAll() && p.isLate() {
 			e.why = cli.Temporary(errLate)
 		} else {
-			e.why = p.takeTurn(ctx, e)
+			e = p.takeTurn(ctx, e)
 		}
 		if e.why != nil {
 			left = append(left, e)
@@ -168,28 +166,35 @@ func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 
 func (p Retrier) isLate() bool { return !p.until.IsZero() && time.Now().After(p.until) }
 
-// takeTurn tries a letter if it is due, and gives it up if that was its last try. It returns an error if the letter waits on.
-func (p Retrier) takeTurn(ctx context.Context, e entry) error {
-	if err := cmp.Or(ctx.Err(), p.heldBack(e.Letter), checkPause(e.Letter, time.Now())); err != nil {
-		return err
+// takeTurn tries a letter if it is due. It returns the entry with an error in why if the letter waits on.
+func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
+	if e.why = cmp.Or(ctx.Err(), p.heldBack(e.Letter), checkPause(e.Letter, time.Now())); e.why != nil {
+		return e
 	}
-	return withSlot(e, func(slot *outbox.Slot, envelope []byte) error {
-		err := p.tryLetter(ctx, slot, e, envelope)
-		if !e.IsExpired() || !isFailedTry(ctx, err) {
-			return err
+	e.why = withSlot(e, func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error {
+		l := e.Letter
+		envelope, t := p.tryLetter(ctx, slot, &l, envelope)
+		t.interrupted = ctx.Err() != nil
+		if p.follows {
+			t.held = 0
 		}
-		giveUp(slot, e, fmt.Sprintf("it has waited for seven days, and its last try has failed: %v", err))
-		return nil
+		l = settle(l, t, time.Now())
+		switch l.State {
+		case outbox.Sent:
+			cli.Tell("%s has been sent from the outbox", e)
+			finish(slot, e, l)
+			return nil
+		case outbox.GivenUp:
+			giveUp(slot, e, l)
+			return nil
+		}
+		if !l.NextTry.Equal(saved.NextTry) || l.TooLarge && !saved.TooLarge {
+			slot.Save(l, envelope) // a failure only costs another upload
+		}
+		e.TooLarge = l.TooLarge
+		return t.err
 	})
-}
-
-// isFailedTry reports whether an error of tryLetter may end a letter whose time is over. A certificate that is not valid
-// now does not: a wrong clock causes both.
-func isFailedTry(ctx context.Context, err error) bool {
-	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
-		return false
-	}
-	return err != nil && err != errNoSender && ctx.Err() == nil
+	return e
 }
 
 // heldBack returns an error if a try would reveal more than the first one has, or more than the present command allows.
@@ -220,65 +225,60 @@ func isForNeighbour(l outbox.Letter) bool {
 	return len(called) > 0 && !slices.ContainsFunc(called, func(address string) bool { return !transport.IsDirect(address) })
 }
 
-// tryLetter tries once. It returns an error if the letter is to wait on.
-func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, e entry, envelope []byte) error {
-	c := newLetterSender(ctx, e.Way, p.sender(e.Identity))
-	if c.Identity == nil && e.Identity != "" {
-		return errNoSender
+// tryLetter tries once, and returns the envelope that the slot has afterwards. It updates l if it encrypts a draft.
+func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l *outbox.Letter, envelope []byte) ([]byte, try) {
+	start := time.Now()
+	c := newLetterSender(ctx, l.Way, p.sender(l.Identity))
+	if c.Identity == nil && l.Identity != "" {
+		return envelope, try{err: errNoSender}
 	}
-	if e.NoFallback {
+	if l.NoFallback {
 		c.Fallback = ""
 	}
-	party, err := c.party(e.To)
-	if err != nil { // only the recipient's relay can refuse a letter
-		return err
+	var t try
+	party, err := c.party(l.To)
+	if err == nil && l.Draft {
+		envelope, err = c.finishDraft(slot, l, envelope, party)
 	}
-	if e.Draft {
-		if envelope, err = c.reseal(envelope, party); err != nil {
-			return err
-		}
-		e.Draft = false
-		e.Keys = keysOf(party)
-		if err := slot.Save(e.Letter, envelope); err != nil {
-			return err
-		}
-	}
-	if !hasKeys(party, e.Keys) {
-		giveUp(slot, e, "the recipient has changed their keys, and could not open it")
-		return nil
-	}
-	start := time.Now()
-	err = c.deliver(ctx, party, envelope)
 	switch {
-	case err == nil:
-		cli.Tell("%s has been sent from the outbox", e)
-		finish(slot, e, outbox.Sent, "")
-	case transport.FailureIn(err).Verdict == verdict.RefusedForGood:
-		giveUp(slot, e, err.Error())
+	case err != nil:
+		t.err = err
+	case !hasKeys(party, l.Keys):
+		t.err = errNewKeys
 	default:
-		e.NextTry = nextTry(e.Since, len(envelope), err, time.Now())
-		if p.pausesSilent && e.NextTry.IsZero() && ctx.Err() == nil {
-			e.NextTry = nextTryAfterSilence(e.Since, start, time.Now())
-		}
-		if !e.NextTry.IsZero() {
-			slot.Save(e.Letter, envelope) // a failure only costs another upload
-		}
-		return err
+		t = c.deliver(ctx, party, envelope)
 	}
-	return nil
+	t.held = time.Since(start) // with the lookups
+	return envelope, t
+}
+
+// finishDraft encrypts a sealed draft for its recipient, saves it, and updates l. It returns the envelope that the slot has
+// afterwards, also with an error.
+func (c letterSender) finishDraft(slot *outbox.Slot, l *outbox.Letter, sealed []byte, to did.Party) ([]byte, error) {
+	envelope, err := c.reseal(sealed, to)
+	if err != nil {
+		return sealed, err
+	}
+	finished := *l
+	finished.Draft, finished.Keys, finished.Size = false, keysOf(to), int64(len(envelope))
+	if err := slot.Save(finished, envelope); err != nil {
+		return sealed, err
+	}
+	*l = finished
+	return envelope, nil
 }
 
 // giveUp drops the envelope only once the sender is told, so that a failure can repeat the news but not lose it.
-func giveUp(slot *outbox.Slot, e entry, reason string) {
-	if cli.WarnEach([]string{fmt.Sprintf("%s is given up, and may not have arrived: %s", e, reason)}) == nil {
-		finish(slot, e, outbox.GivenUp, reason)
+func giveUp(slot *outbox.Slot, e entry, givenUp outbox.Letter) {
+	if cli.WarnEach([]string{fmt.Sprintf("%s is given up, and may not have arrived: %s", e, givenUp.Reason)}) == nil {
+		finish(slot, e, givenUp)
 	}
 }
 
-func finish(slot *outbox.Slot, e entry, state outbox.State, reason string) {
-	ended := outbox.Letter{State: state, Since: time.Now(), Identity: e.Identity, To: e.To, Name: e.Name, Reason: reason}
-	err := slot.Save(ended, nil)
-	if err != nil && state == outbox.GivenUp { // the sender has been told, and a removal needs no room
+// finish replaces an entry with the record of its end.
+func finish(slot *outbox.Slot, e entry, end outbox.Letter) {
+	err := slot.Save(end, nil)
+	if err != nil && end.State == outbox.GivenUp { // the sender has been told, and a removal needs no room
 		err = slot.Remove()
 	}
 	if err != nil {

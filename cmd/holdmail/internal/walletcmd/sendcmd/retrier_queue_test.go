@@ -122,7 +122,7 @@ func TestALetterThatAnotherCommandHasChangedIsLeftAlone(t *testing.T) {
 		edit(&l)
 		putLetter(t, p, l)
 		got := false
-		err := withSlot(listed, func(*outbox.Slot, []byte) error { got = true; return nil })
+		err := withSlot(listed, func(*outbox.Slot, outbox.Letter, []byte) error { got = true; return nil })
 		if want := change == "nothing"; got != want || err != nil {
 			t.Errorf("%s has changed: tried = %v, %v; want %v", change, got, err, want)
 		}
@@ -144,7 +144,7 @@ func TestSendSaysThatALetterWaitsOnlyIfItIsSaved(t *testing.T) {
 			letterSender: letterSender{way: outbox.Way{Anonymous: true}}, mail: inbox.Inbox(p.mail), slot: slot,
 			letter: outbox.Letter{State: outbox.Started, Since: time.Now(), To: "did:x:bob"}, envelope: []byte("{}"),
 		}
-		wallettest.WantError(t, o.settle(t.Context(), cli.Temporary(errors.New("the relay is off"))), want)
+		wallettest.WantError(t, o.conclude(t.Context(), try{err: cli.Temporary(errors.New("the relay is off"))}), want)
 		if got := statesIn(p); saves && got != outbox.Waiting {
 			t.Errorf("the letter is %q, want %q", got, outbox.Waiting)
 		}

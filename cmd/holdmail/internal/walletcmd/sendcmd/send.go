@@ -63,7 +63,9 @@ func (s Send) Run(ctx context.Context) error {
 		return err
 	}
 	o := outgoing{letterSender: c, to: to, noOutbox: s.NoOutbox}
+	start := time.Now()
 	o.party, o.unknown = c.party(to.DID)
+	o.lookupTime = time.Since(start)
 	if o.unknown != nil && (ctx.Err() != nil || cli.ExitCode(o.unknown) != cli.ExitLater) {
 		return cli.Interrupted(ctx, o.unknown)
 	}

@@ -72,6 +72,21 @@ func TestTheTableOfAnswers(t *testing.T) {
 	wallettest.WantError(t, wantFate(t, "--via an older relay", via(older), waits), "your relay got 403 Forbidden, and does not say")
 }
 
+func TestALetterThatIsTooLargeBehindTheOwnRelayHoldsUpNoSmallerOne(t *testing.T) {
+	turnTorOff(t)
+	far := newStandIn(t, relayOff)
+	own := startRelay(t, "ARCHON_DIDCOMM_TOR_PROXY="+startTor(t, far))
+	for _, via := range []string{own, ""} { // without --via, the relay stands in for Tor
+		p := penPals{newSend(t, own, onionEndpoint), far}
+		p.Via = via
+		leave(t, p.letter(9))
+		leave(t, p.letter(7))
+		p.limitTo(9)
+		p.read(t)
+		p.wantPosts(t, 9, 7)
+	}
+}
+
 // startRelay runs a relay with these settings until the test ends, and returns its URL.
 func startRelay(t *testing.T, settings ...string) string {
 	t.Helper()

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -40,20 +41,44 @@ func TestOnlyALargeLetterThatIsRefusedForNowPauses(t *testing.T) {
 
 func TestThePauseGrowsWithTheWait(t *testing.T) {
 	now := time.Now()
-	for _, tt := range []struct{ waited, asked, want time.Duration }{
-		{0, 0, time.Minute},
-		{0, 5 * time.Second, 5 * time.Second},
-		{time.Hour, time.Minute, 30 * time.Minute},
-		{0, 1000 * time.Hour, time.Hour},
-		{72 * time.Hour, 0, 4 * time.Hour},
+	refused := func(asked time.Duration) error {
+		return transport.Failure{Verdict: verdict.RefusedForNow, Wait: asked}
+	}
+	silent := errors.New("no answer")
+	for _, tt := range []struct {
+		err                error
+		waited, held, want time.Duration
+	}{
+		{refused(0), 0, 0, time.Minute},
+		{refused(5 * time.Second), 0, 0, 5 * time.Second},
+		{refused(time.Minute), time.Hour, 0, 30 * time.Minute},
+		{refused(1000 * time.Hour), 0, 0, time.Hour},
+		{refused(0), 72 * time.Hour, time.Minute, 4 * time.Hour},
+		{refused(0), 0, time.Minute, 5 * time.Minute},
+		{silent, time.Hour, 19 * time.Second, 0},
+		{silent, time.Minute, time.Minute, 5 * time.Minute},
+		{silent, time.Hour, time.Minute, 30 * time.Minute},
+		{silent, 72 * time.Hour, time.Minute, time.Hour},
 	} {
-		if got := nextTry(now.Add(-tt.waited), largeLetter, transport.Failure{Verdict: verdict.RefusedForNow, Wait: tt.asked}, now).Sub(now); got != tt.want {
-			t.Errorf("after %v, and asked for %v, the pause is %v, want %v", tt.waited, tt.asked, got, tt.want)
+		l := settle(outbox.Letter{State: outbox.Waiting, Since: now.Add(-tt.waited), Size: largeLetter}, try{err: tt.err, held: tt.held}, now)
+		if got := max(l.NextTry.Sub(now), 0); got != tt.want {
+			t.Errorf("after %v, a try of %v that has asked for %v gives a pause of %v, want %v", tt.waited, tt.held, transport.FailureIn(tt.err).Wait, got, tt.want)
 		}
 	}
-	if got := nextTry(now, largeLetter, errors.New("no route"), now); !got.IsZero() {
-		t.Errorf("an outage gives a pause until %v", got)
-	}
+}
+
+func TestASlowLookupPausesTheLetterOfASend(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	s := p.letter(1)
+	to, _ := s.recipient()
+	c, err := s.letterSender(t.Context(), to)
+	wallettest.WantError(t, err, "")
+	o := outgoing{letterSender: c, to: to, draft: draft{text: "hello"}, mail: inbox.Inbox(s.Mail), lookupTime: longSilence}
+	o.party, o.unknown = c.party(to.DID)
+	wallettest.WantTemporary(t, o.send(t.Context(), p.retrier()), true)
+	p.theirs.takePosts()
+	p.read(t)
+	p.wantPosts(t)
 }
 
 func TestAPauseEnds(t *testing.T) {
