@@ -3,8 +3,6 @@
 package e2e
 
 import (
-	"crypto/ed25519"
-	"encoding/hex"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -32,14 +30,6 @@ func (o payloadOwner) putCorp(t *testing.T, r *relay, constraints extra, control
 	q["nonce"] = fmt.Sprint(decoded[struct{ Nonce int }](t, r.postJSON(t, "/personas/corp/named/prepare", q)).Nonce)
 	q["signature"] = o.sign([]byte(jsonText(q)))
 	wantType(t, r.send(t, request{Method: http.MethodPut, Path: "/personas/corp/named", Body: jsonText(q)}), http.StatusAccepted)
-}
-
-// relayProof returns the members of a fresh proof with the key of o.
-func (o payloadOwner) relayProof(t *testing.T, r *relay) extra {
-	t.Helper()
-	challenge, audience := r.boundChallenge(t, wallet{DID: o.DID})
-	signature := ed25519.Sign(o.key, []byte("holdmail pickup\n"+audience+"\n"+challenge))
-	return extra{"did": o.DID, "challenge": challenge, "audience": audience, "signature": hex.EncodeToString(signature)}
 }
 
 func (o payloadOwner) callPolicy(t *testing.T, r *relay, method string, s scope, members extra) answer {
