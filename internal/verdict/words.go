@@ -81,7 +81,7 @@ func (r refusal) isOpenPayloads() bool {
 	}
 	codes := []string{
 		"invalid_json", "invalid_envelope", "invalid_target", "recipient_not_found", "message_conflict", "chunk_conflict",
-		"payload_too_large", "unsupported_media_type", "no_delivery_route",
+		"payload_too_large", "unsupported_media_type", "no_delivery_route", "did_not_found", "did_deactivated",
 	}
 	return slices.Contains(codes, r.Code) || r.Message != nil && strings.HasPrefix(string(r.Details), "{")
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/holdmail/holdmail/internal/verdict/verdicttest"
 )
 
@@ -38,27 +40,35 @@ func TestPoliciesAndOpenPayloadFollowTheTableOfAnswers(t *testing.T) {
 	r.Env = append(r.Env, "HOLDMAIL_PUBLIC_URL="+r.URL)
 	r.start(t)
 
+	check := func(t *testing.T, row int, a verdicttest.Answer) {
+		target := fmt.Sprintf("http://%s/%d", unservedOnionName, row)
+		for _, kind := range []string{"Store", "Forward"} {
+			ann := newWallet(t)
+			r.setRules(t, ann, ofDID(ann), 1, routeTo(kind, target))
+			wantDeposit(t, r, envelope(700, "hello", ann), http.StatusOK)
+			r.wantFirstTry(t, kind, a.Want.Ends(), func() extra { return r.boundProof(t, ann) })
+		}
+		for i, kind := range []string{"Store", "Forward", "Forward"} {
+			eve, to := withCacheAt(t, r), extra{}
+			if i == 2 { // the next relay is first asked whose alias this is
+				to["to"] = fmt.Sprint("eve", row)
+				eve.change(t, r, "add_alias", extra{"alias": to["to"]})
+			}
+			eve.setRules(t, r, routeTo(kind, target))
+			r.mustRelay(t, "accepted", eve.envelope(100, to))
+			r.wantFirstTry(t, fmt.Sprint("OpenPayload ", kind, to), a.Want.Ends(), func() extra { return eve.relayProof(t, r) })
+		}
+	}
+	// OpenPayload answers only after it has waited for the target, so the rows run at the same time.
+	var rows errgroup.Group
+	rows.SetLimit(12)
 	for row, a := range answers {
-		t.Run(a.Name, func(t *testing.T) {
-			target := fmt.Sprintf("http://%s/%d", unservedOnionName, row)
-			for _, kind := range []string{"Store", "Forward"} {
-				ann := newWallet(t)
-				r.setRules(t, ann, ofDID(ann), 1, routeTo(kind, target))
-				wantDeposit(t, r, envelope(700, "hello", ann), http.StatusOK)
-				r.wantFirstTry(t, kind, a.Want.Ends(), func() extra { return r.boundProof(t, ann) })
-			}
-			for i, kind := range []string{"Store", "Forward", "Forward"} {
-				eve, to := withCacheAt(t, r), extra{}
-				if i == 2 { // the next relay is first asked whose alias this is
-					to["to"] = fmt.Sprint("eve", row)
-					eve.change(t, r, "add_alias", extra{"alias": to["to"]})
-				}
-				eve.setRules(t, r, routeTo(kind, target))
-				r.mustRelay(t, "accepted", eve.envelope(100, to))
-				r.wantFirstTry(t, fmt.Sprint("OpenPayload ", kind, to), a.Want.Ends(), func() extra { return eve.relayProof(t, r) })
-			}
+		rows.Go(func() error {
+			t.Run(a.Name, func(t *testing.T) { check(t, row, a) })
+			return nil
 		})
 	}
+	rows.Wait()
 }
 
 // wantFirstTry waits until the only envelope of an owner has failed at its target, and checks whether that has ended it. A

@@ -24,6 +24,9 @@ type schedule struct {
 	pause   time.Duration
 	running bool
 	told    int // how many letters the last warning has named
+
+	letters  int  // in the queue at the last look
+	tooLarge bool // the last try has left only letters that were refused for their size
 }
 
 // failed plans the next try, and reports whether the sender needs to hear of this one.
@@ -32,7 +35,19 @@ func (s *schedule) failed(d delay, now time.Time) (isNews bool) {
 	s.due = now.Round(0).Add(max(s.pause, min(d.asked, maxAskedPause)))
 	isNews = len(d.left) > s.told
 	s.told = len(d.left)
+	s.tooLarge = !d.left.delaysAll()
 	return isNews
+}
+
+// look ends the pause for a new letter, unless the last try has failed for another reason than size.
+func (s *schedule) look(q queue) {
+	if s.running {
+		return
+	}
+	if s.tooLarge && len(q) > s.letters {
+		s.due, s.pause = time.Time{}, 0
+	}
+	s.letters = len(q)
 }
 
 // isDue is also true if the clock was set back.
@@ -90,6 +105,7 @@ func plansFor(queues []queue, before map[string]*schedule) map[string]*schedule 
 		if plans[name] = before[name]; plans[name] == nil {
 			plans[name] = &schedule{}
 		}
+		plans[name].look(q)
 	}
 	return plans
 }

@@ -75,3 +75,18 @@ func TestFollowPausesLongerEachTimeAndObeysTheRelay(t *testing.T) {
 		t.Error("want a try after an hour at the latest, and when the clock is set back")
 	}
 }
+
+func TestFollowTriesANewLetterAtOnceBehindOneThatIsTooLarge(t *testing.T) {
+	for _, tooLarge := range []bool{false, true} {
+		now, one := time.Now(), queue{{Letter: outbox.Letter{To: "did:x:bob", TooLarge: tooLarge}}}
+		plans := plansFor([]queue{one}, nil)
+		s := plans["did:x:bob"]
+		s.failed(delay{left: one}, now)
+		plansFor([]queue{one}, plans)
+		before := s.isDue(now)
+		plansFor([]queue{append(one, entry{})}, plans)
+		if before || s.isDue(now) != tooLarge {
+			t.Errorf("too large = %t: due = %t, and with a new letter %t; want false and %[1]t", tooLarge, before, s.isDue(now))
+		}
+	}
+}
