@@ -60,6 +60,7 @@ func storeCallers() []fileCaller {
 			putBytes(f.T, source, f.store.last())
 			return f.fails("migrate", "--from", filepath.Dir(source), "--to", f.relay.Dir)
 		}},
+		{"doctor", toOpen | toWrite, func(f *fileTrial) string { return f.fails("doctor", "relay") }},
 		{"mail left behind", toOpen, (*fileTrial).leftBehind},
 		{"Inspect, for setup --data", 0, func(f *fileTrial) string { return f.text(bolt.Inspect(f.Context(), f.path)) }},
 		{"IsEmpty, for a take-over", 0, func(f *fileTrial) string {

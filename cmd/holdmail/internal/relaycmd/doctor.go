@@ -5,10 +5,13 @@ import (
 	"errors"
 	"io/fs"
 	"net"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
@@ -21,6 +24,8 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
+	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // Doctor finds out what is wrong with the relay on this machine, or with this home computer.
@@ -75,7 +80,36 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 	if installed.ParseVariables(loaded.Environ).Has("HOLDMAIL_DATA") {
 		stopped.Folder = c.DataFolder
 	}
-	return relayReport{found: slices.Concat(fileProblems(loaded), doctor.InFile(relay.File, doctor.Stopped(stopped)), atBoot(relay))}, nil
+	var database []doctor.Finding
+	if invalid == nil && c.Engine == "bolt" {
+		verdicts, stuck := unlessStuck("the database", func() []doctor.Finding { return checkDatabase(ctx, c.DataFolder) })
+		database = append(verdicts, stuck...)
+	}
+	if len(database) > 0 && strings.Contains(stopped.Failure, config.DatabaseName) { // the service has given the same verdict
+		stopped.Failure = ""
+	}
+	return relayReport{found: slices.Concat(fileProblems(loaded), database, doctor.InFile(relay.File, doctor.Stopped(stopped)), atBoot(relay))}, nil
+}
+
+// checkDatabase returns the verdict on the database of a relay that is not running, if there is one. No relay can start
+// meanwhile, so it gives up on a large file.
+func checkDatabase(ctx context.Context, folder string) []doctor.Finding {
+	ctx, cancel := context.WithTimeout(ctx, diskPatience/2)
+	defer cancel()
+	file := filepath.Join(folder, config.DatabaseName)
+	err := bolt.Inspect(ctx, file)
+	if err == nil {
+		err = boltfile.Judge(ctx, file, boltfile.Store, unix.Access(file, unix.W_OK))
+	}
+	found := doctor.Finding{Kind: "cannot-start", Key: "cannot-start"}
+	if v, ok := errors.AsType[*boltfile.Verdict](err); ok {
+		found.Text, found.Do = "the relay cannot use "+file+": "+v.Evidence, v.Remedy
+	} else if _, refused := errors.AsType[*bolt.Refusal](err); refused && !errors.Is(err, fs.ErrPermission) { // this user is not the relay's
+		found.Text, found.Do = err.Error(), "correct that, or restore a backup"
+	} else {
+		return nil
+	}
+	return []doctor.Finding{found}
 }
 
 // running checks the relay that has answered at a socket.
