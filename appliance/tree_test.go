@@ -19,8 +19,8 @@ const module = "github.com/holdmail/holdmail"
 // lower layers.
 func layers() [][]string {
 	return [][]string{
-		{"internal/verdict", "packaging/internal/zipfolder", "storage/filelock", "storage/internal/late", "storage/internal/redisurl", "appliance/internal/footprint", "storage/fsynctest", "storage/internal/disk", "storage/internal/disk/disktest", "cmd/holdmail/internal/disktest", "cmd/holdmail/internal/proxytest", "storage/bolt/internal/diskwatch", "appliance/internal/garbage", "appliance/internal/hang", "appliance/internal/pipetest", "appliance/internal/kinds", "appliance/internal/lazy", "cmd/holdmail/internal/lazy", "cmd/holdmail/internal/paths"},
-		{"internal/verdict/verdicttest", "ratelimit/quota", "storage/engineinfo", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookage", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/onion", "cmd/holdmail/internal/whole", "appliance/internal/retryafter", "appliance/internal/posting", "appliance/internal/earlyanswer", "cmd/holdmail/e2e/internal/poll"},
+		{"appliance/internal/verdict", "packaging/internal/zipfolder", "storage/filelock", "storage/internal/late", "storage/internal/redisurl", "appliance/internal/footprint", "storage/fsynctest", "storage/internal/disk", "storage/internal/disk/disktest", "cmd/holdmail/internal/disktest", "cmd/holdmail/internal/proxytest", "storage/bolt/internal/diskwatch", "appliance/internal/garbage", "appliance/internal/hang", "appliance/internal/pipetest", "appliance/internal/kinds", "appliance/internal/lazy", "cmd/holdmail/internal/lazy", "cmd/holdmail/internal/paths"},
+		{"ratelimit/quota", "storage/engineinfo", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookage", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/onion", "cmd/holdmail/internal/whole", "appliance/internal/retryafter", "appliance/internal/posting", "appliance/internal/earlyanswer", "cmd/holdmail/e2e/internal/poll"},
 		{"appliance/outgoing"},
 		{
 			"appliance/client/idle", "appliance/internal/runnable", "appliance/did", "appliance/internal/spelling", "appliance/torrc",
@@ -54,7 +54,7 @@ func layers() [][]string {
 		{"appliance/openpayload/relay", "appliance/internal/addresses", "appliance/internal/engine", "appliance/internal/certificates"},
 		{"appliance/api/payloads", "appliance/internal/notifications", "appliance/internal/permissions"},
 		{"appliance"},
-		{"cmd/holdmail/internal/atlogin", "cmd/holdmail/internal/installed", "cmd/holdmail/internal/walletcmd/pack", "cmd/holdmail/internal/walletcmd/contacts", "cmd/holdmail/internal/walletcmd/inbox", "cmd/holdmail/internal/walletcmd/outbox"},
+		{"cmd/holdmail/internal/verdicttest", "cmd/holdmail/internal/atlogin", "cmd/holdmail/internal/installed", "cmd/holdmail/internal/walletcmd/pack", "cmd/holdmail/internal/walletcmd/contacts", "cmd/holdmail/internal/walletcmd/inbox", "cmd/holdmail/internal/walletcmd/outbox"},
 		{"cmd/holdmail/internal/cli", "cmd/holdmail/internal/relaycli", "cmd/holdmail/internal/installed/installedtest", "cmd/holdmail/internal/recovery"},
 		{"cmd/holdmail/internal/walletcmd/transport", "cmd/holdmail/internal/walletcmd/letter", "cmd/holdmail/internal/walletcmd/wallettest"},
 		{"cmd/holdmail/internal/walletcmd/wallet"},

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/resolve"
-	"github.com/holdmail/holdmail/internal/verdict"
 	"github.com/holdmail/holdmail/storage"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/earlyanswer"
 	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/internal/retryafter"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/outgoing"
-	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/ipaddr"
 	"github.com/holdmail/holdmail/appliance/outgoing"
-	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // unreachable is the message of every failure at a host without a public address.

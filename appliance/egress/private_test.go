@@ -19,7 +19,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/outgoing"
-	"github.com/holdmail/holdmail/internal/verdict/verdicttest"
 )
 
 const unreachable = "no relay was reached: the endpoint's host is unknown, or in a private network"
@@ -85,33 +84,6 @@ func TestFailuresAtPrivateAddressesLookTheSame(t *testing.T) {
 	c = egress.NewCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, TLS: ca.trust(), Clearnet: patient})
 	if _, err := send(t, c, answer(200, "thanks")); err != nil {
 		t.Errorf("a relay at an allowed address: %v", err)
-	}
-}
-
-func TestOnlyAnAnswerThatEndsAMessageShowsAPrivateHost(t *testing.T) {
-	ca := newAuthority(t)
-	valid := ca.issue(t, "", time.Now().Add(time.Hour))
-	o := egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, TLS: ca.trust()}
-	var g sync.WaitGroup
-	defer g.Wait()
-	for _, a := range verdicttest.Answers() {
-		to, err := egress.ParseEndpoint(serve(t, valid, a.ServeHTTP))
-		if err != nil {
-			t.Fatal(err)
-		}
-		o.Clearnet = brief
-		want := 0
-		if a.Want.Ends() {
-			o.Clearnet, want = patient, a.Status
-		}
-		c := egress.NewCourier(o)
-		accept := func(int, []byte) error { return &egress.Failure{Party: egress.Relay} }
-		g.Go(func() {
-			err := c.Send(t.Context(), to, egress.Message{Targets: []egress.Target{{Accept: accept}}, Progress: func(int) {}, Refuses: func(int) bool { return true }})
-			if f, ok := errors.AsType[*egress.Failure](err); !ok || f.Status != want || (f.Message == unreachable) != (want == 0) {
-				t.Errorf("%s: %+v, want the status %d", a.Name, f, want)
-			}
-		})
 	}
 }
 

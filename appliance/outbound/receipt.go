@@ -10,8 +10,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/mailbox"
-	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // ErrUnconfirmed means that a relay has taken an envelope, but perhaps not for the recipient that it was sent for.

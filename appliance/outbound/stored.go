@@ -8,8 +8,8 @@ import (
 	"net/http"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/mailbox"
-	"github.com/holdmail/holdmail/internal/verdict"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 

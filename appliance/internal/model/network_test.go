@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/egress"
-	"github.com/holdmail/holdmail/internal/verdict"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 )
 
 // link is the state of the way to a host.

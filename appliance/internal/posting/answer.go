@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/internal/verdict"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 )
 
 // Answer is the result of one post.

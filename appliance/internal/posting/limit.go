@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdmail/holdmail/internal/verdict"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 )
 
 // LimitHeader names the limit behind a refusal, where the body does not. The bodies are those of the reference relay.

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/holdmail/holdmail/internal/verdict"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 )
 
 // RefusedWithHeader has the status with which the other relay itself has refused a delivery. The answer lacks it

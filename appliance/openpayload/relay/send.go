@@ -12,10 +12,10 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/dispatch"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/openpayload"
 	"github.com/holdmail/holdmail/appliance/openpayload/parcel"
 	"github.com/holdmail/holdmail/appliance/outbound"
-	"github.com/holdmail/holdmail/internal/verdict"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdmail/holdmail/internal/verdict/verdicttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/verdicttest"
 )
 
 func TestPoliciesAndOpenPayloadFollowTheTableOfAnswers(t *testing.T) {

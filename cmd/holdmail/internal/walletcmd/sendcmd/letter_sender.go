@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -18,7 +19,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
-	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // letterSender packs letters and takes them to their recipients on one way, at the first try and at all later ones.
@@ -170,11 +170,11 @@ func (c letterSender) sendOn(ctx context.Context, route did.Route, to did.ID, en
 func prospect(err error) int {
 	failure, wasCalled := errors.AsType[transport.Failure](err)
 	switch {
-	case failure.Verdict == verdict.RefusedForNow:
+	case failure.Verdict == client.RefusedForNow:
 		return 4
 	case cli.ExitCode(err) == cli.ExitLater:
 		return 3
-	case wasCalled && failure.Verdict != verdict.RefusedForGood:
+	case wasCalled && failure.Verdict != client.RefusedForGood:
 		return 2
 	case wasCalled:
 		return 1

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
-	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 const (
@@ -49,7 +49,7 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	case t.interrupted:
 		return l
 	case l.State == outbox.Started && cli.ExitCode(t.err) != cli.ExitLater,
-		failure.Verdict == verdict.RefusedForGood && !t.otherWay,
+		failure.Verdict == client.RefusedForGood && !t.otherWay,
 		errors.Is(t.err, errNewKeys):
 		return ended(l, outbox.GivenUp, t.err.Error(), now)
 	case now.After(l.Until()) && !t.bySend && mayBeLast(t.err):
@@ -82,7 +82,7 @@ func mayBeLast(err error) bool {
 // pauseAfter returns how long other commands leave a letter alone after a failure, or 0. The size is in bytes.
 func pauseAfter(f transport.Failure, size int64, held, waited time.Duration) (pause time.Duration) {
 	// A relay reads all of an envelope before it finds the mailbox full.
-	if f.Verdict == verdict.RefusedForNow && size >= largeLetter {
+	if f.Verdict == client.RefusedForNow && size >= largeLetter {
 		least := minUploadPause
 		if f.Wait > 0 {
 			least = min(f.Wait, maxAskedPause)

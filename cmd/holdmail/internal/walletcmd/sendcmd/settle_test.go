@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
-	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 func TestOnlyALargeLetterThatIsRefusedForNowPauses(t *testing.T) {
@@ -42,7 +42,7 @@ func TestOnlyALargeLetterThatIsRefusedForNowPauses(t *testing.T) {
 func TestThePauseGrowsWithTheWait(t *testing.T) {
 	now := time.Now()
 	refused := func(asked time.Duration) error {
-		return transport.Failure{Verdict: verdict.RefusedForNow, Wait: asked}
+		return transport.Failure{Verdict: client.RefusedForNow, Wait: asked}
 	}
 	silent := errors.New("no answer")
 	for _, tt := range []struct {

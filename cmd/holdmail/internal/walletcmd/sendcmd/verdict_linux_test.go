@@ -15,9 +15,9 @@ import (
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
 
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/verdicttest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
-	"github.com/holdmail/holdmail/internal/verdict"
-	"github.com/holdmail/holdmail/internal/verdict/verdicttest"
 )
 
 // This test runs a relay.
@@ -40,7 +40,7 @@ func TestTheTableOfAnswers(t *testing.T) {
 		s.Via = relay
 		return s
 	}
-	fates := map[verdict.Verdict]fate{verdict.NoWord: waits, verdict.RefusedForNow: pauses, verdict.TooLarge: failsFirst, verdict.RefusedForGood: ends}
+	fates := map[client.Verdict]fate{client.NoWord: waits, client.RefusedForNow: pauses, client.TooLarge: failsFirst, client.RefusedForGood: ends}
 	for _, a := range verdicttest.Answers() {
 		t.Run(a.Name, func(t *testing.T) {
 			far.answer.Store(answer{a.Status, a.Body, a.Header})

@@ -8,7 +8,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // relay names the relay that the error of a call is about.
@@ -22,7 +21,7 @@ func (c call) relay() string {
 func (c call) theirs() string { return "the recipient's relay at " + terminal.Line(c.endpoint) }
 
 // explain returns the error of a call as a sentence for the sender.
-func (c call) explain(v verdict.Verdict) error {
+func (c call) explain(v client.Verdict) error {
 	answer, answered := errors.AsType[*client.Error](c.err)
 	switch {
 	case IsUntrusted(c.err):
@@ -31,9 +30,9 @@ func (c call) explain(v verdict.Verdict) error {
 		return fmt.Errorf("%s cannot be reached: %w", c.relay(), c.err)
 	case isTooLarge(answer):
 		return fmt.Errorf("the message is too large for %s: encrypted, it is %d bytes; %s", c.relay(), c.size.posted, c.size.whatFits(answer))
-	case v == verdict.RefusedForGood:
+	case v == client.RefusedForGood:
 		return fmt.Errorf("%s refused the message (%s)", c.relay(), quote(answer))
-	case v == verdict.RefusedForNow || client.Temporary(answer):
+	case v == client.RefusedForNow || client.Temporary(answer):
 		return c.explainDelay(answer)
 	case c.byExit && c.via == "" && answer.Status == http.StatusForbidden:
 		return fmt.Errorf("%s cannot be reached: the answer (%s) may be from a proxy in front of it that refuses Tor; %s", c.relay(), quote(answer), cli.AllowDirect)

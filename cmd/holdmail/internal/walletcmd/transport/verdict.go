@@ -9,13 +9,12 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/internal/verdict"
 )
 
 // Failure is the error of a try that has not stored the envelope. It is marked as temporary unless a first send fails with it.
 type Failure struct {
 	error
-	Verdict  verdict.Verdict
+	Verdict  client.Verdict
 	Wait     time.Duration // before the next try; 0 if the answer does not say
 	TooLarge bool          // a relay or a proxy has refused the size, which says nothing about a smaller envelope
 }
@@ -54,7 +53,7 @@ func (c call) result() error {
 	}
 	f := Failure{TooLarge: isTooLarge(c.err)}
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
-		f.Verdict = verdict.Of(answer.Status, answer.ByRelay, answer.RetryAfter)
+		f.Verdict = answer.Verdict()
 		if !f.TooLarge { // smaller letters would wait too
 			f.Wait = answer.RetryAfter
 		}
