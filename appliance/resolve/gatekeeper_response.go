@@ -2,6 +2,7 @@ package resolve
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -23,6 +24,12 @@ type response struct {
 // errOtherDID means that a Gatekeeper did not answer with the document that it was asked for.
 var errOtherDID = fmt.Errorf("%w: the Gatekeeper's document belongs to another DID", ErrNotFound)
 
+// noNode is the error of a relay that has no node, and so knows nothing about any DID.
+type noNode struct{ error }
+
+// Unwrap adds errors.ErrUnsupported, by which a caller knows that it must ask elsewhere.
+func (e noNode) Unwrap() []error { return []error{e.error, errors.ErrUnsupported} }
+
 // parseResponse returns the text of the document in a Gatekeeper's response. It returns
 // ErrNotFound only if the response says explicitly that the DID does not exist. If the
 // Gatekeeper's URL is wrong or the Gatekeeper is broken, a wallet must not be told that
@@ -41,7 +48,7 @@ func parseResponse(status int, body []byte) ([]byte, error) {
 	case r.Resolution.Error == "internalError":
 		return nil, fmt.Errorf("%w: the Gatekeeper reports an internal error", ErrUnreachable)
 	case r.Error == "no such call":
-		return nil, fmt.Errorf("%w: a relay answers in the place of the Gatekeeper (%d)", ErrUnreachable, status)
+		return nil, noNode{fmt.Errorf("%w: a relay answers in the place of the Gatekeeper (%d)", ErrUnreachable, status)}
 	case r.Resolution.Error != "", status != http.StatusOK && r.Error != "":
 		return nil, fmt.Errorf("%w: according to the Gatekeeper (%d)", ErrNotFound, status)
 	case status != http.StatusOK, r.Document == nil, string(r.Document) == "null":

@@ -22,7 +22,7 @@ type Parties struct {
 }
 
 // Party returns the keys and routes of id. Its errors are ErrNotAsked, ErrNotFound, ErrUnreachable, and the errors of
-// did.ID.Party for a damaged DID.
+// did.ID.Party for a damaged DID. ErrUnreachable comes with errors.ErrUnsupported if the Gatekeeper is a relay without a node.
 func (p Parties) Party(ctx context.Context, id did.ID) (did.Party, error) {
 	party, err := id.Party()
 	if !errors.Is(err, did.ErrElsewhere) {

@@ -2,6 +2,7 @@ package resolve_test
 
 import (
 	"errors"
+	"net/http"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -30,6 +31,16 @@ func TestPartiesAskOnlyWhereTheyMay(t *testing.T) {
 		key, _ := p.AgreementKey(string(tt.id) + "#k")
 		if !errors.Is(err, tt.want) || (key.Key != nil && len(p.Routes) == 1) != (tt.want == nil) {
 			t.Errorf("%s: %+v, %v; want the error %v", tt.id, p, err, tt.want)
+		}
+	}
+}
+
+func TestARelayWithoutANodeIsToldFromAnOutage(t *testing.T) {
+	for body, want := range map[string]bool{`{"error":"no such call"}`: true, "<html>": false} {
+		g := newGatekeeper(t, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, http.StatusNotFound) })
+		_, err := resolve.Parties{Gatekeeper: g}.Party(t.Context(), "did:cid:ann")
+		if !errors.Is(err, resolve.ErrUnreachable) || errors.Is(err, errors.ErrUnsupported) != want {
+			t.Errorf("after %s, the error is %v; want ErrUnreachable, and ErrUnsupported = %t", body, err, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,14 +40,23 @@ func (d Directory) Party(ctx context.Context, id did.ID) (did.Party, error) {
 	if !errors.Is(err, resolve.ErrNotAsked) {
 		return party, err
 	}
-	err = fmt.Errorf("a did:%s needs a Gatekeeper: name one with --gatekeeper", id.Method())
+	var failed error
 	for _, address := range d.gatekeepers() {
 		if party, err = d.ask(ctx, address, id); err == nil {
 			return party, nil
 		}
-		err = fmt.Errorf("%w, according to %s: --gatekeeper names another", err, address)
+		failed = decisive(failed, fmt.Errorf("%w, according to %s: --gatekeeper names another", err, address))
 	}
-	return party, err
+	return party, cmp.Or(failed, fmt.Errorf("a did:%s needs a Gatekeeper: name one with --gatekeeper", id.Method()))
+}
+
+// decisive returns the error that says whether a lookup may work later. That is the first, unless it is nil or from a
+// relay without a node: the second Gatekeeper is only a guess.
+func decisive(first, second error) error {
+	if first == nil || errors.Is(first, errors.ErrUnsupported) {
+		return second
+	}
+	return first
 }
 
 // gatekeepers returns the URLs to ask, in order.

@@ -1,0 +1,25 @@
+package transport
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/resolve"
+)
+
+func TestTheFirstNodeSaysWhetherALookupMayWorkLater(t *testing.T) {
+	down, unknown := resolve.ErrUnreachable, resolve.ErrNotFound
+	noNode := fmt.Errorf("%w: %w", resolve.ErrUnreachable, errors.ErrUnsupported)
+	for _, tt := range []struct{ first, second, want error }{
+		{nil, down, down},
+		{unknown, down, unknown},
+		{down, unknown, down},
+		{noNode, down, down},
+		{noNode, unknown, unknown},
+	} {
+		if got := decisive(tt.first, tt.second); got != tt.want {
+			t.Errorf("of %v and %v, %v counts; want %v", tt.first, tt.second, got, tt.want)
+		}
+	}
+}
