@@ -143,5 +143,5 @@ func (d Directory) Get(ctx context.Context, from egress.Endpoint, mediaTypes str
 // MayWorkLater reports whether another call of Party may succeed after err.
 func MayWorkLater(err error) bool {
 	_, isForbidden := errors.AsType[forbidden](err)
-	return errors.Is(err, resolve.ErrUnreachable) && !isForbidden
+	return errors.Is(err, resolve.ErrUnreachable) && !isForbidden && !errors.Is(err, errors.ErrUnsupported) // no relay gets a node by waiting
 }

@@ -23,3 +23,9 @@ func TestTheFirstNodeSaysWhetherALookupMayWorkLater(t *testing.T) {
 		}
 	}
 }
+
+func TestNoLetterWaitsForARelayWithoutANode(t *testing.T) {
+	if noNode := fmt.Errorf("%w: %w", resolve.ErrUnreachable, errors.ErrUnsupported); MayWorkLater(noNode) || !MayWorkLater(resolve.ErrUnreachable) {
+		t.Errorf("a later lookup may work without a node: %t, and after an outage: %t; want only the latter", MayWorkLater(noNode), MayWorkLater(resolve.ErrUnreachable))
+	}
+}
