@@ -2,10 +2,12 @@ package migration
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
+	"strconv"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/table"
@@ -19,12 +21,18 @@ var ErrReturning = errors.New("the source has copies of mail or webhook deliveri
 // Unlike the engine's marks on copied mail, it is also in a backup.
 func recordKey(from storage.Origin) string { return fmt.Sprintf("%smigrated/%x", table.Local, from[:]) }
 
+// newTrace returns a value for the row, by which a relay tells one migration from the next.
+func newTrace() []byte { return strconv.AppendQuote(nil, rand.Text()) }
+
+// movedKey returns the key of the row that replaces that of recordKey when the origin has given up the originals.
+func movedKey(from storage.Origin) string { return recordKey(from) + ".moved" }
+
 // record must be called before the first thing is copied.
 func (c *copier) record(ctx context.Context) error {
 	if c.recorded {
 		return nil
 	}
-	err := c.To.Table.Change(ctx, storage.RowChange{Set: []storage.Row{{Key: recordKey(c.from), Value: []byte("true")}}})
+	err := c.To.Table.Change(ctx, storage.RowChange{Set: []storage.Row{{Key: recordKey(c.from), Value: newTrace()}}})
 	c.recorded = err == nil
 	return err
 }

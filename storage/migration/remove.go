@@ -52,7 +52,8 @@ func (m *Migration) RemoveSource(ctx context.Context, source Remover) (left int6
 	if err := m.To.Mail.EndRemoval(ctx, from); err != nil {
 		return left, err
 	}
-	return max(left, late), m.To.Table.Change(ctx, storage.RowChange{Set: []storage.Row{{Key: recordKey(from)}}, Frees: true})
+	moved := []storage.Row{{Key: recordKey(from)}, {Key: movedKey(from), Value: newTrace()}}
+	return max(left, late), m.To.Table.Change(ctx, storage.RowChange{Set: moved, Frees: true})
 }
 
 // maxClears is how often clear tries while the source changes.

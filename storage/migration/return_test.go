@@ -117,8 +117,8 @@ func TestAnInterruptedRemovalLosesNoDelivery(t *testing.T) {
 	}
 	move(t, from, to)
 	to.wantDeliveries(t, id)
-	if rows, err := to.Table.Range(t.Context(), table.Local, "$", 10); len(rows) > 0 || err != nil {
-		t.Errorf("the target still has the rows %q, %v", rows, err)
+	if rows, err := to.Table.Range(t.Context(), table.Local, "$", 10); len(rows) != 1 || !strings.HasSuffix(rows[0].Key, ".moved") || err != nil {
+		t.Errorf("the target has the rows %q, %v; want only the trace of the move", rows, err)
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 )
 
 // RecordKey returns the key of the row that a store has once a migration has copied anything to it from an origin.
+//
+// After RemoveSource, a row whose key begins with this one takes its place.
 func RecordKey(from storage.Origin) string { return recordKey(from) }
 
 // Uncopied returns those of the records of an origin that no migration has copied to a store. It needs no Hooks of that store.

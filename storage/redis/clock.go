@@ -38,6 +38,9 @@ func (s *Store) begin(c redis.Conn) error {
 	if err != nil {
 		return err
 	}
+	if created := r.number(2); created != 0 {
+		s.created.Store(created)
+	}
 	return s.restore(c, r.text(0), r.number(1) == 1)
 }
 

@@ -23,22 +23,22 @@ func (s *Store) Transfer() *Transfer { return &Transfer{s} }
 
 // Origin identifies this store.
 func (t *Transfer) Origin(ctx context.Context) (o storage.Origin, err error) {
-	o, _, err = t.Identify(ctx)
+	o, _, _, err = t.Identify(ctx)
 	return o, err
 }
 
 // Identify returns the origin, and when the store was begun, by the clock of its server. A backup has the same time. The time
-// is zero for a store of an older version.
-func (t *Transfer) Identify(ctx context.Context) (o storage.Origin, created time.Time, err error) {
+// is zero for a store of an older version. own means that this Store has begun it, whatever that clock said.
+func (t *Transfer) Identify(ctx context.Context) (o storage.Origin, created time.Time, own bool, err error) {
 	r, err := t.store.call(ctx, "origin")
 	if err != nil {
-		return o, created, fmt.Errorf("identifying the store: %w", err)
+		return o, created, false, fmt.Errorf("identifying the store: %w", err)
 	}
 	if millis := r.number(1); millis != 0 {
 		created = time.UnixMilli(millis).UTC()
 	}
 	_, err = hex.Decode(o[:], r.bytes(0))
-	return o, created, err
+	return o, created, !created.IsZero() && created.UnixMilli() == t.store.created.Load(), err
 }
 
 // eachKey calls fn for all keys that match a pattern, some of them perhaps twice. They have the type kind, unless that is "".

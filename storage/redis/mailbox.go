@@ -68,10 +68,14 @@ func (s *Store) reserveCopies(ctx context.Context, envelopes []storage.Envelope)
 		size += 2 * int64(len(e.Body))
 	}
 	size = min(size, s.opts.CopyBytes)
-	limited, cancel := context.WithTimeout(ctx, callTimeout)
+	wait := callTimeout
+	if len(s.lateWrites.places) > 0 && (s.down.Load() || s.shortfall() != nil) {
+		wait = refusalDelay / 10 // late writes keep their share until the server is back
+	}
+	limited, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	if err := s.copies.Acquire(limited, size); err != nil {
-		return nil, cmp.Or(ctx.Err(), fmt.Errorf("%w: too many deposits wait for it", storage.ErrUnavailable))
+		return nil, cmp.Or(ctx.Err(), s.shortfall(), fmt.Errorf("%w: too many deposits wait for it", storage.ErrUnavailable))
 	}
 	return func() { s.copies.Release(size) }, nil
 }

@@ -62,6 +62,7 @@ type Store struct {
 	deliveries ids.Deliveries
 	copies     *semaphore.Weighted
 	lateWrites lateWrites
+	created    atomic.Int64                    // when this Store last began a new store, in milliseconds of the server
 	backlogs   *semaphore.Weighted             // held while one is adopted
 	policies   chan struct{}                   // has an element while a policy is changed
 	policyRoom policyroom.Room[string, string] // guarded by policies

@@ -44,6 +44,9 @@ const (
 // LeftBehind finds the mail in the stores that a relay has used before. It changes none of them, and forgets a store once
 // that has nothing which the relay lacks. It also notices another store in the place of the one in use.
 type LeftBehind struct {
+	// DismissedLoss, if not nil, returns the result of Lost that the owner has dismissed last. Set it before any call.
+	DismissedLoss func() time.Time
+
 	config   config.Config
 	log      *slog.Logger
 	store    migration.Store // in use
@@ -53,12 +56,15 @@ type LeftBehind struct {
 	atStart  positions // of its file
 	lost     atomic.Pointer[time.Time]
 
+	writing sync.Mutex // held while the record is written, and taken before mu
+
 	mu         sync.Mutex // guards the rest; held while stores are read
 	record     record
-	saved      []byte    // the text of the record when it was last saved
+	saved      []byte    // the text of the record that is saved, or is being saved
 	unsaved    bool      // the last save has failed
 	boot       time.Time // of the machine, by its clock at the last update
 	identified bool      // Redis has said which store is in use
+	begunHere  bool      // and that this process has begun it
 	found      []status.LeftBehind
 	pausedAt   time.Time
 }
@@ -112,6 +118,8 @@ func (l *LeftBehind) Close() {
 	defer cancel()
 	hang.Unless(ctx.Done(), func() (none struct{}) {
 		l.update(ctx, true)
+		l.writing.Lock() // another call may be writing the same text
+		defer l.writing.Unlock()
 		return none
 	})
 }
@@ -133,6 +141,7 @@ func (l *LeftBehind) updateLocked(ctx context.Context, look bool) {
 		l.lookForMail(ctx)
 		l.takeArrivals()
 	}
+	l.endDismissed()
 	l.publishLost()
 	l.save()
 }
@@ -166,20 +175,31 @@ func (l *LeftBehind) Status(ctx context.Context) []status.LeftBehind {
 	return l.found
 }
 
-// save writes the record if it has changed. It logs the first of a series of failures.
+// save writes the record if it has changed. It logs the first of a series of failures. It releases mu meanwhile, so that a
+// disk that hangs keeps no other caller waiting.
 func (l *LeftBehind) save() (saved bool) {
-	text := l.record.text()
-	if bytes.Equal(text, l.saved) {
+	if bytes.Equal(l.record.text(), l.saved) {
 		return true
 	}
-	err := l.record.save(l.config)
+	l.saved = l.record.text()
+	l.mu.Unlock()
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	l.mu.Lock()
+	address, text := l.record.Address, l.record.text() // another call may have come in between
+	l.saved = text
+	l.mu.Unlock()
+	path, err := saveRecord(l.config, address, text)
+	l.mu.Lock()
 	if err == nil {
-		l.saved = text
-	} else if !l.unsaved {
+		l.record.path, l.unsaved = path, false
+		return true
+	}
+	if !l.unsaved {
 		l.log.Warn("the store in use cannot be recorded, so mail that a change of the settings leaves behind may go unnoticed", "cause", err)
 	}
-	l.unsaved = err != nil
-	return err == nil
+	l.saved, l.unsaved = nil, true
+	return false
 }
 
 // check returns what is wrong with a former store, or nil, and whether to look at it again.
@@ -193,11 +213,13 @@ func (l *LeftBehind) check(ctx context.Context, u *usedStore) (left *status.Left
 	case waiting.InUse:
 		return nil, mayHaveMail
 	case u.Engine == "bolt" && errors.Is(err, fs.ErrNotExist): // its disk may be mounted later
-		if l.lacksMailOf(ctx, *u) && !u.isDeleted() {
+		if !l.lacksMailOf(ctx, *u) {
+			u.MailUntil = time.Time{}
+		} else if !u.isDeleted() {
 			return l.unreadable(*u, errors.New("its file is missing, perhaps with its disk")), true
 		}
 		return nil, mayHaveMail
-	case err != nil && (!mayHaveMail || u.Copied || l.hasMigrated(ctx, u.Origin)):
+	case err != nil && (!mayHaveMail || u.Copied || l.migrationFrom(ctx, u.Origin) != ""):
 		return nil, false
 	case err != nil:
 		return l.unreadable(*u, err), true
@@ -227,7 +249,7 @@ func (l *LeftBehind) check(ctx context.Context, u *usedStore) (left *status.Left
 
 // lacksMailOf reports whether a former store had mail that has not expired, and that the store in use may lack.
 func (l *LeftBehind) lacksMailOf(ctx context.Context, u usedStore) bool {
-	return l.now().Before(u.MailUntil) && !u.Copied && !l.isTwin(u) && !l.hasMigrated(ctx, u.Origin)
+	return l.now().Before(u.MailUntil) && !u.Copied && !l.isTwin(u) && l.migrationFrom(ctx, u.Origin) == ""
 }
 
 // isDeleted reports whether a store whose mail was reported has gone from a disk that is still there. The owner has then
@@ -287,13 +309,6 @@ func isHidden(c config.Config) bool {
 	}
 	_, err := os.Stat(filepath.Dir(c.DataFolder))
 	return errors.Is(err, fs.ErrNotExist)
-}
-
-func (l *LeftBehind) hasMigrated(ctx context.Context, from storage.Origin) bool {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	row, err := l.store.Table.Get(ctx, migration.RecordKey(from))
-	return err == nil && row != nil
 }
 
 // lacking returns the records of a former store that the one in use has never had.

@@ -119,6 +119,12 @@ func (u user) run(c config.Config, want string, deposits int) []status.LeftBehin
 
 func (u user) migrate(from, to config.Config) {
 	u.Helper()
+	u.migrateAnd(from, to, func(*migration.Migration) {})
+}
+
+// migrateAnd calls then after the migration, while both stores are open.
+func (u user) migrateAnd(from, to config.Config, then func(*migration.Migration)) {
+	u.Helper()
 	var sides []migration.Store
 	for _, c := range []config.Config{from, to} {
 		if c.Engine != "redis" {
@@ -132,6 +138,7 @@ func (u user) migrate(from, to config.Config) {
 	run := migration.Migration{From: sides[0], To: sides[1], Recipients: PossibleMailboxes, NeedsNames: to.Engine == "redis"}
 	_, err := run.Run(u.Context())
 	u.must(err)
+	then(&run)
 }
 
 const defaultFolder = "~/.local/state/holdmail"

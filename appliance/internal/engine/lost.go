@@ -19,11 +19,10 @@ type replacedStore struct {
 	Name      string         `json:"name"`
 	Origin    storage.Origin `json:"origin"`
 	Since     time.Time      `json:"since"`
-	MailUntil time.Time      `json:"mailUntil"`
-	// Migrated means that the store in use has its mail. If it comes back for more mail, the trace of that migration proves
-	// nothing any more, and the entry then has Again.
-	Migrated bool `json:"migrated,omitempty"`
-	Again    bool `json:"again,omitempty"`
+	MailUntil time.Time      `json:"mailUntil,omitzero"` // zero once its report has ended
+	// Migration is the trace of the last migration that has brought its mail. The entry stays for this, because the store
+	// may come back for more mail, and the same trace then proves nothing.
+	Migration string `json:"migration,omitempty"`
 }
 
 // maxReplaced is how many of these a relay remembers.
@@ -93,7 +92,7 @@ func (l *LeftBehind) addReplaced(u usedStore) {
 	all := []replacedStore{entry}
 	for _, earlier := range l.record.Replaced {
 		if earlier.Origin == u.Origin {
-			all[0].Again = earlier.Migrated || earlier.Again
+			all[0].Migration = earlier.Migration
 		} else if len(all) < maxReplaced {
 			all = append(all, earlier)
 		}
@@ -101,17 +100,19 @@ func (l *LeftBehind) addReplaced(u usedStore) {
 	l.record.Replaced = all
 }
 
-// checkReplaced returns the replaced stores whose mail the relay lacks. It forgets a store when its mail has expired.
+// checkReplaced returns the replaced stores whose mail the relay lacks. It forgets a store when that has ended.
 func (l *LeftBehind) checkReplaced(ctx context.Context) (found []status.LeftBehind) {
 	var kept []replacedStore
 	for _, r := range l.record.Replaced {
-		isBack := r.Origin == l.record.Current.Origin
-		if isBack && !r.Migrated && !r.Again || !l.now().Before(r.MailUntil) {
-			continue
+		if r.Origin == l.record.Current.Origin || !l.now().Before(r.MailUntil) {
+			r.MailUntil = time.Time{}
+		} else if trace := l.migrationFrom(ctx, r.Origin); trace != "" && trace != r.Migration {
+			r.MailUntil, r.Migration = time.Time{}, trace
 		}
-		r.Migrated = r.Migrated || !r.Again && l.hasMigrated(ctx, r.Origin)
-		kept = append(kept, r)
-		if !isBack && !r.Migrated && !r.Since.Equal(l.record.Current.Lost) { // Lost reports the latter
+		if !r.MailUntil.IsZero() || r.Migration != "" {
+			kept = append(kept, r)
+		}
+		if !r.MailUntil.IsZero() && !r.Since.Equal(l.record.Current.Lost) { // Lost reports the latter
 			found = append(found, status.LeftBehind{Store: r.Name, Since: r.Since, Replaced: true, Remedy: l.remedyForReplaced(r)})
 		}
 	}
@@ -119,11 +120,38 @@ func (l *LeftBehind) checkReplaced(ctx context.Context) (found []status.LeftBehi
 	return found
 }
 
+// migrationFrom returns the trace that the last migration from a store has left in the one in use, or "".
+func (l *LeftBehind) migrationFrom(ctx context.Context, from storage.Origin) string {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	for row, err := range l.store.Table.Scan(ctx, migration.RecordKey(from), "", 1) {
+		if err == nil {
+			return string(row.Value)
+		}
+	}
+	return ""
+}
+
+// endDismissed ends the report of a replaced store whose loss the owner has dismissed.
+func (l *LeftBehind) endDismissed() {
+	if l.DismissedLoss == nil {
+		return
+	}
+	at := l.DismissedLoss()
+	for i, r := range l.record.Replaced {
+		if r.Since.Equal(at) {
+			l.record.Replaced[i].MailUntil = time.Time{}
+		}
+	}
+}
+
 // isNew reports whether the store in use has begun empty, rather than as a restore, a copy or the target of a migration.
-// A store in Redis that is older than the one before was restored. Its mail proves nothing: it may have arrived since.
+// A store in Redis that is older than the one before was restored, unless this relay has begun it at a wrong time. Its mail
+// proves nothing: it may have arrived since.
 func (l *LeftBehind) isNew(ctx context.Context, before usedStore) (bool, error) {
 	current := l.record.Current
-	if l.atStart != (positions{}) || slices.Contains(current.Earlier, current.Origin) || current.Engine == "redis" && !current.Created.After(before.Created) {
+	isOlder := current.Engine == "redis" && !l.begunHere && !current.Created.After(before.Created)
+	if isOlder || l.atStart != (positions{}) || slices.Contains(current.Earlier, current.Origin) {
 		return false, nil
 	}
 	migrations, _ := path.Split(migration.RecordKey(storage.Origin{}))
@@ -143,7 +171,7 @@ func (l *LeftBehind) identify(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	before := l.record.Current
-	origin, created, err := server.Identify(ctx)
+	origin, created, begunHere, err := server.Identify(ctx)
 	if err != nil || l.identified && origin == before.Origin {
 		return err == nil
 	}
@@ -152,6 +180,7 @@ func (l *LeftBehind) identify(ctx context.Context) bool {
 		return false
 	}
 	l.record.Current.Origin, l.record.Current.Created, l.record.Current.URL = origin, created, url
+	l.begunHere = begunHere
 	if l.compare(ctx, before) != nil {
 		l.record.Current = before
 		return false

@@ -5,6 +5,8 @@ package engine
 import (
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/storage/migration"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -75,4 +77,39 @@ func TestARestoredRedisIsNoLoss(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRedisThatLosesItsKeysAfterItsClockWentBackIsALoss(t *testing.T) {
+	u, server := newUser(t), redistest.New(t)
+	server.Start(t)
+	settings, earlier := "ARCHON_DIDCOMM_DB=redis\nARCHON_REDIS_URL="+server.URL, newUser(t)
+	earlier.run(earlier.settings(settings), "", 0)
+	server.Do(t, "HINCRBY", "holdmail:store", "created", 3_600_000)
+	u.run(u.settings(settings), "", 0)
+	server.Do(t, "FLUSHALL")
+	if u.lostAt(u.settings(settings)).IsZero() {
+		t.Error("no loss is reported")
+	}
+}
+
+func TestAStoreThatWasMovedIsNoLoss(t *testing.T) {
+	move := func(u user, from, to config.Config) {
+		u.Helper()
+		u.migrateAnd(from, to, func(run *migration.Migration) {
+			_, err := run.RemoveSource(u.Context(), run.From.Mail.(migration.Remover))
+			u.must(err)
+		})
+	}
+	u, server := newUser(t), redistest.New(t)
+	server.Start(t)
+	onRedis, inFile := u.settings("ARCHON_DIDCOMM_DB=redis\nARCHON_REDIS_URL="+server.URL), u.settings("HOLDMAIL_DATA=~/a")
+	u.run(onRedis, "", 1)
+	move(u, onRedis, u.settings("ARCHON_DIDCOMM_DB=redis\nARCHON_REDIS_URL="+server.URL+"?db=5"))
+	server.Do(t, "SWAPDB", 0, 5)
+	u.run(onRedis, "", 1)
+	if at := u.lostAt(onRedis); !at.IsZero() {
+		t.Errorf("after a move to another server with the same URL, the loss is at %v; want none", at)
+	}
+	move(u, onRedis, inFile)
+	u.run(inFile, "", 0)
 }

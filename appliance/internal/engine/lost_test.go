@@ -275,3 +275,37 @@ func TestSteadyMailChangesTheRecordOnce(t *testing.T) {
 		t.Errorf("the record had %d texts in five hours, want one", len(texts))
 	}
 }
+
+func TestAnOldMigrationHidesNoLaterMail(t *testing.T) {
+	r, d, c, now := withoutDisk(t, "")
+	below := d.settings("", "HOLDMAIL_DATA="+d.home+"/other")
+	r.deposit(0)
+	d.must(r.Close())
+	for range 2 {
+		d.toggle()
+		d.run(c, "~/a replaced", 0)
+		d.migrate(below, c)
+		d.run(c, "", 0)
+		now.Advance(100 * 24 * time.Hour)
+		d.run(c, "", 0)
+		d.toggle()
+		d.run(c, "", 1)
+	}
+}
+
+func TestADismissedLossStaysDismissedInAnotherFolder(t *testing.T) {
+	r, d, _, _ := withoutDisk(t, "")
+	r.left.DismissedLoss = r.left.Lost
+	d.must(r.Close())
+	d.run(d.settings("HOLDMAIL_DATA=~/b"), "", 0)
+}
+
+func TestMailThatIsMigratedBackToItsFolderIsNotLeftBehind(t *testing.T) {
+	u, a, b := twoFolders(t)
+	u.run(a, "", 1)
+	u.migrate(a, b)
+	u.must(os.Remove(DataFile(a)))
+	u.run(b, "", 0)
+	u.migrate(b, a)
+	u.run(a, "", 0)
+}

@@ -169,20 +169,19 @@ func readRecords(c config.Config) (all []record) {
 	return all
 }
 
-// save writes the record to the first folder that takes it, unless the file has that text already.
-func (r *record) save(c config.Config) (err error) {
-	text := r.text()
-	name := fmt.Sprintf("%.8x.json", sha256.Sum256([]byte(r.Address)))
+// saveRecord writes the record of the relay at an address to the first folder that takes it, unless the file has that text
+// already.
+func saveRecord(c config.Config, address string, text []byte) (path string, err error) {
+	name := fmt.Sprintf("%.8x.json", sha256.Sum256([]byte(address)))
 	for _, folder := range recordFolders(c) {
 		path := filepath.Join(folder, name)
 		failure := writeIfChanged(path, text)
 		if failure == nil {
-			r.path = path
-			return nil
+			return path, nil
 		}
 		err = cmp.Or(err, failure)
 	}
-	return err
+	return "", err
 }
 
 // text returns the record as it is saved.

@@ -52,6 +52,8 @@ func Remember(c config.Config, opened Stores, log *slog.Logger) *LeftBehind {
 		l.saved = l.record.text()
 		return l
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.save() {
 		l.record.removeReplaced(all, c.StateFolder)
 	}

@@ -11,14 +11,13 @@ end
 function calls.begin()
   use_reserve()
   local run, new_secret = text(), text()
-  if call('HSETNX', 'holdmail:store', 'secret', new_secret) == 1 then
-    call('HSET', 'holdmail:store', 'created', string.format('%.0f', server_time()))
-  end
+  local created = call('HSETNX', 'holdmail:store', 'secret', new_secret) == 1 and server_time() or 0
+  if created > 0 then call('HSET', 'holdmail:store', 'created', string.format('%.0f', created)) end
   if call('HGET', 'holdmail:store', 'run') ~= run then
     calls.end_challenges()
     call('HINCRBY', 'holdmail:store', 'sequence', 2 ^ 32)
     call('HSET', 'holdmail:store', 'run', run)
   end
   local old_policies = call('EXISTS', 'holdmail:policies') * (1 - call('HEXISTS', 'holdmail:store', 'policies since'))
-  return {'ok', call('HGET', 'holdmail:store', 'delivery') or '', old_policies}
+  return {'ok', call('HGET', 'holdmail:store', 'delivery') or '', old_policies, created}
 end
