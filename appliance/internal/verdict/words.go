@@ -27,7 +27,7 @@ func IsByRelay(status int, body []byte) bool {
 	case status < http.StatusBadRequest:
 		return false
 	case invitesRetry(status):
-		return r.Error != "" || r.isOpenPayloads()
+		return r.Error != "" || r.isCoded()
 	}
 	return r.isAboutEnvelope() || r.isAboutCall() || r.isOpenPayloads()
 }
@@ -40,10 +40,9 @@ func RefusesEnvelope(body []byte) bool { return parseRefusal(body).isAboutEnvelo
 type refusal struct {
 	Error, Code string
 
-	// Only OpenPayload has these.
+	// OpenPayload has these too.
 	Success *bool
 	Message json.RawMessage
-	Details json.RawMessage
 }
 
 func parseRefusal(body []byte) (r refusal) {
@@ -72,16 +71,20 @@ func (r refusal) isAboutCall() bool {
 	)
 }
 
-// isOpenPayloads reports whether r has a code with which OpenPayload refuses envelopes. Another code counts only in the
-// whole form of such a refusal.
+// isCoded reports whether r has the form of OpenPayload's refusals, which many gateways use too.
+func (r refusal) isCoded() bool { return r.Success != nil && !*r.Success && r.Code != "" }
+
+// isOpenPayloads reports whether r has a code with which OpenPayload refuses envelopes.
 func (r refusal) isOpenPayloads() bool {
 	const cutOff = `"body ended early"` // the way has failed, and not the envelope
-	if r.Success == nil || *r.Success || r.Code == "" || string(r.Message) == cutOff {
+	if !r.isCoded() || string(r.Message) == cutOff {
 		return false
 	}
 	codes := []string{
 		"invalid_json", "invalid_envelope", "invalid_target", "recipient_not_found", "message_conflict", "chunk_conflict",
 		"payload_too_large", "unsupported_media_type", "no_delivery_route", "did_not_found", "did_deactivated",
 	}
-	return slices.Contains(codes, r.Code) || r.Message != nil && strings.HasPrefix(string(r.Details), "{")
+	// The other codes are not in the table of the protocol. holdmail repeats a code as the error.
+	others := []string{"invalid_request", "invalid_did", "invalid_alias", "persona_not_found", "recipient_key_missing"}
+	return slices.Contains(codes, r.Code) || r.Error == r.Code && slices.Contains(others, r.Code)
 }

@@ -46,6 +46,9 @@ func Answers() []Answer {
 	payload := func(code string) string {
 		return fmt.Sprintf(`{"success":false,"code":%q,"message":"no","details":{}}`, code)
 	}
+	twice := func(code, message string) string {
+		return fmt.Sprintf(`{"success":false,"code":%q,"error":%[1]q,"message":%q,"details":{}}`, code, message)
+	}
 	return []Answer{
 		{"holdmail, closed", 403, closed, "", good},
 		{"holdmail, a policy", 403, `{"error":"no ads","code":"policy_rejected","reason_code":403}`, "", good},
@@ -71,8 +74,8 @@ func Answers() []Answer {
 		{"OpenPayload, only a code", 409, `{"success":false,"code":"message_conflict"}`, "", good},
 		{"OpenPayload, too large", 413, payload("payload_too_large"), "", good},
 		{"OpenPayload, no route", 422, payload("no_delivery_route"), "", good},
-		{"OpenPayload, a new code", 422, payload("recipient_suspended"), "", good},
-		{"OpenPayload, a broken upload", 400, `{"success":false,"code":"invalid_request","message":"body ended early","details":{}}`, "", none},
+		{"OpenPayload at holdmail, a bad request", 400, twice("invalid_request", "no"), "", good},
+		{"OpenPayload, a broken upload", 400, twice("invalid_request", "body ended early"), "", none},
 		{"OpenPayload, stopping", 503, payload("unavailable"), "", now},
 		{"OpenPayload, full", 507, payload("storage_full"), "", now},
 
@@ -88,6 +91,9 @@ func Answers() []Answer {
 		{"a proxy's 403", 403, page, "", none},
 		{"a proxy's 403 that forges the header", 403, `{"error":"Forbidden"}`, "Holdmail-Refused-With: 403", none},
 		{"a gateway's 403 with a code", 403, `{"success":false,"code":"forbidden","message":"blocked"}`, "", none},
+		{"a gateway's 403 in the form of OpenPayload", 403, payload("FORBIDDEN"), "", none},
+		{"a gateway's 403 that repeats its code", 403, twice("forbidden", "no"), "", none},
+		{"a gateway's 400 with a common code", 400, payload("invalid_request"), "", none},
 		{"a proxy's 404", 404, page, "", none},
 		{"a proxy's 405", 405, page, "", none},
 		{"a tunnel's 410 in JSON", 410, `{"error":"Gone"}`, "", none},
