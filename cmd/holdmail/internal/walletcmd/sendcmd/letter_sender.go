@@ -151,6 +151,7 @@ func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte
 		}
 		t.held += time.Since(start)
 		t.tooLarge = t.tooLarge || transport.FailureIn(err).TooLarge
+		t.doubtful = t.doubtful || transport.FailureIn(err).Doubtful
 		if t.err == nil || prospect(err) > prospect(t.err) {
 			t.err = err
 		}

@@ -19,17 +19,17 @@ func (e entry) goesBefore(newer entry) bool {
 	return newer.Size >= e.Size/2
 }
 
-// delaysAll reports whether the letters that are left show more than a limit on the size.
+// delaysAll reports whether the letters that are left show more than a refusal of themselves.
 func (left queue) delaysAll() bool {
-	return slices.ContainsFunc(left, func(e entry) bool { return !e.TooLarge })
+	return slices.ContainsFunc(left, func(e entry) bool { return !e.TooLarge && !e.doubtful })
 }
 
 // obstacleOf returns the first of the letters that are left after their turn for which a newer one must wait. A failed
-// try says nothing about another way, but a letter that pauses has not been tried.
+// try says nothing about another way, but a letter that pauses has not been tried. A doubtful refusal holds up nothing.
 func (left queue) obstacleOf(newer entry) (entry, bool) {
 	for _, e := range left {
 		pauses := checkPause(e.Letter, time.Now()) != nil
-		if e.goesBefore(newer) && (pauses || isSameWay(e.Letter, newer.Letter)) {
+		if !e.doubtful && e.goesBefore(newer) && (pauses || isSameWay(e.Letter, newer.Letter)) {
 			return e, true
 		}
 	}
@@ -72,8 +72,26 @@ func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.
 	}
 	cli.WarnEach(notes)
 	delayOf(left).warn()
+	if slices.ContainsFunc(left, func(e entry) bool { return e.doubtful }) {
+		o.keepOrder(p, chosen, own)
+	}
 	if err != nil { // without the verdict, which is about the other letter
 		return left, cli.Temporary(fmt.Errorf("an older letter to this recipient goes first: %v", err))
 	}
 	return left, nil
+}
+
+// keepOrder makes each retry of o begin with the chosen letters, so that they go first if a proxy stops refusing all.
+func (o *outgoing) keepOrder(p Retrier, chosen func(outbox.Letter) bool, own entry) {
+	pause := o.Pause
+	o.Pause = func(ctx context.Context, d time.Duration, why error) error {
+		if err := pause(ctx, d, why); err != nil {
+			return err
+		}
+		queues, _ := p.sort(chosen) // the sender has had the notes
+		older := slices.Concat(queues...)
+		older.endPauses(own)
+		p.tryQueue(ctx, older)
+		return context.Cause(ctx)
+	}
 }

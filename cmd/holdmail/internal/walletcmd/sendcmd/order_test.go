@@ -2,8 +2,12 @@ package sendcmd
 
 import (
 	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -229,4 +233,69 @@ func TestALetterBehindOneForTorDoesNotGoThroughTheOwnRelay(t *testing.T) {
 	turnTorOff(t)
 	p.read(t)
 	p.wantPosts(t)
+}
+
+var unexplained = answer{status: 400, body: `{"error":"cannot process this message"}`}
+
+func TestARefusalWithoutARelaysWordHoldsUpNoOtherLetter(t *testing.T) {
+	turnTorOff(t)
+	far := newStandIn(t, stored)
+	far.refused.Store(3)
+	tor := startTor(t, far)
+	own := startRelay(t, "ARCHON_DIDCOMM_TOR_PROXY="+tor)
+	for name, way := range map[string]func(*Send){
+		"directly":             func(s *Send) { s.Socks = tor },
+		"--via":                func(s *Send) { s.Via = own },
+		"without Tor":          func(*Send) {},
+		"at a second endpoint": func(s *Send) { s.To = withEndpoints(newStandIn(t, relayOff).URL, far.URL) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := penPals{newSend(t, own, onionEndpoint), far}
+			way(&p.Send)
+			err := run(t, p.letter(3))
+			wallettest.WantTemporary(t, err, true)
+			cancel := p.retrier().cancelCommand(p.retrier().entries()[0])
+			wallettest.WantError(t, err, cancel)
+			wallettest.WantError(t, run(t, p.letter(4)), "")
+
+			leave(t, p.letter(5))
+			said := p.read(t)
+			if !strings.Contains(said, "has been sent") || !strings.Contains(said, cancel) || strings.Contains(said, "cannot be reached") {
+				t.Errorf("read says %q, want one letter as sent, and how to cancel the other", said)
+			}
+		})
+	}
+}
+
+func TestFollowTriesANewLetterAtOnceAfterARefusal(t *testing.T) {
+	p := newPenPals(t, unexplained)
+	leave(t, p.letter(2))
+	q := queue(p.retrier().entries())
+	plan := schedule{letters: 1}
+	plan.failed(delayOf(p.retrier().tryQueue(t.Context(), q)), time.Now().Add(time.Minute))
+	plan.look(append(q, entry{}))
+	if !plan.isDue(time.Now()) {
+		t.Error("the new letter waits for the pause of the refused one")
+	}
+}
+
+func TestLettersKeepTheirOrderWhenAProxyStopsRefusingDuringASend(t *testing.T) {
+	p := newPenPals(t, stored)
+	var open atomic.Bool
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if open.Load() {
+			p.theirs.ServeHTTP(w, r)
+			return
+		}
+		io.Copy(io.Discard, r.Body)
+		w.WriteHeader(http.StatusForbidden)
+		// This is the last call of the first try of the newer letter.
+		open.Store(r.ContentLength > 40_000 && strings.HasSuffix(r.URL.Path, "/messages"))
+	}))
+	defer proxy.Close()
+	p.To = withEndpoints(proxy.URL)
+	leave(t, p.letter(2))
+	p.Retry = 60
+	wallettest.WantError(t, run(t, p.letter(4)), "")
+	p.wantPosts(t, 2, 4)
 }

@@ -65,7 +65,10 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 			t = o.try(ctx)
 		}
 		err = o.conclude(ctx, t)
-		newerMayGo = (err == nil || t.tooLarge) && !left.delaysAll()
+		if saved, unsaved := box.Letter(id); t.doubtful && unsaved == nil && saved.State == outbox.Waiting {
+			err = p.withCancelAdvice(err, entry{Letter: outbox.Letter{ID: id}})
+		}
+		newerMayGo = (err == nil || t.tooLarge || t.doubtful) && !left.delaysAll()
 	}
 	if o.slot != nil {
 		o.slot.Unlock()

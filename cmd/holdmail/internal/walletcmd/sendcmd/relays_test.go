@@ -27,8 +27,9 @@ type answer struct {
 // standIn gives each caller a challenge, and each post the answer that is set.
 type standIn struct {
 	*httptest.Server
-	answer atomic.Value
-	limit  atomic.Int64 // if it is not 0, larger bodies get proxyLimit
+	answer  atomic.Value
+	limit   atomic.Int64 // if it is not 0, larger bodies get proxyLimit
+	refused atomic.Int64 // if it is not 0, the letter of penPals with this size gets unexplained
 
 	mu     sync.Mutex // guards posted
 	posted []int64    // the sizes of the bodies
@@ -54,6 +55,9 @@ func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a := s.answer.Load().(answer)
 	if limit := s.limit.Load(); limit > 0 && size > limit {
 		a = proxyLimit
+	}
+	if refused := s.refused.Load(); refused > 0 && size*3/4/10_000 == refused {
+		a = unexplained
 	}
 	if name, value, ok := strings.Cut(a.header, ": "); ok {
 		w.Header().Set(name, value)

@@ -36,6 +36,8 @@ type entry struct {
 	box outbox.Outbox
 	err error // why the letter cannot be read; without an ID, why the outbox cannot
 	why error // why the letter still waits after its turn
+	// doubtful means that its turn has ended with a refusal that may be about this letter alone.
+	doubtful bool
 }
 
 // files returns the identity file, and the names that --replace has given to earlier ones.

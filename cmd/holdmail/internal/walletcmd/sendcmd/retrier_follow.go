@@ -25,8 +25,8 @@ type schedule struct {
 	running bool
 	told    int // how many letters the last warning has named
 
-	letters  int  // in the queue at the last look
-	tooLarge bool // the last try has left only letters that were refused for their size
+	letters int  // in the queue at the last look
+	isOpen  bool // the last try has left only letters that need not hold up a new one
 }
 
 // failed plans the next try, and reports whether the sender needs to hear of this one.
@@ -35,16 +35,16 @@ func (s *schedule) failed(d delay, now time.Time) (isNews bool) {
 	s.due = now.Round(0).Add(max(s.pause, min(d.asked, maxAskedPause)))
 	isNews = len(d.left) > s.told
 	s.told = len(d.left)
-	s.tooLarge = !d.left.delaysAll()
+	s.isOpen = !d.left.delaysAll()
 	return isNews
 }
 
-// look ends the pause for a new letter, unless the last try has failed for another reason than size.
+// look ends the pause for a new letter, unless the last try shows that it would fail too.
 func (s *schedule) look(q queue) {
 	if s.running {
 		return
 	}
-	if s.tooLarge && len(q) > s.letters {
+	if s.isOpen && len(q) > s.letters {
 		s.due, s.pause = time.Time{}, 0
 	}
 	s.letters = len(q)

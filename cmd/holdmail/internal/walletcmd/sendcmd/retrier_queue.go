@@ -191,7 +191,10 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 		if !l.NextTry.Equal(saved.NextTry) || l.TooLarge && !saved.TooLarge {
 			slot.Save(l, envelope) // a failure only costs another upload
 		}
-		e.TooLarge = l.TooLarge
+		e.TooLarge, e.doubtful = l.TooLarge, t.doubtful
+		if t.doubtful {
+			return p.withCancelAdvice(t.err, e)
+		}
 		return t.err
 	})
 	return e

@@ -45,6 +45,11 @@ func (p Retrier) damageText(e entry) string {
 	return fmt.Sprintf("a letter in the outbox is not sent, because %v; to remove it, run: %s", e.err, p.cancelCommand(e))
 }
 
+// withCancelAdvice completes the error of a letter that waits, although it may never be taken.
+func (p Retrier) withCancelAdvice(err error, e entry) error {
+	return fmt.Errorf("%w; to end its tries, run: %s", err, p.cancelCommand(e))
+}
+
 func (p Retrier) cancelCommand(e entry) string {
 	command := "holdmail outbox --cancel " + e.ID[:shortID]
 	usual, _ := wallet.IdentityFile("")

@@ -31,6 +31,7 @@ var errNewKeys = errors.New("the recipient has changed their keys, and could not
 type try struct {
 	err      error // nil if the letter has arrived
 	tooLarge bool  // a route has refused its size
+	doubtful bool  // a route has refused it without a relay's word
 	// held is how long the try has held up a command, without the pauses and earlier tries of --retry.
 	held time.Duration
 

@@ -35,11 +35,11 @@ func (c call) explain(v client.Verdict) error {
 	case v == client.RefusedForNow || client.Temporary(answer):
 		return c.explainDelay(answer)
 	case c.byExit && c.via == "" && answer.Status == http.StatusForbidden:
-		return fmt.Errorf("%s cannot be reached: the answer (%s) may be from a proxy in front of it that refuses Tor; %s", c.relay(), quote(answer), cli.AllowDirect)
+		return fmt.Errorf("%s has not taken the message: the answer (%s) may be from a proxy in front of it that refuses Tor; %s", c.relay(), quote(answer), cli.AllowDirect)
 	case c.passedOn:
 		return fmt.Errorf("%s has not taken the message: your relay got %s, and does not say that this answer is the relay's own", c.relay(), quote(answer))
 	}
-	return fmt.Errorf("%s cannot be reached: the answer (%s) may be from a proxy in front of it, or from a login page", c.relay(), quote(answer))
+	return fmt.Errorf("%s has not taken the message: the answer (%s) may be from a proxy in front of it, or from a login page", c.relay(), quote(answer))
 }
 
 // explainDelay is explain for an answer that invites a later try.

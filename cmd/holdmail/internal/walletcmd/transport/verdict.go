@@ -17,6 +17,9 @@ type Failure struct {
 	Verdict  client.Verdict
 	Wait     time.Duration // before the next try; 0 if the answer does not say
 	TooLarge bool          // a relay or a proxy has refused the size, which says nothing about a smaller envelope
+	// Doubtful means that the answer looks like a refusal for good, and is no relay's word. It may be an agent's about
+	// this envelope alone, so it says nothing about another.
+	Doubtful bool
 }
 
 // Unwrap returns the error with the text.
@@ -54,6 +57,7 @@ func (c call) result() error {
 	f := Failure{TooLarge: isTooLarge(c.err)}
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
 		f.Verdict = answer.Verdict()
+		f.Doubtful = f.Verdict == client.NoWord && (&client.Error{Status: answer.Status, ByRelay: true}).Verdict().Ends()
 		if !f.TooLarge { // smaller letters would wait too
 			f.Wait = answer.RetryAfter
 		}
