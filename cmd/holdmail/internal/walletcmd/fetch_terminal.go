@@ -33,8 +33,12 @@ func (f Fetch) saveForRead(pickups []pickup.Pickup) (tell func()) {
 	file, _ := wallet.IdentityFile(f.Identity) // it has been opened
 	owner := pickups[0].Owner
 	copiers := make([]*copier, len(pickups))
+	asOwner := asOwnerOfMail(file)
 	for i, p := range pickups {
-		copiers[i] = &copier{inbox: readcmd.StoreForFetch(owner, file, f.Socks), next: p.Store}
+		store := readcmd.StoreForFetch(owner, file, f.Socks)
+		guard := store.Guard
+		store.Guard = func(write func() error) error { return asOwner(func() error { return guard(write) }) }
+		copiers[i] = &copier{inbox: store, next: p.Store}
 		pickups[i].Store = copiers[i]
 	}
 	return func() {
