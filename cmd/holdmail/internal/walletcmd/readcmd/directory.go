@@ -53,11 +53,11 @@ func (r Read) newDirectory(c collector) *directory {
 // refusal returns nil if the flags allow the lookup of id.
 func (d *directory) refusal(id did.ID) error {
 	switch {
+	case d.flags.Offline:
+		return errPutOff
 	case id.Method() != "cid" && !d.flags.LookUp:
 		// A Gatekeeper has each did:cid itself. For other methods it may ask a host that the sender has chosen.
 		return letter.ErrNotLookedUp
-	case d.flags.Offline:
-		return errPutOff
 	}
 	return nil
 }

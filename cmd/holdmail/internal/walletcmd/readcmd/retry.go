@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// retryFor is how long an unopened letter is tried. After that it gets one last try.
+	// retryFor is how long an unopened letter is tried. After that it gets one last try, which needs a lookup.
 	retryFor = 30 * 24 * time.Hour
 	// maxRoundFailures ends the lookups of a round, so that a node that is down gets few requests for any number of letters.
 	maxRoundFailures = 8
@@ -104,13 +104,15 @@ func (r *round) keeps(u inbox.Unopened, err error) bool {
 		r.letters = append(r.letters, u)
 	case !mayPass(err) && !errors.Is(err, letter.ErrNotLookedUp):
 		return false
-	case time.Since(u.Since).Abs() > retryFor && !r.display.flags.Offline:
+	case isDueForLastTry(u) && !r.display.flags.Offline && !errors.Is(err, letter.ErrNotLookedUp):
 		return false
 	default:
 		r.failed = append(r.failed, failure{u, err})
 	}
 	return true
 }
+
+func isDueForLastTry(u inbox.Unopened) bool { return time.Since(u.Since).Abs() > retryFor }
 
 // finish calls show until each letter is decided, or a read may wait no longer.
 func (r *round) finish(ctx context.Context, show func() error) error {
@@ -218,6 +220,7 @@ func warnOfUnopened(failed []failure) {
 	for _, f := range failed {
 		switch {
 		case counted[f.ID]:
+		case isDueForLastTry(f.Unopened) && f.Sender != "" && f.Sender.Method() != "cid": // its owner may never want the lookup
 		case f.Sender != "" && f.Sender.Method() != "cid", errors.Is(f.cause, letter.ErrNotLookedUp) && !mayPass(f.cause):
 			byLookUp = append(byLookUp, f)
 		default:

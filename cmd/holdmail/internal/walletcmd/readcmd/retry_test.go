@@ -88,6 +88,42 @@ func TestARoundLooksUpAWebSenderOnlyOnRequest(t *testing.T) {
 	}
 }
 
+func TestNoLetterEndsWithoutALastTry(t *testing.T) {
+	for method, want := range map[string]int{"cid": 30, "web": 0} {
+		inBubble(t, func(t *testing.T) {
+			node := &downNode{}
+			d := displayWithUnopened(t, node, method, 30)
+			time.Sleep(retryFor + time.Hour)
+			for range 5 {
+				r := d.startRound(t.Context())
+				r.senders.wait(t.Context())
+				senders := r.senders.asker(0)
+				for _, u := range r.letters {
+					if _, err := senders.party(u.Sender); !r.keeps(u, err) {
+						wallettest.WantError(t, d.inbox.Unmark(u.Entry), "")
+					}
+				}
+				r.close()
+				if _, said := wallettest.Printed(t, func() error { warnOfUnopened(r.failed); return nil }); method == "web" && said != "" {
+					t.Errorf("a read without --look-up still says %q", said)
+				}
+			}
+			if left, _ := d.inbox.Unopened(); int(node.calls.Load()) != want || len(left) != 30-want {
+				t.Errorf("did:%s: %d lookups leave %d letters, want %d and %d", method, node.calls.Load(), len(left), want, 30-want)
+			}
+		})
+	}
+}
+
+func TestOfflinePutsOffEverySender(t *testing.T) {
+	offline := directory{flags: Read{Offline: true}}
+	for _, id := range []did.ID{"did:cid:ann", "did:web:ann.example"} {
+		if err := offline.refusal(id); !mayPass(err) {
+			t.Errorf("%s gets %v, want an error that marks its letter", id, err)
+		}
+	}
+}
+
 func TestFewReadsWaitForANodeThatHangs(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		const timeout = 10 * time.Second
