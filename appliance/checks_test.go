@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -151,6 +152,36 @@ func TestACheckGetsPastAProxyThatDropsTheQuery(t *testing.T) {
 	p.route(relay, relay)
 	if got := p.atProxy(t); got != "ok ok" {
 		t.Errorf("got %s, want ok ok", got)
+	}
+}
+
+func TestAStrictProxyCausesNoFalseAlarm(t *testing.T) {
+	p := startProxied(t, memoryConfig(t))
+	stranger := startWebhooks(t, memoryConfig(t))
+	defer stranger.stop()
+	dropQuery := func(u *url.URL) { u.RawQuery = "" }
+	only := func(paths string, next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if regexp.MustCompile(paths).MatchString(r.URL.Path) {
+				next.ServeHTTP(w, r)
+			} else {
+				http.NotFound(w, r)
+			}
+		})
+	}
+	relay := passTo(p.url, nil)
+	for _, tt := range []struct {
+		name, want  string
+		mail, hooks http.Handler
+	}{
+		{"it knows the form of a hook's id", "ok ok", relay, only(`^/hooks/[\w-]{22}$`, relay)},
+		{"it lists the paths and drops the query", "hint ok", only(`/health$`, passTo(p.url, dropQuery)), relay},
+		{"it drops the query for another relay", "WRONG hint", passTo(stranger.url, dropQuery), relay},
+	} {
+		p.route(tt.mail, tt.hooks)
+		if got := p.atProxy(t); got != tt.want {
+			t.Errorf("%s: got %s, want %s", tt.name, got, tt.want)
+		}
 	}
 }
 

@@ -46,7 +46,7 @@ func (a *Appliance) openControl() *control.Server {
 		BackupEnded: a.counters.backups.Add,
 		Directory:   dids,
 		Personas:    personas,
-		Dismiss:     a.dismissals.Replace,
+		Dismiss:     a.dismiss,
 		Log:         a.log,
 	})
 	if err != nil {

@@ -2,6 +2,7 @@ package appliance
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -58,6 +59,19 @@ func (a *Appliance) endDismissals(files fileFigures) {
 		}
 	}
 	_ = a.dismissals.End(passed...) // the relay tries again when it stops, and logs a failure
+}
+
+// dismiss replaces the dismissals. That of a way that is still closed stays, because an older doctor does not know the
+// check, and takes it for passed.
+func (a *Appliance) dismiss(all map[string]time.Time) error {
+	files, _ := a.files.Call(filesTimeout, a.readFiles) // an earlier result serves too
+	key := kinds.InternetRefused.KeyAbout(a.ways(files.names).ClosedWay())
+	kept := map[string]time.Time{}
+	if last, ok := a.dismissals.All()[key]; ok {
+		kept[key] = last
+	}
+	maps.Copy(kept, all)
+	return a.dismissals.Replace(kept)
 }
 
 // examine returns the status after a test of the store. With withOwners, the problems name the owners whom they concern.

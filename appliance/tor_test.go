@@ -94,6 +94,9 @@ func TestAClosedWayIsPostedWithoutItsDomainAndCanBeDismissed(t *testing.T) {
 	if err := a.dismissals.Replace(doctor.Dismiss(doctor.Relay(s))); err != nil {
 		t.Fatal(err)
 	}
+	if err := a.dismiss(nil); err != nil { // as an older doctor does, which does not know the check
+		t.Fatal(err)
+	}
 	for _, names := range [][]string{{domain}, nil} { // a start with the domain, and one without
 		a.endDismissals(fileFigures{names: names})
 		a.problems.Check(t.Context(), time.Now(), true)

@@ -99,7 +99,7 @@ func (f *findings) address(ctx context.Context, s status.Snapshot, a status.Addr
 
 const sameRedis = "that is right if both relays use the same Redis database"
 
-// answered reports which relay has answered. self is nil if the answer does not say, which only an older relay leaves open.
+// answered reports which relay has answered. self is nil if the answer does not say, as behind a strict proxy.
 func (f *findings) answered(s status.Snapshot, a status.Address, self *bool) {
 	switch {
 	case self != nil && *self:

@@ -80,10 +80,24 @@ func askHealth(ctx context.Context, s status.Snapshot, a status.Address, preambl
 	}
 	// Many programs say that they are ready. So does the relay, if a proxy has dropped the query.
 	self, err = askByPath(ctx, client, health+"/"+s.Instance, "health")
+	if err != nil && said.Self == nil && isRelays(res) && !isRelaysError(err) {
+		return nil, nil // the proxy passes on neither the query nor that path
+	}
 	if code := statusOf(err); code != 0 && code != http.StatusTooManyRequests {
 		return nil, wrongAnswer{res, body}
 	}
 	return self, err
+}
+
+// isRelays reports whether a response has the headers of some holdmail relay.
+func isRelays(res *http.Response) bool {
+	return res.Header.Get("Holdmail-Upload-Limit") != "" || strings.Contains(res.Header.Get("Access-Control-Expose-Headers"), "Holdmail-")
+}
+
+// isRelaysError reports whether err is a wrong answer of some holdmail relay.
+func isRelaysError(err error) bool {
+	wrong, ok := errors.AsType[wrongAnswer](err)
+	return ok && isRelays(wrong.response)
 }
 
 // askByPath makes a check whose URL ends in the name of the instance. It accepts only the answer of the named route, and

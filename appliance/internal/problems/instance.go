@@ -4,7 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/hex"
+	"encoding/base64"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,8 +13,12 @@ import (
 )
 
 const (
-	signatureBytes = 12 // in the name of an instance
-	maxEcho        = 64 // bytes of the parameter check that an answer repeats
+	// The name of an instance has a random part, a hyphen and a signature. It is as long as the id of a hook, and has no
+	// other characters, because a proxy may let only such ids through.
+	randomChars    = 10
+	signatureBytes = 8
+
+	maxEcho = 64 // bytes of the parameter check that an answer repeats
 )
 
 // Instance is one run of a relay, as the end of the calls that doctor.Address makes.
@@ -35,7 +39,7 @@ func NewInstance(basePath string, setupCodes []string) *Instance {
 	if len(setupCodes) > 0 {
 		key = setupCodes[0]
 	}
-	return &Instance{name: signed(rand.Text(), key), basePath: basePath, setupCodes: setupCodes}
+	return &Instance{name: signed(rand.Text()[:randomChars], key), basePath: basePath, setupCodes: setupCodes}
 }
 
 // Name returns the Instance of a status.Snapshot.
@@ -44,7 +48,7 @@ func (i *Instance) Name() string { return i.name }
 func signed(random, key string) string {
 	mac := hmac.New(sha256.New, []byte(key))
 	mac.Write([]byte("holdmail instance " + random))
-	return random + "-" + hex.EncodeToString(mac.Sum(nil)[:signatureBytes])
+	return random + "-" + base64.RawURLEncoding.EncodeToString(mac.Sum(nil)[:signatureBytes])
 }
 
 // knows reports whether name is the name of this instance, or of a relay with one of its setup codes.
