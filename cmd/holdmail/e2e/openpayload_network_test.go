@@ -64,7 +64,7 @@ func TestOpenPayloadOverSeveralRelays(t *testing.T) {
 		a.mustRelay(t, "accepted", e)
 		ann.cache(a).await(t, e)
 		isDeadLetter := func() bool {
-			return strings.Contains(jsonText(a.routes(t).DeadLetters), "no relay was reached")
+			return strings.Contains(jsonText(a.routes(t).DeadLetters), "404")
 		}
 		before := isDeadLetter()
 		ann.cache(a).acknowledgeAll(t)
