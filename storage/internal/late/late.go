@@ -7,8 +7,8 @@ package late
 import (
 	"context"
 	"fmt"
+	"iter"
 	"runtime/debug"
-	"sync/atomic"
 	"time"
 )
 
@@ -17,60 +17,46 @@ const MaxSearch = time.Hour
 
 // caller is a call of Do.
 type caller struct {
-	answered atomic.Bool   // whoever sets it writes err and closes done
-	done     chan struct{} // closed when Do may return
-	err      error         // from Release
+	leave func(error) bool // lets Do return an error; nil once it has returned
 }
 
 type callerKey struct{}
 
-// Do returns the results of f, which runs in a goroutine of its own. After a call of Release, Do returns that error at once,
-// and f runs to its end without a caller. A panic of f reaches the caller as long as there is one.
+// Do returns the results of f. After a call of Release, Do returns that error at once, and f runs to its end in the
+// background. A panic of f reaches the caller as long as there is one.
+//
+// f runs as a coroutine, because waking a goroutine and then the caller would cost a deposit a twentieth of its time.
 func Do[T any](ctx context.Context, f func(context.Context) (T, error)) (T, error) {
-	c := &caller{done: make(chan struct{})}
 	var (
-		result   T
-		err      error
-		panicked string
+		result T
+		err    error
 	)
-	go func() {
+	resume, _ := iter.Pull(func(yield func(error) bool) {
+		c := &caller{leave: yield}
 		defer func() {
+			c.leave = nil
 			if p := recover(); p != nil {
-				panicked = fmt.Sprintf("%v\n%s", p, debug.Stack())
-			}
-			if !c.answer(nil) && panicked != "" {
-				panic(panicked)
+				panic(fmt.Sprintf("%v\n%s", p, debug.Stack())) // iter.Pull passes on only the value
 			}
 		}()
 		result, err = f(context.WithValue(ctx, callerKey{}, c))
-	}()
-	<-c.done
-	if c.err != nil {
+	})
+	if early, released := resume(); released {
+		go resume()
 		var none T
-		return none, c.err
-	}
-	if panicked != "" {
-		panic(panicked)
+		return none, early
 	}
 	return result, err
 }
 
-// answer lets Do return, and reports whether Do was still waiting.
-func (c *caller) answer(err error) bool {
-	if c.answered.Swap(true) {
-		return false
-	}
-	c.err = err
-	close(c.done)
-	return true
-}
-
 // Release makes the innermost Do of ctx return err, which must not be nil. It reports whether there is such a Do. If not,
-// the engine must return err itself.
+// the engine must return err itself. Only the goroutine of the function that Do runs may call it.
 func Release(ctx context.Context, err error) bool {
 	c, ok := ctx.Value(callerKey{}).(*caller)
-	if ok {
-		c.answer(err)
+	if ok && c.leave != nil {
+		leave := c.leave
+		c.leave = nil
+		leave(err)
 	}
 	return ok
 }
