@@ -29,7 +29,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/garbage"
 	"github.com/holdmail/holdmail/appliance/internal/hang"
-	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/losses"
 	"github.com/holdmail/holdmail/appliance/internal/notifications"
 	"github.com/holdmail/holdmail/appliance/internal/permissions"
@@ -135,7 +134,7 @@ func newWithClock(ctx context.Context, c config.Config, log *slog.Logger, machin
 	}
 	sockets.CloseLeft()
 	a.leftBehind = engine.Remember(c, opened, log)
-	a.leftBehind.DismissedLoss = func() time.Time { return a.dismissals.All()[kinds.StoreLost.Key()] }
+	a.leftBehind.Dismissed = a.dismissals.All
 	permissions.Warn(c, log)
 	return a, nil
 }

@@ -56,7 +56,8 @@ func TestAPageCanReadTheHeadersThatTheClientsRead(t *testing.T) {
 	exposed := strings.Split(w.Header().Get("Access-Control-Expose-Headers"), ", ")
 
 	read := headersThatClientsRead(t)
-	delete(read, "Content-Type") // a page can always read it
+	delete(read, "Content-Type")                  // a page can always read it
+	delete(read, "Access-Control-Expose-Headers") // doctor knows a relay by the list itself, which no wallet needs
 	if got := slices.Sorted(maps.Keys(read)); !slices.Equal(got, exposed) {
 		t.Errorf("api.CORS exposes %q, want those that the clients read: %v", exposed, read)
 	}

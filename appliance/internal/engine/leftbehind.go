@@ -44,8 +44,8 @@ const (
 // LeftBehind finds the mail in the stores that a relay has used before. It changes none of them, and forgets a store once
 // that has nothing which the relay lacks. It also notices another store in the place of the one in use.
 type LeftBehind struct {
-	// DismissedLoss, if not nil, returns the result of Lost that the owner has dismissed last. Set it before any call.
-	DismissedLoss func() time.Time
+	// Dismissed, if not nil, returns the owner's dismissals by their keys. Set it before any call.
+	Dismissed func() map[string]time.Time
 
 	config   config.Config
 	log      *slog.Logger

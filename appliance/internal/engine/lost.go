@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/migration"
@@ -134,10 +135,10 @@ func (l *LeftBehind) migrationFrom(ctx context.Context, from storage.Origin) str
 
 // endDismissed ends the report of a replaced store whose loss the owner has dismissed.
 func (l *LeftBehind) endDismissed() {
-	if l.DismissedLoss == nil {
+	if l.Dismissed == nil || len(l.record.Replaced) == 0 {
 		return
 	}
-	at := l.DismissedLoss()
+	at := l.Dismissed()[kinds.StoreLost.Key()]
 	for i, r := range l.record.Replaced {
 		if r.Since.Equal(at) {
 			l.record.Replaced[i].MailUntil = time.Time{}
