@@ -89,14 +89,6 @@ func (o payloadOwner) sign(text []byte) string {
 	return base64.StdEncoding.EncodeToString(ed25519.Sign(o.key, text))
 }
 
-// relayProof returns the members of a fresh proof with the key of o.
-func (o payloadOwner) relayProof(t *testing.T, r *relay) extra {
-	t.Helper()
-	challenge, audience := r.boundChallenge(t, wallet{DID: o.DID})
-	signature := ed25519.Sign(o.key, []byte("holdmail pickup\n"+audience+"\n"+challenge))
-	return extra{"did": o.DID, "challenge": challenge, "audience": audience, "signature": hex.EncodeToString(signature)}
-}
-
 // method returns a verification method of o with the key of an owner.
 func (o payloadOwner) method(id string, of payloadOwner) extra {
 	return extra{"id": id, "type": "Ed25519VerificationKey2020", "controller": o.DID, "publicKeyMultibase": of.publicKey()}

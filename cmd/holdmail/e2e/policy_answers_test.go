@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"crypto/ed25519"
+	"encoding/hex"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -87,4 +89,12 @@ func (r *relay) wantFirstTry(t *testing.T, kind string, ends bool, proof func() 
 		ok := len(got.Targets) == 1 && got.Targets[0].Reason != "" && got.Targets[0].Waiting == waiting && got.Targets[0].Failed == failed
 		return ok && len(got.DeadLetters) == dead, fmt.Sprintf("%s: the report is %+v, want %d waiting, %d failed and %d dead letters", kind, got, waiting, failed, dead)
 	})
+}
+
+// relayProof returns the members of a fresh proof with the key of o.
+func (o payloadOwner) relayProof(t *testing.T, r *relay) extra {
+	t.Helper()
+	challenge, audience := r.boundChallenge(t, wallet{DID: o.DID})
+	signature := ed25519.Sign(o.key, []byte("holdmail pickup\n"+audience+"\n"+challenge))
+	return extra{"did": o.DID, "challenge": challenge, "audience": audience, "signature": hex.EncodeToString(signature)}
 }

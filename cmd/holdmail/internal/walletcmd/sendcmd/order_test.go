@@ -237,36 +237,6 @@ func TestALetterBehindOneForTorDoesNotGoThroughTheOwnRelay(t *testing.T) {
 
 var unexplained = answer{status: 400, body: `{"error":"cannot process this message"}`}
 
-func TestARefusalWithoutARelaysWordHoldsUpNoOtherLetter(t *testing.T) {
-	turnTorOff(t)
-	far := newStandIn(t, stored)
-	far.refused.Store(3)
-	tor := startTor(t, far)
-	own := startRelay(t, "ARCHON_DIDCOMM_TOR_PROXY="+tor)
-	for name, way := range map[string]func(*Send){
-		"directly":             func(s *Send) { s.Socks = tor },
-		"--via":                func(s *Send) { s.Via = own },
-		"without Tor":          func(*Send) {},
-		"at a second endpoint": func(s *Send) { s.To = withEndpoints(newStandIn(t, relayOff).URL, far.URL) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			p := penPals{newSend(t, own, onionEndpoint), far}
-			way(&p.Send)
-			err := run(t, p.letter(3))
-			wallettest.WantTemporary(t, err, true)
-			cancel := p.retrier().cancelCommand(p.retrier().entries()[0])
-			wallettest.WantError(t, err, cancel)
-			wallettest.WantError(t, run(t, p.letter(4)), "")
-
-			leave(t, p.letter(5))
-			said := p.read(t)
-			if !strings.Contains(said, "has been sent") || !strings.Contains(said, cancel) || strings.Contains(said, "cannot be reached") {
-				t.Errorf("read says %q, want one letter as sent, and how to cancel the other", said)
-			}
-		})
-	}
-}
-
 func TestFollowTriesANewLetterAtOnceAfterARefusal(t *testing.T) {
 	p := newPenPals(t, unexplained)
 	leave(t, p.letter(2))

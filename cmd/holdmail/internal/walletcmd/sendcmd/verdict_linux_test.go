@@ -13,14 +13,13 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance"
-	"github.com/holdmail/holdmail/appliance/config"
-
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/verdicttest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
-// This test runs a relay.
+// These tests run a relay.
 
 func TestTheTableOfAnswers(t *testing.T) {
 	turnTorOff(t)
@@ -117,4 +116,34 @@ func inFrontOf(t *testing.T, relay string, change func(*http.Response)) string {
 	server := httptest.NewServer(proxy)
 	t.Cleanup(server.Close)
 	return server.URL
+}
+
+func TestARefusalWithoutARelaysWordHoldsUpNoOtherLetter(t *testing.T) {
+	turnTorOff(t)
+	far := newStandIn(t, stored)
+	far.refused.Store(3)
+	tor := startTor(t, far)
+	own := startRelay(t, "ARCHON_DIDCOMM_TOR_PROXY="+tor)
+	for name, way := range map[string]func(*Send){
+		"directly":             func(s *Send) { s.Socks = tor },
+		"--via":                func(s *Send) { s.Via = own },
+		"without Tor":          func(*Send) {},
+		"at a second endpoint": func(s *Send) { s.To = withEndpoints(newStandIn(t, relayOff).URL, far.URL) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := penPals{newSend(t, own, onionEndpoint), far}
+			way(&p.Send)
+			err := run(t, p.letter(3))
+			wallettest.WantTemporary(t, err, true)
+			cancel := p.retrier().cancelCommand(p.retrier().entries()[0])
+			wallettest.WantError(t, err, cancel)
+			wallettest.WantError(t, run(t, p.letter(4)), "")
+
+			leave(t, p.letter(5))
+			said := p.read(t)
+			if !strings.Contains(said, "has been sent") || !strings.Contains(said, cancel) || strings.Contains(said, "cannot be reached") {
+				t.Errorf("read says %q, want one letter as sent, and how to cancel the other", said)
+			}
+		})
+	}
 }
