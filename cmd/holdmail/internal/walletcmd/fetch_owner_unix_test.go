@@ -21,8 +21,9 @@ func TestFetchSavesNothingThatTheOwnerCannotRead(t *testing.T) {
 	owner, file := wallettest.SavedIdentity(t, "https://relay.example")
 	folder := filepath.Dir(file)
 	isRoot := os.Geteuid() == 0
-	if isRoot {
-		wallettest.WantError(t, cmp.Or(os.Chown(file, nobody, nobody), os.Chown(folder, nobody, nobody), os.Chmod(filepath.Dir(folder), 0o755)), "")
+	if isRoot { // which may lack the right to give files away, so the other user makes the file
+		wallettest.WantError(t, cmp.Or(os.Remove(file), os.Chmod(folder, 0o777), os.Chmod(filepath.Dir(folder), 0o755)), "")
+		wallettest.WantError(t, cmp.Or(syscall.Seteuid(nobody), os.WriteFile(file, nil, 0o600), syscall.Seteuid(0)), "")
 	} else { // a file of root stands for the identity of another user
 		wallettest.WantError(t, cmp.Or(os.Remove(file), os.Symlink("/etc/passwd", file)), "")
 	}
