@@ -129,7 +129,9 @@ func (c *clockTrial) mail() clockJob {
 	exchange()
 	return clockJob{exchange, func() {
 		exchange()
-		if got := c.relay.allLosses(c.t).Mail.Expired.Count; got != int64(2*c.lost) {
+		// The first message was fetched. It counts as left behind by its wallet if the relay had time to record that.
+		mail := c.relay.allLosses(c.t).Mail
+		if got := mail.Expired.Count + mail.Left.Count; got != int64(2*c.lost) {
 			c.t.Errorf("%d messages are counted as expired, want %d", got, 2*c.lost)
 		}
 	}}
