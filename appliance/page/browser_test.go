@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/internal/localpage"
 )
 
 var screenshots = flag.Bool("screenshots", false, "update the screenshots in docs/images")
@@ -174,16 +175,21 @@ func TestTheBrowserShowsLosses(t *testing.T) {
 	}
 }
 
+// serveWith serves the document with another source of its figures, and returns a link to it.
+func serveWith(t testing.TB, sendState http.HandlerFunc) string {
+	t.Helper()
+	page := localpage.New(document, "holdmail page")
+	server := httptest.NewServer(page.Handler(map[string]http.HandlerFunc{"GET /state": sendState}))
+	t.Cleanup(server.Close)
+	return page.Link(server.Listener.Addr().String())
+}
+
 func TestTheBrowserShowsAHintAsNoProblem(t *testing.T) {
 	t.Parallel()
 	findings := []doctor.Finding{{Text: "tested"}, {Text: "there is <b>no</b> backup", Hint: "make one"}}
-	calls := http.NewServeMux()
-	calls.HandleFunc("/", sendDocument)
-	calls.HandleFunc("/session", func(w http.ResponseWriter, _ *http.Request) { sendJSON(w, map[string]string{"session": "s"}) })
-	calls.HandleFunc("/state", func(w http.ResponseWriter, _ *http.Request) { sendJSON(w, state{sample(), findings, senders{}}) })
-	server := httptest.NewServer(calls)
-	defer server.Close()
-	got := chromium(t, server.URL+"/#link")
+	got := chromium(t, serveWith(t, func(w http.ResponseWriter, _ *http.Request) {
+		localpage.SendJSON(w, state{sample(), findings, senders{}})
+	}))
 	for _, want := range []string{
 		`>All is well</h2><ol id="findings"></ol>`, `<section id="lost" hidden="">`,
 		`"><h2>Hints</h2><ul id="hints"><li><strong>there is &lt;b&gt;no&lt;/b&gt; backup</strong><span>make one</span></li></ul>`,
@@ -199,11 +205,8 @@ func TestTheBrowserShowsAHintAsNoProblem(t *testing.T) {
 
 func TestTheBrowserSaysThatTheRelayDoesNotAnswer(t *testing.T) {
 	t.Parallel()
-	calls := http.NewServeMux()
-	calls.HandleFunc("/{$}", sendDocument)
-	server := httptest.NewServer(calls)
-	defer server.Close()
-	if got := chromium(t, server.URL+"/#link"); !strings.Contains(got, `>1 thing to do</h2><ol id="findings"><li><strong>the relay does not answer<`) {
+	link := serveWith(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	if got := chromium(t, link); !strings.Contains(got, `>1 thing to do</h2><ol id="findings"><li><strong>the relay does not answer<`) {
 		t.Error("the page does not say that the relay is gone")
 	}
 }

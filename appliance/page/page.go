@@ -2,8 +2,7 @@
 // charts, and what holdmail doctor would say.
 //
 // The page is never on the port for clients. It listens on this machine only, from the first time that
-// the operator asks for a link to it. Every user of the machine can connect, and so can web pages in a
-// browser here. Therefore the figures need the secret of a session. A link starts a session once.
+// the operator asks for a link to it. Package localpage keeps other users and other web pages out.
 //
 // The package does not know how the figures are collected, nor how the operator asks for a link.
 package page
@@ -18,6 +17,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/internal/localpage"
 )
 
 // ErrOff means that the relay has no status page.
@@ -33,9 +33,8 @@ type Options struct {
 
 // Server serves the page.
 type Server struct {
-	options  Options
-	links    secrets
-	sessions secrets
+	options Options
+	page    *localpage.Page
 
 	ctx     context.Context // ends when Serve ends
 	stop    func()
@@ -48,7 +47,7 @@ type Server struct {
 // New returns a Server that does not listen yet.
 func New(o Options) *Server {
 	ctx, stop := context.WithCancel(context.Background())
-	return &Server{options: o, links: secrets{life: linkLife}, sessions: secrets{life: sessionLife}, ctx: ctx, stop: stop}
+	return &Server{options: o, page: localpage.New(document, "holdmail page"), ctx: ctx, stop: stop}
 }
 
 // Link returns a URL that opens the page once, within ten minutes. The first call starts to listen. If
@@ -62,8 +61,7 @@ func (s *Server) Link() (string, error) {
 	if address.Network() == "tcp" {
 		host = address.String()
 	}
-	// Browsers do not send the part after the #, so no log of a server or a proxy contains the secret.
-	return "http://" + host + "/#" + s.links.add(), nil
+	return s.page.Link(host), nil
 }
 
 // listen opens the page if it is not open, and returns its address.

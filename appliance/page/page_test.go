@@ -15,8 +15,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -158,7 +156,11 @@ func TestTheDocumentStandsAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer res.Body.Close()
-	policy := res.Header.Get("Content-Security-Policy")
+	body, err := io.ReadAll(res.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	document, policy := string(body), res.Header.Get("Content-Security-Policy")
 	for _, want := range []string{"default-src 'none'", "frame-ancestors 'none'", "script-src 'sha256-", "style-src 'sha256-"} {
 		if !strings.Contains(policy, want) {
 			t.Errorf("the policy %q does not contain %q", policy, want)
@@ -172,40 +174,6 @@ func TestTheDocumentStandsAlone(t *testing.T) {
 			t.Errorf("the document contains %q", bad)
 		}
 	}
-}
-
-func TestSecretsExpire(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := secrets{life: linkLife}
-		used, late := s.add(), s.add()
-		time.Sleep(linkLife - 1)
-		if !s.renew(used) {
-			t.Error("a secret expired early")
-		}
-		time.Sleep(time.Nanosecond)
-		if !s.spend(used) || s.spend(used) {
-			t.Error("a secret that was used expired, or works after it was spent")
-		}
-		if s.renew(late) || s.spend(late) {
-			t.Error("a secret did not expire")
-		}
-	})
-}
-
-func TestNewLinksReplaceTheOldest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := secrets{life: linkLife}
-		first := s.add()
-		time.Sleep(time.Nanosecond)
-		second := s.add()
-		for range maxSecrets - 1 {
-			time.Sleep(time.Nanosecond)
-			s.add()
-		}
-		if len(s.until) != maxSecrets || s.spend(first) || !s.spend(second) {
-			t.Errorf("%d secrets are valid; want %d, without the first", len(s.until), maxSecrets)
-		}
-	})
 }
 
 func TestThePageOpensWithTheFirstLink(t *testing.T) {

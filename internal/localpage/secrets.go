@@ -1,4 +1,4 @@
-package page
+package localpage
 
 import (
 	"crypto/rand"

@@ -1,0 +1,59 @@
+'use strict';
+
+const byID = (id) => document.getElementById(id);
+
+// element returns a new element. A string among its children becomes text, never markup.
+function element(name, properties, ...children) {
+  const made = Object.assign(document.createElement(name), properties);
+  made.append(...children);
+  return made;
+}
+
+function count(n, one, many = `${one}s`) {
+  return `${n.toLocaleString('en')} ${n === 1 ? one : many}`;
+}
+
+function size(bytes) {
+  const units = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), units.length - 1);
+  const value = bytes / 1024 ** power;
+  return `${value.toFixed(power > 0 && value < 10 ? 1 : 0)} ${units[power]}`;
+}
+
+function age(milliseconds) {
+  const minutes = Math.floor(milliseconds / 60_000);
+  if (minutes < 1) return 'less than a minute';
+  if (minutes < 60) return count(minutes, 'minute');
+  if (minutes < 48 * 60) return count(Math.floor(minutes / 60), 'hour');
+  return count(Math.floor(minutes / 60 / 24), 'day');
+}
+
+// call returns the answer of the server, or null if it does not accept the secret.
+async function call(method, path, secret) {
+  const response = await fetch(path, { method, headers: { Authorization: `Bearer ${secret}` }, signal: AbortSignal.timeout(60_000) });
+  if (response.status === 401) return null;
+  if (!response.ok) throw new Error(`the server answered ${response.status}`);
+  return response.json();
+}
+
+// session returns the secret of the session. It exchanges the secret of the link, which also leaves the
+// address bar, so that it is not in a bookmark.
+async function session() {
+  const link = location.hash.slice(1);
+  if (link) {
+    history.replaceState(null, '', location.pathname);
+    const answer = await call('POST', 'session', link);
+    if (answer) sessionStorage.setItem('session', answer.session);
+  }
+  return sessionStorage.getItem('session');
+}
+
+// pause waits for a number of milliseconds, and then for as long as nobody sees the page.
+async function pause(milliseconds) {
+  await new Promise((resolve) => { setTimeout(resolve, milliseconds); });
+  while (document.hidden) {
+    await new Promise((resolve) => { document.addEventListener('visibilitychange', resolve, { once: true }); });
+  }
+}
+
+addEventListener('hashchange', () => location.reload()); // a new link in a tab that is open
