@@ -9,6 +9,8 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/pullcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/identitycmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/policycmd"
@@ -31,8 +33,8 @@ type clientCommands struct {
 	Remove   walletcmd.Remove       `cmd:"" group:"owner" help:"Remove messages of an identity from the relay without saving them."`
 	Policy   policycmd.Policies     `cmd:"" group:"owner" help:"Decide what happens to your mail: copies, forwarding, an archive, refusals."`
 	Pair     homecmd.Pair           `cmd:"" group:"home" help:"Create this computer's key for webhook deliveries, and print the setup code for the relay."`
-	Hook     homecmd.Hooks          `cmd:"" group:"home" help:"Create and list webhook URLs, see what arrived, and replay it."`
-	Pull     homecmd.Pull           `cmd:"" group:"home" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
+	Hook     hookcmd.Hooks          `cmd:"" group:"home" help:"Create and list webhook URLs, see what arrived, and replay it."`
+	Pull     pullcmd.Pull           `cmd:"" group:"home" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
 }
 
 // run runs the sub-command that args name and returns the exit code. Without args it

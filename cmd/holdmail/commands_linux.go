@@ -10,7 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/backupcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/servecmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/setupcmd"
@@ -63,7 +63,7 @@ func commandGroups() kong.Groups {
 // withDefaults adds the value that a flag has if it is given without one.
 func withDefaults(args []string) []string {
 	if slices.Equal(args, []string{"setup", "--pull"}) {
-		return slices.Concat(args, []string{homecmd.Caller()})
+		return slices.Concat(args, []string{service.Caller()})
 	}
 	return args
 }

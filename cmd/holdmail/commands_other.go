@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/atlogin"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
 )
 
@@ -74,5 +75,5 @@ func isForRelay(command string, rest []string) bool {
 func runnerOf(command *kong.Context) func(context.Context) error { return runnerOfAny(command) }
 
 func parserFor(string) *kong.Kong {
-	return parserOf(&commands{}, kong.Vars{"state": homecmd.ShownState, "checked": "home, which is what this computer needs to fetch webhooks"})
+	return parserOf(&commands{}, kong.Vars{"state": settings.ShownState, "checked": "home, which is what this computer needs to fetch webhooks"})
 }

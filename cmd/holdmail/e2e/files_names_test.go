@@ -189,8 +189,12 @@ func TestPullEnvSuggestsOnlyNamesWithAnEffect(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	below, err := filepath.Glob("../internal/homecmd/*/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
 	var misspelt strings.Builder
-	for _, file := range files {
+	for _, file := range append(files, below...) {
 		source, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -32,7 +32,7 @@ func findCaller() (caller, error) {
 	account, err := user.Lookup(os.Getenv("SUDO_USER"))
 	if err != nil || os.Geteuid() != 0 {
 		file, err := cli.DefaultFile("", "identity.json")
-		return caller{name: homecmd.Caller(), folder: filepath.Dir(file)}, err
+		return caller{name: service.Caller(), folder: filepath.Dir(file)}, err
 	}
 	uid, errUser := strconv.ParseUint(account.Uid, 10, 32)
 	gid, errGroup := strconv.ParseUint(account.Gid, 10, 32)

@@ -8,13 +8,14 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/pullcmd"
 )
 
 // Doctor finds out what is wrong with this home computer. On Linux, package relaycmd adds the relay of this machine.
 type Doctor struct {
 	What    string `arg:"" optional:"" enum:"all,relay,home" default:"all" help:"What to check: ${checked=relay is the relay on this machine, and home is what this computer needs to fetch webhooks; the default is whichever this machine has}."`
 	Dismiss bool   `help:"Clear the problems about past events, and the checks that cannot work on this machine."`
-	Check
+	pullcmd.Check
 }
 
 // RelayReport is the result of checking a relay.

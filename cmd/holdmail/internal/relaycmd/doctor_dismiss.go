@@ -12,7 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/pullcmd"
 )
 
 // relayReport is the result of checking a relay.
@@ -39,7 +39,7 @@ func (r *relayReport) Dismiss(ctx context.Context) error {
 	case r.old:
 		return errors.New("the running relay is too old to dismiss anything: upgrade and restart it")
 	}
-	all = homecmd.WithDismissed(r.standing(ctx), all)
+	all = pullcmd.WithDismissed(r.standing(ctx), all)
 	unsaved, err := control.Dismiss(ctx, r.socket, all)
 	if err != nil && len(doctor.Dismiss(r.Shown())) == 0 { // a user who may only look has asked for nothing new
 		return nil

@@ -11,14 +11,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 )
 
 // AddHome makes a relay accept webhooks for one more home computer.
 func AddHome(ctx context.Context, relay installed.Relay, code string) error {
-	home, err := seal.ParseSetup(code)
+	setup, err := seal.ParseSetup(code)
 	if err != nil {
 		return fmt.Errorf("--home: %w", err)
 	}
@@ -28,24 +28,24 @@ func AddHome(ctx context.Context, relay installed.Relay, code string) error {
 	}
 	var codes []string
 	for _, s := range before.Webhook.Setups {
-		if s.Code() != home.Code() {
+		if s.Code() != setup.Code() {
 			codes = append(codes, s.Code())
 		}
 	}
-	set := map[string]string{"CONCH_RELAY_SETUP": strings.Join(append(codes, home.Code()), ",")}
+	set := map[string]string{"CONCH_RELAY_SETUP": strings.Join(append(codes, setup.Code()), ",")}
 	after, err := applyChange(ctx, relay, installed.Change{Set: set, Test: func(ctx context.Context, c config.Config) error {
 		return testHome(ctx, relay, set, c)
 	}})
 	if err != nil {
 		return err
 	}
-	fmt.Printf("the relay has the key %s; home computers in all: %d\n", home.KeyID(), len(after.Webhook.Setups))
+	fmt.Printf("the relay has the key %s; home computers in all: %d\n", setup.KeyID(), len(after.Webhook.Setups))
 	running, _ := relaycli.AskRelay(ctx, relay.WithoutCallerEnv().Sockets(), control.Status) // the settings name an address too
 	address := terminal.Text(strings.TrimSuffix(cmp.Or(relaycli.ForSenders(after, running).URL, after.LocalURL()), after.BasePath))
 	switch {
-	case home.IsConch():
+	case setup.IsConch():
 		fmt.Println("give Conch this address of the relay:", address)
-	case homecmd.CheckRelay(address) != nil:
+	case home.CheckRelay(address) != nil:
 		fmt.Printf("a home computer on another machine cannot use %s: first run sudo holdmail setup --https DOMAIN, or sudo holdmail tor --write\n", address)
 	default:
 		fmt.Printf("at home, if you have not yet: holdmail pair --relay %s\nthen: holdmail hook new NAME, and holdmail setup --pull\n", address)

@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/datacmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/guide"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycmd"
@@ -78,7 +78,7 @@ func (s Setup) change(ctx context.Context) error {
 		return errors.New("run this as root (sudo)")
 	}
 	if s.Pull != "" {
-		return homecmd.InstallPull(ctx, s.Pull)
+		return service.Install(ctx, s.Pull)
 	}
 	return datacmd.MoveMail(ctx, s.Data, s.EnvFile)
 }

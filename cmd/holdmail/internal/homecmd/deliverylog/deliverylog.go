@@ -1,0 +1,126 @@
+// Package deliverylog reaches the log of deliveries, whether pull runs or not, and puts its entries into words.
+//
+// It hands nothing to a program.
+package deliverylog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"math"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+)
+
+// Flags are the flags of commands that use the log of deliveries.
+type Flags struct {
+	settings.Settings
+	Key   string `placeholder:"FILE" env:"HOLDMAIL_PULL_KEY" help:"Key file from holdmail pair; the default is ${folder}relay.json."`
+	State string `placeholder:"FOLDER" env:"HOLDMAIL_PULL_STATE" help:"Folder with the log, as for pull."`
+}
+
+// BeforeReset makes root use the log of the service that the machine runs for another user.
+func (f *Flags) BeforeReset() error { return f.BecomePullUser() }
+
+// Log is the log of a pull that runs, or the journal of one that does not.
+type Log interface {
+	List(ctx context.Context, s history.Selection) iter.Seq2[journal.Entry, error]
+	Request(ctx context.Context, id string) (history.Request, error)
+	Again(ctx context.Context, s history.Selection, to string) (numbers []uint64, err error)
+}
+
+// startTimeout is how long a pull that starts may have the journal open before it listens on its socket.
+const startTimeout = 10 * time.Second
+
+// Use calls do with the log of this computer. It calls do again if pull starts or stops meanwhile.
+func (f Flags) Use(ctx context.Context, do func(Log) error) error {
+	state, err := f.StateFolder(f.State)
+	if err != nil {
+		return err
+	}
+	for began := time.Now(); ; {
+		err := do(history.Client{Socket: filepath.Join(state, settings.SocketName)})
+		if !errors.Is(err, operator.ErrNotRunning) {
+			return err
+		}
+		err = f.useFile(filepath.Join(state, settings.JournalName), do)
+		if !errors.Is(err, journal.ErrInUse) || time.Since(began) > startTimeout || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// useFile calls do with the journal, while pull does not run.
+func (f Flags) useFile(path string, do func(Log) error) error {
+	if !paths.Exists(path) {
+		return fmt.Errorf("there is no log yet, since holdmail pull has not run here: %s is missing", path)
+	}
+	key, err := f.OpenKey()
+	if err != nil {
+		return err
+	}
+	// Only pull removes deliveries to make room.
+	j, err := journal.Open(path, key, journal.Limits{LedgerBytes: math.MaxInt64, LogBytes: math.MaxInt64, LogAge: math.MaxInt64})
+	if err != nil {
+		return err
+	}
+	err = do(&history.Log{Journal: j, Change: history.ChangeClosed(j)})
+	return errors.Join(err, j.Close())
+}
+
+// OpenKey reads the key of this computer.
+func (f Flags) OpenKey() (seal.Key, error) {
+	file, err := f.KeyFile(f.Key)
+	if err != nil {
+		return seal.Key{}, err
+	}
+	return home.OpenKey(file)
+}
+
+// Each calls do with each delivery, until the first error.
+func Each(all iter.Seq2[journal.Entry, error], do func(journal.Entry) error) error {
+	for e, err := range all {
+		if err != nil {
+			return err
+		}
+		if err := do(e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// maxListed is how many deliveries one question may name.
+const maxListed = 1000
+
+// Entries returns the deliveries with these numbers.
+func (f Flags) Entries(ctx context.Context, numbers []uint64) (found []journal.Entry, err error) {
+	err = f.Use(ctx, func(log Log) error {
+		found = nil // the journal is asked if pull stops meanwhile
+		for some := range slices.Chunk(numbers, maxListed) {
+			ids := make([]string, len(some))
+			for i, n := range some {
+				ids[i] = strconv.FormatUint(n, 10)
+			}
+			for e, err := range log.List(ctx, history.Selection{IDs: ids}) {
+				if err != nil {
+					return err
+				}
+				found = append(found, e)
+			}
+		}
+		return nil
+	})
+	return found, err
+}

@@ -1,0 +1,111 @@
+package deliverylog
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
+
+// deliveryRow has the columns of the log of deliveries. A line is complete when it is printed, so a long
+// value moves the columns after it.
+const deliveryRow = "%-15s  %-12s  %-6s  %-20s  %-10s  %-12s  %-8s  %-5s  %s"
+
+// Heading returns the names of the columns.
+func Heading() string {
+	return fmt.Sprintf(deliveryRow, "TIME", "HOOK", "METHOD", "PATH", "SIZE", "ANSWER", "DURATION", "TRIES", "ID\n")
+}
+
+// Rows returns a line for each target of a delivery.
+func Rows(e journal.Entry) (rows string) {
+	for _, t := range e.Targets {
+		rows += targetRow(e, t)
+	}
+	return rows
+}
+
+// LastTried returns the target of a delivery that was tried last.
+func LastTried(e journal.Entry) journal.Target {
+	return slices.MaxFunc(e.Targets, func(a, b journal.Target) int { return a.LastTry.Compare(b.LastTry) })
+}
+
+// targetRow returns a line about a delivery at one of its targets. Senders choose most of its texts.
+func targetRow(e journal.Entry, t journal.Target) string {
+	last := fmt.Sprint(e.Number)
+	if len(e.Targets) > 1 || t.Extra {
+		last += "  " + cmp.Or(WithoutPassword(t.To), "HOLDMAIL_PULL_TO")
+	}
+	if t.Error != "" && t.State != journal.Accepted {
+		last += "  " + t.Error
+	} else if t.Answer != "" {
+		last += "  " + strings.Join(strings.Fields(t.Answer), " ")
+	}
+	return fmt.Sprintf(deliveryRow, e.Received.Local().Format(time.Stamp), terminal.Line(e.Hook), terminal.Line(e.Method),
+		terminal.Line(cmp.Or(e.Path, "/")), status.Size(e.Size), AnswerText(t), took(t), fmt.Sprint(t.Tries), terminal.Line(last)+"\n")
+}
+
+// AnswerText returns what a target answered, and what follows from that.
+func AnswerText(t journal.Target) string {
+	words := map[journal.State]string{
+		journal.Waiting: "waits", journal.Accepted: "", journal.Refused: "refused", journal.SetAside: "set aside", journal.Repeat: "repeat",
+	}
+	answer := ""
+	if t.Status != 0 {
+		answer = fmt.Sprint(t.Status, " ")
+	}
+	return strings.TrimSpace(answer + words[t.State])
+}
+
+// took returns the duration of the last try, or "-" before the first.
+func took(t journal.Target) string {
+	if t.Tries == 0 {
+		return "-"
+	}
+	return t.Took.Round(time.Millisecond).String()
+}
+
+// WithoutPassword returns a target without the password in its URL.
+func WithoutPassword(to string) string {
+	if u, err := url.Parse(to); err == nil && u.User != nil {
+		return u.Redacted()
+	}
+	return to
+}
+
+// Delivery is a delivery in the output of holdmail hook log --json.
+type Delivery struct {
+	ID         uint64         `json:"id"`
+	DeliveryID string         `json:"deliveryId"` // given by the relay
+	Received   time.Time      `json:"received"`
+	Hook       string         `json:"hook"`
+	Method     string         `json:"method"`
+	Path       string         `json:"path"`
+	Bytes      int64          `json:"bytes"`
+	Targets    []loggedTarget `json:"targets"`
+}
+
+type loggedTarget struct {
+	To           string        `json:"to"`
+	State        journal.State `json:"state"`
+	Status       int           `json:"status,omitempty"`
+	Error        string        `json:"error,omitempty"`
+	Answer       string        `json:"answer,omitempty"`
+	Milliseconds int64         `json:"milliseconds"`
+	Tries        int           `json:"tries"`
+	NextTry      time.Time     `json:"nextTry,omitzero"`
+}
+
+// NewDelivery returns a delivery for encoding as JSON.
+func NewDelivery(e journal.Entry) Delivery {
+	d := Delivery{ID: e.Number, DeliveryID: e.ID, Received: e.Received, Hook: e.Hook, Method: e.Method, Path: e.Path, Bytes: e.Size, Targets: []loggedTarget{}}
+	for _, t := range e.Targets {
+		d.Targets = append(d.Targets, loggedTarget{WithoutPassword(t.To), t.State, t.Status, t.Error, t.Answer, t.Took.Milliseconds(), t.Tries, t.NextTry})
+	}
+	return d
+}

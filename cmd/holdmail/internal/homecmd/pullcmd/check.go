@@ -1,0 +1,199 @@
+package pullcmd
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/webhook/pairing"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+)
+
+// Check is the part of holdmail doctor that is about a home computer.
+type Check struct {
+	home.Flags
+	targetFlags
+}
+
+// BeforeReset makes root check the service that the machine runs for another user. It leaves the problems of the
+// settings to Findings.
+func (d *Check) BeforeReset() error {
+	d.KeepProblems()
+	return d.BecomePullUser()
+}
+
+// HasSettings reports whether this computer is meant to fetch webhooks.
+func (d Check) HasSettings() bool {
+	return d.Relay != "" || d.isPaired() || len(d.Problems()) > 0 && paths.Exists(d.FileName())
+}
+
+// Findings checks this home computer, and leaves out what is dismissed. It makes no connection if it could miss its proxy.
+func (d Check) Findings(ctx context.Context, besideRelay bool) ([]doctor.Finding, error) {
+	var found []doctor.Finding
+	stops := false
+	for _, p := range d.Problems() {
+		found = append(found, doctor.Finding{Text: p.Error(), Do: "correct or remove that setting, and run " + service.RestartCommand()})
+		stops = stops || p.Stops || p.Variable != ""
+	}
+	if stops {
+		return found, nil
+	}
+	if d.Relay == "" && d.isPaired() {
+		return append(found, d.relayIsUnset(besideRelay)), nil
+	}
+	others, err := d.check(ctx)
+	if err != nil && len(found) > 0 {
+		return append(found, doctor.Finding{Text: err.Error(), Do: "run holdmail doctor home again after the steps above"}), nil
+	}
+	return append(found, others...), err
+}
+
+func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
+	if d.Relay == "" {
+		return nil, fmt.Errorf("this computer does not fetch webhooks: %w", d.ErrUnset("HOLDMAIL_PULL_RELAY"))
+	}
+	computer, err := d.Open()
+	if err != nil {
+		return nil, err
+	}
+	target, err := d.targetToCheck(d.Settings)
+	if err != nil {
+		return nil, err
+	}
+	h := toCheck(d.Flags, computer, target)
+	h.Files.Settings, h.Files.Overridden = d.FileName(), d.overridden()
+	_, h.Pairing = pairing.Check(computer.KeyFile, d.Computer())
+	return readDismissed(computer.State).Apply(doctor.Home(ctx, h)), nil
+}
+
+// toCheck returns a computer as package doctor wants it, except for its settings file and its pairing.
+func toCheck(f home.Flags, computer home.Computer, target string) doctor.HomeComputer {
+	files := doctor.HomeFiles{Key: computer.KeyFile, Hooks: computer.Hooks, Status: filepath.Join(computer.State, settings.StatusName)}
+	return doctor.HomeComputer{
+		Key:     computer.Key,
+		Relay:   computer.Relay,
+		Hooks:   func() ([]pull.Hook, error) { return hookfile.Read(computer.Hooks) },
+		Pull:    func() (*doctor.PullStatus, error) { return home.ReadStatus(files.Status) },
+		Target:  target,
+		Files:   files,
+		Restart: service.RestartCommand(),
+		MaxAge:  time.Duration(f.MaxAge),
+		Secrets: func(h pull.Hook) error { return hookfile.CheckSecrets(computer.Hooks, h) },
+		Failed:  func(ctx context.Context, each func(journal.Entry)) error { return listFailed(ctx, computer, each) },
+	}
+}
+
+// overridden returns the variables that have another value than in the settings file.
+func (d Check) overridden() (names []string) {
+	for _, v := range []struct{ name, value string }{
+		{"HOLDMAIL_PULL_RELAY", d.Relay}, {"HOLDMAIL_PULL_KEY", d.Key}, {"HOLDMAIL_PULL_HOOKS", d.Hooks},
+		{"HOLDMAIL_PULL_STATE", d.State}, {"HOLDMAIL_PULL_SOCKS", d.Socks}, {"HOLDMAIL_PULL_TO", d.To}, {"HOLDMAIL_PULL_EXEC", d.Exec},
+	} {
+		if v.value != d.Saved(v.name) && !d.Gives(v.name, v.value) {
+			names = append(names, v.name)
+		}
+	}
+	return names
+}
+
+// isPaired reports whether this computer has a key from holdmail pair.
+func (d Check) isPaired() bool {
+	path, err := d.KeyFile(d.Key)
+	return err == nil && paths.Exists(path)
+}
+
+// relayIsUnset names the step after holdmail pair. Beside a relay it is only a hint, because the key may be left from a
+// trial.
+func (d Check) relayIsUnset(besideRelay bool) doctor.Finding {
+	text := "this computer is paired, but fetches no webhooks: " + d.ErrUnset(settings.RelayVariable).Error()
+	next := "run " + cli.ProgramName() + " pair --relay URL, with the URL of your relay; the key stays"
+	if besideRelay {
+		return doctor.Finding{Text: text, Hint: next}
+	}
+	return doctor.Finding{Text: text, Do: next}
+}
+
+// listFailed calls each for the deliveries in the log that were refused or set aside.
+func listFailed(ctx context.Context, h home.Computer, each func(journal.Entry)) error {
+	if !paths.Exists(filepath.Join(h.State, settings.JournalName)) {
+		return nil
+	}
+	return deliverylog.Flags{Key: h.KeyFile, State: h.State}.Use(ctx, func(log deliverylog.Log) error {
+		return eachFailed(ctx, log, each)
+	})
+}
+
+func eachFailed(ctx context.Context, log deliverylog.Log, each func(journal.Entry)) error {
+	return deliverylog.Each(log.List(ctx, history.Selection{Failed: true}), func(e journal.Entry) error { each(e); return nil })
+}
+
+const (
+	dismissedName = "pull-dismissed.json"
+	maxDismissed  = 1000 // besides those of the latest call
+)
+
+// Dismiss makes Findings leave out the past events among found until there are more, and keeps what was dismissed before.
+func (d Check) Dismiss(_ context.Context, found []doctor.Finding) error {
+	latest := doctor.Dismiss(found)
+	if len(latest) == 0 {
+		return nil
+	}
+	state, err := d.StateFolder(d.State)
+	if err != nil {
+		return err
+	}
+	if d.IsForAnotherUser() && !paths.Exists(state) { // root would make a folder that the service cannot use
+		return fmt.Errorf("%s is missing: start holdmail pull first", state)
+	}
+	b, err := json.Marshal(WithDismissed(readDismissed(state), latest))
+	if err != nil {
+		return err
+	}
+	if err := durable.MakeFolder(state); err != nil {
+		return err
+	}
+	// The file has only hashes and times. The user of the service must be able to read it if root has written it.
+	return durable.ReplaceFile(filepath.Join(state, dismissedName), b, 0o644)
+}
+
+// WithDismissed adds the latest dismissals to earlier ones, of which it keeps a bounded number.
+func WithDismissed(earlier, latest doctor.Dismissed) doctor.Dismissed {
+	all := newest(earlier)
+	maps.Copy(all, latest)
+	return all
+}
+
+// newest returns up to maxDismissed entries.
+func newest(all doctor.Dismissed) doctor.Dismissed {
+	keys := slices.SortedFunc(maps.Keys(all), func(a, b string) int { return all[b].Compare(all[a]) })
+	kept := doctor.Dismissed{}
+	for _, key := range keys[:min(len(keys), maxDismissed)] {
+		kept[key] = all[key]
+	}
+	return kept
+}
+
+// readDismissed returns nothing for a file that is missing or damaged. The problems then show again.
+func readDismissed(state string) (all doctor.Dismissed) {
+	b, err := os.ReadFile(filepath.Join(state, dismissedName))
+	if err != nil || json.Unmarshal(b, &all) != nil {
+		return nil
+	}
+	return all
+}

@@ -1,0 +1,129 @@
+// Package pullcmd has the command pull, and the checks of it that doctor home and its alerts share.
+//
+// It changes no hook.
+package pullcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
+)
+
+// Pull passes webhook deliveries from a relay to programs on this computer.
+type Pull struct {
+	home.Flags
+	targetFlags
+	Timeout   config.Duration `default:"60s" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request; the default is ${default}."`
+	TryFor    config.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long a delivery is retried while its program fails or answers 404 or 429; the default is ${default}. After that it is set aside and kept. 0 means no retries."`
+	LogMax    config.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. The oldest deliveries are removed first, except deliveries that wait for a program."`
+	LogDays   config.Days     `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
+	LedgerMax config.Size     `placeholder:"SIZE" default:"32mb" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger. It needs about 130 bytes for each delivery that it remembers (see --max-age); the default is ${default}."`
+	AlertURL  string          `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. It is a secret."`
+	Once      bool            `help:"Exit when the relay has no more deliveries, and each was handed over or tried."`
+	Offline   bool            `hidden:"" help:"Only hand over what waits on this computer."`
+}
+
+func (c Pull) Validate() error {
+	switch {
+	case c.Relay == "" && c.To+c.Exec == "":
+		return c.ErrUnset("HOLDMAIL_PULL_RELAY", "HOLDMAIL_PULL_TO")
+	case c.Relay == "":
+		return c.ErrUnset("HOLDMAIL_PULL_RELAY")
+	case c.Timeout <= 0:
+		return errors.New("--timeout: want a duration above 0, such as 60s")
+	case c.LogMax < 1<<20:
+		return errors.New("--log-max: want at least 1048576 bytes")
+	case c.LogDays <= 0 || c.LogDays > config.Days(3650*24*time.Hour):
+		return errors.New("--log-days: want a duration above 0 and up to 3650 days")
+	case c.LedgerMax < 64<<10:
+		return errors.New("--ledger-max: want at least 65536 bytes")
+	}
+	if err := settings.CheckAlertURL(c.AlertURL); err != nil {
+		return fmt.Errorf("--alert-url: %w", err)
+	}
+	return nil
+}
+
+// Run passes on deliveries until ctx ends.
+func (c Pull) Run(ctx context.Context) error {
+	log := cli.NewLog(config.Config{LogFormat: "auto"}, os.Stderr, os.Getenv("JOURNAL_STREAM"))
+	computer, err := c.Open()
+	if err != nil {
+		return err
+	}
+	if err := c.Claim(computer.KeyFile, log); err != nil {
+		_ = service.NotifyStatus(err.Error()) // the log has the reason, too
+		return err
+	}
+	targets, err := c.newTargets()
+	if err != nil {
+		return err
+	}
+	j, err := c.openJournal(computer)
+	if err != nil {
+		return err
+	}
+	if hooks, err := hookfile.Read(computer.Hooks); err == nil { // Run reports the error
+		hookfile.Warn(computer.Hooks, hooks)
+	}
+	p := pull.New(computer.Relay, computer.Key, nil, j, log)
+	p.Targets = targets.handler
+	p.Hooks = func() ([]pull.Hook, error) { return hookfile.Read(computer.Hooks) }
+	p.Once, p.TryFor = c.Once, time.Duration(c.TryFor)
+	if c.Offline {
+		p.Relay = nil
+	}
+	report := c.report(computer, p, log)
+	stop := c.show(ctx, p, computer, report, log)
+	finishAlerts := c.alert(ctx, computer, targets.usual, report, log)
+	if !c.Once {
+		log.Info("pulling deliveries", "relay", c.Relay, "key", computer.Key.Setup().KeyID(), "to", targets.String())
+		if err := service.NotifyReady(); err != nil {
+			log.Warn("the service manager cannot be notified", "cause", err)
+		}
+	}
+	err = p.Run(ctx)
+	stop()
+	finishAlerts(err)
+	return cmp.Or(err, j.Close())
+}
+
+func (c Pull) openJournal(computer home.Computer) (*journal.Journal, error) {
+	if err := durable.MakeFolder(computer.State); err != nil {
+		return nil, err
+	}
+	return journal.Open(filepath.Join(computer.State, settings.JournalName), computer.Key, journal.Limits{
+		LedgerBytes: int64(c.LedgerMax), LogBytes: int64(c.LogMax), LogAge: time.Duration(c.LogDays), MaxAge: time.Duration(c.MaxAge),
+	})
+}
+
+// CheckStart takes the first steps of Run, without a connection.
+func (c Pull) CheckStart() error {
+	computer, err := c.Open()
+	if err != nil {
+		return err
+	}
+	if err := c.Claim(computer.KeyFile, slog.Default()); err != nil {
+		return err
+	}
+	if _, err := c.newTargets(); err != nil {
+		return err
+	}
+	_, err = hookfile.Read(computer.Hooks)
+	return err
+}

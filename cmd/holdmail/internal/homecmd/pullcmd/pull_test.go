@@ -1,0 +1,104 @@
+package pullcmd
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
+)
+
+// pairedHome returns the flags and the key of a paired computer with one hook.
+func pairedHome(t testing.TB) (home.Flags, seal.Key) {
+	t.Helper()
+	folder := t.TempDir()
+	k, err := seal.NewKey(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := home.Flags{Key: filepath.Join(folder, "relay.json"), Hooks: filepath.Join(folder, "hooks"), State: folder}
+	b, err := json.Marshal(k)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(os.WriteFile(f.Key, b, 0o600), os.WriteFile(f.Hooks, []byte("app secret-id\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return f, k
+}
+
+func TestPullOnceHandsOverADelivery(t *testing.T) {
+	f, k := pairedHome(t)
+	received := time.Now().Truncate(time.Millisecond)
+	plaintext := webhook.Request{Method: "POST", URL: "https://relay.example/hooks/secret-id", Body: []byte("hi")}.AppendJSON(nil)
+	sealed, err := k.Setup().Seal("d1", received, plaintext)
+	if err != nil {
+		t.Fatal(err)
+	}
+	waiting, acked := 1, ""
+	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/relay/v1/status":
+			fmt.Fprintf(w, `{"keyId":%q}`, k.Setup().KeyID())
+		case "/relay/v1/next":
+			items := []map[string]any{{"id": "d1", "receivedAt": received.UnixMilli(), "sealed": sealed,
+				"hook": "2d4e223a1833d38ff89ba7abbfbd41df79b1680333e31d4e04618bcfa10059dd"}} // printf secret-id | sha256sum
+			json.NewEncoder(w).Encode(map[string]any{"deliveries": items[:waiting]})
+			waiting = 0
+		case "/relay/v1/ack":
+			var body struct{ IDs []string }
+			json.NewDecoder(r.Body).Decode(&body)
+			acked += strings.Join(body.IDs, " ")
+		}
+	}))
+	defer relay.Close()
+	got := ""
+	program := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		got += r.URL.Path + " " + strconv.FormatInt(r.ContentLength, 10) + " " + r.Header.Get("Holdmail-Delivery-Id")
+	}))
+	defer program.Close()
+
+	f.Relay, f.State = relay.URL, filepath.Join(f.State, "new", "state")
+	c := Pull{Flags: f, targetFlags: targetFlags{To: program.URL + "/in/{hook}"}, Timeout: config.Duration(time.Minute), LogMax: 1 << 20, LogDays: 7, LedgerMax: 1 << 20, Once: true}
+	if err := c.Run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got != "/in/app 2 d1" || acked != "d1" {
+		t.Errorf("the program got %q, and %q is acknowledged; want /in/app 2 d1, and d1", got, acked)
+	}
+	if s, err := home.ReadStatus(filepath.Join(f.State, settings.StatusName)); err != nil || s == nil || s.Trouble != "" {
+		t.Errorf("status %+v, %v; want no trouble", s, err)
+	}
+}
+
+func TestTheStatusIsReplacedAfterAReaderHasLeft(t *testing.T) {
+	r := &statusReport{path: filepath.Join(t.TempDir(), settings.StatusName)}
+	if err := r.write(); err != nil {
+		t.Fatal(err)
+	}
+	reader, err := os.Open(r.path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	time.AfterFunc(100*time.Millisecond, func() { reader.Close() })
+	defer reader.Close()
+	r.latest.Trouble = "new"
+	if err := r.write(); err != nil {
+		t.Fatal(err)
+	}
+	if s, err := home.ReadStatus(r.path); err != nil || s.Trouble != "new" {
+		t.Errorf("status %+v, %v; want the new one", s, err)
+	}
+}

@@ -1,0 +1,253 @@
+package pullcmd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
+)
+
+// reportInterval is the least time between two reports, unless there is new trouble.
+const reportInterval = time.Second
+
+// statusReport passes the status of a pull to the service manager, and writes it to a file for
+// doctor.
+type statusReport struct {
+	path    string
+	journal *journal.Journal
+	log     *slog.Logger
+
+	mu       sync.Mutex        // guards the rest
+	latest   doctor.PullStatus // not reported yet while later is set
+	later    *time.Timer
+	reported time.Time
+	last     string // result of a delivery
+	summary  string // as the service manager has it
+}
+
+// update reports s, at the latest after reportInterval.
+func (r *statusReport) update(s pull.Status) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	urgent := s.Trouble != r.latest.Trouble || s.Handler != r.latest.Handler
+	r.latest.Status = s
+	r.reportSoon(urgent)
+}
+
+// tried takes in the result of a delivery.
+func (r *statusReport) tried(e journal.Entry) {
+	if len(e.Targets) == 0 {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.last = fmt.Sprintf("last delivery: %s at %s, %s", e.Hook, time.Now().Format(time.TimeOnly), deliverylog.AnswerText(deliverylog.LastTried(e)))
+	r.reportSoon(false)
+}
+
+// posted takes in the result of an alert.
+func (r *statusReport) posted(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.latest.AlertError, r.latest.AlertFailed = "", time.Time{}
+	if err != nil {
+		r.latest.AlertError, r.latest.AlertFailed = err.Error(), time.Now()
+	}
+	r.report()
+}
+
+// ended notes that pull has ended.
+func (r *statusReport) ended() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.latest.Stopped = true
+}
+
+// status returns the latest status. It never fails.
+func (r *statusReport) status() (*doctor.PullStatus, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.latest
+	if s.Updated.IsZero() { // the first call to the relay has not ended
+		s.Updated = time.Now()
+	}
+	return &s, nil
+}
+
+// reportSoon needs the lock.
+func (r *statusReport) reportSoon(urgent bool) {
+	wait := reportInterval - time.Since(r.reported)
+	switch {
+	case urgent || wait <= 0:
+		r.report()
+	case r.later == nil:
+		r.later = time.AfterFunc(wait, r.finish)
+	}
+}
+
+// finish reports the latest status, unless that is done.
+func (r *statusReport) finish() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.later != nil {
+		r.report()
+	}
+}
+
+// report needs the lock.
+func (r *statusReport) report() {
+	if r.later != nil {
+		r.later.Stop()
+		r.later = nil
+	}
+	usage := r.journal.Usage() // the last results may have changed it since the last update
+	r.latest.Waiting, r.latest.Failed = usage.Waiting, usage.Failed
+	summary := summarize(r.latest.Status, r.last)
+	if summary != r.summary {
+		r.summary = summary
+		if err := service.NotifyStatus(summary); err != nil {
+			r.log.Warn("the service manager cannot be notified", "cause", err)
+		}
+	}
+	if err := r.write(); err != nil {
+		r.log.Warn("the status for holdmail doctor cannot be written", "cause", err)
+	}
+	r.reported = time.Now() // on Windows, the write may have waited for a reader
+}
+
+// write replaces the file without a sync, unlike durable.ReplaceFile: it is written often, and
+// it need not survive a crash.
+func (r *statusReport) write() error {
+	b, err := json.Marshal(r.latest)
+	if err != nil {
+		return err
+	}
+	f, err := durable.OpenFile(r.path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(b)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return durable.Rename(r.path+".new", r.path)
+}
+
+// summarize returns a status in one line. last is the last result.
+func summarize(s pull.Status, last string) string {
+	summary := "waiting for deliveries"
+	switch {
+	case s.Trouble != "":
+		summary = s.Trouble
+	case s.Handler != "":
+		summary = s.Handler
+	case s.TooOld > 0:
+		summary = "deliveries stay at the relay: they are older than HOLDMAIL_PULL_MAX_AGE"
+	case s.Forgotten > 0:
+		summary = "deliveries stay at the relay: they are older than the ledger; see holdmail doctor home"
+	case s.RefusedForTime > 0:
+		summary = "deliveries are refused for their time: the clocks of the relay and of this computer differ"
+	}
+	if s.Waiting > 0 {
+		summary += fmt.Sprintf("; waiting for their program: %d", s.Waiting)
+	}
+	if s.Failed > 0 {
+		summary += fmt.Sprintf("; failed: %d", s.Failed)
+	}
+	if last != "" {
+		summary += "; " + last
+	}
+	return summary
+}
+
+// show lets people see what p does: the service manager, holdmail doctor, the commands for the log, and whoever looks at
+// the terminal. The caller calls stop after p.Run.
+func (c Pull) show(ctx context.Context, p *pull.Pull, computer home.Computer, report *statusReport, log *slog.Logger) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var g sync.WaitGroup
+	deliveries := &history.Log{Journal: p.Journal, Change: p.Again, Reload: p.Reload}
+	p.Report = report.update
+	p.Tried = func(e journal.Entry) {
+		report.tried(e)
+		deliveries.Tried(e)
+	}
+	printed := make(chan struct{})
+	if cli.IsTerminal(os.Stdout) && !c.Offline {
+		results := deliveries.Follow(ctx, history.Selection{})
+		go func() {
+			printResults(ctx, deliveries, results)
+			close(printed)
+		}()
+	} else {
+		close(printed)
+	}
+	server, err := history.Listen(filepath.Join(computer.State, settings.SocketName), deliveries)
+	if err == nil {
+		g.Go(func() { server.Serve(ctx, log) })
+	} else {
+		log.Warn("holdmail hook log, show and replay do not work while this pull is running", "cause", err)
+	}
+	return func() {
+		cancel()
+		g.Wait()
+		report.finish()
+		select {
+		case <-printed:
+		case <-time.After(time.Second): // the terminal is stopped, with Ctrl-S
+		}
+	}
+}
+
+// printResults prints a line for each result. A terminal that is stopped or slow does not delay deliveries.
+func printResults(ctx context.Context, deliveries *history.Log, results iter.Seq2[journal.Entry, error]) {
+	fmt.Print(deliverylog.Heading())
+	for {
+		for e, err := range results {
+			if err != nil {
+				fmt.Println(err)
+				break
+			}
+			fmt.Print(deliverylog.Rows(e))
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		results = deliveries.Follow(ctx, history.Selection{})
+	}
+}
+
+// report returns where to report the status of p. It carries over what must outlast a run.
+func (c Pull) report(computer home.Computer, p *pull.Pull, log *slog.Logger) *statusReport {
+	r := &statusReport{path: filepath.Join(computer.State, settings.StatusName), journal: p.Journal, log: log}
+	if last, err := home.ReadStatus(r.path); err == nil && last != nil {
+		p.Previous = last.Status
+		if c.AlertURL != "" || c.Offline {
+			r.latest.AlertError, r.latest.AlertFailed = last.AlertError, last.AlertFailed
+		}
+	}
+	if path, err := c.SettingsFile(); err == nil {
+		r.latest.Settings = path
+	}
+	r.latest.Target, r.latest.SearchPath = c.To, os.Getenv("PATH")
+	if !c.Once {
+		r.latest.Started = time.Now()
+	}
+	return r
+}

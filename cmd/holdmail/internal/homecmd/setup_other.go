@@ -1,0 +1,100 @@
+//go:build !linux
+
+package homecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/atlogin"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/pullcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
+)
+
+// Setup writes the definition that runs holdmail pull from this user's login. The user turns it on.
+type Setup struct {
+	Pull bool `help:"Check the settings in ${folder}pull.env, write the definition of the service, and print the command that turns it on. The service runs \"holdmail pull --service\", which writes its output to pull.log in ${state}."`
+}
+
+func (s Setup) Run(command *kong.Context) error {
+	if !s.Pull {
+		return cli.ErrRelayOnly
+	}
+	if os.Geteuid() == 0 {
+		return errors.New("the service belongs to a user's login: run this command without sudo")
+	}
+	program, errProgram := os.Executable()
+	home, errHome := os.UserHomeDir()
+	file, errFile := service.File()
+	log, errLog := serviceLog()
+	if err := errors.Join(errProgram, errHome, errFile, errLog); err != nil {
+		return err
+	}
+	definition, err := service.Definition(program, home)
+	if err != nil {
+		return err
+	}
+	if err := checkAsService(command.Kong, home); err != nil {
+		return fmt.Errorf("the service would not start: %w", err)
+	}
+	replaces := service.IsDefined()
+	if err := errors.Join(log.Create(), durable.MakeFolder(filepath.Dir(file))); err != nil {
+		return err
+	}
+	if err := durable.ReplaceFile(file, definition, 0o600); err != nil {
+		return err
+	}
+	fmt.Printf("Wrote the definition of the service to %s\n", file)
+	if replaces {
+		fmt.Printf("It replaces an earlier one. If that is on, first turn it off: %s\n", service.TurnOffCommand())
+	}
+	_, err = fmt.Printf("%s\n    %s\nThen %s doctor home tells whether it works.\nIts log is %s, with at most %d MiB; older lines move to pull.log.old.\n",
+		service.HowToTurnOn, service.TurnOnCommand(file), cli.ProgramName(), log, atlogin.MaxLog>>20)
+	return err
+}
+
+// checkAsService takes the first steps of holdmail pull, in the folder and with the settings that the service will have.
+// It makes no connection.
+func checkAsService(parser *kong.Kong, home string) error {
+	if err := errors.Join(settings.DropEnvironment(), os.Chdir(home)); err != nil {
+		return err
+	}
+	line, err := parser.Parse([]string{"pull"})
+	if err != nil {
+		return err
+	}
+	return line.Selected().Target.Interface().(pullcmd.Pull).CheckStart()
+}
+
+// serviceLog does not depend on the settings, because it must take their errors.
+func serviceLog() (atlogin.Log, error) {
+	folder, err := settings.Settings{}.UsualState()
+	return atlogin.Log(filepath.Join(folder, "pull.log")), err
+}
+
+// AsService returns the exit code of pull, which it calls with its output in the log of the service.
+func AsService(ctx context.Context, pull func(context.Context) int) (code int) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	service.StopWith(stop)
+	log, err := serviceLog()
+	if err == nil {
+		err = log.Capture(func() {
+			slog.New(slog.NewTextHandler(os.Stderr, nil)).Info("holdmail pull starts") // gives a time to errors at the start
+			code = pull(ctx)
+		})
+	}
+	if err != nil {
+		return cli.Fail(err)
+	}
+	return code
+}
