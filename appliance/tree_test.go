@@ -20,7 +20,7 @@ const module = "github.com/holdmail/holdmail"
 func layers() [][]string {
 	return [][]string{
 		{"appliance/internal/verdict", "packaging/internal/zipfolder", "storage/filelock", "storage/internal/late", "storage/internal/redisurl", "appliance/internal/footprint", "storage/fsynctest", "storage/internal/disk", "storage/internal/disk/disktest", "cmd/holdmail/internal/disktest", "cmd/holdmail/internal/proxytest", "storage/bolt/internal/diskwatch", "appliance/internal/garbage", "appliance/internal/hang", "appliance/internal/pipetest", "appliance/internal/kinds", "appliance/internal/lazy", "cmd/holdmail/internal/lazy", "cmd/holdmail/internal/paths"},
-		{"ratelimit/quota", "storage/engineinfo", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookage", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/onion", "cmd/holdmail/internal/whole", "appliance/internal/retryafter", "appliance/internal/posting", "appliance/internal/earlyanswer", "cmd/holdmail/e2e/internal/poll"},
+		{"ratelimit/quota", "storage/engineinfo", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookage", "appliance/internal/eventfilter", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/onion", "cmd/holdmail/internal/whole", "appliance/internal/retryafter", "appliance/internal/posting", "appliance/internal/earlyanswer", "cmd/holdmail/e2e/internal/poll"},
 		{"appliance/outgoing", "internal/localpage"},
 		{
 			"appliance/client/idle", "appliance/internal/runnable", "appliance/did", "appliance/internal/spelling", "appliance/torrc",
@@ -89,7 +89,7 @@ func importers() map[string][]string {
 		"github.com/coreos/go-systemd/v22":          {"systemd"},
 		"github.com/decred/dcrd/dcrec/secp256k1/v4": {"appliance/did", "appliance/auth", "appliance/client/identity", "cmd/holdmail/internal/walletcmd/pack"},
 		"github.com/go-jose/go-jose/v4":             {"cmd/holdmail/internal/walletcmd/pack"},
-		"github.com/go-json-experiment/json":        {"appliance/client", "appliance/mailbox", "appliance/api", "appliance/api/didcomm", "appliance/api/hooks", "appliance/dispatch", "appliance/webhook", "appliance/policy", "appliance/openpayload", "appliance/openpayload/directory", "appliance/api/payloads", "storage/redis", "cmd/holdmail/internal/walletcmd/pack"},
+		"github.com/go-json-experiment/json":        {"appliance/client", "appliance/mailbox", "appliance/api", "appliance/api/didcomm", "appliance/api/hooks", "appliance/dispatch", "appliance/webhook", "appliance/internal/eventfilter", "appliance/policy", "appliance/openpayload", "appliance/openpayload/directory", "appliance/api/payloads", "storage/redis", "cmd/holdmail/internal/walletcmd/pack"},
 		"github.com/gomodule/redigo":                {"storage/redis", "storage/redis/redistest"},
 		"github.com/google/uuid":                    {},
 		"github.com/hanwen/go-fuse/v2":              {"cmd/holdmail/e2e/internal/faultdisk"},

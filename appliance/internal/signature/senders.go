@@ -33,27 +33,36 @@ type Sender struct {
 	idHeaders []string
 	// isProbe recognises the unsigned requests with which the sender tests a URL. It is nil if there are none.
 	isProbe func(r webhook.Request) bool
+	// isChallenge recognises the signed check of a new URL, which the program answers. It is nil if there is none.
+	isChallenge func(r webhook.Request) bool
+	// typeFields may have the type of an event in the JSON of the body. The first one that an event has counts.
+	typeFields []string
+	// typeHeader has the type of an event, which no signature covers. It is "" if there is no such header.
+	typeHeader string
 }
 
 func senders() []Sender {
 	return []Sender{
 		// The id is in the body, and a retry has a new time. Stripe names no limit for ordinary events.
 		// Sources: docs.stripe.com/webhooks, and the npm package stripe.
-		{Name: "stripe", keys: stripeKeys, read: readStripe, sign: signStripe},
+		{Name: "stripe", keys: stripeKeys, read: readStripe, sign: signStripe, typeFields: []string{"type"}},
 
 		// It waits three seconds. The id is in the body. The challenge url_verification is signed, and the program answers it.
 		// Sources: docs.slack.dev/interactivity/implementing-slash-commands, the middleware SslCheck of
 		// slackapi/bolt-python, and the npm package @slack/bolt.
-		{Name: "slack", Deadline: 2500 * time.Millisecond, knownBy: "X-Slack-Signature", keys: slackKeys, read: readSlack, sign: signSlack, isProbe: isSlackProbe},
+		{
+			Name: "slack", Deadline: 2500 * time.Millisecond, knownBy: "X-Slack-Signature", keys: slackKeys, read: readSlack, sign: signSlack,
+			isProbe: isSlackProbe, isChallenge: isSlackChallenge, typeFields: []string{"event.type", "type"},
+		},
 
 		// The id is in Webhook-Id.
 		// Sources: spec/standard-webhooks.md of standard-webhooks/standard-webhooks, and the npm package
 		// standardwebhooks. For the whole secret as the key: pull request 14102 of polarsource/polar.
-		{Name: "standard", keys: standardKeys, read: readStandard, sign: signStandard},
+		{Name: "standard", keys: standardKeys, read: readStandard, sign: signStandard, typeFields: []string{"type"}},
 
 		// The id is in Svix-Id.
 		// Sources: docs.svix.com/retries, and the npm package svix.
-		{Name: "svix", keys: standardKeys, read: readStandard, sign: signStandard},
+		{Name: "svix", keys: standardKeys, read: readStandard, sign: signStandard, typeFields: []string{"type", "event_type"}},
 
 		// Two steps of one call can have equal forms.
 		// Sources: twilio.com/docs/usage/webhooks/webhooks-connection-overrides, and the npm package twilio.
@@ -62,7 +71,7 @@ func senders() []Sender {
 		// Two events can have equal bodies. The ping is a signed event, and the program gets it.
 		// Sources: docs.github.com/webhooks/using-webhooks/best-practices-for-using-webhooks, and the npm package
 		// @octokit/webhooks-methods.
-		{Name: "github", keys: plainKeys, read: readHub("X-Hub-Signature-256"), idHeaders: []string{"X-GitHub-Delivery"}},
+		{Name: "github", keys: plainKeys, read: readHub("X-Hub-Signature-256"), idHeaders: []string{"X-GitHub-Delivery"}, typeHeader: "X-GitHub-Event"},
 
 		// Gitea and Forgejo wait five seconds. Both send this header, and GitHub's.
 		// Sources: DELIVER_TIMEOUT in their settings, and services/webhook in their source.
@@ -71,15 +80,22 @@ func senders() []Sender {
 		// It sends its secret token as it is, and signs as Standard Webhooks does if it has a signing token. Events that
 		// cause each other share X-Gitlab-Event-UUID, so that is no id.
 		// Source: docs.gitlab.com/user/project/integrations/webhooks.
-		{Name: "gitlab", keys: gitLabKeys, read: readStandard, sign: signStandard, tokenHeader: "X-Gitlab-Token", idHeaders: []string{"Webhook-Id", "Idempotency-Key"}},
+		// The type has two names, such as push in the body and Push Hook in the header.
+		{
+			Name: "gitlab", keys: gitLabKeys, read: readStandard, sign: signStandard, tokenHeader: "X-Gitlab-Token",
+			idHeaders: []string{"Webhook-Id", "Idempotency-Key"}, typeFields: []string{"object_kind", "event_name"}, typeHeader: "X-Gitlab-Event",
+		},
 
 		// The first id is that of Cloud, and the second that of Data Center. Neither promises that a retry keeps it.
 		// Sources: support.atlassian.com/bitbucket-cloud/docs/manage-webhooks, and "Event payload" for Data Center.
-		{Name: "bitbucket", keys: plainKeys, read: readHub("X-Hub-Signature"), idHeaders: []string{"X-Request-UUID", "X-Request-Id"}},
+		{Name: "bitbucket", keys: plainKeys, read: readHub("X-Hub-Signature"), idHeaders: []string{"X-Request-UUID", "X-Request-Id"}, typeHeader: "X-Event-Key"},
 
 		// It waits five seconds, of which the connection may take one.
 		// Source: shopify.dev/docs/apps/build/webhooks/verify-deliveries.
-		{Name: "shopify", Deadline: 4 * time.Second, knownBy: "X-Shopify-Hmac-Sha256", keys: plainKeys, read: readShopify, idHeaders: []string{"X-Shopify-Webhook-Id"}},
+		{
+			Name: "shopify", Deadline: 4 * time.Second, knownBy: "X-Shopify-Hmac-Sha256", keys: plainKeys, read: readShopify,
+			idHeaders: []string{"X-Shopify-Webhook-Id"}, typeHeader: "X-Shopify-Topic",
+		},
 	}
 }
 

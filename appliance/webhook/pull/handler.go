@@ -3,6 +3,7 @@ package pull
 import (
 	"context"
 	"errors"
+	"io"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
@@ -41,4 +42,9 @@ type Delivery struct {
 	Request webhook.Request
 	// Verified means that the sender whom the hook names has signed the request. Signature then signs it afresh.
 	Verified bool
+	// Superseded counts the older events that this one has taken the place of, if the hook's Order is "latest".
+	Superseded int
+	// Stderr gets what a program writes to its standard error, unless it is nil. The log keeps the end of it. It is safe for
+	// concurrent use.
+	Stderr io.Writer
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/signature"
 	"github.com/holdmail/holdmail/appliance/internal/spelling"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
@@ -22,11 +23,11 @@ const MaxDeadline = 9 * time.Second
 const maxTargets = 8
 
 // Set sets an option of the hook as its line in the file does: Set("deadline", "3s") for
-// deadline=3s. The options "paths" and "to" add to the values that the hook has. A value has no quotes around it.
+// deadline=3s. The options "paths", "to", "on" and "if" add to the values that the hook has. A value has no quotes around it.
 func (h *Hook) Set(option, value string) (err error) {
 	option = spelling.Word(option)
 	_, isCommand := target.Command(value)
-	maySpace := option == "deadline" || option == "to" && isCommand && !strings.ContainsAny(value, "\t\n\r")
+	maySpace := option == "deadline" || option == "timeout" || isFilter(option) || option == "to" && isCommand && !strings.ContainsAny(value, "\t\n\r")
 	if value == "" || !maySpace && strings.ContainsFunc(value, unicode.IsSpace) {
 		return errors.New("want a value without spaces")
 	}
@@ -45,8 +46,20 @@ func (h *Hook) Set(option, value string) (err error) {
 		h.Verify = sender.Name
 	case "relay":
 		h.Relay, err = parseRelay(value)
+	case "on":
+		var types []string
+		types, err = eventfilter.ParseTypes(value)
+		h.On = append(h.On, types...)
+	case "if":
+		if _, err = eventfilter.ParseCondition(value); err == nil {
+			h.If = append(h.If, value)
+		}
+	case "order":
+		h.Order, err = parseOrder(value)
+	case "timeout":
+		h.Timeout, err = parseTimeout(value)
 	default:
-		err = errors.New("unknown option; want deadline, paths, to, ready, verify or relay")
+		err = errors.New("unknown option; want deadline, paths, to, ready, verify, relay, on, if, order or timeout")
 	}
 	return err
 }
@@ -93,6 +106,18 @@ func (h Hook) options() (options []string) {
 	if h.Relay != "" {
 		options = append(options, "relay="+h.Relay)
 	}
+	if len(h.On) > 0 {
+		options = append(options, "on="+quoteFilter(strings.Join(h.On, ",")))
+	}
+	for _, condition := range h.If {
+		options = append(options, "if="+quoteFilter(condition))
+	}
+	if h.Order != "" {
+		options = append(options, "order="+h.Order)
+	}
+	if h.Timeout > 0 {
+		options = append(options, "timeout="+durationText(h.Timeout))
+	}
 	return options
 }
 
@@ -113,6 +138,42 @@ func parseDeadline(text string) (time.Duration, error) {
 		return 0, fmt.Errorf("want more than 0s and at most %v", MaxDeadline)
 	}
 	return deadline, nil
+}
+
+// The values of Hook.Order.
+const (
+	strict = "strict"
+	latest = "latest"
+)
+
+func parseOrder(text string) (string, error) {
+	if order := spelling.Word(text); order == strict || order == latest {
+		return order, nil
+	}
+	return "", errors.New("want strict or latest")
+}
+
+func parseTimeout(text string) (time.Duration, error) {
+	timeout, err := spelling.Duration(text, 0)
+	if err != nil {
+		return 0, fmt.Errorf("want a duration such as 10m: %w", err)
+	}
+	if timeout <= 0 {
+		return 0, errors.New("want a duration above 0, such as 10m")
+	}
+	return timeout, nil
+}
+
+// durationText returns 10m in the place of 10m0s.
+func durationText(d time.Duration) string {
+	text := d.String()
+	if d%time.Minute == 0 {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if d%time.Hour == 0 {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
 }
 
 // addPrefixes adds a list such as /webhook/,/webhook-test/ to prefixes.

@@ -9,9 +9,23 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
-// A quote has a meaning only where a full path must begin, before or after the exec: of to=. Anywhere else it is a part
-// of its word, as in a URL.
-var quotedCommand = lazy.Regexp(`([\t\pZ](?i:to)=)(?:exec:"|"exec:)((?:[^"\n]|"")*)"`)
+// A quote has a meaning only where a filter begins, and where a full path must begin, before or after the exec: of to=.
+// Anywhere else it is a part of its word, as in a URL.
+var quotedValue = lazy.Regexp(`(?:([\t\pZ](?i:to)=)(?:exec:"|"exec:)|([\t\pZ](?i:on|if)=)")((?:[^"\n]|"")*)"`)
+
+func quote(text string) string { return `"` + strings.ReplaceAll(text, `"`, `""`) + `"` }
+
+func isFilter(option string) bool {
+	return strings.EqualFold(option, "on") || strings.EqualFold(option, "if")
+}
+
+// quoteFilter returns the value of a filter as it is in the line of a hook.
+func quoteFilter(value string) string {
+	if strings.ContainsFunc(value, unicode.IsSpace) || strings.HasPrefix(value, `"`) || opensQuote(value) {
+		return quote(value)
+	}
+	return value
+}
 
 // quoteTarget returns a target as it is in the line of a hook. Only the path of a program can have spaces.
 func quoteTarget(to string) string {
@@ -19,7 +33,7 @@ func quoteTarget(to string) string {
 	if !isCommand || !strings.ContainsFunc(path, unicode.IsSpace) {
 		return to
 	}
-	return target.OfCommand(`"` + strings.ReplaceAll(path, `"`, `""`) + `"`)
+	return target.OfCommand(quote(path))
 }
 
 // opensQuote reports whether a value that maskQuoted has left begins a quote, which then lacks its end.
@@ -27,18 +41,21 @@ func opensQuote(value string) bool {
 	return strings.HasPrefix(value, `exec:"`) || strings.HasPrefix(value, `"exec:`)
 }
 
-// mask comes before and after the hexadecimal form of a path. A decoded text has no zero byte.
+// mask comes before and after the hexadecimal form of a text in quotes. A decoded text has no zero byte.
 const mask = "\x00"
 
-// maskQuoted makes one word of each target with quotes, so that it is neither split nor cut off as a comment.
+// maskQuoted makes one word of each value with quotes, so that it is neither split nor cut off as a comment.
 func maskQuoted(text string) string {
 	if !strings.Contains(text, `"`) {
 		return text // pull reads the file before each poll
 	}
-	return quotedCommand().ReplaceAllStringFunc(text, func(quoted string) string {
-		parts := quotedCommand().FindStringSubmatch(quoted)
-		path := strings.ReplaceAll(parts[2], `""`, `"`)
-		return parts[1] + target.OfCommand(mask+hex.EncodeToString([]byte(path))+mask)
+	return quotedValue().ReplaceAllStringFunc(text, func(quoted string) string {
+		parts := quotedValue().FindStringSubmatch(quoted)
+		masked := mask + hex.EncodeToString([]byte(strings.ReplaceAll(parts[3], `""`, `"`))) + mask
+		if filter := parts[2]; filter != "" {
+			return filter + masked
+		}
+		return parts[1] + target.OfCommand(masked)
 	})
 }
 
@@ -46,6 +63,6 @@ func maskQuoted(text string) string {
 func unmask(value string) string {
 	before, rest, _ := strings.Cut(value, mask)
 	masked, after, _ := strings.Cut(rest, mask)
-	path, _ := hex.DecodeString(masked) // maskQuoted has written it
-	return before + string(path) + after
+	text, _ := hex.DecodeString(masked) // maskQuoted has written it
+	return before + string(text) + after
 }

@@ -1,6 +1,7 @@
 package pull
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
@@ -32,6 +33,16 @@ type Hook struct {
 	Verify   string        // the sender whose signature each request must have, such as stripe; empty means that none is checked
 	Secrets  []string      // of that sender. Each may have signed a request, and the first signs it afresh. They are not in the line.
 	Relay    string        // URL at which senders call the relay, for a sender that signs it; empty means the URL of Pull.Relay
+
+	// On has the types of event that are handed over, of which a last * matches any end. Empty means all types.
+	On []string
+	// If has conditions such as ref=refs/heads/main, which must all hold for the JSON of an event. See Condition.
+	If []string
+	// Order holds for each path and target. With "strict", later events wait for an earlier one that fails. With "latest",
+	// only the newest of the events that wait is handed over. With "", later events pass one that fails.
+	Order string
+	// Timeout is how long a program may take for one request. 0 means the timeout of its Handler.
+	Timeout time.Duration
 }
 
 // NewHook returns a hook with a new random ID of 128 bits.
@@ -79,8 +90,8 @@ func CheckHookName(name string) error {
 // ParseHooks reads one hook from each line of a file, however it was saved: an id, or a name and an id, and then
 // options such as deadline=3s, which Set explains. It skips empty lines and comments.
 //
-// The path of a program may be in quotes, as in to=exec:"C:\Ann Lee\a.bat". Spaces and # are then parts of it, and ""
-// stands for a quote. A backslash is never an escape.
+// The path of a program and a filter may be in quotes, as in to=exec:"C:\Ann Lee\a.bat" and if="name=Ann Lee". Spaces and #
+// are then parts of it, and "" stands for a quote. A backslash never escapes a quote.
 func ParseHooks(r io.Reader) (hooks []Hook, err error) {
 	text, err := durable.ReadText(r, maxHooksBytes)
 	if err != nil {
@@ -111,8 +122,13 @@ func parseHook(words []string) (h Hook, err error) {
 	if names < 0 {
 		names = len(words)
 	}
+	last := ""
 	for _, word := range words[names:] {
 		option, value, found := strings.Cut(word, "=")
+		if isFilter(option) && strings.HasPrefix(value, `"`) || !found && isFilter(last) {
+			return h, errors.New(`want options such as deadline=3s; a filter with spaces needs two quotes: if="name=Ann Lee"`)
+		}
+		last = option
 		if !found && len(h.To) > 0 || opensQuote(value) {
 			return h, errors.New(`want options such as deadline=3s; a program gets no arguments, and a path with spaces needs two quotes: to=exec:"PATH"`)
 		}
@@ -120,7 +136,7 @@ func parseHook(words []string) (h Hook, err error) {
 			return h, fmt.Errorf("%.20s=: %w", option, err)
 		}
 	}
-	return h, h.setName(words[:names])
+	return h, cmp.Or(h.setName(words[:names]), h.checkFilter())
 }
 
 // setName sets name and id from the words before the options.

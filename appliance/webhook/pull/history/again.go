@@ -8,47 +8,90 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// maxChanges is how many deliveries are changed in one commit.
-const maxChanges = 100
+// maxChanges is how many deliveries are changed in one commit. A hook that wants the latest event runs once for them.
+const maxChanges = 10_000
 
 // Again makes deliveries wait again, and returns their numbers. They wait for the target to or, if to is empty, for
-// their own targets. If the selection is of failed deliveries, only the targets that failed get them again. What was
-// withheld as a repeat is handed over only if the selection has its id.
+// their own targets. If the selection is of failed deliveries, only the targets that failed or are failing get them again.
+//
+// What was withheld as a repeat, skipped, superseded or dropped is handed over only if the selection has its id. Without
+// ids, the filter and the order of a hook apply as they do to a new event.
 func (l *Log) Again(ctx context.Context, s Selection, to string) (numbers []uint64, err error) {
+	return l.changeAll(ctx, s, func(t journal.Target) bool { return len(s.IDs) > 0 || !isWithheld(t) && !t.Extra },
+		func(e *journal.Entry) { again(e, s, to) })
+}
+
+// Drop ends the tries of deliveries, and makes them no failures. It returns the numbers of those that waited or had failed.
+// A program that has one of them goes on to its end.
+func (l *Log) Drop(ctx context.Context, ids []string) (numbers []uint64, err error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	isOpen := func(t journal.Target) bool { return t.State == journal.Waiting || hasFailed(t) }
+	return l.changeAll(ctx, Selection{IDs: ids}, isOpen, func(e *journal.Entry) {
+		for i, t := range e.Targets {
+			if isOpen(t) {
+				e.Targets[i].State, e.Targets[i].NextTry = journal.Dropped, time.Time{}
+			}
+		}
+	})
+}
+
+// changeAll changes the deliveries of a selection that have a target for which wanted is true.
+func (l *Log) changeAll(ctx context.Context, s Selection, wanted func(journal.Target) bool, change func(*journal.Entry)) (numbers []uint64, err error) {
 	for e, err := range l.List(ctx, s) {
 		if err != nil {
 			return nil, err
 		}
-		if len(s.IDs) > 0 || slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State != journal.Repeat && !t.Extra }) {
+		if slices.ContainsFunc(e.Targets, wanted) {
 			numbers = append(numbers, e.Number)
 		}
 	}
 	slices.Sort(numbers)
 	numbers = slices.Compact(numbers)
 	for some := range slices.Chunk(numbers, maxChanges) {
-		if err := l.Change(ctx, some, func(e *journal.Entry) { again(e, s, to) }); err != nil {
+		if err := l.Change(ctx, some, change); err != nil {
 			return nil, err
 		}
 	}
 	return numbers, nil
 }
 
+func hasFailed(t journal.Target) bool {
+	return t.State == journal.Refused || t.State == journal.SetAside
+}
+
+func isWithheld(t journal.Target) bool {
+	return t.State != journal.Waiting && t.State != journal.Accepted && !hasFailed(t)
+}
+
 // again makes a delivery wait again.
 func again(e *journal.Entry, s Selection, to string) {
-	if to != "" {
-		i := slices.IndexFunc(e.Targets, func(t journal.Target) bool { return t.To == to })
-		if i < 0 {
-			i, e.Targets = len(e.Targets), append(e.Targets, journal.Target{To: to, Extra: true})
-		}
-		e.Targets[i] = e.Targets[i].Again()
-		return
+	byID := len(s.IDs) > 0
+	if to != "" && !slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.To == to }) {
+		e.Targets = append(e.Targets, journal.Target{To: to, Extra: true})
 	}
 	for i, t := range e.Targets {
-		isFailed, isNew := t.State == journal.Refused || t.State == journal.SetAside, t.State == journal.Waiting && t.Tries == 0
-		isMeant := !t.Extra && !isNew && (t.State != journal.Repeat || len(s.IDs) > 0)
-		if s.Failed && isFailed || !s.Failed && isMeant {
-			e.Targets[i] = t.Again()
+		waits := t.State == journal.Waiting
+		isFailing := waits && (t.Tries > 0 || t.Error != "")
+		var isMeant bool
+		switch {
+		case to != "":
+			isMeant = t.To == to
+		case s.Failed:
+			isMeant = hasFailed(t) || isFailing
+		default:
+			isMeant = !t.Extra && (!waits || isFailing) && (byID || !isWithheld(t))
 		}
+		if !isMeant {
+			continue
+		}
+		next := t.Again()
+		next.Chosen = byID || waits && t.Chosen
+		if waits && (s.Failed || t.Tries == 0) && to == "" { // this is only its next try
+			next.Marked = t.Marked
+		}
+		e.Targets[i] = next
 	}
 }
 

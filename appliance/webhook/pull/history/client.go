@@ -43,7 +43,16 @@ func (c Client) Request(ctx context.Context, id string) (r Request, err error) {
 
 // Again is Log.Again.
 func (c Client) Again(ctx context.Context, s Selection, to string) (numbers []uint64, err error) {
-	for l, err := range c.ask(ctx, againPath, question{Selection: s, To: to}) {
+	return c.change(ctx, againPath, question{Selection: s, To: to})
+}
+
+// Drop is Log.Drop. The error is errors.ErrUnsupported if pull is of a release that has no filters and orders.
+func (c Client) Drop(ctx context.Context, ids []string) (numbers []uint64, err error) {
+	return c.change(ctx, dropPath, question{Selection: Selection{IDs: ids}})
+}
+
+func (c Client) change(ctx context.Context, path string, q question) (numbers []uint64, err error) {
+	for l, err := range c.ask(ctx, path, q) {
 		if err != nil {
 			return nil, err
 		}

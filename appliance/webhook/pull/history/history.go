@@ -21,13 +21,13 @@ import (
 type Selection struct {
 	IDs    []string  `json:"ids,omitempty"`    // numbers in the log, or ids of the relay
 	Hook   string    `json:"hook,omitempty"`   // name
-	Failed bool      `json:"failed,omitempty"` // only those that a target refused, or that were set aside
+	Failed bool      `json:"failed,omitempty"` // only those that a target refused, that were set aside, or that are failing now
 	Since  time.Time `json:"since,omitzero"`   // when the relay received them
 }
 
 // has reports whether a delivery is meant, except for IDs.
 func (s Selection) has(e journal.Entry) bool {
-	return (s.Hook == "" || s.Hook == e.Hook) && (!s.Failed || e.Failed()) && !e.Received.Before(s.Since)
+	return (s.Hook == "" || s.Hook == e.Hook) && (!s.Failed || e.Failed() || e.Failing()) && !e.Received.Before(s.Since)
 }
 
 // Request is a delivery with its request as the relay sealed it.

@@ -105,7 +105,7 @@ func TestListSelectsDeliveries(t *testing.T) {
 		}{
 			{history.Selection{}, "a1 b2 c3 d4"},
 			{history.Selection{Hook: "app"}, "a1 b2 c3"},
-			{history.Selection{Failed: true}, "b2 d4"},
+			{history.Selection{Failed: true}, "b2 c3 d4"},
 			{history.Selection{Hook: "door", Failed: true}, "d4"},
 			{history.Selection{Since: time.Now().Add(-time.Hour)}, "c3 d4"},
 			{history.Selection{IDs: []string{"4", "b2"}}, "d4 b2"},
@@ -140,7 +140,7 @@ func TestAgainMakesDeliveriesWait(t *testing.T) {
 	}{
 		{"one", history.Selection{IDs: []string{"1", "a1"}}, "", "waiting* waiting* | accepted refused | waiting | aside"},
 		{"failed targets only", history.Selection{Failed: true}, "", "accepted accepted | accepted waiting* | waiting | waiting*"},
-		{"another target", history.Selection{Failed: true}, "http://127.0.0.1:9/new", "accepted accepted | accepted refused waiting* | waiting | aside waiting*"},
+		{"another target", history.Selection{Failed: true}, "http://127.0.0.1:9/new", "accepted accepted | accepted refused waiting* | waiting waiting* | aside waiting*"},
 		{"one of its targets", history.Selection{IDs: []string{"1"}}, other, "accepted waiting* | accepted refused | waiting | aside"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -19,6 +19,7 @@ const (
 	followPath  = "/follow"  // sends their results as they come
 	requestPath = "/request" // sends one delivery with its request
 	againPath   = "/again"   // makes deliveries wait again, and sends their numbers
+	dropPath    = "/drop"    // ends the tries of deliveries, and sends their numbers
 	reloadPath  = "/reload"  // has the hooks read and registered
 
 	maxQuestion  = 1 << 20 // bytes
@@ -65,6 +66,7 @@ func (s *Server) Serve(ctx context.Context, log *slog.Logger) {
 	calls.HandleFunc("POST "+followPath, answer(s.follow))
 	calls.HandleFunc("POST "+requestPath, answer(s.request))
 	calls.HandleFunc("POST "+againPath, answer(s.again))
+	calls.HandleFunc("POST "+dropPath, answer(s.drop))
 	calls.HandleFunc("POST "+reloadPath, answer(s.reload))
 	operator.Serve(ctx, s.socket, calls, log)
 }
@@ -98,6 +100,14 @@ func (s *Server) request(ctx context.Context, q question, out *output) error {
 
 func (s *Server) again(ctx context.Context, q question, out *output) error {
 	numbers, err := s.log.Again(ctx, q.Selection, q.To)
+	if err != nil {
+		return err
+	}
+	return out.write(line{Numbers: numbers})
+}
+
+func (s *Server) drop(ctx context.Context, q question, out *output) error {
+	numbers, err := s.log.Drop(ctx, q.IDs)
 	if err != nil {
 		return err
 	}

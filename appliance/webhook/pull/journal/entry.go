@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"encoding/base64"
 	"slices"
 	"time"
 )
@@ -14,6 +15,10 @@ const (
 	Refused  State = "refused"  // by the target, for good
 	SetAside State = "aside"    // after the target failed for too long or redirected it, or because of its signature or its hook
 	Repeat   State = "repeat"   // not handed over, because the target has had an equal request
+
+	Skipped    State = "skipped"    // not handed over, because it does not pass the filter of its hook
+	Superseded State = "superseded" // by a newer event of a hook that wants only the latest
+	Dropped    State = "dropped"    // by the owner
 )
 
 // MaxDigests is how many digests a delivery may have.
@@ -39,6 +44,10 @@ type Entry struct {
 	// request has failed that check.
 	Verified   string `json:"verified,omitempty"`
 	Unverified bool   `json:"unverified,omitempty"`
+	// Type is the type of the event, if its hook names a sender that has types.
+	Type string `json:"type,omitempty"`
+	// Trial is the token of an event of holdmail hook test.
+	Trial string `json:"trial,omitempty"`
 
 	// Sealed is the request as the relay sealed it. Only a new entry needs it, and methods
 	// that return entries leave it out.
@@ -67,12 +76,19 @@ type Target struct {
 	// Alike means that the target had another event with the first of the digests. That digest alone stays known if
 	// the target refuses this event, so that its sender can send it again.
 	Alike bool `json:"alike,omitempty"`
+	// Chosen means that the owner has replayed the delivery by its id, so that it is handed over even if it is old or does
+	// not pass the filter.
+	Chosen bool `json:"chosen,omitempty"`
+	// Superseded counts the older events that this one has taken the place of.
+	Superseded int `json:"superseded,omitempty"`
+	// Stderr is the end of what the program wrote to its standard error in the last try.
+	Stderr string `json:"stderr,omitempty"`
 }
 
 // Again returns the target with the delivery waiting for it once more, marked as a repeat.
 func (t Target) Again() Target {
-	known := t.Known || t.State == Accepted || t.State == Repeat
-	return Target{To: t.To, State: Waiting, Marked: true, Known: known, Alike: t.Alike, Extra: t.Extra}
+	known := t.Known || t.State == Accepted || t.State == Repeat || t.State == Superseded
+	return Target{To: t.To, State: Waiting, Marked: true, Known: known, Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded}
 }
 
 // Waits reports whether the delivery waits for a target.
@@ -80,6 +96,11 @@ func (e *Entry) Waits() bool { return e.has(Waiting) }
 
 // Failed reports whether a target refused the delivery, or it was set aside.
 func (e *Entry) Failed() bool { return e.has(Refused) || e.has(SetAside) }
+
+// Failing reports whether the delivery waits for a target that has failed or cannot be reached.
+func (e *Entry) Failing() bool {
+	return slices.ContainsFunc(e.Targets, func(t Target) bool { return t.State == Waiting && (t.Tries > 0 || t.Error != "") })
+}
 
 // targetsOf returns the targets as the ledger records them for one of the digests.
 func (e *Entry) targetsOf(digest [32]byte) []Target {
@@ -98,11 +119,19 @@ func (e *Entry) latestDate() time.Time {
 	return e.Received
 }
 
-// sizeInLog returns what a new entry takes in the log.
-func (e *Entry) sizeInLog() int64 { return int64(len(e.Sealed)) + recordBytes }
+// sizeInLog returns what an entry with its sealed request takes in the log.
+func (e *Entry) sizeInLog(sealed []byte) int64 {
+	size := len(sealed) + recordBytes
+	for _, t := range e.Targets {
+		size += base64.StdEncoding.EncodedLen(len(t.Stderr))
+	}
+	return int64(size)
+}
 
-// handedOver reports whether the delivery went to a target, or will.
-func (e *Entry) handedOver() bool { return e.Waits() || e.Failed() || e.has(Accepted) }
+// isRepeat reports whether all targets have had an equal request. The ledger then has nothing to learn.
+func (e *Entry) isRepeat() bool {
+	return !slices.ContainsFunc(e.Targets, func(t Target) bool { return t.State != Repeat })
+}
 
 func (e *Entry) has(s State) bool {
 	return slices.ContainsFunc(e.Targets, func(t Target) bool { return t.State == s })

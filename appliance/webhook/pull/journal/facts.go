@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"crypto/aes"
 	"crypto/cipher"
 	"encoding/binary"
@@ -77,14 +78,41 @@ func newFacts(key seal.Key) (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(block)
 }
 
+// storedEntry is an entry as its record has it.
+type storedEntry struct {
+	Entry
+	Targets []storedTarget `json:"targets"`
+}
+
+// storedTarget has the state Repeat in the place of Skipped, Superseded and Dropped. The releases up to e30bfcc2 lack
+// these, and would hand such a delivery over in a replay.
+type storedTarget struct {
+	Target
+	Withheld State  `json:"withheld,omitempty"` // is the real state
+	Stderr   []byte `json:"stderr,omitempty"`   // is base64, so that its size does not depend on its characters
+}
+
+func store(t Target) storedTarget {
+	s := storedTarget{Target: t, Stderr: []byte(t.Stderr)}
+	if t.State == Skipped || t.State == Superseded || t.State == Dropped {
+		s.State, s.Withheld = Repeat, t.State
+	}
+	return s
+}
+
+func (s storedTarget) target() Target {
+	t := s.Target
+	t.State, t.Stderr = cmp.Or(s.Withheld, s.State), string(s.Stderr)
+	return t
+}
+
 // pack returns the record of an entry. The number binds it to its place in the log.
 func (j *Journal) pack(e *Entry, number []byte, h head) ([]byte, error) {
-	short := *e
-	short.Path = shorten(e.Path)
-	short.Targets = make([]Target, len(e.Targets))
+	short := storedEntry{Entry: *e, Targets: make([]storedTarget, len(e.Targets))}
+	short.Path, short.Type = shorten(e.Path), shorten(e.Type)
 	for i, t := range e.Targets {
 		t.Error, t.Answer = shorten(t.Error), shorten(t.Answer)
-		short.Targets[i] = t
+		short.Targets[i] = store(t)
 	}
 	text, err := json.Marshal(short)
 	if err != nil {
@@ -102,8 +130,14 @@ func (j *Journal) unpack(number, record []byte) (e Entry, err error) {
 	if err != nil {
 		return e, errFacts
 	}
-	if err := json.Unmarshal(text, &e); err != nil {
+	var stored storedEntry
+	if err := json.Unmarshal(text, &stored); err != nil {
 		return e, fmt.Errorf("reading a record of the log: %w", err)
+	}
+	e = stored.Entry
+	e.Targets = make([]Target, len(stored.Targets))
+	for i, t := range stored.Targets {
+		e.Targets[i] = t.target()
 	}
 	e.Number, e.LogBytes = binary.BigEndian.Uint64(number), parseHead(record).bytes
 	return e, nil

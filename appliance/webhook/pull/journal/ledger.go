@@ -111,7 +111,7 @@ func (l *ledger) record(tree boltfile.Tree, e *Entry, at time.Time) error {
 			return err
 		}
 	}
-	if !e.handedOver() {
+	if e.isRepeat() {
 		return nil
 	}
 	for _, digest := range e.Digests {

@@ -73,7 +73,7 @@ func (j *Journal) saveRecent(now time.Time, entries []*Entry) bool {
 			if !parseHead(old).waits || !isRecorded(boltfile.TreeOf(tx, ledgerTree), e) {
 				return nil
 			}
-			record, err := j.pack(e, key, headOf(e, parseHead(old).bytes))
+			record, err := j.pack(e, key, headOf(e, e.sizeInLog(boltfile.TreeOf(tx, requestTree).Get(key))))
 			if err != nil {
 				return err
 			}

@@ -55,9 +55,8 @@ func (j *Journal) save(t trees, e *Entry, now time.Time) (number uint64, err err
 		}
 	}
 	key := numberKey(number)
-	h := headOf(e, e.sizeInLog())
+	h := headOf(e, e.sizeInLog(t.requests.Get(key)))
 	if old := t.log.Get(key); old != nil {
-		h.bytes = parseHead(old).bytes
 		j.log.subtract(parseHead(old))
 	} else if e.Number != 0 {
 		return number, nil // removed from the log meanwhile
