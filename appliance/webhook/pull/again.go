@@ -59,8 +59,39 @@ func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<-
 		if p.jobs[j.entry.ID] == nil {
 			p.addJob(j)
 		}
-		p.plan(j)
 		p.save(j, func() {})
 	}
+	for _, j := range jobs { // now that all wait, the newest of them counts the others
+		if !j.entry.Waits() {
+			p.saveWithheld(j)
+		}
+		p.plan(j)
+		p.attendTo(j)
+	}
 	p.unsaved.then = append(p.unsaved.then, func() { saved <- nil })
+}
+
+// attendTo does what the owner expects after a change of a job. Its targets are tried at once, and a dropped job is no
+// trouble any more.
+func (p *Pull) attendTo(j *job) {
+	for _, t := range j.entry.Targets {
+		l := p.lanes[laneKey{j.entry.HookHash, t.To}]
+		switch {
+		case l == nil:
+		case t.State == journal.Waiting:
+			p.look(l)
+		case t.State == journal.Dropped && l.trouble != "" && !p.hasFailing(l):
+			p.setTrouble(l, "")
+		}
+	}
+}
+
+// hasFailing reports whether a job waits for the target of a lane after a failure, or until it can be reached.
+func (p *Pull) hasFailing(l *lane) bool {
+	for _, j := range p.jobs {
+		if t := j.target(l.to); t != nil && j.entry.HookHash == l.hookHash && (l.down || t.Tries > 0) {
+			return true
+		}
+	}
+	return false
 }

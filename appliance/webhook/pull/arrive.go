@@ -80,17 +80,20 @@ func (p *Pull) drop(id, reason string, details ...any) {
 // take makes a job of a delivery, unless the journal is full. path is the part of the
 // path below the hook, as the sender wrote it.
 func (p *Pull) take(s *sealed, dated time.Time, hook Hook, path string, request webhook.Request) arrival {
-	if err := cmp.Or(p.fits(s.Hook, int64(len(s.Sealed))), p.fitsAhead(s.received())); err != nil {
-		p.polls.problem = err.Error()
-		if p.Once {
-			p.missed = err
-		}
-		return left
+	if err := cmp.Or(p.checkHold(s), p.fitsAhead(s.received())); err != nil {
+		return p.leave(s, hook, err)
 	}
-	j := &job{request: &request, entry: journal.Entry{
+	// With the order "latest", a full log still takes a delivery that does not wait, or replaces one that does.
+	full := p.fits(s.Hook, int64(len(s.Sealed)))
+	if full != nil && (hook.Order != latest || !errors.Is(full, journal.ErrLogFull)) {
+		return p.leave(s, hook, full)
+	}
+	j := &job{request: &request, fetched: true, urgent: p.isUrgent(s), entry: journal.Entry{
 		ID: s.ID, Received: s.received(), Arrived: p.latestNow(), HookHash: s.Hook, Hook: hook.Name, Method: request.Method,
-		Path: withQuery(path, request), Size: int64(len(request.Body)), Sealed: s.Sealed,
+		Path: withQuery(path, request), Size: int64(len(request.Body)), Sealed: s.Sealed, Trial: trialOf(p.Key, hook, request),
 	}}
+	j.waited, _ = s.waited()
+	p.judge(j, hook, request)
 	if !dated.Equal(s.received()) {
 		j.entry.Signed = dated
 	}
@@ -123,6 +126,9 @@ func (p *Pull) take(s *sealed, dated time.Time, hook Hook, path string, request 
 			return left
 		}
 		j.entry.Targets = append(j.entry.Targets, t)
+	}
+	if full != nil && j.entry.Waits() && j.verdict.skip == nil && !p.replacesOne(j) {
+		return p.leave(s, hook, full)
 	}
 	p.addJob(j)
 	p.begin(j, s.Live)
@@ -181,7 +187,7 @@ func (p *Pull) target(to string, id identity) (journal.Target, error) {
 func (p *Pull) had(digest [32]byte, to string) (bool, error) {
 	for _, unsaved := range []map[*job]bool{p.fresh, p.checked} {
 		for j := range unsaved {
-			if j.target(to) != nil && slices.Contains(j.entry.Digests, digest) {
+			if cmp.Or(j.target(to), j.targetIn(journal.Superseded, to)) != nil && slices.Contains(j.entry.Digests, digest) {
 				return true, nil
 			}
 		}
@@ -196,22 +202,24 @@ func (p *Pull) begin(j *job, live bool) {
 	first := j.entry.Targets[0]
 	l := p.lane(j, first.To)
 	j.live = live && first.State == journal.Waiting && !l.down
-	free := j.live && l.isFreeFor(j) && len(p.turns) == 0 && p.canStart(j.entry.Size)
-	for _, t := range j.entry.Targets {
-		p.enqueue(j, t.To)
-	}
+	free := j.live && j.verdict.skip == nil && p.isFreeFor(l, j) && len(p.turns) == 0 && p.canStart(j.entry.Size)
 	if j.live {
 		p.after(MaxDeadline, func() { p.release(j) })
 	}
 	if !free {
+		senderWaits, isRepeat := j.live, !j.entry.Waits()
 		p.save(j, func() {
-			if !j.live {
+			if !senderWaits {
 				p.acknowledge(j.entry.ID, nil)
 			}
-			if !j.entry.Waits() {
+			if isRepeat {
 				p.Log.Info("delivery withheld: its program has had this request", "id", j.entry.ID, "hook", j.entry.Hook)
 				p.tell(j)
 			}
 		})
+	}
+	p.plan(j)
+	if j.entry.Waits() {
+		p.gather(j.entry.HookHash)
 	}
 }

@@ -47,7 +47,7 @@ func (p *Pull) commit() {
 		j.request = nil // the journal has it now
 		delete(p.fresh, j)
 		delete(p.checked, j)
-		if !j.entry.Waits() {
+		if !j.entry.Waits() && !j.isRunning() {
 			p.removeJob(j)
 		}
 	}

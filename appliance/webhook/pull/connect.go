@@ -66,6 +66,9 @@ func (p *Pull) connect(ctx context.Context) {
 	p.polls.busy = true
 	p.register(ctx, func(err error) {
 		p.polls.busy = false
+		if err == nil {
+			clear(p.holds) // the leases have ended, and no poll was under way
+		}
 		if ctx.Err() == nil {
 			p.registered(err)
 		}

@@ -14,7 +14,16 @@ type events struct {
 	working int           // goroutines
 	pausing int           // pauses that end soon
 	alarms  alarms        // functions for later
+
+	awake time.Duration // is a clock that stands still while the computer sleeps
+	woke  time.Time     // is when awake was last advanced
 }
+
+// The monotonic clock goes on during sleep on some systems. A longer gap than maxTick between two ticks is taken for sleep.
+const (
+	tick    = 2 * time.Second
+	maxTick = tick + time.Second
+)
 
 func newEvents() events { return events{done: make(chan func()), ended: make(chan struct{})} }
 
@@ -38,11 +47,15 @@ func (e *events) after(pause time.Duration, f func()) {
 	heap.Push(&e.alarms, alarm{time.Now().Add(pause), f})
 }
 
-// wait waits for the next event or the end of ctx, and handles all events that have happened.
-func (e *events) wait(ctx context.Context) {
+// wait waits for the next event or the end of ctx, and handles all events that have happened. The clock awake keeps
+// time only while ticks is set.
+func (e *events) wait(ctx context.Context, ticks bool) {
 	pause := time.Hour
+	if ticks {
+		pause = tick
+	}
 	if len(e.alarms) > 0 {
-		pause = time.Until(e.alarms[0].at)
+		pause = min(pause, time.Until(e.alarms[0].at))
 	}
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
@@ -56,8 +69,17 @@ func (e *events) wait(ctx context.Context) {
 	case <-timer.C:
 	case <-ended:
 	}
+	e.awakeTime()
 	for e.next() {
 	}
+}
+
+// awakeTime advances the clock awake, and returns it.
+func (e *events) awakeTime() time.Duration {
+	now := time.Now()
+	e.awake += min(now.Sub(e.woke), maxTick)
+	e.woke = now
+	return e.awake
 }
 
 // next handles an event that has happened, and reports whether there was one.

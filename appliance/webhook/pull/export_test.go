@@ -12,8 +12,17 @@ import (
 // ShortPauses makes the pauses of a Pull short.
 func (p *Pull) ShortPauses() {
 	short := backoff{min: time.Millisecond, max: 2 * time.Millisecond}
-	p.pauses = pauses{relay: backoff{min: time.Millisecond, max: 10 * time.Millisecond}, poll: short, journal: short, probe: short, retry: short}
+	p.pauses = pauses{relay: backoff{min: time.Millisecond, max: 10 * time.Millisecond}, poll: short, journal: short, probe: short, retry: short, gathering: time.Hour}
 }
+
+// SetGathering changes how long a hook waits for the end of a backlog.
+func (p *Pull) SetGathering(d time.Duration) { p.pauses.gathering = d }
+
+// SetRetryPause changes the pause between the tries of a delivery.
+func (p *Pull) SetRetryPause(d time.Duration) { p.pauses.retry = backoff{min: d, max: d} }
+
+// SetProbePause changes the pause between the looks for a target that cannot be reached.
+func (p *Pull) SetProbePause(d time.Duration) { p.pauses.probe = backoff{min: d, max: d} }
 
 // SetTransport replaces the transport.
 func (r *Relay) SetTransport(t http.RoundTripper) { r.http.Transport = t }

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/signature"
 	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
 // Condition returns the element of Hook.If that wants a value at a place in the JSON of an event, such as a.b=x. path has
@@ -53,4 +55,92 @@ func (h Hook) filter(r webhook.Request, types []string) error {
 		}
 	}
 	return nil
+}
+
+// hasRules reports whether a hook has a filter or an order.
+func (h Hook) hasRules() bool { return len(h.On)+len(h.If) > 0 || h.Order != "" }
+
+// verdict is what the filter of a hook makes of a request.
+type verdict struct {
+	line      string // is that of the hook which has judged the request; "" means that none has
+	skip      error  // says why the request does not pass
+	challenge bool   // marks a sender's check of the URL, to which filter and order do not apply
+}
+
+// judge notes the type of a job's event, and its verdict.
+func (p *Pull) judge(j *job, hook Hook, r webhook.Request) {
+	j.verdict = verdict{}
+	if hook.Verify == "" && !hook.hasRules() {
+		return
+	}
+	sender, _ := signature.Of(hook.Verify) // the zero Sender has no types
+	types := sender.Types(r)
+	if len(types) > 0 {
+		j.entry.Type = types[0]
+	}
+	if !hook.hasRules() {
+		return
+	}
+	j.verdict = verdict{line: hook.Line(), challenge: sender.IsChallenge(r)}
+	if !j.verdict.challenge {
+		j.verdict.skip = hook.filter(r, types)
+	}
+}
+
+// judgeKept judges a job by its request in the journal, unless the hook has done so as it is now. A request that cannot be
+// read passes, and is set aside when its turn comes.
+func (p *Pull) judgeKept(j *job, hook Hook) {
+	if j.verdict.line == hook.Line() {
+		return
+	}
+	j.verdict = verdict{}
+	if request, _, err := p.openKept(j); err == nil {
+		p.judge(j, hook, request)
+	}
+}
+
+// applyRules applies the present filter and order of its hook to a job that has changed, or has met a changed hook. The
+// signature comes first.
+func (p *Pull) applyRules(j *job) {
+	hook := p.hooks.served[j.entry.HookHash]
+	if !hook.hasRules() {
+		j.verdict = verdict{}
+		return
+	}
+	if j.entry.Waits() {
+		p.verifyLate(j)
+	}
+	p.judgeKept(j, hook)
+	if j.verdict.skip != nil {
+		p.skip(j)
+	}
+	if hook.Order == latest {
+		p.keepLatest(j)
+	}
+}
+
+// skip withholds a job that does not pass the filter.
+func (p *Pull) skip(j *job) {
+	skipped := false
+	for i := range j.entry.Targets {
+		t := &j.entry.Targets[i]
+		if t.State == journal.Waiting && !t.Chosen && !j.attempt(t.To).running {
+			t.State, t.Error, t.NextTry = journal.Skipped, j.verdict.skip.Error(), time.Time{}
+			t.Known = t.Known && t.Marked // so that it runs if it is sent again, unless the target has had it
+			skipped = true
+		}
+	}
+	if skipped {
+		p.Log.Info("delivery skipped: it does not pass the filter of its hook", "id", j.entry.ID, "hook", j.entry.Hook)
+		p.saveWithheld(j)
+	}
+}
+
+// saveWithheld saves a job that waits for fewer targets now. A sender that waits for one of the others gets a plain 200.
+func (p *Pull) saveWithheld(j *job) {
+	p.dequeue(j)
+	if j.live && j.entry.Targets[0].State != journal.Waiting {
+		p.release(j)
+	}
+	p.save(j, func() { p.tell(j) })
 }

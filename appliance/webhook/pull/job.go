@@ -20,6 +20,19 @@ type job struct {
 	live     bool             // its sender waits for an answer
 	changed  bool             // since it was saved
 	at       map[string]*attempt
+	verdict  verdict
+	urgent   bool          // see Pull.isUrgent
+	fetched  bool          // in this run
+	waited   time.Duration // at the relay, if it was fetched and the relay says so
+}
+
+// compareArrival orders jobs as they came from the relay. A replay leaves a job in its place.
+func compareArrival(a, b *job) int {
+	// A job without a number is not saved yet, and so comes last.
+	if c := cmp.Compare(a.entry.Number-1, b.entry.Number-1); c != 0 || a.entry.Number != 0 {
+		return c
+	}
+	return a.order - b.order
 }
 
 // maxLanePath is how many bytes tell paths apart. The journal keeps more.
@@ -36,8 +49,20 @@ func lanePathOf(e journal.Entry) string {
 
 // attempt is the state of a job at one target.
 type attempt struct {
-	queued bool      // in a lane, or with the handler
-	failed time.Time // the last try, if that failed
+	queued  bool          // in a lane, or with the handler
+	running bool          // with the handler
+	paused  bool          // until its next try, in a lane that keeps a strict order
+	failed  time.Duration // is events.awake at the last try, if that has failed in this run; otherwise 0
+}
+
+// isRunning reports whether a handler has the job.
+func (j *job) isRunning() bool {
+	for _, a := range j.at {
+		if a.running {
+			return true
+		}
+	}
+	return false
 }
 
 // attempt returns the state at a target.
@@ -52,8 +77,11 @@ func (j *job) attempt(to string) *attempt {
 }
 
 // target returns the entry of a target for which the job waits, or nil.
-func (j *job) target(to string) *journal.Target {
-	i := slices.IndexFunc(j.entry.Targets, func(t journal.Target) bool { return t.To == to && t.State == journal.Waiting })
+func (j *job) target(to string) *journal.Target { return j.targetIn(journal.Waiting, to) }
+
+// targetIn returns the entry of a target if it has a state, and otherwise nil.
+func (j *job) targetIn(state journal.State, to string) *journal.Target {
+	i := slices.IndexFunc(j.entry.Targets, func(t journal.Target) bool { return t.To == to && t.State == state })
 	if i < 0 {
 		return nil
 	}
@@ -71,6 +99,5 @@ func (p *Pull) load() error {
 		}
 		p.addJob(&job{entry: e})
 	}
-	p.retarget()
 	return nil
 }

@@ -39,6 +39,17 @@ func OpenFor(hooks []Hook, key seal.Key, e journal.Entry, sealed []byte) (Delive
 	return d, err
 }
 
+// openKept is open for a job.
+func (p *Pull) openKept(j *job) (r webhook.Request, path string, err error) {
+	sealed := j.entry.Sealed
+	if sealed == nil {
+		if sealed, err = p.Journal.Sealed(j.entry.Number); err != nil {
+			return r, "", err
+		}
+	}
+	return open(p.Key, j.entry.ID, j.entry.Received, j.entry.HookHash, sealed)
+}
+
 // open decrypts a delivery. It also returns the part of the path below the hook, as the sender
 // wrote it.
 func open(key seal.Key, id string, received time.Time, hookHash string, sealed []byte) (r webhook.Request, path string, err error) {

@@ -10,9 +10,13 @@ import (
 )
 
 const (
-	pollWait    = 25 * time.Second
-	maxBatch    = 16          // deliveries in one poll
-	quickReply  = time.Second // below it, a relay without deliveries did not wait
+	pollWait = 25 * time.Second
+	// backlogWait is the wait of a poll that looks for the end of a backlog. After a poll without a wait, the relay would
+	// take this computer for gone, and senders would not get their answers.
+	backlogWait = time.Second
+	holdWait    = 5 * time.Second // is the wait of a poll after which a hold may be over
+	maxBatch    = 16              // deliveries in one poll
+	quickReply  = time.Second     // below it, a relay without deliveries did not wait
 	expireEvery = time.Hour
 	// leftPause follows a poll of which all deliveries stay at the relay. It is short, so that pull
 	// reaches those behind them before the relay hands out the first ones again.
@@ -28,6 +32,7 @@ type polls struct {
 	drained   bool      // the last poll found no deliveries
 	problem   string    // why deliveries of the last poll stay at the relay
 	expired   time.Time // when readings was last renewed, and the journal expired
+	since     time.Time // is when the first poll after the start or a failure began
 	readings  readings
 	forgotten time.Time // by the journal, as of the last poll
 
@@ -45,22 +50,26 @@ func (p *Pull) startPoll(ctx context.Context) {
 		if p.Relay.connections.renew() {
 			p.polls.connected = false // the machine at the other end may not know the hooks
 		}
+		if p.isHoldOver() {
+			p.polls.connected = false
+		}
 		p.polls.prepared = true
 	}
 	if !p.polls.connected && p.polls.full == nil {
 		p.connect(ctx)
 		return
 	}
-	if err := p.checkSpace(); err != nil {
+	// A newer event can take the place of one that fills the log.
+	if err := p.checkSpace(); err != nil && (len(p.gathering) == 0 || !errors.Is(err, journal.ErrLogFull)) {
 		p.pollFailed(err)
 		return
 	}
 	p.polls.busy = true
 	p.polls.prepared = false
-	wait := pollWait
+	wait := p.pollWait()
 	asked := time.Now()
-	if p.Once || p.polls.full != nil {
-		wait = 0
+	if p.polls.since.IsZero() {
+		p.polls.since = asked
 	}
 	registered := ""
 	if p.polls.connected {
@@ -77,6 +86,19 @@ func (p *Pull) startPoll(ctx context.Context) {
 			}
 		}
 	})
+}
+
+// pollWait returns how long the relay may wait for a delivery.
+func (p *Pull) pollWait() time.Duration {
+	switch {
+	case p.Once || p.polls.full != nil:
+		return 0
+	case len(p.gathering) > 0:
+		return backlogWait
+	case len(p.holds) > 0:
+		return holdWait
+	}
+	return pollWait
 }
 
 // checkRegistered has the hooks registered again if the relay lacks those that it was told, as after a restore.
@@ -101,10 +123,16 @@ func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took 
 	p.pauses.relay.reset()
 	p.polls.drained = len(deliveries) == 0
 	p.polls.problem = ""
+	for _, h := range p.holds {
+		p.polls.problem = max(p.polls.problem, h.cause.Error())
+	}
 	p.polls.forgotten = p.Journal.Forgotten(p.Now(), p.Relay.time())
 	came := map[arrival]int{}
 	for i := range deliveries {
 		came[p.arrive(&deliveries[i])]++
+	}
+	if len(deliveries) == 0 || p.isUrgent(&deliveries[len(deliveries)-1]) {
+		p.endGathering()
 	}
 	if p.polls.problem != "" && p.polls.problem != p.status.Trouble { // on a full disk the status cannot be written
 		p.Log.Warn("deliveries stay at the relay", "cause", p.polls.problem)
@@ -128,6 +156,8 @@ func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took 
 // pollFailed pauses after an error of the relay or of the journal. It logs an error that repeats
 // only once.
 func (p *Pull) pollFailed(err error) {
+	p.endGathering()
+	p.polls.since = time.Time{}
 	if p.status.Trouble != err.Error() {
 		p.Log.Warn("no deliveries are fetched", "cause", err)
 	}
@@ -151,6 +181,7 @@ func (p *Pull) checkSpace() error {
 	if time.Since(p.polls.expired) >= expireEvery {
 		p.polls.expired = time.Now()
 		p.polls.readings.add(p.Now())
+		p.forgetSequences()
 	} else if p.Journal.Fits(maxBatch, 0) == nil {
 		return nil
 	}

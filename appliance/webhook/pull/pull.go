@@ -33,14 +33,16 @@ type Pull struct {
 	// for a delivery, or "" for hooks that do not name one. New sets a function that always returns
 	// the same handler.
 	Targets func(to string) (Handler, error)
-	// Once ends Run when the queue at the relay is empty and each delivery here was tried.
+	// Once ends Run when the queue at the relay is empty and each delivery here was tried, or waits behind one that has
+	// failed because its hook has the order "strict".
 	Once bool
 	// Serial hands over one delivery at a time, whatever its hook, and the oldest first.
 	Serial bool
 	// Retries reports whether an answer with this status leads to another try. New sets the rule
 	// that Handler describes.
 	Retries func(status int) bool
-	// TryFor is how long a delivery is tried again if its target fails. New sets one hour.
+	// TryFor is how long a delivery is tried again if its target fails, without the time in which the computer sleeps. New
+	// sets one hour.
 	TryFor time.Duration
 	// StopTimeout is how long running handlers may take to finish after Run is told to
 	// stop. New sets ten seconds.
@@ -65,28 +67,33 @@ type Pull struct {
 	hooks   hookList
 	unsaved changes
 
-	jobs     map[string]*job // the deliveries that are here and not settled, by id
-	came     int             // deliveries so far
-	fresh    map[*job]bool   // those that the journal does not have yet
-	checked  map[*job]bool   // those with a digest that the journal does not have yet
-	rooms    map[string]room // by the hash of the hook
-	lanes    map[laneKey]*lane
-	turns    []*lane // that have a delivery to hand over
-	handling handling
-	refused  refusals
-	status   Status
-	stop     func() // ends the context of Run
-	failure  error  // that ends Run
-	missed   error  // of a relay or a target that a Pull with Once could not reach
+	jobs      map[string]*job // the deliveries that are here and not settled, by id
+	came      int             // deliveries so far
+	fresh     map[*job]bool   // those that the journal does not have yet
+	checked   map[*job]bool   // those with a digest that the journal does not have yet
+	rooms     map[string]room // by the hash of the hook
+	lanes     map[laneKey]*lane
+	latest    map[string]*latestHook // by the hash of the hook
+	gathering map[string]time.Time   // says since when a hook has waited for the end of a backlog, by its hash
+	holds     map[string]hold        // by the hash of the hook
+	turns     []*lane                // that have a delivery to hand over
+	handling  handling
+	refused   refusals
+	status    Status
+	stop      func() // ends the context of Run
+	failure   error  // that ends Run
+	missed    error  // of a relay or a target that a Pull with Once could not reach
 }
 
-// pauses are the pauses after failures.
+// pauses are the pauses after failures, and the one for a backlog.
 type pauses struct {
 	relay   backoff // between calls to a relay that fails
 	poll    backoff // between polls of a relay that does not wait, or sends what cannot be kept
 	journal backoff // between attempts to write on a full disk
 	probe   backoff // between calls to a target that cannot be reached
 	retry   backoff // between tries of a delivery
+
+	gathering time.Duration // see maxGathering
 }
 
 // New returns a Pull that is complete except for Hooks. to gets the deliveries of all hooks.
@@ -103,9 +110,11 @@ func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.L
 			relay: backoff{min: time.Second, max: time.Minute}, poll: backoff{min: 100 * time.Millisecond, max: 5 * time.Second},
 			journal: backoff{min: time.Second, max: 10 * time.Second},
 			probe:   backoff{min: time.Second, max: 8 * time.Second}, retry: backoff{min: time.Second, max: 5 * time.Minute},
+			gathering: maxGathering,
 		},
 		events: newEvents(), jobs: map[string]*job{}, lanes: map[laneKey]*lane{},
 		fresh: map[*job]bool{}, checked: map[*job]bool{}, rooms: map[string]room{}, refused: refusals{},
+		gathering: map[string]time.Time{}, holds: map[string]hold{},
 	}
 }
 
@@ -123,20 +132,24 @@ func (p *Pull) Run(ctx context.Context) error {
 	p.status.LastTurnedAway = p.Previous.LastTurnedAway
 	p.status.LastExpired = p.Previous.LastExpired
 	p.polls.readings.add(p.Previous.Updated)
+	if err := p.load(); err != nil {
+		return err
+	}
 	if err := p.readHooks(); err != nil {
 		return err
 	}
-	if err := p.load(); err != nil {
-		return err
+	for hookHash := range p.rooms {
+		p.gather(hookHash)
 	}
 	for {
 		for p.launch(ctx); p.canCommit(); p.launch(ctx) { // each may give the other more to do
 			p.commit()
 		}
 		if p.isDone(ctx) {
+			p.warnOfUntried(ctx)
 			return cmp.Or(p.failure, p.missed)
 		}
-		p.wait(ctx)
+		p.wait(ctx, len(p.jobs) > 0)
 	}
 }
 

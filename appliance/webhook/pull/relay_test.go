@@ -24,7 +24,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
-// relay is a fake relay. It leases each delivery once, until the test calls expireLeases.
+// relay is a fake relay. It leases each delivery once, until a registration or expireLeases.
 type relay struct {
 	setup seal.Setup
 	url   string
@@ -106,6 +106,7 @@ func (r *relay) register(w http.ResponseWriter, q *http.Request) {
 	}
 	r.hooks, r.deadlines = body.Hooks, body.Deadlines
 	r.registrations++
+	clear(r.leased)
 	w.WriteHeader(http.StatusNoContent)
 }
 

@@ -23,9 +23,10 @@ func (p *Pull) hookOf(e *journal.Entry) Hook {
 	return Hook{Name: e.Hook}
 }
 
-// retarget gives each delivery that waits the present targets of its hook, after the start and
+// retarget gives each delivery that waits the present targets, filter and order of its hook, after the start and
 // when the hooks have changed.
 func (p *Pull) retarget() {
+	p.readSequences()
 	for _, j := range slices.SortedFunc(maps.Values(p.jobs), func(a, b *job) int { return a.order - b.order }) {
 		if hook, served := p.hooks.served[j.entry.HookHash]; served && j.retarget(hook.targets()) {
 			p.save(j, func() { p.tell(j) })
@@ -33,6 +34,8 @@ func (p *Pull) retarget() {
 		p.plan(j)
 	}
 	for _, l := range p.lanes {
+		l.order = p.orderOf(l.laneKey)
+		slices.SortFunc(l.ready, l.compare)
 		if hook, served := p.hooks.served[l.hookHash]; !served || !slices.Contains(hook.targets(), l.to) {
 			p.setTrouble(l, "")
 		}
@@ -46,6 +49,8 @@ func (p *Pull) plan(j *job) {
 	if !served {
 		p.after(hookGrace, func() { p.abandon(j) })
 	}
+	p.applyRules(j)
+	p.dequeue(j)
 	for _, t := range j.entry.Targets {
 		if served || t.Extra {
 			p.enqueue(j, t.To)
@@ -56,16 +61,18 @@ func (p *Pull) plan(j *job) {
 // retarget replaces the targets for which a job waits by those that its hook has now. It reports
 // whether that has changed the job.
 func (j *job) retarget(now []string) bool {
-	replaced := len(j.entry.Targets)
-	j.entry.Targets = slices.DeleteFunc(j.entry.Targets, func(t journal.Target) bool {
+	isReplaced := func(t journal.Target) bool {
 		return t.State == journal.Waiting && !t.Extra && !slices.Contains(now, t.To)
-	})
-	if len(j.entry.Targets) == replaced {
+	}
+	i := slices.IndexFunc(j.entry.Targets, isReplaced)
+	if i < 0 {
 		return false // all that it waits for are still targets of the hook
 	}
+	old := j.entry.Targets[i]
+	j.entry.Targets = slices.DeleteFunc(j.entry.Targets, isReplaced)
 	for _, to := range now {
 		if !slices.ContainsFunc(j.entry.Targets, func(t journal.Target) bool { return t.To == to }) {
-			j.entry.Targets = append(j.entry.Targets, journal.Target{To: to, State: journal.Waiting})
+			j.entry.Targets = append(j.entry.Targets, journal.Target{To: to, State: journal.Waiting, Chosen: old.Chosen, Superseded: old.Superseded})
 		}
 	}
 	return true
@@ -85,6 +92,6 @@ func (p *Pull) abandon(j *job) {
 	}
 	if changed {
 		p.Log.Warn("delivery set aside: its hook was removed", "id", j.entry.ID, "hook", j.entry.Hook)
-		p.save(j, func() { p.tell(j) })
+		p.saveWithheld(j)
 	}
 }

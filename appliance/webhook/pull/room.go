@@ -1,6 +1,10 @@
 package pull
 
-import "github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+import (
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
 
 // maxWaiting is how many deliveries can wait here. Each takes about a kilobyte of memory.
 const maxWaiting = 20_000
@@ -57,4 +61,49 @@ func (p *Pull) fits(hookHash string, size int64) error {
 		return journal.ErrLogFull
 	}
 	return p.Journal.Fits(deliveries, bytes)
+}
+
+// hold is a delivery of a hook with an order that was left at the relay for lack of room. The later deliveries of the hook
+// stay there too, until a registration ends all leases, and the relay hands out the oldest first again.
+type hold struct {
+	id       string
+	size     int64
+	received time.Time
+	since    time.Time
+	cause    error
+}
+
+// maxHold is how long a hold lasts at most. Its delivery may have expired at the relay.
+const maxHold = time.Minute
+
+// leave leaves a delivery at the relay for lack of room.
+func (p *Pull) leave(s *sealed, hook Hook, cause error) arrival {
+	if _, held := p.holds[s.Hook]; !held && hook.Order != "" {
+		p.holds[s.Hook] = hold{s.ID, int64(len(s.Sealed)), s.received(), time.Now(), cause}
+	}
+	p.polls.problem = cause.Error()
+	if p.Once {
+		p.missed = cause
+	}
+	return left
+}
+
+// checkHold returns an error if a delivery would overtake one that was left at the relay.
+func (p *Pull) checkHold(s *sealed) error {
+	h, held := p.holds[s.Hook]
+	if held && h.id == s.ID && !p.polls.connected { // the relay is too full for a registration
+		delete(p.holds, s.Hook)
+		return nil
+	}
+	return h.cause
+}
+
+// isHoldOver reports whether the deliveries of a hook should be fetched again from the oldest.
+func (p *Pull) isHoldOver() bool {
+	for hash, h := range p.holds {
+		if time.Since(h.since) >= maxHold || p.rooms[hash].jobs == 0 && p.fits(hash, h.size) == nil && p.fitsAhead(h.received) == nil {
+			return true
+		}
+	}
+	return false
 }

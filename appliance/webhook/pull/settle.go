@@ -1,6 +1,7 @@
 package pull
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -20,6 +21,7 @@ type result struct {
 	answer webhook.Response
 	err    error
 	took   time.Duration
+	stderr string
 }
 
 // settle records the result of a try.
@@ -31,12 +33,13 @@ func (p *Pull) settle(ctx context.Context, l *lane, j *job, r result) {
 		p.unreachable(l, j, r.err)
 		return
 	}
-	t := j.target(l.to)
+	dropped := j.targetIn(journal.Dropped, l.to) // during this try
+	t := cmp.Or(j.target(l.to), dropped)
 	if t == nil { // the hook has another target since
 		t = &journal.Target{To: l.to}
 	}
 	t.Tries, t.LastTry, t.NextTry = t.Tries+1, p.Now(), time.Time{}
-	t.Took, t.Status, t.Error = r.took, r.answer.Status, ""
+	t.Took, t.Status, t.Error, t.Stderr = r.took, r.answer.Status, "", r.stderr
 	if r.err != nil {
 		t.Error = r.err.Error()
 	}
@@ -47,10 +50,14 @@ func (p *Pull) settle(ctx context.Context, l *lane, j *job, r result) {
 	if t.State != journal.Accepted {
 		t.Answer = string(r.answer.Body[:min(len(r.answer.Body), maxKeptAnswer)])
 	}
+	if dropped != nil && t.State != journal.Accepted {
+		t.State = journal.Dropped
+	}
 	if t.State == journal.Waiting {
 		p.postpone(l, j, t, r.answer)
 	}
 	p.saveResult(ctx, l, j, r, *t)
+	p.applyRules(j) // a newer event or another filter may have come during the try
 }
 
 // saveResult saves the result of a try. Then the sender gets the answer, if it waits for this
@@ -89,9 +96,9 @@ func (p *Pull) tell(j *job) {
 // postpone plans the next try of a delivery, or sets it aside if its target has failed for too
 // long.
 func (p *Pull) postpone(l *lane, j *job, t *journal.Target, answer webhook.Response) {
-	a, now := j.attempt(l.to), time.Now()
-	if !a.failed.IsZero() {
-		t.Failing += now.Sub(a.failed)
+	a, now := j.attempt(l.to), p.awakeTime()
+	if a.failed != 0 && t.Tries > 1 {
+		t.Failing += now - a.failed
 	}
 	a.failed = now
 	if t.Failing >= p.TryFor {
@@ -101,8 +108,16 @@ func (p *Pull) postpone(l *lane, j *job, t *journal.Target, answer webhook.Respo
 	pause := min(p.pauses.retry.after(t.Tries), p.TryFor-t.Failing)
 	pause = max(pause, min(retryAfter(answer, p.Now()), p.TryFor))
 	t.NextTry = p.Now().Add(pause)
+	if l.order == strict && !j.verdict.challenge {
+		p.enqueue(j, l.to)
+		a.paused = a.queued
+	}
 	if !p.Once {
-		p.after(pause, func() { p.enqueue(j, l.to) })
+		p.after(pause, func() {
+			if a.failed == now { // otherwise a replay has tried it since
+				p.enqueue(j, l.to)
+			}
+		})
 	}
 }
 
@@ -114,6 +129,7 @@ func (p *Pull) noteResult(l *lane, j *job, t journal.Target) {
 	switch {
 	case t.State == journal.Accepted:
 		p.updateStatus(func(s *Status) { s.Delivered = p.Now() })
+	case t.State == journal.Dropped:
 	case t.State == journal.Refused:
 		log.Warn("delivery refused by the program")
 	case t.State == journal.SetAside && isRedirect(t.Status):

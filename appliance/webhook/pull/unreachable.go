@@ -10,6 +10,13 @@ func (p *Pull) unreachable(l *lane, j *job, err error) {
 	l.finish(j)
 	l.down = true
 	p.enqueue(j, l.to)
+	if t := j.target(l.to); t == nil {
+		p.save(j, func() {}) // it was dropped meanwhile, and can go now
+	} else if t.Error != err.Error() {
+		t.Error = err.Error()
+		p.save(j, func() {})
+	}
+	p.applyRules(j)
 	for _, waiting := range l.ready {
 		if waiting.answers(l.to) {
 			p.release(waiting)
@@ -27,10 +34,18 @@ func (p *Pull) unreachable(l *lane, j *job, err error) {
 		p.missed = err
 		return
 	}
+	looks := l.looks
 	p.pause(l.probe.next(), func() {
-		l.down = false
-		p.queue(l)
+		if l.looks <= looks { // otherwise a later look has its own pause
+			p.look(l)
+		}
 	})
+}
+
+// look tries the target of a lane now, even if it could not be reached.
+func (p *Pull) look(l *lane) {
+	l.down = false
+	p.queue(l)
 }
 
 // reached notes that the target of a lane has answered. The other hooks of that target need not wait
@@ -43,8 +58,7 @@ func (p *Pull) reached(l *lane) {
 	l.probe.reset()
 	for _, other := range p.lanes {
 		if other.to == l.to && other.down {
-			other.down = false
-			p.queue(other)
+			p.look(other)
 		}
 	}
 }

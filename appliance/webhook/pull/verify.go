@@ -127,14 +127,8 @@ func (p *Pull) verifyLate(j *job) {
 }
 
 // verifyKept checks the request of a job. It withholds the request from the targets that have had it as another delivery.
-func (p *Pull) verifyKept(j *job, hook Hook) (err error) {
-	sealed := j.entry.Sealed
-	if sealed == nil {
-		if sealed, err = p.Journal.Sealed(j.entry.Number); err != nil {
-			return err
-		}
-	}
-	request, path, err := open(p.Key, j.entry.ID, j.entry.Received, j.entry.HookHash, sealed)
+func (p *Pull) verifyKept(j *job, hook Hook) error {
+	request, path, err := p.openKept(j)
 	if err != nil {
 		return err
 	}
@@ -142,6 +136,8 @@ func (p *Pull) verifyKept(j *job, hook Hook) (err error) {
 	if err != nil {
 		return err
 	}
+	p.judge(j, hook, request)
+	id.once = id.once && j.verdict.skip == nil // a skipped event may come again
 	for i, t := range j.entry.Targets {
 		if t.State != journal.Waiting && t.State != journal.SetAside || t.Known || t.Extra {
 			continue

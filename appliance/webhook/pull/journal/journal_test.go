@@ -104,3 +104,19 @@ func TestRefusedReplayDoesNotOpenTheWayForRepeats(t *testing.T) {
 		t.Errorf("the first target had it: %v, the second: %v; want only the first", first, second)
 	}
 }
+
+// The releases up to e30bfcc2 replay each delivery that is not a repeat.
+func TestWithheldDeliveriesAreStoredAsRepeats(t *testing.T) {
+	f := newFixture(t)
+	e := delivery("a", journal.Skipped, journal.Superseded, journal.Dropped)
+	check(t, f.Save(start(), &e))
+	f.restart()
+	got, err := f.Find(e.Number)
+	check(t, err)
+	if !slices.Equal(got.Targets, e.Targets) {
+		t.Errorf("found %+v, want %+v", got.Targets, e.Targets)
+	}
+	if stored := f.StoredFacts(t, e.Number); strings.Count(stored, `"state":"repeat"`) != 3 {
+		t.Errorf("the record is %s, want three repeats", stored)
+	}
+}
