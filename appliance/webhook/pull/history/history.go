@@ -23,11 +23,16 @@ type Selection struct {
 	Hook   string    `json:"hook,omitempty"`   // name
 	Failed bool      `json:"failed,omitempty"` // only those that a target refused, that were set aside, or that are failing now
 	Since  time.Time `json:"since,omitzero"`   // when the relay received them
+	// Newest makes List yield only so many, the newest first, and Before only those with a lower number. A pull of e30bfcc2
+	// or earlier ignores both.
+	Newest int    `json:"newest,omitempty"`
+	Before uint64 `json:"before,omitempty"`
 }
 
-// has reports whether a delivery is meant, except for IDs.
+// has reports whether a delivery is meant, except for IDs and Newest.
 func (s Selection) has(e journal.Entry) bool {
-	return (s.Hook == "" || s.Hook == e.Hook) && (!s.Failed || e.Failed() || e.Failing()) && !e.Received.Before(s.Since)
+	return (s.Hook == "" || s.Hook == e.Hook) && (!s.Failed || e.Failed() || e.Failing()) && !e.Received.Before(s.Since) &&
+		(s.Before == 0 || e.Number < s.Before)
 }
 
 // Request is a delivery with its request as the relay sealed it.
@@ -50,15 +55,22 @@ type Log struct {
 // entries yields deliveries until the first error.
 type entries = iter.Seq2[journal.Entry, error]
 
-// List yields deliveries in the order in which they came, or in the order of the ids.
+// List yields deliveries in the order in which they came, or in the order of the ids, or as Newest says.
 func (l *Log) List(_ context.Context, s Selection) entries {
 	return func(yield func(journal.Entry, error) bool) {
 		all := l.Journal.Oldest()
 		if len(s.IDs) > 0 {
 			all = l.findAll(s.IDs)
+		} else if s.Newest > 0 {
+			all = l.Journal.Search(s.Before, s.Hook, s.Failed)
 		}
+		count := 0
 		for e, err := range all {
-			if (err != nil || s.has(e)) && !yield(e, err) {
+			if err == nil && !s.has(e) {
+				continue
+			}
+			count++
+			if !yield(e, err) || count == s.Newest {
 				return
 			}
 		}

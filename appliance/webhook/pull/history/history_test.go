@@ -108,6 +108,10 @@ func TestListSelectsDeliveries(t *testing.T) {
 			{history.Selection{Failed: true}, "b2 c3 d4"},
 			{history.Selection{Hook: "door", Failed: true}, "d4"},
 			{history.Selection{Since: time.Now().Add(-time.Hour)}, "c3 d4"},
+			{history.Selection{Newest: 3}, "d4 c3 b2"},
+			{history.Selection{Newest: 1, Before: 3, Failed: true}, "b2"},
+			{history.Selection{Newest: 9, Hook: "app"}, "c3 b2 a1"},
+			{history.Selection{Before: 3}, "a1 b2"},
 			{history.Selection{IDs: []string{"4", "b2"}}, "d4 b2"},
 			{history.Selection{IDs: []string{"1", "no"}}, `a1 "no": the log has no such delivery`},
 		} {

@@ -166,6 +166,9 @@ func (j *Journal) count() error {
 // disk may be too full for the list and for the recent results. The next Open does not need the list, and finds the results
 // in their file.
 func (j *Journal) Close() error {
+	if j.isReadOnly() {
+		return nil
+	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.closeRecent()
@@ -176,10 +179,18 @@ func (j *Journal) Close() error {
 
 // update runs fn in a transaction, which is on the disk once update returns nil.
 func (j *Journal) update(fn func(*bbolt.Tx) error) error {
+	if j.isReadOnly() {
+		return errReadOnly
+	}
 	return j.judgeDamage(boltfile.Update(j.db, fn))
 }
 
-func (j *Journal) view(fn func(*bbolt.Tx) error) error { return j.judgeDamage(boltfile.View(j.db, fn)) }
+func (j *Journal) view(fn func(*bbolt.Tx) error) error {
+	if j.isReadOnly() {
+		return j.viewClosed(fn)
+	}
+	return j.judgeDamage(boltfile.View(j.db, fn))
+}
 
 // judgeDamage returns the verdict on a page that cannot be read, and any other error as it is.
 func (j *Journal) judgeDamage(err error) error {

@@ -47,7 +47,7 @@ type Limits struct {
 
 // Journal is an open journal. It is safe for concurrent use.
 type Journal struct {
-	db     *bbolt.DB
+	db     *bbolt.DB // is nil after OpenReadOnly
 	path   string
 	facts  cipher.AEAD // encrypts the facts about deliveries
 	limits Limits

@@ -35,8 +35,8 @@ func (j *Journal) reserve(bytes int64) error {
 		return nil
 	}
 	need += reserveStep - need%reserveStep
-	if err := allocate(j.db.Path(), need); durable.IsFull(err) {
-		return fmt.Errorf("the disk of %s is full: %w", j.db.Path(), err)
+	if err := allocate(j.path, need); durable.IsFull(err) {
+		return fmt.Errorf("the disk of %s is full: %w", j.path, err)
 	}
 	if allocationLasts {
 		j.reserved = need

@@ -1,0 +1,88 @@
+package journal_test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
+
+func TestSearchYieldsTheNewestThatAreWanted(t *testing.T) {
+	f := newFixture(t)
+	if got := ids(t, f.Search(0, "", false)); got != "" {
+		t.Errorf("an empty log has %q", got)
+	}
+	door, waiting := delivery("door", journal.Refused), delivery("waiting", journal.Waiting)
+	door.Hook, waiting.Path = "door", `"hook":"door"`
+	check(t, f.Save(start(), &door, &waiting))
+	many := numbers(500) // several windows
+	f.saveAll(journal.Accepted, many...)
+	slices.Reverse(many)
+	for _, tt := range []struct {
+		before   uint64
+		hook     string
+		troubled bool
+		want     string
+	}{
+		{0, "", false, strings.Join(many, " ") + " waiting door"},
+		{403, waiting.Hook, false, strings.Join(many[100:], " ") + " waiting"},
+		{0, "door", false, "door"},
+		{0, "doo", false, ""},
+		{9999, "", true, "waiting door"},
+		{2, "", false, "door"},
+		{1, "", false, ""},
+	} {
+		if got := ids(t, f.Search(tt.before, tt.hook, tt.troubled)); got != tt.want {
+			t.Errorf("Search(%d, %q, %v) = %q, want %q", tt.before, tt.hook, tt.troubled, got, tt.want)
+		}
+	}
+}
+
+func TestAReaderWritesNothingAndLetsPullStart(t *testing.T) {
+	f := newFixture(t)
+	f.saveAll(journal.Waiting, numbers(200)...)
+	check(t, f.Close())
+	before, err := os.ReadFile(f.path)
+	check(t, err)
+	reader, err := journal.OpenReadOnly(f.path, f.key)
+	check(t, err)
+	e, err := reader.Find(1)
+	check(t, err)
+	errSave := reader.Save(start(), &e)
+	check(t, reader.Close())
+	if after, err := os.ReadFile(f.path); err != nil || errSave == nil || !bytes.Equal(before, after) {
+		t.Errorf("Save = %v, and the file is unchanged: %v, %v; want an error, and true", errSave, bytes.Equal(before, after), err)
+	}
+	for e, errRead := range reader.Search(0, "", false) {
+		if err = errRead; e.Number == 200 {
+			f.Journal, errRead = journal.Open(f.path, f.key, journal.Limits{})
+			check(t, errRead)
+		}
+	}
+	if !errors.Is(err, journal.ErrInUse) {
+		t.Errorf("the search ends with %v, want %v", err, journal.ErrInUse)
+	}
+}
+
+func TestAReaderSeesTheResultsThatAKillHasLeft(t *testing.T) {
+	f := newFixture(t)
+	e := f.save("a", journal.Waiting)
+	f.save("b", journal.Waiting)
+	e.Targets[0].State = journal.Accepted
+	check(t, f.Save(start(), &e))
+	killed := f.path + "-killed"
+	for _, suffix := range []string{"", "-results"} {
+		text, err := os.ReadFile(f.path + suffix)
+		check(t, err)
+		check(t, os.WriteFile(killed+suffix, text, 0o600))
+	}
+	reader, err := journal.OpenReadOnly(killed, f.key)
+	check(t, err)
+	if got := ids(t, reader.Search(0, "", true)); got != "b" {
+		t.Errorf("%q wait, want b", got)
+	}
+}
