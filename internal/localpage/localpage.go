@@ -34,19 +34,32 @@ type Page struct {
 	command  string
 	links    secrets
 	sessions secrets
+
+	seenLinks secrets                  // are those of LinkFor
+	isOwner   func(*http.Request) bool // is nil before LinkFor
 }
 
 // New returns the page for a document with one style element and one script element. These are served with shared.css
 // and shared.js at their start. command is what the owner runs for a new link.
 func New(document, command string) *Page {
-	return &Page{own: document, command: command, links: secrets{life: linkLife}, sessions: secrets{life: sessionLife}}
+	return &Page{
+		own: document, command: command,
+		links: secrets{life: linkLife}, seenLinks: secrets{life: linkLife}, sessions: secrets{life: sessionLife},
+	}
 }
 
 // Link returns a URL that opens the page at a host once, within ten minutes.
-func (p *Page) Link(host string) string {
-	// Browsers do not send the part after the #, so no log of a server or a proxy contains the secret.
-	return "http://" + host + "/#" + p.links.add()
+func (p *Page) Link(host string) string { return link(host, p.links.add()) }
+
+// LinkFor is like Link for a link that other users may see. Only a request for which isOwner is true can spend it.
+// LinkFor must be called before the page is served.
+func (p *Page) LinkFor(host string, isOwner func(*http.Request) bool) string {
+	p.isOwner = isOwner
+	return link(host, p.seenLinks.add())
 }
+
+// link puts the secret after the #. Browsers do not send that part, so no log of a server or a proxy contains it.
+func link(host, secret string) string { return "http://" + host + "/#" + secret }
 
 // Handler returns what answers the browser. The keys of calls are patterns of http.ServeMux. Only the requests of a
 // session reach them.
@@ -104,7 +117,8 @@ func isLocal(host string) bool {
 
 // startSession exchanges the secret of a link for the secret of a session.
 func (p *Page) startSession(w http.ResponseWriter, r *http.Request) {
-	if !p.links.spend(secretOf(r)) {
+	isValid := p.links.spend(secretOf(r)) || p.isOwner != nil && p.isOwner(r) && p.seenLinks.spend(secretOf(r))
+	if !isValid {
 		p.refuse(w)
 		return
 	}
