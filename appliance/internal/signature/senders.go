@@ -1,7 +1,6 @@
 package signature
 
 import (
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,6 +13,8 @@ import (
 type Sender struct {
 	// Name is "" for a sender that is checked as another one.
 	Name string
+	// alsoFor names the senders that are checked as this one. It is "" for most senders.
+	alsoFor string
 	// Deadline is how long a relay may hold the sender, which leaves time for the way there and back. It is 0 if the
 	// sender waits ten seconds or more.
 	Deadline time.Duration
@@ -71,7 +72,10 @@ func senders() []Sender {
 		// Two events can have equal bodies. The ping is a signed event, and the program gets it.
 		// Sources: docs.github.com/webhooks/using-webhooks/best-practices-for-using-webhooks, and the npm package
 		// @octokit/webhooks-methods.
-		{Name: "github", keys: plainKeys, read: readHub("X-Hub-Signature-256"), idHeaders: []string{"X-GitHub-Delivery"}, typeHeader: "X-GitHub-Event"},
+		{
+			Name: "github", alsoFor: "Gitea and Forgejo", keys: plainKeys, read: readHub("X-Hub-Signature-256"),
+			idHeaders: []string{"X-GitHub-Delivery"}, typeHeader: "X-GitHub-Event",
+		},
 
 		// Gitea and Forgejo wait five seconds. Both send this header, and GitHub's.
 		// Sources: DELIVER_TIMEOUT in their settings, and services/webhook in their source.
@@ -109,7 +113,45 @@ func Of(name string) (Sender, error) {
 	if i := slices.IndexFunc(all, func(s Sender) bool { return s.Name == name }); i >= 0 && name != "" {
 		return all[i], nil
 	}
-	return Sender{}, errors.New("want stripe, slack, standard, svix, twilio, github (also for Gitea and Forgejo), gitlab, bitbucket or shopify")
+	return Sender{}, errUnknown{}
+}
+
+// errUnknown builds its text only if it is shown, since each request to a hook without a sender gets this error.
+type errUnknown struct{}
+
+func (errUnknown) Error() string { return "want " + Names() }
+
+// named returns the senders that a hook can name.
+func named() []Sender {
+	return slices.DeleteFunc(senders(), func(s Sender) bool { return s.Name == "" })
+}
+
+// Names returns the senders that Of knows, as a list in a sentence.
+func Names() string {
+	var names []string
+	for _, s := range named() {
+		if s.alsoFor != "" {
+			s.Name += " (also for " + s.alsoFor + ")"
+		}
+		names = append(names, s.Name)
+	}
+	return orList(names)
+}
+
+// NamesWithTypes is like Names for the senders that have types of event, each with the usual place of the type.
+func NamesWithTypes() string {
+	var names []string
+	for _, s := range named() {
+		if s.HasTypes() {
+			names = append(names, s.Name+" ("+slices.Concat(s.typeFields, []string{s.typeHeader})[0]+")")
+		}
+	}
+	return orList(names)
+}
+
+func orList(items []string) string {
+	last := len(items) - 1
+	return strings.Join(items[:last], ", ") + " or " + items[last]
 }
 
 // DeadlineOf returns the Deadline of the sender that the headers of a request show, or 0. Nothing proves that sender.
