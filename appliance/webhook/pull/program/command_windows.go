@@ -56,6 +56,6 @@ var plainValue = lazy.Regexp(`^[\w.:~-]+$`)
 // parses the line, so a value such as x&ver runs a command. The id comes from the relay, so values are checked too.
 func isUnsafeForBatch(variable string) bool {
 	name, value, _ := strings.Cut(variable, "=")
-	own := []string{"HOLDMAIL_HOOK", "HOLDMAIL_DELIVERY_ID", "HOLDMAIL_RECEIVED_AT", "HOLDMAIL_REPEAT"}
+	own := []string{"HOLDMAIL_HOOK", "HOLDMAIL_DELIVERY_ID", "HOLDMAIL_RECEIVED_AT", "HOLDMAIL_REPEAT", "HOLDMAIL_SUPERSEDED"}
 	return !slices.Contains(own, name) || !plainValue().MatchString(value)
 }

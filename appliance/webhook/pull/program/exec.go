@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/runnable"
+	"github.com/holdmail/holdmail/appliance/internal/timelimit"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
@@ -30,7 +32,7 @@ const (
 )
 
 const (
-	maxErrors = 64 << 10        // bytes of a program's standard error for one delivery
+	maxErrors = 64 << 10        // bytes of a program's standard error that go to the log, for one delivery
 	endGrace  = 5 * time.Second // for a program to end after SIGTERM
 	// outputGrace is for a process such as tee to pass on the last output of a program that has ended.
 	outputGrace = 250 * time.Millisecond
@@ -44,7 +46,8 @@ type Exec struct {
 }
 
 // NewExec returns a Handler that runs the program at path, without arguments and without a shell. The
-// program may take as long as timeout. What it writes to its standard error goes to log.
+// program may take as long as timeout, unless its hook has another. What it writes to its standard error goes
+// to log, and to the Stderr of the delivery.
 //
 // On Windows, cmd runs a .bat or .cmd file, and Windows PowerShell a .ps1 file.
 func NewExec(path string, timeout time.Duration, log io.Writer) (*Exec, error) {
@@ -61,13 +64,15 @@ func (e *Exec) String() string { return e.path }
 // environment. Its exit code becomes the status of the answer, and its standard output the body.
 //
 // When the time is over, or ctx ends, all processes of the program's group get SIGTERM, and five seconds
-// later SIGKILL. Those that a program leaves behind when it ends in time go on.
+// later SIGKILL. Those that a program leaves behind when it ends in time go on. Time in which the computer sleeps
+// does not count.
 //
 // On Windows they end at once. A batch file gets nothing of the request in its environment, since cmd runs what a
 // variable contains.
 func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, error) {
-	ctx, cancel := context.WithTimeout(ctx, e.timeout)
-	defer cancel()
+	timeout := cmp.Or(d.Hook.Timeout, e.timeout)
+	ctx, stop := timelimit.Start(ctx, timeout)
+	defer stop()
 	output := &bytes.Buffer{}
 	p, err := newProcess(ctx, e.path, d)
 	if err != nil {
@@ -76,7 +81,7 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 	defer p.close()
 	cmd := p.cmd
 	cmd.WaitDelay = endGrace
-	streams, err := newStreams(cmd, &limitedWriter{to: output, left: maxAnswer + 1}, &limitedWriter{to: p.watch(e.log), left: maxErrors})
+	streams, err := newStreams(cmd, &limitedWriter{to: output, left: maxAnswer + 1}, p.watch(e.stderr(d)))
 	if err != nil {
 		return webhook.Response{}, startError(err)
 	}
@@ -85,23 +90,33 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 		stopped = time.Now()
 		return p.terminate()
 	}
-	if err := p.start(); err != nil {
+	wait, err := p.start()
+	if err != nil {
 		streams.close()
+		if timelimit.IsOver(ctx) {
+			return webhook.Response{}, timelimit.Error("start", timeout, d.Hook.Name)
+		}
 		return webhook.Response{}, startError(cmp.Or(Check(e.path), err))
 	}
 	streams.begin(d.Request.Body)
-	err = cmd.Wait()
+	err = wait()
 	if stopped.IsZero() {
 		streams.end(outputGrace)
 	} else {
 		streams.end(endGrace - time.Since(stopped))
 		_ = p.kill() // what ignored SIGTERM, if anything did
 	}
+	timedOut := !stopped.IsZero() && timelimit.IsOver(ctx)
 	switch code := cmd.ProcessState.ExitCode(); {
 	case code == 0:
+		if timedOut {
+			fmt.Fprintf(e.stderr(d), "holdmail: exit code 0 after SIGTERM counts as accepted, but %v\n", timelimit.Error("end", timeout, d.Hook.Name))
+		}
 		return programAnswer(http.StatusOK, output.Bytes()), nil
+	case timedOut:
+		return webhook.Response{}, timelimit.Error("end", timeout, d.Hook.Name)
 	case !stopped.IsZero():
-		return webhook.Response{}, fmt.Errorf("the program did not end within %v", e.timeout)
+		return webhook.Response{}, fmt.Errorf("the program was stopped: %w", ctx.Err())
 	case code == exitRefused:
 		return programAnswer(http.StatusBadRequest, output.Bytes()), nil
 	case code == exitNotNow:
@@ -109,6 +124,15 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 	default:
 		return webhook.Response{}, e.exitError(code, p.explain(err))
 	}
+}
+
+// stderr returns where the standard error of a program goes. The log gets its start, and the delivery all of it.
+func (e *Exec) stderr(d pull.Delivery) io.Writer {
+	log := &limitedWriter{to: e.log, left: maxErrors}
+	if d.Stderr == nil {
+		return log
+	}
+	return io.MultiWriter(&limitedWriter{to: d.Stderr, left: math.MaxInt64}, log)
 }
 
 // exitError returns the error for a program that has failed. The failure may be that of env, or of the interpreter.
@@ -155,11 +179,11 @@ func programAnswer(status int, output []byte) webhook.Response {
 // limitedWriter passes on the first bytes, and discards the rest so that the program can go on.
 type limitedWriter struct {
 	to   io.Writer
-	left int
+	left int64
 }
 
 func (w *limitedWriter) Write(p []byte) (int, error) {
-	n := min(len(p), w.left)
+	n := min(int64(len(p)), w.left)
 	w.left -= n
 	_, _ = w.to.Write(p[:n]) // a log that fails must not end the program
 	return len(p), nil

@@ -4,7 +4,9 @@ package program_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,12 +39,12 @@ func TestExecPassesTheRequest(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", "/run/inherited")
 	e, _ := newExec(t, `cat; echo; env | grep -a -e '^HOLDMAIL_' -e '^NOTIFY_' -e '^LD_' | sort; echo "arguments: $#"`, time.Minute)
 	answer, err := e.Deliver(t.Context(), newDelivery(func(d *pull.Delivery) {
-		d.Waited, d.Repeat, d.Path = true, true, "/orders/7"
+		d.Waited, d.Repeat, d.Path, d.Superseded = true, true, "/orders/7", 2
 		d.Request.Body = []byte("$(reboot) \x00\xff")
 		d.Request.Headers = [][2]string{
 			{"X-Hub-Signature-256", "sha256=1"}, {"X-Twice", "1"}, {"X-Twice", "2"}, {"X-Name", "Ren\xe9; `reboot`"},
 			{"Ld-Preload", "/tmp/evil.so"}, {"Proxy", "http://evil.example"}, {"Holdmail-Delivery-Id", "forged"}, {"Pull_To", "b"}, {"Pull-To", "a"},
-			{"Holdmail_Hook", "forged"},
+			{"Holdmail_Hook", "forged"}, {"Holdmail-Superseded", "9"},
 		}
 	}))
 	want := "$(reboot) \x00\xff\n" + `HOLDMAIL_DELIVERY_ID=d1
@@ -58,6 +60,7 @@ HOLDMAIL_PATH=/orders/7
 HOLDMAIL_QUERY=a=%2f+b;c
 HOLDMAIL_RECEIVED_AT=2025-10-09T08:53:20.123Z
 HOLDMAIL_REPEAT=true
+HOLDMAIL_SUPERSEDED=2
 arguments: 0
 `
 	if err != nil || answer.Status != 200 || string(answer.Body) != want {
@@ -108,6 +111,59 @@ func TestExecLimitsWhatAProgramWrites(t *testing.T) {
 	}
 }
 
+func TestTheDeliveryGetsAllOfTheStandardError(t *testing.T) {
+	for _, end := range []string{"exit 0", "exit 1", "exit 65", "exit 75", "kill -9 $$"} {
+		e, _ := newExec(t, "head -c 100000 /dev/zero >&2; echo why >&2; "+end, time.Minute)
+		var stderr bytes.Buffer
+		_, _ = e.Deliver(t.Context(), newDelivery(func(d *pull.Delivery) { d.Stderr = &stderr }))
+		if stderr.Len() != 100004 || !strings.HasSuffix(stderr.String(), "why\n") {
+			t.Errorf("%s: it has %d bytes, want 100004 with the last words", end, stderr.Len())
+		}
+	}
+}
+
+func TestAHookGivesItsScriptMoreTime(t *testing.T) {
+	e, _ := newExec(t, "sleep 0.1", time.Millisecond)
+	if got, err := e.Deliver(t.Context(), newDelivery(func(d *pull.Delivery) { d.Hook.Timeout = time.Hour })); err != nil || got.Status != 200 {
+		t.Errorf("answered %d, %v; want 200", got.Status, err)
+	}
+}
+
+func TestTheEndOfAScriptByItsTimeoutNamesTheOption(t *testing.T) {
+	t.Parallel()
+	const words = "the program did not end within %v; to allow more, run holdmail hook set app --timeout 10m"
+	for _, code := range []string{"1", "0"} {
+		e, _ := newExec(t, "trap 'echo interrupted >&2; exit "+code+"' TERM; sleep 600 & wait", time.Hour)
+		var stderr bytes.Buffer
+		var err error
+		timeout := 50 * time.Millisecond
+		for !strings.Contains(stderr.String(), "interrupted") && timeout < time.Minute { // a busy computer needs longer to set the trap
+			timeout *= 2
+			_, err = e.Deliver(t.Context(), newDelivery(func(d *pull.Delivery) { d.Hook.Timeout, d.Stderr = timeout, &stderr }))
+		}
+		if got := fmt.Sprint(&stderr, err); (err == nil) != (code == "0") || !strings.HasPrefix(got, "interrupted\n") || !strings.Contains(got, fmt.Sprintf(words, timeout)) {
+			t.Errorf("exit code %s: got %q", code, got)
+		}
+	}
+}
+
+// stopper ends a context at the first words of a program.
+type stopper context.CancelFunc
+
+func (stop stopper) Write(p []byte) (int, error) {
+	stop()
+	return len(p), nil
+}
+
+func TestAStopIsNoTimeout(t *testing.T) {
+	e, _ := newExec(t, "echo running >&2; exec sleep 600", time.Hour)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	if _, err := e.Deliver(ctx, newDelivery(func(d *pull.Delivery) { d.Stderr = stopper(stop) })); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want the error of the context", err)
+	}
+}
+
 // When the time is over, the processes that the program has started end too.
 func TestExecEndsTheWholeProgram(t *testing.T) {
 	t.Parallel()
@@ -115,7 +171,7 @@ func TestExecEndsTheWholeProgram(t *testing.T) {
 	e, _ := newExec(t, "mkfifo "+held+"; sleep 600 <>"+held+" & sleep 600", time.Second)
 	began := time.Now()
 	_, err := e.Deliver(t.Context(), newDelivery(func(*pull.Delivery) {}))
-	if err == nil || err.Error() != "the program did not end within 1s" || time.Since(began) > time.Minute {
+	if err == nil || !strings.HasPrefix(err.Error(), "the program did not end within 1s") || time.Since(began) > time.Minute {
 		t.Errorf("%v after %v, want a timeout after a second", err, time.Since(began))
 	}
 	// Without a process that reads it, the pipe cannot be opened for writing.

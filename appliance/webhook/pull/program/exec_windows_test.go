@@ -78,7 +78,7 @@ func deliver(ctx context.Context, path string, change func(*pull.Delivery)) (web
 func unchanged(*pull.Delivery) {}
 
 func withCommands(d *pull.Delivery) {
-	d.Waited, d.Repeat, d.Path = true, true, "/a&ver"
+	d.Waited, d.Repeat, d.Path, d.Superseded = true, true, "/a&ver", 2
 	d.Request.URL, d.Request.Body = "https://relay.example/hooks/id?x=1&ver", []byte("&ver\x00\xff")
 	d.Request.Headers = [][2]string{{"Content-Type", "a&ver"}, {"x-plain", "ver"}, {"holdmail_hook", "ver"}}
 }
@@ -96,7 +96,8 @@ HOLDMAIL_ORIGINAL_URL=https://relay.example/hooks/id?x=1&ver
 HOLDMAIL_PATH=/a&ver
 HOLDMAIL_QUERY=x=1&ver
 HOLDMAIL_RECEIVED_AT=2025-10-09T08:53:20.123Z
-HOLDMAIL_REPEAT=true`
+HOLDMAIL_REPEAT=true
+HOLDMAIL_SUPERSEDED=2`
 	if err != nil || string(got.Body) != want {
 		t.Errorf("answered %q, %v; want %q", got.Body, err, want)
 	}
@@ -105,7 +106,7 @@ HOLDMAIL_REPEAT=true`
 func TestABatchFileGetsTheBodyAndNoOtherWordsOfTheSender(t *testing.T) {
 	t.Setenv("holdmail_query", "inherited")
 	path := batchFile(t, "on event.Bat", "set HOLDMAIL_BATCH_FILE=", "echo [%HOLDMAIL_QUERY%]", `"`+self(t, "report")+`"`)
-	want := "[]\r\n&ver\x00\xff\nHOLDMAIL_HOOK=app\nHOLDMAIL_RECEIVED_AT=2025-10-09T08:53:20.123Z\nHOLDMAIL_REPEAT=true"
+	want := "[]\r\n&ver\x00\xff\nHOLDMAIL_HOOK=app\nHOLDMAIL_RECEIVED_AT=2025-10-09T08:53:20.123Z\nHOLDMAIL_REPEAT=true\nHOLDMAIL_SUPERSEDED=2"
 	for _, spelt := range []string{path, path + ". ", strings.TrimSuffix(path, ".Bat")} {
 		got, err := deliver(t.Context(), spelt, func(d *pull.Delivery) { withCommands(d); d.ID = "1&ver" })
 		if err != nil || string(got.Body) != want {
@@ -187,8 +188,8 @@ func TestAJobEndsWithAProgramThatIsStopped(t *testing.T) {
 	}()
 	job := <-jobs
 	stop()
-	if err := <-failed; err == nil || !strings.Contains(err.Error(), "did not end within") {
-		t.Errorf("got %v, want a timeout", err)
+	if err := <-failed; !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want the error of the context", err)
 	}
 	if said := release(job); said != "" {
 		t.Errorf("the job still ran, and said %q", said)

@@ -3,6 +3,7 @@ package program
 import (
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/hookheader"
@@ -17,6 +18,9 @@ const (
 	HeaderReceived = "Holdmail-Received-At"  // in RFC 3339, if the delivery waited for more than a minute
 	HeaderRepeat   = "Holdmail-Repeat"       // "true" if pull.Delivery.Repeat is set
 )
+
+// headerSuperseded has pull.Delivery.Superseded, unless that is 0.
+const headerSuperseded = "Holdmail-Superseded"
 
 const timeFormat = "2006-01-02T15:04:05.000Z07:00"
 
@@ -44,6 +48,9 @@ func setHeaders(h http.Header, d pull.Delivery, url string) {
 	}
 	if d.Repeat {
 		h.Set(HeaderRepeat, "true")
+	}
+	if d.Superseded > 0 {
+		h.Set(headerSuperseded, strconv.Itoa(d.Superseded))
 	}
 }
 

@@ -2,6 +2,7 @@ package program
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/timelimit"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -21,28 +23,31 @@ const maxDial = 10 * time.Second
 // HTTP is a Handler that sends each request on to a program on this computer or its
 // network.
 type HTTP struct {
-	target target.URL
-	client *http.Client
-	checks checks
+	target  target.URL
+	timeout time.Duration
+	client  *http.Client // is for that timeout
+	checks  checks
 }
 
 // NewHTTP returns a Handler that sends requests to a URL, as for target.ParseURL. Each request may
-// take as long as timeout.
+// take as long as timeout, unless its hook has another. Time in which the computer sleeps does not count.
 func NewHTTP(url string, timeout time.Duration) (*HTTP, error) {
 	to, err := target.ParseURL(url)
 	if err != nil {
 		return nil, err
 	}
-	// Shorter than timeout, so that a computer that is asleep counts as unreachable and
-	// not as a failed try.
-	dialer := outgoing.Dialer{Timeout: min(timeout/2, maxDial), Neighbours: true, Proxy: http.ProxyURL(nil)}
+	return &HTTP{target: to, timeout: timeout, client: newClient(timeout)}, nil
+}
+
+// dialTimeout is shorter than the timeout of a request, so that a computer that is asleep counts as unreachable and not
+// as a failed try.
+func dialTimeout(timeout time.Duration) time.Duration { return min(timeout/2, maxDial) }
+
+func newClient(timeout time.Duration) *http.Client {
+	dialer := outgoing.Dialer{Timeout: dialTimeout(timeout), Neighbours: true, Proxy: http.ProxyURL(nil)}
 	transport := dialer.ClientTransport() // which sends only the sender's own Accept-Encoding
 	transport.DisableKeepAlives = true    // on an old connection, a program that stopped looks like one that failed
-	return &HTTP{target: to, client: &http.Client{
-		Transport:     transport,
-		Timeout:       timeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}, nil
+	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
 // String returns the target without its password.
@@ -78,12 +83,29 @@ func (h *HTTP) send(ctx context.Context, d pull.Delivery, to *url.URL) (webhook.
 	if err != nil {
 		return webhook.Response{}, err
 	}
-	res, err := h.client.Do(req)
-	if err != nil {
-		return webhook.Response{}, sendError(err)
+	return h.call(req, d.Hook, "answer", readAnswer)
+}
+
+// call makes a request, and reads the answer, within the timeout of a hook. verb is for timelimit.Error.
+func (h *HTTP) call(req *http.Request, hook pull.Hook, verb string, read func(*http.Response) (webhook.Response, error)) (answer webhook.Response, err error) {
+	ctx, client, timeout := req.Context(), h.client, cmp.Or(hook.Timeout, h.timeout)
+	if dialTimeout(timeout) != dialTimeout(h.timeout) {
+		client = newClient(timeout)
 	}
-	defer res.Body.Close()
-	return readAnswer(res)
+	if timeout > 0 {
+		var stop func()
+		ctx, stop = timelimit.Start(ctx, timeout)
+		defer stop()
+	}
+	res, err := client.Do(req.WithContext(ctx))
+	if err == nil {
+		defer res.Body.Close()
+		answer, err = read(res)
+	}
+	if err != nil && timelimit.IsOver(ctx) {
+		return answer, timelimit.Error(verb, timeout, hook.Name)
+	}
+	return answer, sendError(err)
 }
 
 // sendError returns the cause of an error of the client. It leaves out the URL, since the

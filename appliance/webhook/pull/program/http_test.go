@@ -244,3 +244,58 @@ func TestProgramGetsPathMethodAndQuery(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyPullSaysHowManyEventsWereSuperseded(t *testing.T) {
+	url, got := startProgram(t, nil)
+	for superseded, want := range map[int]string{0: "[]", 3: "[3]"} {
+		_, err := newHTTP(t, url).Deliver(t.Context(), newDelivery(func(d *pull.Delivery) {
+			d.Superseded = superseded
+			d.Request.Headers = [][2]string{{"Holdmail-Superseded", "9"}, {"holdmail_superseded", "9"}}
+		}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if h := (<-got).Header; fmt.Sprint(append(h["Holdmail-Superseded"], h["Holdmail_superseded"]...)) != want {
+			t.Errorf("the program got %v, want %s", h, want)
+		}
+	}
+}
+
+func TestAHookGivesItsServerMoreTime(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { time.Sleep(20 * time.Millisecond) }))
+	defer s.Close()
+	h, err := program.NewHTTP(s.URL, 2*time.Nanosecond) // which is too short for the connection, too
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := h.Deliver(t.Context(), newDelivery(func(d *pull.Delivery) { d.Hook.Timeout, d.Hook.Ready = time.Hour, pull.Ready{Status: 200} }))
+	if err != nil || got.Status != 200 {
+		t.Errorf("answered %d, %v; want 200", got.Status, err)
+	}
+}
+
+func TestTheEndOfARequestByItsTimeoutNamesTheOption(t *testing.T) {
+	t.Parallel()
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if r.URL.Path == "/begins" {
+			w.(http.Flusher).Flush()
+		}
+		<-r.Context().Done()
+	}))
+	defer s.Close()
+	for _, tt := range []struct {
+		path, verb string
+		ready      pull.Ready
+	}{{"/", "answer", pull.Ready{}}, {"/begins", "answer", pull.Ready{}}, {"/", "answer the GET of ready=", pull.Ready{Status: 200}}} {
+		timeout, err := 50*time.Millisecond, pull.ErrUnreachable
+		for errors.Is(err, pull.ErrUnreachable) && timeout < time.Minute { // a busy computer needs longer for the connection
+			timeout *= 2
+			_, err = newHTTP(t, s.URL+tt.path).Deliver(t.Context(), newDelivery(func(d *pull.Delivery) { d.Hook.Timeout, d.Hook.Ready = timeout, tt.ready }))
+		}
+		want := fmt.Sprintf("the program did not %s within %v; to allow more, run holdmail hook set app --timeout 10m", tt.verb, timeout)
+		if fmt.Sprint(err) != want {
+			t.Errorf("%s: got %v, want %s", tt.path, err, want)
+		}
+	}
+}

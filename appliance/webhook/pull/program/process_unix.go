@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"syscall"
 
+	"github.com/holdmail/holdmail/appliance/internal/orphans"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
@@ -25,7 +26,8 @@ func newProcess(ctx context.Context, path string, d pull.Delivery) (*process, er
 	return &process{cmd}, nil
 }
 
-func (p *process) start() error     { return p.cmd.Start() }
+func (p *process) start() (wait func() error, err error) { return orphans.Start(p.cmd) }
+
 func (p *process) terminate() error { return syscall.Kill(-p.cmd.Process.Pid, syscall.SIGTERM) }
 func (p *process) kill() error      { return syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) }
 

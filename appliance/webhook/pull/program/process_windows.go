@@ -46,18 +46,18 @@ func newProcess(ctx context.Context, path string, d pull.Delivery) (*process, er
 }
 
 // start lets the program run only when it is in the job, so that none of its processes is outside.
-func (p *process) start() error {
+func (p *process) start() (wait func() error, err error) {
 	if err := p.cmd.Start(); err != nil {
-		return err
+		return nil, err
 	}
 	var errJoin error
 	errHandle := p.cmd.Process.WithHandle(func(handle uintptr) { errJoin = p.join(handle) })
-	err := errors.Join(errHandle, errJoin)
-	if err != nil {
+	if err := errors.Join(errHandle, errJoin); err != nil {
 		_ = p.cmd.Process.Kill() // it has not run
 		_ = p.cmd.Wait()
+		return nil, err
 	}
-	return err
+	return p.cmd.Wait, nil
 }
 
 func (p *process) join(handle uintptr) error {

@@ -6,9 +6,13 @@
 package program
 
 import (
+	"context"
 	"io"
+	"os"
+	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/orphans"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
@@ -20,4 +24,15 @@ func New(to string, timeout time.Duration, log io.Writer) (pull.Handler, error) 
 		return NewExec(path, timeout, log)
 	}
 	return NewHTTP(to, timeout)
+}
+
+// CollectOrphans collects the jobs that programs leave behind, until stop is called, if this is process 1. They would
+// stay as zombies otherwise. Meanwhile the caller must start no process of its own, whose exit code could get lost.
+func CollectOrphans() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var g sync.WaitGroup
+	if os.Getpid() == 1 {
+		g.Go(func() { orphans.Collect(ctx) })
+	}
+	return func() { cancel(); g.Wait() }
 }

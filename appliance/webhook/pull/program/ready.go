@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
@@ -27,7 +28,7 @@ func (h *HTTP) checkReady(ctx context.Context, d pull.Delivery) error {
 	}
 	status, known := h.checks.recent(asked.String())
 	if !known {
-		if status, err = h.statusOf(ctx, asked.String()); err != nil {
+		if status, err = h.statusOf(ctx, d.Hook, asked.String()); err != nil {
 			return err
 		}
 		h.checks.add(asked.String(), status)
@@ -42,16 +43,15 @@ func (h *HTTP) checkReady(ctx context.Context, d pull.Delivery) error {
 	return fmt.Errorf("%w: %w", pull.ErrUnreachable, err)
 }
 
-func (h *HTTP) statusOf(ctx context.Context, url string) (int, error) {
+func (h *HTTP) statusOf(ctx context.Context, hook pull.Hook, url string) (int, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return 0, sendError(err)
 	}
-	res, err := h.client.Do(req)
-	if err != nil {
-		return 0, sendError(err)
-	}
-	return res.StatusCode, res.Body.Close()
+	answer, err := h.call(req, hook, "answer the GET of ready=", func(res *http.Response) (webhook.Response, error) {
+		return webhook.Response{Status: res.StatusCode}, nil
+	})
+	return answer.Status, err
 }
 
 const (

@@ -5,9 +5,12 @@ package program
 import (
 	"os"
 	"os/exec"
+	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/appliance/internal/orphans"
 )
 
 func newOutputPipe() (ours, theirs *os.File, err error) { return os.Pipe() }
@@ -28,9 +31,12 @@ func (s *streams) startHeir() (release func()) {
 	heir := exec.Command("/bin/sh", "-c", "read -r _; cat <&3 & cat <&4; wait")
 	heir.Stdin, heir.ExtraFiles, heir.Dir = wait, []*os.File{s.output.File, s.errors.File}, "/"
 	heir.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	_ = heir.Start()
+	var ended sync.WaitGroup
+	if waitForHeir, err := orphans.Start(heir); err == nil {
+		ended.Go(func() { _ = waitForHeir() })
+	}
 	return func() {
 		hold.Close()
-		_ = heir.Wait()
+		ended.Wait()
 	}
 }
