@@ -13,21 +13,32 @@ import (
 // HasTypes reports whether the sender names the type of its events.
 func (s Sender) HasTypes() bool { return s.typeHeader != "" || len(s.typeFields) > 0 }
 
+// HasTwoNames reports whether the sender has one name for a type in the body, and another in a header.
+func (s Sender) HasTwoNames() bool { return s.typeHeader != "" && len(s.typeFields) > 0 }
+
 // Types returns the names of the type of an event: the one in its body, and then the one in its header.
 func (s Sender) Types(r webhook.Request) (names []string) {
-	if len(s.typeFields) > 0 {
-		document := eventfilter.DocumentOf(r.Body)
-		for _, field := range s.typeFields {
-			if name, _ := document.Find(strings.Split(field, ".")); name != "" {
-				names = append(names, name)
-				break
-			}
-		}
+	if _, name := s.typeIn(r.Body); name != "" {
+		names = append(names, name)
 	}
 	if name, err := header(r, s.typeHeader); err == nil && name != "" {
 		names = append(names, name)
 	}
 	return names
+}
+
+// typeIn returns the type in a body and its field, or empty strings.
+func (s Sender) typeIn(body []byte) (field, name string) {
+	if len(s.typeFields) == 0 {
+		return "", ""
+	}
+	document := eventfilter.DocumentOf(body)
+	for _, field := range s.typeFields {
+		if name, _ := document.Find(strings.Split(field, ".")); name != "" {
+			return field, name
+		}
+	}
+	return "", ""
 }
 
 // IsChallenge reports whether a request is the sender's check of a new URL, which the program must answer. The zero

@@ -28,6 +28,8 @@ type Sender struct {
 	// sign returns the headers with a new signature for a request that has passed Check. It gets at least one key. It is
 	// nil if the old signature stays.
 	sign func(r webhook.Request, keys [][]byte, url string, now time.Time) [][2]string
+	// signNew signs a request that has no signature yet, for Imitate.
+	signNew firstSigner
 	// tokenHeader has the secret itself, which passes in the place of a signature. It is "" for most senders.
 	tokenHeader string
 	// idHeaders may have the id of an event, which no signature covers. The first one that a request has counts.
@@ -40,41 +42,46 @@ type Sender struct {
 	typeFields []string
 	// typeHeader has the type of an event, which no signature covers. It is "" if there is no such header.
 	typeHeader string
+	// pingType is the type in the header of the event with which the sender tests a URL. It is "" if there is none.
+	pingType string
+	// envelope is the JSON around the first of typeFields, if programs need more than an empty object.
+	envelope string
 }
 
 func senders() []Sender {
 	return []Sender{
 		// The id is in the body, and a retry has a new time. Stripe names no limit for ordinary events.
 		// Sources: docs.stripe.com/webhooks, and the npm package stripe.
-		{Name: "stripe", keys: stripeKeys, read: readStripe, sign: signStripe, typeFields: []string{"type"}},
+		{Name: "stripe", keys: stripeKeys, read: readStripe, sign: signStripe, signNew: signedBy(signStripe), typeFields: []string{"type"}},
 
 		// It waits three seconds. The id is in the body. The challenge url_verification is signed, and the program answers it.
 		// Sources: docs.slack.dev/interactivity/implementing-slash-commands, the middleware SslCheck of
 		// slackapi/bolt-python, and the npm package @slack/bolt.
 		{
 			Name: "slack", Deadline: 2500 * time.Millisecond, knownBy: "X-Slack-Signature", keys: slackKeys, read: readSlack, sign: signSlack,
-			isProbe: isSlackProbe, isChallenge: isSlackChallenge, typeFields: []string{"event.type", "type"},
+			signNew: signedBy(signSlack), isProbe: isSlackProbe, isChallenge: isSlackChallenge,
+			typeFields: []string{"event.type", "type"}, envelope: `{"type":"event_callback"}`,
 		},
 
 		// The id is in Webhook-Id.
 		// Sources: spec/standard-webhooks.md of standard-webhooks/standard-webhooks, and the npm package
 		// standardwebhooks. For the whole secret as the key: pull request 14102 of polarsource/polar.
-		{Name: "standard", keys: standardKeys, read: readStandard, sign: signStandard, typeFields: []string{"type"}},
+		{Name: "standard", keys: standardKeys, read: readStandard, sign: signStandard, signNew: newStandard("Webhook-"), typeFields: []string{"type"}},
 
-		// The id is in Svix-Id.
+		// The id is in Svix-Id. Svix adds no type to a body, and these fields are what most of its customers choose.
 		// Sources: docs.svix.com/retries, and the npm package svix.
-		{Name: "svix", keys: standardKeys, read: readStandard, sign: signStandard, typeFields: []string{"type", "event_type"}},
+		{Name: "svix", keys: standardKeys, read: readStandard, sign: signStandard, signNew: newStandard("Svix-"), typeFields: []string{"type", "event_type"}},
 
 		// Two steps of one call can have equal forms.
 		// Sources: twilio.com/docs/usage/webhooks/webhooks-connection-overrides, and the npm package twilio.
-		{Name: "twilio", keys: plainKeys, read: readTwilio, sign: signTwilio, idHeaders: []string{"I-Twilio-Idempotency-Token"}},
+		{Name: "twilio", keys: plainKeys, read: readTwilio, sign: signTwilio, signNew: newTwilio, idHeaders: []string{"I-Twilio-Idempotency-Token"}},
 
 		// Two events can have equal bodies. The ping is a signed event, and the program gets it.
 		// Sources: docs.github.com/webhooks/using-webhooks/best-practices-for-using-webhooks, and the npm package
 		// @octokit/webhooks-methods.
 		{
-			Name: "github", alsoFor: "Gitea and Forgejo", keys: plainKeys, read: readHub("X-Hub-Signature-256"),
-			idHeaders: []string{"X-GitHub-Delivery"}, typeHeader: "X-GitHub-Event",
+			Name: "github", alsoFor: "Gitea and Forgejo", keys: plainKeys, read: readHub("X-Hub-Signature-256"), signNew: newHub("X-Hub-Signature-256"),
+			idHeaders: []string{"X-GitHub-Delivery"}, typeHeader: "X-GitHub-Event", pingType: "ping",
 		},
 
 		// Gitea and Forgejo wait five seconds. Both send this header, and GitHub's.
@@ -83,21 +90,24 @@ func senders() []Sender {
 
 		// It sends its secret token as it is, and signs as Standard Webhooks does if it has a signing token. Events that
 		// cause each other share X-Gitlab-Event-UUID, so that is no id.
-		// Source: docs.gitlab.com/user/project/integrations/webhooks.
-		// The type has two names, such as push in the body and Push Hook in the header.
+		// The type has two names, such as push in the body and Push Hook in the header. Most system hooks have event_name.
+		// Sources: docs.gitlab.com/user/project/integrations/webhooks, and docs.gitlab.com/administration/system_hooks.
 		{
-			Name: "gitlab", keys: gitLabKeys, read: readStandard, sign: signStandard, tokenHeader: "X-Gitlab-Token",
+			Name: "gitlab", keys: gitLabKeys, read: readStandard, sign: signStandard, signNew: newGitLab, tokenHeader: "X-Gitlab-Token",
 			idHeaders: []string{"Webhook-Id", "Idempotency-Key"}, typeFields: []string{"object_kind", "event_name"}, typeHeader: "X-Gitlab-Event",
 		},
 
 		// The first id is that of Cloud, and the second that of Data Center. Neither promises that a retry keeps it.
 		// Sources: support.atlassian.com/bitbucket-cloud/docs/manage-webhooks, and "Event payload" for Data Center.
-		{Name: "bitbucket", keys: plainKeys, read: readHub("X-Hub-Signature"), idHeaders: []string{"X-Request-UUID", "X-Request-Id"}, typeHeader: "X-Event-Key"},
+		{
+			Name: "bitbucket", keys: plainKeys, read: readHub("X-Hub-Signature"), signNew: newHub("X-Hub-Signature"),
+			idHeaders: []string{"X-Request-UUID", "X-Request-Id"}, typeHeader: "X-Event-Key", pingType: "diagnostics:ping",
+		},
 
 		// It waits five seconds, of which the connection may take one.
 		// Source: shopify.dev/docs/apps/build/webhooks/verify-deliveries.
 		{
-			Name: "shopify", Deadline: 4 * time.Second, knownBy: "X-Shopify-Hmac-Sha256", keys: plainKeys, read: readShopify,
+			Name: "shopify", Deadline: 4 * time.Second, knownBy: "X-Shopify-Hmac-Sha256", keys: plainKeys, read: readShopify, signNew: newShopify,
 			idHeaders: []string{"X-Shopify-Webhook-Id"}, typeHeader: "X-Shopify-Topic",
 		},
 	}

@@ -1,5 +1,5 @@
 // Package signature checks the signatures of well-known senders of webhooks, and makes new ones in the same form.
-// Its table of senders also has their ids of events, their time limits and their probes.
+// Its table of senders also has their ids of events, their types, their time limits and their probes.
 //
 // It does not know where secrets are kept, nor whether a request came before. It does no I/O.
 package signature

@@ -61,6 +61,11 @@ func identify(h Hook, path string, r webhook.Request) identity {
 // the same signed bytes, and only an equal id at the same address proves a repeat.
 func identifySigned(h Hook, path string, r webhook.Request, proof signature.Proof) identity {
 	d := sha256.New()
+	if trial := signedTrialID(h, r); trial != "" { // it may have the bytes of a real event, or of the last test
+		add(d, "test of "+h.ID)
+		add(d, trial)
+		return identity{digests: [][sha256.Size]byte{[sha256.Size]byte(d.Sum(nil))}, proven: true}
+	}
 	add(d, "signed for "+h.ID)
 	for _, part := range proof.Signed {
 		d.Write(part)
@@ -104,6 +109,9 @@ func add(d hash.Hash, s string) {
 
 // isWellKnown reports whether a header is the time of a known sender, or differs between any two of its events with the
 // same body. name is in lower case.
+//
+// The digests in journals depend on this list. It therefore does not follow the table of senders, whose ids count only
+// beside a valid signature.
 func isWellKnown(name string) bool {
 	switch name {
 	case "webhook-id", "webhook-timestamp", // Standard Webhooks
@@ -111,7 +119,8 @@ func isWellKnown(name string) bool {
 		"stripe-signature", "x-slack-signature", "x-line-signature", // their bodies have the id of the event
 		"x-github-delivery", "x-gitea-delivery", "x-gitlab-event-uuid",
 		"i-twilio-idempotency-token", "x-slack-request-timestamp",
-		"x-shopify-webhook-id", "paypal-transmission-id", "idempotency-key":
+		"x-shopify-webhook-id", "paypal-transmission-id", "idempotency-key",
+		"holdmail-test":
 		return true
 	}
 	return false

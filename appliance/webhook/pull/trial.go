@@ -1,14 +1,112 @@
 package pull
 
 import (
+	"bytes"
+	"cmp"
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
 	"strings"
+	"time"
 
+	"github.com/google/uuid"
+
+	"github.com/holdmail/holdmail/appliance/client/idle"
+	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
+	"github.com/holdmail/holdmail/appliance/internal/signature"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
+
+// Test posts an event to the URL of a hook, signed as its sender would. It returns the token that the event has as
+// journal.Entry.Trial, and the answer that a sender would get, with the start of its body. A Pull never takes the event
+// for a repeat of another, and it supersedes none.
+//
+// A nil body means an empty object. eventType replaces the type in a body. If it is empty, an event without a type gets
+// the type that the hook wants, if there is only one and it fits in without a change of the given body.
+func (r *Relay) Test(ctx context.Context, key seal.Key, h Hook, eventType string, body []byte) (token string, answer webhook.Response, err error) {
+	request, token, err := newTrial(r.base, key, h, eventType, body)
+	if err != nil {
+		return "", answer, err
+	}
+	answer, err = r.post(ctx, request)
+	return token, answer, r.cleanError(err)
+}
+
+// newTrial returns the request of Test to a relay.
+func newTrial(relay string, key seal.Key, h Hook, eventType string, body []byte) (r webhook.Request, token string, err error) {
+	sender, _ := signature.Of(h.Verify) // no sender signs nothing
+	if err := h.checkTrial(sender, eventType); err != nil {
+		return r, "", err
+	}
+	event := signature.Event{URL: h.URL(cmp.Or(h.Relay, relay)), ID: uuid.NewString(), Body: body, Type: eventType}
+	signedURL := event.URL
+	if !h.accepts("") {
+		event.URL += (&url.URL{Path: h.Paths[0]}).EscapedPath()
+	}
+	if len(h.On) == 1 && !strings.HasSuffix(h.On[0], "*") {
+		event.DefaultType = h.On[0]
+	}
+	secret := cmp.Or(h.Secrets...)
+	if r, err = sender.Imitate(event, secret, time.Now()); err != nil {
+		return r, "", err
+	}
+	token = event.ID
+	if h.Verify != "" {
+		token += "_" + secretTag(secret, event.ID, r.Body)
+	}
+	proof, err := trialProof(key, h, token, r.Body)
+	r.URL = h.URL(relay) + strings.TrimPrefix(r.URL, signedURL)
+	r.Headers = append(r.Headers, [2]string{trialHeader, token + "." + proof})
+	return r, token, err
+}
+
+// checkTrial returns an error if the sender of a hook cannot be imitated with a type of event, which may be "".
+func (h Hook) checkTrial(sender signature.Sender, eventType string) error {
+	switch types, err := eventfilter.ParseTypes(eventType); {
+	case h.Verify != "" && len(h.Secrets) == 0:
+		return fmt.Errorf("the event cannot be signed, because the hook has no secret: run holdmail hook secret %s", h.Name)
+	case eventType == "":
+		return nil
+	case h.Verify == "":
+		return fmt.Errorf("only a sender's events have a type, and the hook names none: run holdmail hook set %s --verify SENDER", h.Name)
+	case !sender.HasTypes():
+		return fmt.Errorf("the events of %s have no type", sender.Name)
+	case err != nil || types[0] != eventType || strings.Contains(eventType, "*"):
+		return errors.New("want one type of event, such as push")
+	}
+	return nil
+}
+
+// post sends a request as a sender does, without the token of this computer.
+func (r *Relay) post(ctx context.Context, request webhook.Request) (webhook.Response, error) {
+	ctx, timer := idle.WithTimeout(ctx, r.connections.rule.Extend(r.idleTimeout), MaxDeadline)
+	defer timer.Stop()
+	req, err := http.NewRequestWithContext(ctx, request.Method, request.URL, bytes.NewReader(request.Body))
+	if err != nil {
+		return webhook.Response{}, errors.Unwrap(err) // without the URL, which is a secret
+	}
+	if len(request.Body) > 0 {
+		req.Body = io.NopCloser(timer.Upload(req.Body))
+	}
+	for _, header := range request.Headers {
+		req.Header.Add(header[0], header[1])
+	}
+	res, err := r.http.Do(req)
+	if err != nil {
+		return webhook.Response{}, fmt.Errorf("the relay cannot be reached: %w", errors.Unwrap(err))
+	}
+	defer res.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(res.Body, maxShortAnswer)) // the status is what counts
+	return webhook.Response{Status: res.StatusCode, Body: body}, nil
+}
 
 // trialHeader marks an event of holdmail hook test. Its value is a token, a dot and trialProof.
 const trialHeader = "Holdmail-Test"
@@ -38,4 +136,25 @@ func trialOf(key seal.Key, h Hook, r webhook.Request) string {
 		return ""
 	}
 	return token
+}
+
+// secretTag ends the token of a signed event. Whoever has only seen a signed request cannot write it, and so cannot have
+// that request handed over again as a test.
+func secretTag(secret, id string, body []byte) string {
+	key := sha256.Sum256([]byte("holdmail/test/v1 " + secret)) // or the tag would be a signature of the sender
+	mac := hmac.New(sha256.New, key[:])
+	add(mac, id)
+	mac.Write(body)
+	return hex.EncodeToString(mac.Sum(nil)[:16])
+}
+
+// signedTrialID returns the id of an event of holdmail hook test that has the tag of a secret, and otherwise "".
+func signedTrialID(h Hook, r webhook.Request) string {
+	token, _, _ := strings.Cut(cmp.Or(r.Values(trialHeader)...), ".")
+	id, tag, found := strings.Cut(token, "_")
+	isTag := func(secret string) bool { return hmac.Equal([]byte(tag), []byte(secretTag(secret, id, r.Body))) }
+	if !found || !slices.ContainsFunc(h.Secrets, isTag) {
+		return ""
+	}
+	return id
 }
