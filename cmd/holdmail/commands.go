@@ -82,7 +82,7 @@ func parserOf[T grammar](list *T, options ...kong.Option) *kong.Kong {
 	parser, err := kong.New(list, append(options,
 		kong.Name("holdmail"),
 		kong.Description("Holds encrypted mail and webhook deliveries for people who are not online."),
-		cli.Spellings(), commandGroups(), kong.Help(printHelp),
+		cli.Spellings(), kong.Vars(hookcmd.HelpVariables()), commandGroups(), kong.Help(printHelp),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}))...)
 	if err != nil {
 		panic(err) // a bug in commands

@@ -5,22 +5,28 @@ package deliverylog
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"iter"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // Flags are the flags of commands that use the log of deliveries.
@@ -38,7 +44,11 @@ type Log interface {
 	List(ctx context.Context, s history.Selection) iter.Seq2[journal.Entry, error]
 	Request(ctx context.Context, id string) (history.Request, error)
 	Again(ctx context.Context, s history.Selection, to string) (numbers []uint64, err error)
+	Drop(ctx context.Context, ids []string) (numbers []uint64, err error)
 }
+
+// ErrNoLog means that the state folder has no journal.
+var ErrNoLog = errors.New("there is no log yet, since holdmail pull has not run here")
 
 // startTimeout is how long a pull that starts may have the journal open before it listens on its socket.
 const startTimeout = 10 * time.Second
@@ -64,7 +74,7 @@ func (f Flags) Use(ctx context.Context, do func(Log) error) error {
 // useFile calls do with the journal, while pull does not run.
 func (f Flags) useFile(path string, do func(Log) error) error {
 	if !paths.Exists(path) {
-		return fmt.Errorf("there is no log yet, since holdmail pull has not run here: %s is missing", path)
+		return fmt.Errorf("%w: %s is missing", ErrNoLog, path)
 	}
 	key, err := f.OpenKey()
 	if err != nil {
@@ -123,4 +133,46 @@ func (f Flags) Entries(ctx context.Context, numbers []uint64) (found []journal.E
 		return nil
 	})
 	return found, err
+}
+
+// CheckPull returns errors.ErrUnsupported if a pull runs that has no filters and orders, and another error if it cannot
+// tell. It does not open the journal.
+func (f Flags) CheckPull(ctx context.Context) error {
+	state, err := f.StateFolder(f.State)
+	if err != nil {
+		return nil // no pull can run without the folder
+	}
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	socket, file := filepath.Join(state, settings.SocketName), filepath.Join(state, settings.JournalName)
+	for {
+		if operator.Listens(socket) {
+			if _, err := (history.Client{Socket: socket}).Drop(ctx, nil); !errors.Is(err, operator.ErrNotRunning) {
+				return err
+			}
+		}
+		if !isLocked(file) {
+			return nil
+		}
+		select {
+		case <-time.After(50 * time.Millisecond):
+		case <-ctx.Done():
+			return fmt.Errorf("a holdmail pull has %s open and does not answer, so it may be an older version: stop it, repeat this command, and restart it", file)
+		}
+	}
+}
+
+func isLocked(path string) bool {
+	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return errors.Is(filelock.Try(f, filelock.Shared), filelock.ErrBusy)
+}
+
+// IsOf reports whether a delivery was sent to a hook. The name does not show that, because another hook may have had it.
+func IsOf(e journal.Entry, h pull.Hook) bool {
+	hash := sha256.Sum256([]byte(h.ID))
+	return e.HookHash == hex.EncodeToString(hash[:])
 }

@@ -14,18 +14,36 @@ import (
 )
 
 // deliveryRow has the columns of the log of deliveries. A line is complete when it is printed, so a long
-// value moves the columns after it.
-const deliveryRow = "%-15s  %-12s  %-6s  %-20s  %-10s  %-12s  %-8s  %-5s  %s"
+// value moves the columns after it. The third value is the whole column of the type, or "".
+const deliveryRow = "%-15s  %-12s  %s%-6s  %-20s  %-10s  %-12s  %-8s  %-5s  %s"
+
+// Table prints deliveries in columns. Programs rely on the columns of the zero Table.
+type Table struct {
+	Types bool // adds a column with the type of each event
+}
+
+func (table Table) typeColumn(text string) string {
+	if !table.Types {
+		return ""
+	}
+	return fmt.Sprintf("%-14s  ", terminal.Line(cmp.Or(text, "-")))
+}
+
+// Heading returns the names of the columns of the zero Table.
+func Heading() string { return Table{}.Heading() }
+
+// Rows returns the lines of a delivery in the zero Table.
+func Rows(e journal.Entry) string { return Table{}.Rows(e) }
 
 // Heading returns the names of the columns.
-func Heading() string {
-	return fmt.Sprintf(deliveryRow, "TIME", "HOOK", "METHOD", "PATH", "SIZE", "ANSWER", "DURATION", "TRIES", "ID\n")
+func (table Table) Heading() string {
+	return fmt.Sprintf(deliveryRow, "TIME", "HOOK", table.typeColumn("TYPE"), "METHOD", "PATH", "SIZE", "ANSWER", "DURATION", "TRIES", "ID\n")
 }
 
 // Rows returns a line for each target of a delivery.
-func Rows(e journal.Entry) (rows string) {
+func (table Table) Rows(e journal.Entry) (rows string) {
 	for _, t := range e.Targets {
-		rows += targetRow(e, t)
+		rows += table.targetRow(e, t)
 	}
 	return rows
 }
@@ -36,7 +54,7 @@ func LastTried(e journal.Entry) journal.Target {
 }
 
 // targetRow returns a line about a delivery at one of its targets. Senders choose most of its texts.
-func targetRow(e journal.Entry, t journal.Target) string {
+func (table Table) targetRow(e journal.Entry, t journal.Target) string {
 	last := fmt.Sprint(e.Number)
 	if len(e.Targets) > 1 || t.Extra {
 		last += "  " + cmp.Or(WithoutPassword(t.To), "HOLDMAIL_PULL_TO")
@@ -46,14 +64,27 @@ func targetRow(e journal.Entry, t journal.Target) string {
 	} else if t.Answer != "" {
 		last += "  " + strings.Join(strings.Fields(t.Answer), " ")
 	}
-	return fmt.Sprintf(deliveryRow, e.Received.Local().Format(time.Stamp), terminal.Line(e.Hook), terminal.Line(e.Method),
+	if words := lastLine(t.Stderr); words != "" && t.State != journal.Accepted {
+		last += ": " + words
+	}
+	if t.Superseded > 0 {
+		last += fmt.Sprintf("  (in the place of %d older)", t.Superseded)
+	}
+	return fmt.Sprintf(deliveryRow, e.Received.Local().Format(time.Stamp), terminal.Line(e.Hook), table.typeColumn(e.Type), terminal.Line(e.Method),
 		terminal.Line(cmp.Or(e.Path, "/")), status.Size(e.Size), AnswerText(t), took(t), fmt.Sprint(t.Tries), terminal.Line(last)+"\n")
+}
+
+// lastLine returns the last line of a program's output that is not blank. A progress bar ends its lines with \r.
+func lastLine(output string) string {
+	output = strings.TrimSpace(output)
+	return strings.TrimSpace(output[strings.LastIndexAny(output, "\r\n")+1:])
 }
 
 // AnswerText returns what a target answered, and what follows from that.
 func AnswerText(t journal.Target) string {
 	words := map[journal.State]string{
 		journal.Waiting: "waits", journal.Accepted: "", journal.Refused: "refused", journal.SetAside: "set aside", journal.Repeat: "repeat",
+		journal.Skipped: "skipped", journal.Superseded: "superseded", journal.Dropped: "dropped",
 	}
 	answer := ""
 	if t.Status != 0 {
@@ -88,6 +119,7 @@ type Delivery struct {
 	Path       string         `json:"path"`
 	Bytes      int64          `json:"bytes"`
 	Targets    []loggedTarget `json:"targets"`
+	Type       string         `json:"type,omitempty"` // of the event
 }
 
 type loggedTarget struct {
@@ -99,13 +131,15 @@ type loggedTarget struct {
 	Milliseconds int64         `json:"milliseconds"`
 	Tries        int           `json:"tries"`
 	NextTry      time.Time     `json:"nextTry,omitzero"`
+	Stderr       string        `json:"stderr,omitempty"`     // the end of it
+	Superseded   int           `json:"superseded,omitempty"` // older events whose place this one has taken
 }
 
 // NewDelivery returns a delivery for encoding as JSON.
 func NewDelivery(e journal.Entry) Delivery {
-	d := Delivery{ID: e.Number, DeliveryID: e.ID, Received: e.Received, Hook: e.Hook, Method: e.Method, Path: e.Path, Bytes: e.Size, Targets: []loggedTarget{}}
+	d := Delivery{ID: e.Number, DeliveryID: e.ID, Received: e.Received, Hook: e.Hook, Method: e.Method, Path: e.Path, Bytes: e.Size, Targets: []loggedTarget{}, Type: e.Type}
 	for _, t := range e.Targets {
-		d.Targets = append(d.Targets, loggedTarget{WithoutPassword(t.To), t.State, t.Status, t.Error, t.Answer, t.Took.Milliseconds(), t.Tries, t.NextTry})
+		d.Targets = append(d.Targets, loggedTarget{WithoutPassword(t.To), t.State, t.Status, t.Error, t.Answer, t.Took.Milliseconds(), t.Tries, t.NextTry, t.Stderr, t.Superseded})
 	}
 	return d
 }

@@ -32,16 +32,18 @@ func (f hookFolder) write(name, text string) (path string) {
 	return path
 }
 
-func (f hookFolder) flags(secret string) secretFlags {
-	return secretFlags{SecretFile: f.write("secret", secret), State: filepath.Dir(f.hooks)}
+func (f hookFolder) flags() changeFlags {
+	return changeFlags{Hooks: f.hooks, State: filepath.Dir(f.hooks)}
 }
 
+func (f hookFolder) secret(text string) secretFlag { return secretFlag{f.write("secret", text)} }
+
 func (f hookFolder) add(name, secret string, to ...string) error {
-	return hookNew{Name: name, Hooks: f.hooks, To: to, Verify: "github", secretFlags: f.flags(secret)}.Run(f.t.Context())
+	return hookNew{Name: name, optionFlags: optionFlags{To: to, Verify: "github"}, secretFlag: f.secret(secret), changeFlags: f.flags()}.Run(f.t.Context())
 }
 
 func (f hookFolder) setSecret(name, secret string) error {
-	return hookSecret{Name: name, Hooks: f.hooks, Verify: "github", secretFlags: f.flags(secret)}.Run(f.t.Context())
+	return hookSecret{Name: name, Verify: "github", secretFlag: f.secret(secret), changeFlags: f.flags()}.Run(f.t.Context())
 }
 
 // wantSecret fails the test unless the file of a hook has this secret.

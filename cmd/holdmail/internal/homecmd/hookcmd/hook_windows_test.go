@@ -19,7 +19,7 @@ func TestASecretThatAPipeHasDamagedIsRefused(t *testing.T) {
 	defer piped.Close()
 	defer func(own *os.File) { os.Stdin = own }(os.Stdin)
 	os.Stdin = piped
-	if err := (hookSecret{Name: "a", Hooks: f.hooks}).Run(t.Context()); err == nil || !strings.Contains(err.Error(), "--secret-file") {
+	if err := (hookSecret{Name: "a", changeFlags: f.flags()}).Run(t.Context()); err == nil || !strings.Contains(err.Error(), "--secret-file") {
 		t.Errorf("got %v", err)
 	}
 	f.wantSecret("a", "why?")

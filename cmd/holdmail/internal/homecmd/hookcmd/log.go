@@ -2,7 +2,6 @@ package hookcmd
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,16 +10,20 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/replay"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
@@ -30,7 +33,7 @@ import (
 type hookLog struct {
 	deliverylog.Flags
 	Name   string          `arg:"" optional:"" help:"Name of a hook; the default is all hooks."`
-	Failed bool            `help:"Only deliveries that a program refused, or that were set aside."`
+	Failed bool            `help:"Only deliveries that a program refused, that were set aside, or that are failing and will be retried."`
 	Since  config.Duration `placeholder:"2h" help:"Only deliveries that the relay received within this period."`
 	Follow bool            `short:"f" help:"Print each new result as it arrives, until Ctrl-C."`
 	JSON   bool            `name:"json" help:"Print a line of JSON for each delivery."`
@@ -39,6 +42,9 @@ type hookLog struct {
 // Run prints the oldest delivery first.
 func (l hookLog) Run(ctx context.Context) error {
 	selection := history.Selection{Hook: l.Name, Failed: l.Failed, Since: since(l.Since)}
+	if l.Failed {
+		warnOfOlderPull(ctx, l.Flags)
+	}
 	if l.Follow {
 		return l.follow(ctx, selection)
 	}
@@ -52,6 +58,13 @@ func (l hookLog) Run(ctx context.Context) error {
 	}
 	_, err = text.WriteTo(os.Stdout)
 	return err
+}
+
+// warnOfOlderPull prints a warning if the pull that runs has a narrower meaning of --failed.
+func warnOfOlderPull(ctx context.Context, f deliverylog.Flags) {
+	if errors.Is(f.CheckPull(ctx), errors.ErrUnsupported) {
+		cli.Warn("--failed leaves out what is failing now, because an older holdmail pull is running: restart it")
+	}
 }
 
 // lastRows is how many deliveries --follow prints first.
@@ -107,9 +120,10 @@ func (l hookLog) printer(out io.Writer) func(journal.Entry) error {
 		lines := json.NewEncoder(terminal.JSON(out))
 		return func(e journal.Entry) error { return lines.Encode(deliverylog.NewDelivery(e)) }
 	}
-	_, _ = fmt.Fprint(out, deliverylog.Heading()) // the first row fails too
+	table := deliverylog.Table{Types: cli.IsTerminal(os.Stdout)}
+	_, _ = fmt.Fprint(out, table.Heading()) // the first row fails too
 	return func(e journal.Entry) error {
-		_, err := fmt.Fprint(out, deliverylog.Rows(e))
+		_, err := fmt.Fprint(out, table.Rows(e))
 		return err
 	}
 }
@@ -126,10 +140,10 @@ func since(d config.Duration) time.Time {
 type hookReplay struct {
 	deliverylog.Flags
 	IDs    []string        `arg:"" optional:"" name:"id" help:"Deliveries: their ids in the output of hook log, or their Holdmail-Delivery-Ids."`
-	Failed bool            `help:"All deliveries that a program refused, or that were set aside."`
+	Failed bool            `help:"All deliveries that a program refused, that were set aside, or that are failing now. Skipped, superseded and dropped ones need their ids."`
 	Since  config.Duration `placeholder:"2h" help:"All deliveries that the relay received within this period; with --failed, only the failed ones."`
 	Hook   string          `placeholder:"NAME" help:"With --failed or --since: only deliveries of this hook."`
-	To     string          `placeholder:"URL" help:"URL of another program, instead of the hook's programs."`
+	To     string          `placeholder:"PROGRAM" help:"Another program, as for hook new, instead of the hook's programs."`
 }
 
 func (r hookReplay) Validate() error {
@@ -137,18 +151,36 @@ func (r hookReplay) Validate() error {
 	if (len(r.IDs) > 0) == byFlags || r.Hook != "" && !byFlags {
 		return errors.New("want ids of deliveries, or --failed, --since 2h or both")
 	}
+	_, err := r.target()
+	return err
+}
+
+// target returns the full form of --to, or "".
+func (r hookReplay) target() (string, error) {
 	if r.To == "" {
-		return nil
+		return "", nil
 	}
-	if err := cmp.Or(target.Check(r.To), checkForArguments(r.To)); err != nil {
-		return fmt.Errorf("--to: %w", err)
+	to, err := home.FullTarget(r.To)
+	if err == nil {
+		err = target.Check(to)
 	}
-	return nil
+	if err != nil {
+		return "", fmt.Errorf("--to: %w", err)
+	}
+	return to, nil
 }
 
 // Run prints the deliveries with their new results.
 func (r hookReplay) Run(ctx context.Context) error {
-	found, err := replay.Run(ctx, r.Flags, history.Selection{IDs: r.IDs, Hook: r.Hook, Failed: r.Failed, Since: since(r.Since)}, r.To)
+	to, err := r.target()
+	if err != nil {
+		return err
+	}
+	warnOfPrograms([]string{to})
+	if r.Failed {
+		warnOfOlderPull(ctx, r.Flags)
+	}
+	found, err := replay.Run(ctx, r.Flags, history.Selection{IDs: r.IDs, Hook: r.Hook, Failed: r.Failed, Since: since(r.Since)}, to)
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}
@@ -156,9 +188,75 @@ func (r hookReplay) Run(ctx context.Context) error {
 		fmt.Fprintln(os.Stderr, "no such deliveries")
 		return nil
 	}
-	fmt.Print(deliverylog.Heading())
-	for _, e := range found {
-		fmt.Print(deliverylog.Rows(e))
+	printTable(found)
+	if to != "" {
+		found = replay.At(found, to)
+	} else if err := r.checkHooksExist(found); err != nil {
+		return err
+	}
+	if n := replay.Withheld(found); n > 0 {
+		cli.Tell("deliveries that were not handed over, for the reasons above: %d; hook replay with the id hands over a skipped or superseded one", n)
 	}
 	return cli.Interrupted(ctx, replay.Check(found))
+}
+
+// checkHooksExist returns an error if one of the deliveries waits for a hook that is not in the hooks file.
+func (r hookReplay) checkHooksExist(all []journal.Entry) error {
+	path, _ := r.HooksFile(r.Setting("HOLDMAIL_PULL_HOOKS"))
+	hooks, err := hookfile.Read(path)
+	if err != nil {
+		return nil // pull may have another file
+	}
+	for _, e := range all {
+		if e.Waits() && !slices.ContainsFunc(hooks, func(h pull.Hook) bool { return deliverylog.IsOf(e, h) }) {
+			return cli.Temporary(fmt.Errorf("the hook of delivery %d is not in %s, and pull hands over nothing for a removed hook: name a program with --to", e.Number, path))
+		}
+	}
+	return nil
+}
+
+func printTable(all []journal.Entry) {
+	fmt.Print(deliverylog.Heading())
+	for _, e := range all {
+		fmt.Print(deliverylog.Rows(e))
+	}
+}
+
+// hookDrop ends the tries of deliveries.
+type hookDrop struct {
+	deliverylog.Flags
+	IDs []string `arg:"" name:"id" help:"Deliveries: their ids in the output of hook log, or their Holdmail-Delivery-Ids."`
+}
+
+// Help is shown below the summary of the command.
+func (hookDrop) Help() string {
+	return "A dropped delivery stays in the log, and is no failure. hook replay with its id hands it over after all. A program that is running is not stopped."
+}
+
+// Run prints the deliveries. It returns an error if one had nothing left to drop, and was not dropped before.
+func (d hookDrop) Run(ctx context.Context) error {
+	var found []journal.Entry
+	err := d.Use(ctx, func(log deliverylog.Log) error {
+		if _, err := log.Drop(ctx, d.IDs); err != nil {
+			return err
+		}
+		found = nil
+		return deliverylog.Each(log.List(ctx, history.Selection{IDs: d.IDs}), func(e journal.Entry) error {
+			found = append(found, e)
+			return nil
+		})
+	})
+	if errors.Is(err, errors.ErrUnsupported) {
+		return errOlderPull("hook drop")
+	}
+	if err != nil {
+		return cli.Interrupted(ctx, err)
+	}
+	printTable(found)
+	for _, e := range found {
+		if !slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State == journal.Dropped }) {
+			return fmt.Errorf("delivery %d was not dropped, because it neither waits nor has failed", e.Number)
+		}
+	}
+	return nil
 }

@@ -8,79 +8,103 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/appliance/operator"
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 )
 
-// secretFlags are the flags of the commands that change a hook.
-type secretFlags struct {
-	settings.Settings
+var errSecretWithoutSender = errors.New("--secret-file needs --verify and the name of the sender")
+
+// secretFlag is part of the commands that read a secret.
+type secretFlag struct {
 	SecretFile string `placeholder:"FILE" help:"File with the secret of the sender; the default is standard input."`
-	State      string `placeholder:"FOLDER" env:"HOLDMAIL_PULL_STATE" help:"State folder of a running pull, which then picks up the change at once."`
 }
 
 type hookSecret struct {
 	Name    string `arg:"" help:"Name of the hook."`
-	Hooks   string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"Hooks file; the default is ${folder}hooks."`
 	Relay   string `placeholder:"URL" relay:"" help:"For Twilio: the relay URL that Twilio calls, if pull uses a different URL."`
-	Verify  string `placeholder:"SENDER" help:"Sender, if the hook names none yet: stripe, slack, standard, svix, twilio, github, gitlab, bitbucket or shopify."`
+	Verify  string `placeholder:"SENDER" help:"Sender, if the hook names none yet: ${senders}."`
 	KeepOld bool   `help:"Continue to accept the last three secrets too, for requests that were signed before the change."`
-	secretFlags
+	secretFlag
+	changeFlags
 }
 
-// Run stores the secret first, so that no request finds the hook without it.
 func (s hookSecret) Run(ctx context.Context) error {
+	h, err := s.change(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Printf("%s is checked as %s; holdmail hook replay --failed --hook %[1]s checks again what has failed\n", h.Name, h.Verify)
+	return err
+}
+
+// change reads the secret, and gives it to the hook and to a running pull. It asks before it locks the file.
+func (s hookSecret) change(ctx context.Context) (h pull.Hook, err error) {
 	path, err := s.HooksFile(s.Hooks)
 	if err != nil {
-		return err
+		return h, err
 	}
-	hooks, err := hookfile.Read(path)
+	if _, h, err = s.plan(path); err != nil {
+		return h, err
+	}
+	entered, err := s.readSecrets(ctx, h)
 	if err != nil {
-		return err
+		return h, err
 	}
-	i := slices.IndexFunc(hooks, func(h pull.Hook) bool { return h.Name == s.Name })
-	if i < 0 {
-		return fmt.Errorf("%s has no hook %.70q; holdmail hook list prints the existing hooks", path, s.Name)
+	s.Verify = h.Verify // the secret is for this sender, whatever another command has set meanwhile
+	if err := s.save(ctx, path, entered); err != nil {
+		return h, err
 	}
-	h, err := s.withSender(hooks[i])
+	s.tellPull(ctx)
+	return h, nil
+}
+
+// plan returns the hook as the file at path has it, and as it is to be. The latter has the secrets that stay.
+func (s hookSecret) plan(path string) (old, h pull.Hook, err error) {
+	old, others, err := findHook(path, s.Name)
 	if err != nil {
-		return err
+		return old, h, err
 	}
-	if err := hookfile.CheckSecretNames(slices.Concat(hooks[:i], hooks[i+1:], []pull.Hook{h})); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
+	if h, err = s.withSender(old); err != nil {
+		return old, h, err
 	}
-	var old []string
-	if s.KeepOld && h.Verify == hooks[i].Verify {
-		if old, err = hookfile.ReadSecrets(path, h); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("--keep-old: %w", err)
+	if err := hookfile.CheckSecretNames(append(others, h)); err != nil {
+		return old, h, fmt.Errorf("%s: %w", path, err)
+	}
+	h.Secrets = nil
+	if s.KeepOld && h.Verify == old.Verify {
+		if h.Secrets, err = hookfile.ReadSecrets(path, h); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return old, h, fmt.Errorf("--keep-old: %w", err)
 		}
 	}
-	if err := s.store(ctx, path, h, old); err != nil {
+	return old, h, nil
+}
+
+// save stores the entered secrets in front of those that stay.
+func (s hookSecret) save(ctx context.Context, path string, entered []string) error {
+	unlock, err := hookfile.Lock(ctx, path)
+	if err != nil {
 		return err
 	}
-	if h.Line() != hooks[i].Line() {
-		if err := hookfile.Replace(path, h); err != nil {
+	defer unlock()
+	old, h, err := s.plan(path)
+	if err != nil {
+		return err
+	}
+	if h.Line() != old.Line() {
+		if err := hookfile.Unmark(path); err != nil {
 			return err
 		}
 	}
-	s.tellPull(ctx)
-	_, err = fmt.Printf("%s is checked as %s; holdmail hook replay --failed --hook %[1]s checks again what has failed\n", h.Name, h.Verify)
-	return err
+	kept := slices.DeleteFunc(h.Secrets, func(secret string) bool { return slices.Contains(entered, secret) })
+	return saveHook(path, old, h, slices.Concat(entered, kept))
 }
 
 func (s hookSecret) withSender(h pull.Hook) (pull.Hook, error) {
@@ -94,43 +118,53 @@ func (s hookSecret) withSender(h pull.Hook) (pull.Hook, error) {
 	if err := config.CheckURL(s.Relay); err != nil && s.Relay != "" {
 		return h, fmt.Errorf("--relay: want a URL such as https://relay.example: %w", err)
 	}
+	if err := checkLine(h); err != nil {
+		return h, err
+	}
 	return withRelay(h, s.Relay)
 }
 
 // asks reports whether a person types the secret.
-func (f secretFlags) asks() bool { return f.SecretFile == "" && cli.IsTerminal(os.Stdin) }
+func (f secretFlag) asks() bool { return f.SecretFile == "" && cli.IsTerminal(os.Stdin) }
 
 // isPiped reports whether a shell passes the secret on.
-func (f secretFlags) isPiped() bool { return !f.asks() && (f.SecretFile == "" || f.SecretFile == "-") }
+func (f secretFlag) isPiped() bool { return !f.asks() && (f.SecretFile == "" || f.SecretFile == "-") }
 
-// store reads a secret, and stores it in front of others.
-func (f secretFlags) store(ctx context.Context, hooksPath string, h pull.Hook, others []string) error {
+// readSecrets reads the secrets for a hook from the flag's file, or from standard input.
+func (f secretFlag) readSecrets(ctx context.Context, h pull.Hook) ([]string, error) {
 	from, err := f.open(ctx, h)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer from.Close()
 	name := cmp.Or(f.SecretFile, "standard input")
 	secrets, err := hookfile.ParseSecrets(from, h)
 	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if pipesLoseLetters && f.isPiped() && strings.Contains(strings.Join(secrets, ""), "?") {
-		return errors.New("standard input: the secret has a ?, which Windows PowerShell pipes in place of each letter beyond ASCII: " +
+		return nil, errors.New("standard input: the secret has a ?, which Windows PowerShell pipes in place of each letter beyond ASCII: " +
 			"type the secret, or name a file with --secret-file")
 	}
-	all := append(secrets, slices.DeleteFunc(slices.Clone(others), func(s string) bool { return slices.Contains(secrets, s) })...)
-	if err := hookfile.WriteSecrets(hooksPath, h, all); err != nil {
+	warnOfSecrets(name, h, secrets)
+	return secrets, nil
+}
+
+// storeSecrets replaces the secrets of a hook.
+func storeSecrets(hooksPath string, h pull.Hook, secrets []string) error {
+	if err := hookfile.WriteSecrets(hooksPath, h, secrets); err != nil {
 		return err
 	}
 	cli.WarnIfReadable(hookfile.SecretsFile(hooksPath, h))
-	warnOfSecrets(name, h, secrets, all)
+	if slices.ContainsFunc(secrets, func(s string) bool { return s != secrets[0] }) {
+		cli.Warn("the hook %s accepts several secrets, and re-signs only with the first, so a test event can arrive as a live one; "+
+			"unless you are rotating one secret, create a hook for each endpoint", h.Name)
+	}
 	return nil
 }
 
-// warnOfSecrets prints a warning for each likely mistake, without the secrets. entered are the secrets from source,
-// and all are the secrets that the hook has now.
-func warnOfSecrets(source string, h pull.Hook, entered, all []string) {
+// warnOfSecrets prints a warning for each likely mistake, without the secrets. entered are the secrets from source.
+func warnOfSecrets(source string, h pull.Hook, entered []string) {
 	if slices.ContainsFunc(entered, looksCommented) {
 		cli.Warn("%s: # and the text after it count as part of the secret, because a secret for %s may be any text", source, h.Verify)
 	}
@@ -140,13 +174,9 @@ func warnOfSecrets(source string, h pull.Hook, entered, all []string) {
 	if slices.ContainsFunc(entered, looksAssigned) {
 		cli.Warn("%s: a leading NAME= counts as part of the secret; if the sender's secret has no such prefix, enter it again with holdmail hook secret %s", source, h.Name)
 	}
-	if slices.ContainsFunc(all, func(s string) bool { return s != all[0] }) {
-		cli.Warn("the hook %s accepts several secrets, and re-signs only with the first, so a test event can arrive as a live one; "+
-			"unless you are rotating one secret, create a hook for each endpoint", h.Name)
-	}
 }
 
-func (f secretFlags) open(ctx context.Context, h pull.Hook) (io.ReadCloser, error) {
+func (f secretFlag) open(ctx context.Context, h pull.Hook) (io.ReadCloser, error) {
 	switch {
 	case f.asks():
 		line, err := cli.AskSecret(ctx, "Signing secret of "+h.Verify+" (it is not shown): ", func(string) bool { return true })
@@ -155,28 +185,6 @@ func (f secretFlags) open(ctx context.Context, h pull.Hook) (io.ReadCloser, erro
 		return io.NopCloser(os.Stdin), nil
 	}
 	return os.Open(f.SecretFile)
-}
-
-// reloadTimeout is how long a command waits for pull to register the hooks.
-const reloadTimeout = 20 * time.Second
-
-// tellPull makes a running pull reload the hooks, and reports whether one runs. If the reload fails, pull repeats it with
-// one of its next polls.
-func (f secretFlags) tellPull(ctx context.Context) (runs bool) {
-	state, err := f.StateFolder(f.State)
-	if err != nil || !paths.Exists(filepath.Join(state, settings.SocketName)) {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
-	defer cancel()
-	err = history.Client{Socket: filepath.Join(state, settings.SocketName)}.Reload(ctx)
-	if errors.Is(err, operator.ErrNotRunning) {
-		return false
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "the relay does not have this change yet, and holdmail pull will retry:", terminal.Text(err.Error()))
-	}
-	return true
 }
 
 // looksCommented reports whether a secret would have a comment if it were the line of a list.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -29,7 +30,11 @@ type hookShow struct {
 	ID    string `arg:"" help:"Delivery: its id in the output of hook log, or its Holdmail-Delivery-Id."`
 	To    string `placeholder:"URL" env:"HOLDMAIL_PULL_TO" help:"URL of the program, if the hook names no program; as for pull."`
 	Hooks string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"Hooks file; the default is ${folder}hooks."`
+	Body  bool   `help:"Print only the body, exact to the byte. A terminal gets its control characters escaped."`
 }
+
+// AfterApply lets --to take what it takes in pull.
+func (s *hookShow) AfterApply() error { return home.CompleteTo(s.Settings, &s.To) }
 
 // Run prints a command for curl. What became of the delivery goes to standard error, so that a shell can run
 // the output.
@@ -50,13 +55,45 @@ func (s hookShow) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if s.Body {
+		return printBody(d.Request.Body)
+	}
 	r, err := s.request(ctx, found.Entry, d)
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(os.Stderr, deliverylog.Heading(), deliverylog.Rows(found.Entry))
+	fmt.Fprint(os.Stderr, deliverylog.Heading(), deliverylog.Rows(found.Entry), stderrText(found.Entry))
 	_, err = fmt.Println(curl(r, d.Request.Body))
 	return err
+}
+
+// printBody prints a body as it is, unless a terminal would take a part of it for a command.
+func printBody(body []byte) error {
+	if !cli.IsTerminal(os.Stdout) {
+		_, err := os.Stdout.Write(body)
+		return err
+	}
+	text := terminal.Text(string(body))
+	if _, err := fmt.Println(strings.TrimSuffix(text, "\n")); err != nil {
+		return err
+	}
+	if text != string(body) {
+		cli.Tell("invisible characters are escaped here; a file or a pipe gets the exact body")
+	}
+	return nil
+}
+
+// stderrText returns what the programs of a delivery have written to their standard error, escaped and indented.
+func stderrText(e journal.Entry) (text string) {
+	for _, t := range e.Targets {
+		output := strings.TrimRight(strings.ReplaceAll(t.Stderr, "\r\n", "\n"), "\n")
+		if output == "" {
+			continue
+		}
+		name := cmp.Or(deliverylog.WithoutPassword(t.To), "the program")
+		text += terminal.Text(fmt.Sprintf("standard error of %s:\n    %s\n", name, strings.ReplaceAll(output, "\n", "\n    ")))
+	}
+	return text
 }
 
 // hooks returns the hooks, whose secrets re-sign a request. A delivery can be shown without its hook.

@@ -4,17 +4,23 @@
 package hookfile
 
 import (
+	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
+	"unicode/utf16"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
 
@@ -52,17 +58,80 @@ func Warn(path string, hooks []pull.Hook) {
 	}
 }
 
+// lockTimeout is how long a command waits for another one to finish its change.
+const lockTimeout = time.Minute
+
+// Lock keeps other commands from changing the file at path and its secrets, until the caller calls unlock. It locks the
+// folder, because a change replaces the file. If the folder cannot be locked at all, the caller goes on without the lock.
+func Lock(ctx context.Context, path string) (unlock func(), err error) {
+	folder, err := filelock.OpenFolder(filepath.Dir(paths.Resolve(path)))
+	if err != nil {
+		return func() {}, nil
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, lockTimeout, fmt.Errorf("%s: %w", folder.Name(), filelock.ErrBusy))
+	defer cancel()
+	for errors.Is(filelock.Try(folder, filelock.Exclusive), filelock.ErrBusy) {
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-ctx.Done():
+			folder.Close()
+			return nil, context.Cause(ctx)
+		}
+	}
+	return func() { folder.Close() }, nil
+}
+
 // Replace replaces the line of a hook in the file at path. Its comment stays.
 func Replace(path string, h pull.Hook) error {
-	return durable.TextFile{Path: path}.Edit(func(text string) string {
-		lines := strings.SplitAfter(text, "\n")
-		for i, line := range lines {
-			if isLineOf(h, line) {
-				lines[i] = replaceLine(line, h)
-			}
-		}
-		return strings.Join(lines, "")
-	})
+	return editLine(path, h, func(line string) string { return replaceLine(line, h) })
+}
+
+// Remove removes the line of a hook from the file at path, with the comment at its end.
+func Remove(path string, h pull.Hook) error {
+	return editLine(path, h, func(string) string { return "" })
+}
+
+// editLine changes the line of a hook. The file keeps its other lines, its encoding and its line ends.
+func editLine(path string, h pull.Hook, change func(line string) string) error {
+	file := durable.TextFile{Path: path}
+	saved, err := file.Read()
+	if err != nil {
+		return err
+	}
+	text, err := durable.DecodeText([]byte(saved))
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	lines := strings.SplitAfter(text, "\n")
+	i := slices.IndexFunc(lines, func(line string) bool { return isLineOf(h, line) })
+	if i < 0 {
+		return fmt.Errorf("%s has just changed, and has no hook %s any more", path, h.Name)
+	}
+	lines[i] = change(lines[i])
+	return file.Replace(encodeLike(saved, strings.Join(lines, "")))
+}
+
+// encodeLike returns a decoded text in the form of the file that was saved. UTF-16 always gets a byte order mark.
+func encodeLike(saved, text string) string {
+	if strings.Contains(strings.ReplaceAll(saved, "\x00", ""), "\r\n") {
+		text = strings.ReplaceAll(text, "\n", "\r\n")
+	}
+	if !durable.IsMarked([]byte(saved)) {
+		return text
+	}
+	text = "\ufeff" + text
+	var order binary.AppendByteOrder = binary.LittleEndian
+	switch saved[0] {
+	case text[0]:
+		return text
+	case 0xfe, 0:
+		order = binary.BigEndian
+	}
+	var encoded []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		encoded = order.AppendUint16(encoded, unit)
+	}
+	return string(encoded)
 }
 
 func isLineOf(h pull.Hook, line string) bool {
@@ -70,7 +139,7 @@ func isLineOf(h pull.Hook, line string) bool {
 	return len(found) == 1 && found[0].ID == h.ID
 }
 
-// replaceLine returns the line of a hook with new options. A # in the quotes of a path begins no comment: what is before it
+// replaceLine returns the line of a hook with new options. A # in the quotes of a value begins no comment: what is before it
 // is not a whole line.
 func replaceLine(line string, h pull.Hook) string {
 	for {
@@ -82,8 +151,8 @@ func replaceLine(line string, h pull.Hook) string {
 	}
 }
 
-// unmark saves a file in plain UTF-8 if it has a byte order mark or is in UTF-16.
-func unmark(path string) error {
+// Unmark saves a file in plain UTF-8 if it has a byte order mark or is in UTF-16.
+func Unmark(path string) error {
 	file := durable.TextFile{Path: path}
 	saved, err := file.Read()
 	if err != nil || !durable.IsMarked([]byte(saved)) {
@@ -95,7 +164,7 @@ func unmark(path string) error {
 // AppendLine appends a line to a file, and creates the file if necessary. Only the owner can
 // read a new file, since anyone with the id of a hook can send to it.
 func AppendLine(path, line string) error {
-	if err := unmark(path); err != nil {
+	if err := Unmark(path); err != nil {
 		return err
 	}
 	f, err := durable.OpenFile(path, os.O_RDWR|appendFlag|os.O_CREATE, 0o600)

@@ -95,3 +95,18 @@ func ParseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 	}
 	return secrets, nil
 }
+
+// RemoveSecrets removes the file with the secrets of a hook, if there is one and none of the other hooks uses it.
+func RemoveSecrets(hooksPath string, h pull.Hook, others []pull.Hook) error {
+	path := SecretsFile(hooksPath, h)
+	file, err := os.Lstat(path)
+	if err != nil {
+		return nil // a hook without a sender may have a name that no file can have
+	}
+	for _, other := range others { // two names may lead to one file
+		if used, err := os.Stat(SecretsFile(hooksPath, other)); err == nil && os.SameFile(file, used) {
+			return nil
+		}
+	}
+	return durable.Remove(path)
+}

@@ -39,13 +39,13 @@ func Run(ctx context.Context, f deliverylog.Flags, selection history.Selection, 
 		return nil, err
 	}
 	if pullRuns {
-		return await(ctx, f, numbers, resultTimeout)
+		return await(ctx, f, numbers, to, resultTimeout)
 	}
 	// The results show which programs cannot be reached. If pull has started meanwhile, it takes over.
 	if err := handOver(ctx, f); err != nil && !errors.Is(err, pull.ErrUnreachable) && !errors.Is(err, journal.ErrInUse) {
 		return nil, err
 	}
-	return await(ctx, f, numbers, 0)
+	return await(ctx, f, numbers, to, 0)
 }
 
 // handOver delivers what waits in the journal. It parses a command line for pull, so that the defaults, the environment
@@ -63,7 +63,7 @@ func handOver(ctx context.Context, f deliverylog.Flags) error {
 }
 
 // await returns the deliveries once each has a result, or once timeout has passed since the last one.
-func await(ctx context.Context, f deliverylog.Flags, numbers []uint64, timeout time.Duration) (all []journal.Entry, err error) {
+func await(ctx context.Context, f deliverylog.Flags, numbers []uint64, to string, timeout time.Duration) (all []journal.Entry, err error) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for began, open := time.Now(), numbers; ; {
@@ -75,7 +75,7 @@ func await(ctx context.Context, f deliverylog.Flags, numbers []uint64, timeout t
 		before := len(open)
 		open = nil
 		for _, e := range found {
-			if isUntried(e) && !ended {
+			if isUntried(e, to) && !ended {
 				open = append(open, e.Number)
 			} else {
 				all = append(all, e)
@@ -96,12 +96,35 @@ func await(ctx context.Context, f deliverylog.Flags, numbers []uint64, timeout t
 	}
 }
 
-// isUntried reports whether a delivery has a target that has not answered yet.
-func isUntried(e journal.Entry) bool {
-	return slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State == journal.Waiting && t.Tries == 0 })
+// isUntried reports whether a delivery has a target that has not answered yet, and is not known to be unreachable. If
+// to is not "", only that target counts.
+func isUntried(e journal.Entry, to string) bool {
+	return slices.ContainsFunc(e.Targets, func(t journal.Target) bool {
+		return (to == "" || t.To == to) && t.State == journal.Waiting && t.Tries == 0 && t.Error == ""
+	})
 }
 
-// Check returns an error unless all deliveries were accepted.
+// At returns the deliveries with only one of their targets, so that earlier results at the others do not count.
+func At(all []journal.Entry, to string) []journal.Entry {
+	all = slices.Clone(all)
+	for i, e := range all {
+		all[i].Targets = slices.DeleteFunc(slices.Clone(e.Targets), func(t journal.Target) bool { return t.To != to })
+	}
+	return all
+}
+
+// Withheld counts the deliveries that have ended without going to a program, and without a failure.
+func Withheld(all []journal.Entry) (n int) {
+	for _, e := range all {
+		accepted := slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State == journal.Accepted })
+		if !accepted && !e.Waits() && !e.Failed() {
+			n++
+		}
+	}
+	return n
+}
+
+// Check returns an error if a delivery has failed or still waits. One that was skipped, superseded or dropped is no failure.
 func Check(all []journal.Entry) error {
 	failed, waiting := 0, 0
 	for _, e := range all {

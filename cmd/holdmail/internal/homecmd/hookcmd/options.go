@@ -1,0 +1,178 @@
+package hookcmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+)
+
+// HelpVariables returns the texts that the help of Hooks takes from the table of senders.
+func HelpVariables() map[string]string {
+	all, withTypes := pull.Senders()
+	return map[string]string{"senders": all, "sendersWithTypes": withTypes}
+}
+
+// optionFlags are the flags that become the options in the line of a hook.
+type optionFlags struct {
+	To       []string `placeholder:"PROGRAM" sep:"none" help:"Program for this hook: a script such as ./deploy, a port such as 3000, an address such as localhost:3000/gh, or a URL. Repeat the flag for several. The default is pull --to."`
+	Verify   string   `placeholder:"SENDER" help:"Check the signature of each request, and re-sign it for the program: ${senders}."`
+	On       []string `placeholder:"TYPE" sep:"none" help:"Hand over only events of these types, such as push,release; a last * matches any end. It needs --verify with ${sendersWithTypes}."`
+	If       []string `placeholder:"FIELD=VALUE" sep:"none" help:"Hand over only events whose JSON has one of the values in the field, such as ref=refs/heads/main or issue.state=open,closed. Repeat the flag for several conditions, which must all hold."`
+	Order    string   `placeholder:"strict|latest" help:"With strict, later events wait for an earlier one that fails. With latest, only the newest of the waiting events runs. By default, later events pass one that fails."`
+	Timeout  string   `placeholder:"10m" help:"How long the program may take for one event; the default is pull --timeout."`
+	Deadline string   `placeholder:"3s" help:"How long senders wait for an answer; at most 9s. The default is 9s, or less for senders that are known to give up sooner."`
+	Paths    string   `placeholder:"PATH,..." help:"Accept requests below these paths, such as /webhook/,/webhook-test/, and nowhere else."`
+	Ready    string   `placeholder:"STATUS|PATH" help:"Deliver only while the program answers a GET with this HTTP status, such as 405, or a GET of this path with 200."`
+}
+
+// option is an option of a hook, with the values that the command line gives it.
+type option struct {
+	name   string
+	values []string
+	clear  func(*pull.Hook)
+}
+
+// options returns all options of a hook. Only withRelay gives relay= a value.
+func (f optionFlags) options() []option {
+	return []option{
+		{"to", f.To, func(h *pull.Hook) { h.To = nil }},
+		{"verify", unlessEmpty(f.Verify), func(h *pull.Hook) { h.Verify = "" }},
+		{"on", f.On, func(h *pull.Hook) { h.On = nil }},
+		{"if", f.If, func(h *pull.Hook) { h.If = nil }},
+		{"order", unlessEmpty(f.Order), func(h *pull.Hook) { h.Order = "" }},
+		{"timeout", unlessEmpty(f.Timeout), func(h *pull.Hook) { h.Timeout = 0 }},
+		{"deadline", unlessEmpty(f.Deadline), func(h *pull.Hook) { h.Deadline = 0 }},
+		{"paths", unlessEmpty(f.Paths), func(h *pull.Hook) { h.Paths = nil }},
+		{"ready", unlessEmpty(f.Ready), func(h *pull.Hook) { h.Ready = pull.Ready{} }},
+		{"relay", nil, func(h *pull.Hook) { h.Relay = "" }},
+	}
+}
+
+func unlessEmpty(value string) []string {
+	if value == "" {
+		return nil
+	}
+	return []string{value}
+}
+
+// apply returns a hook in which the flags have replaced the options that they name.
+func (f optionFlags) apply(h pull.Hook) (pull.Hook, error) {
+	for _, o := range f.options() {
+		if len(o.values) > 0 {
+			o.clear(&h)
+		}
+		for _, value := range o.values {
+			if err := setOption(&h, o.name, value); err != nil {
+				return h, fmt.Errorf("--%s: %w", o.name, err)
+			}
+		}
+	}
+	if len(f.To) > 0 { // a mistyped URL that the hook has already does not stop another change
+		if err := (pull.Hook{To: h.To}).CheckURLs(); err != nil {
+			return h, err
+		}
+	}
+	return h, checkLine(h)
+}
+
+func setOption(h *pull.Hook, name, value string) (err error) {
+	if name == "to" {
+		if value, err = home.FullTarget(value); err != nil {
+			return err
+		}
+	}
+	return h.Set(name, value)
+}
+
+// checkLine returns an error unless the options of a hook fit together, and pull would read its line as this hook.
+func checkLine(h pull.Hook) error {
+	if len(h.On) > 0 && h.Verify == "" {
+		return errors.New("--on needs --verify, which names the sender; without a sender, filter with --if")
+	}
+	read, err := pull.ParseHooks(strings.NewReader(h.Line()))
+	if err != nil {
+		return errors.New(strings.Replace(strings.TrimPrefix(err.Error(), "line 1: "), "on= ", "--on ", 1))
+	}
+	if len(read) != 1 || read[0].Line() != h.Line() {
+		return errors.New("an option has a character that the hooks file cannot keep")
+	}
+	return nil
+}
+
+// withRelay returns a hook that remembers the URL of the relay, if its sender signs that URL. pull may use another.
+func withRelay(h pull.Hook, relay string) (pull.Hook, error) {
+	if !signsURL(h) || relay == "" {
+		return h, nil
+	}
+	if err := h.Set("relay", relay); err != nil {
+		return h, fmt.Errorf("--relay: %w", err)
+	}
+	return h, nil
+}
+
+func signsURL(h pull.Hook) bool { return h.Verify == "twilio" }
+
+// optionsText returns the options of a hook as they are in its line, without passwords.
+func optionsText(h pull.Hook) string {
+	h.To = slices.Clone(h.To)
+	for i, to := range h.To {
+		h.To[i] = shownTarget(to)
+	}
+	return strings.TrimSpace(strings.TrimPrefix(h.Line(), pull.Hook{Name: h.Name, ID: h.ID}.Line()))
+}
+
+func shownTarget(to string) string {
+	if u, err := target.ParseURL(to); err == nil {
+		return u.String()
+	}
+	return deliverylog.WithoutPassword(to)
+}
+
+// warnOfOptions prints a warning for each likely mistake in the options of a hook.
+func warnOfOptions(h pull.Hook) {
+	warnOfPrograms(h.To)
+	if filter := wideFilter(h); h.Order == "latest" && filter != "" {
+		cli.Warn("%s lets several kinds of event pass, and with --order latest each supersedes the others, as a release does a push, "+
+			"or one branch another; if each kind must run, create a hook for each", filter)
+	}
+}
+
+// wideFilter returns the flag of a filter that has several values, or "".
+func wideFilter(h pull.Hook) string {
+	if types := strings.Join(h.On, ","); strings.ContainsAny(types, ",*") {
+		return "--on " + types
+	}
+	unescaped := strings.NewReplacer(`\\`, "", `\,`, "", `\=`, "")
+	for _, condition := range h.If {
+		if _, values, _ := strings.Cut(unescaped.Replace(condition), "="); strings.Contains(values, ",") {
+			return "--if " + condition
+		}
+	}
+	return ""
+}
+
+// warnOfPrograms prints what the owner must know about the programs among targets, each text once.
+func warnOfPrograms(targets []string) {
+	said := map[string]bool{"": true}
+	for _, to := range targets {
+		path, isCommand := target.Command(to)
+		if !isCommand {
+			continue
+		}
+		if err := program.Check(path); err != nil {
+			cli.Warn("events will wait, because the program cannot run: %v", err)
+		}
+		if caveat := program.Caveat(path); !said[caveat] {
+			said[caveat] = true
+			cli.Warn("%s", caveat)
+		}
+	}
+}
