@@ -21,21 +21,23 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/pagecmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 )
 
 // Hooks are the commands for the file of hooks, and for the log of deliveries.
 type Hooks struct {
-	New    hookNew    `cmd:"" help:"Create a webhook URL that cannot be guessed, and print it."`
-	List   hookList   `cmd:"" help:"Print all hooks with their URLs, and on a terminal with their options."`
-	Set    hookSet    `cmd:"" help:"Change the options of a hook, and keep its URL."`
-	Remove hookRemove `cmd:"" help:"Remove a hook and its secret, so that its URL stops working."`
-	Secret hookSecret `cmd:"" help:"Set the signing secret of a hook's sender."`
-	Log    hookLog    `cmd:"" help:"Show which deliveries arrived, and what the program answered."`
-	Show   hookShow   `cmd:"" help:"Print the request of a delivery as a curl command."`
-	Replay hookReplay `cmd:"" help:"Send deliveries to the program again, or to another program."`
-	Drop   hookDrop   `cmd:"" help:"Stop trying a delivery that waits or has failed."`
+	New    hookNew      `cmd:"" help:"Create a webhook URL that cannot be guessed, and print it."`
+	List   hookList     `cmd:"" help:"Print all hooks with their URLs, and on a terminal with their options."`
+	Set    hookSet      `cmd:"" help:"Change the options of a hook, and keep its URL."`
+	Remove hookRemove   `cmd:"" help:"Remove a hook and its secret, so that its URL stops working."`
+	Secret hookSecret   `cmd:"" help:"Set the signing secret of a hook's sender."`
+	Log    hookLog      `cmd:"" help:"Show which deliveries arrived, and what the program answered."`
+	Show   hookShow     `cmd:"" help:"Print the request of a delivery as a curl command."`
+	Page   pagecmd.Page `cmd:"" help:"Show the deliveries in a browser, and replay one with a click."`
+	Replay hookReplay   `cmd:"" help:"Send deliveries to the program again, or to another program."`
+	Drop   hookDrop     `cmd:"" help:"Stop trying a delivery that waits or has failed."`
 }
 
 type hookNew struct {

@@ -1,0 +1,173 @@
+package pagecmd
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
+)
+
+const (
+	// masked stands for a secret of any length.
+	masked = "••••••"
+	// minSecret is the length from which a secret is masked wherever it appears. A shorter one is often an ordinary word.
+	minSecret = 8
+)
+
+var (
+	// credentialName matches the names of the headers and URL parameters that have a credential. Signatures are among
+	// them: some senders put a fixed secret there, and a real one lets its reader send the event again.
+	credentialName = lazy.Regexp(`(?i)authoriz|authentic|token|secret|passw|passphrase|cookie|credential|session|signature|hmac|jwt|assertion|` +
+		`(api|access|private|app|client|license|subscription)key|(^|[^a-z])(auth|key|pass|pwd|sig|sign|hash|code)([^a-z]|$)`)
+	// eventName matches the names that only look like these: they have the id or the type of an event, or a time.
+	eventName = lazy.Regexp(`(?i)idempotency|^x-event-key$|timestamp$`)
+	// scheme matches the start of a credential that only says what kind it is.
+	scheme = lazy.Regexp(`^(?i:(basic|bearer|digest|token) +|sha(1|256|512)=)`)
+
+	urlPassword  = lazy.Regexp(`(://[^/:@\s]*:)([^/\s]+)@`)
+	urlParameter = lazy.Regexp(`([?&]([\w.\[\]%-]+)=)([^&\s"]+)`)
+	hookPath     = lazy.Regexp(`/hooks/[\w.~-]+`)
+)
+
+func isCredential(name string) bool {
+	return credentialName().MatchString(name) && !eventName().MatchString(name)
+}
+
+// mask hides secrets in the texts of the page, which people show to others.
+type mask struct {
+	secrets  []string
+	replacer *strings.Replacer
+	hashes   map[string]bool // of the ids of hooks, which find an id in a URL even if it is short or its hook is removed
+}
+
+// maskFor returns the mask for the ids and the signing secrets of hooks, and for the ids of the hooks of entries.
+func maskFor(hooks []pull.Hook, entries ...journal.Entry) mask {
+	m := mask{hashes: map[string]bool{}}
+	var secrets []string
+	for _, h := range hooks {
+		secrets = append(append(secrets, h.ID), h.Secrets...)
+		m.hashes[hashOf(h.ID)] = true
+	}
+	for _, e := range entries {
+		m.hashes[e.HookHash] = true
+	}
+	return m.with(secrets...)
+}
+
+// hashOf returns the name under which the relay and the log know the id of a hook.
+func hashOf(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	return hex.EncodeToString(sum[:])
+}
+
+// with returns a mask that hides more secrets.
+func (m mask) with(secrets ...string) mask {
+	m.secrets = slices.DeleteFunc(slices.Concat(m.secrets, secrets), func(s string) bool { return len(s) < minSecret })
+	slices.SortFunc(m.secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) }) // one may be the start of another
+	var pairs []string
+	for _, s := range m.secrets {
+		pairs = append(pairs, s, masked)
+	}
+	m.replacer = strings.NewReplacer(pairs...)
+	return m
+}
+
+// withIDOf returns a mask that also hides the id that a request was sent to, whose hook may have been removed.
+func (m mask) withIDOf(r webhook.Request) mask {
+	var id string
+	webhook.PathBelow(r.URL, func(candidate string) bool {
+		if m.hashes[hashOf(candidate)] {
+			id = candidate
+		}
+		return id != ""
+	})
+	return m.with(id)
+}
+
+// withCredentials returns a mask that also hides the credentials of a request and of its targets, which a program may
+// repeat in its answer. It is not for the body, where a sender could hide any text by putting it into a header.
+func (m mask) withCredentials(r webhook.Request, targets []journal.Target) mask {
+	var secrets []string
+	for _, h := range r.Headers {
+		if isCredential(h[0]) {
+			secrets = append(secrets, h[1][len(scheme().FindString(h[1])):])
+		}
+	}
+	secrets = append(secrets, credentialsIn(r.URL)...)
+	for _, t := range targets {
+		secrets = append(secrets, credentialsIn(t.To)...)
+	}
+	return m.with(secrets...)
+}
+
+// credentialsIn returns the password of a URL and the credentials in its query, as they are written and decoded.
+func credentialsIn(address string) (secrets []string) {
+	if u, err := url.Parse(address); err == nil {
+		password, _ := u.User.Password()
+		secrets = append(secrets, password)
+	}
+	for _, found := range urlParameter().FindAllStringSubmatch(address, -1) {
+		if isCredential(found[2]) {
+			secrets = append(secrets, found[3], unescape(found[3]))
+		}
+	}
+	return secrets
+}
+
+// hide returns text without the secrets.
+func (m mask) hide(text string) string {
+	if strings.Contains(text, "/hooks/") {
+		text = hookPath().ReplaceAllStringFunc(text, func(path string) string {
+			if m.hashes[hashOf(strings.TrimPrefix(path, "/hooks/"))] {
+				return "/hooks/" + masked
+			}
+			return path
+		})
+	}
+	return m.replacer.Replace(text)
+}
+
+// show returns a short text as the page shows it: without the secrets, without the credentials of any URL in it, and with
+// its invisible characters escaped.
+func (m mask) show(text string) string {
+	text = urlPassword().ReplaceAllString(m.hide(text), "${1}"+masked+"@")
+	text = urlParameter().ReplaceAllStringFunc(text, func(parameter string) string {
+		if found := urlParameter().FindStringSubmatch(parameter); isCredential(found[2]) {
+			return found[1] + masked
+		}
+		return parameter
+	})
+	return terminal.Text(text)
+}
+
+// showHeader returns the value of a header as the page shows it.
+func (m mask) showHeader(name, value string) string {
+	if isCredential(name) && value != "" {
+		return scheme().FindString(value) + masked
+	}
+	return m.show(value)
+}
+
+// showExcerpt is like show for a text that the log may have cut, at its start or its end, in the middle of a secret.
+func (m mask) showExcerpt(text string) string {
+	text = m.hide(text)
+	for _, secret := range m.secrets {
+		for n := min(len(secret)-1, len(text)); n >= minSecret; n-- {
+			if start, found := strings.CutSuffix(text, secret[:n]); found {
+				text = start + masked
+			}
+			if end, found := strings.CutPrefix(text, secret[len(secret)-n:]); found {
+				text = masked + end
+			}
+		}
+	}
+	return m.show(text)
+}

@@ -1,0 +1,349 @@
+package pagecmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+)
+
+func refused() journal.Target {
+	return journal.Target{State: journal.Refused, Status: 400, Tries: 1, Answer: "no such branch"}
+}
+
+// span returns the first and the last number of a list, and its length.
+func span(s state) string {
+	if len(s.Events) == 0 {
+		return fmt.Sprint("none", s.Problems)
+	}
+	return fmt.Sprintf("%d-%d: %d, older %v", s.Events[0].Number, s.Events[len(s.Events)-1].Number, len(s.Events), s.HasOlder)
+}
+
+func TestTheListHasTheNewestFirstWhetherPullRunsOrNot(t *testing.T) {
+	c := newComputer(t)
+	events := slices.Repeat([]sent{{hook: "site"}}, 120)
+	events[1], events[4], events[99] = sent{hook: "shop"}, sent{hook: "shop", target: refused()}, sent{hook: "site", target: refused()}
+	c.save(events...)
+	v := c.visit()
+	verify := func(pull string) {
+		t.Helper()
+		for query, want := range map[string]string{
+			"": "120-71: 50, older true", "before=71": "70-21: 50, older true", "before=51": "50-1: 50, older false", "before=1": "none[]",
+			"hook=shop": "5-2: 2, older false", "failed=1": "100-5: 2, older false", "hook=shop&failed=1": "5-5: 1, older false", "hook=sho": "none[]",
+		} {
+			if got := v.state(query); span(got) != want || got.Pull.Title != pull {
+				t.Errorf("%q: got %s, %s; want %s, %s", query, span(got), got.Pull.Title, want, pull)
+			}
+		}
+		if got := answerOf[event](v, "GET", "events/5"); got.Results[0].Answer != "no such branch" || got.Version != v.state("event=5").Open {
+			t.Errorf("%s: event 5 is %+v; want its answer, and the version that the state has", pull, got)
+		}
+	}
+	verify("pull has not run yet")
+	stop := c.startPull()
+	verify("pull is running")
+	c.post(sent{hook: "site"})
+	await(t, "the new event", func() bool { return span(v.state("")) == "121-72: 50, older true" })
+	stop()
+	if got := v.state(""); span(got) != "121-72: 50, older true" || got.Pull.Title != "pull is not running" {
+		t.Errorf("after the stop: got %s, %s", span(got), got.Pull.Title)
+	}
+}
+
+// olderPull sends all deliveries, the oldest first.
+type olderPull struct{ deliverylog.Log }
+
+func (olderPull) List(context.Context, history.Selection) iter.Seq2[journal.Entry, error] {
+	return func(yield func(journal.Entry, error) bool) {
+		for n := uint64(1); n <= 100 && yield(journal.Entry{Number: n}, nil); n++ {
+		}
+	}
+}
+
+func TestTheListOfAnOlderPullIsCutHere(t *testing.T) {
+	got, err := newest(t.Context(), olderPull{}, query{before: 90, limit: 2})
+	if err != nil || len(got) != 2 || got[0].Number != 89 || got[1].Number != 88 {
+		t.Errorf("got %+v, %v; want 89 and 88", got, err)
+	}
+}
+
+func TestAnEmptyListShowsTheCommandForAFirstEvent(t *testing.T) {
+	c := newComputer(t)
+	v := c.visit()
+	if got := v.state("hook=shop"); len(got.First) != 1 || !strings.HasSuffix(got.First[0], " hook test shop") || got.Problems != nil || got.Events == nil {
+		t.Errorf("got %+v; want hook test for the chosen hook, and an empty list", got)
+	}
+	if _, err := os.Stat(c.journal()); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the page has made a journal: %v", err)
+	}
+	check(t, os.Remove(c.hooksFile))
+	if got := c.visit().state(""); len(got.First) != 2 || !strings.Contains(got.First[0], " hook new ") || got.Problems != nil {
+		t.Errorf("without hooks: got %+v; want hook new first", got)
+	}
+}
+
+func TestThePageNeitherWritesNorReopensTheJournalOfAStoppedPull(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site", body: "{}"})
+	before, err := os.ReadFile(c.journal())
+	check(t, err)
+	past := time.Now().Add(-time.Hour)
+	check(t, os.Chtimes(c.journal(), past, past))
+	v := c.visit()
+	v.state("")
+	answerOf[part](v, "GET", "events/1/body")
+	if after, err := os.ReadFile(c.journal()); err != nil || !bytes.Equal(before, after) {
+		t.Errorf("the journal has changed, or cannot be read: %v", err)
+	}
+
+	check(t, os.WriteFile(c.journal(), make([]byte, len(before)), 0o600)) // whoever opens it now gets an error
+	check(t, os.Chtimes(c.journal(), past, past))
+	if got := span(v.state("")); got != "1-1: 1, older false" {
+		t.Errorf("got %s; want the list from before", got)
+	}
+	check(t, os.Chtimes(c.journal(), past, past.Add(time.Minute)))
+	if got := v.state(""); got.Events != nil || len(got.Problems) != 1 || !strings.HasPrefix(got.Problems[0], "The log cannot be read") {
+		t.Errorf("after a change: got %+v; want the error of the journal", got)
+	}
+}
+
+func TestReplayHandsOverOnceWhetherPullRunsOrNot(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site", target: refused()}, sent{hook: "shop", target: journal.Target{State: journal.Skipped, Error: "its type is ping"}})
+	v := c.visit()
+	if got := answerOf[event](v, "GET", "events/2").Results[0]; got.State != "skipped" || got.Error != "its type is ping" {
+		t.Errorf("got %+v; want skipped, and the reason", got)
+	}
+	replay := func(number int64) {
+		t.Helper()
+		answerOf[[]row](v, "POST", fmt.Sprintf("events/%d/replay", number))
+		await(t, "the result", func() bool { return v.state("").Events[2-number].Outcomes[0] == outcome{"200 accepted", good, 1} })
+		if got := c.handed.Load(); got != number {
+			t.Errorf("the program has had %d requests, want %d", got, number)
+		}
+	}
+	replay(1)
+	c.startPull()
+	replay(2)
+	if res, body := v.call("POST", "events/3/replay"); res.StatusCode == http.StatusOK || !strings.Contains(body, "no such delivery") {
+		t.Errorf("a missing event: got %s %s", res.Status, body)
+	}
+}
+
+func TestOthersCanNeitherReadNorPress(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site", body: "private"})
+	s, host := c.startPage()
+	link := s.page.Link(host)
+	owner := login(t, link)
+	spent := visitor{t, owner.base, strings.TrimPrefix(link, owner.base+"#")}
+	for _, call := range []string{"GET state", "GET events/1", "GET events/1/body", "GET events/1/download", "POST events/1/replay", "POST session"} {
+		method, path, _ := strings.Cut(call, " ")
+		for _, v := range []visitor{{t, owner.base, ""}, spent} {
+			if res, body := v.call(method, path); res.StatusCode != http.StatusUnauthorized {
+				t.Errorf("%s with the secret %q: got %s %s, want 401", call, v.secret, res.Status, body)
+			}
+		}
+		if res, body := owner.call(method, path, func(r *http.Request) { r.Host = "rebound.example" }); res.StatusCode != http.StatusMisdirectedRequest {
+			t.Errorf("%s for another host: got %s %s, want 421", call, res.Status, body)
+		}
+	}
+	if res, _ := owner.call("GET", "events/1/replay"); res.StatusCode != http.StatusMethodNotAllowed || c.handed.Load() != 0 {
+		t.Errorf("a GET of replay: got %s, and the program has had %d requests", res.Status, c.handed.Load())
+	}
+	if res, _ := owner.call("GET", "events/-1"); res.StatusCode != http.StatusBadRequest {
+		t.Errorf("a wrong number: got %s, want 400", res.Status)
+	}
+}
+
+func TestADownloadIsExactAndHasNoTypeOfTheSender(t *testing.T) {
+	c := newComputer(t)
+	const body = "<script>alert(1)</script>\x00\xff"
+	c.save(sent{hook: "site", body: body, headers: [][2]string{{"Content-Type", "text/html"}, {"Content-Disposition", "inline; filename=a.html"}}})
+	res, got := c.visit().call("GET", "events/1/download")
+	head := res.Header.Get("Content-Type") + ", " + res.Header.Get("Content-Disposition") + ", " + res.Header.Get("X-Content-Type-Options")
+	if want := "application/octet-stream, attachment; filename=event-1.bin, nosniff"; got != body || head != want {
+		t.Errorf("got %q with %s; want %q with %s", got, head, body, want)
+	}
+}
+
+func TestNoAnswerHasASecret(t *testing.T) {
+	c := newComputer(t)
+	const (
+		bearer, gitLab, inQuery, password = "eyJhbGciOi.bearer", "gitlab-token-1", "query-token-1", "pass-of-target"
+		unnamed, removed                  = "id-without-a-name", "id-of-a-removed-hook"
+	)
+	site, shop := idOf("site"), idOf("shop")
+	c.writeHooks(fmt.Sprintf("site %s\nshop %s\n%s\n", site, shop, unnamed))
+	c.save(
+		sent{
+			hook: "site", kind: site, below: "?page=2&access_token=" + inQuery,
+			headers: [][2]string{{"Authorization", "Bearer " + bearer}, {"X-Gitlab-Token", gitLab}, {"X-Original-Uri", "%2Fhooks%2F" + shop}, {shop, "1"}},
+			body:    fmt.Sprintf(`{"url":"https:\/\/r\/hooks\/%s","escaped":"\u005a%s",%q:{"a":1}}`, site, shop[1:], shop),
+			target: journal.Target{
+				To: "http://ann:" + password + "@localhost/", State: journal.SetAside, Error: "wrong password " + password,
+				Answer: "no route for " + inQuery + " at /hooks/" + site[:len(site)-1], Stderr: shop[1:] + "\nTOKEN=" + bearer + " " + gitLab,
+			},
+		},
+		sent{hook: unnamed, id: unnamed, body: "to " + unnamed},
+		sent{hook: removed, id: removed, body: "url=" + removed, headers: [][2]string{{"Content-Type", "application/x-www-form-urlencoded"}}},
+	)
+	v := c.visit()
+	all := ""
+	for _, path := range []string{"state", "events/1", "events/1/body", "events/2", "events/2/body", "events/3", "events/3/body"} {
+		res, body := v.call("GET", path)
+		if res.StatusCode != http.StatusOK {
+			t.Errorf("%s: %s %s", path, res.Status, body)
+		}
+		all += body
+	}
+	for _, secret := range []string{site, shop, bearer, gitLab, inQuery, password, unnamed, removed} {
+		if strings.Contains(all, secret[1:len(secret)-1]) {
+			t.Errorf("the page gets %s:\n%s", secret, all)
+		}
+	}
+	for _, want := range []string{"/hooks/" + masked + "?page=2", "Bearer " + masked, "ann:" + masked + "@localhost", "no route for "} {
+		if !strings.Contains(all, want) {
+			t.Errorf("the page does not get %q:\n%s", want, all)
+		}
+	}
+	if got := span(v.state("hook=" + url.QueryEscape(v.state("").Events[0].Hook))); got != "3-3: 1, older false" {
+		t.Errorf("narrowed to a hook without a name: got %s, want event 3", got)
+	}
+
+	c.writeHooks("a mistyped line\n")
+	if _, body := v.call("GET", "events/1"); strings.Contains(body, shop) || len(v.state("").Problems) != 1 {
+		t.Errorf("with a mistake in the hooks, the page gets an id or no problem: %s", body)
+	}
+}
+
+func TestHeadersWithCredentialsAreMasked(t *testing.T) {
+	for want, names := range map[string]string{
+		masked: "Authorization Proxy-Authorization Cookie X-Api-Key Apikey X-Auth X-Gitlab-Token X-Telegram-Bot-Api-Secret-Token X-Hook-Secret " +
+			"X-Webhook-Password Stripe-Signature X-Shopify-Hmac-Sha256 Verif-Hash Cf-Access-Jwt-Assertion X-Functions-Key X_api_key",
+		"value": "Content-Type User-Agent X-Github-Event X-Event-Key Idempotency-Key I-Twilio-Idempotency-Token X-Author X-Keyboard X-Signature-Timestamp",
+	} {
+		for name := range strings.FieldsSeq(names) {
+			if got := maskFor(nil).showHeader(name, "value"); got != want {
+				t.Errorf("%s: got %q, want %q", name, got, want)
+			}
+		}
+	}
+}
+
+func TestAFloodOfHeadersIsCutOff(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site", headers: slices.Repeat([][2]string{{"A", "b"}}, maxHeaders+7)})
+	if got := answerOf[event](c.visit(), "GET", "events/1").Headers; len(got) != maxHeaders+1 || !strings.HasPrefix(got[maxHeaders][1], "7 more") {
+		t.Errorf("got %d headers, the last is %q; want %d, and a note", len(got), got[len(got)-1], maxHeaders)
+	}
+}
+
+func TestAShortIDIsMaskedOnlyInAURL(t *testing.T) {
+	got := maskFor([]pull.Hook{{ID: "git"}}).show("github /hooks/git/a /hooks/12")
+	if want := "github /hooks/" + masked + "/a /hooks/12"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTheTopSaysWhatWaitsAtTheRelay(t *testing.T) {
+	c := newComputer(t)
+	c.post(sent{hook: "site"})
+	c.post(sent{hook: "shop"})
+	v := c.visit()
+	await(t, "the relay's answer", func() bool { return v.state("").Relay.Title == "2 events wait at the relay" })
+
+	proxy := httptest.NewServer(http.NotFoundHandler())
+	proxy.Close()
+	t.Setenv("HOLDMAIL_PULL_SOCKS", proxy.Listener.Addr().String())
+	before := c.asked.Load()
+	v = c.visit()
+	await(t, "the error of the proxy", func() bool { return v.state("").Relay.Tone == bad })
+	if c.asked.Load() != before {
+		t.Error("the page has called the relay without its proxy")
+	}
+}
+
+func TestTheRelayIsCalledRarelyAndNeverWaitedFor(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		isPullWell bool
+		took       time.Duration
+		want       int64
+	}{{"pull is stopped", false, 0, 12}, {"pull empties the queue", true, 0, 2}, {"the relay hangs", false, time.Hour, 2}} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var calls atomic.Int64
+				w := &relayWatch{ask: func(ctx context.Context) (pull.RelayStatus, error) {
+					calls.Add(1)
+					select {
+					case <-time.After(tt.took):
+					case <-ctx.Done():
+					}
+					return pull.RelayStatus{}, ctx.Err()
+				}}
+				began := time.Now()
+				for range 120 {
+					w.card(t.Context(), tt.isPullWell, maskFor(nil))
+					time.Sleep(time.Second)
+				}
+				if got, took := calls.Load(), time.Since(began); got != tt.want || took != 2*time.Minute {
+					t.Errorf("%d calls in %v, want %d in 2m", got, took, tt.want)
+				}
+			})
+		})
+	}
+}
+
+// longLog returns a computer with n events. Every tenth is for the hook shop, and has failed. The first is the
+// only one of the hook door.
+func longLog(b *testing.B, n int) *computer {
+	c := newComputer(b)
+	events := slices.Repeat([]sent{{hook: "site", kind: "push", body: `{"ref":"refs/heads/main"}`}}, n)
+	for i := 9; i < n; i += 10 {
+		events[i].hook, events[i].target = "shop", refused()
+	}
+	events[0].hook = "door"
+	c.save(events...)
+	return c
+}
+
+// BenchmarkFirstScreen measures the calls of a browser that opens the page: the document, the session and the list.
+func BenchmarkFirstScreen(b *testing.B) {
+	for _, n := range []int{100, 10_000} {
+		c := longLog(b, n)
+		s, host := c.startPage()
+		for _, pull := range []string{"stopped", "running"} {
+			if pull == "running" {
+				c.startPull()
+			}
+			for _, query := range []string{"all", "hook=site", "failed=1", "hook=door"} {
+				b.Run(fmt.Sprintf("pull=%s/%s/events=%d", pull, query, n), func(b *testing.B) {
+					for b.Loop() {
+						s.log.file = nil // so that no list is remembered
+						visitor{b, "http://" + host + "/", ""}.call("GET", "")
+						if got := login(b, s.page.Link(host)).state(query); len(got.Events) == 0 {
+							b.Fatalf("got %+v, want events", got)
+						}
+					}
+				})
+			}
+		}
+	}
+}
