@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
+	"github.com/holdmail/holdmail/appliance/internal/timelimit"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -31,6 +32,7 @@ const (
 	setAside
 	unsigned
 	browsed
+	tested
 )
 
 // failures counts deliveries, and has the last of them.
@@ -39,15 +41,19 @@ type failures struct {
 	entry  journal.Entry
 	target journal.Target
 	last   time.Time // of a failure, which for a retry is long after the arrival
+	// timedOut is the longest time after which a timeout has ended the program for one of them, or 0.
+	timedOut time.Duration
 }
 
 func kindOf(e journal.Entry, t journal.Target) failureKind {
 	switch stray := pull.IsStray(e, t); {
+	case e.Trial != "":
+		return tested
 	case e.Unverified && stray:
 		return unsigned
 	case e.Unverified:
 		return unverified
-	case t.State == journal.Refused && t.Tries == 0:
+	case isRefusedForPath(t):
 		return refusedPath
 	case stray:
 		return browsed
@@ -58,43 +64,91 @@ func kindOf(e journal.Entry, t journal.Target) failureKind {
 	}
 }
 
-// failed reports the deliveries in the log that have not reached their programs. Their senders may have had a 200.
-func (f *findings) failed(ctx context.Context, h HomeComputer) {
+func isRefusedForPath(t journal.Target) bool { return t.State == journal.Refused && t.Tries == 0 }
+
+// failedLog is a summary of the deliveries that have failed or are failing.
+type failedLog struct {
+	hooks   map[string]pull.Hook // by hashOf their ids; nil if the hooks cannot be read
+	failed  map[failure]failures
+	failing map[string]failing // by the name that the log has for the hook
+}
+
+func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
+	l := &failedLog{failed: map[failure]failures{}, failing: map[string]failing{}}
 	if h.Failed == nil {
-		return
+		return l
 	}
-	all := map[failure]failures{}
-	err := h.Failed(ctx, func(e journal.Entry) {
-		i := slices.IndexFunc(e.Targets, func(t journal.Target) bool {
-			return !t.Extra && (t.State == journal.Refused || t.State == journal.SetAside)
-		})
-		if i >= 0 {
-			key := failure{e.Hook, kindOf(e, e.Targets[i])}
-			last := slices.MaxFunc([]time.Time{all[key].last, e.Received, e.Targets[i].LastTry}, time.Time.Compare)
-			all[key] = failures{all[key].count + 1, e, e.Targets[i], last}
+	if hooks, err := h.Hooks(); err == nil {
+		l.hooks = map[string]pull.Hook{}
+		for _, hook := range hooks {
+			l.hooks[hashOf(hook.ID)] = hook
 		}
-	})
-	if err != nil {
+	}
+	if err := h.Failed(ctx, func(e journal.Entry) { l.addFailed(e); l.addFailing(e) }); err != nil {
 		f.wrong(kinds.LogUnreadable, "see what holdmail hook log says", "the log of deliveries cannot be read: %v", err)
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(all), func(a, b failure) int {
+	return l
+}
+
+// addFailed counts a delivery if a target of its hook has refused it, or it was set aside.
+func (l *failedLog) addFailed(e journal.Entry) {
+	i := slices.IndexFunc(e.Targets, func(t journal.Target) bool {
+		return !t.Extra && (t.State == journal.Refused || t.State == journal.SetAside)
+	})
+	if i < 0 {
+		return
+	}
+	t := e.Targets[i]
+	key := failure{e.Hook, kindOf(e, t)}
+	before := l.failed[key]
+	last := slices.MaxFunc([]time.Time{before.last, e.Received, t.LastTry}, time.Time.Compare)
+	l.failed[key] = failures{before.count + 1, e, t, last, max(before.timedOut, timedOut(t))}
+}
+
+// timedOut returns how long the last try at a target took if a timeout has ended it, and otherwise 0.
+func timedOut(t journal.Target) time.Duration {
+	if t.Status != 0 || !timelimit.IsError(t.Error) {
+		return 0
+	}
+	return max(t.Took, 1)
+}
+
+// hookOf returns the hook of a delivery, which may have another name now. exists is false if it was removed.
+func (l *failedLog) hookOf(e journal.Entry) (hook pull.Hook, exists bool) {
+	if hook, exists = l.hooks[e.HookHash]; !exists {
+		hook.Name = e.Hook
+	}
+	return hook, exists || l.hooks == nil || e.HookHash == ""
+}
+
+// failed reports the deliveries in the log that have not reached their programs. Their senders may have had a 200.
+func (f *findings) failed(h HomeComputer, l *failedLog) {
+	for _, key := range slices.SortedFunc(maps.Keys(l.failed), func(a, b failure) int {
 		return cmp.Or(strings.Compare(a.hook, b.hook), cmp.Compare(a.kind, b.kind))
 	}) {
-		f.failure(h, key, all[key])
+		f.failure(h, l, key)
 	}
 }
 
-// failure reports the deliveries that have failed in one way. Those that anybody can cause get a hint.
-func (f *findings) failure(h HomeComputer, key failure, found failures) {
-	what, do := key.words(h.Files, found)
+// failure reports the deliveries that have failed in one way. Those that anybody can cause get a hint, and so do tests.
+func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
+	found := l.failed[key]
+	hook, exists := l.hookOf(found.entry)
+	what, do := key.words(h, l, found)
 	do += "; then run holdmail hook replay --failed --hook " + key.hook
-	text := fmt.Sprintf("hook %s: %s: %d; the last, id %d of %s: %s",
-		key.hook, what, found.count, found.entry.Number, found.entry.Received.Local().Format(time.DateTime), resultText(found.target))
-	if pull.IsStray(found.entry, found.target) {
-		f.hint("browsers, link previews and scanners cause this; "+do, "%s", text)
-		return
+	if !exists {
+		do = fmt.Sprintf("the hook was removed: run holdmail hook replay %d --to TARGET if you still want this delivery", found.entry.Number)
 	}
-	f.wrong(kinds.HookFailed, do+", or clear this with holdmail doctor --dismiss", "%s", text).about(key.hook + " " + what).counting(int64(found.count)).lastAt(found.last)
+	do += fmt.Sprintf(", or give the last one up with holdmail hook drop %d", found.entry.Number)
+	text := fmt.Sprintf("hook %s: %s: %d; the last, %s", key.hook, what, found.count, deliveryText(found.entry, found.target))
+	switch {
+	case key.kind == tested:
+		f.hint(fmt.Sprintf("holdmail hook test %s tries again, and holdmail hook drop %d takes the last one off this list", hook.Name, found.entry.Number), "%s", text)
+	case pull.IsStray(found.entry, found.target):
+		f.hint("browsers, link previews and scanners cause this; "+do, "%s", text)
+	default:
+		f.wrong(kinds.HookFailed, do+", or clear this with holdmail doctor --dismiss", "%s", text).about(key.hook + " " + what).counting(int64(found.count)).lastAt(found.last)
+	}
 }
 
 // staleAfter is the age at which most programs refuse a signature.
@@ -102,31 +156,66 @@ const staleAfter = 5 * time.Minute
 
 // words returns what the deliveries are, and what to do before they are handed over again. The first is a part of the
 // problem's subject.
-func (key failure) words(files HomeFiles, found failures) (what, do string) {
+func (key failure) words(h HomeComputer, l *failedLog, found failures) (what, do string) {
+	hook, _ := l.hookOf(found.entry)
 	switch key.kind {
+	case tested:
+		return "events of holdmail hook test that have failed", ""
 	case unverified:
-		return "deliveries that failed the signature check", "if the secret is mistyped or has changed, run holdmail hook secret " + key.hook
+		return "deliveries that failed the signature check", "if the secret is mistyped or has changed, run holdmail hook secret " + hook.Name
 	case unsigned:
-		return "requests without a signature", "if they are from the sender, enter the secret there, or correct verify= in " + files.Hooks
+		return "requests without a signature", "if they are from the sender, enter the secret there, or correct verify= with holdmail hook set " + hook.Name + " --verify SENDER"
 	case browsed:
 		return "requests with GET, HEAD or OPTIONS that the program did not accept", "if they are from the sender, correct the program"
 	case refusedPath:
-		return "deliveries that were refused for their path", "if senders may call " + terminal.Line(cmp.Or(found.entry.Path, "/")) + ", add it to paths= in " + files.Hooks
+		return "deliveries that were refused for their path", "if senders may call " + terminal.Line(cmp.Or(found.entry.Path, "/")) +
+			", add it to paths= with holdmail hook set " + hook.Name + " --paths " + terminal.ShellWord(strings.Join(append(slices.Clip(hook.Paths), "PATH"), ","))
 	case setAside:
-		return "deliveries that were set aside", "correct the program, or its URL in " + files.Hooks + " or " + files.Settings
+		do = l.repair(h, found.entry, found.target)
+		if found.timedOut > 0 && timedOut(found.target) == 0 {
+			do += "; some took too long: " + timelimit.Remedy(hook.Name, max(found.timedOut, hook.Timeout))
+		}
+		return "deliveries that were set aside", do
 	}
 	do = "correct the program"
 	if found.entry.Verified == "" && found.target.LastTry.Sub(found.entry.Received) > staleAfter {
-		do = "if the program refuses signatures as too old, run holdmail hook secret " + key.hook + " --verify SENDER, or else " + do
+		do = "if the program refuses signatures as too old, run holdmail hook secret " + hook.Name + " --verify SENDER, or else " + do
 	}
 	return "deliveries that the program refused", do
+}
+
+// repair returns what to do about the program that has failed for a delivery.
+func (l *failedLog) repair(h HomeComputer, e journal.Entry, t journal.Target) string {
+	hook, _ := l.hookOf(e)
+	switch took := timedOut(t); {
+	case took > 0 && hook.Timeout > took:
+		return "the hook has a longer timeout now; if that is not enough, " + timelimit.Remedy(hook.Name, hook.Timeout)
+	case took > 0:
+		return "if the program needs more time, " + timelimit.Remedy(hook.Name, took)
+	case t.Extra:
+		return "start or correct the program of holdmail hook replay --to"
+	case isUnreachable(t.Error):
+		return "start the program that receives deliveries, or correct its target: " + h.setTarget([]pull.Hook{hook})
+	}
+	return fmt.Sprintf("see holdmail hook show %d, and correct the program, or its URL or path: %s", e.Number, h.setTarget([]pull.Hook{hook}))
+}
+
+// deliveryText names a delivery, and its last result at a target.
+func deliveryText(e journal.Entry, t journal.Target) string {
+	return fmt.Sprintf("id %d of %s: %s", e.Number, e.Received.Local().Format(time.DateTime), resultText(t))
 }
 
 // resultText returns the last result at a target. Programs and senders choose these words.
 func resultText(t journal.Target) string {
 	text := t.Error
-	if t.Tries > 0 && t.Status != 0 {
+	if t.Tries > 0 && t.Status != 0 && !isUnreachable(t.Error) {
 		text = fmt.Sprint(t.Status, " ", cmp.Or(t.Error, t.Answer, http.StatusText(t.Status)))
+	}
+	if timedOut(t) > 0 {
+		text, _, _ = strings.Cut(text, ";") // the remedy has the rest
+	}
+	if stderr := strings.TrimSpace(t.Stderr); stderr != "" {
+		text += fmt.Sprintf("; its standard error ends with: %.200s", stderr[strings.LastIndex(stderr, "\n")+1:])
 	}
 	return terminal.Line(strings.Join(strings.Fields(text), " "))
 }

@@ -35,8 +35,11 @@ type HomeComputer struct {
 	MaxAge time.Duration
 	// Secrets returns an error if a hook that names its sender has no good secrets. It may be nil.
 	Secrets func(pull.Hook) error
-	// Failed calls each for the deliveries in the log that were refused or set aside, oldest first. It may be nil.
+	// Failed calls each for the deliveries in the log that were refused or set aside, or are failing now, oldest first.
+	// It may be nil.
 	Failed func(ctx context.Context, each func(journal.Entry)) error
+	// Log calls use with the log, if there is one, and perhaps again if pull starts or stops meanwhile. It may be nil.
+	Log func(ctx context.Context, use func(Deliveries) error) error
 }
 
 // HomeFiles has the paths of a home computer's files.
@@ -46,7 +49,7 @@ type HomeFiles struct {
 }
 
 // Home checks why webhook deliveries do not arrive at this computer. Each problem names the
-// file that it is in.
+// file that it is in, or its hook and the command that mends it.
 func Home(ctx context.Context, h HomeComputer) []Finding {
 	f, _ := checkHome(ctx, h)
 	return f
@@ -57,6 +60,8 @@ type homeResults struct {
 	relay     error
 	badTarget bool
 	pull      PullStatus
+	// unreachable has the keys of the problems that say that pull cannot reach a program.
+	unreachable []string
 }
 
 func checkHome(ctx context.Context, h HomeComputer) (f findings, seen homeResults) {
@@ -71,8 +76,11 @@ func checkHome(ctx context.Context, h HomeComputer) (f findings, seen homeResult
 	seen.relay = err
 	seen.badTarget = slices.ContainsFunc(f[before:], Finding.Wrong)
 	seen.pull = f.pull(h)
+	f.newOptions(ctx, h)
+	failed := f.readFailed(ctx, h)
+	seen.unreachable = f.failing(h, seen.pull, failed)
 	f.age(h, queue, seen.pull)
-	f.failed(ctx, h)
+	f.failed(h, failed)
 	f.lostAtRelay(h, losses)
 	f.homeAlerts(h, seen.pull)
 	f.adviseOnRoutes(noRouteAdvice)

@@ -68,7 +68,7 @@ func (a *homeAlerts) check(ctx context.Context) []Finding {
 
 // echoes returns the keys of the problems that only repeat another one, or concern the alerts themselves.
 func (a *homeAlerts) echoes(seen homeResults) []string {
-	keys := []string{kinds.AlertFailed.Key()}
+	keys := []string{kinds.AlertFailed.Key(), kinds.PullTrouble.KeyAbout(hooksFile)} // this process reads the hooks as pull does
 	if seen.relay != nil || seen.pull.Trouble == "" {
 		a.troubled = time.Time{}
 	} else if a.troubled.IsZero() {
@@ -78,8 +78,8 @@ func (a *homeAlerts) echoes(seen homeResults) []string {
 	if seen.relay != nil || goesOn && time.Since(a.troubled) < catchUp {
 		keys = append(keys, kinds.PullTrouble.KeyAbout(fetching))
 	}
-	if seen.badTarget && seen.pull.cannotReach() {
-		keys = append(keys, kinds.PullTrouble.KeyAbout(handingOver))
+	if seen.badTarget {
+		keys = append(keys, seen.unreachable...)
 	}
 	return keys
 }

@@ -101,3 +101,18 @@ func TestAlertsOfAHomeComputerHaveNoSecrets(t *testing.T) {
 		t.Errorf("a secret is in %s", text)
 	}
 }
+
+func TestAlertsNameAFailingHookWithoutTheWordsOfItsProgram(t *testing.T) {
+	a, s, _ := alertsOfHome(t)
+	s.Handler, s.Waiting = "the program fails for the hook site", 1
+	target := journal.Target{State: journal.Waiting, Tries: 1, Took: time.Minute, Error: "the program did not end within 1m0s", Stderr: "s3cret-words"}
+	a.h.Failed = func(_ context.Context, each func(journal.Entry)) error {
+		each(journal.Entry{Hook: "site", Method: "POST", Targets: []journal.Target{target}})
+		return nil
+	}
+	if p := wantPosted(t, a, "hook site: the program fails", "expired")[0]; strings.Contains(fmt.Sprint(p), "s3cret") || !strings.Contains(p.Do, "hook set site --timeout") {
+		t.Errorf("got %+v, want the remedy for a timeout, and no secret", p)
+	}
+	a.h.Target, target = "exec:/nowhere", journal.Target{State: journal.Waiting, Error: pull.ErrUnreachable.Error()}
+	wantPosted(t, a, "cannot start", "expired")
+}

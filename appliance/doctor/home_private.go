@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/timelimit"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -14,9 +15,15 @@ type hookIDs map[string]bool
 
 // note adds the name of the hook of a delivery if that is its id.
 func (ids hookIDs) note(e journal.Entry) {
-	if sum := sha256.Sum256([]byte(e.Hook)); hex.EncodeToString(sum[:]) == e.HookHash {
+	if hashOf(e.Hook) == e.HookHash {
 		ids[e.Hook] = true
 	}
+}
+
+// hashOf returns the HookHash of the deliveries to the hook with an id.
+func hashOf(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	return hex.EncodeToString(sum[:])
 }
 
 var idPattern = lazy.Regexp(`[A-Za-z0-9._~-]+`)
@@ -38,9 +45,13 @@ func withoutWords(e journal.Entry) journal.Entry {
 	}
 	e.Targets = slices.Clone(e.Targets)
 	for i, t := range e.Targets {
-		e.Targets[i].Answer, e.Targets[i].Error = "", ""
-		if t.Status == 0 {
+		e.Targets[i].Answer, e.Targets[i].Stderr = "", ""
+		switch {
+		case isUnreachable(t.Error), t.Status == 0 && timelimit.IsError(t.Error): // these words are pull's own
+		case t.Status == 0:
 			e.Targets[i].Error = "see holdmail hook log"
+		default:
+			e.Targets[i].Error = ""
 		}
 	}
 	return e

@@ -45,6 +45,7 @@ type home struct {
 	pairing     error
 	secrets     error
 	failed      []journal.Entry
+	log         fakeLog
 }
 
 func newHome(t testing.TB) *home {
@@ -107,6 +108,7 @@ func (h *home) check(t testing.TB) []doctor.Finding {
 		Hooks:   func() ([]pull.Hook, error) { return h.hooks, h.hooksErr },
 		Pull:    func() (*doctor.PullStatus, error) { return h.pull, h.pullErr },
 		Pairing: h.pairing, MaxAge: h.maxAge, Secrets: func(pull.Hook) error { return h.secrets },
+		Log: func(_ context.Context, use func(doctor.Deliveries) error) error { return use(&h.log) },
 		Failed: func(_ context.Context, each func(journal.Entry)) error {
 			for _, e := range h.failed {
 				each(e)

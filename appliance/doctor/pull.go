@@ -3,7 +3,6 @@ package doctor
 import (
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
@@ -19,20 +18,23 @@ type PullStatus struct {
 	Stopped  bool      `json:"-"`                // nothing listens on its socket
 	// SearchPath is its PATH. That of a service is often shorter than that of a terminal.
 	SearchPath string `json:"path,omitempty"`
+	// Timeout is how long the programs of hooks without a timeout may take. It is 0 for the releases up to e30bfcc2.
+	Timeout time.Duration `json:"timeout,omitempty"`
+	// HooksError says why it cannot read the hooks, and so serves those that it had before.
+	HooksError string `json:"hooksError,omitempty"`
 	// AlertError says why its last alert has failed, at the time AlertFailed. It is empty after one that has arrived.
 	AlertError  string    `json:"alertError,omitempty"`
 	AlertFailed time.Time `json:"alertFailed,omitzero"`
 }
 
 // cannotReach reports whether deliveries wait for a program that pull cannot reach.
-func (s PullStatus) cannotReach() bool {
-	return strings.HasPrefix(s.Handler, pull.ErrUnreachable.Error())
-}
+func (s PullStatus) cannotReach() bool { return isUnreachable(s.Handler) }
 
 // The subjects of the troubles that pull reports itself.
 const (
 	fetching    = "fetching"
 	handingOver = "handing over"
+	hooksFile   = "hooks file"
 )
 
 // start returns how to start holdmail pull, and where its settings are.
@@ -58,9 +60,7 @@ func (f *findings) pull(h HomeComputer) PullStatus {
 		f.wrong(kinds.PullStopped, h.start(), "holdmail pull is not running; its last status is from %s", s.Updated.Local().Format(time.DateTime))
 	}
 	f.pullSettings(h, s)
-	if s.Handler != "" && (s.Waiting > 0 || s.cannotReach()) { // what was set aside is reported as a past event
-		f.wrong(kinds.PullTrouble, "start the program that receives deliveries, repair it, or correct "+h.targetSetting()+"; holdmail pull retries automatically", "holdmail pull: %s", s.Handler).about(handingOver)
-	}
+	f.pullHooks(h, s)
 	if n := s.RefusedForTime - s.TooOld - s.Forgotten; n > 0 {
 		f.wrong(kinds.RefusedForTime, "set the clock of this computer, or the clock of the relay in HOLDMAIL_PULL_RELAY in "+h.Files.Settings+"; the deliveries wait at the relay until then",
 			"holdmail pull: deliveries refused for their time: %d, %s outside the allowed range", n, s.TimeOff)
@@ -88,6 +88,19 @@ func (f *findings) pullSettings(h HomeComputer, s *PullStatus) {
 	if file, err := os.Stat(h.Files.Settings); err == nil && !s.Started.IsZero() && file.ModTime().After(s.Started) {
 		f.wrong(kinds.SettingsChanged, "run "+h.Restart, "%s has changed since holdmail pull started", h.Files.Settings)
 	}
+}
+
+// pullHooks checks that a running pull can read the hooks if this command can. It gets time to notice a correction.
+func (f *findings) pullHooks(h HomeComputer, s *PullStatus) {
+	if s.HooksError == "" || s.Stopped {
+		return
+	}
+	_, errHooks := h.Hooks()
+	if file, err := os.Stat(h.Files.Hooks); errHooks != nil || err == nil && file.ModTime().After(s.Updated) {
+		return
+	}
+	f.wrong(kinds.PullTrouble, "let it read "+h.Files.Hooks+", or run "+h.Restart,
+		"holdmail pull cannot read the hooks, and goes on with those that it had before: %s", s.HooksError).about(hooksFile)
 }
 
 func (f *findings) homeAlerts(h HomeComputer, s PullStatus) {

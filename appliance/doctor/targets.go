@@ -4,42 +4,95 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/runnable"
 	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
+// program is what hooks have as a target.
+type program struct {
+	to    string      // is its first target; "" means that the hooks have none
+	hooks []pull.Hook // may be empty
+}
+
 // targets checks each program that gets deliveries.
 func (f *findings) targets(ctx context.Context, h HomeComputer) {
-	settings := h.targetSetting()
 	hooks, _ := h.Hooks() // an error is reported already
-	checked := map[string]bool{}
-	check := func(to, place string) {
-		if program := programOf(to); !checked[program] {
-			checked[program] = true
-			f.target(ctx, h, to, place)
-		}
-	}
+	var all []*program
 	if len(hooks) == 0 && h.Target != "" {
-		check(h.Target, settings)
+		all = append(all, &program{to: h.Target})
 	}
+	known := map[string]*program{}
 	for _, hook := range hooks {
-		for _, to := range hook.To {
-			check(to, "to= in "+h.Files.Hooks)
+		targets := hook.To
+		if len(targets) == 0 {
+			targets = []string{h.Target}
 		}
-		switch {
-		case len(hook.To) > 0:
-		case h.Target != "":
-			check(h.Target, settings)
-		case !checked[""]:
-			checked[""] = true
-			f.wrong(kinds.NoTarget, "set "+settings+", or to= in "+h.Files.Hooks, "the hook %s has no target program", hook.Name)
+		for _, to := range targets {
+			p := known[programOf(to)]
+			if p == nil {
+				p = &program{to: to}
+				known[programOf(to)], all = p, append(all, p)
+			}
+			if len(p.hooks) == 0 || p.hooks[len(p.hooks)-1].ID != hook.ID {
+				p.hooks = append(p.hooks, hook)
+			}
 		}
 	}
+	for _, p := range all {
+		f.target(ctx, h, p)
+	}
+}
+
+// maxNamed is how many hooks one problem names.
+const maxNamed = 5
+
+// hookNames returns "the hook a" or "the hooks a, b", and "all hooks" if there are none.
+func hookNames(hooks []pull.Hook) string {
+	var names []string
+	for _, hook := range hooks[:min(len(hooks), maxNamed)] {
+		names = append(names, hook.Name)
+	}
+	switch {
+	case len(hooks) == 0:
+		return "all hooks"
+	case len(hooks) == 1:
+		return "the hook " + names[0]
+	case len(hooks) > maxNamed:
+		return fmt.Sprintf("the hooks %s and %d more", strings.Join(names, ", "), len(hooks)-maxNamed)
+	}
+	return "the hooks " + strings.Join(names, ", ")
+}
+
+// setTarget says how to give hooks another target.
+func (h HomeComputer) setTarget(hooks []pull.Hook) string {
+	var commands, ways []string
+	for _, hook := range hooks[:min(len(hooks), maxNamed)] {
+		commands = append(commands, "holdmail hook set "+hook.Name+strings.Repeat(" --to TARGET", max(1, len(hook.To))))
+	}
+	if len(hooks) > 0 {
+		ways = append(ways, "run "+strings.Join(commands, " and ")+", which sets to= in "+h.Files.Hooks)
+	}
+	if len(hooks) == 0 || slices.ContainsFunc(hooks, func(hook pull.Hook) bool { return len(hook.To) == 0 }) {
+		ways = append(ways, "set "+h.targetSetting())
+	}
+	return strings.Join(ways, ", or ")
+}
+
+// place says where the first target of a program is set. It is a part of stored keys.
+func (h HomeComputer) place(p *program) string {
+	if len(p.hooks) > 0 && len(p.hooks[0].To) > 0 {
+		return "to= in " + h.Files.Hooks
+	}
+	return h.targetSetting()
 }
 
 // targetSetting says where the target is set for the hooks that name none.
@@ -58,15 +111,23 @@ func programOf(to string) string {
 	return to
 }
 
-// target checks that a program listens at a URL, or can be run. place says where the target is set.
-func (f *findings) target(ctx context.Context, h HomeComputer, to, place string) {
-	if path, isCommand := target.Command(to); isCommand {
-		f.command(h, path, place)
+// target checks that a program listens at a URL, or can be run.
+func (f *findings) target(ctx context.Context, h HomeComputer, p *program) {
+	if p.to == "" {
+		verb := "has"
+		if len(p.hooks) > 1 {
+			verb = "have"
+		}
+		f.wrong(kinds.NoTarget, h.setTarget(p.hooks), "%s %s no target program", hookNames(p.hooks), verb)
 		return
 	}
-	u, err := exampleURL(to)
+	if path, isCommand := target.Command(p.to); isCommand {
+		f.command(h, path, p.hooks)
+		return
+	}
+	u, err := exampleURL(p.to)
 	if err != nil {
-		f.wrong(kinds.TargetURL, "correct "+place, "the URL for deliveries is wrong: %v", err).about(place)
+		f.wrong(kinds.TargetURL, h.setTarget(p.hooks), "the URL for deliveries is wrong: %v; it is the target of %s", err, hookNames(p.hooks)).about(h.place(p))
 		return
 	}
 	port := u.Port()
@@ -79,7 +140,7 @@ func (f *findings) target(ctx context.Context, h HomeComputer, to, place string)
 		if outgoing.IsRefused(err) {
 			do, what = "start the program that receives deliveries", "no program listens at"
 		}
-		f.wrong(kinds.TargetUnreachable, do+", or correct "+place, "%s %s: %v", what, u.Host, err).about(u.Host)
+		f.wrong(kinds.TargetUnreachable, do+", or "+h.setTarget(p.hooks), "%s %s: %v; it is the target of %s", what, u.Host, err, hookNames(p.hooks)).about(u.Host)
 		return
 	}
 	_ = conn.Close() // nothing was sent
@@ -100,7 +161,7 @@ func exampleURL(to string) (*url.URL, error) {
 }
 
 // command checks a program that is run for each delivery, without running it.
-func (f *findings) command(h HomeComputer, path, place string) {
+func (f *findings) command(h HomeComputer, path string, hooks []pull.Hook) {
 	searchPath := runnable.SearchPath()
 	if s, err := h.Pull(); err == nil && s != nil && !s.Stopped {
 		searchPath = cmp.Or(s.SearchPath, searchPath)
@@ -109,9 +170,9 @@ func (f *findings) command(h HomeComputer, path, place string) {
 	p, found := errors.AsType[*runnable.Problem](err)
 	switch {
 	case found:
-		f.wrong(kinds.TargetCannotStart, p.Do+", or correct "+place, "the program for deliveries cannot start: %v", p).about(path)
+		f.wrong(kinds.TargetCannotStart, p.Do+", or "+h.setTarget(hooks), "the program for deliveries cannot start: %v; it is the target of %s", p, hookNames(hooks)).about(path)
 	case err != nil:
-		f.hint("send a request to its hook, and see holdmail hook log", "whether %s starts was not tested: %v", path, err)
+		f.hint("run holdmail hook test with the name of its hook", "whether %s starts was not tested: %v", path, err)
 	default:
 		f.hint(runnable.Caveat(path), "%s can be run, judging by %s; it was not started", path, runnable.Evidence) // mostly without advice
 	}

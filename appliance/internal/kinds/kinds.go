@@ -111,6 +111,7 @@ const (
 	Forgotten         Kind = "deliveries-forgotten"
 	LogUnreadable     Kind = "log-unreadable"
 	HookFailed        Kind = "hook-failed"
+	FieldMissing      Kind = "hook-field-missing"
 	HookExpiring      Kind = "hook-expiring"
 	HookExpired       Kind = "hook-expired"
 	HookRefused       Kind = "hook-refused"

@@ -51,11 +51,13 @@ func (c Pull) alertCheck(computer home.Computer, target string, report *statusRe
 	h := toCheck(c.Flags, computer, target)
 	h.Files.Settings, _ = c.SettingsFile() // as in the status
 	h.Pull = report.status
+	log := &history.Log{Journal: report.journal}
+	h.Log = func(_ context.Context, use func(doctor.Deliveries) error) error { return use(log) }
 	h.Failed = func(ctx context.Context, each func(journal.Entry)) error {
-		if report.journal.Usage().Failed == 0 {
+		if usage := report.journal.Usage(); usage.Failed+usage.Waiting == 0 {
 			return nil
 		}
-		return eachFailed(ctx, &history.Log{Journal: report.journal}, each)
+		return eachFailed(ctx, log, each)
 	}
 	check := doctor.HomeAlerts(h)
 	return func(ctx context.Context) []doctor.Finding {

@@ -95,7 +95,10 @@ func toCheck(f home.Flags, computer home.Computer, target string) doctor.HomeCom
 		Restart: service.RestartCommand(),
 		MaxAge:  time.Duration(f.MaxAge),
 		Secrets: func(h pull.Hook) error { return hookfile.CheckSecrets(computer.Hooks, h) },
-		Failed:  func(ctx context.Context, each func(journal.Entry)) error { return listFailed(ctx, computer, each) },
+		Log:     func(ctx context.Context, use func(doctor.Deliveries) error) error { return useLog(ctx, computer, use) },
+		Failed: func(ctx context.Context, each func(journal.Entry)) error {
+			return useLog(ctx, computer, func(log doctor.Deliveries) error { return eachFailed(ctx, log, each) })
+		},
 	}
 }
 
@@ -129,17 +132,16 @@ func (d Check) relayIsUnset(besideRelay bool) doctor.Finding {
 	return doctor.Finding{Text: text, Do: next}
 }
 
-// listFailed calls each for the deliveries in the log that were refused or set aside.
-func listFailed(ctx context.Context, h home.Computer, each func(journal.Entry)) error {
+// useLog calls use with the log, unless pull has never run.
+func useLog(ctx context.Context, h home.Computer, use func(doctor.Deliveries) error) error {
 	if !paths.Exists(filepath.Join(h.State, settings.JournalName)) {
 		return nil
 	}
-	return deliverylog.Flags{Key: h.KeyFile, State: h.State}.Use(ctx, func(log deliverylog.Log) error {
-		return eachFailed(ctx, log, each)
-	})
+	return deliverylog.Flags{Key: h.KeyFile, State: h.State}.Use(ctx, func(log deliverylog.Log) error { return use(log.(doctor.Deliveries)) })
 }
 
-func eachFailed(ctx context.Context, log deliverylog.Log, each func(journal.Entry)) error {
+// eachFailed calls each for the deliveries in the log that were refused or set aside, or are failing now.
+func eachFailed(ctx context.Context, log doctor.Deliveries, each func(journal.Entry)) error {
 	return deliverylog.Each(log.List(ctx, history.Selection{Failed: true}), func(e journal.Entry) error { each(e); return nil })
 }
 

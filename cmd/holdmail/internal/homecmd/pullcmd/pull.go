@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
@@ -28,7 +29,7 @@ import (
 type Pull struct {
 	home.Flags
 	targetFlags
-	Timeout   config.Duration `default:"60s" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request; the default is ${default}."`
+	Timeout   config.Duration `default:"60s" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request, unless its hook has a --timeout; the default is ${default}."`
 	TryFor    config.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long a delivery is retried while its program fails or answers 404 or 429; the default is ${default}. After that it is set aside and kept. 0 means no retries."`
 	LogMax    config.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. The oldest deliveries are removed first, except deliveries that wait for a program."`
 	LogDays   config.Days     `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
@@ -83,12 +84,17 @@ func (c Pull) Run(ctx context.Context) error {
 	}
 	p := pull.New(computer.Relay, computer.Key, nil, j, log)
 	p.Targets = targets.handler
-	p.Hooks = func() ([]pull.Hook, error) { return hookfile.Read(computer.Hooks) }
 	p.Once, p.TryFor = c.Once, time.Duration(c.TryFor)
 	if c.Offline {
 		p.Relay = nil
 	}
 	report := c.report(computer, p, log)
+	p.Hooks = func() ([]pull.Hook, error) {
+		hooks, err := hookfile.Read(computer.Hooks)
+		report.readHooks(err)
+		return hooks, err
+	}
+	defer program.CollectOrphans()()
 	stop := c.show(ctx, p, computer, report, log)
 	finishAlerts := c.alert(ctx, computer, targets.usual, report, log)
 	if !c.Once {

@@ -62,6 +62,20 @@ func (r *statusReport) tried(e journal.Entry) {
 	r.reportSoon(false)
 }
 
+// readHooks takes in the result of reading the hooks.
+func (r *statusReport) readHooks(err error) {
+	text := ""
+	if err != nil {
+		text = err.Error()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if text != r.latest.HooksError && !r.latest.Updated.IsZero() { // at the start, an error ends pull
+		r.latest.HooksError = text
+		r.report()
+	}
+}
+
 // posted takes in the result of an alert.
 func (r *statusReport) posted(err error) {
 	r.mu.Lock()
@@ -120,6 +134,9 @@ func (r *statusReport) report() {
 	usage := r.journal.Usage() // the last results may have changed it since the last update
 	r.latest.Waiting, r.latest.Failed = usage.Waiting, usage.Failed
 	summary := summarize(r.latest.Status, r.last)
+	if r.latest.HooksError != "" {
+		summary = "the hooks cannot be read, see holdmail doctor home; " + summary
+	}
 	if summary != r.summary {
 		r.summary = summary
 		if err := service.NotifyStatus(summary); err != nil {
@@ -245,7 +262,7 @@ func (c Pull) report(computer home.Computer, p *pull.Pull, log *slog.Logger) *st
 	if path, err := c.SettingsFile(); err == nil {
 		r.latest.Settings = path
 	}
-	r.latest.Target, r.latest.SearchPath = c.To, os.Getenv("PATH")
+	r.latest.Target, r.latest.SearchPath, r.latest.Timeout = c.To, os.Getenv("PATH"), time.Duration(c.Timeout)
 	if !c.Once {
 		r.latest.Started = time.Now()
 	}
