@@ -20,6 +20,31 @@ func (h *homeComputer) wantDoctor(t testing.TB, words ...string) {
 	}
 }
 
+func TestHookTestShowsWhatBecameOfItsEvent(t *testing.T) {
+	t.Parallel()
+	h := newHomeComputer(t)
+	script, secret, body := filepath.Join(h.Dir, "deploy"), filepath.Join(h.Dir, "secret"), filepath.Join(h.Dir, "body")
+	for path, text := range map[string]string{script: "#!/bin/sh\ngrep -q good || { echo no room >&2; exit 2; }\n", secret: "s3cret", body: "good"} {
+		if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	path := h.addHook(t, "site", "--to", "exec:"+script, "--verify", "github", "--secret-file", secret, "--on", "push")
+	want := func(passes bool, words string, flags ...string) {
+		t.Helper()
+		out, err := h.holdmail(binary, append([]string{"hook", "test", "site", "--relay", h.relay.URL}, flags...)...).CombinedOutput()
+		if (err == nil) != passes || !strings.Contains(string(out), words) {
+			t.Errorf("hook test %q ends with %v, want %q:\n%s", flags, err, words, out)
+		}
+	}
+	want(false, "no event was sent")
+	h.start(t, path)
+	want(true, "event 1 (push): accepted", "--body", body)
+	want(true, `event 2 (ping): skipped: its type is "ping"`, "--type", "ping")
+	want(false, "exit status 2\nits standard error:\n    no room\n")
+	h.wantDoctor(t, "hook site: the program fails", "no room", "hook drop 3")
+}
+
 func TestNewHookWorksAtOnceWhilePullRuns(t *testing.T) {
 	t.Parallel()
 	h, p, _ := homeWithProgram(t, nil, "first")

@@ -172,3 +172,29 @@ func TestKeptEventsPassTheVerifiersOfTheirSenders(t *testing.T) {
 		t.Errorf("%s\nprints %q, %v", command, out, err)
 	}
 }
+
+// The hooks that pull serves name no sender, so the program gets the signatures as hook test has made them.
+func TestEventsOfHookTestPassTheVerifiersOfTheirSenders(t *testing.T) {
+	t.Parallel()
+	h := newVerifiedHome(t)
+	senders, signing := []string{"stripe", "slack", "standard", "svix", "twilio", "github"}, filepath.Join(t.TempDir(), "hooks")
+	for _, sender := range senders {
+		secret := secretFile(t, h.sign(t, sender, "", "{}", time.Now()).Secret)
+		h.addHook(t, sender+"-checked", "--verify", sender, "--secret-file", secret)
+		h.writeHook(t, sender, strings.TrimPrefix(h.addHook(t, sender, "--verify", sender, "--secret-file", secret, "--hooks", signing), "/hooks/"))
+	}
+	h.relay.start(t)
+	h.start(t, h.addHook(t, "last"))
+	form := secretFile(t, "To=%2B1800&Body=hi")
+	for _, sender := range senders {
+		flags := []string{"--relay", h.relay.URL}
+		if sender == "twilio" { // its verifier takes only forms, and only for the program's own URL
+			flags = append(flags, "--body", form)
+		} else {
+			h.run(t, append([]string{"hook", "test", sender, "--hooks", signing}, flags...)...)
+		}
+		if out := h.run(t, append([]string{"hook", "test", sender + "-checked"}, flags...)...); !strings.Contains(out, "accepted with 200") {
+			t.Errorf("%s: %s", sender, out)
+		}
+	}
+}

@@ -33,6 +33,7 @@ type Hooks struct {
 	Set    hookSet      `cmd:"" help:"Change the options of a hook, and keep its URL."`
 	Remove hookRemove   `cmd:"" help:"Remove a hook and its secret, so that its URL stops working."`
 	Secret hookSecret   `cmd:"" help:"Set the signing secret of a hook's sender."`
+	Test   hookTest     `cmd:"" help:"Post an event to a hook, signed as its sender would, and print what became of it. The program really runs."`
 	Log    hookLog      `cmd:"" help:"Show which deliveries arrived, and what the program answered."`
 	Show   hookShow     `cmd:"" help:"Print the request of a delivery as a curl command."`
 	Page   pagecmd.Page `cmd:"" help:"Show the deliveries in a browser, and replay one with a click."`

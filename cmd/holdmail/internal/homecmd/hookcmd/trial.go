@@ -1,0 +1,373 @@
+package hookcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
+)
+
+// maxTestBody is the size in bytes of the largest body that a relay can be set to accept.
+const maxTestBody = 256 << 20
+
+type hookTest struct {
+	Name  string `arg:"" help:"Name of the hook."`
+	Type  string `placeholder:"TYPE" help:"Type of the event, such as push. The default is the type in the body, or else that of the hook's --on if it has only one."`
+	Body  string `placeholder:"FILE" help:"File with the body of the event, or - for standard input; the default is {}. If the sender has the type in the body, --type changes it there."`
+	Hooks string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"Hooks file; the default is ${folder}hooks."`
+	Relay string `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" relay:"" help:"URL of the relay; the default is the one that pull calls."`
+	deliverylog.Flags
+}
+
+// Run returns nil if each target has accepted the event, or it was skipped.
+func (c hookTest) Run(ctx context.Context) error {
+	if c.Relay == "" {
+		return c.ErrUnset(settings.RelayVariable)
+	}
+	computer, err := home.Flags{Settings: c.Settings, Relay: c.Relay, Key: c.Key, Hooks: c.Hooks, State: c.State, Socks: c.Setting(settings.SocksVariable)}.Open()
+	if err != nil {
+		return err
+	}
+	hook, err := c.hook(computer.Hooks)
+	if err != nil {
+		return err
+	}
+	body, err := c.body()
+	if err != nil {
+		return fmt.Errorf("--body: %w", err)
+	}
+	client := history.Client{Socket: filepath.Join(computer.State, settings.SocketName)}
+	if err := prepareForTest(ctx, client); err != nil {
+		return err
+	}
+	t := trial{log: client, hook: hook, timeout: cmp.Or(hook.Timeout, usualTimeout(computer)), began: time.Now()}
+	var answer webhook.Response
+	if t.token, answer, err = computer.Relay.Test(ctx, computer.Key, hook, c.Type, body); err != nil {
+		return err
+	}
+	if err := t.find(ctx, answer); err != nil {
+		return err
+	}
+	if err := t.await(ctx); err != nil {
+		return cli.Temporary(fmt.Errorf("the event %d has no result yet: %w; %s", t.event.Number, err, t.howToDrop()))
+	}
+	fmt.Print(t.report())
+	return t.verdict()
+}
+
+// hook returns the hook with its secrets.
+func (c hookTest) hook(path string) (pull.Hook, error) {
+	hooks, err := hookfile.Read(path)
+	if err != nil {
+		return pull.Hook{}, err
+	}
+	i := slices.IndexFunc(hooks, func(h pull.Hook) bool { return h.Name == c.Name })
+	if i < 0 {
+		return pull.Hook{}, fmt.Errorf("%s has no hook %.70q; %s hook list prints the hooks", path, c.Name, cli.ProgramName())
+	}
+	if hooks[i].Verify != "" {
+		if _, err := hookfile.ReadSecrets(path, hooks[i]); err != nil {
+			return pull.Hook{}, fmt.Errorf("the event cannot be signed without the secret of the hook: %w; run %s hook secret %s", err, cli.ProgramName(), c.Name)
+		}
+	}
+	return hooks[i], nil
+}
+
+// body returns nil without --body.
+func (c hookTest) body() ([]byte, error) {
+	file := os.Stdin
+	switch c.Body {
+	case "":
+		return nil, nil
+	case "-":
+	default:
+		var err error
+		if file, err = os.Open(c.Body); err != nil {
+			return nil, err
+		}
+		defer file.Close()
+	}
+	body, err := io.ReadAll(io.LimitReader(file, maxTestBody+1))
+	if len(body) > maxTestBody {
+		return nil, errors.New("want at most 256 MiB")
+	}
+	return body, err
+}
+
+// prepareForTest returns nil once a running pull serves the hooks as they are now, and the relay knows them.
+func prepareForTest(ctx context.Context, client history.Client) error {
+	_, err := client.Drop(ctx, nil)
+	switch {
+	case errors.Is(err, operator.ErrNotRunning):
+		return fmt.Errorf("no event was sent, because only a running %s pull can show what becomes of it: run %s", cli.ProgramName(), service.StartCommand())
+	case errors.Is(err, errors.ErrUnsupported):
+		return fmt.Errorf("no event was sent, because the running pull is older, and would take it for a real one: restart it with %s", service.RestartCommand())
+	case err == nil:
+		err = client.Reload(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("no event was sent, because pull cannot serve the hook: %w", err)
+	}
+	return nil
+}
+
+// usualTimeout returns the --timeout of the running pull.
+func usualTimeout(computer home.Computer) time.Duration {
+	s, err := home.ReadStatus(filepath.Join(computer.State, settings.StatusName))
+	if err != nil || s == nil || s.Timeout == 0 {
+		return time.Minute
+	}
+	return s.Timeout
+}
+
+const (
+	// arrivalTimeout is how long an event may take from the relay into the log. It allows for a lease that has to end.
+	arrivalTimeout = 90 * time.Second
+	// holdTimeout is how long another event may hold this one up. Pull looks for an unreachable program more often.
+	holdTimeout = 10 * time.Second
+	// runSlack is the time that a try may need beyond its timeout: to wait for a backlog, and to end the program.
+	runSlack = time.Minute
+)
+
+// trial follows an event of hook test through the log.
+type trial struct {
+	log     deliverylog.Log
+	hook    pull.Hook
+	timeout time.Duration // of its programs
+	began   time.Time
+	token   string
+
+	event   journal.Entry
+	earlier map[string][]journal.Entry // has, for each target that has not had the event, the other events that wait for it
+}
+
+// poll calls done until it returns true or an error. It reports whether that was within limit, which done may change.
+// Time in which the computer sleeps does not count.
+func poll(ctx context.Context, pause time.Duration, limit *time.Duration, done func() (bool, error)) (bool, error) {
+	for ; *limit >= 0; *limit -= pause {
+		if ok, err := done(); ok || err != nil {
+			return ok, err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return false, ctx.Err()
+		}
+	}
+	return false, nil
+}
+
+// find finds the event in the log. Pull saves an event before it answers, so an error without one is the relay's own.
+func (t *trial) find(ctx context.Context, answer webhook.Response) error {
+	limit := arrivalTimeout
+	if answer.Status >= http.StatusMultipleChoices {
+		limit = 0
+	}
+	found, err := poll(ctx, 500*time.Millisecond, &limit, func() (bool, error) {
+		err := deliverylog.Each(t.log.List(ctx, history.Selection{Hook: t.hook.Name}), func(e journal.Entry) error {
+			if e.Trial == t.token {
+				t.event = e
+			}
+			return nil
+		})
+		return t.event.Number != 0, err
+	})
+	switch {
+	case found:
+		return nil
+	case err != nil:
+		return cli.Temporary(fmt.Errorf("the event was sent, but its result is unknown: %w; see %s hook log", err, cli.ProgramName()))
+	case answer.Status >= http.StatusMultipleChoices:
+		return fmt.Errorf("the relay has refused the event with %d: %.300s; see %s doctor home", answer.Status, oneLine(string(answer.Body)), cli.ProgramName())
+	}
+	return cli.Temporary(fmt.Errorf("the relay has accepted the event, but pull has not fetched it, and may still run it; see %s doctor home", cli.ProgramName()))
+}
+
+// await waits until each target has tried the event, or it is held up. Each earlier event may take as long as this one.
+func (t *trial) await(ctx context.Context) error {
+	run := t.timeout + runSlack
+	if t.hook.Ready != (pull.Ready{}) {
+		run += t.timeout
+	}
+	limit, ahead, looked := run, -1, t.began
+	_, err := poll(ctx, 100*time.Millisecond, &limit, func() (bool, error) {
+		if err := t.refresh(ctx); err != nil || !slices.ContainsFunc(t.event.Targets, isUntried) {
+			return true, err
+		}
+		if time.Since(looked) < holdTimeout || ahead == 0 {
+			return false, nil
+		}
+		looked = time.Now()
+		n, err := t.lookAhead(ctx)
+		if err != nil || t.isHeld() {
+			return true, err
+		}
+		if n != ahead {
+			ahead, limit = n, run
+			fmt.Fprintln(os.Stderr, t.progress(n))
+		}
+		return false, nil
+	})
+	return err
+}
+
+func (t *trial) progress(ahead int) string {
+	if ahead > 0 {
+		return fmt.Sprintf("the event %d waits for its turn; earlier events: %d", t.event.Number, ahead)
+	}
+	return fmt.Sprintf("the event %d has arrived; its program may take up to %v", t.event.Number, t.timeout)
+}
+
+func isUntried(t journal.Target) bool {
+	return t.State == journal.Waiting && t.Tries == 0 && t.Error == ""
+}
+
+func (t *trial) refresh(ctx context.Context) error {
+	return deliverylog.Each(t.log.List(ctx, history.Selection{IDs: []string{strconv.FormatUint(t.event.Number, 10)}}), func(e journal.Entry) error {
+		t.event = e
+		return nil
+	})
+}
+
+// lookAhead finds the earlier events that come before this one at a target, and returns their number.
+func (t *trial) lookAhead(ctx context.Context) (n int, err error) {
+	t.earlier = map[string][]journal.Entry{}
+	err = deliverylog.Each(t.log.List(ctx, history.Selection{Hook: t.hook.Name}), func(e journal.Entry) error {
+		before := false
+		for _, other := range e.Targets {
+			if e.Number < t.event.Number && t.comesFirst(e, other) {
+				t.earlier[other.To], before = append(t.earlier[other.To], e), true
+			}
+		}
+		if before {
+			n++
+		}
+		return nil
+	})
+	return n, err
+}
+
+// comesFirst reports whether this event waits at a target until an earlier one has had its turn there.
+func (t *trial) comesFirst(e journal.Entry, other journal.Target) bool {
+	if other.State != journal.Waiting || !slices.ContainsFunc(t.event.Targets, func(own journal.Target) bool { return own.To == other.To && isUntried(own) }) {
+		return false
+	}
+	return isUnreachable(other) || pathOf(e) == pathOf(t.event) && (other.Tries == 0 || t.hook.Order == "strict")
+}
+
+func isUnreachable(t journal.Target) bool {
+	return strings.HasPrefix(t.Error, pull.ErrUnreachable.Error())
+}
+
+func pathOf(e journal.Entry) string {
+	path, _, _ := strings.Cut(e.Path, "?")
+	return cmp.Or(path, "/")
+}
+
+// holder says what keeps the event from a target for an unknown time, or returns "".
+func (t *trial) holder(to string) string {
+	for _, e := range t.earlier[to] {
+		other := e.Targets[slices.IndexFunc(e.Targets, func(other journal.Target) bool { return other.To == to })]
+		switch {
+		case isUnreachable(other):
+			return other.Error
+		case other.Tries > 0:
+			return fmt.Sprintf("the hook has order=strict, and the earlier event %d is failing (%s); %s hook drop %[1]d lets later events pass",
+				e.Number, cmp.Or(other.Error, fmt.Sprint("status ", other.Status)), cli.ProgramName())
+		}
+	}
+	return ""
+}
+
+func (t *trial) isHeld() bool {
+	return !slices.ContainsFunc(t.event.Targets, func(own journal.Target) bool { return isUntried(own) && t.holder(own.To) == "" })
+}
+
+// report returns what became of the event at each target. Programs choose some of its words.
+func (t *trial) report() string {
+	var b strings.Builder
+	for _, target := range t.event.Targets {
+		line := fmt.Sprint("event ", t.event.Number)
+		if t.event.Type != "" {
+			line += " (" + t.event.Type + ")"
+		}
+		if len(t.event.Targets) > 1 {
+			line += " to " + deliverylog.WithoutPassword(target.To)
+		}
+		b.WriteString(oneLine(line+": "+t.result(target)) + "\n")
+		if stderr := strings.TrimRight(target.Stderr, "\r\n"); stderr != "" {
+			b.WriteString("its standard error:\n")
+			for line := range strings.SplitSeq(stderr, "\n") {
+				b.WriteString("    " + terminal.Text(strings.TrimSuffix(line, "\r")) + "\n")
+			}
+		}
+	}
+	return b.String()
+}
+
+func (t *trial) result(target journal.Target) string {
+	words, reason := string(target.State), cmp.Or(target.Error, target.Answer)
+	switch {
+	case isUntried(target):
+		return "waits: " + cmp.Or(t.holder(target.To), "its program has given no result in time")
+	case target.State == journal.Waiting && target.Tries == 0:
+		words = "waits"
+	case target.State == journal.Waiting:
+		words = "failed"
+	case target.State == journal.SetAside:
+		words = "set aside"
+	}
+	if target.Tries > 0 && target.Status != 0 {
+		words += fmt.Sprint(" with ", target.Status)
+	}
+	if target.Tries > 0 {
+		words += fmt.Sprint(" after ", target.Took.Round(time.Millisecond))
+	}
+	if reason != "" {
+		words += ": " + reason
+	}
+	return words
+}
+
+func oneLine(text string) string { return terminal.Text(strings.Join(strings.Fields(text), " ")) }
+
+// verdict returns nil if the event was accepted or skipped.
+func (t *trial) verdict() error {
+	has := func(states ...journal.State) bool {
+		return slices.ContainsFunc(t.event.Targets, func(t journal.Target) bool { return slices.Contains(states, t.State) })
+	}
+	switch {
+	case has(journal.Waiting):
+		return cli.Temporary(errors.New("the event was not accepted; " + t.howToDrop()))
+	case has(journal.Refused, journal.SetAside, journal.Repeat, journal.Superseded, journal.Dropped):
+		return errors.New("the event was not accepted")
+	case has(journal.Skipped):
+		fmt.Fprintln(os.Stderr, "the program has not run; --type and --body choose another event")
+	}
+	return nil
+}
+
+func (t *trial) howToDrop() string {
+	return fmt.Sprintf("it waits, and pull goes on trying it until you run %s hook drop %d", cli.ProgramName(), t.event.Number)
+}
