@@ -186,14 +186,16 @@ func (key failure) words(h HomeComputer, l *failedLog, found failures) (what, do
 
 // repair returns what to do about the program that has failed for a delivery.
 func (l *failedLog) repair(h HomeComputer, e journal.Entry, t journal.Target) string {
-	hook, _ := l.hookOf(e)
+	hook, exists := l.hookOf(e)
 	switch took := timedOut(t); {
+	case t.Extra:
+		return "start or correct the program of holdmail hook replay --to"
+	case !exists:
+		return "the hook was removed, so its deliveries will be set aside"
 	case took > 0 && hook.Timeout > took:
 		return "the hook has a longer timeout now; if that is not enough, " + timelimit.Remedy(hook.Name, hook.Timeout)
 	case took > 0:
 		return "if the program needs more time, " + timelimit.Remedy(hook.Name, took)
-	case t.Extra:
-		return "start or correct the program of holdmail hook replay --to"
 	case isUnreachable(t.Error):
 		return "start the program that receives deliveries, or correct its target: " + h.setTarget([]pull.Hook{hook})
 	}

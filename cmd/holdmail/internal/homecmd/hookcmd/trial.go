@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -120,7 +121,7 @@ func prepareForTest(ctx context.Context, client history.Client) error {
 	_, err := client.Drop(ctx, nil)
 	switch {
 	case errors.Is(err, operator.ErrNotRunning):
-		return fmt.Errorf("no event was sent, because only a running %s pull can show what becomes of it: run %s", cli.ProgramName(), service.StartCommand())
+		return fmt.Errorf("no event was sent, because pull is not running, and only its log shows what becomes of the event: run %s", service.StartCommand())
 	case errors.Is(err, errors.ErrUnsupported):
 		return fmt.Errorf("no event was sent, because the running pull is older, and would take it for a real one: restart it with %s", service.RestartCommand())
 	case err == nil:
@@ -185,13 +186,13 @@ func (t *trial) find(ctx context.Context, answer webhook.Response) error {
 		limit = 0
 	}
 	found, err := poll(ctx, 500*time.Millisecond, &limit, func() (bool, error) {
-		err := deliverylog.Each(t.log.List(ctx, history.Selection{Hook: t.hook.Name}), func(e journal.Entry) error {
-			if e.Trial == t.token {
+		for e, err := range t.log.List(ctx, history.Selection{Hook: t.hook.Name, Newest: math.MaxInt32}) {
+			if err != nil || e.Trial == t.token {
 				t.event = e
+				return err == nil, err
 			}
-			return nil
-		})
-		return t.event.Number != 0, err
+		}
+		return false, nil
 	})
 	switch {
 	case found:
