@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
@@ -60,10 +61,35 @@ func (a *homeAlerts) check(ctx context.Context) []Finding {
 			}
 		}
 	}
+	f = joinFailing(f)
 	if seen.relay != nil {
 		f = append(f, Finding{Text: "what only the relay can report is not tested", Hint: "correct the problem with the relay", unread: kinds.Relay})
 	}
 	return f
+}
+
+// joinFailing makes one problem of the hooks that are failing now, under the key that the state of earlier releases has
+// for it. It is posted again when more hooks fail.
+func joinFailing(all findings) (joined findings) {
+	at := -1
+	for _, p := range all {
+		switch {
+		case p.Kind != string(kinds.PullTrouble) || !strings.HasPrefix(p.Subject, handingOver+" "):
+			joined = append(joined, p)
+		case at < 0:
+			at = len(joined)
+			joined = append(joined, *p.about(handingOver).counting(1))
+		case joined[at].unsure:
+			joined[at] = *p.about(handingOver).counting(1)
+		case !p.unsure:
+			joined[at].Count++
+			if joined[at].Count <= maxNamed {
+				joined[at].Text += ". Also " + p.Text
+				joined[at].Do += ". Also " + p.Do
+			}
+		}
+	}
+	return joined
 }
 
 // echoes returns the keys of the problems that only repeat another one, or concern the alerts themselves.

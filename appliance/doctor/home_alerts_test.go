@@ -116,3 +116,18 @@ func TestAlertsNameAFailingHookWithoutTheWordsOfItsProgram(t *testing.T) {
 	a.h.Target, target = "exec:/nowhere", journal.Target{State: journal.Waiting, Error: pull.ErrUnreachable.Error()}
 	wantPosted(t, a, "cannot start", "expired")
 }
+
+func TestFailingHooksAreOneAlertWithTheReleasedKey(t *testing.T) {
+	a, s, _ := alertsOfHome(t)
+	s.Handler, s.Waiting = "the program fails for the hook door", 2
+	released := wantPosted(t, a, "a program fails", "expired")[0]
+	a.h.Failed = func(_ context.Context, each func(journal.Entry)) error {
+		for _, hook := range []string{"site", "door"} {
+			each(journal.Entry{Hook: hook, Method: "POST", Targets: []journal.Target{{State: journal.Waiting, Tries: 1, Status: 500}}})
+		}
+		return nil
+	}
+	if p := wantPosted(t, a, "hook door: ", "expired")[0]; p.Key != released.Key || p.Count != 2 || !strings.Contains(p.Text, "hook site: ") {
+		t.Errorf("got %+v, want both hooks under the key %s", p, released.Key)
+	}
+}
