@@ -6,10 +6,12 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 // commandFeatures returns the commands of the operator and of a home computer.
@@ -90,4 +92,18 @@ func webhookAtOnion(t *testing.T, h *household) {
 	if stdout, _, _ := outcomeOf(t, desk.command("doctor", "home", "--exec", program)); !strings.Contains(stdout, "the relay answers and seals") {
 		t.Errorf("doctor does not reach the relay:\n%s", stdout)
 	}
+	state, err := os.MkdirTemp("", "state") // the name of this test is too long for the path of a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(state)
+	pull := &process{command: func() *exec.Cmd { return desk.command("pull", "--exec", program, "--state", state) }}
+	pull.spawn(t)
+	eventually(t, time.Minute, func() (bool, string) {
+		return strings.Contains(pull.log.String(), "pulling deliveries"), pull.log.String()
+	})
+	if out := desk.must(t, "hook", "test", "door", "--state", state); !strings.Contains(out, "accepted") {
+		t.Errorf("hook test prints %q, want an accepted event", out)
+	}
+	pull.stop(t)
 }

@@ -37,7 +37,8 @@ func TestHookTestShowsWhatBecameOfItsEvent(t *testing.T) {
 			t.Errorf("hook test %q ends with %v, want %q:\n%s", flags, err, words, out)
 		}
 	}
-	want(false, "no event was sent")
+	h.relay.start(t)
+	want(false, "no event was sent, because pull is not running")
 	h.start(t, path)
 	want(true, "event 1 (push): accepted", "--body", body)
 	want(true, `event 2 (ping): skipped: its type is "ping"`, "--type", "ping")

@@ -59,7 +59,7 @@ func (c hookTest) Run(ctx context.Context) error {
 		return fmt.Errorf("--body: %w", err)
 	}
 	client := history.Client{Socket: filepath.Join(computer.State, settings.SocketName)}
-	if err := prepareForTest(ctx, client); err != nil {
+	if err := c.prepare(ctx, client); err != nil {
 		return err
 	}
 	t := trial{log: client, hook: hook, timeout: cmp.Or(hook.Timeout, usualTimeout(computer)), began: time.Now()}
@@ -79,20 +79,14 @@ func (c hookTest) Run(ctx context.Context) error {
 
 // hook returns the hook with its secrets.
 func (c hookTest) hook(path string) (pull.Hook, error) {
-	hooks, err := hookfile.Read(path)
-	if err != nil {
-		return pull.Hook{}, err
+	h, _, err := findHook(path, c.Name)
+	if err != nil || h.Verify == "" {
+		return h, err
 	}
-	i := slices.IndexFunc(hooks, func(h pull.Hook) bool { return h.Name == c.Name })
-	if i < 0 {
-		return pull.Hook{}, fmt.Errorf("%s has no hook %.70q; %s hook list prints the hooks", path, c.Name, cli.ProgramName())
+	if h.Secrets, err = hookfile.ReadSecrets(path, h); err != nil {
+		return h, fmt.Errorf("the event cannot be signed without the secret of the hook: %w; run %s hook secret %s", err, cli.ProgramName(), c.Name)
 	}
-	if hooks[i].Verify != "" {
-		if _, err := hookfile.ReadSecrets(path, hooks[i]); err != nil {
-			return pull.Hook{}, fmt.Errorf("the event cannot be signed without the secret of the hook: %w; run %s hook secret %s", err, cli.ProgramName(), c.Name)
-		}
-	}
-	return hooks[i], nil
+	return h, nil
 }
 
 // body returns nil without --body.
@@ -116,18 +110,18 @@ func (c hookTest) body() ([]byte, error) {
 	return body, err
 }
 
-// prepareForTest returns nil once a running pull serves the hooks as they are now, and the relay knows them.
-func prepareForTest(ctx context.Context, client history.Client) error {
-	_, err := client.Drop(ctx, nil)
+// prepare returns nil once a running pull serves the hooks as they are now, and the relay knows them.
+func (c hookTest) prepare(ctx context.Context, client history.Client) error {
+	err := c.CheckPull(ctx)
+	if err == nil {
+		err = client.Reload(ctx)
+	}
 	switch {
 	case errors.Is(err, operator.ErrNotRunning):
 		return fmt.Errorf("no event was sent, because pull is not running, and only its log shows what becomes of the event: run %s", service.StartCommand())
 	case errors.Is(err, errors.ErrUnsupported):
 		return fmt.Errorf("no event was sent, because the running pull is older, and would take it for a real one: restart it with %s", service.RestartCommand())
-	case err == nil:
-		err = client.Reload(ctx)
-	}
-	if err != nil {
+	case err != nil:
 		return fmt.Errorf("no event was sent, because pull cannot serve the hook: %w", err)
 	}
 	return nil

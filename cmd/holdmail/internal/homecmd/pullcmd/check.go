@@ -137,7 +137,7 @@ func useLog(ctx context.Context, h home.Computer, use func(doctor.Deliveries) er
 	if !paths.Exists(filepath.Join(h.State, settings.JournalName)) {
 		return nil
 	}
-	return deliverylog.Flags{Key: h.KeyFile, State: h.State}.Use(ctx, func(log deliverylog.Log) error { return use(log.(doctor.Deliveries)) })
+	return deliverylog.Flags{Key: h.KeyFile, State: h.State}.Use(ctx, func(log deliverylog.Log) error { return use(log) })
 }
 
 // eachFailed calls each for the deliveries in the log that were refused or set aside, or are failing now.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
@@ -80,6 +82,34 @@ func TestPullOnceHandsOverADelivery(t *testing.T) {
 	}
 	if s, err := home.ReadStatus(filepath.Join(f.State, settings.StatusName)); err != nil || s == nil || s.Trouble != "" {
 		t.Errorf("status %+v, %v; want no trouble", s, err)
+	}
+}
+
+func TestTheStatusLineHasWordsForWithheldEvents(t *testing.T) {
+	for _, state := range []journal.State{journal.Skipped, journal.Superseded, journal.Dropped} {
+		r := &statusReport{reported: time.Now().Add(time.Hour)}
+		r.tried(journal.Entry{Hook: "site", Targets: []journal.Target{{State: state}}})
+		r.later.Stop()
+		if got := summarize(r.latest.Status, r.last); !strings.HasSuffix(got, ", "+string(state)) {
+			t.Errorf("the status is %q, want %s at its end", got, state)
+		}
+	}
+}
+
+func TestDoctorLearnsWhilePullCannotReadTheHooks(t *testing.T) {
+	f, k := pairedHome(t)
+	j, err := Pull{LogMax: 1 << 20, LedgerMax: 1 << 20}.openJournal(home.Computer{Key: k, State: f.State})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer j.Close()
+	r := &statusReport{path: filepath.Join(f.State, settings.StatusName), journal: j, log: slog.New(slog.DiscardHandler)}
+	r.latest.Updated = time.Now()
+	for _, cause := range []error{os.ErrPermission, nil} {
+		r.readHooks(cause)
+		if s, err := home.ReadStatus(r.path); err != nil || s == nil || (s.HooksError != "") != (cause != nil) || strings.Contains(r.summary, "hooks cannot") != (cause != nil) {
+			t.Errorf("after %v, the status is %+v, %v, and its line %q", cause, s, err, r.summary)
+		}
 	}
 }
 

@@ -234,14 +234,15 @@ func (c Pull) show(ctx context.Context, p *pull.Pull, computer home.Computer, re
 
 // printResults prints a line for each result. A terminal that is stopped or slow does not delay deliveries.
 func printResults(ctx context.Context, deliveries *history.Log, results iter.Seq2[journal.Entry, error]) {
-	fmt.Print(deliverylog.Heading())
+	table := deliverylog.Table{Types: true}
+	fmt.Print(table.Heading())
 	for {
 		for e, err := range results {
 			if err != nil {
 				fmt.Println(err)
 				break
 			}
-			fmt.Print(deliverylog.Rows(e))
+			fmt.Print(table.Rows(e))
 		}
 		if ctx.Err() != nil {
 			return
