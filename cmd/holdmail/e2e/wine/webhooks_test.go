@@ -152,3 +152,23 @@ func TestASenderCannotRunACommandThroughABatchFile(t *testing.T) {
 		t.Error("the sender's command has run")
 	}
 }
+
+func TestABacklogStartsABatchFileOnce(t *testing.T) {
+	const folder = `C:\Deploy\`
+	script := newWindows(t).write(folder+"deploy.bat", []byte("@cd /d \"%~dp0\"\r\n@echo %HOLDMAIL_SUPERSEDED% >>runs\r\n@more >>runs\r\n@echo all is well 1>&2\r\n"))
+	t.Cleanup(func() { must(t, os.RemoveAll(onDriveC(folder))) })
+	home, _, hook := pairedHome(t, script)
+	home.run("hook", "set", "door", "--if", "branch=für alle", "--order", "latest", "--timeout", "10m")
+	for i, branch := range []string{"für alle", "für alle", "für alle", "other"} {
+		post(t, hook, fmt.Sprintf(`{"branch":%q,"n":%d}`, branch, i), nil)
+	}
+	home.run("pull", "--once")
+	runs, err := os.ReadFile(onDriveC(folder + "runs"))
+	if lines := strings.Split(strings.TrimSpace(string(runs)), "\n"); len(lines) != 2 || strings.TrimSpace(lines[0]) != "2" || !strings.Contains(lines[1], `"n":2`) {
+		t.Errorf("the batch file has written %q, %v; want one run, for the third event", runs, err)
+	}
+	log := home.run("hook", "log", "--json")
+	if strings.Count(log, `"state":"superseded"`) != 2 || strings.Count(log, `"state":"skipped"`) != 1 || !strings.Contains(log, "all is well") {
+		t.Errorf("the log lacks the states or the standard error:\n%s", log)
+	}
+}
