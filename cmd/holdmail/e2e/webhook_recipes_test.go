@@ -115,14 +115,16 @@ func TestRecipeForAProgram(t *testing.T) {
 
 	h, path := followRecipe(t, r, "/home/ann/bin/on-push", program, "holdmail hook", "echo the secret at GitHub | holdmail hook")
 	const body = `{"ref":"refs/heads/main"}`
-	h.deliver(t, path, body, "X-Hub-Signature-256", "sha256=forged", "X-GitHub-Delivery", "1")
-	h.drained(t)
-	if _, err := os.Stat(site + "/page"); err == nil {
-		t.Fatal("the program ran for a forged signature")
-	}
 	mac := hmac.New(sha256.New, []byte("the secret at GitHub"))
 	mac.Write([]byte(body))
-	h.deliver(t, path, body, "X-Hub-Signature-256", "sha256="+hex.EncodeToString(mac.Sum(nil)), "X-GitHub-Delivery", "2")
+	signature := "sha256=" + hex.EncodeToString(mac.Sum(nil))
+	h.deliver(t, path, body, "X-Hub-Signature-256", "sha256=forged", "X-GitHub-Delivery", "1", "X-GitHub-Event", "push")
+	h.deliver(t, path, body, "X-Hub-Signature-256", signature, "X-GitHub-Delivery", "2", "X-GitHub-Event", "ping")
+	h.drained(t)
+	if _, err := os.Stat(site + "/page"); err == nil {
+		t.Fatal("the program ran for a forged signature, or for the ping")
+	}
+	h.deliver(t, path, body, "X-Hub-Signature-256", signature, "X-GitHub-Delivery", "3", "X-GitHub-Event", "push")
 	eventually(t, 3*time.Minute, func() (bool, string) {
 		h.alive(t)
 		_, err := os.Stat(site + "/page")
