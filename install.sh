@@ -445,7 +445,7 @@ install_pull() {
 	change manager daemon-reload 2>/dev/null || true # fails in a shell without a login session
 	say "create a setup code:           $bin/holdmail pair --relay URL"
 	say "give it to the relay, there:   sudo holdmail setup --home CODE"
-	say "create a URL for a webhook:    $bin/holdmail hook new github --to exec:SCRIPT"
+	say "create a URL for a webhook:    $bin/holdmail hook new github --to ./SCRIPT"
 	say "start the service:             $bin/holdmail setup --pull"
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hookheader"
+	"github.com/holdmail/holdmail/appliance/internal/timelimit"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -136,7 +137,7 @@ func (p *Pull) noteResult(l *lane, j *job, t journal.Target) {
 		log.Error("delivery set aside: correct the URL of the program, and holdmail hook replay hands it over again")
 	case t.State == journal.SetAside:
 		log.Error("delivery set aside: the program has failed for too long; holdmail hook replay hands it over again", "tries", t.Tries)
-	case t.Tries == 1:
+	case t.Tries == 1, timelimit.IsError(t.Error):
 		log.Warn("the program failed; the delivery will be retried")
 	}
 	trouble := ""

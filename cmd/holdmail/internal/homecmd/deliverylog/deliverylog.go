@@ -157,7 +157,7 @@ func (f Flags) CheckPull(ctx context.Context) error {
 		select {
 		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("a holdmail pull has %s open and does not answer, so it may be an older version: stop it, repeat this command, and restart it", file)
+			return fmt.Errorf("a holdmail pull has %s open and does not answer, so it is an older version, or its output says why it has no socket: stop it, repeat this command, and restart it", file)
 		}
 	}
 }
