@@ -10,8 +10,10 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -21,6 +23,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 )
 
 func refused() journal.Target {
@@ -144,6 +148,30 @@ func TestReplayHandsOverOnceWhetherPullRunsOrNot(t *testing.T) {
 	if res, body := v.call("POST", "events/3/replay"); res.StatusCode == http.StatusOK || !strings.Contains(body, "no such delivery") {
 		t.Errorf("a missing event: got %s %s", res.Status, body)
 	}
+}
+
+func TestPullStartsAfterAReplayThatHasTheJournal(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site"})
+	stop := c.startPull() // leaves the status of a service
+	status := filepath.Join(c.flags.State, settings.StatusName)
+	await(t, "the status", func() bool { last, _ := home.ReadStatus(status); return last != nil })
+	stop()
+	began := make(chan bool)
+	slow := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		close(began)
+		time.Sleep(1500 * time.Millisecond) // is longer than journal.Open waits
+	}))
+	defer slow.Close()
+	c.writeHooks(fmt.Sprintf("site %s to=%s\nshop %s to=%s\n", idOf("site"), slow.URL, idOf("shop"), c.program))
+	v := c.visit()
+	var g sync.WaitGroup
+	defer g.Wait()
+	g.Go(func() { v.call("POST", "events/1/replay") })
+	<-began
+	c.startPull()
+	c.post(sent{hook: "shop"})
+	await(t, "a delivery by pull", func() bool { return c.handed.Load() == 1 || t.Failed() })
 }
 
 func TestOthersCanNeitherReadNorPress(t *testing.T) {

@@ -75,7 +75,7 @@ func (c Pull) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	j, err := c.openJournal(computer)
+	j, err := c.awaitJournal(ctx, computer, log)
 	if err != nil {
 		return err
 	}
@@ -107,6 +107,22 @@ func (c Pull) Run(ctx context.Context) error {
 	stop()
 	finishAlerts(err)
 	return cmp.Or(err, j.Close())
+}
+
+// awaitJournal opens the journal. A pull that is to stay waits for one that ends by itself, such as that of a replay.
+func (c Pull) awaitJournal(ctx context.Context, computer home.Computer, log *slog.Logger) (*journal.Journal, error) {
+	for isFirst := true; ; isFirst = false {
+		j, err := c.openJournal(computer) // waits a second
+		if c.Once || !errors.Is(err, journal.ErrInUse) || ctx.Err() != nil {
+			return j, err
+		}
+		if last, _ := home.ReadStatus(filepath.Join(computer.State, settings.StatusName)); last == nil || !last.Started.IsZero() {
+			return nil, err
+		}
+		if isFirst {
+			log.Info("waiting for the end of a replay, or of holdmail pull --once")
+		}
+	}
 }
 
 func (c Pull) openJournal(computer home.Computer) (*journal.Journal, error) {

@@ -267,5 +267,8 @@ func (c Pull) report(computer home.Computer, p *pull.Pull, log *slog.Logger) *st
 	if !c.Once {
 		r.latest.Started = time.Now()
 	}
+	if c.Offline { // a pull that starts meanwhile must see that this one will end
+		r.update(p.Previous)
+	}
 	return r
 }
