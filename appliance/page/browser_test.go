@@ -3,6 +3,7 @@
 package page
 
 import (
+	"encoding/json"
 	"flag"
 	"net/http"
 	"net/http/httptest"
@@ -14,8 +15,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/localpage"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/internal/localpage"
 )
 
 var screenshots = flag.Bool("screenshots", false, "update the screenshots in docs/images")
@@ -188,7 +189,7 @@ func TestTheBrowserShowsAHintAsNoProblem(t *testing.T) {
 	t.Parallel()
 	findings := []doctor.Finding{{Text: "tested"}, {Text: "there is <b>no</b> backup", Hint: "make one"}}
 	got := chromium(t, serveWith(t, func(w http.ResponseWriter, _ *http.Request) {
-		localpage.SendJSON(w, state{sample(), findings, senders{}})
+		_ = json.NewEncoder(w).Encode(state{sample(), findings, senders{}})
 	}))
 	for _, want := range []string{
 		`>All is well</h2><ol id="findings"></ol>`, `<section id="lost" hidden="">`,

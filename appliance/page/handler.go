@@ -9,7 +9,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/internal/localpage"
 )
 
 //go:embed page.html
@@ -49,5 +48,5 @@ func (s *Server) sendState(w http.ResponseWriter, r *http.Request) {
 	for _, p := range snapshot.Problems {
 		findings = append(findings, doctor.Finding{Kind: p.Kind, Subject: p.Subject, Text: p.Text, Do: p.Remedy})
 	}
-	localpage.SendJSON(w, state{snapshot, findings, sendersOf(snapshot)})
+	s.page.SendJSON(w, state{snapshot, findings, sendersOf(snapshot)})
 }

@@ -15,9 +15,9 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/holdmail/holdmail/appliance/internal/localpage"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/internal/localpage"
 )
 
 // ErrOff means that the relay has no status page.

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/localpage"
+	"github.com/holdmail/holdmail/appliance/operator"
 )
 
 // openBrowser shows the page in the default browser. The link goes through a pipe, because every user can read the
 // arguments of a program such as open.
-func openBrowser(page *localpage.Page, host string) error {
+func openBrowser(page *operator.Page, host string) error {
 	if os.Getenv("SSH_CONNECTION") != "" {
 		return errNoBrowser
 	}

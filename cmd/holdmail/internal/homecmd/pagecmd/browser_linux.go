@@ -14,12 +14,12 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/holdmail/holdmail/internal/localpage"
+	"github.com/holdmail/holdmail/appliance/operator"
 )
 
 // openBrowser shows the page in the browser of the variable BROWSER, or else of the desktop. Every user can read the
 // arguments of that program, so it gets a link of its own, which only a connection of this user can spend.
-func openBrowser(page *localpage.Page, host string) error {
+func openBrowser(page *operator.Page, host string) error {
 	browser, _, _ := strings.Cut(os.Getenv("BROWSER"), ":")
 	if os.Getenv("SUDO_USER") != "" || browser == "" && os.Getenv("DISPLAY")+os.Getenv("WAYLAND_DISPLAY") == "" {
 		return errNoBrowser

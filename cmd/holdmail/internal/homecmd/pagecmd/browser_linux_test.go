@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/internal/localpage"
+	"github.com/holdmail/holdmail/appliance/operator"
 )
 
 func TestTheBrowserGetsALinkThatWorksOnce(t *testing.T) {
@@ -19,7 +19,7 @@ func TestTheBrowserGetsALinkThatWorksOnce(t *testing.T) {
 	for _, name := range []string{"BROWSER", "DISPLAY", "WAYLAND_DISPLAY", "SUDO_USER"} {
 		t.Setenv(name, "")
 	}
-	page, server := localpage.New(document, ""), httptest.NewUnstartedServer(nil)
+	page, server := operator.NewPage(document, ""), httptest.NewUnstartedServer(nil)
 	defer server.Close()
 	host := server.Listener.Addr().String()
 	if err := openBrowser(page, host); !errors.Is(err, errNoBrowser) {
@@ -44,7 +44,7 @@ func TestTheBrowserGetsALinkThatWorksOnce(t *testing.T) {
 }
 
 func TestAnotherUserCannotSpendTheLinkOfTheBrowser(t *testing.T) {
-	page, server := localpage.New(document, ""), httptest.NewUnstartedServer(nil)
+	page, server := operator.NewPage(document, ""), httptest.NewUnstartedServer(nil)
 	defer server.Close()
 	link := page.LinkFor(server.Listener.Addr().String(), func(r *http.Request) bool { return isFromUser(r, os.Geteuid()+1) })
 	server.Config.Handler = page.Handler(nil)

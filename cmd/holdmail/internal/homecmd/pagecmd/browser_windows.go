@@ -5,11 +5,11 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"github.com/holdmail/holdmail/internal/localpage"
+	"github.com/holdmail/holdmail/appliance/operator"
 )
 
 // openBrowser shows the page in the default browser. Only this user and the administrators can read its arguments.
-func openBrowser(page *localpage.Page, host string) error {
+func openBrowser(page *operator.Page, host string) error {
 	if os.Getenv("SSH_CONNECTION") != "" {
 		return errNoBrowser
 	}

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
@@ -20,7 +21,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/replay"
-	"github.com/holdmail/holdmail/internal/localpage"
 )
 
 //go:embed page.html
@@ -35,7 +35,7 @@ const (
 type server struct {
 	ctx       context.Context // ends with the command
 	flags     deliverylog.Flags
-	page      *localpage.Page
+	page      *operator.Page
 	log       *logReader
 	relay     *relayWatch
 	hooksFile string
@@ -61,7 +61,7 @@ func newServer(ctx context.Context, f deliverylog.Flags) (*server, error) {
 		return nil, err
 	}
 	return &server{
-		ctx: ctx, flags: f, page: localpage.New(document, "holdmail hook page"), hooksFile: hooksFile, ids: map[string]string{},
+		ctx: ctx, flags: f, page: operator.NewPage(document, "holdmail hook page"), hooksFile: hooksFile, ids: map[string]string{},
 		log: &logReader{folder: folder, key: key}, relay: &relayWatch{ask: askRelay(f.Settings, f.Key, f.State)},
 	}, nil
 }
@@ -180,7 +180,7 @@ func (s *server) sendState(w http.ResponseWriter, r *http.Request) error {
 	}
 	now.Pull = s.pullCard(m)
 	now.Relay = s.relay.card(s.ctx, now.Pull.Tone == good, m)
-	localpage.SendJSON(w, now)
+	s.page.SendJSON(w, now)
 	return nil
 }
 
@@ -226,7 +226,7 @@ func (s *server) sendEvent(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	localpage.SendJSON(w, s.event(e, d.Request, m))
+	s.page.SendJSON(w, s.event(e, d.Request, m))
 	return nil
 }
 
@@ -240,7 +240,7 @@ func (s *server) sendPart(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	localpage.SendJSON(w, partOf(d.Request, m, int(from)))
+	s.page.SendJSON(w, partOf(d.Request, m, int(from)))
 	return nil
 }
 
@@ -271,6 +271,6 @@ func (s *server) replay(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	hooks, _ := s.readHooks() // the state has the error
-	localpage.SendJSON(w, s.rows(found, maskFor(hooks, found...)))
+	s.page.SendJSON(w, s.rows(found, maskFor(hooks, found...)))
 	return nil
 }

@@ -122,7 +122,7 @@ func (p *Page) startSession(w http.ResponseWriter, r *http.Request) {
 		p.refuse(w)
 		return
 	}
-	SendJSON(w, struct {
+	p.SendJSON(w, struct {
 		Session string `json:"session"`
 	}{p.sessions.add()})
 }
@@ -149,7 +149,7 @@ func (p *Page) refuse(w http.ResponseWriter) {
 }
 
 // SendJSON answers a call with a value.
-func SendJSON(w http.ResponseWriter, value any) {
+func (*Page) SendJSON(w http.ResponseWriter, value any) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(value) // fails if the browser has gone
 }
