@@ -66,6 +66,7 @@ func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<-
 			p.saveWithheld(j)
 		}
 		p.plan(j)
+		p.findNewest(j)
 		p.attendTo(j)
 	}
 	p.unsaved.then = append(p.unsaved.then, func() { saved <- nil })

@@ -81,12 +81,12 @@ func (p *Pull) drop(id, reason string, details ...any) {
 // path below the hook, as the sender wrote it.
 func (p *Pull) take(s *sealed, dated time.Time, hook Hook, path string, request webhook.Request) arrival {
 	if err := cmp.Or(p.checkHold(s), p.fitsAhead(s.received())); err != nil {
-		return p.leave(s, hook, err)
+		return p.leave(s, hook.Order != "", err)
 	}
-	// With the order "latest", a full log still takes a delivery that does not wait, or replaces one that does.
+	// With the order "latest", a full log still takes a delivery that does not wait, replaces one that does, or is the owner's test.
 	full := p.fits(s.Hook, int64(len(s.Sealed)))
 	if full != nil && (hook.Order != latest || !errors.Is(full, journal.ErrLogFull)) {
-		return p.leave(s, hook, full)
+		return p.leave(s, hook.Order != "", full)
 	}
 	j := &job{request: &request, fetched: true, urgent: p.isUrgent(s), entry: journal.Entry{
 		ID: s.ID, Received: s.received(), Arrived: p.latestNow(), HookHash: s.Hook, Hook: hook.Name, Method: request.Method,
@@ -127,8 +127,8 @@ func (p *Pull) take(s *sealed, dated time.Time, hook Hook, path string, request 
 		}
 		j.entry.Targets = append(j.entry.Targets, t)
 	}
-	if full != nil && j.entry.Waits() && j.verdict.skip == nil && !p.replacesOne(j) {
-		return p.leave(s, hook, full)
+	if full != nil && j.entry.Waits() && j.verdict.skip == nil && j.entry.Trial == "" && !p.replacesOne(j) {
+		return p.leave(s, j.leads(), full)
 	}
 	p.addJob(j)
 	p.begin(j, s.Live)

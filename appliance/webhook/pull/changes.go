@@ -15,11 +15,28 @@ type changes struct {
 // save has a job saved, and then runs then. Whatever must not happen twice after a crash waits
 // for that.
 func (p *Pull) save(j *job, then func()) {
+	if j.entry.Number == 0 && !j.changed {
+		p.saveEarlier(j)
+	}
+	p.markChanged(j)
+	p.unsaved.then = append(p.unsaved.then, then)
+}
+
+// saveEarlier saves the job that came before a new one to the same path, and went to its handler unsaved. The numbers in
+// the log must have the order of arrival, because the hook may get an order later.
+func (p *Pull) saveEarlier(j *job) {
+	for other := range p.fresh {
+		if other.order < j.order && other.lanePath == j.lanePath && other.entry.HookHash == j.entry.HookHash {
+			p.markChanged(other)
+		}
+	}
+}
+
+func (p *Pull) markChanged(j *job) {
 	if !j.changed {
 		j.changed = true
 		p.unsaved.jobs = append(p.unsaved.jobs, j)
 	}
-	p.unsaved.then = append(p.unsaved.then, then)
 }
 
 func (p *Pull) canCommit() bool {

@@ -26,3 +26,27 @@ func TestTheClockForRetriesStandsStillDuringSleep(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyASenderThatCameDuringThePollWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p Pull
+		for _, poll := range []struct {
+			took, waited time.Duration
+			urgent       bool
+		}{
+			{0, 500 * time.Millisecond, false}, // it came before the start
+			{20 * time.Second, 0, true},
+			{0, 500 * time.Millisecond, true}, // between two polls
+			{0, 5 * time.Second, false},
+			{time.Hour, 0, false}, // the computer has slept
+			{0, 500 * time.Millisecond, false},
+		} {
+			asked, waited := time.Now(), poll.waited.Milliseconds()
+			time.Sleep(poll.took)
+			p.noteAttention(asked, pollWait)
+			if got := p.isUrgent(&sealed{Live: true, WaitedMs: &waited}); got != poll.urgent {
+				t.Errorf("%+v: urgent is %v", poll, got)
+			}
+		}
+	})
+}

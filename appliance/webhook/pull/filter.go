@@ -125,7 +125,7 @@ func (p *Pull) skip(j *job) {
 	for i := range j.entry.Targets {
 		t := &j.entry.Targets[i]
 		if t.State == journal.Waiting && !t.Chosen && !j.attempt(t.To).running {
-			t.State, t.Error, t.NextTry = journal.Skipped, j.verdict.skip.Error(), time.Time{}
+			t.State, t.Error, t.NextTry = journal.Skipped, withheldText(j.verdict.skip.Error(), *t), time.Time{}
 			t.Known = t.Known && t.Marked // so that it runs if it is sent again, unless the target has had it
 			skipped = true
 		}
@@ -134,6 +134,17 @@ func (p *Pull) skip(j *job) {
 		p.Log.Info("delivery skipped: it does not pass the filter of its hook", "id", j.entry.ID, "hook", j.entry.Hook)
 		p.saveWithheld(j)
 	}
+}
+
+// withheldText returns why a target does not get an event, and what had become of the event there before.
+func withheldText(reason string, t journal.Target) string {
+	switch {
+	case t.Error != "":
+		return reason + "; before that: " + t.Error
+	case t.Tries == 0 && !t.LastTry.IsZero():
+		return reason + "; the program had accepted it before the replay"
+	}
+	return reason
 }
 
 // saveWithheld saves a job that waits for fewer targets now. A sender that waits for one of the others gets a plain 200.

@@ -28,6 +28,9 @@ func (h *Hook) Set(option, value string) (err error) {
 	option = spelling.Word(option)
 	_, isCommand := target.Command(value)
 	maySpace := option == "deadline" || option == "timeout" || isFilter(option) || option == "to" && isCommand && !strings.ContainsAny(value, "\t\n\r")
+	if value == "" && maySpace {
+		return errors.New("want a value")
+	}
 	if value == "" || !maySpace && strings.ContainsFunc(value, unicode.IsSpace) {
 		return errors.New("want a value without spaces")
 	}

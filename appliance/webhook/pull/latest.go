@@ -117,6 +117,9 @@ func (p *Pull) current(j *job) *job {
 
 // keepLatest adds a job to its sequence, and supersedes what is outdated then. That may be the job itself.
 func (p *Pull) keepLatest(j *job) {
+	for i, t := range j.entry.Targets { // the hook may have got a target of an earlier replay
+		j.entry.Targets[i].Extra = t.Extra && p.orderOf(laneKey{j.entry.HookHash, t.To}) == ""
+	}
 	if !j.leads() && !j.isOpen() {
 		return
 	}
@@ -131,6 +134,26 @@ func (p *Pull) keepLatest(j *job) {
 		s.open = append(s.open, j)
 	}
 	p.supersede(s)
+}
+
+// findNewest reads the sequences of a hook again if its newest event was dropped before its first try.
+func (p *Pull) findNewest(changed *job) {
+	hash := changed.entry.HookHash
+	if h := p.latest[hash]; h == nil || changed.leads() || !h.isNewest(changed) {
+		return
+	}
+	delete(p.latest, hash)
+	p.readSequences()
+	for _, j := range slices.SortedFunc(maps.Values(p.jobs), compareArrival) {
+		if j.entry.HookHash == hash {
+			p.applyRules(j)
+		}
+	}
+}
+
+func (h *latestHook) isNewest(j *job) bool {
+	s := h.byPath[j.lanePath]
+	return s != nil && s.newest != nil && s.newest.entry.ID == j.entry.ID
 }
 
 // lateAfter is how long an event must have waited at the relay before its date counts for more than the order of arrival.
@@ -176,7 +199,7 @@ func (p *Pull) supersedeJob(j, newest *job) {
 			next.Superseded += t.Superseded + 1
 			p.save(newest, func() {})
 		}
-		t.State, t.Error, t.NextTry, t.Superseded = journal.Superseded, supersededText(t.Error), time.Time{}, 0
+		t.State, t.Error, t.NextTry, t.Superseded = journal.Superseded, withheldText("a newer event has taken its place", *t), time.Time{}, 0
 		superseded = true
 	}
 	if superseded {
@@ -186,13 +209,6 @@ func (p *Pull) supersedeJob(j, newest *job) {
 		}
 		p.saveWithheld(j)
 	}
-}
-
-func supersededText(lastError string) string {
-	if lastError == "" {
-		return "a newer event has taken its place"
-	}
-	return "a newer event has taken its place; before that: " + lastError
 }
 
 // replacesOne reports whether a new job would take the place of one that waits for all of its targets, and so needs no
@@ -207,6 +223,16 @@ func (p *Pull) replacesOne(j *job) bool {
 		old = p.jobs[old.entry.ID]
 		return old != nil && old.entry.Waits() && !old.isRunning()
 	})
+}
+
+// mayReplace reports whether an event waits here that a newer one could take the place of.
+func (p *Pull) mayReplace() bool {
+	for hash := range p.latest {
+		if p.rooms[hash].jobs > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // maxGathering is how long a hook with the order "latest" waits for the end of a backlog.
@@ -230,7 +256,20 @@ func (p *Pull) gather(hookHash string) {
 // Redis call each recent delivery live, but a sender waits only if this computer was polling when it came.
 func (p *Pull) isUrgent(s *sealed) bool {
 	waited, _ := s.waited()
-	return s.Live && waited <= time.Since(p.polls.since)
+	return s.Live && !p.polls.since.IsZero() && waited <= time.Since(p.polls.since)
+}
+
+// noteAttention notes since when a sender may be waiting, after a poll that could take as long as wait. If it took longer,
+// the computer has slept.
+func (p *Pull) noteAttention(asked time.Time, wait time.Duration) {
+	switch between := asked.Add(-time.Second); { // a sender also waits between two polls
+	case time.Since(asked) > wait+maxTick:
+		p.polls.since = time.Time{}
+	case p.polls.since.IsZero():
+		p.polls.since = asked
+	case p.polls.since.Before(between):
+		p.polls.since = between
+	}
 }
 
 // endGathering lets the newest events go: the relay has no more backlog, or cannot be reached.

@@ -461,3 +461,102 @@ func TestTheLogKeepsTheEndOfStandardErrorAndCountsIt(t *testing.T) {
 		t.Errorf("after a quiet try it is %+v, want it to count as %d bytes", e, quiet.LogBytes)
 	}
 }
+
+// blockFirst makes the handler keep v1 until finish is called, and then answer with a status.
+func (h *home) blockFirst(status int) (finish func()) {
+	finished := make(chan struct{})
+	h.handler.answer = func(d pull.Delivery) (webhook.Response, error) {
+		if d.ID == "v1" {
+			<-finished
+			return webhook.Response{Status: status}, nil
+		}
+		return webhook.Response{Status: 200}, nil
+	}
+	return func() { close(finished) }
+}
+
+// Without an order, an event whose sender waits goes to its program before it is saved.
+func TestTheLogHasTheOrderOfArrivalAlsoWithoutAnOrder(t *testing.T) {
+	h := newSite(t, "")
+	finish := h.blockFirst(500)
+	first := h.seal("v1", h.now, gitHubEvent("v1", "push", "main"))
+	first.Live = true
+	h.relay.add(first)
+	_, stop := h.start(nil)
+	h.awaitRuns(1)
+	h.push("v2")
+	h.awaitAcks(1)
+	finish()
+	h.awaitRuns(2)
+	stop()
+	h.setOptions("verify=github order=latest")
+	h.mustPullOnce()
+	h.expectStates("v1 superseded, v2 accepted")
+}
+
+func TestAnEventThatIsDroppedUntriedSupersedesNothingLater(t *testing.T) {
+	h := newSite(t, "order=latest")
+	finish := h.blockFirst(500)
+	h.push("v1")
+	log, stop := h.start(nil)
+	h.awaitRuns(1)
+	h.push("v2")
+	h.awaitAcks(2)
+	_, err := log.Drop(t.Context(), []string{"v2"})
+	finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop()
+	h.expectStates("v1 waiting, v2 dropped")
+}
+
+func TestADroppedEventThatIsSentAgainIsARepeat(t *testing.T) {
+	h := newSite(t, "order=latest")
+	h.answerWith(400, "v1")
+	h.push("v1")
+	h.mustPullOnce()
+	log, stop := h.start(nil)
+	if _, err := log.Drop(t.Context(), []string{"v1"}); err != nil {
+		t.Fatal(err)
+	}
+	stop()
+	h.push("v2")
+	h.receive("again", gitHubEvent("v1", "push", "main"))
+	h.expectStates("v1 dropped, v2 accepted, again repeat")
+}
+
+func TestANewerEventReplacesAFailingOneThatFillsTheLog(t *testing.T) {
+	h := newHome(t)
+	h.setOptions("order=latest")
+	h.limits.LogBytes = 20_000
+	h.fail("v1")
+	h.relay.add(h.seal("v1", h.now, post(strings.Repeat("1", 19_000))))
+	log, _ := h.start(nil)
+	h.awaitFailing(log, 1)
+	polls := inspect(h.relay, func() int { return h.relay.polls })
+	eventually(t, "two more polls", func() bool { return inspect(h.relay, func() int { return h.relay.polls }) > polls+1 })
+	h.relay.add(h.seal("challenge", h.now, post(`{"type":"url_verification"}`)), h.seal("v2", h.now, post(strings.Repeat("2", 19_000))))
+	h.awaitRuns(2)
+	h.expectRuns("v1 v2+1")
+}
+
+func TestAReplayThatIsWithheldLeavesTheRecordOfTheFirstRun(t *testing.T) {
+	h := newSite(t, "order=latest")
+	h.receive("v1", gitHubEvent("v1", "push", "main"))
+	h.receive("v2", gitHubEvent("v2", "push", "main"))
+	h.replay(history.Selection{Since: h.now}, "")
+	if got := h.entry(1).Targets[0]; got.State != journal.Superseded || !strings.Contains(got.Error, "had accepted it") {
+		t.Errorf("the first is %+v", got)
+	}
+}
+
+func TestAFailureAtAnotherProgramIsReplayedThere(t *testing.T) {
+	h := newSite(t, "on=push")
+	h.receive("ping", gitHubEvent("ping", "ping", "main"))
+	h.answerWith(400, "ping")
+	h.replay(history.Selection{IDs: []string{"1"}}, "http://other.example")
+	h.fail()
+	h.replay(history.Selection{Failed: true}, "")
+	h.expectStates("ping skipped, ping accepted")
+}

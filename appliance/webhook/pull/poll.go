@@ -32,7 +32,7 @@ type polls struct {
 	drained   bool      // the last poll found no deliveries
 	problem   string    // why deliveries of the last poll stay at the relay
 	expired   time.Time // when readings was last renewed, and the journal expired
-	since     time.Time // is when the first poll after the start or a failure began
+	since     time.Time // see noteAttention; zero after a failure or a sleep
 	readings  readings
 	forgotten time.Time // by the journal, as of the last poll
 
@@ -60,7 +60,7 @@ func (p *Pull) startPoll(ctx context.Context) {
 		return
 	}
 	// A newer event can take the place of one that fills the log.
-	if err := p.checkSpace(); err != nil && (len(p.gathering) == 0 || !errors.Is(err, journal.ErrLogFull)) {
+	if err := p.checkSpace(); err != nil && (!p.mayReplace() || !errors.Is(err, journal.ErrLogFull)) {
 		p.pollFailed(err)
 		return
 	}
@@ -68,9 +68,6 @@ func (p *Pull) startPoll(ctx context.Context) {
 	p.polls.prepared = false
 	wait := p.pollWait()
 	asked := time.Now()
-	if p.polls.since.IsZero() {
-		p.polls.since = asked
-	}
 	registered := ""
 	if p.polls.connected {
 		registered = p.hooks.digest
@@ -81,6 +78,7 @@ func (p *Pull) startPoll(ctx context.Context) {
 		return func() {
 			p.polls.busy = false
 			if ctx.Err() == nil {
+				p.noteAttention(asked, wait)
 				p.checkRegistered(b, registered)
 				p.polled(ctx, b.deliveries, err, time.Since(asked))
 			}

@@ -436,8 +436,10 @@ func TestOnlyWaitingSendersGetAnAnswer(t *testing.T) {
 // The relay fails for a moment while the handler works.
 func TestLostAnswersAreAcknowledgedLater(t *testing.T) {
 	h := newHome(t)
-	h.handler.answer = func(pull.Delivery) (webhook.Response, error) {
-		h.relay.set(func() { h.relay.down = true })
+	h.handler.answer = func(d pull.Delivery) (webhook.Response, error) {
+		if d.ID == "d1" {
+			h.relay.set(func() { h.relay.down = true })
+		}
 		return webhook.Response{Status: 200}, nil
 	}
 	for _, id := range []string{"d1", "d2", "d3"} {

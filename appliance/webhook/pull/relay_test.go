@@ -161,8 +161,11 @@ func (r *relay) ack(w http.ResponseWriter, q *http.Request) {
 		return
 	}
 	for _, id := range body.IDs {
-		r.queue = slices.DeleteFunc(r.queue, func(d delivery) bool { return d.ID == id })
-		r.acked = append(r.acked, id)
+		// After a registration, a delivery can come and be acknowledged again. That has no effect.
+		if i := slices.IndexFunc(r.queue, func(d delivery) bool { return d.ID == id }); i >= 0 {
+			r.queue = slices.Delete(r.queue, i, i+1)
+			r.acked = append(r.acked, id)
+		}
 	}
 	for id, a := range body.Answers {
 		r.answers[id] = a

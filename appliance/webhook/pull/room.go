@@ -76,9 +76,9 @@ type hold struct {
 // maxHold is how long a hold lasts at most. Its delivery may have expired at the relay.
 const maxHold = time.Minute
 
-// leave leaves a delivery at the relay for lack of room.
-func (p *Pull) leave(s *sealed, hook Hook, cause error) arrival {
-	if _, held := p.holds[s.Hook]; !held && hook.Order != "" {
+// leave leaves a delivery at the relay for lack of room. If it is in an order, the later ones of its hook stay there too.
+func (p *Pull) leave(s *sealed, inOrder bool, cause error) arrival {
+	if _, held := p.holds[s.Hook]; !held && inOrder {
 		p.holds[s.Hook] = hold{s.ID, int64(len(s.Sealed)), s.received(), time.Now(), cause}
 	}
 	p.polls.problem = cause.Error()

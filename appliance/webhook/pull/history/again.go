@@ -17,7 +17,7 @@ const maxChanges = 10_000
 // What was withheld as a repeat, skipped, superseded or dropped is handed over only if the selection has its id. Without
 // ids, the filter and the order of a hook apply as they do to a new event.
 func (l *Log) Again(ctx context.Context, s Selection, to string) (numbers []uint64, err error) {
-	return l.changeAll(ctx, s, func(t journal.Target) bool { return len(s.IDs) > 0 || !isWithheld(t) && !t.Extra },
+	return l.changeAll(ctx, s, func(t journal.Target) bool { return len(s.IDs) > 0 || s.Failed || !isWithheld(t) && !t.Extra },
 		func(e *journal.Entry) { again(e, s, to) })
 }
 
@@ -87,7 +87,10 @@ func again(e *journal.Entry, s Selection, to string) {
 			continue
 		}
 		next := t.Again()
-		next.Chosen = byID || waits && t.Chosen
+		next.Chosen = byID || t.Chosen && (waits || t.Extra)
+		if t.State == journal.Accepted && !byID { // if it is withheld now, the log can still say that
+			next.LastTry = t.LastTry
+		}
 		if waits && (s.Failed || t.Tries == 0) && to == "" { // this is only its next try
 			next.Marked = t.Marked
 		}

@@ -6,8 +6,8 @@ import (
 )
 
 // marks say which targets have had a request. Each has the start of the hash of a target, and
-// then 1 if the target accepted the request, waits for it, or got a newer one in its place. They have 0 if the target
-// refused the request, or if it was skipped.
+// then 1 if the target accepted the request, or waits for it, or if it was superseded or dropped. They have 0 if the
+// target refused the request, or if it was skipped.
 type marks []byte
 
 // marksOf returns a copy of the marks in an entry of the ledger, which may be nil.
@@ -38,14 +38,14 @@ func (m marks) any() bool {
 // and the others are left out.
 func (m marks) update(t Target) marks {
 	i := m.index(t.To)
-	if t.State == Repeat || t.State == Dropped || i < 0 && len(m) == maxTargets*markSize {
+	if t.State == Repeat || i < 0 && len(m) == maxTargets*markSize {
 		return m
 	}
 	if i < 0 {
 		i, m = len(m), append(m, mark(t.To)...)
 	}
 	m[i+markSize-1] = 0
-	if t.Known || t.State == Waiting || t.State == Accepted || t.State == Superseded {
+	if t.Known || t.State == Waiting || t.State == Accepted || t.State == Superseded || t.State == Dropped {
 		m[i+markSize-1] = 1
 	}
 	return m

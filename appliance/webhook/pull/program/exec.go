@@ -65,7 +65,7 @@ func (e *Exec) String() string { return e.path }
 //
 // When the time is over, or ctx ends, all processes of the program's group get SIGTERM, and five seconds
 // later SIGKILL. Those that a program leaves behind when it ends in time go on. Time in which the computer sleeps
-// does not count.
+// does not count. If the hook has an order, the processes also end when this one is killed while the program runs.
 //
 // On Windows they end at once. A batch file gets nothing of the request in its environment, since cmd runs what a
 // variable contains.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -254,7 +255,7 @@ func startJob(t *testing.T, path string, log lines) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := e.Deliver(t.Context(), newDelivery(func(*pull.Delivery) {})); err != nil || string(got.Body) != "started\n" {
+	if got, err := e.Deliver(t.Context(), newDelivery(func(d *pull.Delivery) { d.Hook.Order = "latest" })); err != nil || string(got.Body) != "started\n" {
 		t.Fatalf("answered %q, %v", got.Body, err)
 	}
 }
@@ -283,6 +284,33 @@ func TestAJobOutlivesTheProcessThatStartedIt(t *testing.T) {
 	}
 	release()
 	awaitFile(t, done)
+}
+
+// The build ignores SIGTERM, and holds a named pipe open for as long as it lives.
+func TestAProgramWithAnOrderEndsWhenItsStarterIsKilled(t *testing.T) {
+	if path := os.Getenv("TEST_JOB"); path != "" {
+		startJob(t, path, make(lines, 9))
+		return
+	}
+	alive := filepath.Join(t.TempDir(), "alive")
+	if err := syscall.Mkfifo(alive, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	e, _ := newExec(t, "trap '' TERM; cat >/dev/null; (sleep 30; echo deployed) >"+alive, time.Minute)
+	starter := exec.Command(os.Args[0], "-test.run", t.Name())
+	starter.Env = append(os.Environ(), "TEST_JOB="+e.String())
+	if err := starter.Start(); err != nil {
+		t.Fatal(err)
+	}
+	build, err := os.Open(alive)
+	if err := errors.Join(err, starter.Process.Kill()); err != nil {
+		t.Fatal(err)
+	}
+	defer build.Close()
+	_ = starter.Wait() // it was killed
+	if got, err := io.ReadAll(build); err != nil || len(got) > 0 {
+		t.Errorf("the build went on, and printed %q, %v", got, err)
+	}
 }
 
 func TestAScriptThatCannotStartIsUnreachableForItsCause(t *testing.T) {

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"runtime"
 	"sync/atomic"
+	"unsafe"
 
 	"golang.org/x/sys/windows"
 
@@ -42,7 +44,21 @@ func newProcess(ctx context.Context, path string, d pull.Delivery) (*process, er
 	if err != nil {
 		return nil, err
 	}
-	return &process{cmd: cmd, kind: kind, job: job}, nil
+	p := &process{cmd: cmd, kind: kind, job: job}
+	if d.Hook.Order != "" { // the program must not finish an old event after the next pull has run a newer one
+		p.setLimits(windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE)
+	}
+	return p, nil
+}
+
+func (p *process) setLimits(flags uint32) {
+	var limits windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION
+	limits.BasicLimitInformation.LimitFlags = flags
+	var pin runtime.Pinner // the call takes the address as a number
+	pin.Pin(&limits)
+	defer pin.Unpin()
+	// This fails only for a wrong handle.
+	_, _ = windows.SetInformationJobObject(p.job, windows.JobObjectExtendedLimitInformation, uintptr(unsafe.Pointer(&limits)), uint32(unsafe.Sizeof(limits)))
 }
 
 // start lets the program run only when it is in the job, so that none of its processes is outside.
@@ -76,7 +92,10 @@ func (p *process) terminate() error { return p.kill() }
 func (p *process) kill() error { return windows.TerminateJobObject(p.job, 1) }
 
 // close leaves the processes in the job running.
-func (p *process) close() { _ = windows.CloseHandle(p.job) }
+func (p *process) close() {
+	p.setLimits(0)
+	_ = windows.CloseHandle(p.job)
+}
 
 // watch returns where the standard error of the program goes.
 func (p *process) watch(log io.Writer) io.Writer { return io.MultiWriter(&p.policy, log) }

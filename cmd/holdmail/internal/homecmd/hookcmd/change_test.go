@@ -201,3 +201,19 @@ func TestTheOptionsAreShownWithoutPasswords(t *testing.T) {
 		t.Errorf("got %s, and the hook has %s; want %s", got, h.To, want)
 	}
 }
+
+func TestLikelyTyposInAFilterAreFound(t *testing.T) {
+	for options, want := range map[string]string{
+		"on=push if=ref=main,dev if=a=b=c order=latest": "", `if="a=b\, c"`: "", "order=strict": "",
+		"order=latest": "no filter", `on="push release"`: "with commas", "if=ref=refs/heads/*": "only --on has patterns", "if=a==b": "one equals sign",
+		"if=a=1,b=2": "repeat --if", `if="a=b, c"`: "begins with a space", "if=a=1 if=a=2": "names a field again",
+	} {
+		hooks, err := pull.ParseHooks(strings.NewReader("a 1 verify=github " + options))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(doubtsOfFilter(hooks[0]), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", options, got, want)
+		}
+	}
+}

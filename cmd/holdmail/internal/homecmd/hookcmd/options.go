@@ -143,6 +143,46 @@ func warnOfOptions(h pull.Hook) {
 		cli.Warn("%s lets several kinds of event pass, and with --order latest each supersedes the others, as a release does a push, "+
 			"or one branch another; if each kind must run, create a hook for each", filter)
 	}
+	for _, doubt := range doubtsOfFilter(h) {
+		cli.Warn("%s", doubt)
+	}
+}
+
+// withoutEscapes removes the escaped separators from a condition.
+func withoutEscapes(condition string) string {
+	return strings.NewReplacer(`\\`, "_", `\,`, "_", `\=`, "_").Replace(condition)
+}
+
+// doubtsOfFilter returns a text for each part of a filter that is valid, but seldom what the owner means.
+func doubtsOfFilter(h pull.Hook) (doubts []string) {
+	if h.Order == "latest" && len(h.On)+len(h.If) == 0 && slices.Contains([]string{"github", "gitlab", "bitbucket"}, h.Verify) {
+		doubts = append(doubts, "with --order latest and no filter, an event of any type or branch supersedes the others; --on and --if choose the ones that count")
+	}
+	if types := strings.Join(h.On, ","); strings.Contains(types, " ") && h.Verify != "gitlab" {
+		doubts = append(doubts, fmt.Sprintf("--on %q has a type with a space; separate several types with commas", types))
+	}
+	seen := map[string]bool{}
+	for _, condition := range h.If {
+		field, values, _ := strings.Cut(withoutEscapes(condition), "=")
+		doubt := ""
+		switch {
+		case seen[field]:
+			doubt = "names a field again, and all --if must hold; to allow one of several values, write them with commas"
+		case strings.HasSuffix(values, "*") || strings.Contains(values, "*,"):
+			doubt = "wants a * in the value: only --on has patterns"
+		case strings.HasPrefix(values, "="):
+			doubt = "wants a value that begins with =; write one equals sign"
+		case strings.Contains(values[strings.Index(values+",", ","):], "="):
+			doubt = "has values of one field only; for another field, repeat --if"
+		case strings.HasPrefix(values, " ") || strings.Contains(values, ", "):
+			doubt = `wants a value that begins with a space; write a comma within a value as \,`
+		}
+		seen[field] = true
+		if doubt != "" {
+			doubts = append(doubts, fmt.Sprintf("--if %q %s", condition, doubt))
+		}
+	}
+	return doubts
 }
 
 // wideFilter returns the flag of a filter that has several values, or "".
@@ -150,9 +190,8 @@ func wideFilter(h pull.Hook) string {
 	if types := strings.Join(h.On, ","); strings.ContainsAny(types, ",*") {
 		return "--on " + types
 	}
-	unescaped := strings.NewReplacer(`\\`, "", `\,`, "", `\=`, "")
 	for _, condition := range h.If {
-		if _, values, _ := strings.Cut(unescaped.Replace(condition), "="); strings.Contains(values, ",") {
+		if _, values, _ := strings.Cut(withoutEscapes(condition), "="); strings.Contains(values, ",") {
 			return "--if " + condition
 		}
 	}

@@ -364,5 +364,9 @@ func (t *trial) verdict() error {
 }
 
 func (t *trial) howToDrop() string {
-	return fmt.Sprintf("it waits, and pull goes on trying it until you run %s hook drop %d", cli.ProgramName(), t.event.Number)
+	text := fmt.Sprintf("it waits, and pull goes on trying it until you run %s hook drop %d", cli.ProgramName(), t.event.Number)
+	if t.hook.Order == "strict" {
+		text += "; with order=strict, later events wait behind it"
+	}
+	return text
 }

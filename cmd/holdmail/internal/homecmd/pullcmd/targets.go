@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 )
 
@@ -61,6 +62,7 @@ func hasFolder(path string) bool {
 type targets struct {
 	usual    string // for hooks that do not name one; may be empty
 	timeout  time.Duration
+	forOther bool // means that root replays for the user of a stopped service
 	settings settings.Settings
 
 	mu       sync.Mutex              // guards handlers
@@ -73,8 +75,8 @@ func (c Pull) newTargets() (*targets, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &targets{usual: usual, timeout: time.Duration(c.Timeout), settings: c.Settings, handlers: map[string]pull.Handler{}}
-	if usual != "" {
+	t := &targets{usual: usual, timeout: time.Duration(c.Timeout), settings: c.Settings, forOther: c.IsForAnotherUser(), handlers: map[string]pull.Handler{}}
+	if _, isCommand := target.Command(usual); usual != "" && !(isCommand && t.forOther) {
 		if _, err := t.handler(""); err != nil {
 			return nil, c.WrongSetting("--to", "HOLDMAIL_PULL_TO", c.To, err)
 		}
@@ -96,6 +98,9 @@ func (t *targets) handler(to string) (pull.Handler, error) {
 	to = cmp.Or(to, t.usual)
 	if to == "" {
 		return nil, fmt.Errorf("the hook has no to= in its line, and %w", t.settings.ErrUnset("HOLDMAIL_PULL_TO"))
+	}
+	if _, isCommand := target.Command(to); isCommand && t.forOther {
+		return nil, fmt.Errorf("root does not run the programs of another user; the service does, after %s", service.RestartCommand())
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
