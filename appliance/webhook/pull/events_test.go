@@ -43,7 +43,7 @@ func TestOnlyASenderThatCameDuringThePollWaits(t *testing.T) {
 		} {
 			asked, waited := time.Now(), poll.waited.Milliseconds()
 			time.Sleep(poll.took)
-			p.noteAttention(asked, pollWait)
+			p.noteAttention(asked, pollWait, 1)
 			if got := p.isUrgent(&sealed{Live: true, WaitedMs: &waited}); got != poll.urgent {
 				t.Errorf("%+v: urgent is %v", poll, got)
 			}

@@ -260,10 +260,10 @@ func (p *Pull) isUrgent(s *sealed) bool {
 }
 
 // noteAttention notes since when a sender may be waiting, after a poll that could take as long as wait. If it took longer,
-// the computer has slept.
-func (p *Pull) noteAttention(asked time.Time, wait time.Duration) {
+// the computer has slept. A full batch is a backlog, however recent it is.
+func (p *Pull) noteAttention(asked time.Time, wait time.Duration, deliveries int) {
 	switch between := asked.Add(-time.Second); { // a sender also waits between two polls
-	case time.Since(asked) > wait+maxTick:
+	case time.Since(asked) > wait+maxTick, deliveries == maxBatch:
 		p.polls.since = time.Time{}
 	case p.polls.since.IsZero():
 		p.polls.since = asked

@@ -194,8 +194,8 @@ func TestABacklogStartsOneRun(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			h := newSite(t, "on=push if=ref=main order=latest")
 			h.limits.LogBytes = tt.logBytes
-			waited := (8 * time.Second).Milliseconds()
-			for _, id := range numbered(50) {
+			for i, id := range numbered(50) {
+				waited := int64(i/48) * 8000 // the first three polls are full, which says enough
 				d := h.seal(id, h.now, gitHubEvent(id, "push", "main"))
 				d.Live, d.WaitedMs = tt.live, &waited
 				h.relay.add(d)

@@ -32,7 +32,7 @@ type polls struct {
 	drained   bool      // the last poll found no deliveries
 	problem   string    // why deliveries of the last poll stay at the relay
 	expired   time.Time // when readings was last renewed, and the journal expired
-	since     time.Time // see noteAttention; zero after a failure or a sleep
+	since     time.Time // see noteAttention; zero if no sender waits
 	readings  readings
 	forgotten time.Time // by the journal, as of the last poll
 
@@ -78,7 +78,7 @@ func (p *Pull) startPoll(ctx context.Context) {
 		return func() {
 			p.polls.busy = false
 			if ctx.Err() == nil {
-				p.noteAttention(asked, wait)
+				p.noteAttention(asked, wait, len(b.deliveries))
 				p.checkRegistered(b, registered)
 				p.polled(ctx, b.deliveries, err, time.Since(asked))
 			}
