@@ -34,7 +34,7 @@ func TestOnlyASenderThatCameDuringThePollWaits(t *testing.T) {
 			took, waited time.Duration
 			urgent       bool
 		}{
-			{0, 500 * time.Millisecond, false}, // it came before the start
+			{time.Second, 500 * time.Millisecond, false}, // it came before the start
 			{20 * time.Second, 0, true},
 			{0, 500 * time.Millisecond, true}, // between two polls
 			{0, 5 * time.Second, false},

@@ -256,12 +256,13 @@ func (p *Pull) gather(hookHash string) {
 // Redis call each recent delivery live, but a sender waits only if this computer was polling when it came.
 func (p *Pull) isUrgent(s *sealed) bool {
 	waited, _ := s.waited()
-	return s.Live && !p.polls.since.IsZero() && waited <= time.Since(p.polls.since)
+	return s.Live && !p.polls.since.IsZero() && waited <= p.polls.asked.Sub(p.polls.since)
 }
 
 // noteAttention notes since when a sender may be waiting, after a poll that could take as long as wait. If it took longer,
 // the computer has slept. A full batch is a backlog, however recent it is.
 func (p *Pull) noteAttention(asked time.Time, wait time.Duration, deliveries int) {
+	p.polls.asked = asked
 	switch between := asked.Add(-time.Second); { // a sender also waits between two polls
 	case time.Since(asked) > wait+maxTick, deliveries == maxBatch:
 		p.polls.since = time.Time{}

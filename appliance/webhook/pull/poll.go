@@ -32,6 +32,7 @@ type polls struct {
 	drained   bool      // the last poll found no deliveries
 	problem   string    // why deliveries of the last poll stay at the relay
 	expired   time.Time // when readings was last renewed, and the journal expired
+	asked     time.Time // is when the last poll began
 	since     time.Time // see noteAttention; zero if no sender waits
 	readings  readings
 	forgotten time.Time // by the journal, as of the last poll
