@@ -3,6 +3,7 @@ package e2e
 import (
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -22,7 +23,8 @@ func (h *homeComputer) wantDoctor(t testing.TB, words ...string) {
 
 func TestHookTestShowsWhatBecameOfItsEvent(t *testing.T) {
 	t.Parallel()
-	h := newHomeComputer(t)
+	h := pairedHome(t, nil)
+	h.command = func() *exec.Cmd { return h.holdmail(tested, "pull", "--relay", h.relay.URL) }
 	script, secret, body := filepath.Join(h.Dir, "deploy"), filepath.Join(h.Dir, "secret"), filepath.Join(h.Dir, "body")
 	for path, text := range map[string]string{script: "#!/bin/sh\ngrep -q good || { echo no room >&2; exit 2; }\n", secret: "s3cret", body: "good"} {
 		if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
