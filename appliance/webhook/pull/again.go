@@ -53,6 +53,7 @@ func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<-
 	}
 	for _, j := range jobs {
 		change(&j.entry)
+		j.excluded = false
 		if hook, served := p.hooks.served[j.entry.HookHash]; served {
 			j.retarget(hook.targets())
 		}
@@ -60,6 +61,9 @@ func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<-
 			p.addJob(j)
 		}
 		p.save(j, func() {})
+	}
+	for _, j := range p.includeEarlier() {
+		p.replan(j)
 	}
 	for _, j := range jobs { // now that all wait, the newest of them counts the others
 		if !j.entry.Waits() {
@@ -69,7 +73,12 @@ func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<-
 		p.findNewest(j)
 		p.attendTo(j)
 	}
-	p.unsaved.then = append(p.unsaved.then, func() { saved <- nil })
+	p.unsaved.then = append(p.unsaved.then, func() {
+		if !p.status.Updated.IsZero() { // otherwise the first call to the relay reports what waits
+			p.updateStatus(func(*Status) {})
+		}
+		saved <- nil
+	})
 }
 
 // attendTo does what the owner expects after a change of a job. Its targets are tried at once, and a dropped job is no

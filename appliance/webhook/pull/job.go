@@ -22,6 +22,7 @@ type job struct {
 	at       map[string]*attempt
 	verdict  verdict
 	urgent   bool          // see Pull.isUrgent
+	excluded bool          // by Pull.Only: it is neither handed over nor changed
 	fetched  bool          // in this run
 	waited   time.Duration // at the relay, if it was fetched and the relay says so
 }
@@ -93,11 +94,42 @@ func (j *job) answers(to string) bool { return j.live && j.entry.Targets[0].To =
 
 // load takes in what waits in the journal.
 func (p *Pull) load() error {
+	only := slices.Sorted(slices.Values(p.Only))
 	for e, err := range p.Journal.Waiting() {
 		if err != nil {
 			return err
 		}
-		p.addJob(&job{entry: e})
+		_, isNamed := slices.BinarySearch(only, e.Number)
+		p.addJob(&job{entry: e, excluded: p.Only != nil && !isNamed})
 	}
 	return nil
+}
+
+// includeEarlier includes the excluded jobs that the order "strict" puts before an included one, and returns them.
+func (p *Pull) includeEarlier() (included []*job) {
+	if p.Only == nil {
+		return nil
+	}
+	type line struct{ hookHash, path string }
+	last := map[line]uint64{}
+	for _, j := range p.jobs {
+		if l := (line{j.entry.HookHash, j.lanePath}); !j.excluded && p.waitsInStrictOrder(j) {
+			last[l] = max(last[l], j.entry.Number)
+		}
+	}
+	for _, j := range p.jobs {
+		if j.excluded && j.entry.Number < last[line{j.entry.HookHash, j.lanePath}] && p.waitsInStrictOrder(j) {
+			j.excluded = false
+			included = append(included, j)
+		}
+	}
+	return included
+}
+
+// waitsInStrictOrder reports whether a job waits for a target of its hook, and that hook has the order "strict".
+func (p *Pull) waitsInStrictOrder(j *job) bool {
+	hook := p.hooks.served[j.entry.HookHash]
+	return hook.Order == strict && slices.ContainsFunc(j.entry.Targets, func(t journal.Target) bool {
+		return t.State == journal.Waiting && (!t.Extra || slices.Contains(hook.targets(), t.To))
+	})
 }

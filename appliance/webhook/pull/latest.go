@@ -69,7 +69,7 @@ func (p *Pull) readSequences() {
 			p.fail(err)
 			return
 		}
-		if h := unread[e.HookHash]; h != nil && p.jobs[e.ID] == nil {
+		if h := unread[e.HookHash]; h != nil && (p.jobs[e.ID] == nil || p.jobs[e.ID].excluded) {
 			p.addSettled(h.sequence(lanePathOf(e)), &job{entry: e})
 		}
 	}
@@ -112,7 +112,7 @@ func (p *Pull) current(j *job) *job {
 	if err != nil {
 		return nil
 	}
-	return &job{entry: e}
+	return &job{entry: e, excluded: p.Only != nil}
 }
 
 // keepLatest adds a job to its sequence, and supersedes what is outdated then. That may be the job itself.
@@ -145,7 +145,7 @@ func (p *Pull) findNewest(changed *job) {
 	delete(p.latest, hash)
 	p.readSequences()
 	for _, j := range slices.SortedFunc(maps.Values(p.jobs), compareArrival) {
-		if j.entry.HookHash == hash {
+		if j.entry.HookHash == hash && !j.excluded {
 			p.applyRules(j)
 		}
 	}
@@ -174,7 +174,7 @@ func (p *Pull) supersede(s *sequence) {
 	}
 	s.open = slices.DeleteFunc(s.open, func(j *job) bool {
 		j = p.current(j)
-		if j != nil && j.isOpen() && compareArrival(j, s.newest) < 0 {
+		if j != nil && !j.excluded && j.isOpen() && compareArrival(j, s.newest) < 0 {
 			p.supersedeJob(j, s.newest)
 		}
 		return j == nil || !j.isOpen()

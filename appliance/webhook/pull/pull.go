@@ -36,6 +36,10 @@ type Pull struct {
 	// Once ends Run when the queue at the relay is empty and each delivery here was tried, or waits behind one that has
 	// failed because its hook has the order "strict".
 	Once bool
+	// Only, if it is not nil, limits a Run without a Relay to the deliveries with these numbers, those that Again names, and
+	// those that the order "strict" puts before them. All others stay as they are. TryFor then applies only to a first try,
+	// because another run, with its own TryFor, has made the earlier ones.
+	Only []uint64
 	// Serial hands over one delivery at a time, whatever its hook, and the oldest first.
 	Serial bool
 	// Retries reports whether an answer with this status leads to another try. New sets the rule

@@ -26,12 +26,12 @@ func (p *Pull) hookOf(e *journal.Entry) Hook {
 // retarget gives each delivery that waits the present targets, filter and order of its hook, after the start and
 // when the hooks have changed.
 func (p *Pull) retarget() {
+	p.includeEarlier()
 	p.readSequences()
 	for _, j := range slices.SortedFunc(maps.Values(p.jobs), func(a, b *job) int { return a.order - b.order }) {
-		if hook, served := p.hooks.served[j.entry.HookHash]; served && j.retarget(hook.targets()) {
-			p.save(j, func() { p.tell(j) })
+		if !j.excluded {
+			p.replan(j)
 		}
-		p.plan(j)
 	}
 	for _, l := range p.lanes {
 		l.order = p.orderOf(l.laneKey)
@@ -40,6 +40,14 @@ func (p *Pull) retarget() {
 			p.setTrouble(l, "")
 		}
 	}
+}
+
+// replan gives a job the present targets of its hook, and plans it.
+func (p *Pull) replan(j *job) {
+	if hook, served := p.hooks.served[j.entry.HookHash]; served && j.retarget(hook.targets()) {
+		p.save(j, func() { p.tell(j) })
+	}
+	p.plan(j)
 }
 
 // plan puts a job into the lanes of its targets. If its hook was removed, it waits for a while, in

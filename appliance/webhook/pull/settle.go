@@ -102,7 +102,7 @@ func (p *Pull) postpone(l *lane, j *job, t *journal.Target, answer webhook.Respo
 		t.Failing += now - a.failed
 	}
 	a.failed = now
-	if t.Failing >= p.TryFor {
+	if t.Failing >= p.TryFor && (p.Only == nil || t.Tries == 1) {
 		t.State = journal.SetAside
 		return
 	}
