@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -37,6 +38,8 @@ type Pull struct {
 	AlertURL  string          `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. It is a secret."`
 	Once      bool            `help:"Exit when the relay has no more deliveries, and each was handed over or tried."`
 	Offline   bool            `hidden:"" help:"Only hand over what waits on this computer."`
+
+	only []uint64 // is as in pull.Pull
 }
 
 func (c Pull) Validate() error {
@@ -60,6 +63,12 @@ func (c Pull) Validate() error {
 	return nil
 }
 
+// Replay is Run for the deliveries with these numbers. c must have Once and Offline.
+func (c Pull) Replay(ctx context.Context, numbers []uint64) error {
+	c.only = numbers
+	return c.Run(ctx)
+}
+
 // Run passes on deliveries until ctx ends.
 func (c Pull) Run(ctx context.Context) error {
 	log := cli.NewLog(config.Config{LogFormat: "auto"}, os.Stderr, os.Getenv("JOURNAL_STREAM"))
@@ -76,6 +85,9 @@ func (c Pull) Run(ctx context.Context) error {
 		return err
 	}
 	j, err := c.awaitJournal(ctx, computer, log)
+	if errors.Is(err, errStopped) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -84,7 +96,7 @@ func (c Pull) Run(ctx context.Context) error {
 	}
 	p := pull.New(computer.Relay, computer.Key, nil, j, log)
 	p.Targets = targets.handler
-	p.Once, p.TryFor = c.Once, time.Duration(c.TryFor)
+	p.Once, p.Only, p.TryFor = c.Once, c.only, time.Duration(c.TryFor)
 	if c.Offline {
 		p.Relay = nil
 	}
@@ -99,9 +111,7 @@ func (c Pull) Run(ctx context.Context) error {
 	finishAlerts := c.alert(ctx, computer, targets.usual, report, log)
 	if !c.Once {
 		log.Info("pulling deliveries", "relay", c.Relay, "key", computer.Key.Setup().KeyID(), "to", targets.String())
-		if err := service.NotifyReady(); err != nil {
-			log.Warn("the service manager cannot be notified", "cause", err)
-		}
+		notifyReady(log)
 	}
 	err = p.Run(ctx)
 	stop()
@@ -109,29 +119,63 @@ func (c Pull) Run(ctx context.Context) error {
 	return cmp.Or(err, j.Close())
 }
 
-// awaitJournal opens the journal. A pull that is to stay waits for one that ends by itself, such as that of a replay.
+func notifyReady(log *slog.Logger) {
+	if err := service.NotifyReady(); err != nil {
+		log.Warn("the service manager cannot be notified", "cause", err)
+	}
+}
+
+// errStopped means that pull was told to stop while it waited for the journal.
+var errStopped = errors.New("stopped")
+
+// awaitJournal opens the journal. If another pull has it, it may wait for the end of that.
 func (c Pull) awaitJournal(ctx context.Context, computer home.Computer, log *slog.Logger) (*journal.Journal, error) {
-	for isFirst := true; ; isFirst = false {
+	for isFirst, waited := true, ""; ; isFirst = false {
 		j, err := c.openJournal(computer) // waits a second
-		if c.Once || !errors.Is(err, journal.ErrInUse) || ctx.Err() != nil {
+		if !errors.Is(err, journal.ErrInUse) {
 			return j, err
 		}
-		if last, _ := home.ReadStatus(filepath.Join(computer.State, settings.StatusName)); last == nil || !last.Started.IsZero() {
+		other := c.worthWaitingFor(computer.State)
+		switch {
+		case other == "" && waited == "": // a replay changes the status before it closes the journal
 			return nil, err
+		case ctx.Err() != nil:
+			return nil, errStopped
+		case isFirst:
+			log.Info("waiting for the end of " + other)
+			if !c.Once { // the wait may be longer than the service manager allows for a start
+				_ = service.NotifyStatus("waiting for the end of " + other) // notifyReady logs the same error
+				notifyReady(log)
+			}
 		}
-		if isFirst {
-			log.Info("waiting for the end of a replay, or of holdmail pull --once")
-		}
+		waited = other
 	}
+}
+
+// worthWaitingFor names the pull that has the journal if this one is to wait for its end, and returns "" otherwise. One
+// holdmail pull --once does not wait for another, so that the runs of a timer cannot pile up.
+func (c Pull) worthWaitingFor(state string) string {
+	if c.Once && c.Offline && c.only == nil {
+		return ""
+	}
+	if IsReplaying(state) {
+		return "a replay"
+	}
+	if last, _ := home.ReadStatus(filepath.Join(state, settings.StatusName)); !c.Once && last != nil && last.Started.IsZero() {
+		return "a replay, or of holdmail pull --once"
+	}
+	return ""
 }
 
 func (c Pull) openJournal(computer home.Computer) (*journal.Journal, error) {
 	if err := durable.MakeFolder(computer.State); err != nil {
 		return nil, err
 	}
-	return journal.Open(filepath.Join(computer.State, settings.JournalName), computer.Key, journal.Limits{
-		LedgerBytes: int64(c.LedgerMax), LogBytes: int64(c.LogMax), LogAge: time.Duration(c.LogDays), MaxAge: time.Duration(c.MaxAge),
-	})
+	limits := journal.Limits{LedgerBytes: int64(c.LedgerMax), LogBytes: int64(c.LogMax), LogAge: time.Duration(c.LogDays), MaxAge: time.Duration(c.MaxAge)}
+	if c.Offline { // it adds no delivery, and the pull that has filled the journal may have had other flags
+		limits.LedgerBytes, limits.LogBytes, limits.LogAge = math.MaxInt64, math.MaxInt64, math.MaxInt64
+	}
+	return journal.Open(filepath.Join(computer.State, settings.JournalName), computer.Key, limits)
 }
 
 // CheckStart takes the first steps of Run, without a connection.

@@ -1,10 +1,12 @@
 package pullcmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"log/slog"
 	"os"
@@ -27,15 +29,38 @@ import (
 // reportInterval is the least time between two reports, unless there is new trouble.
 const reportInterval = time.Second
 
+// statusFile is the content of the file with the status.
+type statusFile struct {
+	doctor.PullStatus
+	// Replay marks a pull that fetches nothing and ends by itself, until it ends. No release up to e30bfcc2 writes it.
+	Replay bool `json:"replay,omitempty"`
+}
+
+// IsReplaying reports whether the last status in a state folder is from a replay that does the work of a stopped pull, and
+// has not ended. The replay may have been killed.
+func IsReplaying(state string) bool {
+	f, err := durable.OpenFile(filepath.Join(state, settings.StatusName), os.O_RDONLY, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var s statusFile
+	b, err := io.ReadAll(f)
+	return err == nil && json.Unmarshal(b, &s) == nil && s.Replay
+}
+
 // statusReport passes the status of a pull to the service manager, and writes it to a file for
 // doctor.
 type statusReport struct {
 	path    string
 	journal *journal.Journal
 	log     *slog.Logger
+	// ledgerMax, unless it is 0, takes the place of the journal's limit, which an offline pull does not have.
+	ledgerMax int64
 
 	mu       sync.Mutex        // guards the rest
 	latest   doctor.PullStatus // not reported yet while later is set
+	isReplay bool
 	later    *time.Timer
 	reported time.Time
 	last     string // result of a delivery
@@ -47,6 +72,7 @@ func (r *statusReport) update(s pull.Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	urgent := s.Trouble != r.latest.Trouble || s.Handler != r.latest.Handler
+	s.LedgerMax = cmp.Or(r.ledgerMax, s.LedgerMax)
 	r.latest.Status = s
 	r.reportSoon(urgent)
 }
@@ -125,6 +151,16 @@ func (r *statusReport) finish() {
 	}
 }
 
+// endReplay reports that a replay has ended, so that the next pull is not taken for one before its first report.
+func (r *statusReport) endReplay() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.isReplay {
+		r.isReplay = false
+		r.report()
+	}
+}
+
 // report needs the lock.
 func (r *statusReport) report() {
 	if r.later != nil {
@@ -152,7 +188,7 @@ func (r *statusReport) report() {
 // write replaces the file without a sync, unlike durable.ReplaceFile: it is written often, and
 // it need not survive a crash.
 func (r *statusReport) write() error {
-	b, err := json.Marshal(r.latest)
+	b, err := json.Marshal(statusFile{r.latest, r.isReplay})
 	if err != nil {
 		return err
 	}
@@ -224,6 +260,7 @@ func (c Pull) show(ctx context.Context, p *pull.Pull, computer home.Computer, re
 	return func() {
 		cancel()
 		g.Wait()
+		report.endReplay()
 		report.finish()
 		select {
 		case <-printed:
@@ -268,6 +305,7 @@ func (c Pull) report(computer home.Computer, p *pull.Pull, log *slog.Logger) *st
 		r.latest.Started = time.Now()
 	}
 	if c.Offline { // a pull that starts meanwhile must see that this one will end
+		r.isReplay, r.ledgerMax = c.Once, cmp.Or(p.Previous.LedgerMax, int64(c.LedgerMax))
 		r.update(p.Previous)
 	}
 	return r

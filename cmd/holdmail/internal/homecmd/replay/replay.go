@@ -8,7 +8,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -26,7 +29,7 @@ import (
 const resultTimeout = 10 * time.Second
 
 // Run hands the selected deliveries over again, to their own programs or to the target to. It returns them with their
-// new results, the oldest first. If pull does not run, it does the work of pull itself.
+// new results, the oldest first. If pull does not run, it does the work of pull for them, and for no others.
 func Run(ctx context.Context, f deliverylog.Flags, selection history.Selection, to string) ([]journal.Entry, error) {
 	var numbers []uint64
 	pullRuns := false
@@ -41,16 +44,33 @@ func Run(ctx context.Context, f deliverylog.Flags, selection history.Selection, 
 	if pullRuns {
 		return await(ctx, f, numbers, to, resultTimeout)
 	}
-	// The results show which programs cannot be reached. If pull has started meanwhile, it takes over.
-	if err := handOver(ctx, f); err != nil && !errors.Is(err, pull.ErrUnreachable) && !errors.Is(err, journal.ErrInUse) {
+	switch err := handOver(ctx, f, numbers); {
+	case errors.Is(err, journal.ErrInUse): // pull has started meanwhile, and takes over
+		return await(ctx, f, numbers, to, resultTimeout)
+	case err != nil && !errors.Is(err, pull.ErrUnreachable): // the results show which programs cannot be reached
 		return nil, err
 	}
 	return await(ctx, f, numbers, to, 0)
 }
 
-// handOver delivers what waits in the journal. It parses a command line for pull, so that the defaults, the environment
+// UntilHangup returns a context that also ends when the terminal is closed, except under nohup. Until stop is called, neither
+// that nor a closed pipe kills the process, which would lose the result of a program.
+func UntilHangup(ctx context.Context) (_ context.Context, stop func()) {
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	cancel := func() {}
+	if !signal.Ignored(syscall.SIGHUP) {
+		ctx, cancel = signal.NotifyContext(ctx, syscall.SIGHUP)
+	}
+	return ctx, func() {
+		cancel()
+		signal.Stop(brokenPipe)
+	}
+}
+
+// handOver hands over deliveries that wait. It parses a command line for pull, so that the defaults, the environment
 // and pull.env apply as they do for pull itself.
-func handOver(ctx context.Context, f deliverylog.Flags) error {
+func handOver(ctx context.Context, f deliverylog.Flags, numbers []uint64) error {
 	c := pullcmd.Pull{Flags: home.Flags{Settings: f.Settings}}
 	parser, err := kong.New(&c, cli.Spellings())
 	if err != nil {
@@ -59,7 +79,12 @@ func handOver(ctx context.Context, f deliverylog.Flags) error {
 	if _, err := parser.Parse([]string{"--once", "--offline", "--key", f.Key, "--state", f.State}); err != nil {
 		return err
 	}
-	return c.Run(ctx)
+	ctx, stop := UntilHangup(ctx)
+	defer stop()
+	defer context.AfterFunc(ctx, func() {
+		cli.Tell("stopping: the program of the replay has ten seconds to finish, so that its result is saved")
+	})()
+	return c.Replay(ctx, numbers)
 }
 
 // await returns the deliveries once each has a result, or once timeout has passed since the last one.
