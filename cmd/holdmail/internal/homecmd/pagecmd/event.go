@@ -68,6 +68,8 @@ type event struct {
 	Signature  string      `json:"signature,omitempty"`
 	Headers    [][2]string `json:"headers"`
 	Results    []result    `json:"results"`
+	Obstacle   string      `json:"obstacle,omitempty"` // says why it waits, if no try will
+	IsReplayed bool        `json:"isReplayed"`         // is true from a replay until its first result
 }
 
 // result is what became of an event at one target.
@@ -88,16 +90,19 @@ var colour = lazy.Regexp(`\x1b\[[\d;]*[mK]`)
 
 func (s *server) event(e journal.Entry, r webhook.Request, m mask) event {
 	r = withShortHead(r)
-	m = m.withCredentials(r, e.Targets)
+	m = m.withCredentials(r, s.targetsOf(e))
 	shown := event{
 		row: s.row(e, m), Version: versionOf(e), DeliveryID: m.show(e.ID), URL: m.show(r.URL), Bytes: len(r.Body),
-		Signature: signatureOf(e), Headers: [][2]string{}, Results: []result{},
+		Signature: signatureOf(e), Headers: [][2]string{}, Results: []result{}, Obstacle: m.show(s.withoutHook(e)),
 	}
 	for _, h := range r.Headers {
 		shown.Headers = append(shown.Headers, [2]string{m.show(h[0]), m.showHeader(h[0], h[1])})
 	}
 	for _, t := range e.Targets {
 		shown.Results = append(shown.Results, resultOf(t, m))
+		if t.State == journal.Waiting && (t.Chosen || t.Marked) && t.Tries == 0 && t.Error == "" && shown.Obstacle == "" {
+			shown.IsReplayed = true
+		}
 	}
 	return shown
 }

@@ -192,14 +192,20 @@ func inBackground(t testing.TB, run func(context.Context)) (stop func()) {
 	return stop
 }
 
+// pull returns holdmail pull with some flags.
+func (c *computer) pull(flags ...string) (command pullcmd.Pull) {
+	c.Helper()
+	parser, err := kong.New(&command, cli.Spellings())
+	check(c, err)
+	_, err = parser.Parse(append(flags, "--key", c.flags.Key, "--state", c.flags.State))
+	check(c, err)
+	return command
+}
+
 // startPull runs holdmail pull.
 func (c *computer) startPull() (stop func()) {
 	c.Helper()
-	var command pullcmd.Pull
-	parser, err := kong.New(&command, cli.Spellings())
-	check(c, err)
-	_, err = parser.Parse([]string{"--key", c.flags.Key, "--state", c.flags.State})
-	check(c, err)
+	command := c.pull()
 	stop = inBackground(c, func(ctx context.Context) {
 		if err := command.Run(ctx); err != nil {
 			c.Errorf("pull: %v", err)

@@ -1,12 +1,13 @@
 package pagecmd
 
 import (
-	"cmp"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/hex"
 	"net/url"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook"
@@ -20,15 +21,21 @@ const (
 	masked = "••••••"
 	// minSecret is the length from which a secret is masked wherever it appears. A shorter one is often an ordinary word.
 	minSecret = 8
+	// maxCookies is how many cookies of a header are masked one by one.
+	maxCookies = 50
+	// minStartInBody is the length from which the start of a secret is masked in a body. The start of an id that a person
+	// has chosen may be a word, and a body is what the owner has come to read.
+	minStartInBody = 16
 )
 
 var (
 	// credentialName matches the names of the headers and URL parameters that have a credential. Signatures are among
 	// them: some senders put a fixed secret there, and a real one lets its reader send the event again.
 	credentialName = lazy.Regexp(`(?i)authoriz|authentic|token|secret|passw|passphrase|cookie|credential|session|signature|hmac|jwt|assertion|` +
-		`(api|access|private|app|client|license|subscription)key|(^|[^a-z])(auth|key|pass|pwd|sig|sign|hash|code)([^a-z]|$)`)
+		`auth([^o]|$)|bearer|pwd|(api|access|private|app|client|license|subscription)key|` +
+		`(key|(access|pass|pin|security|verification|verify|hook)code|(^|[^a-z])(pass|sig|sign|hash|code|otp))([^a-z]|$)`)
 	// eventName matches the names that only look like these: they have the id or the type of an event, or a time.
-	eventName = lazy.Regexp(`(?i)idempotency|^x-event-key$|timestamp$`)
+	eventName = lazy.Regexp(`(?i)idempotency|event.?key$|timestamp$`)
 	// scheme matches the start of a credential that only says what kind it is.
 	scheme = lazy.Regexp(`^(?i:(basic|bearer|digest|token) +|sha(1|256|512)=)`)
 
@@ -43,9 +50,10 @@ func isCredential(name string) bool {
 
 // mask hides secrets in the texts of the page, which people show to others.
 type mask struct {
-	secrets  []string
-	replacer *strings.Replacer
-	hashes   map[string]bool // of the ids of hooks, which find an id in a URL even if it is short or its hook is removed
+	secrets []string
+	byStart map[string][]string // has the secrets by their first minSecret bytes
+	isFirst *[256]bool          // marks their first bytes
+	hashes  map[string]bool     // of the ids of hooks, which find an id in a URL even if it is short or its hook is removed
 }
 
 // maskFor returns the mask for the ids and the signing secrets of hooks, and for the ids of the hooks of entries.
@@ -71,12 +79,11 @@ func hashOf(id string) string {
 // with returns a mask that hides more secrets.
 func (m mask) with(secrets ...string) mask {
 	m.secrets = slices.DeleteFunc(slices.Concat(m.secrets, secrets), func(s string) bool { return len(s) < minSecret })
-	slices.SortFunc(m.secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) }) // one may be the start of another
-	var pairs []string
+	m.byStart, m.isFirst = map[string][]string{}, new([256]bool)
 	for _, s := range m.secrets {
-		pairs = append(pairs, s, masked)
+		m.byStart[s[:minSecret]] = append(m.byStart[s[:minSecret]], s)
+		m.isFirst[s[0]] = true
 	}
-	m.replacer = strings.NewReplacer(pairs...)
 	return m
 }
 
@@ -94,25 +101,42 @@ func (m mask) withIDOf(r webhook.Request) mask {
 
 // withCredentials returns a mask that also hides the credentials of a request and of its targets, which a program may
 // repeat in its answer. It is not for the body, where a sender could hide any text by putting it into a header.
-func (m mask) withCredentials(r webhook.Request, targets []journal.Target) mask {
+func (m mask) withCredentials(r webhook.Request, targets []string) mask {
 	var secrets []string
 	for _, h := range r.Headers {
 		if isCredential(h[0]) {
-			secrets = append(secrets, h[1][len(scheme().FindString(h[1])):])
+			secrets = append(secrets, formsOf(h[0], h[1])...)
 		}
 	}
 	secrets = append(secrets, credentialsIn(r.URL)...)
-	for _, t := range targets {
-		secrets = append(secrets, credentialsIn(t.To)...)
+	for _, to := range targets {
+		secrets = append(secrets, credentialsIn(to)...)
 	}
 	return m.with(secrets...)
 }
 
-// credentialsIn returns the password of a URL and the credentials in its query, as they are written and decoded.
+// formsOf returns the credential in a header, and what a program reads from it: the password of Basic, or each cookie.
+func formsOf(name, value string) []string {
+	kind := scheme().FindString(value)
+	forms := []string{value[len(kind):]}
+	if decoded, err := base64.StdEncoding.DecodeString(forms[0]); err == nil && strings.EqualFold(strings.TrimSpace(kind), "basic") {
+		_, password, _ := strings.Cut(string(decoded), ":")
+		forms = append(forms, password)
+	}
+	if strings.EqualFold(name, "Cookie") {
+		for _, cookie := range strings.SplitN(value, ";", maxCookies) {
+			_, content, _ := strings.Cut(cookie, "=")
+			forms = append(forms, content)
+		}
+	}
+	return forms
+}
+
+// credentialsIn returns the password of a URL and the credentials in its query, as they are written, decoded and sent.
 func credentialsIn(address string) (secrets []string) {
-	if u, err := url.Parse(address); err == nil {
+	if u, err := url.Parse(address); err == nil && u.User != nil {
 		password, _ := u.User.Password()
-		secrets = append(secrets, password)
+		secrets = append(secrets, password, base64.StdEncoding.EncodeToString([]byte(u.User.Username()+":"+password)))
 	}
 	for _, found := range urlParameter().FindAllStringSubmatch(address, -1) {
 		if isCredential(found[2]) {
@@ -122,8 +146,12 @@ func credentialsIn(address string) (secrets []string) {
 	return secrets
 }
 
-// hide returns text without the secrets.
-func (m mask) hide(text string) string {
+// hide returns a text of a body without the secrets.
+func (m mask) hide(text string) string { return m.hideFrom(minStartInBody, text) }
+
+// hideFrom returns text without the secrets, and without their starts of at least minStart bytes. Whoever quotes a secret
+// may have cut it.
+func (m mask) hideFrom(minStart int, text string) string {
 	if strings.Contains(text, "/hooks/") {
 		text = hookPath().ReplaceAllStringFunc(text, func(path string) string {
 			if m.hashes[hashOf(strings.TrimPrefix(path, "/hooks/"))] {
@@ -132,13 +160,47 @@ func (m mask) hide(text string) string {
 			return path
 		})
 	}
-	return m.replacer.Replace(text)
+	var shown strings.Builder
+	end := 0 // of what is masked so far; secrets may overlap
+	for i := 0; i+minSecret <= len(text); i++ {
+		if !m.isFirst[text[i]] {
+			continue
+		}
+		for _, secret := range m.byStart[text[i:i+minSecret]] {
+			n := commonStart(text[i:], secret, max(min(minStart, len(secret)), end+1-i))
+			if n == 0 {
+				continue
+			}
+			if i >= end {
+				shown.WriteString(text[end:i])
+				shown.WriteString(masked)
+			}
+			end = i + n
+		}
+	}
+	if end == 0 {
+		return text
+	}
+	return shown.String() + text[end:]
+}
+
+// commonStart returns the length of the whole characters at the start of text that a secret begins with too. It returns 0
+// if fewer than atLeast bytes agree.
+func commonStart(text, secret string, atLeast int) int {
+	if len(secret) < atLeast || !strings.HasPrefix(text, secret[:atLeast]) {
+		return 0
+	}
+	n := atLeast
+	for n < len(text) && (n < len(secret) && text[n] == secret[n] || !utf8.RuneStart(text[n])) {
+		n++
+	}
+	return n
 }
 
 // show returns a short text as the page shows it: without the secrets, without the credentials of any URL in it, and with
 // its invisible characters escaped.
 func (m mask) show(text string) string {
-	text = urlPassword().ReplaceAllString(m.hide(text), "${1}"+masked+"@")
+	text = urlPassword().ReplaceAllString(m.hideFrom(minSecret, text), "${1}"+masked+"@")
 	text = urlParameter().ReplaceAllStringFunc(text, func(parameter string) string {
 		if found := urlParameter().FindStringSubmatch(parameter); isCredential(found[2]) {
 			return found[1] + masked
@@ -156,14 +218,11 @@ func (m mask) showHeader(name, value string) string {
 	return m.show(value)
 }
 
-// showExcerpt is like show for a text that the log may have cut, at its start or its end, in the middle of a secret.
+// showExcerpt is like show for a text that the log may have cut at its start, in the middle of a secret.
 func (m mask) showExcerpt(text string) string {
-	text = m.hide(text)
+	text = m.hideFrom(minSecret, text)
 	for _, secret := range m.secrets {
 		for n := min(len(secret)-1, len(text)); n >= minSecret; n-- {
-			if start, found := strings.CutSuffix(text, secret[:n]); found {
-				text = start + masked
-			}
 			if end, found := strings.CutPrefix(text, secret[len(secret)-n:]); found {
 				text = masked + end
 			}

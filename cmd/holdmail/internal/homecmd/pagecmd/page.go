@@ -5,16 +5,20 @@
 package pagecmd
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"os"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/replay"
 )
 
 var errNoBrowser = errors.New("this session has no browser")
@@ -24,6 +28,8 @@ type Page struct{ deliverylog.Flags }
 
 // Run prints a link, and serves the page until ctx ends.
 func (p Page) Run(ctx context.Context) error {
+	ctx, stop := replay.UntilHangup(ctx)
+	defer stop()
 	s, err := newServer(ctx, p.Flags)
 	if err != nil {
 		return err
@@ -40,8 +46,32 @@ func (p Page) Run(ctx context.Context) error {
 	} else if err != nil {
 		cli.Warn("the browser cannot be started, so open the link yourself: %v", err)
 	}
+	if cli.IsTerminal(os.Stdin) {
+		fmt.Println("\nPress Enter for a new link, such as for another tab.")
+		// Nobody waits for this, because a read of the terminal cannot be interrupted.
+		go onEnter(ctx, os.Stdin, func() { fmt.Println(s.page.Link(host)) })
+	}
 	s.serve(l)
 	return nil
+}
+
+// inputInterval is the time between two looks at a terminal that has no input for this process.
+const inputInterval = 200 * time.Millisecond
+
+// onEnter calls do when a line is typed at a terminal, until ctx ends or the terminal fails.
+func onEnter(ctx context.Context, terminal *os.File, do func()) {
+	for typed := make([]byte, 4096); ctx.Err() == nil; time.Sleep(inputInterval) {
+		if !mayRead(terminal) {
+			continue
+		}
+		n, err := terminal.Read(typed)
+		if err != nil && !errors.Is(err, io.EOF) { // a terminal goes on after Ctrl-D
+			return
+		}
+		if bytes.ContainsAny(typed[:n], "\r\n") {
+			do()
+		}
+	}
 }
 
 func printTunnel(port int) {

@@ -130,6 +130,49 @@ func TestAClickReplaysAndShowsTheResultWhilePullIsStopped(t *testing.T) {
 	}
 }
 
+func TestThePageKeepsItsPlaceAndSaysWhatIsGoingOn(t *testing.T) {
+	c := newComputer(t)
+	c.save(slices.Concat([]sent{{hook: "site", body: "first"}, {hook: "gone"}}, slices.Repeat([]sent{{hook: "site"}}, 40))...)
+	b, _ := inBrowser(c)
+	b.resize(1280, 700, "light")
+	b.eval("window.realFetch = fetch")
+	failFor := func(start string) {
+		b.eval("void (fetch = (path, options) => (path.startsWith(%q) ? Promise.reject(new TypeError('Failed to fetch')) : realFetch(path, options)))", start)
+	}
+
+	t.Log("an event whose first load fails, far down")
+	failFor("events")
+	top := b.eval("(rowOf(1).scrollIntoView(), scrollY)")
+	b.click("#row-1")
+	b.sees("#replayed", "holdmail hook page has ended, or does not answer")
+	failFor("nothing")
+	b.sees("#lines", "first")
+	if got := b.eval("[scrollY, byID('title').getBoundingClientRect().top > 0, byID('replayed').textContent].join()"); got != top+",true," {
+		t.Errorf("got %q; want the list at %s, the event in view, and no error", got, top)
+	}
+
+	t.Log("a removed hook, and one without events")
+	b.click("#row-2")
+	b.sees("#facts", "Event 2 ")
+	b.click("#replay")
+	b.sees("#replayed", "waits Its hook is not in")
+	b.eval("choose({ hook: 'shop', event: 1 })")
+	b.sees("#empty", "The hook shop has no event")
+
+	t.Log("a slow program")
+	b.sees("#lines", "first")
+	began, release := c.slowProgram()
+	defer release()
+	c.startPull()
+	b.click("#replay")
+	<-began
+	b.send("Page.reload", nil)
+	b.sees("#replay[aria-disabled=true]", "Replay")
+	b.sees("#pull", "2 events wait")
+	release()
+	b.sees("#replay[aria-disabled=false]", "Replay")
+}
+
 // The other page is on another port of the same address, so the browser would share cookies with it.
 func TestAPageOfAnotherOriginCanNeitherReadNorReplay(t *testing.T) {
 	c := newComputer(t)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -88,6 +89,8 @@ func (s *server) answer(call func(http.ResponseWriter, *http.Request) error) htt
 		switch err := call(w, r.WithContext(ctx)); {
 		case errors.Is(err, errNumber):
 			http.Error(w, err.Error(), http.StatusBadRequest)
+		case err != nil && s.ctx.Err() != nil:
+			http.Error(w, "holdmail hook page has ended. Run it again to go on.", http.StatusServiceUnavailable)
 		case err != nil:
 			hooks, _ := s.readHooks()
 			http.Error(w, maskFor(hooks).show(err.Error()), http.StatusServiceUnavailable)
@@ -145,6 +148,8 @@ type state struct {
 	Hooks    []string `json:"hooks,omitempty"`    // has labels
 	Events   []row    `json:"events"`             // is null if the log cannot be read
 	HasOlder bool     `json:"hasOlder"`
+	// HandsOver is true while pull runs, or a replay in its place.
+	HandsOver bool `json:"handsOver"`
 	// First has the commands that lead to a first event.
 	First []string `json:"first,omitempty"`
 	// Open is the version of the event that the page shows, or "" if that is unknown.
@@ -178,7 +183,8 @@ func (s *server) sendState(w http.ResponseWriter, r *http.Request) error {
 	if len(entries) == 0 {
 		now.First = firstCommands(hooks, q.hook)
 	}
-	now.Pull = s.pullCard(m)
+	now.HandsOver = operator.Listens(s.log.socket())
+	now.Pull = s.pullCard(now.HandsOver, entries, m)
 	now.Relay = s.relay.card(s.ctx, now.Pull.Tone == good, m)
 	s.page.SendJSON(w, now)
 	return nil
@@ -193,13 +199,17 @@ func (s *server) versionAt(ctx context.Context, number uint64, listed []journal.
 	return versionIn(found, number)
 }
 
-// firstCommands returns the commands that send an event to the hook with a name, or else to any hook.
+// firstCommands returns the commands that send an event to the hook with a name, or to any hook for "". It returns nil if
+// no command can name that hook.
 func firstCommands(hooks []pull.Hook, name string) []string {
 	program := cli.ProgramName()
 	for _, h := range hooks {
 		if h.Name != h.ID && (name == "" || name == h.Name) {
 			return []string{program + " hook test " + terminal.ShellWord(h.Name)}
 		}
+	}
+	if name != "" {
+		return nil
 	}
 	return []string{program + " hook new app --to 3000", program + " hook test app"}
 }
@@ -228,6 +238,31 @@ func (s *server) sendEvent(w http.ResponseWriter, r *http.Request) error {
 	}
 	s.page.SendJSON(w, s.event(e, d.Request, m))
 	return nil
+}
+
+// withoutHook returns why an event waits if the hooks file lacks its hook, and otherwise "".
+func (s *server) withoutHook(e journal.Entry) string {
+	hooks, err := s.readHooks()
+	waits := slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State == journal.Waiting && !t.Extra })
+	if !waits || err != nil || slices.ContainsFunc(hooks, func(h pull.Hook) bool { return deliverylog.IsOf(e, h) }) {
+		return ""
+	}
+	return fmt.Sprintf("Its hook is not in %s, so only a pull with another hooks file can hand it over. To send it to a program, run %s hook replay %d --to URL.",
+		s.hooksFile, cli.ProgramName(), e.Number)
+}
+
+// targetsOf returns the targets of an event. For the usual one it returns what pull last had, and what a replay would take.
+func (s *server) targetsOf(e journal.Entry) (targets []string) {
+	for _, t := range e.Targets {
+		targets = append(targets, t.To)
+	}
+	if !slices.Contains(targets, "") {
+		return targets
+	}
+	if last := s.lastStatus(); last != nil {
+		targets = append(targets, last.Target)
+	}
+	return append(targets, s.flags.Setting("HOLDMAIL_PULL_TO"))
 }
 
 // sendPart sends the part of a body that begins with the line in the parameter from.

@@ -3,6 +3,7 @@ package pagecmd
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"iter"
@@ -19,6 +20,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -264,14 +266,50 @@ func TestNoAnswerHasASecret(t *testing.T) {
 func TestHeadersWithCredentialsAreMasked(t *testing.T) {
 	for want, names := range map[string]string{
 		masked: "Authorization Proxy-Authorization Cookie X-Api-Key Apikey X-Auth X-Gitlab-Token X-Telegram-Bot-Api-Secret-Token X-Hook-Secret " +
-			"X-Webhook-Password Stripe-Signature X-Shopify-Hmac-Sha256 Verif-Hash Cf-Access-Jwt-Assertion X-Functions-Key X_api_key",
-		"value": "Content-Type User-Agent X-Github-Event X-Event-Key Idempotency-Key I-Twilio-Idempotency-Token X-Author X-Keyboard X-Signature-Timestamp",
+			"X-Webhook-Password Stripe-Signature X-Shopify-Hmac-Sha256 Verif-Hash Cf-Access-Jwt-Assertion X-Functions-Key X_api_key " +
+			"X-AuthKey X-Webhookkey authKey accessCode X-Authid passcode",
+		"value": "Content-Type User-Agent X-Github-Event X-Event-Key Idempotency-Key I-Twilio-Idempotency-Token X-Author X-Keyboard X-Signature-Timestamp countryCode",
 	} {
 		for name := range strings.FieldsSeq(names) {
 			if got := maskFor(nil).showHeader(name, "value"); got != want {
 				t.Errorf("%s: got %q, want %q", name, got, want)
 			}
 		}
+	}
+}
+
+func TestACredentialIsMaskedInEachFormThatAProgramSees(t *testing.T) {
+	c := newComputer(t)
+	t.Setenv("HOLDMAIL_PULL_TO", "http://bob:usual-password@localhost/")
+	basic := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
+	headers := [][2]string{{"Authorization", "Basic " + basic("eve:sender-password")}, {"Cookie", "a=1; sid=second-cookie"}}
+	e := c.entry(sent{hook: "site"})
+	e.Targets = []journal.Target{
+		{To: "http://ann:p%40ssword@localhost/", Answer: "got " + basic("ann:p@ssword")}, {Answer: "got " + basic("bob:usual-password")},
+		{Answer: "got sender-password"}, {Answer: "got second-cookie"},
+	}
+	s, _ := c.startPage()
+	for _, got := range s.event(*e, webhook.Request{Headers: headers}, maskFor(nil)).Results {
+		if got.Answer != "got "+masked {
+			t.Errorf("the answer is %q, want it masked", got.Answer)
+		}
+	}
+}
+
+func TestTheStartOfASecretIsMaskedWhereverItStands(t *testing.T) {
+	const id, other = "fvQ1G5Et9cpZ1Ap9l2Z65Q", "production-x81kQ2"
+	m := maskFor([]pull.Hook{{ID: id, Secrets: []string{"password-äö"}}, {ID: other}})
+	for text, want := range map[string]string{
+		`u is "xx` + id[:20] + `"; more`: `u is "xx*"; more`, id[:8] + " " + id[:7]: "* " + id[:7], id + id: "**",
+		"password-äü.":  "*.",
+		id[:10] + other: "*", // the id goes on with the p that the other begins with
+	} {
+		if got := strings.ReplaceAll(m.show(text), masked, "*"); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+	if got, want := m.hide("production "+id[:20]+"."), "production "+masked+"."; got != want {
+		t.Errorf("in a body: got %q, want %q", got, want)
 	}
 }
 

@@ -8,9 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/pullcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 )
@@ -31,16 +33,24 @@ type card struct {
 	Detail string `json:"detail"`
 }
 
-// pullCard describes holdmail pull.
-func (s *server) pullCard(m mask) card {
-	last, _ := home.ReadStatus(filepath.Join(s.log.folder, settings.StatusName)) // doctor reports one that cannot be read
-	runs := last != nil && !last.Stopped || last == nil && operator.Listens(s.log.socket())
+// lastStatus returns nil if pull has not run. doctor reports a status that cannot be read.
+func (s *server) lastStatus() *doctor.PullStatus {
+	last, _ := home.ReadStatus(filepath.Join(s.log.folder, settings.StatusName))
+	return last
+}
+
+// pullCard describes holdmail pull. runs tells whether it, or a replay in its place, has the log. listed are the events on
+// the screen, which can be newer than the status.
+func (s *server) pullCard(runs bool, listed []journal.Entry, m mask) card {
+	last := s.lastStatus()
 	start := fmt.Sprintf("Start it with %s.", service.StartCommand())
 	switch {
 	case !runs && last == nil:
 		return card{bad, "pull has not run yet", start}
 	case !runs:
 		return card{bad, "pull is not running", start}
+	case pullcmd.IsReplaying(s.log.folder):
+		return card{bad, "pull is not running", "A replay is under way, and fetches no new event. " + start}
 	case last == nil:
 		return card{good, "pull is running", "It is calling the relay."}
 	case last.Trouble != "" || last.Handler != "":
@@ -48,7 +58,13 @@ func (s *server) pullCard(m mask) card {
 	case last.RefusedForTime > 0:
 		return card{bad, "pull is running, with a problem", "It leaves events at the relay because of their time. Run holdmail doctor home."}
 	}
-	return card{good, "pull is running", waiting(last.Waiting) + " for a program."}
+	var n int64
+	for _, e := range listed {
+		if e.Waits() {
+			n++
+		}
+	}
+	return card{good, "pull is running", waiting(max(n, last.Waiting)) + " for a program."}
 }
 
 // waiting returns the start of a sentence, such as "2 events wait".

@@ -1,0 +1,126 @@
+package pagecmd
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
+)
+
+// slowProgram gives the hook site a program that answers after release is called. began is closed at its first request.
+func (c *computer) slowProgram() (began <-chan struct{}, release func()) {
+	first, released := make(chan struct{}), make(chan struct{})
+	begin, release := sync.OnceFunc(func() { close(first) }), sync.OnceFunc(func() { close(released) })
+	slow := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		begin()
+		<-released
+	}))
+	c.Cleanup(slow.Close)
+	c.Cleanup(release)
+	c.writeHooks(fmt.Sprintf("site %s to=%s\nshop %s to=%s\n", idOf("site"), slow.URL, idOf("shop"), c.program))
+	return first, release
+}
+
+// duringReplay returns while the program has a replay of event 1, whose hook is site. finish ends that replay.
+func (c *computer) duringReplay(v visitor) (finish func()) {
+	began, release := c.slowProgram()
+	var g sync.WaitGroup
+	g.Go(func() { v.call("POST", "events/1/replay") })
+	<-began
+	return func() {
+		release()
+		g.Wait()
+	}
+}
+
+func TestAReplayWhilePullIsStoppedRemovesNothingAndRunsNoOtherEvent(t *testing.T) {
+	c := newComputer(t)
+	c.Setenv("HOLDMAIL_PULL_LOG_MAX", "1mb") // pull has run with a flag for more
+	large := slices.Repeat([]sent{{hook: "shop", body: strings.Repeat("x", 500_000)}}, 4)
+	c.save(append(large, sent{hook: "site", target: journal.Target{State: journal.Waiting}}, sent{hook: "site"})...)
+	v := c.visit()
+	answerOf[[]row](v, "POST", "events/6/replay")
+	got := v.state("")
+	if span(got) != "6-1: 6, older false" {
+		t.Errorf("the log has %s, want all 6", span(got))
+	}
+	if c.handed.Load() != 1 || got.Events[1].Outcomes[0].State != "waits" {
+		t.Errorf("the program has had %d requests, and event 5 is %+v; want 1, and that it waits", c.handed.Load(), got.Events[1])
+	}
+}
+
+func TestAReplayIsNotTakenForPull(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site"})
+	v := c.visit()
+	finish := c.duringReplay(v)
+	if got := v.state("").Pull; got.Title != "pull is not running" || !strings.Contains(got.Detail, "replay") {
+		t.Errorf("during a replay: got %+v", got)
+	}
+	finish()
+	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	t.Cleanup(silent.Close)
+	t.Setenv("HOLDMAIL_PULL_RELAY", silent.URL)
+	c.startPull()
+	if got := v.state("").Pull; got.Title != "pull is running" {
+		t.Errorf("before the first report of the next pull: got %+v", got)
+	}
+}
+
+func TestPullOnceWaitsForAReplayAndAWaitingPullStopsNormally(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site"})
+	finish := c.duringReplay(c.visit())
+	defer finish()
+	c.post(sent{hook: "shop"})
+	once, command := make(chan error, 1), c.pull("--once")
+	go func() { once <- command.Run(t.Context()) }()
+	ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond) // is longer than journal.Open waits
+	defer cancel()
+	if err := c.pull().Run(ctx); err != nil {
+		t.Errorf("a pull that is stopped while it waits: %v", err)
+	}
+	finish()
+	if err := <-once; err != nil || c.handed.Load() != 1 {
+		t.Errorf("pull --once: got %v and %d requests, want 1", err, c.handed.Load())
+	}
+}
+
+func TestAReplayedEventCountsAsWaitingUntilItsResult(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site"})
+	c.slowProgram()
+	c.startPull()
+	await(t, "the status", func() bool { _, err := os.Stat(filepath.Join(c.flags.State, settings.StatusName)); return err == nil })
+	v := c.visit()
+	defer c.duringReplay(v)()
+	if got := v.state(""); got.Pull.Detail != "1 event waits for a program." || !answerOf[event](v, "GET", "events/1").IsReplayed {
+		t.Errorf("got %+v; want that the event waits for its replay", got)
+	}
+}
+
+func TestAReplayForAMissingHookSaysWhyItWaits(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "gone"}, sent{hook: "site", target: journal.Target{State: journal.Waiting}})
+	v := c.visit()
+	answerOf[[]row](v, "POST", "events/1/replay")
+	if got := answerOf[event](v, "GET", "events/1"); !strings.Contains(got.Obstacle, "hook is not in") || !strings.Contains(got.Obstacle, "hook replay 1 --to") || got.IsReplayed {
+		t.Errorf("got %+v; want the reason and the remedy", got)
+	}
+	if got := answerOf[event](v, "GET", "events/2").Obstacle; got != "" {
+		t.Errorf("an event with its hook: got %q", got)
+	}
+	if got := v.state("hook=gone&before=1").First; got != nil {
+		t.Errorf("narrowed to that hook, the page offers %q", got)
+	}
+}
