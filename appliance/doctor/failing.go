@@ -42,7 +42,7 @@ func (l *failedLog) addFailing(e journal.Entry) {
 
 func (l *failedLog) isStrict(e journal.Entry) bool { return l.hooks[e.HookHash].Order == "strict" }
 
-// failing reports each hook whose deliveries are failing now. It returns the keys of the problems that are about a
+// failing reports each hook with deliveries that are failing now. It returns the keys of the problems that are about a
 // program that cannot be reached.
 func (f *findings) failing(h HomeComputer, s PullStatus, l *failedLog) (unreachable []string) {
 	// The log of an older pull does not show them. What was set aside is reported as a past event.

@@ -1,7 +1,7 @@
 // Package orphans lets process 1 of a container collect the processes that it inherits, which would stay as zombies.
 //
-// The system does not tell an orphan from a child, whose exit code belongs to its exec.Cmd. So a program that calls
-// Collect starts all its children with Start. The package does not know what they do.
+// The system does not tell an orphan from a child, and a child's exit code belongs to its exec.Cmd. A program that
+// calls Collect therefore starts all its children with Start. The package does not know what they do.
 package orphans
 
 import (
@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// own is no field of anything, because children belong to the whole process.
+// own is a package variable, because children belong to the whole process.
 var own = sync.OnceValue(func() *children { return &children{ids: map[int]int{}, waited: make(chan struct{}, 1)} })
 
 // children are the processes of Start that nobody has waited for yet.

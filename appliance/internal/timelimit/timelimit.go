@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// errOver is the cause of the end of a context whose time is over.
+// errOver is the cause of the end of a context that has reached its limit.
 var errOver = errors.New("the time is over")
 
 // maxStep is the longest time between two looks at the clock.

@@ -21,10 +21,10 @@ type job struct {
 	changed  bool             // since it was saved
 	at       map[string]*attempt
 	verdict  verdict
-	urgent   bool          // see Pull.isUrgent
-	excluded bool          // by Pull.Only: it is neither handed over nor changed
-	fetched  bool          // in this run
-	waited   time.Duration // at the relay, if it was fetched and the relay says so
+	urgent   bool          // its sender was waiting when it came: see Pull.isUrgent
+	excluded bool          // Pull.Only leaves it out, so it stays as it is
+	fetched  bool          // this run has fetched it
+	waited   time.Duration // is its time at the relay, if this run has fetched it and the relay says so
 }
 
 // compareArrival orders jobs as they came from the relay. A replay leaves a job in its place.

@@ -33,7 +33,7 @@ type polls struct {
 	problem   string    // why deliveries of the last poll stay at the relay
 	expired   time.Time // when readings was last renewed, and the journal expired
 	asked     time.Time // is when the last poll began
-	since     time.Time // see noteAttention; zero if no sender waits
+	since     time.Time // is the earliest arrival of a sender that may still wait; see noteAttention
 	readings  readings
 	forgotten time.Time // by the journal, as of the last poll
 

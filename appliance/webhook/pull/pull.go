@@ -97,7 +97,7 @@ type pauses struct {
 	probe   backoff // between calls to a target that cannot be reached
 	retry   backoff // between tries of a delivery
 
-	gathering time.Duration // see maxGathering
+	gathering time.Duration // is maxGathering, except in tests
 }
 
 // New returns a Pull that is complete except for Hooks. to gets the deliveries of all hooks.

@@ -38,6 +38,10 @@ func TestMain(m *testing.M) {
 		if os.Getenv("TEST_WAITS") != "" {
 			_ = job.Wait()
 		}
+	case "pull":
+		os.Setenv("TEST_ROLE", "job")
+		path, _ := os.Executable() // the test has started it by that path
+		_, _ = deliver(context.Background(), path, func(d *pull.Delivery) { d.Hook.Order = "latest" })
 	case "job": // goes on when the test has written a byte
 		if conn, err := net.Dial("tcp", os.Getenv("TEST_ADDRESS")); err == nil {
 			_, _ = conn.Read(make([]byte, 1))
@@ -168,7 +172,7 @@ func release(job net.Conn) string {
 
 func TestAJobLivesOnAndDoesNotHoldUpTheAnswer(t *testing.T) {
 	job := awaitJob(t)
-	got, err := deliver(t.Context(), self(t, "starter"), func(d *pull.Delivery) { d.Request.Body = make([]byte, 1<<20) })
+	got, err := deliver(t.Context(), self(t, "starter"), func(d *pull.Delivery) { d.Request.Body, d.Hook.Order = make([]byte, 1<<20), "latest" })
 	if err != nil || string(got.Body) != "started<nil>" {
 		t.Fatalf("answered %q, %v", got.Body, err)
 	}
@@ -193,5 +197,21 @@ func TestAJobEndsWithAProgramThatIsStopped(t *testing.T) {
 	}
 	if said := release(job); said != "" {
 		t.Errorf("the job still ran, and said %q", said)
+	}
+}
+
+func TestAProgramWithAnOrderEndsWhenItsStarterIsKilled(t *testing.T) {
+	jobs, starter := awaitJob(t), exec.Command(self(t, "pull"))
+	if err := starter.Start(); err != nil {
+		t.Fatal(err)
+	}
+	job := <-jobs
+	defer job.Close()
+	if err := errors.Join(starter.Process.Kill(), job.SetReadDeadline(time.Now().Add(time.Minute))); err != nil {
+		t.Fatal(err)
+	}
+	_ = starter.Wait() // it was killed
+	if _, err := io.ReadAll(job); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("the program still runs")
 	}
 }

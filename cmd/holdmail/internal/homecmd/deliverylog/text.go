@@ -132,7 +132,7 @@ type loggedTarget struct {
 	Tries        int           `json:"tries"`
 	NextTry      time.Time     `json:"nextTry,omitzero"`
 	Stderr       string        `json:"stderr,omitempty"`     // the end of it
-	Superseded   int           `json:"superseded,omitempty"` // older events whose place this one has taken
+	Superseded   int           `json:"superseded,omitempty"` // counts the older events that this one has replaced
 }
 
 // NewDelivery returns a delivery for encoding as JSON.

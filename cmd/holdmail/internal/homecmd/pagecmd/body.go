@@ -109,7 +109,7 @@ type partWriter struct {
 // isFull reports whether a line has been left for the next part.
 func (w *partWriter) isFull() bool { return w.Next > 0 }
 
-// add adds a line whose secrets are masked, or several if it is long.
+// add adds a masked line, or several if it is long.
 func (w *partWriter) add(l line) {
 	if len(l.Name) > maxLine {
 		l.Name, l.Text = "", l.Name+l.Text
