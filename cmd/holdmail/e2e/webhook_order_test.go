@@ -68,7 +68,7 @@ func TestAnOrderHoldsAcrossKills(t *testing.T) {
 			t.Parallel()
 			called := make(chan struct{})
 			targets := []*deployer{startDeployer(t, 47, called), startDeployer(t, 60, called)}
-			h := pairedHome(t, nil)
+			h := pairedHome(t, nil, "HOLDMAIL_HOOK_ADDRESS_DELIVERIES=1000")
 			h.command = func() *exec.Cmd { return h.holdmail(tested, "pull", "--relay", h.relay.URL) }
 			h.relay.start(t)
 			hook := h.addHook(t, "site", "--to", targets[0].url, "--to", targets[1].url, "--order", order)
