@@ -159,8 +159,25 @@ func signStandard(r webhook.Request, keys [][]byte, _ string, now time.Time) (he
 func readHub(name string) func(webhook.Request) (claim, error) {
 	return func(r webhook.Request) (claim, error) {
 		value, err := header(r, name)
-		return claim{hash: sha256.New, signed: [][]byte{r.Body}, macs: [][]byte{fromHex(strings.TrimPrefix(value, "sha256="))}}, err
+		return claim{hash: sha256.New, signed: [][]byte{r.Body}, orSigned: giteaPayload(r), macs: [][]byte{fromHex(strings.TrimPrefix(value, "sha256="))}}, err
 	}
+}
+
+// giteaPayload returns the payload of a form from Gitea, which signs that in the place of the body. It returns nil unless
+// the payload alone gives the exact body, so that the signature still covers each byte.
+func giteaPayload(r webhook.Request) [][]byte {
+	if len(r.Values("X-Gitea-Delivery")) == 0 {
+		return nil
+	}
+	escaped, isForm := strings.CutPrefix(string(r.Body), "payload=")
+	if !isForm {
+		return nil
+	}
+	payload, err := url.QueryUnescape(escaped)
+	if err != nil || url.QueryEscape(payload) != escaped {
+		return nil
+	}
+	return [][]byte{[]byte(payload)}
 }
 
 // Shopify sends X-Shopify-Hmac-Sha256: <base64>, of the body alone.

@@ -34,11 +34,12 @@ func IsMissing(text string) bool { return strings.HasPrefix(text, missingHeader)
 
 // claim is a signature as a request has it.
 type claim struct {
-	hash    func() hash.Hash
-	signed  [][]byte // the parts of the text that is signed, behind the URL of the hook if withURL is set
-	withURL bool
-	time    string   // in Unix seconds, which is a part of signed; "" if the sender signs no time
-	macs    [][]byte // of which one must be right
+	hash     func() hash.Hash
+	signed   [][]byte // the parts of the text that is signed, behind the URL of the hook if withURL is set
+	orSigned [][]byte // is another text that the sender may have signed instead, or nil
+	withURL  bool
+	time     string   // in Unix seconds, which is a part of signed; "" if the sender signs no time
+	macs     [][]byte // of which one must be right
 }
 
 // Proof is what a valid signature covers. A token covers nothing, and its Proof has the body to tell events apart.
@@ -76,7 +77,13 @@ func (s Sender) Check(a Arrival, secrets []string) (Proof, error) {
 		urls = withPorts(a.URLs)
 		wrong = fmt.Errorf("%w, or the sender has called another URL than that of the hook", ErrWrong)
 	}
-	if !slices.ContainsFunc(secrets, func(secret string) bool { return len(s.matching(c, secret, urls)) > 0 }) {
+	matches := func(secret string) bool { return len(s.matching(c, secret, urls)) > 0 }
+	valid := slices.ContainsFunc(secrets, matches)
+	if !valid && c.orSigned != nil {
+		c.signed = c.orSigned
+		valid = slices.ContainsFunc(secrets, matches)
+	}
+	if !valid {
 		return Proof{}, wrong
 	}
 	if c.time == "" {

@@ -179,3 +179,22 @@ func FuzzSignatures(f *testing.F) {
 		}
 	})
 }
+
+func TestGiteaMaySignOnlyThePayloadOfAForm(t *testing.T) {
+	const form = "payload=Hello%2C+World%21"
+	gitea := [2]string{"X-Gitea-Delivery", "1"}
+	for _, tt := range []struct {
+		body   string
+		header [2]string
+		passes bool
+	}{
+		{form, gitea, true}, {"Hello, World!", gitea, true}, {form, [2]string{"X-Github-Delivery", "1"}, false},
+		{form + "%21", gitea, false}, {form + "&ref=main", gitea, false}, {form + "&" + form, gitea, false}, {"a=1&" + form, gitea, false},
+	} {
+		e := examples()[0]
+		e.Request.Body, e.Request.Headers = []byte(tt.body), append(e.Request.Headers, tt.header)
+		if err := e.check(t); (err == nil) != tt.passes {
+			t.Errorf("%s with %s: got %v, want it to pass: %v", tt.body, tt.header[0], err, tt.passes)
+		}
+	}
+}
