@@ -2,9 +2,14 @@ package walletcmd
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -12,22 +17,24 @@ import (
 type Contacts struct {
 	Add    contactAdd    `cmd:"" help:"Give a DID a name, for \"holdmail send\" and \"holdmail read\"."`
 	List   contactList   `cmd:"" help:"Print the names and their DIDs."`
-	Remove contactRemove `cmd:"" help:"Remove a contact."`
+	Remove contactRemove `cmd:"" help:"Remove a contact, and its former DIDs."`
 }
 
 type contactAdd struct {
 	Name    string `arg:"" help:"The name, such as ann."`
-	DID     string `arg:"" name:"did" help:"The DID or the invitation link that this person has given you."`
+	DID     string `arg:"" name:"did" help:"The DID or the invitation link that this person has given you, or the number of a message from them."`
+	Replace bool   `help:"Give a contact this new DID. Its former DID stays a part of the conversation."`
 	Private bool   `help:"Allow a relay in your own network or on this machine for this contact."`
+	wallet.MailFlags
 	wallet.ContactsFlag
 }
 
-// Run saves the contact, and prints nothing but warnings.
+// Run saves the contact. It prints nothing to standard output.
 func (a contactAdd) Run() error {
 	if contacts.IsDID(a.Name) {
 		return fmt.Errorf("%.70q is not a name: the name comes first, as in holdmail contact add NAME DID", a.Name)
 	}
-	id, err := cli.ParseDID(a.DID)
+	id, err := a.address()
 	if err != nil {
 		return err
 	}
@@ -39,14 +46,73 @@ func (a contactAdd) Run() error {
 	if err != nil {
 		return err
 	}
-	before, _ := contacts.Read(file) // Add reports the error
-	if err := contacts.Add(file, c); err != nil {
+	before, _ := contacts.ReadBook(file) // Add and Replace report the error.
+	save := contacts.Add
+	if a.Replace {
+		save = contacts.Replace
+	}
+	if err := save(file, c); err != nil {
 		return err
 	}
-	if old, _ := before.Named(c.Name); old.Private && !c.Private {
+	a.report(before, c)
+	return nil
+}
+
+func (a contactAdd) flags() wallet.CorrespondentFlags {
+	return wallet.CorrespondentFlags{MailFlags: a.MailFlags, ContactsFlag: a.ContactsFlag}
+}
+
+// address returns the DID that the argument names: by itself, or as the proved sender of a message.
+func (a contactAdd) address() (did.ID, error) {
+	number, err := strconv.Atoi(a.DID)
+	if err != nil {
+		return cli.ParseDID(a.DID)
+	}
+	l, err := a.flags().ProvedLetter(number)
+	return l.From, err
+}
+
+// report says what follows from the change, beyond the contact's new line.
+func (a contactAdd) report(before contacts.Book, c contacts.Contact) {
+	old, known := before.Named(c.Name)
+	if a.Replace && !known {
+		cli.Warn("no contact had the name %s, so it is added and none is changed", c.Name)
+	}
+	if left, ok := before.ByFormer(c.DID); ok {
+		cli.Warn("this is a former DID of %s: its letters now count as written by %s", left.Name, c.Name)
+	}
+	if old.Private && !c.Private {
 		cli.Warn("%s has lost the mark private: to keep it, add the contact again with --private", c.Name)
 	}
-	return nil
+	if !known || old.DID.Canonical() == c.DID.Canonical() {
+		return
+	}
+	cli.Warn("%s has the new DID; %s", old.Name, a.waitingFor(old.DID))
+	for _, other := range before.List {
+		if other.DID.Canonical() == old.DID.Canonical() && other.Name != old.Name {
+			cli.Warn("the contact %s still has the former DID", other.Name)
+		}
+	}
+}
+
+// waitingFor says how many letters wait for a former address, and how to stop them.
+func (a contactAdd) waitingFor(former did.ID) string {
+	ids := sendcmd.NewRetrier(a.flags()).OpenLettersTo(former)
+	cancel := "holdmail outbox"
+	if a.Identity != "" {
+		cancel += " --identity " + terminal.ShellWord(a.Identity)
+	}
+	if a.Mail != "" {
+		cancel += " --mail " + terminal.ShellWord(a.Mail)
+	}
+	cancel += " --cancel " + strings.Join(ids, " --cancel ")
+	switch len(ids) {
+	case 0:
+		return "no letter waits for the former address"
+	case 1:
+		return "1 letter still waits for the former address. To send it to the new one, cancel it and write it again: " + cancel
+	}
+	return fmt.Sprintf("%d letters still wait for the former address. To send them to the new one, cancel them and write them again: %s", len(ids), cancel)
 }
 
 type contactList struct{ wallet.ContactsFlag }

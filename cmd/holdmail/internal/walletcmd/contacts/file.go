@@ -60,34 +60,68 @@ func (l *listBuilder) add(entry string) error {
 
 // Add adds a contact to the file at path. It never gives a name another DID. All other lines stay as they are.
 func Add(path string, c Contact) error {
-	return edit(path, func(list List) (func(string) string, error) {
-		old, known := list.Named(c.Name)
-		switch {
-		case known && old.DID.Canonical() != c.DID.Canonical():
-			return nil, fmt.Errorf("%s already has a different DID: remove that contact first, or choose another name", old.Name)
-		case known:
-			if c.DID.IsShort() { // only the long form has the keys and the endpoint
-				c.DID = old.DID
-			}
-			return func(text string) string {
-				return changeLines(text, old, func(line string) string { return durable.ReplaceEntry(line, c.String()) })
-			}, nil
+	return edit(path, func(list List) (change, error) { return list.adding(c) })
+}
+
+// change returns the new text of a file.
+type change func(text string) string
+
+func (l List) adding(c Contact) (change, error) {
+	old, known := l.Named(c.Name)
+	switch {
+	case known && !isSame(old.DID, c.DID):
+		return nil, fmt.Errorf("%s already has a different DID: add --replace if that person has a new address, or choose another name", old.Name)
+	case known:
+		if c.DID.IsShort() { // only the long form has the keys and the endpoint
+			c.DID = old.DID
 		}
-		return func(text string) string {
-			if text != "" && !strings.HasSuffix(text, "\n") {
-				text += "\n"
-			}
-			return text + c.String() + "\n"
-		}, nil
+		return replacing(old, c), nil
+	}
+	return func(text string) string {
+		if text != "" && !strings.HasSuffix(text, "\n") {
+			text += "\n"
+		}
+		return text + c.String() + "\n"
+	}, nil
+}
+
+func replacing(old, c Contact) change {
+	return func(text string) string {
+		return changeLines(text, old, func(line string) string { return durable.ReplaceEntry(line, c.String()) })
+	}
+}
+
+// Replace is like Add, but gives a known name the new DID, and keeps the old one as a former DID. It refuses the DID of
+// another person, because the two would share their conversations from then on.
+func Replace(path string, c Contact) error {
+	return edit(path, func(list List) (change, error) {
+		old, known := list.Named(c.Name)
+		if !known || isSame(old.DID, c.DID) {
+			return list.adding(c)
+		}
+		moves, err := readMoves(formerFile(path))
+		if err != nil {
+			return nil, err
+		}
+		book := Book{list, moves}
+		other, taken := list.Of(c.DID)
+		if taken && !book.wereOne(old, other) {
+			return nil, fmt.Errorf("the contact %s has this DID: if that is the same person as %s, remove %[1]s first", other.Name, old.Name)
+		}
+		c.Name, c.DID = old.Name, book.Long(c.DID)
+		return replacing(old, c), book.recordMove(path, old, c.DID)
 	})
 }
 
-// Remove removes the contact with a name from the file at path.
+// Remove removes the contact with a name from the file at path, and its former DIDs.
 func Remove(path, name string) error {
-	return edit(path, func(list List) (func(string) string, error) {
+	return edit(path, func(list List) (change, error) {
 		c, ok := list.Named(name)
 		if !ok {
 			return nil, fmt.Errorf("no contact has the name %.70q", name)
+		}
+		if _, err := readMoves(formerFile(path)); err != nil {
+			return nil, err
 		}
 		return func(text string) string { return changeLines(text, c, func(string) string { return "" }) }, nil
 	})
@@ -107,8 +141,8 @@ func changeLines(text string, old Contact, change func(line string) string) stri
 }
 
 // edit makes the change that plan returns for the present contacts. It locks the folder, so that no change of another
-// command is lost. A new file is for its owner alone.
-func edit(path string, plan func(List) (change func(text string) string, err error)) error {
+// command is lost.
+func edit(path string, plan func(List) (change, error)) error {
 	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
 		return err
 	}
@@ -128,6 +162,15 @@ func edit(path string, plan func(List) (change func(text string) string, err err
 	if err != nil {
 		return err
 	}
+	if err := save(path, change); err != nil {
+		return err
+	}
+	forgetMoves(path) // Lines that belong to no contact have no effect, and the next edit removes them.
+	return nil
+}
+
+// save changes or creates a file. A new file is for its owner alone.
+func save(path string, change change) error {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return durable.CreateDocument(path, []byte(change("")))
 	}

@@ -34,7 +34,7 @@ var ErrNotLookedUp = errors.New("the sender was not looked up")
 type Opener struct {
 	Inbox    inbox.Inbox
 	Secrets  []pack.Secret
-	Contacts contacts.List
+	Contacts contacts.Book
 	// Lookup returns the keys of a sender whose DID does not contain them.
 	Lookup   pack.Lookup
 	Folder   string // for attachments; "" gives each message one in the inbox
@@ -49,11 +49,27 @@ type Opener struct {
 // Open returns the letter in an entry, and saves its attachments. An envelope that does not open is a letter with Error.
 // The letter is valid with an error too, which says that something could not be saved.
 func (o *Opener) Open(e inbox.Entry) (Letter, error) {
+	l, m, lookedUp := o.read(e)
+	if l.Error != "" {
+		return l, nil
+	}
+	err := o.keepSenders(e, lookedUp)
+	return l, cmp.Or(o.attach(&l, e, m.Attachments), err)
+}
+
+// Peek is like Open, but saves nothing, and lists no attachments.
+func (o *Opener) Peek(e inbox.Entry) Letter {
+	l, _, _ := o.read(e)
+	return l
+}
+
+// read returns the letter in an entry without its attachments, its message, and the senders for which it has needed Lookup.
+func (o *Opener) read(e inbox.Entry) (Letter, pack.Message, []did.Party) {
 	l := Letter{Number: e.Number, New: e.IsNew(), Arrived: e.Arrived.UTC().Truncate(time.Millisecond), Envelope: e.SeenAt}
 	envelope, err := readFile(e.Path, o.MaxBytes)
 	if err != nil {
 		l.Error, l.Cause = err.Error(), err
-		return l, nil
+		return l, pack.Message{}, nil
 	}
 	opened, lookedUp, err := o.decrypt(e, envelope)
 	l.Cause = err
@@ -63,12 +79,11 @@ func (o *Opener) Open(e inbox.Entry) (Letter, error) {
 	}
 	if err != nil {
 		l.Error = err.Error()
-		return l, nil
+		return l, pack.Message{}, nil
 	}
-	err = o.keepSenders(e, lookedUp)
 	o.setSender(&l, opened)
 	l.setContent(opened.Message)
-	return l, cmp.Or(o.attach(&l, e, opened.Message.Attachments), err)
+	return l, opened.Message, lookedUp
 }
 
 // IsBasic reports whether the envelope of an entry has a basic message. The error says why it does not open. IsBasic saves
@@ -88,10 +103,7 @@ func (o *Opener) decrypt(e inbox.Entry, envelope []byte) (opened pack.Opened, lo
 		if kept, ok := o.Inbox.Sender(e, id); ok {
 			return kept, nil
 		}
-		if c, ok := o.Contacts.Of(id); ok && id.IsShort() && !c.DID.IsShort() {
-			return o.partyIn(c.DID)
-		}
-		party, err := o.partyIn(id)
+		party, err := o.partyIn(o.Contacts.Long(id))
 		if errors.Is(err, did.ErrElsewhere) {
 			party, err = o.Lookup(id)
 			lookedUp = append(lookedUp, party)

@@ -19,6 +19,7 @@ type Message struct {
 	From        string    // a claim; Opened.Sender is what the keys prove
 	To          []string  // may be empty
 	Thread      string    // thid, or ""
+	FromPrior   string    // the JWT of a Rotation, or ""
 	Created     time.Time // by the sender's clock; zero if it is missing or unreadable
 	Body        []byte    // JSON, or nil
 	Attachments []Attachment
@@ -32,6 +33,7 @@ type plainMessage struct {
 	From        string                `json:"from,omitzero"`
 	To          list[string]          `json:"to,omitempty"`
 	Thread      loose                 `json:"thid,omitzero"`
+	FromPrior   loose                 `json:"from_prior,omitzero"`
 	Created     moment                `json:"created_time,omitzero"`
 	Body        jsontext.Value        `json:"body"`
 	Attachments list[plainAttachment] `json:"attachments,omitempty"`
@@ -62,7 +64,7 @@ func (m Message) encode() ([]byte, error) {
 	}
 	p := plainMessage{
 		ID: loose(m.ID), MediaType: "application/didcomm-plain+json", Type: m.Type, From: m.From, To: m.To, Thread: loose(m.Thread),
-		Created: momentOf(m.Created), Body: m.Body,
+		FromPrior: loose(m.FromPrior), Created: momentOf(m.Created), Body: m.Body,
 	}
 	if len(p.Body) == 0 {
 		p.Body = jsontext.Value("{}")
@@ -83,7 +85,7 @@ func parseMessage(text []byte) (Message, error) {
 	}
 	m := Message{
 		ID: string(p.ID), Type: p.Type, From: p.From, To: p.To, Thread: string(p.Thread),
-		Created: p.Created.time(), Body: p.Body,
+		FromPrior: string(p.FromPrior), Created: p.Created.time(), Body: p.Body,
 	}
 	for _, a := range p.Attachments {
 		m.Attachments = append(m.Attachments, a.attachment())

@@ -14,6 +14,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 )
 
+// curveOf has the curve for each supported algorithm of a signature.
+var curveOf = map[string]did.Curve{"EdDSA": did.Ed25519, "Ed25519": did.Ed25519, "ES256": did.P256, "ES256K": did.Secp256k1}
+
 // jws is a signed message in the general or the flattened JSON form (RFC 7515 §7.2).
 type jws struct {
 	Payload    string          `json:"payload"`
@@ -44,7 +47,7 @@ func (o *opener) verify(signed []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	curve, known := map[string]did.Curve{"EdDSA": did.Ed25519, "Ed25519": did.Ed25519, "ES256": did.P256, "ES256K": did.Secp256k1}[h.Algorithm]
+	curve, known := curveOf[h.Algorithm]
 	payload, err := fromBase64(m.Payload)
 	switch {
 	case !known:

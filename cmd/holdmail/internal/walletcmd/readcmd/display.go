@@ -38,7 +38,7 @@ func (r Read) newDisplay(c collector, earlier []inbox.Entry) *display {
 	d.opener.Folder = r.Attachments
 	d.opener.AllFiles = len(r.Numbers) > 0
 	var err error
-	if d.opener.Contacts, err = r.ReadContacts(); err != nil {
+	if d.opener.Contacts, err = r.ReadBook(); err != nil {
 		cli.Warn("senders are shown without their names: %v", err)
 	}
 	return d
@@ -133,7 +133,7 @@ func (d *display) mark(e inbox.Entry, l letter.Letter) {
 // open opens one message, and saves its attachments.
 func (d *display) open(e inbox.Entry, senders *asker) letter.Letter {
 	if d.stale {
-		if list, err := d.flags.ReadContacts(); err == nil {
+		if list, err := d.flags.ReadBook(); err == nil {
 			d.opener.Contacts = list
 		}
 		d.stale = false

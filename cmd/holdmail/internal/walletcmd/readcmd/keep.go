@@ -33,7 +33,7 @@ func (c collector) newSorter(store *inbox.Store, after string) *sorter {
 	s := &sorter{store: store, keepAll: c.read.Keep || c.read.Archive, after: after, unsorted: c.unsorted}
 	if s.unsorted != nil {
 		s.opener, s.senders = c.opener(), c.senders.asker(patience)
-		s.opener.Contacts, _ = c.read.ReadContacts() // the display warns of the error
+		s.opener.Contacts, _ = c.read.ReadBook() // the display warns of the error
 	}
 	return s
 }

@@ -105,3 +105,12 @@ func (f ContactsFlag) ReadContacts() (contacts.List, error) {
 	}
 	return contacts.Read(file)
 }
+
+// ReadBook is like ReadContacts, and adds the former DIDs.
+func (f ContactsFlag) ReadBook() (contacts.Book, error) {
+	file, err := f.ContactsFile()
+	if err != nil {
+		return contacts.Book{}, err
+	}
+	return contacts.ReadBook(file)
+}

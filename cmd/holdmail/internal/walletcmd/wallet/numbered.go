@@ -1,0 +1,48 @@
+package wallet
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+)
+
+// maxNumbered is the size limit of an envelope that is named by its number, in bytes. No larger one opens.
+const maxNumbered = 256 << 20
+
+// ProvedLetter returns the message that read has printed with a number, or an error if its sender is not proved. It
+// uses no network, and saves nothing.
+func (f CorrespondentFlags) ProvedLetter(number int) (letter.Letter, error) {
+	owner, err := OpenAddress(f.Identity)
+	if err != nil {
+		return letter.Letter{}, err
+	}
+	folder, err := f.Inbox()
+	if err != nil {
+		return letter.Letter{}, err
+	}
+	seen, err := folder.Seen()
+	if err != nil {
+		return letter.Letter{}, err
+	}
+	i := slices.IndexFunc(seen, func(e inbox.Entry) bool { return e.Number == number })
+	if i < 0 {
+		return letter.Letter{}, fmt.Errorf("no message has the number %d in %s: a number needs the --identity and --mail of the read that has printed it", number, folder)
+	}
+	book, _ := f.ReadBook() // The caller reads the contacts too, and reports the error.
+	opener := letter.Opener{Inbox: folder, Secrets: SecretsOf(owner), Contacts: book, MaxBytes: maxNumbered,
+		Lookup: func(did.ID) (did.Party, error) { return did.Party{}, letter.ErrNotLookedUp }}
+	l := opener.Peek(seen[i])
+	switch {
+	case l.Error != "":
+		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved, because the message does not open: %s", number, terminal.Line(l.Error))
+	case l.Claimed == "" && !l.Proved:
+		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved: the message is anonymous", number)
+	case !l.Proved:
+		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved, so somebody else may have written it: if you know the sender's DID from elsewhere, give that instead", number)
+	}
+	return l, nil
+}
