@@ -50,6 +50,11 @@ func isPlainOutside(address string) bool {
 	return strings.HasPrefix(strings.ToLower(address), "http:") && (kind == status.Domain || kind == status.PublicIP)
 }
 
+// leavesInPlain is like isPlainOutside, and counts a domain that the hosts file puts in the own network as inside.
+func leavesInPlain(address string) bool {
+	return isPlainOutside(address) && push.Rule{Rule: outgoing.Rule{OnlyTor: true}}.TakesTor(address)
+}
+
 // TorOf returns what the settings of a relay and its certificate files say about its use of Tor. It makes no call, so
 // ProxyProblem is empty. It leaves out certificate files that this process cannot read.
 func TorOf(c config.Config) status.Tor {
@@ -80,7 +85,7 @@ func exposure(c config.Config, ways addresses.List) (hides bool, why, remedy str
 	const or = "; if you use Tor only to get past a router, set HOLDMAIL_HIDE_IP=off"
 	plain := func(variable string) (bool, string, string) {
 		return false, "it calls " + variable + " directly, since an exit of Tor could forge an answer in plain http",
-			"set " + variable + " to an https or onion URL, or to one in your own network" + or
+			"set " + variable + " to an https or onion URL, or to one in your own network, where a domain needs a line in /etc/hosts" + or
 	}
 	switch {
 	case c.OnionName == "" && !ways.OnlyOnion():
@@ -91,9 +96,9 @@ func exposure(c config.Config, ways addresses.List) (hides bool, why, remedy str
 		return false, "HOLDMAIL_HIDE_IP is off", ""
 	case c.TorProxy == "":
 		return false, "it has no Tor proxy, and calls other hosts directly", "set ARCHON_DIDCOMM_TOR_PROXY, usually to 127.0.0.1:9050" + or
-	case isPlainOutside(c.NodeURL):
+	case leavesInPlain(c.NodeURL):
 		return plain("HOLDMAIL_NODE_URL")
-	case slices.Contains(c.Resolvers, config.ResolverGatekeeper) && isPlainOutside(c.Gatekeeper):
+	case slices.Contains(c.Resolvers, config.ResolverGatekeeper) && leavesInPlain(c.Gatekeeper):
 		return plain("ARCHON_GATEKEEPER_URL")
 	}
 	return true, "", ""

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -20,10 +21,10 @@ func (f *findings) calls(c *status.Calls, what, variable, do string) {
 	switch {
 	case c == nil:
 	case c.NoProxy:
-		f.wrong(kinds.CallNeedsTor, setTorProxy+", or set "+variable+" to an address in your own network; "+allowDirect,
+		f.wrong(kinds.CallNeedsTor, setTorProxy+", or set "+variable+" to an address in your own network; "+outgoing.AllowDirect,
 			"no %s can be sent: it must go through Tor, and the relay has no Tor proxy", what).about(what)
 	case c.Failing > 0 && c.Tor:
-		f.wrong(kinds.TorCallFails, "check that Tor runs and that the service accepts calls from Tor; "+do+"; "+allowDirect,
+		f.wrong(kinds.TorCallFails, "check that Tor runs and that the service accepts calls from Tor; "+do+"; "+outgoing.AllowDirect,
 			"the last %s could not be sent through Tor, and is tried again: %s", what, c.Reason).about(what)
 	case c.Failing > 0:
 		f.wrong(kinds.CallFails, do, "the last %s could not be sent, and is tried again: %s", what, c.Reason).about(what)

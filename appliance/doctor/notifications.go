@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -16,11 +17,15 @@ func (f *findings) notifications(all []status.Notifications, t *status.Tor) {
 		}
 		switch {
 		case n.NoProxy:
-			f.wrong(kinds.CallNeedsTor, setTorProxy+"; "+allowDirect, "notifications to the URLs of %s cannot be sent: they must go through Tor, and the relay has no Tor proxy", n.Of).about(n.Of)
+			direct := endHiding // the URLs of clients never lead into the own network
+			if n.Of == status.ListedURLs {
+				direct = outgoing.AllowDirect
+			}
+			f.wrong(kinds.CallNeedsTor, setTorProxy+"; "+direct, "notifications to the URLs of %s cannot be sent: they must go through Tor, and the relay has no Tor proxy", n.Of).about(n.Of)
 		case n.Failing > 0 && n.Of == status.ListedURLs:
 			advice := notificationAdvice(n.Reason)
 			if t != nil && t.HidesIP {
-				advice += "; " + allowDirect
+				advice += "; " + outgoing.AllowDirect
 			}
 			f.wrong(kinds.NotificationsFail, advice+doctorNames, "notifications fail for %d of the owners on the list: %s%s", n.Failing, n.Reason, held)
 		case n.Failing > 0:

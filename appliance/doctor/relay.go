@@ -140,18 +140,18 @@ func (f *findings) access(s status.Snapshot) {
 // archon checks the Gatekeeper and the node. If they are one server, it has one finding, of the Gatekeeper's kind.
 func (f *findings) archon(s status.Snapshot) {
 	if s.Node != nil && s.Gatekeeper != nil && s.Node.URL == s.Gatekeeper.URL {
-		f.node(s.Node, kinds.Gatekeeper)
+		f.node(s.Node, kinds.Gatekeeper, s.Tor)
 		return
 	}
 	f.gatekeeper(s.Gatekeeper, s.Tor)
-	f.node(s.Node, kinds.Node)
+	f.node(s.Node, kinds.Node, s.Tor)
 }
 
-func (f *findings) node(n *status.Gatekeeper, kind kinds.Kind) {
+func (f *findings) node(n *status.Gatekeeper, kind kinds.Kind, t *status.Tor) {
 	switch {
 	case n == nil:
 	case n.Problem != "":
-		f.wrong(kind, "start the node, or correct HOLDMAIL_NODE_URL; the log of the relay says more, and the relay tests the node until it answers",
+		f.wrong(kind, "start the node, or correct HOLDMAIL_NODE_URL; the log of the relay says more, and the relay tests the node until it answers"+withoutTor(t, n.URL),
 			"Archon wallets get no mail, because their node does not answer: %s", n.Problem)
 	case n.Answered != nil:
 		f.ok("the Archon node answers at %s", n.URL)

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -30,7 +31,7 @@ func (f *findings) tor(t *status.Tor) {
 	switch {
 	case t == nil || t.Proxy == "":
 	case t.ProxyProblem != "" && t.HidesIP:
-		f.wrong(kinds.Tor, "start Tor (sudo systemctl restart tor), or correct ARCHON_DIDCOMM_TOR_PROXY; "+allowDirect,
+		f.wrong(kinds.Tor, "start Tor (sudo systemctl restart tor), or correct ARCHON_DIDCOMM_TOR_PROXY; "+outgoing.AllowDirect,
 			"the relay can call nothing outside its own network, because Tor cannot be reached: %s", t.ProxyProblem)
 	case t.ProxyProblem != "":
 		f.wrong(kinds.Tor, "start Tor (sudo systemctl restart tor), or correct ARCHON_DIDCOMM_TOR_PROXY",
@@ -40,15 +41,18 @@ func (f *findings) tor(t *status.Tor) {
 	}
 }
 
-// allowDirect is the last remedy for a call that fails through Tor.
-const allowDirect = "HOLDMAIL_HIDE_IP=off calls all but onion services directly, and shows your IP address"
+// endHiding replaces outgoing.AllowDirect where a line in the hosts file cannot help.
+const endHiding = "HOLDMAIL_HIDE_IP=off calls all but onion services directly, and shows your IP address"
 
-// withoutTor returns allowDirect as a further remedy, if it applies to a URL.
+// withoutTor returns a further remedy for a URL that is called through Tor only because the relay hides.
 func withoutTor(t *status.Tor, address string) string {
-	if kind := status.KindOf(address); t == nil || !t.HidesIP || kind.IsNear() || kind == status.Onion {
+	switch kind := status.KindOf(address); {
+	case t == nil || !t.HidesIP || kind.IsNear() || kind == status.Onion:
 		return ""
+	case kind == status.PublicIP:
+		return "; " + endHiding
 	}
-	return "; " + allowDirect
+	return "; " + outgoing.AllowDirect
 }
 
 // hiding says whether a relay with an onion address hides its IP address.
@@ -69,8 +73,14 @@ func (f *findings) hiding(t *status.Tor) {
 // stranger can cause them.
 func (f *findings) priceOfHiding(all []status.Refusal) {
 	for _, r := range all {
-		if strings.Contains(r.Reason, "HOLDMAIL_HIDE_IP=off") {
-			f.hint("that matters only if they are yours or your friends'; see docs/tor.md", "%d requests within the last hour got this answer: %s", r.Count, r.Reason)
+		if !strings.Contains(r.Reason, "HOLDMAIL_HIDE_IP=off") {
+			continue
 		}
+		reason, do := r.Reason, "that matters only if they are yours or your friends'"
+		if cause, _, isCall := strings.Cut(reason, "; HOLDMAIL_HIDE_IP=off at this relay calls it"); isCall {
+			reason = cause
+			do += "; " + outgoing.AllowDirect + "; in your own network, a delivery also needs HOLDMAIL_DELIVER_PRIVATE, and a did:web HOLDMAIL_WEB_PRIVATE"
+		}
+		f.hint(do+"; see docs/tor.md", "%d requests within the last hour got this answer: %s", r.Count, reason)
 	}
 }

@@ -12,6 +12,11 @@ import (
 	"github.com/holdmail/holdmail/appliance/onion"
 )
 
+// AllowDirect is the advice for a call that goes through Tor only because of Rule.OnlyTor. The remedy that keeps the IP
+// address hidden comes first.
+const AllowDirect = "if the host is a domain in your own network, give it a line in " + hostsPath +
+	"; otherwise HOLDMAIL_HIDE_IP=off calls it without Tor, and shows it your IP address"
+
 // TakesTor reports whether d connects to a host and port through Tor, or not at all.
 //
 // If only Tor may leave the own network, no name server may hear of a domain. A domain in the own network therefore needs

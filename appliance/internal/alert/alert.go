@@ -8,12 +8,15 @@ package alert
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
+	"net/url"
 	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/push"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -85,7 +88,9 @@ func New(o Options) *Watcher {
 		heartbeat: newCaller(o, o.HeartbeatURL, "heartbeats"),
 		scrubber:  newScrubber(o.AlertURL, o.HeartbeatURL),
 	}
-	w.scrubber.hideAddresses = o.Way.OnlyTor && o.Way.TakesTor(o.AlertURL)
+	if u, err := url.Parse(o.AlertURL); err == nil { // the name decides, because a line in the hosts file may be removed
+		w.scrubber.hideAddresses = o.Way.OnlyTor && o.Way.NeedsTor(u.Hostname())
+	}
 	if w.posts != nil {
 		w.state = openState(o.StateFile, o.AlertURL, o.Log)
 		w.state.inherit(o.Inherit)
@@ -153,7 +158,11 @@ func (w *Watcher) Remembers() bool { return w.state.file != "" && !w.state.faili
 // Test posts a test to the URL for alerts, by the way that alerts take. It ignores the state file.
 func Test(ctx context.Context, o Options) error {
 	o.Log = slog.New(slog.DiscardHandler)
-	return newCaller(o, o.AlertURL, "alerts").post(ctx, time.Now(), post{title: "holdmail: test", text: o.Name + "\n\nThis is a test. Alerts will arrive here."})
+	err := newCaller(o, o.AlertURL, "alerts").post(ctx, time.Now(), post{title: "holdmail: test", text: o.Name + "\n\nThis is a test. Alerts will arrive here."})
+	if err != nil && o.Way.TakesTor(o.AlertURL) && status.KindOf(o.AlertURL) == status.Domain {
+		return fmt.Errorf("%w (%s)", err, outgoing.AllowDirect)
+	}
+	return err
 }
 
 // Status returns the figures of the calls, or nil without a URL.

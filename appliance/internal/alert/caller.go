@@ -16,6 +16,7 @@ import (
 type caller struct {
 	url      string
 	what     string // that it sends, in the plural, for the log
+	way      push.Rule
 	notifier *notify.Notifier
 	log      *slog.Logger
 
@@ -28,11 +29,9 @@ func newCaller(o Options, address, what string) *caller {
 	if address == "" {
 		return nil
 	}
-	c := &caller{url: address, what: what, log: o.Log}
+	c := &caller{url: address, what: what, way: o.Way, log: o.Log}
 	c.notifier = notify.New(notify.Options{Client: o.Way.Client(what, o.Log)})
-	c.calls.Tor = o.Way.TakesTor(address)
-	c.calls.NoProxy = o.Way.Forbids(address)
-	if c.calls.NoProxy {
+	if o.Way.Forbids(address) {
 		push.WarnOfNoProxy(o.Log, what)
 	}
 	return c
@@ -50,7 +49,7 @@ func (c *caller) ping(ctx context.Context, now time.Time) {
 // call makes a request and counts it. It logs the first failure of a series.
 func (c *caller) call(ctx context.Context, now time.Time, request func() error) error {
 	err := outgoing.ErrNoProxy
-	if !c.status().NoProxy {
+	if !c.way.Forbids(c.url) {
 		err = request()
 	}
 	c.mu.Lock()
@@ -77,6 +76,9 @@ func (c *caller) status() *status.Calls {
 		return nil
 	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	return new(c.calls)
+	calls := c.calls
+	c.mu.Unlock()
+	calls.Tor = c.way.TakesTor(c.url) // the hosts file may have changed
+	calls.NoProxy = c.way.Forbids(c.url)
+	return &calls
 }

@@ -35,16 +35,22 @@ type Rule struct {
 	Proxy func(*http.Request) (*url.URL, error)
 }
 
-// TakesTor reports whether a URL is called through Tor, or not at all.
+// TakesTor reports whether a URL is called through Tor, or not at all. The answer is for a URL that the operator has
+// chosen, and changes with the hosts file.
 func (r Rule) TakesTor(address string) bool {
 	u, err := url.Parse(address)
-	return err == nil && r.NeedsTor(u.Hostname())
+	if err != nil || !r.NeedsTor(u.Hostname()) {
+		return false
+	}
+	return !r.OnlyTor || outgoing.Dialer{Rule: r.Rule}.TakesTor(context.Background(), net.JoinHostPort(u.Hostname(), u.Port()))
 }
 
 // Forbids reports whether a URL is not called.
 func (r Rule) Forbids(address string) bool {
-	return r.TakesTor(address) && r.TorProxy == "" && !r.FindTor
+	return !r.mayFindProxy() && r.TakesTor(address)
 }
+
+func (r Rule) mayFindProxy() bool { return r.TorProxy != "" || r.FindTor }
 
 // WarnOfNoProxy logs that calls are not made. what names them, in the plural.
 func WarnOfNoProxy(log *slog.Logger, what string) {
@@ -83,12 +89,14 @@ type ways struct {
 func (w *ways) RoundTrip(r *http.Request) (*http.Response, error) {
 	host := r.URL.Hostname()
 	d := outgoing.Dialer{Rule: w.rule.Rule, Timeout: timeout}
+	// A client may have chosen a name in the hosts file, so only the operator's URLs follow that file.
+	byTor := d.NeedsTor(host) && (w.onlyFar || w.rule.TakesTor(r.URL.String()))
 	switch {
-	case w.rule.Forbids(r.URL.String()):
+	case byTor && !w.rule.mayFindProxy():
 		w.warn()
 		return nil, outgoing.ErrNoProxy
-	case d.NeedsTor(host):
-		d.Always = true // a client may have chosen a name in the hosts file
+	case byTor:
+		d.Always = true
 		d.Proxy = w.rule.Proxy
 		d.Login = w.rule.socksLogin(r, w.what)
 		return oneCall(d).RoundTrip(r)

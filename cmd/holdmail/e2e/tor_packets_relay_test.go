@@ -29,6 +29,7 @@ func relayFeatures() []feature {
 		{"proof by a Gatekeeper", callsInternet, proofBy("cid", wallet.document, "ARCHON_GATEKEEPER_URL="+outsideGatekeeper)},
 		{"call to a node", callsInternet, callToNode},
 		{"domain in the hosts file", callsNobody, domainAtHome},
+		{"alert to a domain in the hosts file", callsNobody, alertAtHome},
 	}
 }
 
@@ -115,6 +116,18 @@ func domainAtHome(t *testing.T, h *household) {
 	ann.DID = "did:web:" + domain
 	if _, err := r.fetch(ann); err == nil || calls.Load() != 1 {
 		t.Errorf("the fetch of a did:web there: %v, and the host has got %d calls, want only the first", err, calls.Load())
+	}
+}
+
+func alertAtHome(t *testing.T, h *household) {
+	const domain = "push.example"
+	h.nameItself(t, domain)
+	var calls atomic.Int32
+	serveTLS(t, h.listen(t, "127.0.0.1:443"), h.outside.ca.issue(t, domain), func(http.ResponseWriter, *http.Request) { calls.Add(1) })
+	h.relay.Env = append(h.relay.Env, "HOLDMAIL_ALERT_URL=https://"+domain+"/topic", "HOLDMAIL_LOG_LEVEL=loud")
+	_, stderr, _ := outcomeOf(t, h.relay.command("serve")) // a failed start posts an alert
+	if calls.Load() != 1 || h.tor.calls.Load() > 0 {
+		t.Errorf("the host has got %d alerts, and Tor %d connections, want 1 and 0: %s", calls.Load(), h.tor.calls.Load(), stderr)
 	}
 }
 

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -22,8 +23,8 @@ import (
 // torIdleTimeout is how long a call through Tor may stand still, with the time in which Tor builds its circuits.
 const torIdleTimeout = 2 * time.Minute
 
-// AllowDirect is the last remedy for a call that goes through Tor only because the identity has an onion address.
-const AllowDirect = "HOLDMAIL_HIDE_IP=off calls it without Tor, and shows it your IP address"
+// AllowDirect is the advice for a call that goes through Tor only because the identity has an onion address.
+const AllowDirect = outgoing.AllowDirect
 
 // ErrNoTor means that a call was to go through Tor, and Tor's SOCKS port is closed.
 var ErrNoTor = errors.New("needs Tor")
@@ -54,14 +55,15 @@ func Connect(address string, d outgoing.Dialer) (*client.Client, error) {
 	if d.NeedsTor(HostOf(address)) {
 		relay.IdleTimeout = torIdleTimeout
 	}
-	relay.HTTP.Transport = plainErrors{&http.Client{Transport: relay.HTTP.Transport}, d.Rule}
+	relay.HTTP.Transport = plainErrors{&http.Client{Transport: relay.HTTP.Transport}, d.Rule, d}
 	return relay, nil
 }
 
 // plainErrors is a transport that puts the errors of a proxy into words.
 type plainErrors struct {
 	*http.Client
-	rule outgoing.Rule
+	rule   outgoing.Rule
+	dialer outgoing.Dialer
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -69,8 +71,17 @@ func (p plainErrors) RoundTrip(r *http.Request) (*http.Response, error) {
 	res, err := p.Transport.RoundTrip(r)
 	if host := r.URL.Hostname(); err != nil && r.Context().Err() == nil && p.rule.NeedsTor(host) {
 		err = p.explain(err, host)
+		if p.ignoresHostsFile(r.Context(), host) {
+			err = fmt.Errorf("%w; its line in the hosts file counts only with --private, since a DID names the host", err)
+		}
 	}
 	return res, err
+}
+
+// ignoresHostsFile reports whether a host is called through Tor although the hosts file puts it in the own network.
+func (p plainErrors) ignoresHostsFile(ctx context.Context, host string) bool {
+	address := net.JoinHostPort(host, "443")
+	return p.dialer.TakesTor(ctx, address) && !outgoing.Dialer{Rule: p.rule}.TakesTor(ctx, address)
 }
 
 // explain returns the error of a call through the proxy to a host.
@@ -90,9 +101,9 @@ func (p plainErrors) explain(err error, host string) error {
 	case closed:
 		return reworded{fmt.Errorf("your address is an onion, so the call %w, and %v: %s; %s", ErrNoTor, step.Err, startTor, AllowDirect), err}
 	case failed:
-		return reworded{errors.New("there is no connection to it through Tor; if it refuses Tor, " + AllowDirect), err}
+		return reworded{errors.New("there is no connection to it through Tor; " + AllowDirect), err}
 	case !toOnion && !p.rule.Always && (errors.Is(err, io.EOF) || outgoing.IsReset(err)):
-		return fmt.Errorf("%w; if it refuses Tor, %s", err, AllowDirect)
+		return fmt.Errorf("%w, perhaps because it refuses Tor; %s", err, AllowDirect)
 	}
 	return err
 }

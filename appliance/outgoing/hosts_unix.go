@@ -1,0 +1,5 @@
+//go:build unix
+
+package outgoing
+
+const hostsPath = "/etc/hosts"

@@ -1,0 +1,3 @@
+package outgoing
+
+const hostsPath = `C:\Windows\System32\drivers\etc\hosts`
