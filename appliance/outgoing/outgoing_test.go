@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -132,12 +131,7 @@ func TestAConnectionThroughTorHasItsOwnLimit(t *testing.T) {
 			return
 		}
 		defer conn.Close()
-		request := make([]byte, 5+len("relay.invalid")+2)
-		io.ReadFull(conn, request[:3])
-		conn.Write([]byte{5, 0})
-		io.ReadFull(conn, request)
-		conn.Write([]byte{5, 0, 0, 1, 0, 0, 0, 0, 0, 0})
-		asked <- string(request[5 : len(request)-2])
+		asked <- grantConnection(conn)
 	}()
 	// No direct connection could meet this limit.
 	conn, err := Dialer{Rule: Rule{TorProxy: l.Addr().String(), OnlyTor: true}, Timeout: 1}.DialContext(t.Context(), "tcp", "relay.invalid:443")

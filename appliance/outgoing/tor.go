@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 
 	"golang.org/x/net/proxy"
@@ -20,21 +21,27 @@ func (d Dialer) dialTor(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := handshake(ctx, conn, &url.URL{Host: at.Host, User: cmp.Or(d.Login, at.User)}, address); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// handshake asks the proxy at the other end of conn for a connection to address. That connection outlives ctx.
+func handshake(ctx context.Context, conn net.Conn, at *url.URL, address string) error {
 	var login *proxy.Auth
-	if user := cmp.Or(d.Login, at.User); user != nil {
+	if user := at.User; user != nil {
 		password, _ := user.Password()
 		login = &proxy.Auth{User: user.Username(), Password: password}
 	}
 	open := &proxyConn{Conn: conn}
 	socks, _ := proxy.SOCKS5("tcp", at.Host, login, open) // never fails
-	if _, err = socks.(proxy.ContextDialer).DialContext(ctx, "tcp", address); err == nil {
-		return conn, nil
-	}
-	conn.Close()
+	_, err := socks.(proxy.ContextDialer).DialContext(ctx, "tcp", address)
 	if !open.answered && (errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
-		err = &net.OpError{Op: "proxyconnect", Net: "tcp", Err: fmt.Errorf("%s does not answer: %w", at.Host, context.DeadlineExceeded)}
+		return &net.OpError{Op: "proxyconnect", Net: "tcp", Err: fmt.Errorf("%s does not answer: %w", at.Host, context.DeadlineExceeded)}
 	}
-	return nil, err
+	return err
 }
 
 // proxyConn is an open connection to the proxy, in the form that the SOCKS library takes.
@@ -45,6 +52,10 @@ type proxyConn struct {
 
 // Dial implements proxy.Dialer.
 func (c *proxyConn) Dial(_, _ string) (net.Conn, error) { return c, nil }
+
+// DialContext implements proxy.ContextDialer. Without it, the library calls Dial in a goroutine that closes the connection
+// if the context has ended by then, even after a handshake that has succeeded.
+func (c *proxyConn) DialContext(context.Context, string, string) (net.Conn, error) { return c, nil }
 
 // Read implements net.Conn.
 func (c *proxyConn) Read(p []byte) (int, error) {
