@@ -214,6 +214,7 @@ complete -c holdmail -n '__holdmail_has send' -l anonymous -d 'Hide the sender f
 complete -c holdmail -n '__holdmail_has send' -l via -x -d 'URL of your relay, to have it deliver the message'
 complete -c holdmail -n '__holdmail_has send' -l retry -x -d 'For how long to begin new tries if the relay is down or busy, before the message goes into the outbox'
 complete -c holdmail -n '__holdmail_has send' -l no-outbox -d 'Leave nothing in the outbox if the message cannot be delivered now'
+complete -c holdmail -n '__holdmail_has send' -l no-copy -d 'Keep no copy of the message for "holdmail read NAME"'
 complete -c holdmail -n '__holdmail_has send' -l identity -r -F -d 'Identity file'
 complete -c holdmail -n '__holdmail_has send' -l mail -r -F -d 'Folder for the identity'\''s mail'
 complete -c holdmail -n '__holdmail_has send' -l contacts -r -F -d 'File with the contacts'

@@ -127,3 +127,12 @@ func (s *Slot) Remove() error {
 	}
 	return durable.SyncNames(string(s.box))
 }
+
+// IsBusy reports whether a command is at work on a letter. If none is, it removes what a killed command has left.
+func (o Outbox) IsBusy(id string) bool {
+	slot, err := o.Lock(id)
+	if err == nil {
+		slot.Unlock()
+	}
+	return errors.Is(err, ErrBusy)
+}

@@ -2,6 +2,7 @@ package sendcmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -27,8 +29,23 @@ var errDraftSize = errors.New("the message is too large: text and files are limi
 
 // draft is a message that is not encrypted yet.
 type draft struct {
+	id          string
+	thread      string // or ""
 	text        string
 	attachments []pack.Attachment
+}
+
+// message returns the draft as a message that was written at a time. from is "" for an anonymous one.
+func (d draft) message(from, to did.ID, written time.Time) pack.Message {
+	m := pack.Basic(from, to, d.text, written)
+	m.ID, m.Thread, m.Attachments = cmp.Or(d.id, m.ID), d.thread, d.attachments
+	return m
+}
+
+// draftOf is the reverse of draft.message.
+func draftOf(m pack.Message) draft {
+	text, _ := m.Text()
+	return draft{id: m.ID, thread: m.Thread, text: text, attachments: m.Attachments}
 }
 
 // readDraft reads the files, and the text from standard input if text is nil or "-".
@@ -142,6 +159,9 @@ func (d draft) digest(from did.ID, to did.Party) [sha256.Size]byte {
 	}
 	for _, a := range d.attachments {
 		fmt.Fprintf(h, " %q %x", a.Filename, sha256.Sum256(a.Content))
+	}
+	if d.thread != "" { // other letters have the digests that earlier releases gave them
+		fmt.Fprintf(h, " in %q", d.thread)
 	}
 	return [sha256.Size]byte(h.Sum(nil))
 }

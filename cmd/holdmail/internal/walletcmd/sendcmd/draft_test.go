@@ -101,7 +101,7 @@ func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
 	other, _ := wallettest.SavedIdentity(t, "https://relay.example")
 	rekeyed := did.Party{ID: bob.ID, Agreement: []did.AgreementKey{{Key: other.AgreementKey().PublicKey()}}}
 	message := func(text, name, content string) draft {
-		return draft{text, []pack.Attachment{{Filename: name, Content: []byte(content)}}}
+		return draft{text: text, attachments: []pack.Attachment{{Filename: name, Content: []byte(content)}}}
 	}
 	first := message("hi", "a", "b").digest(ann, bob)
 	for _, tt := range []struct {
@@ -116,6 +116,7 @@ func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
 		{"another file name", message("hi", "c", "b"), ann, bob, false},
 		{"another file content", message("hi", "a", "c"), ann, bob, false},
 		{"no file", draft{text: "hi"}, ann, bob, false},
+		{"in a thread", draft{thread: "1", text: "hi", attachments: message("hi", "a", "b").attachments}, ann, bob, false},
 		{"anonymous", message("hi", "a", "b"), "", bob, false},
 		{"another recipient", message("hi", "a", "b"), ann, did.Party{ID: ann}, false},
 		{"the recipient has a new key", message("hi", "a", "b"), ann, rekeyed, false},

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -78,8 +79,7 @@ func (c letterSender) from() did.ID {
 
 // encrypt packs a draft that was written at a time: as authcrypt, or as anoncrypt on an anonymous way.
 func (c letterSender) encrypt(d draft, written time.Time, to did.Party) ([]byte, error) {
-	m := pack.Basic(c.from(), to.ID, d.text, written)
-	m.Attachments = d.attachments
+	m := d.message(c.from(), to.ID, written)
 	if c.way.Anonymous {
 		return pack.Anoncrypt(m, to)
 	}
@@ -92,14 +92,7 @@ func (c letterSender) encrypt(d draft, written time.Time, to did.Party) ([]byte,
 
 // seal encrypts a draft for its own sender, so that it can wait on the disk until the recipient's keys are known.
 func (c letterSender) seal(d draft) ([]byte, error) {
-	self := c.Identity
-	if self == nil || self.AgreementKey() == nil {
-		return nil, errors.New("there is no key to encrypt it with")
-	}
-	m := pack.Basic("", self.DID(), d.text, time.Now())
-	m.Attachments = d.attachments
-	key := did.AgreementKey{ID: self.KeyID(), Curve: did.X25519, Key: self.AgreementKey().PublicKey()}
-	return pack.Anoncrypt(m, did.Party{ID: self.DID(), Agreement: []did.AgreementKey{key}})
+	return sent.Seal(d.message("", "", time.Now()), c.Identity)
 }
 
 // reseal turns a result of seal into an envelope for the recipient.
@@ -108,8 +101,7 @@ func (c letterSender) reseal(sealed []byte, to did.Party) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, _ := opened.Message.Text()
-	return c.encrypt(draft{text: text, attachments: opened.Message.Attachments}, opened.Message.Created, to)
+	return c.encrypt(draftOf(opened.Message), opened.Message.Created, to)
 }
 
 // keysOf returns the keys that envelopes for a party may be encrypted with.

@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -64,7 +65,7 @@ func listLetters(entries []entry) error {
 		case e.State == outbox.Waiting && e.IsExpired():
 			state = "expired"
 			reason = "it gets one more try; at first, " + reason
-		case e.State == outbox.Started && isBusy(e.box, e.ID):
+		case e.State == outbox.Started && e.box.IsBusy(e.ID):
 			state = "sending"
 		case e.State == outbox.Started:
 			state = "interrupted"
@@ -107,7 +108,11 @@ func cancelLetter(ctx context.Context, e entry) error {
 	case l.State == outbox.Sent:
 		return fmt.Errorf("the letter %s cannot be cancelled: it was sent on %s", e.ID[:shortID], dateOf(l.Since))
 	}
-	if err := slot.Remove(); err != nil {
+	state := sent.Cancelled
+	if l.State == outbox.GivenUp {
+		state = sent.GivenUp
+	}
+	if err := removeLetter(slot, e, state); err != nil {
 		return err
 	}
 	_, err = fmt.Println("cancelled", e.ID[:shortID])

@@ -9,11 +9,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
@@ -31,11 +34,14 @@ type outgoing struct {
 	mail       inbox.Inbox
 	// noOutbox keeps the envelope only for a repeat of the command, in a file that no other command sends.
 	noOutbox bool
+	noCopy   bool
 
+	at       entry        // has only the outbox and the id
 	slot     *outbox.Slot // nil if the outbox cannot be used
 	unkept   error        // why the envelope is not on the disk, or nil
 	letter   outbox.Letter
 	envelope []byte
+	isPacked bool          // this command has made the envelope, so that it has the id of the draft
 	earlier  outbox.Letter // that this one repeats; it has no state if there is none
 }
 
@@ -43,11 +49,17 @@ type outgoing struct {
 // last. Letters to others go meanwhile, so that neither waits for the other's relay.
 func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	box, id := o.place(p)
+	o.at = entry{Letter: outbox.Letter{ID: id}, box: box}
 	o.slot, o.unkept = awaitSlot(ctx, box, id)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	err := o.prepare(ctx, p)
+	if err == nil {
+		o.keepCopy()
+	} else {
+		o.endFirstTry(sent.NotSent)
+	}
 	isForRecipient := func(l outbox.Letter) bool { return l.To.Canonical() == o.to.DID.Canonical() }
 	isOlder := func(l outbox.Letter) bool {
 		return l.ID != id && isForRecipient(l) && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
@@ -66,7 +78,7 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 		}
 		err = o.conclude(ctx, t)
 		if saved, unsaved := box.Letter(id); t.doubtful && unsaved == nil && saved.State == outbox.Waiting {
-			err = p.withCancelAdvice(err, entry{Letter: outbox.Letter{ID: id}})
+			err = p.withCancelAdvice(err, o.at)
 		}
 		newerMayGo = (err == nil || t.tooLarge || t.doubtful) && !left.delaysAll()
 	}
@@ -119,6 +131,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	if o.unknown != nil && o.noOutbox {
 		return nil // there is nothing to send or to keep
 	}
+	o.draft.id, o.isPacked = uuid.NewString(), true
 	if o.unknown != nil {
 		o.letter.Draft = true
 		if o.envelope, err = o.seal(o.draft); err != nil {
@@ -126,6 +139,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 		}
 	} else if o.envelope = o.loadUnsent(); o.envelope != nil {
 		o.earlier.State = outbox.Started
+		o.isPacked = false
 	} else if o.envelope, err = o.encrypt(o.draft, time.Now(), o.party); err != nil {
 		return err
 	}
@@ -135,15 +149,19 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 
 // loadEarlier looks for the try that this one repeats, and returns its envelope.
 func (o *outgoing) loadEarlier() []byte {
-	if o.slot == nil {
-		return nil
+	var last outbox.Letter
+	if o.slot != nil {
+		l, envelope, err := o.slot.Load()
+		if err == nil && l.State != outbox.GivenUp && !l.IsForgotten() {
+			o.earlier = l
+			return envelope
+		}
+		if err == nil {
+			last = l
+		}
 	}
-	l, envelope, err := o.slot.Load()
-	if err != nil || l.State == outbox.GivenUp || l.IsForgotten() {
-		return nil
-	}
-	o.earlier = l
-	return envelope
+	warnOfState(o.at.copy().Begin(sent.StateOf(last)))
+	return nil
 }
 
 // loadUnsent returns the envelope that a send without the outbox has left for this message, or nil.
@@ -220,12 +238,15 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 		if o.earlier.State == "" {
 			o.forget()
 		}
+		o.endFirstTry(sent.Refused)
 		return t.err
 	case o.noOutbox:
+		o.endFirstTry(sent.NotSent)
 		return fmt.Errorf("%w; the letter is not put into the outbox, so send it again later", t.err)
 	}
 	o.save()
 	if o.unkept != nil {
+		o.endFirstTry(sent.NotSent)
 		return notKept(t.err, o.unkept)
 	}
 	o.unsent().Forget() // there is rarely one, and it expires by itself
@@ -236,7 +257,7 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 // send with them would have left it in the outbox.
 func (o *outgoing) concludeRepeat(t try) error {
 	if o.letter.State == outbox.GivenUp {
-		finish(o.slot, entry{Letter: o.earlier}, o.letter)
+		finish(o.slot, entry{Letter: o.earlier, box: o.at.box}, o.letter)
 		return fmt.Errorf("%w; the letter is given up", t.err)
 	}
 	keepsWay := t.otherWay && (o.noOutbox || cli.ExitCode(t.err) != cli.ExitLater)
@@ -249,6 +270,7 @@ func (o *outgoing) concludeRepeat(t try) error {
 // confirm says that the letter has arrived, and only then forgets it: a closed terminal leaves it for a repeat.
 func (o *outgoing) confirm() error {
 	defer cli.HideTransfers()()
+	o.at.copy().End(sent.Sent) // Close reports a failure
 	warnOfLoopback(o.Sender, o.to.DID)
 	if _, err := fmt.Println("sent to", cmp.Or(o.to.Name, string(o.to.DID))); err != nil {
 		return err
@@ -259,18 +281,23 @@ func (o *outgoing) confirm() error {
 	case o.earlier.State != "":
 		cli.Warn("this was a retry of an earlier message, which the recipient sees only once: %s", sendAsNew)
 	}
-	o.forget()
+	if o.forget() {
+		warnOfState(o.at.copy().Close(sent.Sent))
+	}
 	return nil
 }
 
-func (o *outgoing) forget() {
+// forget reports whether the outbox is rid of the letter.
+func (o *outgoing) forget() bool {
 	o.unsent().Forget() // there is rarely one, and it expires by itself
 	if o.slot == nil {
-		return
+		return true
 	}
-	if err := o.slot.Remove(); err != nil {
+	err := o.slot.Remove()
+	if err != nil {
 		cli.Warn("the letter stays in the outbox, so the same text would count as a retry of it: %v", err)
 	}
+	return err == nil
 }
 
 // notKept adds to the error of a try that nothing will try again.

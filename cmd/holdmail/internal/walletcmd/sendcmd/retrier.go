@@ -72,7 +72,7 @@ func (p Retrier) entries() (entries []entry) {
 		for _, id := range ids {
 			l, err := box.Letter(id)
 			if errors.Is(err, fs.ErrNotExist) {
-				isBusy(box, id) // removes what a killed command has left
+				box.IsBusy(id) // removes what a killed command has left
 				continue
 			}
 			l.ID = id
@@ -81,15 +81,6 @@ func (p Retrier) entries() (entries []entry) {
 	}
 	slices.SortStableFunc(entries, func(a, b entry) int { return a.Since.Compare(b.Since) })
 	return entries
-}
-
-// isBusy reports whether a command is at work on a letter.
-func isBusy(box outbox.Outbox, id string) bool {
-	slot, err := box.Lock(id)
-	if err == nil {
-		slot.Unlock()
-	}
-	return errors.Is(err, outbox.ErrBusy)
 }
 
 // sender returns the identity with this DID, or nil if there is none.

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -95,7 +96,9 @@ func (p Retrier) sort(chosen func(outbox.Letter) bool) (queues []queue, notes []
 		case e.err != nil:
 			notes = append(notes, p.damageText(e))
 		case e.IsForgotten():
-			err := withSlot(e, func(slot *outbox.Slot, _ outbox.Letter, _ []byte) error { return slot.Remove() })
+			err := withSlot(e, func(slot *outbox.Slot, _ outbox.Letter, _ []byte) error {
+				return removeLetter(slot, e, sent.StateOf(e.Letter))
+			})
 			if err != nil && !errors.Is(err, outbox.ErrBusy) {
 				notes = append(notes, fmt.Sprintf("%s has expired, and cannot be removed from the outbox: %v", e, err))
 			}
@@ -115,7 +118,7 @@ func (p Retrier) sort(chosen func(outbox.Letter) bool) (queues []queue, notes []
 
 // isInterrupted reports whether the send of a letter has ended without a result.
 func isInterrupted(e entry) bool {
-	if isBusy(e.box, e.ID) {
+	if e.box.IsBusy(e.ID) {
 		return false
 	}
 	l, err := e.box.Letter(e.ID) // it may have finished just now
@@ -280,9 +283,10 @@ func giveUp(slot *outbox.Slot, e entry, givenUp outbox.Letter) {
 
 // finish replaces an entry with the record of its end.
 func finish(slot *outbox.Slot, e entry, end outbox.Letter) {
+	warnOfState(e.copy().End(sent.StateOf(end)))
 	err := slot.Save(end, nil)
 	if err != nil && end.State == outbox.GivenUp { // the sender has been told, and a removal needs no room
-		err = slot.Remove()
+		err = removeLetter(slot, e, sent.GivenUp)
 	}
 	if err != nil {
 		cli.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)

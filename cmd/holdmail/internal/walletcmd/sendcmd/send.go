@@ -32,6 +32,7 @@ type Send struct {
 	Via       string         `placeholder:"URL" help:"URL of your relay, to have it deliver the message."`
 	Retry     config.Seconds `default:"10" placeholder:"SECONDS" help:"For how long to begin new tries if the relay is down or busy, before the message goes into the outbox; the default is ${default}. A try that has begun is not cut short."`
 	NoOutbox  bool           `env:"HOLDMAIL_SEND_NO_OUTBOX" help:"Leave nothing in the outbox if the message cannot be delivered now. For scripts that retry by themselves."`
+	NoCopy    bool           `env:"HOLDMAIL_SEND_NO_COPY" help:"Keep no copy of the message for \"holdmail read NAME\"."`
 	wallet.CorrespondentFlags
 }
 
@@ -62,7 +63,7 @@ func (s Send) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o := outgoing{letterSender: c, to: to, noOutbox: s.NoOutbox}
+	o := outgoing{letterSender: c, to: to, noOutbox: s.NoOutbox, noCopy: s.NoCopy}
 	start := time.Now()
 	o.party, o.unknown = c.party(to.DID)
 	o.lookupTime = time.Since(start)
