@@ -25,7 +25,7 @@ func (a *Appliance) apis(budgets *admission.Admission) func(endpoint string) []a
 	}
 	payloads := a.payloads(budgets)
 	return func(endpoint string) []api.Table {
-		return []api.Table{a.didcomm(mail, deliveries, endpoint), {Routes: nameRoutes(endpoint)}, node, payloads(endpoint)}
+		return []api.Table{a.didcomm(mail, deliveries, endpoint), {Routes: nameRoutes(endpoint)}, {Routes: a.gatekeeperRoutes()}, node, payloads(endpoint)}
 	}
 }
 

@@ -3,12 +3,19 @@ package appliance
 import (
 	"errors"
 	"io"
+	"net/http"
 
+	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/appliance/services"
+	"github.com/holdmail/holdmail/ratelimit"
 )
+
+// usualGatekeeper is the Gatekeeper of a relay for which none is set.
+const usualGatekeeper = "http://localhost:4224"
 
 // resolvers find the documents of DIDs. They are asked in the order of the setting.
 type resolvers struct {
@@ -64,4 +71,30 @@ func (r resolvers) Close() error {
 		errs = append(errs, c.Close())
 	}
 	return errors.Join(errs...)
+}
+
+// gatekeeperRoutes returns the call by which a client that cannot sign in tells a missing node from one that is down.
+func (a *Appliance) gatekeeperRoutes() []api.Route {
+	answer := func(w http.ResponseWriter, _ *http.Request) error {
+		w.Header().Set("Cache-Control", "no-store")
+		return api.JSON(w, http.StatusOK, posting.GatekeeperState{State: gatekeeperState(a.resolvers.gatekeeper, a.config)})
+	}
+	return []api.Route{
+		{Method: http.MethodGet, Path: posting.GatekeeperPath, Class: ratelimit.Read, Handler: answer},
+		{Method: http.MethodHead, Path: posting.GatekeeperPath, Class: ratelimit.Read, Handler: answer},
+	}
+}
+
+// gatekeeperState returns the state of a Gatekeeper, which may be nil. It makes no request.
+func gatekeeperState(gatekeeper *resolve.Watched, c config.Config) string {
+	if gatekeeper == nil {
+		return posting.GatekeeperOff
+	}
+	switch answered, problem := gatekeeper.State(); {
+	case answered.IsZero() && c.NodeURL == "" && c.Gatekeeper == usualGatekeeper:
+		return posting.GatekeeperMissing
+	case problem != nil:
+		return posting.GatekeeperDown
+	}
+	return posting.GatekeeperUp
 }

@@ -1,6 +1,7 @@
 package appliance
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -60,5 +61,40 @@ func TestResolversAreAskedInTheOrderOfTheSetting(t *testing.T) {
 				t.Errorf("found %v and asked the Gatekeeper for %v, want %v and %v", found, asked, tt.found, tt.asked)
 			}
 		})
+	}
+}
+
+// failingResolver is a resolve.Resolver that returns its error.
+type failingResolver struct{ err error }
+
+func (r failingResolver) Resolve(context.Context, did.ID) (did.Document, error) {
+	return did.Document{}, r.err
+}
+
+func TestAMissingNodeIsToldFromOneThatIsDown(t *testing.T) {
+	down, unknown := resolve.ErrUnreachable, resolve.ErrNotFound
+	for _, tt := range []struct {
+		setting string
+		lookups []error
+		want    string
+	}{
+		{"HOLDMAIL_NODE_URL=", []error{down}, "missing"},
+		{"HOLDMAIL_NODE_URL=", []error{unknown, down}, "down"},
+		{"HOLDMAIL_NODE_URL=https://node.example", []error{down}, "down"},
+		{"ARCHON_GATEKEEPER_URL=https://node.example", []error{down}, "down"},
+		{"ARCHON_GATEKEEPER_URL=https://node.example", []error{down, unknown}, "up"},
+	} {
+		c, _, err := config.Load(config.Flags{}, []string{"HOME=/root", tt.setting})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var gatekeeper resolve.Watched
+		for _, result := range tt.lookups {
+			gatekeeper.Resolver = failingResolver{result}
+			_, _ = gatekeeper.Resolve(t.Context(), "did:cid:ann")
+		}
+		if got := gatekeeperState(&gatekeeper, c); got != tt.want {
+			t.Errorf("with %s, the state after %v is %s, want %s", tt.setting, tt.lookups, got, tt.want)
+		}
 	}
 }

@@ -63,14 +63,14 @@ func (c *Client) withProof(ctx context.Context, signer *identity.Identity, call 
 		}
 		err = call(p)
 		if refused, ok := errors.AsType[*Error](err); !ok || refused.Status != http.StatusUnauthorized {
-			return err
+			return c.explainSignIn(ctx, signer.DID(), err)
 		}
 	}
 	p, err := c.Prove(ctx, signer)
 	if err != nil {
 		return err
 	}
-	return call(p)
+	return c.explainSignIn(ctx, signer.DID(), call(p))
 }
 
 // challengeDuring runs call. An eager client gets a spare challenge for id meanwhile.

@@ -100,7 +100,7 @@ func (c *Client) SetPolicy(ctx context.Context, owner *identity.Identity, person
 		return err
 	}
 	request.method = http.MethodPut
-	return c.call(ctx, request, &struct{}{})
+	return c.explainSignIn(ctx, owner.DID(), c.call(ctx, request, &struct{}{}))
 }
 
 // PolicyReport returns what waits for other relays because of the owner's policies, and what has failed. Its texts are the
@@ -121,7 +121,7 @@ func (c *Client) PolicyReport(ctx context.Context, owner *identity.Identity) (r 
 	if err == nil {
 		c.losses.receive(answer.Losses)
 	}
-	return answer.Routes, err
+	return answer.Routes, c.explainSignIn(ctx, owner.DID(), err)
 }
 
 // named returns a copy of c that never makes a plain proof. Calls for policies do not accept those.

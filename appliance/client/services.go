@@ -36,10 +36,14 @@ func (c *Client) Services(ctx context.Context, name string) (Services, error) {
 	switch {
 	case err != nil:
 		return Services{}, err
+	case id.Method() == "key", id.Method() == "jwk":
+		return Services{}, fmt.Errorf("a did:%s is only a key, and has no service: give the URL of the relay", id.Method())
 	case hasFragment && fragment == "":
 		return Services{}, errors.New("the id of a service does not end with #")
 	case hasFragment:
 		return Services{DID: id, id: "#" + fragment}, nil
+	case id.IsShort():
+		return Services{}, errors.New("this did:peer:4 is only a hash, which names no service: give its long form")
 	case id.Method() == "peer":
 		return Services{DID: id, list: did.PeerServices(id)}, nil
 	case id.Method() == "web":

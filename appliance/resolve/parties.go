@@ -42,8 +42,10 @@ func (p Parties) Party(ctx context.Context, id did.ID) (did.Party, error) {
 
 func (p Parties) document(ctx context.Context, id did.ID) ([]byte, error) {
 	switch {
+	case id.IsShort():
+		return nil, fmt.Errorf("%w: this did:peer is only a hash, and its long form is needed, which its owner can give you", ErrNotFound)
 	case isStatic(id):
-		return nil, fmt.Errorf("%w: this did:peer is only a hash, and its long form is needed", ErrNotFound)
+		return nil, fmt.Errorf("%w: this kind of did:peer does not contain its keys: ask its owner for a did:peer:2, or the long form of a did:peer:4", ErrNotFound)
 	case id.Method() == "web" && p.Web != nil:
 		return webDocument(ctx, p.Web, id)
 	case id.Method() != "web" && p.Gatekeeper != nil:

@@ -3,7 +3,6 @@ package didcomm
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"strconv"
 
@@ -64,19 +63,6 @@ func publicReason(err error) string {
 		}
 	}
 	return "storage is not ready"
-}
-
-// description is for a person who opens the endpoint in a browser.
-const description = `This is a DIDComm mailbox, run with holdmail.
-
-Wallets leave encrypted messages here, and the wallets of the recipients fetch them. The
-mailbox cannot read them, and a browser has nothing to show.
-`
-
-func (a *API) describe(w http.ResponseWriter, _ *http.Request) error {
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	_, err := io.WriteString(w, description)
-	return err
 }
 
 // capabilities lists what this node supports. Wallets request it before they send. Load balancers request it to

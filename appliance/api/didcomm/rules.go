@@ -29,7 +29,7 @@ func (a *API) Rules() []api.Rule {
 		{Is: auth.ErrChallenge, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrChallenge.Error()}},
 		{Is: auth.ErrAudience, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrAudience.Error()}},
 		{Is: auth.ErrSignature, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrSignature.Error()}},
-		{Is: resolve.ErrUnreachable, Answer: unavailable("the DID cannot be resolved now", 10*time.Second)},
+		{Is: resolve.ErrUnreachable, Answer: unavailable(posting.Unresolved, 10*time.Second)},
 		{Is: storage.ErrInvalidID, Answer: api.Error{Status: http.StatusBadRequest, Message: "after is not an id of this mailbox"}},
 		{Is: storage.ErrFull, Answer: tooMany(posting.MailboxFull)},
 		{Is: storage.ErrTooManyChallenges, Answer: tooMany(storage.ErrTooManyChallenges.Error())},

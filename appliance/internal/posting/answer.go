@@ -46,6 +46,25 @@ const (
 	NotServed = verdict.NotServed
 )
 
+// Unresolved is the text of the 503 for a proof of a DID that the relay cannot look up.
+const Unresolved = "the DID cannot be resolved now"
+
+// GatekeeperPath is where a relay says why it cannot look up a DID. The answer is a GatekeeperState.
+const GatekeeperPath = "/api/v1/gatekeeper-state"
+
+// GatekeeperState has one of the states below.
+type GatekeeperState struct {
+	State string `json:"state"`
+}
+
+// The states of a relay's Gatekeeper.
+const (
+	GatekeeperOff     = "off"     // HOLDMAIL_RESOLVERS does not name it
+	GatekeeperMissing = "missing" // none is set, and none has answered at the default address
+	GatekeeperDown    = "down"    // the last lookup has failed
+	GatekeeperUp      = "up"
+)
+
 func (a Answer) refusal() (text, code string) {
 	var body struct{ Error, Code string }
 	if a.Err == nil || json.Unmarshal(a.Body, &body) != nil {

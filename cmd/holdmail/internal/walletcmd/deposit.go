@@ -2,6 +2,8 @@ package walletcmd
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"math"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -51,8 +54,9 @@ func (d Deposit) Validate() error {
 // Run prints the message ids, one for each recipient.
 func (d Deposit) Run(ctx context.Context) error {
 	// The envelope may name its sender, who is probably the owner of the usual identity.
+	var owner *identity.Identity
 	if file, err := wallet.IdentityFile(""); err == nil {
-		owner, _ := identity.Open(file) // a deposit needs none
+		owner, _ = identity.Open(file) // a deposit needs none
 		d.OnlyOnion = wallet.HasOnlyOnion(owner)
 	}
 	relay, err := d.Client()
@@ -65,8 +69,23 @@ func (d Deposit) Run(ctx context.Context) error {
 	}
 	defer envelope.Close()
 	ids, err := relay.DepositFrom(cli.ShowTransfers(ctx), envelope, envelope.size, client.Labels{Tag: d.Tag, TTL: time.Duration(d.TTL)})
+	if transport.IsNotKept(err) && d.isOwn(ctx, owner) {
+		sent, _ := io.ReadAll(io.NewSectionReader(envelope.start, 0, pipeBytes)) // without it, the advice names no DID
+		return withAllowAdvice(err, sent)
+	}
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, envelope.explain(err)))
 	}
 	return wallet.PrintLines(ids)
+}
+
+// isOwn reports whether the relay is on this machine, or has the mail of owner, which may be nil.
+func (d Deposit) isOwn(ctx context.Context, owner *identity.Identity) bool {
+	return d.URL == "" || cli.IsThisMachine(cli.HostOf(d.URL)) || owner != nil && wallet.IsListed(wallet.RelaysOf(owner), d.URL) ||
+		transport.NewNetwork("").IsHere(ctx, d.URL)
+}
+
+// withAllowAdvice completes the error of the user's own relay, which keeps no mail for the recipient of an envelope.
+func withAllowAdvice(err error, envelope []byte) error {
+	return fmt.Errorf("%w; its operator must run: sudo holdmail mailbox allow %s", err, transport.RecipientOf(envelope))
 }

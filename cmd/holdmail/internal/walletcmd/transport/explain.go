@@ -10,6 +10,12 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
+// remedied is the error of package client for a relay that refuses the sender's DID.
+type remedied interface {
+	error
+	Remedy() string
+}
+
 // relay names the relay that the error of a call is about.
 func (c call) relay() string {
 	if c.via != "" {
@@ -23,7 +29,12 @@ func (c call) theirs() string { return "the recipient's relay at " + terminal.Li
 // explain returns the error of a call as a sentence for the sender.
 func (c call) explain(v client.Verdict) error {
 	answer, answered := errors.AsType[*client.Error](c.err)
+	signIn, hasRemedy := errors.AsType[remedied](c.err)
 	switch {
+	case hasRemedy:
+		return fmt.Errorf("%s refused the message (%s): %s", c.relay(), quote(answer), signIn.Remedy())
+	case c.unlisted != "":
+		return fmt.Errorf("your relay at %s refused the message (%s); its operator must run: sudo holdmail mailbox allow %s", terminal.Line(c.endpoint), quote(answer), c.unlisted)
 	case IsUntrusted(c.err):
 		return fmt.Errorf("%s is not trusted: %w", c.relay(), c.err)
 	case !answered:

@@ -2,12 +2,15 @@ package transport
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
 )
 
 // IsUnlisted reports whether a closed relay has refused a call because the DID is not on its list.
@@ -21,4 +24,36 @@ func IsUnlisted(err error) bool {
 func AskIfListed(ctx context.Context, relay *client.Client, owner *identity.Identity) error {
 	_, err := relay.Deliver(ctx, owner, "", nil)
 	return err
+}
+
+// IsNotKept reports whether a closed relay has refused an envelope because no recipient is on its list.
+func IsNotKept(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && IsUnlisted(err) && strings.Contains(refused.Message, "keeps mail only")
+}
+
+// isOwn reports whether an endpoint is a relay of the sender, or the relay of this machine. The relay that delivers passes on the words
+// of a refusal only if they are its own.
+func (s Sender) isOwn(ctx context.Context, endpoint string) bool {
+	isSame := func(own string) bool { return SameRelay(own, endpoint) }
+	return s.Via != "" || slices.ContainsFunc(s.Own, isSame) || s.IsHere(ctx, endpoint)
+}
+
+// RecipientOf returns the first recipient of an envelope, as the argument of "holdmail mailbox allow". It returns the word
+// DID if the envelope names none.
+func RecipientOf(envelope []byte) string {
+	type recipient struct {
+		Header struct{ Kid string }
+	}
+	var jwe struct {
+		recipient
+		Recipients []recipient
+	}
+	_ = json.Unmarshal(envelope, &jwe) // the members that fit are enough
+	for _, r := range append(jwe.Recipients, jwe.recipient) {
+		if id, err := did.OfKeyID(r.Header.Kid); err == nil {
+			return string(id)
+		}
+	}
+	return "DID"
 }

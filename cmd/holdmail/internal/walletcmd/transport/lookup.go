@@ -1,13 +1,13 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -41,44 +41,77 @@ func (d Directory) Party(ctx context.Context, id did.ID) (did.Party, error) {
 		return party, err
 	}
 	var failed error
-	for _, address := range d.gatekeepers() {
-		if party, err = d.ask(ctx, address, id); err == nil {
+	for _, n := range d.nodes() {
+		if party, err = d.askNode(ctx, n, id); err == nil {
 			return party, nil
 		}
-		failed = decisive(failed, fmt.Errorf("%w, according to %s: --gatekeeper names another", err, address))
+		failed = decisive(failed, err)
 	}
-	return party, cmp.Or(failed, fmt.Errorf("a did:%s needs a Gatekeeper: name one with --gatekeeper", id.Method()))
+	if failed != nil {
+		return party, failed
+	}
+	text := fmt.Sprintf("holdmail does not look up a did:%s itself: name a node that knows this method with --gatekeeper URL", id.Method())
+	if id.Method() == "cid" {
+		text = "a did:cid needs an Archon node, and no relay of yours is known that could have one: name a node with --gatekeeper URL"
+	}
+	return party, missingNode{reworded{text: text}}
 }
 
 // decisive returns the error that says whether a lookup may work later. That is the first, unless it is nil or from a
-// relay without a node: the second Gatekeeper is only a guess.
+// relay without a node: the second node is only a guess. If nothing answers there, the missing node stays the reason.
 func decisive(first, second error) error {
-	if first == nil || errors.Is(first, errors.ErrUnsupported) {
+	switch {
+	case first == nil:
 		return second
+	case !errors.Is(first, errors.ErrUnsupported):
+		return first
+	case errors.Is(second, resolve.ErrUnreachable):
+		return missingNode{reworded{fmt.Sprintf("%v (none works at the default address, %s, either)", first, usualGatekeeper), second}}
 	}
-	return first
+	return second
 }
 
-// gatekeepers returns the URLs to ask, in order.
-func (d Directory) gatekeepers() (addresses []string) {
+// nodes returns the places to ask, in order.
+func (d Directory) nodes() (nodes []node) {
 	switch {
 	case d.Gatekeeper != "":
-		return []string{d.Gatekeeper}
+		return []node{{url: d.Gatekeeper}}
 	case d.settings.Gatekeeper != usualGatekeeper && d.settings.Gatekeeper != "":
-		return []string{d.settings.Gatekeeper}
+		return []node{{url: d.settings.Gatekeeper}}
 	}
 	if len(d.Own) > 0 {
-		if u, err := url.Parse(d.Own[0]); err == nil {
-			addresses = append(addresses, u.Scheme+"://"+u.Host)
-		}
+		nodes = append(nodes, node{url: d.Own[0], isRelay: true})
+	} else if local, err := (cli.RelayFlags{}).Address(); d.hasRelay && err == nil {
+		nodes = append(nodes, node{url: local, isRelay: true})
 	}
 	if d.hasRelay {
-		addresses = append(addresses, usualGatekeeper)
+		nodes = append(nodes, node{url: usualGatekeeper})
 	}
-	return addresses
+	return nodes
 }
 
-func (d Directory) ask(ctx context.Context, address string, id did.ID) (did.Party, error) {
+// askNode looks up id at one place. A relay answers look-ups at its root, which a proxy may have moved below a path.
+func (d Directory) askNode(ctx context.Context, n node, id did.ID) (did.Party, error) {
+	belowPath := strings.TrimSuffix(strings.TrimRight(n.url, "/"), usualPath)
+	if u, err := url.Parse(n.url); err == nil && n.isRelay {
+		n.url = u.Scheme + "://" + u.Host
+	}
+	var answer lookupAnswer
+	party, err := d.ask(ctx, n.url, id, &answer)
+	if n.isRelay && belowPath != n.url && answer.status != 0 && err != nil {
+		var second lookupAnswer
+		found, errBelow := d.ask(ctx, belowPath, id, &second)
+		if second.status == http.StatusOK || second.status >= http.StatusInternalServerError && errors.Is(err, resolve.ErrUnreachable) {
+			party, err, answer = found, errBelow, second
+		}
+	}
+	if err != nil {
+		return party, n.explain(id, err, &answer)
+	}
+	return party, nil
+}
+
+func (d Directory) ask(ctx context.Context, address string, id did.ID, answer *lookupAnswer) (did.Party, error) {
 	if d.RuleFor(address).OnlyTor && d.socks == "" && isPlainOutside(address) {
 		cli.Warn("%s is called without Tor and learns your IP address, since an exit of Tor could forge a key in plain http: use https", address)
 		d.onlyOnion = false
@@ -94,7 +127,8 @@ func (d Directory) ask(ctx context.Context, address string, id did.ID) (did.Part
 	}
 	defer gatekeeper.Close()
 	gatekeeper.Follow(rule)
-	gatekeeper.Through(way.HTTP.Transport)
+	answer.next = way.HTTP.Transport
+	gatekeeper.Through(answer)
 	party, err := resolve.Parties{Gatekeeper: gatekeeper, Timeout: rule.Extend(lookupTimeout)}.Party(ctx, id)
 	if errors.Is(err, resolve.ErrUnreachable) && !rule.Always && rule.NeedsTor(cli.HostOf(address)) {
 		err = fmt.Errorf("%w (%s)", err, cli.AllowDirect)

@@ -30,7 +30,13 @@ type Sender struct {
 // Send posts an envelope, with the same bytes at each try. Its error is one sentence, and is marked as temporary if a
 // later call may succeed. The envelope may then have arrived all the same. The error has a Failure if the endpoint may be called.
 func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) error {
-	return s.Retry(ctx, func() error { return s.try(ctx, endpoint, envelope).result() })
+	return s.Retry(ctx, func() error {
+		c := s.try(ctx, endpoint, envelope)
+		if IsNotKept(c.err) && s.isOwn(ctx, endpoint) {
+			c.unlisted = RecipientOf(envelope)
+		}
+		return c.result()
+	})
 }
 
 // Retry calls try again while its error is temporary. The first try always runs, no other begins after s.Until, and

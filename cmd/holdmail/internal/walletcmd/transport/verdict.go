@@ -39,6 +39,7 @@ type call struct {
 	via      string // the sender's relay, if err is about that one
 	passedOn bool   // the sender's relay has got the answer in err
 	byExit   bool   // the endpoint is called through Tor only because the sender has an onion address
+	unlisted string // the recipient, if the sender's own relay keeps no mail for it
 	size     messageSize
 	err      error
 }
