@@ -19,7 +19,7 @@ const usualTimeout = 30 * time.Second
 
 var errPublic = errors.New("a local name has a public address")
 
-// Dialer makes connections by a Rule. Without one it makes all directly.
+// Dialer makes connections by a Rule. Without one it makes all directly, unless the process runs under torsocks.
 type Dialer struct {
 	Rule
 	// Login, if not nil, is given to Tor, which keeps the calls of different logins on different circuits.
@@ -40,13 +40,22 @@ type Dialer struct {
 // DialContext is like net.Dialer.DialContext. Through Tor, its error is ErrNoProxy or a *net.OpError, whose Op is
 // "proxyconnect" if the proxy has not answered, and otherwise "socks connect".
 func (d Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: cmp.Or(d.Timeout, usualTimeout)}
+	if network == "unix" {
+		return dialer.DialContext(ctx, network, address)
+	}
 	if d.TakesTor(ctx, address) {
 		return d.dialTor(ctx, address)
 	}
-	dialer := net.Dialer{Timeout: cmp.Or(d.Timeout, usualTimeout), ControlContext: d.control}
-	if host, _, _ := net.SplitHostPort(address); d.OnlyTor && !IsNear(host) {
+	d.Rule = d.inForce()
+	dialer.ControlContext = d.control
+	host, _, _ := net.SplitHostPort(address)
+	if d.OnlyTor && !IsNear(host) {
 		dialer.Resolver = hostsFile()
 		return dialer.DialContext(ctx, network, address)
+	}
+	if d.Torsocks {
+		dialer.Resolver = nearResolver(host)
 	}
 	if d.Neighbours {
 		return lan.Dial(ctx, dialer, network, address)
@@ -73,8 +82,11 @@ func (d Dialer) control(ctx context.Context, _, address string, _ syscall.RawCon
 }
 
 // Resolver returns a resolver that asks the name server at an IP address and port, or the system's if server is "".
-// Its lookups do not go through Tor.
+// Its lookups do not go through Tor, so under torsocks it knows only the hosts file.
 func Resolver(server string) *net.Resolver {
+	if torsocksLibrary() != "" {
+		return hostsFile()
+	}
 	if server == "" {
 		return net.DefaultResolver
 	}

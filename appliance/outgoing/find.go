@@ -12,6 +12,15 @@ import (
 
 // proxies returns the SOCKS proxies to try for a host, in order. One that the user has named is the only one.
 func (d Dialer) proxies(host string) []*url.URL {
+	if torsocksLibrary() != "" {
+		at, err := torsocksProxy()
+		if err != nil && d.TorProxy == "" {
+			return nil
+		}
+		if err == nil && (d.TorProxy == "" || d.TorProxy == at.Host) {
+			return []*url.URL{at}
+		}
+	}
 	switch {
 	case d.TorProxy != "":
 		return []*url.URL{{Host: d.TorProxy}}

@@ -14,8 +14,17 @@ import (
 
 // AllowDirect is the advice for a call that goes through Tor only because of Rule.OnlyTor. The remedy that keeps the IP
 // address hidden comes first.
-const AllowDirect = "if the host is a domain in your own network, give it a line in " + hostsPath +
-	"; otherwise HOLDMAIL_HIDE_IP=off calls it without Tor, and shows it your IP address"
+const AllowDirect = listInHosts + "; otherwise HOLDMAIL_HIDE_IP=off calls it without Tor, and shows it your IP address"
+
+const listInHosts = "if the host is a domain in your own network, give it a line in " + hostsPath
+
+// Advice returns AllowDirect, or the part of it that holds under torsocks.
+func (r Rule) Advice() string {
+	if r.inForce().Torsocks {
+		return "torsocks has asked for Tor; " + listInHosts
+	}
+	return AllowDirect
+}
 
 // TakesTor reports whether d connects to a host and port through Tor, or not at all.
 //
@@ -23,8 +32,11 @@ const AllowDirect = "if the host is a domain in your own network, give it a line
 // a line in the hosts file, with an address that d allows.
 func (d Dialer) TakesTor(ctx context.Context, address string) bool {
 	host, portText, _ := net.SplitHostPort(address)
-	if d.Rule == (Rule{}) || !d.NeedsTor(host) {
+	if d.inForce() == (Rule{}) || !d.NeedsTor(host) {
 		return false
+	}
+	if a, err := netip.ParseAddr(host); err == nil && d.Rule == (Rule{}) && Nearby(a) {
+		return false // torsocks alone leaves a relay that listens at a public address of this machine within reach
 	}
 	if d.Always || onion.Is(host) {
 		return true

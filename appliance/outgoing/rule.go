@@ -28,16 +28,19 @@ type Rule struct {
 	FindTor  bool   // without TorProxy: a SOCKS proxy of the environment, else the ports 9050 and 9150
 	OnlyTor  bool   // no host outside the own network may learn this machine's address
 	Always   bool   // hosts in the own network are called through Tor too
+	// Torsocks means that the user has asked for Tor with torsocks. It implies OnlyTor, and no name server outside the own
+	// network is asked. While the process runs under torsocks, it holds for each Rule, and the default proxy is torsocks's.
+	Torsocks bool
 }
 
 // NeedsTor reports whether a host is called through Tor, or not at all.
 func (r Rule) NeedsTor(host string) bool {
-	return r.Always || onion.Is(host) || r.OnlyTor && !IsNear(host)
+	return r.Always || onion.Is(host) || r.inForce().OnlyTor && !IsNear(host)
 }
 
 // Extend returns the time limit of a call that has this limit without Tor.
 func (r Rule) Extend(limit time.Duration) time.Duration {
-	if r.OnlyTor || r.Always {
+	if r.inForce().OnlyTor || r.Always {
 		return limit + TorTimeout
 	}
 	return limit

@@ -35,19 +35,20 @@ func (d Dialer) ClientTransport() *http.Transport {
 	if d.Proxy != nil {
 		t.Proxy = d.Proxy
 	}
-	if d.Rule != (Rule{}) || d.Allow != nil || d.Neighbours {
+	rule := d.inForce()
+	if rule != (Rule{}) || d.Allow != nil || d.Neighbours {
 		d.Proxy = t.Proxy
 		t.DialContext = d.DialContext
 		t.Proxy = d.proxyFor
 	}
-	if d.OnlyTor || d.Always {
+	if rule.OnlyTor || rule.Always {
 		t.TLSHandshakeTimeout = torRoundTrip
 	}
 	return t
 }
 
 func (d Dialer) proxyFor(r *http.Request) (*url.URL, error) {
-	if d.Proxy == nil || d.OnlyTor || d.Allow != nil || d.Rule != (Rule{}) && d.NeedsTor(r.URL.Hostname()) {
+	if d.Proxy == nil || d.inForce().OnlyTor || d.Allow != nil || d.Rule != (Rule{}) && d.NeedsTor(r.URL.Hostname()) {
 		return nil, nil
 	}
 	return d.Proxy(r)

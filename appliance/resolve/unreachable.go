@@ -15,6 +15,15 @@ type fixedError string
 
 func (e fixedError) Error() string { return string(e) }
 
+// proxyError has a fixed text too, and still shows callers that the connection to the proxy has failed.
+type proxyError struct{}
+
+func (proxyError) Error() string { return "which cannot be reached" }
+
+func (proxyError) Unwrap() error {
+	return &net.OpError{Op: "proxyconnect", Net: "tcp", Err: fixedError("it does not answer")}
+}
+
 // unreachable wraps ErrUnreachable with the name of the server and the kind of err, which
 // an HTTP request to it returned. The text of err is left out unless it is fixed: it may
 // quote the server's response, and that may contain the DID.
@@ -30,7 +39,7 @@ func unreachable(server string, err error) error {
 	case errors.Is(err, context.Canceled):
 		return fmt.Errorf("%w: %s: %w", ErrUnreachable, server, context.Canceled)
 	case step != nil && step.Op == "proxyconnect":
-		return fmt.Errorf("%w: %s is called through Tor or another proxy, which cannot be reached", ErrUnreachable, server)
+		return fmt.Errorf("%w: %s is called through Tor or another proxy, %w", ErrUnreachable, server, proxyError{})
 	case step != nil && step.Op == "socks connect":
 		return fmt.Errorf("%w: %s is called through Tor or another proxy, which gets no connection to it", ErrUnreachable, server)
 	case errors.Is(err, context.DeadlineExceeded), os.IsTimeout(err):

@@ -49,6 +49,9 @@ func run(ctx context.Context, args []string) int {
 		return cli.Fail(fmt.Errorf("%w%s; see %s --help", err, rightForm(err), namedCommand(err)))
 	}
 	cli.WarnEach(argumentWarnings(command))
+	if err := checkTorsocks(command); err != nil {
+		return cli.Fail(err)
+	}
 	if err := runnerOf(command)(ctx); err != nil {
 		return cli.Fail(err)
 	}

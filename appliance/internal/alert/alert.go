@@ -160,7 +160,7 @@ func Test(ctx context.Context, o Options) error {
 	o.Log = slog.New(slog.DiscardHandler)
 	err := newCaller(o, o.AlertURL, "alerts").post(ctx, time.Now(), post{title: "holdmail: test", text: o.Name + "\n\nThis is a test. Alerts will arrive here."})
 	if err != nil && o.Way.TakesTor(o.AlertURL) && status.KindOf(o.AlertURL) == status.Domain {
-		return fmt.Errorf("%w (%s)", err, outgoing.AllowDirect)
+		return fmt.Errorf("%w (%s)", err, outgoing.Rule{}.Advice())
 	}
 	return err
 }

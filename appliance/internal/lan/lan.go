@@ -31,12 +31,12 @@ type found struct {
 }
 
 // Dial makes a TCP connection with d, whose Timeout is for finding the name and connecting, together. Its errors are of
-// the type *net.OpError, with the Op "dial".
+// the type *net.OpError, with the Op "dial". If d has a Resolver, only that and the neighbours are asked for the name.
 func Dial(ctx context.Context, d net.Dialer, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
 	defer cancel()
 	host, port, _ := net.SplitHostPort(address)
-	addresses, err := lookUp(ctx, host, d.Timeout/2)
+	addresses, err := lookUp(ctx, d.Resolver, host, d.Timeout/2)
 	if !isLocal(host) && !slices.ContainsFunc(addresses, isPrivate4) {
 		return d.DialContext(ctx, network, address) // which tries IPv4 and IPv6 at the same time
 	}
@@ -54,9 +54,9 @@ func isLocal(host string) bool {
 	return strings.HasSuffix(strings.TrimSuffix(strings.ToLower(host), "."), ".local")
 }
 
-func lookUp(ctx context.Context, host string, timeout time.Duration) ([]netip.Addr, error) {
+func lookUp(ctx context.Context, resolver *net.Resolver, host string, timeout time.Duration) ([]netip.Addr, error) {
 	if !isLocal(host) {
-		return fromResolver(ctx, host)
+		return fromResolver(resolver)(ctx, host)
 	}
 	known.Lock()
 	last := known.names[host]
@@ -64,7 +64,11 @@ func lookUp(ctx context.Context, host string, timeout time.Duration) ([]netip.Ad
 	if len(last.addresses) > 0 && time.Since(last.at) < remember {
 		return last.addresses, nil
 	}
-	addresses, err := findLocal(ctx, host, min(timeout, maxSearch), fromResolver, fromSystem, fromNeighbours)
+	sources := []source{fromResolver(resolver), fromNeighbours}
+	if resolver == nil {
+		sources = append(sources, fromSystem)
+	}
+	addresses, err := findLocal(ctx, host, min(timeout, maxSearch), sources...)
 	if slices.ContainsFunc(addresses, netip.Addr.Is4) { // otherwise the answer with one may have been lost
 		keep(host, addresses)
 	}

@@ -1,6 +1,7 @@
 package lan
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
@@ -38,11 +39,13 @@ func findLocal(ctx context.Context, host string, timeout time.Duration, sources 
 	return all, nil
 }
 
-// fromResolver asks /etc/hosts and the name servers.
-func fromResolver(ctx context.Context, host string) ([]netip.Addr, error) {
-	addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	for i, a := range addresses {
-		addresses[i] = a.Unmap()
+// fromResolver returns the source that asks a resolver. If that is nil, it asks /etc/hosts and the name servers.
+func fromResolver(resolver *net.Resolver) source {
+	return func(ctx context.Context, host string) ([]netip.Addr, error) {
+		addresses, err := cmp.Or(resolver, net.DefaultResolver).LookupNetIP(ctx, "ip", host)
+		for i, a := range addresses {
+			addresses[i] = a.Unmap()
+		}
+		return addresses, err
 	}
-	return addresses, err
 }

@@ -26,7 +26,7 @@ const (
 )
 
 func allFeatures() []feature {
-	return slices.Concat(alertFeatures(), relayFeatures(), walletFeatures(), commandFeatures())
+	return slices.Concat(alertFeatures(), relayFeatures(), walletFeatures(), commandFeatures(), torsocksFeatures())
 }
 
 func TestNoPacketLeavesWithoutTor(t *testing.T) {

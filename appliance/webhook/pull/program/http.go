@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/timelimit"
@@ -111,7 +112,7 @@ func (h *HTTP) call(req *http.Request, hook pull.Hook, verb string, read func(*h
 // sendError returns the cause of an error of the client. It leaves out the URL, since the
 // query belongs to the sender and errors are logged.
 func sendError(err error) error {
-	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
+	if dial, ok := errors.AsType[*net.OpError](err); ok && slices.Contains([]string{"dial", "proxyconnect", "socks connect"}, dial.Op) {
 		return fmt.Errorf("%w: %w", pull.ErrUnreachable, dial)
 	}
 	if outer, ok := errors.AsType[*url.Error](err); ok {

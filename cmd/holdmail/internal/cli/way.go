@@ -37,12 +37,20 @@ var warnOfHideIP = sync.OnceFunc(func() {
 })
 
 // RuleFor returns the rule for the calls of a command. socks is the value of --socks, and onlyOnion says that the calls
-// are those of an identity whose only outside address is an onion.
+// are those of an identity whose only outside address is an onion. Under torsocks, the settings have no say.
 func RuleFor(socks string, onlyOnion bool, settings config.Config) outgoing.Rule {
+	if proxy, under, _ := outgoing.UnderTorsocks(); under { // without a proxy, each call fails
+		return TorsocksRule(cmp.Or(socks, proxy))
+	}
 	if onlyOnion {
 		warnOfHideIP()
 	}
 	return outgoing.Rule{TorProxy: cmp.Or(socks, settings.TorProxy), FindTor: true, OnlyTor: onlyOnion && !settings.ShowIP}
+}
+
+// TorsocksRule returns the rule for calls for which torsocks has asked for Tor at a proxy.
+func TorsocksRule(proxy string) outgoing.Rule {
+	return outgoing.Rule{TorProxy: proxy, OnlyTor: true, Torsocks: true}
 }
 
 // Connect returns a client for the relay at an address, whose connections d makes. It puts the errors of Tor into words.
@@ -98,14 +106,28 @@ func (p plainErrors) explain(err error, host string) error {
 		return reworded{fmt.Errorf("no SOCKS proxy listens at %s", p.rule.TorProxy), err}
 	case failed && p.rule.Always:
 		return reworded{errors.New("the SOCKS proxy gets no connection to it"), err}
+	case closed && p.rule.Torsocks:
+		return reworded{fmt.Errorf("torsocks was used, so the call %w, and %v: %s", ErrNoTor, step.Err, startTor), err}
 	case closed:
 		return reworded{fmt.Errorf("your address is an onion, so the call %w, and %v: %s; %s", ErrNoTor, step.Err, startTor, AllowDirect), err}
 	case failed:
-		return reworded{errors.New("there is no connection to it through Tor; " + AllowDirect), err}
+		return reworded{errors.New("there is no connection to it through Tor; " + p.rule.Advice()), err}
 	case !toOnion && !p.rule.Always && (errors.Is(err, io.EOF) || outgoing.IsReset(err)):
-		return fmt.Errorf("%w, perhaps because it refuses Tor; %s", err, AllowDirect)
+		return fmt.Errorf("%w, perhaps because it refuses Tor; %s", err, p.rule.Advice())
 	}
 	return err
+}
+
+// ProxyOutage returns the part of err which says that Tor or another proxy cannot be reached, or nil if err has another cause.
+func ProxyOutage(err error) error {
+	step, ok := errors.AsType[*net.OpError](err)
+	if !ok || step.Op != "proxyconnect" {
+		return nil
+	}
+	if plain, ok := errors.AsType[reworded](err); ok {
+		return plain
+	}
+	return fmt.Errorf("the proxy, such as Tor, cannot be reached: %w", step.Err)
 }
 
 // reworded is an error with other words than its cause.

@@ -50,6 +50,9 @@ func TransportTo(port string) *http.Transport {
 // isOpenHere reports whether a port accepts connections, and is on this machine. A connection from a machine to one of
 // its own addresses has that address at both ends.
 func isOpenHere(port string) bool {
+	if (outgoing.Dialer{}).TakesTor(context.Background(), port) {
+		return false // the connection would end at Tor's port
+	}
 	probe, err := outgoing.Dialer{Timeout: askTimeout}.DialContext(context.Background(), "tcp", port)
 	if err != nil {
 		return false

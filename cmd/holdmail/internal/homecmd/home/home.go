@@ -120,7 +120,7 @@ func (f Flags) Open() (h Computer, err error) {
 	return h, err
 }
 
-// rule returns the rule for the calls to the relay.
+// rule returns the rule for the calls to the relay. Package outgoing adds what torsocks asks for.
 func (f Flags) rule() outgoing.Rule {
 	return outgoing.Rule{TorProxy: f.Socks, FindTor: cli.IsOnion(f.Relay), Always: f.Socks != "" || cli.IsOnion(f.Relay)}
 }
@@ -144,6 +144,9 @@ func ReadStatus(path string) (*doctor.PullStatus, error) {
 
 // SocksProxy returns the host and port of the SOCKS proxy for the calls to the relay, or "".
 func (f Flags) SocksProxy() string {
+	if proxy, under, _ := outgoing.UnderTorsocks(); under { // main has refused wrong settings
+		return cmp.Or(f.Socks, proxy)
+	}
 	u, err := url.Parse(cmp.Or(os.Getenv("HTTPS_PROXY"), os.Getenv("https_proxy")))
 	if f.Socks != "" || err != nil || !strings.HasPrefix(u.Scheme, "socks5") {
 		return f.Socks

@@ -52,6 +52,7 @@ type Way struct {
 	Anonymous  bool     `json:"anonymous,omitzero"`
 	Private    bool     `json:"private,omitzero"`
 	Socks      string   `json:"socks,omitzero"`
+	Torsocks   bool     `json:"torsocks,omitzero"` // Socks is the proxy of torsocks, which older releases take for a --socks
 	Via        string   `json:"via,omitzero"`
 	Gatekeeper string   `json:"gatekeeper,omitzero"`
 	Proxied    bool     `json:"proxied,omitzero"`   // HTTPS_PROXY was set; its URL may contain a password

@@ -32,8 +32,8 @@ type letterSender struct {
 // newLetterSender returns a letterSender that tries once. self may be nil for an anonymous way. An anonymous message goes through
 // the sender's relay only on request, because that relay learns who has sent it.
 func newLetterSender(ctx context.Context, way outbox.Way, self *identity.Identity) letterSender {
-	network := transport.NewNetwork(way.Socks).OfOnion(way.OnlyOnion)
-	sender := transport.Sender{Network: network, Identity: self, Own: way.Own, Via: way.Via, Private: way.Private}
+	way = withTorsocks(way)
+	sender := transport.Sender{Network: networkOf(way), Identity: self, Own: way.Own, Via: way.Via, Private: way.Private}
 	if way.Anonymous {
 		sender.Network = sender.Apart()
 	} else if len(way.Own) > 0 && way.Via == "" && way.Socks == "" {

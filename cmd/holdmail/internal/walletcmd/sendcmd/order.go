@@ -71,7 +71,7 @@ func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.
 		return left, context.Cause(ctx)
 	}
 	cli.WarnEach(notes)
-	delayOf(left).warn()
+	p.outage.report(left)
 	if slices.ContainsFunc(left, func(e entry) bool { return e.doubtful }) {
 		o.keepOrder(p, chosen, own)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
@@ -66,6 +67,7 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	}
 	others := p
 	others.until = o.Until
+	defer p.outage.tell()
 	var meanwhile sync.WaitGroup
 	defer meanwhile.Wait()
 	meanwhile.Go(func() { others.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isForRecipient(l) }) })
@@ -114,6 +116,7 @@ func (o *outgoing) place(p Retrier) (outbox.Outbox, string) {
 func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	earlier := o.loadEarlier()
 	o.keepSender(ctx, p)
+	o.keepTor(ctx, p)
 	o.letter = outbox.Letter{State: outbox.Started, Since: time.Now(), To: o.to.DID, Name: o.to.Name, Way: o.way, Keys: keysOf(o.party)}
 	if o.Identity != nil {
 		o.letter.Identity = o.Identity.DID()
@@ -187,11 +190,15 @@ func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
 		way := o.way
 		way.Own = o.earlier.Way.Own
 		way.OnlyOnion = way.OnlyOnion || o.earlier.Way.OnlyOnion
-		c := newLetterSender(ctx, way, self)
-		c.Until = o.Until
-		c.Pause = o.Pause
-		o.letterSender = c
+		o.changeWay(ctx, way, self)
 	}
+}
+
+func (o *outgoing) changeWay(ctx context.Context, way outbox.Way, self *identity.Identity) {
+	c := newLetterSender(ctx, way, self)
+	c.Until = o.Until
+	c.Pause = o.Pause
+	o.letterSender = c
 }
 
 func (o *outgoing) unsent() inbox.Unsent { return o.mail.Unsent(o.draft.digest(o.from(), o.party)) }

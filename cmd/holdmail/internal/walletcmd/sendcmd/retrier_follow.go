@@ -2,6 +2,7 @@ package sendcmd
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -26,6 +27,7 @@ type schedule struct {
 	told    int // how many letters the last warning has named
 
 	letters int  // in the queue at the last look
+	isDown  bool // the last try has not reached its proxy
 	isOpen  bool // the last try has left only letters that need not hold up a new one
 }
 
@@ -35,6 +37,7 @@ func (s *schedule) failed(d delay, now time.Time) (isNews bool) {
 	s.due = now.Round(0).Add(max(s.pause, min(d.asked, maxAskedPause)))
 	isNews = len(d.left) > s.told
 	s.told = len(d.left)
+	s.isDown = slices.ContainsFunc(d.left, entry.waitsForProxy)
 	s.isOpen = !d.left.delaysAll()
 	return isNews
 }
@@ -56,13 +59,14 @@ func (s *schedule) isDue(now time.Time) bool {
 	return !s.running && (left <= 0 || left > maxAskedPause)
 }
 
-// Follow tries the letters that wait, also those that other commands add, until ctx ends. It names each of them once.
+// Follow tries the letters that wait, also those that other commands add, until ctx ends. It names each of them once,
+// and warns once of all that wait for a proxy.
 func (p Retrier) Follow(ctx context.Context) {
 	type result struct {
 		plan *schedule
 		delay
 	}
-	p.follows = true
+	p.follows, p.outage = true, new(outage)
 	var running sync.WaitGroup
 	defer running.Wait()
 	results := make(chan result, maxQueues)
@@ -83,18 +87,29 @@ func (p Retrier) Follow(ctx context.Context) {
 				running.Go(func() { results <- result{plan, delayOf(p.tryQueue(ctx, q))} })
 			}
 		}
+		if busy == 0 {
+			p.outage.tell()
+		}
+		if !isAnyDown(plans) {
+			p.outage.end()
+		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(lookInterval):
+			p.outage.tell() // a slow relay need not hold the warning up
 		case r := <-results:
 			r.plan.running = false
 			busy--
 			if r.plan.failed(r.delay, time.Now()) && ctx.Err() == nil {
-				cli.Warn("%s", r.delay)
+				p.outage.report(r.left)
 			}
 		}
 	}
+}
+
+func isAnyDown(plans map[string]*schedule) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(plans)), func(s *schedule) bool { return s.isDown })
 }
 
 // plansFor returns a schedule for each queue: the one that it had before, or one that is due.

@@ -60,11 +60,12 @@ func (e entry) queueName() string { return string(e.To.Canonical()) }
 
 // RetryAll tries all letters again, and tells what became of them. With offline it only names those that wait.
 func (p Retrier) RetryAll(ctx context.Context, offline bool) {
-	p.offline = offline
+	p.offline, p.outage = offline, new(outage)
 	p.retry(ctx, func(outbox.Letter) bool { return true })
+	p.outage.tell()
 }
 
-// retry tries the chosen letters again, and tells what became of them. It never fails.
+// retry tries the chosen letters again, and tells what became of them. It never fails. The caller calls p.outage.tell.
 func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	if ctx.Err() != nil {
 		return
@@ -78,9 +79,12 @@ func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 		running.Go(func() {
 			defer func() { <-turns }()
 			if i >= maxQueues && p.isLate() {
-				delay{left: q, why: errLate}.warn()
+				for i := range q {
+					q[i].why = errLate
+				}
+				p.outage.report(q)
 			} else if left := p.tryQueue(ctx, q); ctx.Err() == nil {
-				delayOf(left).warn()
+				p.outage.report(left)
 			}
 		})
 	}
@@ -171,7 +175,7 @@ func (p Retrier) isLate() bool { return !p.until.IsZero() && time.Now().After(p.
 
 // takeTurn tries a letter if it is due. It returns the entry with an error in why if the letter waits on.
 func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
-	if e.why = cmp.Or(ctx.Err(), p.heldBack(e.Letter), checkPause(e.Letter, time.Now())); e.why != nil {
+	if e.why = cmp.Or(ctx.Err(), p.heldBack(e.Letter), heldByTorsocks(e.Letter), checkPause(e.Letter, time.Now())); e.why != nil {
 		return e
 	}
 	e.why = withSlot(e, func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error {

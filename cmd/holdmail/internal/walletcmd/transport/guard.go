@@ -31,8 +31,12 @@ const (
 )
 
 // hasNeighbours reports whether a relay may be in the sender's network without Private. A sender whose own relay is
-// there, or who has none, expects that. A sender behind a proxy does not show itself to its neighbours.
-func (s Sender) hasNeighbours() bool {
+// there, or who has none, expects that. A sender behind a proxy does not show itself to its neighbours. Under torsocks,
+// a DID cannot cause a lookup, which the name server may pass on to the Internet.
+func (s Sender) hasNeighbours(address string) bool {
+	if s.rule().Torsocks && !IsDirect(address) {
+		return false
+	}
 	return s.socks == "" && (len(s.Own) == 0 || IsAtHome(s.Own[0]))
 }
 

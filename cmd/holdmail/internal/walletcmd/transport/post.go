@@ -72,7 +72,7 @@ func followWithinOrigin(next *http.Request, via []*http.Request) error {
 
 // foreign returns a client for the relay of somebody else, which is to be called at the URL written.
 func (s Sender) foreign(to egress.Endpoint, written string) (*client.Client, error) {
-	if s.Private || !s.hasNeighbours() || !isUsual(written, "") {
+	if s.Private || !s.hasNeighbours(to.String()) || !isUsual(written, "") {
 		return s.Foreign(to.String(), s.Private)
 	}
 	relay, err := s.Foreign(to.String(), true)

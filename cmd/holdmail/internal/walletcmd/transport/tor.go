@@ -28,12 +28,26 @@ func (n Network) OfOnion(onlyOnion bool) Network {
 	return n
 }
 
+// AfterTorsocks returns n for calls for which torsocks has asked for Tor at a proxy, also in an earlier command.
+func (n Network) AfterTorsocks(proxy string) Network {
+	n.socks, n.torsocks = "", proxy
+	return n
+}
+
+// rule returns what the rules for all addresses have in common.
+func (n Network) rule() outgoing.Rule {
+	if n.torsocks != "" {
+		return cli.TorsocksRule(n.torsocks)
+	}
+	return cli.RuleFor(n.socks, n.onlyOnion, n.settings)
+}
+
 // HidesIP reports whether only Tor may leave the user's network.
-func (n Network) HidesIP() bool { return cli.RuleFor(n.socks, n.onlyOnion, n.settings).OnlyTor }
+func (n Network) HidesIP() bool { return n.rule().OnlyTor }
 
 // RuleFor returns the rule for the calls to an address.
 func (n Network) RuleFor(address string) outgoing.Rule {
-	rule := cli.RuleFor(n.socks, n.onlyOnion, n.settings)
+	rule := n.rule()
 	rule.Always = onion.Is(cli.HostOf(address)) || n.socks != "" && !IsDirect(address)
 	return rule
 }

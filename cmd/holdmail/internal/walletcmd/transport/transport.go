@@ -29,8 +29,9 @@ type Network struct {
 	socks     string        // for all relays outside the user's network; may be ""
 	settings  config.Config // as installed.OutboundSettings returns them
 	hasRelay  bool
-	apart     bool // as Apart says
-	onlyOnion bool // as OfOnion says
+	apart     bool   // as Apart says
+	onlyOnion bool   // as OfOnion says
+	torsocks  string // as AfterTorsocks says; may be ""
 }
 
 // NewNetwork returns the network of this machine. socks is the proxy that the user has chosen, or "".

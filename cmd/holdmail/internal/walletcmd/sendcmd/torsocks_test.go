@@ -1,0 +1,188 @@
+package sendcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+// useTorsocks sets the variables of torsocks for a Tor that hangs up on each call, and returns the number of those calls.
+func useTorsocks(t *testing.T) (proxy string, calls *atomic.Int32) {
+	tor, err := net.Listen("tcp", "127.0.0.1:0")
+	wallettest.WantError(t, err, "")
+	calls, done := new(atomic.Int32), make(chan struct{})
+	go func() {
+		defer close(done)
+		for conn, err := tor.Accept(); err == nil; conn, err = tor.Accept() {
+			calls.Add(1)
+			conn.Read(make([]byte, 16))
+			conn.Close()
+		}
+	}()
+	t.Cleanup(func() { tor.Close(); <-done })
+	expectTorAt(t, tor.Addr().String())
+	return tor.Addr().String(), calls
+}
+
+func expectTorAt(t *testing.T, proxy string) {
+	host, port, _ := net.SplitHostPort(proxy)
+	t.Setenv("LD_PRELOAD", "libtorsocks.so")
+	t.Setenv("TORSOCKS_TOR_ADDRESS", host)
+	t.Setenv("TORSOCKS_TOR_PORT", port)
+}
+
+func wayIn(t *testing.T, s Send) outbox.Way {
+	t.Helper()
+	entries := NewRetrier(s.CorrespondentFlags).entries()
+	if len(entries) != 1 || entries[0].State != outbox.Waiting {
+		t.Fatalf("the outbox has %v, want one letter that waits", entries)
+	}
+	return entries[0].Way
+}
+
+func TestALetterThatIsWrittenUnderTorsocksKeepsTor(t *testing.T) {
+	lookedUp := watchLookups(t)
+	t.Setenv("HOLDMAIL_HIDE_IP", "off")
+	proxy, calls := useTorsocks(t)
+	s := newSend(t, farEndpoint, farEndpoint)
+	for _, try := range []struct {
+		name string
+		run  func()
+	}{
+		{"the first try", func() { run(t, s); t.Setenv("LD_PRELOAD", "") }},
+		{"a later try", func() { retryAll(t, s) }},
+		{"a repeat", func() { run(t, s) }},
+	} {
+		try.run()
+		// Older releases know only Socks.
+		if way := wayIn(t, s); calls.Swap(0) == 0 || lookedUp() || way.Socks != proxy {
+			t.Errorf("%s has not gone through Tor, or has left the way %+v", try.name, way)
+		}
+	}
+}
+
+func TestALetterThatWaitsTakesTorOnlyUnderTorsocks(t *testing.T) {
+	lookedUp := watchLookups(t)
+	s := newSend(t, farEndpoint, farEndpoint)
+	run(t, s)
+	lookedUp()
+	_, calls := useTorsocks(t)
+	if retryAll(t, s); calls.Swap(0) == 0 || lookedUp() {
+		t.Error("under torsocks, the letter has not gone through Tor")
+	}
+	t.Setenv("LD_PRELOAD", "")
+	if retryAll(t, s); calls.Load() > 0 || !lookedUp() {
+		t.Errorf("afterwards the letter has the way %+v, want its own", wayIn(t, s))
+	}
+}
+
+func TestSocksWinsOverTorsocks(t *testing.T) {
+	named, namedCalls := useTorsocks(t)
+	_, calls := useTorsocks(t)
+	s := newSend(t, farEndpoint, farEndpoint)
+	s.Socks = named
+	run(t, s)
+	if way := wayIn(t, s); calls.Load() > 0 || namedCalls.Load() == 0 || way.Socks != named {
+		t.Errorf("%d calls to torsocks's proxy, %d to the named one, and the way %+v", calls.Load(), namedCalls.Load(), way)
+	}
+}
+
+func TestUnderTorsocksNoRelayStandsInForTor(t *testing.T) {
+	turnTorOff(t)
+	own := newStandIn(t, answer{status: http.StatusOK, body: `{"ids":["1"]}`})
+	written, waiting, via := newSend(t, own.URL, onionEndpoint), newSend(t, own.URL, onionEndpoint), newSend(t, own.URL, farEndpoint)
+	via.Via = own.URL
+	leave(t, waiting)
+	leave(t, via)
+	expectTorAt(t, os.Getenv("ARCHON_DIDCOMM_TOR_PROXY"))
+	wallettest.WantTemporary(t, run(t, written), true)
+	retryAll(t, waiting)
+	retryAll(t, via)
+	if posts := own.takePosts(); len(posts) > 0 {
+		t.Errorf("the own relay has got %d letters, want none", len(posts))
+	}
+}
+
+func TestTorsocksEndsNoLetter(t *testing.T) {
+	useTorsocks(t)
+	to, _ := wallettest.SavedIdentity(t, farEndpoint)
+	p, l := Retrier{mail: t.TempDir()}, waitingFor(to.DID())
+	l.Since = time.Now().Add(-outbox.TTL - time.Hour)
+	putLetter(t, p, l)
+	_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), false); return nil })
+	if got := statesIn(p); got != outbox.Waiting || !strings.Contains(said, "without torsocks") {
+		t.Errorf("the letter is %q after the news %q, want that it waits for a command without torsocks", got, said)
+	}
+}
+
+func TestUnderTorsocksANeighbourNeedsNoTorAndNoLookup(t *testing.T) {
+	useTorsocks(t)
+	neighbour := newStandIn(t, stored)
+	s := newSend(t, "http://127.0.0.1:1/didcomm", neighbour.URL+"/didcomm")
+	s.Private = false
+	wallettest.WantError(t, run(t, s), "")
+	s.To = withEndpoints("https://stranger.lan/didcomm")
+	wallettest.WantError(t, run(t, s), "add --private")
+}
+
+func TestWithTorDownACommandWarnsOnce(t *testing.T) {
+	turnTorOff(t)
+	s := newSend(t, onionEndpoint, farEndpoint)
+	s.Text, s.Gatekeeper = new("Hello"), "https://node.invalid"
+	recipients := []string{"did:web:ann.invalid", "did:cid:bafkreiabc", withEndpoints(onionEndpoint)}
+	for i := range maxQueues {
+		recipients = append(recipients, withEndpoints(fmt.Sprintf("https://relay%d.invalid/didcomm", i)))
+	}
+	for _, s.To = range recipients {
+		wallettest.WantTemporary(t, run(t, s), true)
+	}
+	p := NewRetrier(s.CorrespondentFlags)
+	want := fmt.Sprintf("%d letters to %[1]d recipients wait in the outbox", len(recipients))
+	wantOnce := func(command, said string) {
+		t.Helper()
+		if strings.Count(said, "\n") != 1 || !strings.Contains(said, want) || !strings.Contains(said, "Tor") {
+			t.Errorf("%s says %q, want one line with %q", command, said, want)
+		}
+	}
+	_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), false); return nil })
+	wantOnce("read", said)
+
+	if said := firstWarningOfFollow(t, p); strings.Count(said, "\n") != 1 || !strings.Contains(said, "Tor") {
+		t.Errorf("read --follow says %q, want one line about Tor", said)
+	}
+
+	s.Text = new("Hello again")
+	_, said = wallettest.Printed(t, func() error { s.Run(t.Context()); return nil })
+	wantOnce("send", said)
+}
+
+// firstWarningOfFollow returns what Follow says until it is stopped, which happens once it has begun to say something.
+func firstWarningOfFollow(t *testing.T, p Retrier) string {
+	r, w, err := os.Pipe()
+	wallettest.WantError(t, err, "")
+	defer r.Close()
+	defer func(stderr *os.File) { os.Stderr = stderr }(os.Stderr)
+	os.Stderr = w
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	go func() {
+		p.Follow(ctx)
+		w.Close()
+	}()
+	first := make([]byte, 1)
+	r.Read(first)
+	time.Sleep(100 * time.Millisecond) // more warnings would follow at once
+	stop()
+	rest, _ := io.ReadAll(r)
+	return string(first) + string(rest)
+}
