@@ -49,6 +49,21 @@ func TestReleasedMailFolderOpens(t *testing.T) {
 	})
 }
 
+// The messages from bob are an earlier one and a new one. A read of the release has left the numbers.
+func TestReleasedMailFolderHasAConversation(t *testing.T) {
+	forReleasesWith(t, "config.tar.gz", func(t *testing.T, h releasedHome) {
+		var got []string
+		for _, value := range jsonValues(t, h.run(t, "read", "bob", "--offline", "--json")) {
+			l := value.(map[string]any)
+			got = append(got, fmt.Sprint(l["number"], " ", l["direction"], " ", l["text"]))
+		}
+		if want := "1 received Lunch at noon?, 6 received Not shown yet"; strings.Join(got, ", ") != want {
+			t.Errorf("read bob prints %q; want %q", got, want)
+		}
+		wantFile(t, h.config("identity.mail/files/1/menu.txt"), "Soup of the day\n")
+	})
+}
+
 func TestReleasedUnsentEnvelopeIsSentUnchanged(t *testing.T) {
 	forReleasesWith(t, "config.tar.gz", func(t *testing.T, h releasedHome) {
 		unsent, err := filepath.Glob(h.config("identity.mail/*/" + strings.Repeat("[0-9a-f]", 64)))

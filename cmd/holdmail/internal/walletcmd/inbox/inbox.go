@@ -61,6 +61,30 @@ func (in Inbox) Seen() ([]Entry, error) {
 	return entries, err
 }
 
+// SeenExcept returns the entries that were shown, oldest first, without those with an id in skip. It writes nothing.
+func (in Inbox) SeenExcept(skip map[string]bool) ([]Entry, error) {
+	entries, err := in.list(seenFolder, func(name string) (Entry, bool) {
+		e, ok := in.parseSeen(name)
+		return e, ok && !skip[e.ID]
+	})
+	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Or(a.Arrived.Compare(b.Arrived), cmp.Compare(a.Number, b.Number)) })
+	return entries, err
+}
+
+// NewExcept is like SeenExcept for the entries that ShowNew would show. They have no numbers yet.
+func (in Inbox) NewExcept(skip map[string]bool) ([]Entry, error) {
+	entries, err := in.waitingExcept(skip)
+	if err != nil || len(entries) == 0 {
+		return nil, err
+	}
+	recorded, err := in.recorded()
+	shown := make(map[string]bool, len(recorded))
+	for _, e := range recorded {
+		shown[e.ID] = true
+	}
+	return slices.DeleteFunc(entries, func(e Entry) bool { return shown[e.ID] }), err
+}
+
 // parseSeen parses the name of a file in seen/.
 func (in Inbox) parseSeen(name string) (Entry, bool) {
 	digits, id, _ := strings.Cut(name, "-")
@@ -117,8 +141,10 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 }
 
 // waiting returns the new entries, oldest first and without numbers.
-func (in Inbox) waiting() ([]Entry, error) {
-	entries, err := in.list(newFolder, func(name string) (Entry, bool) { return Entry{ID: name}, true })
+func (in Inbox) waiting() ([]Entry, error) { return in.waitingExcept(nil) }
+
+func (in Inbox) waitingExcept(skip map[string]bool) ([]Entry, error) {
+	entries, err := in.list(newFolder, func(name string) (Entry, bool) { return Entry{ID: name}, !skip[name] })
 	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Arrived.Compare(b.Arrived) })
 	return entries, err
 }

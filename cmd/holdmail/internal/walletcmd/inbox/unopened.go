@@ -121,8 +121,10 @@ func (in Inbox) ShowUnopened(ctx context.Context, entries []Unopened, show func(
 }
 
 func (in Inbox) syncMarks() error {
-	if err := syncFolder(in.path(unopenedFolder)); !errors.Is(err, fs.ErrNotExist) {
-		return err
+	for _, folder := range []string{unopenedFolder, formerFolder} {
+		if err := syncFolder(in.path(folder)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
 	return nil
 }

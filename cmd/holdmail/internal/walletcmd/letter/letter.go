@@ -14,6 +14,8 @@ import (
 
 // Letter is what the reader learns about one envelope.
 type Letter struct {
+	Direction Direction `json:"direction,omitempty"` // It is set only in a conversation.
+
 	Number   int       `json:"number"`
 	New      bool      `json:"new"`
 	Arrived  time.Time `json:"arrived"`
@@ -27,6 +29,13 @@ type Letter struct {
 	Claimed string `json:"claimed,omitempty"` // the sender that is not proved
 	Weak    bool   `json:"weak,omitempty"`    // it is from Claimed, or from one of its relays or recipients
 
+	// Former is the name of the contact that once had the DID in From. It is set only in a conversation.
+	Former string `json:"former,omitempty"`
+	// AfterChange means that the contact had another DID already when the letter was first shown. It needs Former.
+	AfterChange bool `json:"afterChange,omitempty"`
+	// FromPrior is the header by which the sender claims to succeed another DID. It is not checked.
+	FromPrior string `json:"-"`
+
 	ID      string          `json:"id,omitempty"`
 	Type    string          `json:"type,omitempty"`
 	Thread  string          `json:"thread,omitempty"`
@@ -37,6 +46,15 @@ type Letter struct {
 	Attachments []Attachment `json:"attachments,omitempty"`
 	Omitted     int          `json:"omitted,omitempty"` // the number of further attachments
 }
+
+// Direction tells the two sides of a conversation apart.
+type Direction string
+
+// The directions of a letter.
+const (
+	Received Direction = "received"
+	Sent     Direction = "sent"
+)
 
 // Attachment is a file of a Letter.
 type Attachment struct {
@@ -49,7 +67,9 @@ type Attachment struct {
 }
 
 // WriteJSON writes the letter as one line of JSON in ASCII.
-func (l Letter) WriteJSON(w io.Writer) error {
+func (l Letter) WriteJSON(w io.Writer) error { return writeJSON(w, l) }
+
+func writeJSON[T Letter | Copy](w io.Writer, l T) error {
 	encoder := json.NewEncoder(terminal.JSON(w))
 	encoder.SetEscapeHTML(false)
 	return encoder.Encode(l)

@@ -1,6 +1,7 @@
 package letter
 
 import (
+	"bufio"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -49,8 +50,13 @@ type Opener struct {
 // Open returns the letter in an entry, and saves its attachments. An envelope that does not open is a letter with Error.
 // The letter is valid with an error too, which says that something could not be saved.
 func (o *Opener) Open(e inbox.Entry) (Letter, error) {
+	return o.OpenIf(e, func(Letter) bool { return true })
+}
+
+// OpenIf is like Open if wanted returns true for the letter, and otherwise like Peek.
+func (o *Opener) OpenIf(e inbox.Entry, wanted func(Letter) bool) (Letter, error) {
 	l, m, lookedUp := o.read(e)
-	if l.Error != "" {
+	if l.Error != "" || !wanted(l) {
 		return l, nil
 	}
 	err := o.keepSenders(e, lookedUp)
@@ -138,8 +144,22 @@ func (o *Opener) keepSenders(e inbox.Entry, senders []did.Party) error {
 	return nil
 }
 
+// NamedSender returns the sender that the header of an entry claims, or "". It costs much less than Peek.
+func (o *Opener) NamedSender(e inbox.Entry) (did.ID, error) {
+	f, err := openFile(e.Path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	return pack.NamedSender(bufio.NewReader(io.LimitReader(f, o.MaxBytes))), nil
+}
+
+func openFile(path string) (*os.File, error) {
+	return durable.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the flag saves package os four system calls
+}
+
 func readFile(path string, maxBytes int64) ([]byte, error) {
-	f, err := durable.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the flag saves package os four system calls
+	f, err := openFile(path)
 	if err != nil {
 		return nil, err
 	}
@@ -170,7 +190,7 @@ func (o *Opener) setSender(l *Letter, opened pack.Opened) {
 }
 
 func (l *Letter) setContent(m pack.Message) {
-	l.ID, l.Type, l.Thread = m.ID, m.Type, m.Thread
+	l.ID, l.Type, l.Thread, l.FromPrior = m.ID, m.Type, m.Thread, m.FromPrior
 	created := m.Created.UTC()
 	if created.Year() >= 1970 && created.Year() < 9999 { // JSON has no form for others
 		l.Created = created

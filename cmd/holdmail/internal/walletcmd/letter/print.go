@@ -52,6 +52,10 @@ func (l Letter) sender() string {
 		claimed = string(id)
 	}
 	switch {
+	case l.AfterChange:
+		return "(from a former address of " + l.Former + ", after the change: somebody else may have its key) " + oneLine(string(l.From))
+	case l.Former != "":
+		return l.Former + " (proved, at an earlier address)"
 	case l.Proved && l.Contact != "":
 		return l.Contact + " (proved)"
 	case l.Proved:

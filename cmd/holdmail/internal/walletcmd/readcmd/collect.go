@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -26,6 +27,8 @@ type collector struct {
 	maxAnswer int64
 	source    source
 	losses    *lossQueue // nil warns of losses at once
+	// headStart is how long follow waits for the first answers of the relays before it shows mail.
+	headStart time.Duration
 }
 
 // addresses returns the URL of each relay. "" stands for the relay of this machine.

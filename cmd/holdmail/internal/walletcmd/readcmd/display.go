@@ -5,13 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -23,25 +26,64 @@ type display struct {
 	senders *lookups
 	places  *places
 
+	rotations     *rotations
+	announcements sent.Announcements
+	lastHeard     did.ID   // The announcements know that this sender has written.
+	unheard       bool     // The user was told that the announcements cannot be changed.
+	remarks       []string // These wait for tell.
+
 	asker   *asker        // of the last pass
 	earlier []inbox.Entry // that the flags ask for, and that are not printed yet
 	failed  []failure     // since the last warning
 	stale   bool          // the contacts may have changed
 	warned  bool          // of an attachment that other users can read
 	blind   bool          // the unopened messages cannot be listed, which the user was told
+	advised bool          // the user was told which flags the numbers need
 	shown   int
 	unsaved error // the first error of saving a part of a message
 }
 
-func (r Read) newDisplay(c collector, earlier []inbox.Entry) *display {
+// newDisplay returns the display of a read. The caller must call finish.
+func (r Read) newDisplay(ctx context.Context, c collector, earlier []inbox.Entry) *display {
 	d := &display{flags: r, inbox: c.inbox, opener: c.opener(), senders: c.senders, places: c.places, earlier: earlier}
+	d.rotations = newRotations(ctx, r, c.directory)
+	d.announcements = sent.AnnouncementsOf(c.owner.DID(), string(c.inbox))
 	d.opener.Folder = r.Attachments
-	d.opener.AllFiles = len(r.Numbers) > 0
+	d.opener.AllFiles = len(r.numbers()) > 0
 	var err error
 	if d.opener.Contacts, err = r.ReadBook(); err != nil {
-		cli.Warn("senders are shown without their names: %v", err)
+		cli.Warn("%s: %v", lossOf(d.opener.Contacts), err)
 	}
 	return d
+}
+
+// lossOf says what is missing from a book that was read with an error.
+func lossOf(b contacts.Book) string {
+	if len(b.List) > 0 {
+		return "former addresses of contacts may not be recognized"
+	}
+	return "senders are shown without their names"
+}
+
+// tell prints the notices that are ready. They follow the mail, which would push them off the screen.
+func (d *display) tell() {
+	for _, remark := range d.remarks {
+		cli.Tell("%s", remark)
+	}
+	d.remarks, d.lastHeard = nil, ""
+	if flags := d.flags.folderFlags(); flags != "" && d.shown > 0 && !d.advised {
+		d.advised = true
+		cli.Tell("these numbers belong to this mail folder: to use one with read, reply or contact add, also give%s", flags)
+	}
+	d.rotations.tell(d.opener.Contacts)
+}
+
+// finish prints the remaining notices, once their lookups have ended.
+func (d *display) finish(ctx context.Context) {
+	defer d.rotations.close()
+	for d.tell(); d.rotations.wait(ctx); {
+		d.tell()
+	}
 }
 
 // opener returns an Opener for the owner's mail, without contacts and without a Lookup.
@@ -95,7 +137,11 @@ func (d *display) isWaiting() bool { return len(d.asker.late) > 0 }
 
 // show prints one message, and marks it if it may open later. It returns inbox.ErrLater while its sender is looked up.
 func (d *display) show(ctx context.Context, e inbox.Entry) error {
-	l := d.open(e, d.asker)
+	return d.present(ctx, e, d.open(e, d.asker))
+}
+
+// present is like show for an entry that is open.
+func (d *display) present(ctx context.Context, e inbox.Entry, l letter.Letter) error {
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
@@ -103,12 +149,12 @@ func (d *display) show(ctx context.Context, e inbox.Entry) error {
 		return inbox.ErrLater
 	case mayPass(l.Cause):
 		d.mark(e, l)
-		return d.print(l)
+		return d.print(e, l)
 	case errors.Is(l.Cause, letter.ErrNotLookedUp) || !d.inbox.IsUnopened(e):
-		return d.print(l)
+		return d.print(e, l)
 	}
 	l.New = l.New || l.Cause == nil
-	if err := d.print(l); err != nil {
+	if err := d.print(e, l); err != nil {
 		return err
 	}
 	if err := d.inbox.Unmark(e); err != nil {
@@ -133,24 +179,88 @@ func (d *display) mark(e inbox.Entry, l letter.Letter) {
 // open opens one message, and saves its attachments.
 func (d *display) open(e inbox.Entry, senders *asker) letter.Letter {
 	if d.stale {
-		if list, err := d.flags.ReadBook(); err == nil {
-			d.opener.Contacts = list
-		}
-		d.stale = false
+		d.reloadContacts()
 	}
 	d.opener.Lookup = senders.party
 	l, err := d.opener.Open(e)
-	if err != nil {
-		d.unsaved = cmp.Or(d.unsaved, fmt.Errorf("part of message %d was not saved; run \"holdmail read %[1]d\" to retry: %w", e.Number, err))
-	}
+	d.noteUnsaved(e, err)
 	return l
 }
 
-func (d *display) print(l letter.Letter) error {
+// reloadContacts keeps the contacts that it has if their file cannot be read.
+func (d *display) reloadContacts() {
+	if book, err := d.flags.ReadBook(); err == nil || len(book.List) > 0 {
+		d.opener.Contacts = book
+	}
+	d.stale = false
+}
+
+// noteUnsaved keeps an error of opening an entry, which may be nil, for the end of the command.
+func (d *display) noteUnsaved(e inbox.Entry, err error) {
+	if err != nil {
+		d.unsaved = cmp.Or(d.unsaved, fmt.Errorf("part of message %d was not saved; run \"holdmail read %[1]d\" to retry: %w", e.Number, err))
+	}
+}
+
+// learn takes from a letter what it says about its sender, whether or not it is printed.
+func (d *display) learn(l letter.Letter, afterChange bool) {
+	d.rotations.check(d.opener.Contacts, l, afterChange)
+	if !l.Proved || l.From == d.lastHeard {
+		return
+	}
+	d.lastHeard = l.From
+	ids := []did.ID{l.From}
+	if c, ok := d.opener.Contacts.Of(l.From); ok { // The contact may have been told at a former address.
+		ids = append(ids, d.opener.Contacts.FormerOf(c)...)
+	}
+	for _, id := range ids {
+		if err := d.announcements.Heard(id); err != nil && !d.unheard {
+			d.unheard = true
+			cli.Warn("your letters go on announcing your address to a contact who has answered, because that cannot be saved: %v", err)
+		}
+	}
+}
+
+// formerOwner returns the contact that had the DID of a letter's sender, if the letter came after the contact's change.
+// It marks a new letter, so that later reads tell it from the earlier ones.
+func (d *display) formerOwner(e inbox.Entry, l letter.Letter) (contacts.Contact, bool) {
+	if !l.Proved {
+		return contacts.Contact{}, false
+	}
+	c, ok := d.opener.Contacts.ByFormer(l.From)
+	if !ok || !l.New {
+		return c, ok && d.inbox.IsFormer(e)
+	}
+	if err := d.inbox.MarkFormer(e); err != nil {
+		cli.Warn("a later read cannot tell that message %d came after the change of %s: %v", e.Number, c.Name, err)
+	}
+	return c, true
+}
+
+func (d *display) print(e inbox.Entry, l letter.Letter) error {
+	c, afterChange := d.formerOwner(e, l)
+	l.AfterChange = afterChange && l.Former != ""
 	for _, a := range l.Attachments {
 		d.warned = d.warned || a.Path != "" && cli.WarnIfReadable(a.Path)
 	}
 	d.shown++
+	if err := d.output(l); err != nil {
+		return err
+	}
+	if afterChange {
+		cli.Warn("message %d is from a former address of %s, and came after you changed that contact: somebody else may have its key", l.Number, c.Name)
+	}
+	d.learn(l, afterChange)
+	return nil
+}
+
+// printable is a letter.Letter or a letter.Copy.
+type printable interface {
+	WriteJSON(w io.Writer) error
+	Print(w io.Writer, zone *time.Location, columns int) error
+}
+
+func (d *display) output(l printable) error {
 	defer cli.HideTransfers()()
 	if d.flags.JSON {
 		return l.WriteJSON(os.Stdout)

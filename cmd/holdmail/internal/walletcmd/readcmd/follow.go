@@ -47,10 +47,21 @@ func (c collector) followList(ctx context.Context, show func() error, w *warning
 	defer stop()
 	fetched := make(chan struct{}, 1)
 	fetched <- struct{}{} // for what an earlier read has saved
+	asked := make(chan struct{}, len(addresses))
 	for _, address := range addresses {
-		running.Go(func() { c.watch(ctx, address, fetched) })
+		first := sync.OnceFunc(func() { asked <- struct{}{} })
+		running.Go(func() {
+			c.watch(ctx, address, func() {
+				first()
+				select {
+				case fetched <- struct{}{}:
+				default:
+				}
+			})
+		})
 		running.Go(func() { c.watchNotices(ctx, address, w) })
 	}
+	c.awaitFirstFetches(ctx, asked)
 	look := time.NewTicker(fileInterval)
 	defer look.Stop()
 	for {
@@ -69,8 +80,20 @@ func (c collector) followList(ctx context.Context, show func() error, w *warning
 	}
 }
 
-// watch fetches from one relay until ctx ends, and signals the end of each call.
-func (c collector) watch(ctx context.Context, address string, fetched chan<- struct{}) {
+// awaitFirstFetches waits until each relay has sent one value to asked, for at most headStart.
+func (c collector) awaitFirstFetches(ctx context.Context, asked chan struct{}) {
+	ctx, cancel := context.WithTimeout(ctx, c.headStart)
+	defer cancel()
+	for range cap(asked) {
+		select {
+		case <-asked:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// watch fetches from one relay until ctx ends, and calls fetched at the end of each call.
+func (c collector) watch(ctx context.Context, address string, fetched func()) {
 	var relay *client.Client
 	var err error       // of the last call
 	var asked time.Time // for losses
@@ -97,10 +120,7 @@ func (c collector) watch(ctx context.Context, address string, fetched chan<- str
 		if ctx.Err() != nil {
 			return
 		}
-		select {
-		case fetched <- struct{}{}:
-		default:
-		}
+		fetched()
 		if errors.Is(err, errReplaced) {
 			return
 		}

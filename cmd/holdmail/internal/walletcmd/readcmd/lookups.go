@@ -135,6 +135,13 @@ func (l *lookups) known(id did.ID) (did.Party, error) {
 	return a.result()
 }
 
+// await returns the result for a sender, however long its lookup takes.
+func (l *lookups) await(id did.ID) (did.Party, error) {
+	a := l.start(id)
+	<-a.done
+	return a.party, a.err
+}
+
 // wait reports whether the lookups that have begun end before ctx does.
 func (l *lookups) wait(ctx context.Context) bool {
 	l.mu.Lock()

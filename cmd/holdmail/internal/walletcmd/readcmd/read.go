@@ -23,7 +23,7 @@ import (
 
 // Read fetches, keeps and prints the messages of an identity.
 type Read struct {
-	Numbers     []int       `arg:"" optional:"" name:"number" help:"Print only the earlier messages with these numbers, and fetch nothing."`
+	Which       []argument  `arg:"" optional:"" name:"name-or-number" help:"A contact or a DID: print both sides of that conversation, and leave other mail new. Numbers: print only these earlier messages, and fetch nothing."`
 	All         bool        `help:"First print all earlier messages."`
 	Last        int         `placeholder:"COUNT" help:"First print this many of the earlier messages."`
 	Offline     bool        `help:"Do not use the network; print only what is on this computer."`
@@ -44,13 +44,15 @@ func (r Read) Validate() error {
 		return errors.New("--last: want a number above 0")
 	case r.MaxAnswer <= 0:
 		return errors.New("--max-answer: want a number of bytes above 0")
+	case len(r.Which) > max(1, len(r.numbers())):
+		return errors.New("want either numbers or one name: put a name with spaces in quotes")
 	case r.All && r.Last > 0:
 		return errors.New("want either --all or --last")
-	case len(r.Numbers) > 0 && (r.All || r.Last > 0 || r.Follow):
+	case len(r.numbers()) > 0 && (r.All || r.Last > 0 || r.Follow):
 		return errors.New("want either numbers, or --all, --last and --follow")
 	case r.Offline && (r.Follow || r.LookUp):
 		return errors.New("--follow and --look-up need the network: leave out --offline")
-	case r.Archive && (r.Offline || len(r.Numbers) > 0):
+	case r.Archive && (r.Offline || len(r.numbers()) > 0):
 		return errors.New("--archive fetches from the relay: leave out --offline and numbers")
 	}
 	return cmp.Or(wallet.CheckEnteredRelays(r.Relay), r.CorrespondentFlags.Validate())
@@ -70,7 +72,7 @@ func (r Read) Run(ctx context.Context) error {
 		return r.print(ctx)
 	}
 	err := r.print(ctx)
-	p.RetryAll(ctx, r.Offline || len(r.Numbers) > 0)
+	p.RetryAll(ctx, r.Offline || len(r.numbers()) > 0)
 	return err
 }
 
@@ -84,6 +86,9 @@ func (r Read) print(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if name := r.name(); name != "" {
+		return r.printConversation(ctx, owner, folder, name)
+	}
 	seen, err := folder.Seen()
 	if err != nil {
 		return err
@@ -94,9 +99,10 @@ func (r Read) print(ctx context.Context) error {
 	}
 	c := r.newCollector(ctx, owner, folder)
 	defer c.senders.close()
-	d := r.newDisplay(c, earlier)
+	d := r.newDisplay(ctx, c, earlier)
+	defer d.finish(ctx)
 	switch {
-	case len(r.Numbers) > 0: // only those were asked for
+	case len(r.numbers()) > 0: // only those were asked for
 		err = d.showNumbers(ctx)
 		warnOfUnopened(d.failed)
 	case r.Follow:
@@ -167,7 +173,7 @@ func (r Read) choose(seen []inbox.Entry) (chosen []inbox.Entry, err error) {
 	if r.All {
 		return seen, nil
 	}
-	for _, number := range r.Numbers {
+	for _, number := range r.numbers() {
 		i := slices.IndexFunc(seen, func(e inbox.Entry) bool { return e.Number == number })
 		if i < 0 {
 			return nil, fmt.Errorf("no message has the number %d", number)

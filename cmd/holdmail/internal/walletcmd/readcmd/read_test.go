@@ -14,6 +14,10 @@ func TestCommandLinesOfRead(t *testing.T) {
 		{"read --last=-1", "--last"},
 		{"read --all --last 2", "either --all or --last"},
 		{"read 1 --follow", "either numbers"},
+		{"read ann --last 2 --follow --json", ""},
+		{"read ann 1", "either numbers or one name"},
+		{"read Aunt May", "in quotes"},
+		{"read 99999999999999999999", "not the number of a message"},
 		{"read --offline --look-up", "leave out --offline"},
 	} {
 		t.Run(tt.line, func(t *testing.T) {
@@ -37,8 +41,8 @@ func TestEarlierMessagesThatReadChooses(t *testing.T) {
 		{"all", Read{All: true}, []int{1, 3, 4}, ""},
 		{"the last two", Read{Last: 2}, []int{3, 4}, ""},
 		{"more than there are", Read{Last: 9}, []int{1, 3, 4}, ""},
-		{"by number, in the order given", Read{Numbers: []int{4, 1}}, []int{4, 1}, ""},
-		{"a deleted message", Read{Numbers: []int{1, 2}}, nil, "no message has the number 2"},
+		{"by number, in the order given", Read{Which: []argument{"4", "1"}}, []int{4, 1}, ""},
+		{"a deleted message", Read{Which: []argument{"1", "2"}}, nil, "no message has the number 2"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			chosen, err := tt.read.choose(seen)

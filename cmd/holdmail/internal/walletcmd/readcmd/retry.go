@@ -93,7 +93,7 @@ func (r *round) show(ctx context.Context) error {
 		}
 		l.New = true
 		r.display.places.expire(time.Now())
-		return r.display.print(l)
+		return r.display.print(u.Entry, l)
 	})
 }
 
@@ -168,6 +168,7 @@ type follower struct {
 
 // show prints what can be printed by now. It is called after each fetch, and every few seconds.
 func (f *follower) show(ctx context.Context) error {
+	defer f.tell()
 	f.stale = true
 	wasWaiting := f.isWaiting()
 	err := f.showAll(ctx)

@@ -1,0 +1,102 @@
+package readcmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// partner is the other side of a conversation.
+type partner struct {
+	contacts.Contact          // The name is "" for a DID that is no contact.
+	dids             []did.ID // The DIDs are the present one and the former ones.
+	canonical        []did.ID
+}
+
+func partnerOf(book contacts.Book, c contacts.Contact) partner {
+	p := partner{Contact: c}
+	p.dids = append(book.FormerOf(c), c.DID)
+	for _, id := range p.dids {
+		p.canonical = append(p.canonical, id.Canonical())
+	}
+	return p
+}
+
+// findPartner returns the partner that a name or a DID stands for.
+func (r Read) findPartner(name string) (partner, error) {
+	book, err := r.ReadBook()
+	if contacts.IsDID(name) {
+		id, err := cli.ParseDID(name)
+		c, ok := book.Of(id)
+		if !ok {
+			c.DID = id
+		}
+		return partnerOf(book, c), err
+	}
+	c, ok := book.Named(name)
+	switch {
+	case ok:
+		return partnerOf(book, c), nil // The display warns of former DIDs that cannot be read.
+	case err != nil && len(book.List) == 0:
+		return partner{}, err
+	}
+	return partner{}, fmt.Errorf("%.70q is neither a contact, a DID nor a number: \"holdmail contact list\" prints the names", name)
+}
+
+// String names the partner in a sentence.
+func (p partner) String() string { return cmp.Or(p.Name, terminal.Line(string(p.DID))) }
+
+func (p partner) has(id did.ID) bool { return id != "" && slices.Contains(p.canonical, id.Canonical()) }
+
+// wrote reports whether a letter is proved to be from the partner.
+func (p partner) wrote(l letter.Letter) bool { return l.Proved && p.has(l.From) }
+
+// mayHaveWritten reports whether an entry is worth opening, because its header names the partner or no sender.
+func (p partner) mayHaveWritten(o *letter.Opener, e inbox.Entry) bool {
+	named, _ := o.NamedSender(e) // A file that cannot be read gives the same error when it is opened.
+	return named == "" || p.has(named)
+}
+
+// earlierParts returns a notice for each identity that was set aside and has a part of the conversation.
+func (c collector) earlierParts(p partner, book contacts.Book, name string) (notices []string) {
+	word := nameForShell(name)
+	if contacts.IsDID(name) {
+		word = terminal.ShellWord(string(p.DID))
+	}
+	for _, old := range c.oldIdentities() {
+		if old.AgreementKey() != nil && c.hasPart(old, p, book) {
+			notices = append(notices, fmt.Sprintf("an old address of yours has an earlier part of this conversation; to see it, run: holdmail read %s --offline%s%s",
+				word, old.Flags(c.source.socks), flag("contacts", c.read.Contacts)))
+		}
+	}
+	return notices
+}
+
+// hasPart reports whether an old identity has a letter to or from the partner. It uses no network, and saves nothing.
+func (c collector) hasPart(old wallet.OldIdentity, p partner, book contacts.Book) bool {
+	mail := wallet.MailOf(old.File)
+	if copies, _ := sent.In(mail).List(old.DID(), p.dids...); len(copies) > 0 {
+		return true
+	}
+	o := letter.Opener{Inbox: inbox.Inbox(mail), Secrets: wallet.SecretsOf(old.Identity), Contacts: book, MaxBytes: c.maxAnswer, Lookup: noLookup}
+	seen, _ := o.Inbox.Seen() // A folder that cannot be read has nothing to show.
+	fresh, _ := o.Inbox.NewExcept(nil)
+	return slices.ContainsFunc(append(seen, fresh...), func(e inbox.Entry) bool {
+		if !p.mayHaveWritten(&o, e) {
+			return false
+		}
+		l := o.Peek(e)
+		return p.wrote(l) || l.Error != "" && p.has(did.ID(l.Claimed))
+	})
+}
+
+func noLookup(did.ID) (did.Party, error) { return did.Party{}, letter.ErrNotLookedUp }
