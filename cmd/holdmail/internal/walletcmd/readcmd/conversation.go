@@ -244,7 +244,8 @@ func (v *conversation) listEarlier() error {
 	}
 	v.written = nil
 	for _, e := range copies {
-		if !v.printed[e.Name] {
+		endsSoon := v.flags.Follow && e.State == sent.Sending // A later pass prints it with its result.
+		if !v.printed[e.Name] && !endsSoon {
 			v.written = append(v.written, &ownLetter{Entry: e})
 		}
 	}
