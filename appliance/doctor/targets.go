@@ -132,12 +132,14 @@ func (f *findings) target(ctx context.Context, h HomeComputer, p *program) {
 	}
 	port := u.Port()
 	if port == "" {
-		port = u.Scheme // the name of its default port
+		port = map[string]string{"http": "80", "https": "443"}[u.Scheme]
 	}
 	conn, err := outgoing.Dialer{Timeout: dialTimeout, Neighbours: true}.DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), port))
 	if err != nil {
 		do, what := "check that its computer is on and in this network", "no connection can be made to"
-		if outgoing.IsRefused(err) {
+		if step, ok := errors.AsType[*net.OpError](err); ok && step.Op == "proxyconnect" {
+			do = "start Tor"
+		} else if outgoing.IsRefused(err) {
 			do, what = "start the program that receives deliveries", "no program listens at"
 		}
 		f.wrong(kinds.TargetUnreachable, do+", or "+h.setTarget(p.hooks), "%s %s: %v; it is the target of %s", what, u.Host, err, hookNames(p.hooks)).about(u.Host)

@@ -63,6 +63,9 @@ func (d Dialer) connectToProxy(ctx context.Context, host string) (conn net.Conn,
 	if closed == nil {
 		return nil, nil, ErrNoProxy
 	}
+	if d.TorProxy == "" && torsocksLibrary() != "" {
+		closed[0] += ", where torsocks expects Tor"
+	}
 	return nil, nil, &net.OpError{Op: "proxyconnect", Net: "tcp", Err: closedError{strings.Join(closed, " or "), err}}
 }
 

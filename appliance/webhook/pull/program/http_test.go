@@ -174,6 +174,16 @@ func TestOnlyARefusedConnectionIsUnreachable(t *testing.T) {
 	}
 }
 
+func TestAProgramBehindAStoppedTorIsUnreachable(t *testing.T) {
+	t.Setenv("LD_PRELOAD", "libtorsocks.so")
+	t.Setenv("TORSOCKS_TOR_ADDRESS", "127.0.0.1")
+	t.Setenv("TORSOCKS_TOR_PORT", "1")
+	_, err := newHTTP(t, "https://program.invalid").Deliver(t.Context(), newDelivery(func(*pull.Delivery) {}))
+	if !errors.Is(err, pull.ErrUnreachable) || !strings.Contains(err.Error(), "torsocks") {
+		t.Errorf("Deliver: %v, want ErrUnreachable because of Tor", err)
+	}
+}
+
 // These errors are logged.
 func TestErrorsDoNotContainTheQuery(t *testing.T) {
 	url, _ := startProgram(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })

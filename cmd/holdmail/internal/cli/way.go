@@ -23,9 +23,6 @@ import (
 // torIdleTimeout is how long a call through Tor may stand still, with the time in which Tor builds its circuits.
 const torIdleTimeout = 2 * time.Minute
 
-// AllowDirect is the advice for a call that goes through Tor only because the identity has an onion address.
-const AllowDirect = outgoing.AllowDirect
-
 // ErrNoTor means that a call was to go through Tor, and Tor's SOCKS port is closed.
 var ErrNoTor = errors.New("needs Tor")
 
@@ -109,7 +106,7 @@ func (p plainErrors) explain(err error, host string) error {
 	case closed && p.rule.Torsocks:
 		return reworded{fmt.Errorf("torsocks was used, so the call %w, and %v: %s", ErrNoTor, step.Err, startTor), err}
 	case closed:
-		return reworded{fmt.Errorf("your address is an onion, so the call %w, and %v: %s; %s", ErrNoTor, step.Err, startTor, AllowDirect), err}
+		return reworded{fmt.Errorf("your address is an onion, so the call %w, and %v: %s; %s", ErrNoTor, step.Err, startTor, p.rule.Advice()), err}
 	case failed:
 		return reworded{errors.New("there is no connection to it through Tor; " + p.rule.Advice()), err}
 	case !toOnion && !p.rule.Always && (errors.Is(err, io.EOF) || outgoing.IsReset(err)):

@@ -7,7 +7,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/terminal"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
 // remedied is the error of package client for a relay that refuses the sender's DID.
@@ -45,8 +44,8 @@ func (c call) explain(v client.Verdict) error {
 		return fmt.Errorf("%s refused the message (%s)", c.relay(), quote(answer))
 	case v == client.RefusedForNow || client.Temporary(answer):
 		return c.explainDelay(answer)
-	case c.byExit && c.via == "" && answer.Status == http.StatusForbidden:
-		return fmt.Errorf("%s has not taken the message: the answer (%s) may be from a proxy in front of it that refuses Tor; %s", c.relay(), quote(answer), cli.AllowDirect)
+	case c.exitAdvice != "" && c.via == "" && answer.Status == http.StatusForbidden:
+		return fmt.Errorf("%s has not taken the message: the answer (%s) may be from a proxy in front of it that refuses Tor; %s", c.relay(), quote(answer), c.exitAdvice)
 	case c.passedOn:
 		return fmt.Errorf("%s has not taken the message: your relay got %s, and does not say that this answer is the relay's own", c.relay(), quote(answer))
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -112,9 +113,14 @@ func (d Directory) askNode(ctx context.Context, n node, id did.ID) (did.Party, e
 }
 
 func (d Directory) ask(ctx context.Context, address string, id did.ID, answer *lookupAnswer) (did.Party, error) {
-	if d.RuleFor(address).OnlyTor && d.socks == "" && isPlainOutside(address) {
-		cli.Warn("%s is called without Tor and learns your IP address, since an exit of Tor could forge a key in plain http: use https", address)
-		d.onlyOnion = false
+	if rule := d.RuleFor(address); rule.OnlyTor && d.socks == "" && isPlainOutside(address) {
+		const why = "since an exit of Tor could forge a key in plain http: use https"
+		if !rule.Torsocks {
+			cli.Warn("%s is called without Tor and learns your IP address, %s", address, why)
+			d.onlyOnion = false
+		} else if d.dialer(address).TakesTor(ctx, net.JoinHostPort(cli.HostOf(address), "80")) && !d.IsHere(ctx, address) {
+			return did.Party{}, errors.New("torsocks has asked for Tor, and the node is not asked that way, " + why)
+		}
 	}
 	rule := d.RuleFor(address)
 	way, err := d.Relay(ctx, address)
@@ -131,7 +137,7 @@ func (d Directory) ask(ctx context.Context, address string, id did.ID, answer *l
 	gatekeeper.Through(answer)
 	party, err := resolve.Parties{Gatekeeper: gatekeeper, Timeout: rule.Extend(lookupTimeout)}.Party(ctx, id)
 	if errors.Is(err, resolve.ErrUnreachable) && !rule.Always && rule.NeedsTor(cli.HostOf(address)) {
-		err = fmt.Errorf("%w (%s)", err, cli.AllowDirect)
+		err = fmt.Errorf("%w (%s)", err, rule.Advice())
 	}
 	return party, err
 }

@@ -65,7 +65,9 @@ func (s Sender) Retry(ctx context.Context, try func() error) error {
 // try posts the envelope once.
 func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) call {
 	c := call{endpoint: endpoint, size: messageSize{posted: int64(len(envelope)), unwrapped: int64(s.Unwrapped)}}
-	c.byExit = s.RuleFor(endpoint).NeedsTor(cli.HostOf(endpoint)) && !s.RuleFor(endpoint).Always
+	if rule := s.RuleFor(endpoint); rule.NeedsTor(cli.HostOf(endpoint)) && !rule.Always {
+		c.exitAdvice = rule.Advice()
+	}
 	if s.Via != "" {
 		return s.callVia(ctx, s.Via, c, envelope)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
 
@@ -214,8 +215,8 @@ func TestAnUntrustedCertificateIsNotTriedAgain(t *testing.T) {
 }
 
 func TestA403ForAnExitOfTorNamesTheSetting(t *testing.T) {
-	for _, byExit := range []bool{false, true} {
-		err := call{endpoint: "https://relay.example", byExit: byExit, err: &client.Error{Status: http.StatusForbidden}}.result()
+	for advice, byExit := range map[string]bool{"": false, outgoing.AllowDirect: true} {
+		err := call{endpoint: "https://relay.example", exitAdvice: advice, err: &client.Error{Status: http.StatusForbidden}}.result()
 		if strings.Contains(err.Error(), "HOLDMAIL_HIDE_IP=off") != byExit {
 			t.Errorf("through an exit = %v: %v", byExit, err)
 		}

@@ -38,10 +38,11 @@ type call struct {
 	endpoint string // of the recipient
 	via      string // the sender's relay, if err is about that one
 	passedOn bool   // the sender's relay has got the answer in err
-	byExit   bool   // the endpoint is called through Tor only because the sender has an onion address
-	unlisted string // the recipient, if the sender's own relay keeps no mail for it
-	size     messageSize
-	err      error
+	// exitAdvice is the advice for a call through an exit of Tor that the user has not chosen with --socks, or "".
+	exitAdvice string
+	unlisted   string // the recipient, if the sender's own relay keeps no mail for it
+	size       messageSize
+	err        error
 }
 
 // result returns nil if the envelope is stored, and otherwise a Failure. An address that is never called gives a plain error.
