@@ -21,7 +21,7 @@ func layers() [][]string {
 	return [][]string{
 		{"appliance/internal/verdict", "packaging/internal/zipfolder", "storage/filelock", "storage/internal/late", "storage/internal/redisurl", "appliance/internal/footprint", "storage/fsynctest", "storage/internal/disk", "storage/internal/disk/disktest", "cmd/holdmail/internal/disktest", "cmd/holdmail/internal/proxytest", "storage/bolt/internal/diskwatch", "appliance/internal/garbage", "appliance/internal/hang", "appliance/internal/orphans", "appliance/internal/timelimit", "appliance/internal/pipetest", "appliance/internal/kinds", "appliance/internal/lazy", "cmd/holdmail/internal/lazy", "cmd/holdmail/internal/paths"},
 		{"ratelimit/quota", "storage/engineinfo", "appliance/ownstack", "appliance/ipaddr", "appliance/durable", "appliance/terminal", "appliance/internal/hookage", "appliance/internal/eventfilter", "appliance/internal/hookheader", "appliance/internal/lan", "appliance/internal/conch", "appliance/onion", "cmd/holdmail/internal/whole", "appliance/internal/retryafter", "appliance/internal/posting", "appliance/internal/earlyanswer", "cmd/holdmail/e2e/internal/poll"},
-		{"appliance/outgoing", "appliance/internal/localpage"},
+		{"appliance/outgoing", "cmd/holdmail/internal/typed", "appliance/internal/localpage"},
 		{
 			"appliance/client/idle", "appliance/internal/runnable", "appliance/did", "appliance/internal/spelling", "appliance/torrc",
 			"appliance/webhook", "appliance/webhook/seal", "appliance/webhook/pull/target",

@@ -11,14 +11,15 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 )
 
 // resolveNames replaces the name of each contact with its DID, and prints which DID that is. It reads the contacts only if
 // there is a name.
-func resolveNames(typed []string) ([]string, error) {
-	if !slices.ContainsFunc(typed, isName) {
-		return typed, nil
+func resolveNames(entered []string) ([]string, error) {
+	if !slices.ContainsFunc(entered, isName) {
+		return entered, nil
 	}
 	path, err := callerContacts()
 	if err != nil {
@@ -28,16 +29,16 @@ func resolveNames(typed []string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	resolved := slices.Clone(typed)
-	for i, name := range typed {
+	resolved := slices.Clone(entered)
+	for i, name := range entered {
 		if !isName(name) {
 			continue
 		}
 		c, ok := list.Named(name)
 		if !ok {
-			return nil, fmt.Errorf("%.70s: want a DID, or the name of a contact in %s", terminal.Text(name), path)
+			return nil, fmt.Errorf("%.70s: want a DID, or the name of a contact in %s", typed.Text(name), path)
 		}
-		fmt.Printf("%s is %s\n", terminal.Text(c.Name), terminal.Line(string(c.DID)))
+		fmt.Printf("%s is %s\n", typed.Text(c.Name), terminal.Line(string(c.DID)))
 		resolved[i] = string(c.DID)
 	}
 	return resolved, nil

@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -32,7 +33,7 @@ type contactAdd struct {
 // Run saves the contact. It prints nothing to standard output.
 func (a contactAdd) Run() error {
 	if contacts.IsDID(a.Name) {
-		return fmt.Errorf("%.70q is not a name: the name comes first, as in holdmail contact add NAME DID", a.Name)
+		return fmt.Errorf("%s is not a name: the name comes first, as in holdmail contact add NAME DID", typed.Quote(a.Name))
 	}
 	id, err := a.address()
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
 
@@ -118,7 +119,7 @@ func Remove(path, name string) error {
 	return edit(path, func(list List) (change, error) {
 		c, ok := list.Named(name)
 		if !ok {
-			return nil, fmt.Errorf("no contact has the name %.70q", name)
+			return nil, fmt.Errorf("no contact has the name %s", typed.Quote(name))
 		}
 		if _, err := readMoves(formerFile(path)); err != nil {
 			return nil, err

@@ -72,7 +72,7 @@ func parseInvitation(link string) (did.ID, error) {
 	}
 	id, err := parseExactly(message.From)
 	if err != nil {
-		return "", fmt.Errorf("its sender %.70q is not a valid DID", message.From)
+		return "", fmt.Errorf("its sender %+.70q is not a valid DID", message.From)
 	}
 	return id, nil
 }

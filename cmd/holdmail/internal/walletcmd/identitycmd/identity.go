@@ -137,6 +137,9 @@ func (s identityShow) Run() error {
 	}
 	if s.Link {
 		line = invitationOf(owner.DID())
+		if len(wallet.EndpointsIn(owner.DID())) == 0 {
+			cli.Tell(`this DID names no relay, so a browser cannot open the link: tell your friend to paste it into a wallet, or into "holdmail contact add NAME 'LINK'"`)
+		}
 	}
 	if line == "" {
 		return errors.New("the identity file has no key id: look it up in the DID document, and import the identity with that id")

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -73,9 +74,9 @@ func adviseCopy(created *identity.Identity, path string) {
 	how := "write down the words that this prints: holdmail identity show --phrase"
 	if created.Phrase() == "" {
 		file, _ := wallet.IdentityFile(path) // the identity has just been saved there
-		how = "copy " + terminal.Text(file) + " to a safe place"
+		how = "copy " + typed.Text(file) + " to a safe place"
 	} else if path != "" {
-		how += " --file " + terminal.ShellWord(path)
+		how += " --file " + typed.Text(terminal.ShellWord(path))
 	}
 	fmt.Fprintln(os.Stderr, "This identity has no other copy, and no backup of a relay has it. To back it up,", how)
 }

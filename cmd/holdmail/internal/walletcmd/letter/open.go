@@ -81,7 +81,7 @@ func (o *Opener) read(e inbox.Entry) (Letter, pack.Message, []did.Party) {
 	l.Cause = err
 	if unknown, ok := errors.AsType[*pack.SenderError](err); ok {
 		l.Claimed = string(unknown.Sender)
-		err = fmt.Errorf("it needs the key of its sender: %w; \"holdmail read --look-up %d\" asks for it", unknown.Err, e.Number)
+		err = errors.New("it needs the key of its sender: " + WhyUnopened(e.Number, unknown.Sender, unknown.Err))
 	}
 	if err != nil {
 		l.Error = err.Error()

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -26,10 +27,11 @@ const maxUnread = 4
 func (f policyForwardTo) addRelay(ctx context.Context, a account, target policy.Target) {
 	file, _ := wallet.IdentityFile(f.Identity) // it has been opened
 	inUse := f.relaysInUse(a)
-	address := f.To
+	address, shown := f.To, typed.Line(f.To)
 	if strings.HasPrefix(f.To, "did:") {
 		// The target has the DID that the user has typed. For a URL it has one that the other relay has chosen.
 		address = target.Describe()
+		shown = terminal.Line(address)
 		if !wallet.IsListed(inUse, address) && !f.isRelay(ctx, a.owner, address) {
 			cli.Warn("your mail goes to %s", UnreadText(f.To, file, inUse))
 			return
@@ -40,7 +42,7 @@ func (f policyForwardTo) addRelay(ctx context.Context, a account, target policy.
 	}
 	switch err := addToList(file, a.owner.DID(), inUse, address); {
 	case err == nil:
-		fmt.Fprintf(os.Stderr, "holdmail: added %s to \"holdmail identity relays\", so read and fetch call it too\n", terminal.Line(address))
+		fmt.Fprintf(os.Stderr, "holdmail: added %s to \"holdmail identity relays\", so read and fetch call it too\n", shown)
 		warnOfOtherName(address, target.Describe())
 		warnOfOtherName(a.address, a.relay.Audience)
 	case len(inUse) >= wallet.MaxRelays:

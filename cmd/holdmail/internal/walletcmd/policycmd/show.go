@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -92,10 +93,10 @@ func recordText(r *policy.Record, ofPersona bool, ceilings policy.Ceilings) stri
 	return ruleTexts(rules, rest) + limitTexts(all.ofPolicy(rules))
 }
 
-// printSafely prints lines that a relay may have chosen.
+// printSafely prints lines with the owner's tags and names, which a relay may have changed.
 func printSafely(text string) error {
 	for line := range strings.Lines(text) {
-		if _, err := fmt.Println(terminal.Line(strings.TrimSuffix(line, "\n"))); err != nil {
+		if _, err := fmt.Println(typed.Line(strings.TrimSuffix(line, "\n"))); err != nil {
 			return err
 		}
 	}

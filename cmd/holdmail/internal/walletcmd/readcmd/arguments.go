@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 )
 
@@ -21,9 +22,9 @@ func (a *argument) UnmarshalText(text []byte) error {
 	case strings.TrimSpace(word) == "":
 		return errors.New("want a name or a number")
 	case strings.Contains(word, "://") && !contacts.IsDID(word):
-		return fmt.Errorf("%.70q is neither a name nor a number", word)
+		return fmt.Errorf("%s is neither a name nor a number", typed.Quote(word))
 	case !isNumber && strings.Trim(word, "0123456789") == "":
-		return fmt.Errorf("%.70q is not the number of a message", word)
+		return fmt.Errorf("%s is not the number of a message", typed.Quote(word))
 	}
 	return nil
 }

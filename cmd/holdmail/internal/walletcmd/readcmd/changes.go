@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -79,6 +79,6 @@ func (c collector) reload(w *warnings) (_ collector, changed bool, err error) {
 	}
 	c.owner = saved
 	c.relays = relays
-	cli.Tell("the list of relays has changed; fetching from %s", terminal.Line(relayName(strings.Join(relays, ", "))))
+	cli.Tell("the list of relays has changed; fetching from %s", typed.Line(relayName(strings.Join(relays, ", "))))
 	return c, true, nil
 }

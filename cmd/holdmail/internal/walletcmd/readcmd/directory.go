@@ -53,6 +53,8 @@ func (r Read) newDirectory(c collector) *directory {
 // refusal returns nil if the flags allow the lookup of id.
 func (d *directory) refusal(id did.ID) error {
 	switch {
+	case id.Method() == "peer": // party refuses it without a request
+		return nil
 	case d.flags.Offline:
 		return errPutOff
 	case id.Method() != "cid" && !d.flags.LookUp:

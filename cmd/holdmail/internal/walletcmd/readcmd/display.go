@@ -170,7 +170,7 @@ func (d *display) mark(e inbox.Entry, l letter.Letter) {
 	}
 	sender := did.ID(l.Claimed)
 	if err := d.inbox.MarkUnopened(e, sender); err != nil {
-		cli.Warn("message %d is not tried again, because that cannot be saved: %v; %s", e.Number, err, tryByHand(e))
+		cli.Warn("message %d is not tried again, because that cannot be saved: %v; %s", e.Number, err, tryByHand(e.Number, sender))
 		return
 	}
 	d.failed = append(d.failed, failure{inbox.Unopened{Entry: e, Sender: sender, Since: time.Now()}, l.Cause})

@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
@@ -49,7 +50,7 @@ func (r Read) findPartner(name string) (partner, error) {
 	case err != nil && len(book.List) == 0:
 		return partner{}, err
 	}
-	return partner{}, fmt.Errorf("%.70q is neither a contact, a DID nor a number: \"holdmail contact list\" prints the names", name)
+	return partner{}, fmt.Errorf("%s is neither a contact, a DID nor a number: \"holdmail contact list\" prints the names", typed.Quote(name))
 }
 
 // String names the partner in a sentence.

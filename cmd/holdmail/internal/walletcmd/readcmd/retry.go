@@ -89,7 +89,7 @@ func (r *round) show(ctx context.Context) error {
 		case r.keeps(u, l.Cause):
 			return inbox.ErrLater
 		case l.Cause != nil:
-			return cli.WarnEach([]string{fmt.Sprintf("message %d is not tried again: %v; %s", u.Number, reasonOf(l.Cause), tryByHand(u.Entry))})
+			return cli.WarnEach([]string{fmt.Sprintf("message %d is not tried again: %s", u.Number, whyGivenUp(u, l.Cause))})
 		}
 		l.New = true
 		r.display.places.expire(time.Now())
@@ -253,6 +253,14 @@ func reasonOf(cause error) error {
 	return cause
 }
 
-func tryByHand(e inbox.Entry) string {
-	return fmt.Sprintf("\"holdmail read --look-up %d\" tries it once more", e.Number)
+// whyGivenUp says why a letter has not opened, and what may open it.
+func whyGivenUp(u inbox.Unopened, cause error) string {
+	if unknown, ok := errors.AsType[*pack.SenderError](cause); ok {
+		return letter.WhyUnopened(u.Number, unknown.Sender, unknown.Err)
+	}
+	return fmt.Sprintf("%v; %s", cause, tryByHand(u.Number, u.Sender))
+}
+
+func tryByHand(number int, sender did.ID) string {
+	return fmt.Sprintf("%q tries it once more", letter.CommandFor(number, sender))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -30,7 +31,7 @@ func (s Send) recipient() (contacts.Contact, error) {
 	}
 	known, ok := list.Named(s.To)
 	if err == nil && !ok {
-		err = fmt.Errorf("%.70q is neither a DID nor a contact: %s", s.To, s.recipientAdvice(list))
+		err = fmt.Errorf("%s is neither a DID nor a contact: %s", typed.Quote(s.To), s.recipientAdvice(list))
 	}
 	return known, err
 }
@@ -63,14 +64,14 @@ func (s Send) warnOfText(to contacts.Contact) {
 	other, isContact := list.Named(text)
 	switch {
 	case s.isFile(text):
-		cli.Warn("%q is the name of a file, but is taken as the text; to send the file, write %s", text, s.attachAlso(text))
+		cli.Warn("%s is the name of a file, but is taken as the text; to send the file, write %s", typed.Quote(text), s.attachAlso(text))
 	case isSplit:
-		cli.Warn("%q is taken as the text, and %s as the recipient; to write to %s, put that name in quotes: holdmail send %s",
-			text, to.Name, whole.Name, terminal.ShellWord(whole.Name))
+		cli.Warn("%s is taken as the text, and %s as the recipient; to write to %s, put that name in quotes: holdmail send %s",
+			typed.Quote(text), to.Name, whole.Name, terminal.ShellWord(whole.Name))
 	case isContact && other.DID.Canonical() != to.DID.Canonical():
-		cli.Warn("%q is a contact, but is taken as the text: %s", text, oneRecipient)
+		cli.Warn("%s is a contact, but is taken as the text: %s", typed.Quote(text), oneRecipient)
 	case isWholeDID(text):
-		cli.Warn("%.70q is a DID, but is taken as the text: %s", text, oneRecipient)
+		cli.Warn("%s is a DID, but is taken as the text: %s", typed.Quote(text), oneRecipient)
 	}
 }
 
@@ -119,7 +120,7 @@ func (s Send) openSender() (*identity.Identity, error) {
 
 // checkRoutes returns an error unless the recipient has an endpoint for DIDComm v2.
 func checkRoutes(to did.Party) error {
-	const advice = `ask the recipient for a DID created with "holdmail identity new --relay URL"`
+	advice := endpointAdvice(to.ID)
 	switch {
 	case len(to.Routes) > 0:
 		return nil
@@ -127,4 +128,17 @@ func checkRoutes(to did.Party) error {
 		return errors.New("this DID has only a DIDComm v1 service, and holdmail sends DIDComm v2: " + advice)
 	}
 	return errors.New("this DID has no endpoint, so no relay is known for it: " + advice)
+}
+
+// endpointAdvice says how the owner of a DID gets an endpoint. A DID that contains its document cannot be changed.
+func endpointAdvice(id did.ID) string {
+	switch id.Method() {
+	case "key", "jwk", "peer":
+		return `it cannot be changed, so ask the recipient for a DID that has an endpoint, such as one from "holdmail identity new --relay URL"`
+	case "cid":
+		return "ask the recipient to publish an endpoint: in Archon's wallet, that is More, DIDComm, Endpoint, Publish"
+	case "web":
+		return "ask the recipient to add a service of the type DIDCommMessaging to the did.json at their host"
+	}
+	return "ask the recipient to add a service of the type DIDCommMessaging to the document of the DID"
 }

@@ -3,6 +3,7 @@ package sendcmd
 import (
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -50,5 +51,17 @@ func TestCommandLinesOfSend(t *testing.T) {
 			}](t, tt.line)
 			wallettest.WantError(t, err, tt.want)
 		})
+	}
+}
+
+func TestTheAdviceForAMissingEndpointFitsTheDID(t *testing.T) {
+	for id, want := range map[did.ID]string{
+		"did:key:z6Mk":        "holdmail identity new",
+		"did:peer:2.Ez6LS":    "holdmail identity new",
+		"did:cid:ann":         "Archon's wallet",
+		"did:web:ann.example": "did.json",
+		"did:foo:ann":         "the document of the DID",
+	} {
+		wallettest.WantError(t, checkRoutes(did.Party{ID: id}), want)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -71,7 +71,7 @@ func listLetters(entries []entry) error {
 			state = "interrupted"
 			reason = "it goes only if you repeat its command"
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", e.ID[:shortID], state, since, terminal.Line(e.recipient()), terminal.Line(reason))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", e.ID[:shortID], state, since, typed.Line(e.recipient()), typed.Line(reason))
 	}
 	return table.Flush()
 }
@@ -83,7 +83,7 @@ func (o Outbox) cancel(ctx context.Context, entries []entry) error {
 	}
 	for _, name := range o.Cancel {
 		if name != "all" && !slices.ContainsFunc(entries, func(e entry) bool { return names(name, e) }) {
-			return fmt.Errorf("no letter has the id %.70q: \"holdmail outbox\" lists them", name)
+			return fmt.Errorf("no letter has the id %s: \"holdmail outbox\" lists them", typed.Quote(name))
 		}
 	}
 	var errs []error

@@ -249,7 +249,7 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 		return t.err
 	case o.noOutbox:
 		o.endFirstTry(sent.NotSent)
-		return fmt.Errorf("%w; the letter is not put into the outbox, so send it again later", t.err)
+		return fmt.Errorf("%w; the letter is not put into the outbox, so send it again %s", t.err, whenAgain(t.err))
 	}
 	o.save()
 	if o.unkept != nil {
@@ -309,7 +309,15 @@ func (o *outgoing) forget() bool {
 
 // notKept adds to the error of a try that nothing will try again.
 func notKept(err, why error) error {
-	return fmt.Errorf("%w; send it again later, because it cannot wait in the outbox: %v", err, why)
+	return fmt.Errorf("%w; send it again %s, because it cannot wait in the outbox: %v", err, whenAgain(err), why)
+}
+
+// whenAgain says when a try that has failed with err may succeed.
+func whenAgain(err error) string {
+	if transport.LacksNode(err) {
+		return "once there is a node"
+	}
+	return "later"
 }
 
 // awaitSlot locks the slot of a letter, and waits while another command has it.

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -131,7 +132,7 @@ func (s Send) self() (*identity.Identity, error) {
 func pause(ctx context.Context, d time.Duration, why error) error {
 	if cli.IsTerminal(os.Stderr) {
 		show := cli.HideTransfers()
-		fmt.Fprintf(os.Stderr, "%s; retrying in %v\n", terminal.Text(why.Error()), d)
+		fmt.Fprintf(os.Stderr, "%s; retrying in %v\n", typed.Text(why.Error()), d)
 		show()
 	}
 	return transport.Sleep(ctx, d)

@@ -83,11 +83,14 @@ func OpenAddress(path string) (*identity.Identity, error) {
 			"otherwise \"holdmail identity new --relay URL\" creates an identity", file)
 	}
 	owner, err := OpenIdentity(file)
-	if err == nil && owner.AgreementKey() == nil {
-		return nil, fmt.Errorf("the identity in %s has no encryption key, so it can only fetch envelopes: "+
-			"create another with \"holdmail identity new --relay URL --replace --file %s\", which keeps this one, or import an Archon phrase again", file, terminal.ShellWord(file))
+	if err != nil || owner.AgreementKey() != nil {
+		return owner, err
 	}
-	return owner, err
+	advice := fmt.Sprintf(`create another with "holdmail identity new --relay URL --replace --file %s", which keeps this one`, terminal.ShellWord(file))
+	if owner.DID().Method() == "cid" {
+		advice = fmt.Sprintf(`import it again with the phrase of its Archon wallet: holdmail identity import %s --key FILE --file %s`, owner.DID(), terminal.ShellWord(file))
+	}
+	return nil, fmt.Errorf("the identity in %s has no encryption key, so it can only fetch envelopes: %s", file, advice)
 }
 
 // EndpointsIn returns the URLs that a DID itself contains for its mail.

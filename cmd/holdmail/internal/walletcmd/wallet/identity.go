@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 )
 
 // OpenIdentity opens the identity file at path, or the default file if path is "".
@@ -37,7 +38,7 @@ func warnOfTypos(file string, i *identity.Identity) {
 	}
 	for _, relay := range i.Relays() {
 		if err := config.CheckURL(relay); err != nil {
-			cli.Warn("%s: the relay %q is mistyped: %v", file, relay, err)
+			cli.Warn("%s: the relay %s is mistyped: %v", file, typed.Quote(relay), err)
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 )
@@ -38,7 +38,7 @@ func (f CorrespondentFlags) ProvedLetter(number int) (letter.Letter, error) {
 	l := opener.Peek(seen[i])
 	switch {
 	case l.Error != "":
-		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved, because the message does not open: %s", number, terminal.Line(l.Error))
+		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved, because the message does not open: %s", number, typed.Text(l.Error))
 	case l.Claimed == "" && !l.Proved:
 		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved: the message is anonymous", number)
 	case !l.Proved:

@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
@@ -31,7 +32,7 @@ func CheckRelays(relays []string) error {
 	}
 	for _, relay := range relays {
 		if _, err := client.New(relay); err != nil {
-			return fmt.Errorf("%q: %w", relay, err)
+			return fmt.Errorf("%s: %w", typed.Quote(relay), err)
 		}
 	}
 	return nil
@@ -44,7 +45,7 @@ func CheckEnteredRelays(relays []string) error {
 	}
 	for _, relay := range relays {
 		if err := config.CheckURL(relay); err != nil {
-			return fmt.Errorf("%q is mistyped: %w", relay, err)
+			return fmt.Errorf("%s is mistyped: %w", typed.Quote(relay), err)
 		}
 	}
 	return nil
@@ -87,12 +88,13 @@ func OneOf(count int, relay *client.Client, address string) {
 // temporary if all errors are. verb names the command.
 func JoinErrors(relays []string, errs []error, verb string) error {
 	var failed []string
-	later := true
+	later, needsSetting := true, false
 	for i, err := range errs {
 		if err == nil {
 			continue
 		}
 		later = later && cli.ExitCode(err) == cli.ExitLater
+		needsSetting = needsSetting || errors.Is(err, errors.ErrUnsupported)
 		if errors.Is(err, client.ErrAudience) {
 			err = fmt.Errorf("%w; set HOLDMAIL_PUBLIC_URL at that relay, or fetch from it alone", err)
 		}
@@ -103,6 +105,8 @@ func JoinErrors(relays []string, errs []error, verb string) error {
 		return nil
 	case !later:
 		return fmt.Errorf("%d of %d relays failed: %s", len(failed), len(relays), strings.Join(failed, "; "))
+	case needsSetting:
+		return cli.Temporary(fmt.Errorf("%d of %d relays failed: %s", len(failed), len(relays), strings.Join(failed, "; ")))
 	default:
 		return cli.Temporary(fmt.Errorf("%d of %d relays failed, %s again later: %s", len(failed), len(relays), verb, strings.Join(failed, "; ")))
 	}
