@@ -415,8 +415,9 @@ func (v *conversation) doubts() string {
 	if errors.Is(l.Cause, letter.ErrNotLookedUp) && !mayPass(l.Cause) {
 		arguments = "--look-up " + arguments
 	}
-	if len(v.doubtful) > 1 {
-		reason += fmt.Sprintf(", and so are %d more", len(v.doubtful)-1)
+	if more := len(v.doubtful) - 1; more > 0 {
+		return fmt.Sprintf("%s and %d more may be from %s, but are left out, the first because %s; to see it, run: %s",
+			subject, more, v.partner, reason, v.flags.command(arguments))
 	}
 	return fmt.Sprintf("%s may be from %s, but is left out because %s; to see it, run: %s", subject, v.partner, reason, v.flags.command(arguments))
 }

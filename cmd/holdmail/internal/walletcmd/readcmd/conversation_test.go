@@ -2,7 +2,10 @@ package readcmd
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +15,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -161,6 +166,34 @@ func TestFollowFetchesBeforeItPrintsAConversation(t *testing.T) {
 	if got := textsIn(stdout); got != "a b" {
 		t.Errorf("the texts are %q, want a b", got)
 	}
+}
+
+func TestAConversationGetsTheLettersThatHaveWaitedForANode(t *testing.T) {
+	const annsDID = "did:cid:ann"
+	r, keys := newReader(t), newAddress(t, "https://old.example")
+	must(t, contacts.Add(r.contacts, contacts.Contact{Name: "ann", DID: annsDID}))
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"didDocument":{"id":"%s","keyAgreement":["%[1]s#key-1"],"verificationMethod":[{"id":"%[1]s#key-1",
+			"type":"JsonWebKey2020","publicKeyJwk":{"kty":"OKP","crv":"X25519","x":%q}}]}}`,
+			annsDID, base64.RawURLEncoding.EncodeToString(keys.AgreementKey().PublicKey().Bytes()))
+	}))
+	defer node.Close()
+	relay, _ := pagelessRelay(t, func(int64) []client.Message { return []client.Message{} })
+	fromAnn := func(m *pack.Message) { m.From = annsDID }
+	r.get(keys, "a", fromAnn)
+	r.wantTexts(t, "", "") // It is listed as not opened.
+	r.get(keys, "b", fromAnn)
+	wantCount(t, r.wantTexts(t, "ann", ""), "message 1 and 1 more may be from ann", 1)
+	stdout, _ := wallettest.Printed(t, func() error {
+		return r.command(t, "ann --relay "+relay.URL()+" --gatekeeper "+node.URL).print(t.Context())
+	})
+	if got := textsIn(stdout); got != "a b" {
+		t.Errorf("with the node, the texts are %q, want a b", got)
+	}
+	if inbox.Inbox(r.mail()).HasNew() {
+		t.Error("a plain read would print a letter again")
+	}
+	r.wantTexts(t, "ann", "a b")
 }
 
 func TestAnOldIdentityWithAnEarlierPartIsNamed(t *testing.T) {
