@@ -65,9 +65,10 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	isOlder := func(l outbox.Letter) bool {
 		return l.ID != id && isForRecipient(l) && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
 	}
+	p.outage = new(outage)
+	defer p.outage.tell()
 	others := p
 	others.until = o.Until
-	defer p.outage.tell()
 	var meanwhile sync.WaitGroup
 	defer meanwhile.Wait()
 	meanwhile.Go(func() { others.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isForRecipient(l) }) })

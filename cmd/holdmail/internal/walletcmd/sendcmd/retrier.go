@@ -22,13 +22,14 @@ type Retrier struct {
 	until time.Time
 	// follows means that the tries run beside read --follow, and hold up no command.
 	follows bool
-	outage  *outage // all copies share it
+	// outage, if it is not nil, collects the letters of several calls for one warning.
+	outage *outage
 }
 
 // NewRetrier returns the Retrier for the outbox that the flags name.
 func NewRetrier(f wallet.CorrespondentFlags) Retrier {
 	file, _ := wallet.IdentityFile(f.Identity) // without a home folder there is no outbox
-	return Retrier{identityFile: file, mail: f.Mail, socks: f.Socks, outage: new(outage)}
+	return Retrier{identityFile: file, mail: f.Mail, socks: f.Socks}
 }
 
 // entry is a letter in an outbox.

@@ -60,15 +60,18 @@ func (e entry) queueName() string { return string(e.To.Canonical()) }
 
 // RetryAll tries all letters again, and tells what became of them. With offline it only names those that wait.
 func (p Retrier) RetryAll(ctx context.Context, offline bool) {
-	p.offline, p.outage = offline, new(outage)
+	p.offline = offline
 	p.retry(ctx, func(outbox.Letter) bool { return true })
-	p.outage.tell()
 }
 
-// retry tries the chosen letters again, and tells what became of them. It never fails. The caller calls p.outage.tell.
+// retry tries the chosen letters again, and tells what became of them. It never fails.
 func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	if ctx.Err() != nil {
 		return
+	}
+	if p.outage == nil {
+		p.outage = new(outage)
+		defer p.outage.tell()
 	}
 	queues, notes := p.sort(chosen)
 	cli.WarnEach(notes)

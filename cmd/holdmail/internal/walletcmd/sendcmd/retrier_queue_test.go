@@ -101,7 +101,7 @@ func TestAnOversizedUnsentEnvelopeIsNotSent(t *testing.T) {
 
 func TestAgeAloneEndsNoOpenLetter(t *testing.T) {
 	for state, want := range map[outbox.State]outbox.State{outbox.Started: outbox.Started, outbox.Waiting: outbox.Waiting, outbox.GivenUp: "", outbox.Sent: ""} {
-		p := Retrier{mail: t.TempDir(), offline: true, outage: new(outage)}
+		p := Retrier{mail: t.TempDir(), offline: true}
 		putLetter(t, p, outbox.Letter{State: state, Since: time.Now().AddDate(0, 0, -8), To: "did:x:bob"})
 		p.retry(t.Context(), func(outbox.Letter) bool { return true })
 		if got := statesIn(p); got != want {
