@@ -4,14 +4,22 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 )
 
 // maxNumbered is the size limit of an envelope that is named by its number, in bytes. No larger one opens.
 const maxNumbered = 256 << 20
+
+// OfflineOpener returns an Opener for the mail of owner that looks up no sender.
+func OfflineOpener(owner *identity.Identity, folder inbox.Inbox, book contacts.Book) *letter.Opener {
+	return &letter.Opener{Inbox: folder, Secrets: SecretsOf(owner), Contacts: book, MaxBytes: maxNumbered,
+		Lookup: func(did.ID) (did.Party, error) { return did.Party{}, letter.ErrNotLookedUp }}
+}
 
 // ProvedLetter returns the message that read has printed with a number, or an error if its sender is not proved. It
 // uses no network, and saves nothing.
@@ -33,9 +41,7 @@ func (f CorrespondentFlags) ProvedLetter(number int) (letter.Letter, error) {
 		return letter.Letter{}, fmt.Errorf("no message has the number %d in %s: a number needs the --identity and --mail of the read that has printed it", number, folder)
 	}
 	book, _ := f.ReadBook() // The caller reads the contacts too, and reports the error.
-	opener := letter.Opener{Inbox: folder, Secrets: SecretsOf(owner), Contacts: book, MaxBytes: maxNumbered,
-		Lookup: func(did.ID) (did.Party, error) { return did.Party{}, letter.ErrNotLookedUp }}
-	l := opener.Peek(seen[i])
+	l := OfflineOpener(owner, folder, book).Peek(seen[i])
 	switch {
 	case l.Error != "":
 		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved, because the message does not open: %s", number, typed.Text(l.Error))
