@@ -139,6 +139,8 @@ func rightForm(err error) string {
 	switch line.Selected().Path() {
 	case "send":
 		advice += "; give one recipient, and put a name or a text with spaces in quotes"
+	case "reply":
+		advice += "; give one number, and put a text with spaces in quotes"
 	case "contact add", "contact remove":
 		advice += "; give one contact, and put a name with spaces or a wrapped DID in quotes"
 	}

@@ -22,9 +22,10 @@ import (
 type clientCommands struct {
 	Selftest cli.Selftest           `cmd:"" group:"operator" help:"Test a relay: deposit, fetch and remove an envelope."`
 	Health   cli.Health             `cmd:"" group:"operator" help:"Report through the exit code whether a relay can accept mail."`
-	Identity identitycmd.Identities `cmd:"" group:"owner" help:"Create or import an identity that can receive mail, or show its DID."`
+	Identity identitycmd.Identities `cmd:"" group:"owner" help:"Create or import an identity that can receive mail, show its DID, or announce a new one."`
 	Send     sendcmd.Send           `cmd:"" group:"owner" help:"Encrypt a message for a DID or a contact, and send it to their relay."`
 	Read     readcmd.Read           `cmd:"" group:"owner" help:"Fetch your messages, keep them on this computer, and print them, or print one conversation."`
+	Reply    sendcmd.Reply          `cmd:"" group:"owner" help:"Answer a message by its number."`
 	Outbox   sendcmd.Outbox         `cmd:"" group:"owner" help:"List or cancel the letters that \"holdmail send\" has not delivered yet."`
 	Contact  walletcmd.Contacts     `cmd:"" group:"owner" help:"Give names to the DIDs of your friends."`
 	Deposit  walletcmd.Deposit      `cmd:"" group:"owner" help:"Deposit an encrypted envelope at a relay."`

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -48,6 +49,9 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	warnOfReach(survey)
 	if n.Replace {
 		adviseOnOldAddresses(ctx, file, n.Socks)
+		if command := sendcmd.AnnounceCommand(file, n.File, n.Socks); command != "" {
+			cli.Tell("to tell your friends of the new address, run: %s", command)
+		}
 	}
 	if survey.Refuses(ctx, created) {
 		cli.Warn("this relay keeps mail only for a list of owners; its operator must run: sudo holdmail mailbox allow %s", created.DID())

@@ -18,15 +18,17 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // Identities are the sub-commands of holdmail identity.
 type Identities struct {
-	New    identityNew    `cmd:"" help:"Create an identity, save its key in a new file, and print its DID."`
-	Import identityImport `cmd:"" help:"Recover or import an existing identity, from its recovery phrase, its key, or a copy of its file."`
-	Show   identityShow   `cmd:"" help:"Print the DID of an identity, or its recovery phrase."`
-	Relays identityRelays `cmd:"" help:"Set or print the relays that \"holdmail read\" and \"holdmail fetch\" call for an identity."`
+	New      identityNew      `cmd:"" help:"Create an identity, save its key in a new file, and print its DID."`
+	Import   identityImport   `cmd:"" help:"Recover or import an existing identity, from its recovery phrase, its key, or a copy of its file."`
+	Show     identityShow     `cmd:"" help:"Print the DID of an identity, or its recovery phrase."`
+	Announce sendcmd.Announce `cmd:"" help:"Tell contacts of your new address, with a signature of the identity that it has replaced."`
+	Relays   identityRelays   `cmd:"" help:"Set or print the relays that \"holdmail read\" and \"holdmail fetch\" call for an identity."`
 }
 
 type identityNew struct {

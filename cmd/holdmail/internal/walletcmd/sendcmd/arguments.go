@@ -64,7 +64,7 @@ func (s Send) warnOfText(to contacts.Contact) {
 	other, isContact := list.Named(text)
 	switch {
 	case s.isFile(text):
-		cli.Warn("%s is the name of a file, but is taken as the text; to send the file, write %s", typed.Quote(text), s.attachAlso(text))
+		s.warnOfFile(text)
 	case isSplit:
 		cli.Warn("%s is taken as the text, and %s as the recipient; to write to %s, put that name in quotes: holdmail send %s",
 			typed.Quote(text), to.Name, whole.Name, terminal.ShellWord(whole.Name))
@@ -73,6 +73,10 @@ func (s Send) warnOfText(to contacts.Contact) {
 	case isWholeDID(text):
 		cli.Warn("%s is a DID, but is taken as the text: %s", typed.Quote(text), oneRecipient)
 	}
+}
+
+func (s Send) warnOfFile(text string) {
+	cli.Warn("%s is the name of a file, but is taken as the text; to send the file, write %s", typed.Quote(text), s.attachAlso(text))
 }
 
 func isWholeDID(text string) bool {
@@ -101,6 +105,16 @@ func (s Send) attachAlso(file string) string {
 		flags.WriteString("--attach " + terminal.ShellWord(attached) + " ")
 	}
 	return flags.String() + "--attach " + terminal.ShellWord(file)
+}
+
+// fileFlags returns the flags with which another command uses the same files, and reveals no more.
+func fileFlags(f wallet.CorrespondentFlags) (flags string) {
+	for _, flag := range [][2]string{{"identity", f.Identity}, {"mail", f.Mail}, {"contacts", f.Contacts}, {"socks", f.Socks}} {
+		if flag[1] != "" {
+			flags += " --" + flag[0] + " " + terminal.ShellWord(flag[1])
+		}
+	}
+	return flags
 }
 
 // openSender is like wallet.OpenAddress. Its error names --anonymous where that flag would help.

@@ -31,6 +31,7 @@ var errDraftSize = errors.New("the message is too large: text and files are limi
 type draft struct {
 	id          string
 	thread      string // or ""
+	fromPrior   string // or ""; it is no part of what makes a repeat
 	text        string
 	attachments []pack.Attachment
 }
@@ -38,14 +39,14 @@ type draft struct {
 // message returns the draft as a message that was written at a time. from is "" for an anonymous one.
 func (d draft) message(from, to did.ID, written time.Time) pack.Message {
 	m := pack.Basic(from, to, d.text, written)
-	m.ID, m.Thread, m.Attachments = cmp.Or(d.id, m.ID), d.thread, d.attachments
+	m.ID, m.Thread, m.FromPrior, m.Attachments = cmp.Or(d.id, m.ID), d.thread, d.fromPrior, d.attachments
 	return m
 }
 
 // draftOf is the reverse of draft.message.
 func draftOf(m pack.Message) draft {
 	text, _ := m.Text()
-	return draft{id: m.ID, thread: m.Thread, text: text, attachments: m.Attachments}
+	return draft{id: m.ID, thread: m.Thread, fromPrior: m.FromPrior, text: text, attachments: m.Attachments}
 }
 
 // readDraft reads the files, and the text from standard input if text is nil or "-".

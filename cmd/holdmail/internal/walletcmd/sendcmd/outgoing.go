@@ -36,6 +36,9 @@ type outgoing struct {
 	// noOutbox keeps the envelope only for a repeat of the command, in a file that no other command sends.
 	noOutbox bool
 	noCopy   bool
+	book     contacts.Book
+	// leavesOthers means that the caller tries the letters to other recipients.
+	leavesOthers bool
 
 	at       entry        // has only the outbox and the id
 	slot     *outbox.Slot // nil if the outbox cannot be used
@@ -71,7 +74,9 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	others.until = o.Until
 	var meanwhile sync.WaitGroup
 	defer meanwhile.Wait()
-	meanwhile.Go(func() { others.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isForRecipient(l) }) })
+	if !o.leavesOthers {
+		meanwhile.Go(func() { others.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isForRecipient(l) }) })
+	}
 	newerMayGo := false
 	if err == nil {
 		var left queue
@@ -136,6 +141,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 		return nil // there is nothing to send or to keep
 	}
 	o.draft.id, o.isPacked = uuid.NewString(), true
+	o.addHeader(ctx)
 	if o.unknown != nil {
 		o.letter.Draft = true
 		if o.envelope, err = o.seal(o.draft); err != nil {

@@ -1,4 +1,4 @@
-// Package sendcmd has the commands send and outbox, and tries the letters that wait in the outbox again.
+// Package sendcmd has the commands send, reply, identity announce and outbox, and tries the letters that wait in the outbox again.
 //
 // It fetches no mail.
 package sendcmd
@@ -26,60 +26,90 @@ import (
 
 // Send encrypts a message and sends it.
 type Send struct {
-	To        string         `arg:"" help:"A DID, or the name of a contact."`
-	Text      *string        `arg:"" optional:"" help:"The text, in quotes, and after -- if it begins with a hyphen; the default is standard input."`
-	Attach    []string       `sep:"none" placeholder:"FILE" help:"File to send with the text. Repeat the flag for several."`
-	Anonymous bool           `help:"Hide the sender from the recipient. This needs no identity."`
-	Via       string         `placeholder:"URL" help:"URL of your relay, to have it deliver the message."`
-	Retry     config.Seconds `default:"10" placeholder:"SECONDS" help:"For how long to begin new tries if the relay is down or busy, before the message goes into the outbox; the default is ${default}. A try that has begun is not cut short."`
-	NoOutbox  bool           `env:"HOLDMAIL_SEND_NO_OUTBOX" help:"Leave nothing in the outbox if the message cannot be delivered now. For scripts that retry by themselves."`
-	NoCopy    bool           `env:"HOLDMAIL_SEND_NO_COPY" help:"Keep no copy of the message for \"holdmail read NAME\"."`
+	To   string  `arg:"" help:"A DID, or the name of a contact."`
+	Text *string `arg:"" optional:"" help:"The text, in quotes, and after -- if it begins with a hyphen; the default is standard input."`
+	LetterFlags
+}
+
+// LetterFlags are the flags of send and reply.
+type LetterFlags struct {
+	Attach    []string `sep:"none" placeholder:"FILE" help:"File to send with the text. Repeat the flag for several."`
+	Anonymous bool     `help:"Hide the sender from the recipient. This needs no identity."`
+	NoOutbox  bool     `env:"HOLDMAIL_SEND_NO_OUTBOX" help:"Leave nothing in the outbox if the message cannot be delivered now. For scripts that retry by themselves."`
+	DeliveryFlags
+}
+
+// DeliveryFlags are the flags of all commands that send letters.
+type DeliveryFlags struct {
+	NoCopy bool           `env:"HOLDMAIL_SEND_NO_COPY" help:"Keep no copy of the message for \"holdmail read NAME\"."`
+	Via    string         `placeholder:"URL" help:"URL of your relay, to have it deliver the message."`
+	Retry  config.Seconds `default:"10" placeholder:"SECONDS" help:"For how long to begin new tries if the relay is down or busy, before the message goes into the outbox; the default is ${default}. A try that has begun is not cut short."`
 	wallet.CorrespondentFlags
 }
 
 const maxRetry = 24 * 60 * 60 // seconds
 
-func (s Send) Validate() error {
-	if s.Retry < 0 || s.Retry > maxRetry {
+// Validate returns an error for a flag with a wrong value.
+func (f DeliveryFlags) Validate() error {
+	if f.Retry < 0 || f.Retry > maxRetry {
 		return errors.New("--retry: want a time from 0 to 24h")
 	}
-	if s.Via != "" {
-		if _, err := transport.ParseRelay(s.Via); err != nil {
+	if f.Via != "" {
+		if _, err := transport.ParseRelay(f.Via); err != nil {
 			return fmt.Errorf("--via: %w", err)
 		}
 	}
-	return s.CorrespondentFlags.Validate()
+	return f.CorrespondentFlags.Validate()
 }
 
 // Run prints one line once the recipient's relay has the message. It also tries the letters in the outbox again.
 func (s Send) Run(ctx context.Context) error {
-	debug.SetGCPercent(wallet.FrugalGC)
-	ctx = cli.ShowTransfers(ctx)
 	to, err := s.recipient()
 	if err != nil {
 		return err
 	}
 	s.warnOfText(to)
-	c, err := s.letterSender(ctx, to)
+	return s.write(ctx, to, "")
+}
+
+// write reads the text and the files, and sends them in a thread, which may be "".
+func (s Send) write(ctx context.Context, to contacts.Contact, thread string) error {
+	debug.SetGCPercent(wallet.FrugalGC)
+	ctx = cli.ShowTransfers(ctx)
+	o, err := s.address(ctx, to)
 	if err != nil {
 		return err
-	}
-	o := outgoing{letterSender: c, to: to, noOutbox: s.NoOutbox, noCopy: s.NoCopy}
-	start := time.Now()
-	o.party, o.unknown = c.party(to.DID)
-	o.lookupTime = time.Since(start)
-	if o.unknown != nil && (ctx.Err() != nil || cli.ExitCode(o.unknown) != cli.ExitLater) {
-		return cli.Interrupted(ctx, o.unknown)
 	}
 	typing := time.Now()
 	if o.draft, err = readDraft(ctx, s.Text, s.Attach); err != nil {
 		return err
 	}
+	o.draft.thread = thread
 	o.Until = o.Until.Add(time.Since(typing)) // the time to write the message does not count
-	if o.mail, err = s.Inbox(); err != nil {
-		return err
-	}
 	return o.send(ctx, NewRetrier(s.CorrespondentFlags))
+}
+
+// address returns a letter to a recipient, without its draft. It returns an error if the recipient can get no letter.
+func (s Send) address(ctx context.Context, to contacts.Contact) (*outgoing, error) {
+	c, err := s.letterSender(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	o := &outgoing{letterSender: c, to: to, noOutbox: s.NoOutbox, noCopy: s.NoCopy}
+	if o.book, err = s.ReadBook(); err != nil && len(o.book.List) > 0 { // recipient has reported an error in the contacts
+		cli.Warn("%v", err)
+	}
+	if left, ok := o.book.ByFormer(to.DID); ok {
+		cli.Warn("the letter goes to a former DID of %s, and not to the present one", left.Name)
+	}
+	start := time.Now()
+	o.party, o.unknown = c.party(to.DID)
+	o.lookupTime = time.Since(start)
+	if o.unknown != nil && (ctx.Err() != nil || cli.ExitCode(o.unknown) != cli.ExitLater) {
+		return nil, cli.Interrupted(ctx, o.unknown)
+	}
+	o.mail, err = s.Inbox()
+	return o, err
 }
 
 // warnOfLoopback warns if the sender's own relay may have taken a message for a friend who has made an address with

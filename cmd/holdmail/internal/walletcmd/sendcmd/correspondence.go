@@ -1,0 +1,137 @@
+package sendcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// correspondence finds out who appears in the mail of an identity. It uses no network.
+type correspondence struct {
+	owner   *identity.Identity
+	folders []string
+	book    contacts.Book
+}
+
+func isSame(a, b did.ID) bool { return a.Canonical() == b.Canonical() }
+
+// didsOf returns the present DID of a contact, and then its former ones, the latest first.
+func (c correspondence) didsOf(contact contacts.Contact) []did.ID {
+	ids := append(c.book.FormerOf(contact), contact.DID)
+	slices.Reverse(ids)
+	return ids
+}
+
+// correspondents returns the present DIDs of those candidates who have written to the owner, or whom the owner has
+// written to under its own name.
+func (c correspondence) correspondents(ctx context.Context, candidates []contacts.Contact) (map[did.ID]bool, error) {
+	found, err := c.writers(ctx, candidates)
+	if err != nil {
+		return nil, err
+	}
+	var ids []did.ID
+	for _, contact := range candidates {
+		ids = append(ids, c.didsOf(contact)...)
+	}
+	addressed := map[did.ID]bool{}
+	for _, folder := range c.folders {
+		copies, err := sent.In(folder).List(c.owner.DID(), ids...)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range copies {
+			if !slices.Contains([]sent.State{sent.Refused, sent.NotSent, sent.Cancelled}, e.State) {
+				addressed[e.To.Canonical()] = true
+			}
+		}
+		// An older release has kept no copies. A letter that has ended does not say whether it was anonymous.
+		for _, e := range (Retrier{mail: folder}).entries() {
+			if e.State == outbox.Waiting && !e.Way.Anonymous && e.Identity == c.owner.DID() {
+				addressed[e.To.Canonical()] = true
+			}
+		}
+	}
+	for _, contact := range candidates {
+		if slices.ContainsFunc(c.didsOf(contact), func(id did.ID) bool { return addressed[id.Canonical()] }) {
+			found[contact.DID] = true
+		}
+	}
+	return found, nil
+}
+
+// writers returns the present DIDs of those candidates who are the proved sender of a message, with any of their DIDs.
+func (c correspondence) writers(ctx context.Context, candidates []contacts.Contact) (map[did.ID]bool, error) {
+	found := map[did.ID]bool{}
+	if c.owner.AgreementKey() == nil {
+		return found, nil
+	}
+	wanted := map[did.ID][]did.ID{} // the present DIDs for each canonical one that has not been found
+	for _, contact := range candidates {
+		for _, id := range c.didsOf(contact) {
+			wanted[id.Canonical()] = append(wanted[id.Canonical()], contact.DID)
+		}
+	}
+	for _, folder := range c.folders {
+		opener := wallet.OfflineOpener(c.owner, inbox.Inbox(folder), c.book)
+		waiting, err := opener.Inbox.NewExcept(nil)
+		seen, seenErr := opener.Inbox.Seen()
+		if err := cmp.Or(err, seenErr); err != nil {
+			return nil, fmt.Errorf("reading the mail in %s: %w", folder, err)
+		}
+		for _, e := range slices.Concat(waiting, seen) {
+			if ctx.Err() != nil || len(wanted) == 0 {
+				return found, context.Cause(ctx)
+			}
+			if named, err := opener.NamedSender(e); err != nil || named != "" && wanted[named.Canonical()] == nil {
+				continue
+			}
+			if l := opener.Peek(e); l.Proved {
+				for _, id := range wanted[l.From.Canonical()] {
+					found[id] = true
+				}
+				delete(wanted, l.From.Canonical())
+			}
+		}
+	}
+	return found, nil
+}
+
+// header returns the from_prior for a letter to a contact, or "" if the contact was not told of the owner's address or
+// has written to it. It looks into the mail itself, because read does not note a letter that came before the
+// announcement or from a later DID of the contact. The header is valid with an error too.
+func (c correspondence) header(ctx context.Context, folder string, to contacts.Contact) (string, error) {
+	announcements := sent.AnnouncementsOf(c.owner.DID(), folder)
+	header, told, err := announcements.Header(c.didsOf(to)...)
+	if header == "" {
+		return "", err
+	}
+	writers, err := c.writers(ctx, []contacts.Contact{to})
+	if writers[to.DID] {
+		return "", announcements.Heard(told)
+	}
+	return header, err
+}
+
+// addHeader gives the letter the from_prior that its recipient is due. A failure stops no letter.
+func (o *outgoing) addHeader(ctx context.Context) {
+	if o.way.Anonymous || o.draft.fromPrior != "" {
+		return
+	}
+	folder := filepath.Dir(string(o.at.box))
+	header, err := correspondence{o.Identity, []string{folder}, o.book}.header(ctx, folder, o.to)
+	if err != nil && ctx.Err() == nil {
+		cli.Warn("checking whether the recipient knows your new address: %v", err)
+	}
+	o.draft.fromPrior = header
+}

@@ -1,0 +1,185 @@
+package sendcmd
+
+import (
+	"cmp"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+// friend is a recipient with a relay that opens what it stores.
+type friend struct {
+	*identity.Identity
+	answer atomic.Value
+
+	mu  sync.Mutex // guards got
+	got []pack.Message
+}
+
+func newFriend(t *testing.T) *friend {
+	f := &friend{}
+	f.answer.Store(stored)
+	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		envelope, _ := io.ReadAll(r.Body)
+		a := f.answer.Load().(answer)
+		if a == stored {
+			opened, err := pack.Open(envelope, wallet.SecretsOf(f.Identity), did.ID.Party)
+			wallettest.WantError(t, err, "")
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.got = append(f.got, opened.Message)
+		}
+		if json.Valid([]byte(a.body)) {
+			w.Header().Set("Content-Type", "application/json")
+		}
+		w.WriteHeader(a.status)
+		io.WriteString(w, a.body)
+	}))
+	t.Cleanup(relay.Close)
+	f.Identity, _ = wallettest.SavedIdentity(t, relay.URL+"/didcomm")
+	return f
+}
+
+// take returns the messages since the last call, and fails the test unless there are that many.
+func (f *friend) take(t *testing.T, count int) []pack.Message {
+	t.Helper()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	got := f.got
+	f.got = nil
+	if len(got) != count {
+		t.Fatalf("the friend has got %d messages, want %d", len(got), count)
+	}
+	return got
+}
+
+// user has an identity, its mail and contacts.
+type user struct{ LetterFlags }
+
+const deadRelay = "http://127.0.0.1:1/didcomm"
+
+func newUser(t *testing.T, endpoint string) (u user) {
+	_, u.Identity = wallettest.SavedIdentity(t, endpoint)
+	u.Contacts = filepath.Join(t.TempDir(), "contacts")
+	return u
+}
+
+func (u user) self(t *testing.T) *identity.Identity {
+	self, err := identity.Open(u.Identity)
+	wallettest.WantError(t, err, "")
+	return self
+}
+
+// meet returns a new friend, and adds or changes the contact. The mark private allows the friend's relay.
+func (u user) meet(t *testing.T, name string) *friend {
+	f := newFriend(t)
+	wallettest.WantError(t, contacts.Replace(u.Contacts, contacts.Contact{Name: name, DID: f.DID(), Private: true}), "")
+	return f
+}
+
+// receive gives the user a message from a friend, as a read that has shown it. Without isProved it only claims its sender.
+func (u user) receive(t *testing.T, from *friend, id, thread string, isProved bool) {
+	t.Helper()
+	to, err := u.self(t).DID().Party()
+	m := pack.Basic(from.DID(), to.ID, "hello", time.Now())
+	m.ID, m.Thread = id, thread
+	envelope, packErr := pack.Anoncrypt(m, to)
+	if isProved {
+		envelope, packErr = pack.Authcrypt(m, wallet.SecretsOf(from.Identity)[0], to)
+	}
+	mail, _ := u.Inbox()
+	store := mail.Store()
+	wallettest.WantError(t, cmp.Or(err, packErr, store.Save(client.Message{Envelope: string(envelope)}), store.Sync()), "")
+	wallettest.WantError(t, mail.ShowNew(t.Context(), func(inbox.Entry) error { return nil }), "")
+}
+
+func (u user) reply(t *testing.T, number int) (err error) {
+	wallettest.Printed(t, func() error { err = Reply{number, new("yes"), u.LetterFlags}.Run(t.Context()); return nil })
+	return err
+}
+
+func TestAReplyGoesToTheSenderInTheThread(t *testing.T) {
+	u := newUser(t, deadRelay)
+	ben := u.meet(t, "ben")
+	for i, tt := range []struct{ id, thread, want string }{
+		{"first", "", "first"},
+		{"second", "first", "first"},
+		{"third", "\x1b[2J\"\n", "\x1b[2J\"\n"},
+		{"fourth", strings.Repeat("x", maxThread+1), ""},
+	} {
+		u.receive(t, ben, tt.id, tt.thread, true)
+		wallettest.WantError(t, u.reply(t, i+1), "")
+		if got := ben.take(t, 1)[0].Thread; got != tt.want {
+			t.Errorf("the reply to the %s message has the thread %.40q, want %q", tt.id, got, tt.want)
+		}
+	}
+}
+
+func TestAReplyNeedsAProvedAndPresentSender(t *testing.T) {
+	u := newUser(t, deadRelay)
+	ben := u.meet(t, "Uncle Ben")
+	u.receive(t, ben, "1", "", false)
+	u.receive(t, ben, "2", "", true)
+	next := u.meet(t, "Uncle Ben")
+	wallettest.WantError(t, u.reply(t, 1), "not proved")
+	wallettest.WantError(t, u.reply(t, 2), "holdmail send ")
+	wallettest.WantError(t, u.reply(t, 3), "no message has the number 3")
+	ben.take(t, 0)
+	next.take(t, 0)
+}
+
+func TestTheSameTextInAnotherThreadIsNoRepeat(t *testing.T) {
+	u := newUser(t, deadRelay)
+	ben := u.meet(t, "ben")
+	u.receive(t, ben, "1", "", true)
+	u.receive(t, ben, "2", "", true)
+	ben.answer.Store(relayOff)
+	for _, number := range []int{1, 2, 1} {
+		wallettest.WantTemporary(t, u.reply(t, number), true)
+	}
+	ben.answer.Store(stored)
+	wallettest.WantError(t, run(t, Send{"ben", new("yes"), u.LetterFlags}), "")
+	if got := ben.take(t, 3); got[0].Thread != "1" || got[1].Thread != "2" || got[2].Thread != "" {
+		t.Errorf("the threads are %q, %q and %q; want 1, 2 and none", got[0].Thread, got[1].Thread, got[2].Thread)
+	}
+}
+
+// Release e30bfcc2 has given this id to its letter.
+func TestALetterWithoutAThreadKeepsItsID(t *testing.T) {
+	const want = "e44b677a48868b25be2e8815faf676c002097ba9e024063c4a18b165167ec5f8"
+	d := draft{id: "1", fromPrior: "a.b.c", text: "hi"}
+	if got := outbox.ID(d.digest("", did.Party{ID: "did:peer:2.Ez6LSbysY2xFMRpGMhb7tFTLMpeuPRaqaWM1yECx2AtzE3KCc.SeyJ0IjoiZG0iLCJzIjp7InVyaSI6Imh0dHA6Ly8xMjcuMC4wLjE6MSJ9fQ"})); got != want {
+		t.Errorf("the id is %s, want %s", got, want)
+	}
+}
+
+func TestASealedDraftKeepsItsHeaders(t *testing.T) {
+	ben := newFriend(t)
+	to, _ := ben.DID().Party()
+	c := newLetterSender(t.Context(), outbox.Way{}, newUser(t, deadRelay).self(t))
+	sealed, err := c.seal(draft{id: "1", thread: "2", fromPrior: "a.b.c", text: "hi"})
+	wallettest.WantError(t, err, "")
+	envelope, err := c.reseal(sealed, to)
+	wallettest.WantError(t, err, "")
+	opened, err := pack.Open(envelope, wallet.SecretsOf(ben.Identity), did.ID.Party)
+	if m := opened.Message; err != nil || m.ID != "1" || m.Thread != "2" || m.FromPrior != "a.b.c" || opened.Proof != pack.Proved {
+		t.Errorf("got %+v, %v; want a proved message with the headers of its draft", opened, err)
+	}
+}
