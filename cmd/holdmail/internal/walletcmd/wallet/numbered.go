@@ -44,7 +44,7 @@ func (f CorrespondentFlags) ProvedLetter(number int) (letter.Letter, error) {
 	l := OfflineOpener(owner, folder, book).Peek(seen[i])
 	switch {
 	case l.Error != "":
-		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved, because the message does not open: %s", number, typed.Text(l.Error))
+		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved, because the message does not open: %s", number, typed.Line(l.Error))
 	case l.Claimed == "" && !l.Proved:
 		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved: the message is anonymous", number)
 	case !l.Proved:
