@@ -48,7 +48,7 @@ type ACME struct {
 	ask        func(context.Context, *x509.Certificate) (renewalInfo, time.Duration, error) // see orderer.renewalInfo
 	wallClock  func() time.Time                                                             // may jump; delays are measured with the monotonic clock
 
-	wake chan struct{} // has an element after TryNow
+	wake map[string]chan struct{} // by domain; each has an element after TryNow
 
 	mu      sync.RWMutex // guards the rest
 	pairs   map[string]*tls.Certificate
@@ -64,7 +64,7 @@ func OpenACME(o ACMEOptions) *ACME {
 	a := &ACME{
 		domains:    o.Domains,
 		setup:      o.Setup,
-		wake:       make(chan struct{}, 1),
+		wake:       map[string]chan struct{}{},
 		folder:     folder(o.Folder),
 		log:        o.Log,
 		challenges: newChallenges(),
@@ -75,9 +75,10 @@ func OpenACME(o ACMEOptions) *ACME {
 		early:      map[string]early{},
 		forced:     map[string]*tls.Certificate{},
 	}
-	server := &orderer{o, a.folder, a.challenges, newTransport(o.CA)}
+	server := &orderer{ACMEOptions: o, folder: a.folder, challenges: a.challenges, transport: newTransport(o.CA)}
 	a.order, a.ask = server.order, server.renewalInfo
 	for _, domain := range a.domains {
+		a.wake[domain] = make(chan struct{}, 1)
 		a.load(domain)
 		a.loadRetry(domain)
 		a.loadEarly(domain)
@@ -131,6 +132,16 @@ func (a *ACME) pair(domain string) *tls.Certificate {
 // Run orders and renews certificates until ctx ends. It must be called once. The
 // listeners must be open, because the ACME server connects to them.
 func (a *ACME) Run(ctx context.Context) {
+	var g sync.WaitGroup
+	for domain := range a.wake {
+		g.Go(func() { a.runFor(ctx, domain) })
+	}
+	g.Wait()
+}
+
+// runFor orders and renews the certificate of one domain. The order for a domain that leads nowhere can take minutes, which
+// must not delay the others.
+func (a *ACME) runFor(ctx context.Context, domain string) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -138,14 +149,10 @@ func (a *ACME) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-		case <-a.wake:
+		case <-a.wake[domain]:
 		}
-		next := checkDelay
-		for _, domain := range a.domains {
-			a.askIfDue(ctx, domain)
-			next = min(next, a.renewIfDue(ctx, domain))
-		}
-		timer.Reset(next)
+		a.askIfDue(ctx, domain)
+		timer.Reset(min(checkDelay, a.renewIfDue(ctx, domain)))
 	}
 }
 

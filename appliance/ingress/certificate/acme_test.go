@@ -187,3 +187,27 @@ func TestTheFolderIsPrivateAndKeepsTheAccount(t *testing.T) {
 		t.Errorf("the folder contains %v (%v), want only the account", left, err)
 	}
 }
+
+func TestAnOrderThatHangsDoesNotDelayAnotherDomain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := OpenACME(ACMEOptions{Domains: []string{domain, "gone.example"}, Folder: t.TempDir(), Log: slog.New(slog.DiscardHandler)})
+		a.order = func(ctx context.Context, name, _ string) ([]byte, error) {
+			if name != domain {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return newPair(t, domain, time.Now(), lifetime), nil
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan struct{})
+		go func() { a.Run(ctx); close(done) }()
+		defer func() { cancel(); <-done }()
+		advance(time.Second)
+		first := serial(t, a.Certificate, domain)
+		a.ReplaceNow()
+		advance(time.Second)
+		if serial(t, a.Certificate, domain) == first {
+			t.Error("the certificate was not replaced while the order of the other domain hung")
+		}
+	})
+}

@@ -37,9 +37,11 @@ func (a *ACME) TryNow() {
 		v.next = time.Time{}
 		a.advice[domain] = v
 	}
-	select {
-	case a.wake <- struct{}{}:
-	default: // Run has yet to see the last one
+	for _, wake := range a.wake {
+		select {
+		case wake <- struct{}{}:
+		default: // Run has yet to see the last one
+		}
 	}
 }
 

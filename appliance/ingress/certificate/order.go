@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/crypto/acme"
@@ -28,6 +29,8 @@ type orderer struct {
 	folder     folder
 	challenges *challenges
 	transport  *http.Transport
+
+	registering sync.Mutex // guards the account, which the first order creates
 }
 
 // order obtains a certificate for domain. It returns a new key and the certificate chain
@@ -60,6 +63,8 @@ func (o *orderer) order(ctx context.Context, domain, replaces string) ([]byte, e
 // register returns a client with a registered account. It registers before every order,
 // because the server may have deleted the account.
 func (o *orderer) register(ctx context.Context) (*acme.Client, error) {
+	o.registering.Lock()
+	defer o.registering.Unlock()
 	key, err := o.folder.account()
 	if err != nil {
 		return nil, err
