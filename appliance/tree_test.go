@@ -83,7 +83,7 @@ func layers() [][]string {
 func importers() map[string][]string {
 	return map[string][]string{
 		"filippo.io/age":                            {"cmd/holdmail/internal/whole"},
-		"filippo.io/edwards25519":                   {"appliance/did"},
+		"filippo.io/edwards25519":                   {"appliance/did", "cmd/holdmail/internal/recovery"},
 		"github.com/alecthomas/kong":                {"appliance/config/flags.go", "cmd/holdmail", "cmd/holdmail/internal/cli", "cmd/holdmail/internal/homecmd", "cmd/holdmail/internal/homecmd/settings", "cmd/holdmail/internal/homecmd/replay", "cmd/holdmail/internal/setupcmd", "cmd/holdmail/internal/walletcmd/wallettest"},
 		"github.com/boombuler/barcode":              {"cmd/holdmail/internal/cli", "appliance/page"},
 		"github.com/coder/websocket":                {"appliance/openpayload/live"},

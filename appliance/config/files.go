@@ -54,6 +54,7 @@ func RelayFiles() []RelayFile {
 		{Name: "backup.number", Description: "the highest [number](backup.md#numbers) that a backup has got"},
 		{Name: "backup.store", Description: "the number from which whole backups are [of the present store](backup.md#numbers)"},
 		{Name: "backup.onion", Description: "the last onion address whose key was backed up"},
+		{Name: "backup.keys", Description: "each onion address whose key was backed up, and the number from which backups [lack that key](backup.md#a-lost-onion-key)"},
 		{Name: "backup.result", Description: "the last result of `holdmail-backup.service` of an earlier release"},
 		{Name: "holdmail.env", Entry: "holdmail.env", Secret: true, Needed: true, Label: "the settings",
 			Description: "the settings of a [container](docker.md), or those for which `restore` found no other file"},

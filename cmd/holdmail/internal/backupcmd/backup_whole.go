@@ -70,6 +70,8 @@ type wholeBackup struct {
 	database io.ReadSeeker  // nil if there is none
 	store    storage.Origin // of the database; zero if there is none
 	lacks    error          // why a file that the relay needs is missing
+	// lostOnion is the relay's onion name if earlier backups have its key, and this one lacks it.
+	lostOnion string
 }
 
 // saveWhole writes a whole backup. If a file of the relay cannot be read, it writes the rest, removes no old backup, and
@@ -108,6 +110,14 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 		takeNumber(relay.Config.DataFolder, nil)
 	}
 	w.printMissing()
+	if name := w.Manifest.Onion; name != "" {
+		if err := (recovery.SavedKeys{Folder: relay.Config.DataFolder}).Add(name); err != nil {
+			w.lacks = errors.Join(w.lacks, fmt.Errorf("recording that it has the onion key: %w", err))
+		}
+	}
+	if w.lostOnion != "" && b.Keep > 0 {
+		w.lacks = errors.Join(w.lacks, b.rotateWithoutKey(w, relay.Config.DataFolder, series, first))
+	}
 	if w.lacks != nil {
 		return fmt.Errorf("the backup is saved, but it is incomplete: %w", w.lacks)
 	}
@@ -115,9 +125,24 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 		return fmt.Errorf("the backup is complete, but holdmail status will not show it: %w", err)
 	}
 	if b.Keep > 0 {
-		return rotateWhole(b.File, series, first, b.Keep)
+		return rotateWhole(b.File, series, first, 0, b.Keep)
 	}
 	return nil
+}
+
+// rotateWithoutKey rotates only the backups that were made since the onion key was lost. It always returns an error, which
+// tells the owner.
+func (b Backup) rotateWithoutKey(w *wholeBackup, dataFolder, series string, first int) error {
+	lost := fmt.Errorf("earlier backups contain the key of %s, so none is removed: put the key back (see docs/tor.md), "+
+		"or give the address up with sudo holdmail config set HOLDMAIL_ONION_NAME=<new name>", w.lostOnion)
+	if w.lacks != nil {
+		return lost
+	}
+	keyless, err := recovery.SavedKeys{Folder: dataFolder}.LacksFrom(w.lostOnion, w.Manifest.LastNumber())
+	if err != nil {
+		return errors.Join(lost, err)
+	}
+	return errors.Join(lost, rotateWhole(b.File, series, first, keyless, b.Keep))
 }
 
 // gather reads everything except the mail.
@@ -144,11 +169,10 @@ func (b Backup) gather(relay wholeRelay, version cli.Version) (w *wholeBackup, e
 	relay.UseOnionFolder(b.ServiceDir)
 	w.Content, w.lacks = relay.Gather(w.keys != nil)
 	m := &w.Manifest
-	// If the onion key is lost, rotation would remove the last backups that contain it.
-	if b.Keep > 0 && w.keys != nil && m.Onion == "" && appliance.OnionWasSaved(relay.Config) {
+	name := recovery.OnionAddress(relay.Config)
+	if w.keys != nil && m.Onion != name && (recovery.SavedKeys{Folder: relay.Config.DataFolder}).Has(name) {
+		w.lostOnion = name
 		m.Missing = append(m.Missing, whole.Missing{What: "the onion address", Why: "restore an earlier backup first, which has its key"})
-		w.lacks = errors.Join(w.lacks, fmt.Errorf("earlier backups contain the key of %s, so none is removed: put the key back, "+
-			"or remove HOLDMAIL_ONION_NAME from the settings to give up the address", relay.Config.OnionName))
 	}
 	m.Time = time.Now().Truncate(time.Second)
 	m.Version = string(version)

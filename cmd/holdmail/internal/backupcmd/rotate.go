@@ -78,13 +78,15 @@ func rotateDatabases(newest string, keep uint) error {
 }
 
 // rotateWhole rotates a series of whole backups. This machine cannot read them if they are encrypted, so their names
-// must tell their store: it is the present one from the number first.
-func rotateWhole(folder, series string, first int, keep uint) error {
+// must tell their store: it is the present one from the number first. The backups with a number below from are left alone.
+func rotateWhole(folder, series string, first, from int, keep uint) error {
 	all, err := backups.List(folder)
 	if err != nil {
 		return err
 	}
-	all = slices.DeleteFunc(all, func(b backups.Numbered) bool { return filepath.Ext(b.Series) != filepath.Ext(series) })
+	all = slices.DeleteFunc(all, func(b backups.Numbered) bool {
+		return filepath.Ext(b.Series) != filepath.Ext(series) || b.Number < from
+	})
 	return rotate(all, keep, func(b backups.Numbered) doubt {
 		switch {
 		case b.Series != series:

@@ -2,12 +2,15 @@ package recovery
 
 import (
 	"bytes"
+	"encoding/base32"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"filippo.io/edwards25519"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/onion"
@@ -21,6 +24,12 @@ const (
 	onionClients = "authorized_clients"
 )
 
+// The file with the key has a header, and then the secret scalar and the seed of its signatures.
+const (
+	keyHeader = "== ed25519v1-secret: type0 ==\x00\x00\x00"
+	keyBytes  = 64
+)
+
 // OnionName returns the name whose key is in a folder of Tor, or "".
 func OnionName(folder string) string {
 	name, _ := readIn(folder, onionName)
@@ -30,10 +39,26 @@ func OnionName(folder string) string {
 
 func nameOf(service whole.Files) string {
 	name := strings.TrimSpace(string(service[onionName]))
-	if !onion.Valid(name) || len(service[onionKey]) == 0 {
+	if !onion.Valid(name) || len(service[onionKey]) == 0 || isOtherKey(service[onionKey], name) {
 		return ""
 	}
 	return name
+}
+
+// isOtherKey reports whether a key file in Tor's format is cut off, or is the key of another name. Tor corrects the file
+// with the name only when it loads the key.
+func isOtherKey(file []byte, name string) bool {
+	key, known := bytes.CutPrefix(file, []byte(keyHeader))
+	if !known {
+		return false
+	}
+	if len(key) != keyBytes {
+		return true
+	}
+	scalar, _ := edwards25519.NewScalar().SetBytesWithClamping(key[:keyBytes/2]) // the length is right
+	public := new(edwards25519.Point).ScalarBaseMult(scalar).Bytes()
+	named, _ := base32.StdEncoding.DecodeString(strings.ToUpper(name[:len(name)-len(".onion")])) // the name is valid
+	return !bytes.HasPrefix(named, public)
 }
 
 // HasOnion reports whether a folder of Tor has all files of a service.
@@ -67,7 +92,7 @@ func (g *gatherer) onion() {
 	if g.relay.onionNamed {
 		g.fail("the key of the onion address", fmt.Errorf("it cannot be read in %s, or is that of another address", g.relay.OnionFolders[0]))
 	} else if want != "" {
-		g.miss("the key of "+want, "it cannot be read in "+strings.Join(g.relay.OnionFolders, " or ")+"; --service-dir names another folder")
+		g.miss("the key of "+want, "it cannot be read in "+strings.Join(g.relay.OnionFolders, " or ")+", or another key is in its place; --service-dir names another folder")
 	}
 }
 
