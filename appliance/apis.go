@@ -1,6 +1,8 @@
 package appliance
 
 import (
+	"slices"
+
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/admission"
@@ -55,9 +57,10 @@ func (a *Appliance) newMailbox(budgets *admission.Admission) *mailbox.Service {
 }
 
 func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service, endpoint string) api.Table {
+	verifier := &auth.Verifier{Challenges: a.stores.Challenges, Resolver: a.resolvers, Audience: endpoint}
 	calls := &didcomm.API{
 		Mailbox:         mail,
-		Verifier:        &auth.Verifier{Challenges: a.stores.Challenges, Resolver: a.resolvers, Audience: endpoint},
+		Verifier:        verifier,
 		Outbound:        deliveries,
 		Policies:        a.policiesForClients(),
 		Services:        newDirectory(a.config, a.resolvers),
@@ -72,6 +75,10 @@ func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service,
 		DeliverLimits:   admission.Quota(a.forwarding.Max()).Limits,
 		LookupLimits:    admission.Quota(resolve.MaxServiceRequests).Limits,
 		TorDelay:        torDelay(a.config),
+	}
+	if slices.Contains(a.config.FurtherEndpoints(), endpoint) { // new DIDs get the main endpoint at every domain
+		calls.Endpoint, calls.FurtherEndpoint = a.config.Endpoint(), endpoint
+		verifier.MainAudience = calls.Endpoint
 	}
 	if a.owners != nil {
 		calls.Serves = a.owners.Keeps

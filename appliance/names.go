@@ -29,10 +29,11 @@ func newDirectory(c config.Config, r resolvers) *services.Directory {
 	}
 }
 
-// ownNames returns the DIDs of this relay: one for its public URL, and one for its onion service.
+// ownNames returns the DIDs of this relay: one for its public URL, one for its onion service, and one for each further
+// domain.
 func ownNames(c config.Config) (names []did.ID) {
 	onion := config.Config{OnionName: c.OnionName, BasePath: c.BasePath}
-	for _, endpoint := range []string{c.Endpoint(), onion.Endpoint()} {
+	for _, endpoint := range append([]string{c.Endpoint(), onion.Endpoint()}, c.FurtherEndpoints()...) {
 		if endpoint != "" {
 			id, _ := services.NameOf(endpoint)
 			names = append(names, id)

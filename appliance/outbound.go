@@ -54,6 +54,9 @@ func ownEndpoints(c config.Config) (own []egress.Endpoint) {
 	if c.OnionName != "" {
 		bases = append(bases, "http://"+c.OnionName)
 	}
+	for _, endpoint := range c.FurtherEndpoints() {
+		bases = append(bases, strings.TrimSuffix(endpoint, c.BasePath))
+	}
 	for _, base := range bases {
 		for _, path := range []string{"", c.BasePath} {
 			if e, err := egress.ParseEndpoint(base + path); err == nil {

@@ -2,6 +2,8 @@ package appliance
 
 import (
 	"net/http"
+	"net/url"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/admission"
 	"github.com/holdmail/holdmail/appliance/api"
@@ -19,12 +21,17 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 	}
 	mail, hooks := a.apis(budgets), a.hooks(budgets)
 	own := router(append(mail(c.Endpoint()), hooks(hookURL(c))))
+	named := byDomain{usual: own, further: map[string]http.Handler{}}
+	for _, endpoint := range c.FurtherEndpoints() {
+		u, _ := url.Parse(endpoint) // the settings are valid
+		named.further[u.Hostname()] = router(append(mail(endpoint), hooks(strings.TrimSuffix(endpoint, c.BasePath))))
+	}
 	if !addresses.OnionIsPrivate(c) {
-		return own
+		return named
 	}
 	unnamedHooks := hooks("") // only those who know a hook or the token get an answer
 	sides := apart.Sides{
-		OwnNetwork:   own,
+		OwnNetwork:   named,
 		Tor:          own,
 		Internet:     router(append(apart.ForInternet(mail("")), unnamedHooks)),
 		OnionName:    c.OnionName,
@@ -37,4 +44,21 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 		sides.Tor = router(append(apart.ForTor(mail(onion), names), unnamedHooks))
 	}
 	return sides
+}
+
+// byDomain lets the relay name itself by the domain that a client has called. Wallets sign proofs only for that name, and
+// some senders of webhooks sign the URL. A client chooses the Host header, so it only selects among the relay's names.
+type byDomain struct {
+	usual   http.Handler
+	further map[string]http.Handler
+}
+
+// ServeHTTP implements http.Handler.
+func (b byDomain) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	host, _, _ := strings.Cut(r.Host, ":")
+	if calls, ok := b.further[strings.ToLower(strings.TrimSuffix(host, "."))]; ok {
+		calls.ServeHTTP(w, r)
+		return
+	}
+	b.usual.ServeHTTP(w, r)
 }

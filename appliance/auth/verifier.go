@@ -33,6 +33,8 @@ type Verifier struct {
 	// have this one. A relay without a name accepts policy.Here, which clients sign only
 	// for a relay on their own machine.
 	Audience string
+	// MainAudience, if not "", is accepted too. It is the relay's main name, where Audience is a further one.
+	MainAudience string
 }
 
 // Redeem uses up the challenge of a proof, whether or not the proof is correct: otherwise
@@ -65,7 +67,7 @@ func (v *Verifier) Verify(ctx context.Context, r Redeemed) (did.ID, error) {
 	if !r.valid || !isValidFor(r.proof.Challenge, id) {
 		return "", ErrChallenge
 	}
-	if r.proof.Audience != "" && r.proof.Audience != cmp.Or(v.Audience, policy.Here) {
+	if r.proof.Audience != "" && r.proof.Audience != cmp.Or(v.Audience, policy.Here) && r.proof.Audience != v.MainAudience {
 		return "", ErrAudience
 	}
 	// Parse the signature before the lookup: a malformed one must not cause network

@@ -3,6 +3,8 @@ package config
 import (
 	"net"
 	"net/netip"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -17,6 +19,23 @@ func (c Config) Endpoint() string {
 		return "http://" + c.OnionName + c.BasePath
 	}
 	return ""
+}
+
+// FurtherEndpoints returns the endpoints of the relay at its other ACME domains, such as a name that it had before. They
+// have the port of Endpoint. There are none unless the public URL has one of the domains, since a proxy may then stand
+// between clients and those names.
+func (c Config) FurtherEndpoints() (all []string) {
+	u, err := url.Parse(strings.ToLower(c.PublicURL))
+	if err != nil || u.Scheme != "https" || !slices.Contains(c.HTTPS.Domains, u.Hostname()) {
+		return nil
+	}
+	port := strings.TrimSuffix(strings.TrimPrefix(u.Host, u.Hostname()), ":443")
+	for _, domain := range c.HTTPS.Domains {
+		if domain != u.Hostname() {
+			all = append(all, "https://"+domain+port+c.BasePath)
+		}
+	}
+	return all
 }
 
 // LocalURL returns the URL of the relay for programs on this machine. With HTTPS it is the

@@ -146,7 +146,7 @@ func (f *findings) fails(s status.Snapshot, a status.Address, c cause) {
 	if c.unconnected {
 		c.do += "; if it works from elsewhere, sudo holdmail doctor --dismiss turns this check into a hint"
 	}
-	f.wrong(kinds.AddressUnreachable, c.do, format, a.URL, a.Kind, c.why).about(a.URL).Optional = c.unconnected
+	f.wrong(kinds.AddressUnreachable, c.do+endingAdvice(s, hostOf(a)), format, a.URL, a.Kind, c.why).about(a.URL).Optional = c.unconnected
 }
 
 // routeOf returns what is known about the way from an address to the relay.

@@ -3,6 +3,7 @@ package doctor
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
@@ -15,7 +16,7 @@ const minute = "2006-01-02 15:04 MST"
 func (f *findings) certificates(s status.Snapshot) {
 	for _, c := range s.Certificates {
 		domain := cmp.Or(c.Domain, "this relay")
-		do := renewalAdvice(c)
+		do := renewalAdvice(c) + endingAdvice(s, c.Domain)
 		why := lastFailure(c)
 		switch {
 		case c.Expires == nil:
@@ -33,6 +34,20 @@ func (f *findings) certificates(s status.Snapshot) {
 			f.ok("the certificate for %s is valid until %s, by its dates", domain, c.Expires.Format(time.DateOnly))
 		}
 	}
+}
+
+// endingAdvice says how to end a further ACME domain, such as a name that the relay had before. It returns "" for other hosts.
+func endingAdvice(s status.Snapshot, host string) string {
+	var others []string
+	for _, c := range s.Certificates {
+		if c.File == "" && c.Domain != host {
+			others = append(others, c.Domain)
+		}
+	}
+	if len(others) == 0 || len(others) == len(s.Certificates) || host == hostOf(status.Address{URL: s.Endpoint}) {
+		return ""
+	}
+	return "; if nobody needs this name any more, end it with sudo holdmail config set HOLDMAIL_ACME_DOMAIN=" + strings.Join(others, ",")
 }
 
 // lastFailure returns the end of a sentence about a certificate, or "" if nothing has failed.

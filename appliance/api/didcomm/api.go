@@ -71,6 +71,10 @@ type API struct {
 	Endpoint    string // public URL of this relay for DID documents, or ""
 	Instance    string // random name by which a caller of /health can tell this relay from others
 
+	// FurtherEndpoint, if not "", is the other name by which the clients of these calls know the relay. Challenges then
+	// offer it as their audience, and Endpoint as a second one.
+	FurtherEndpoint string
+
 	// Policies keeps the delivery policies of the owners. If it is nil, they cannot set any.
 	Policies Policies
 	// Services finds the services that a policy names.

@@ -24,9 +24,13 @@ func (a *API) challenge(w http.ResponseWriter, r *http.Request) error {
 	var response struct {
 		Challenge string `json:"challenge"`
 		Audience  string `json:"audience,omitempty"`
+		Main      string `json:"mainAudience,omitempty"`
 	}
 	if bound {
 		response.Audience = a.Endpoint
+		if a.FurtherEndpoint != "" {
+			response.Audience, response.Main = a.FurtherEndpoint, a.Endpoint
+		}
 		response.Challenge, err = a.Verifier.BoundChallenge(r.Context(), id, limits(a.ChallengeLimits, r)...)
 	} else {
 		response.Challenge, err = a.Verifier.Challenge(r.Context(), limits(a.ChallengeLimits, r)...)

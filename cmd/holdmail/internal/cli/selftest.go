@@ -33,10 +33,16 @@ func (s Selftest) Run(ctx context.Context) error {
 		return err
 	}
 	called, err := SelftestHere(ctx, local, options)
-	if err == nil && local.PublicURL != "" && !strings.HasPrefix(local.Endpoint(), called) {
+	if err != nil {
+		return err
+	}
+	if local.PublicURL != "" && !strings.HasPrefix(local.Endpoint(), called) {
 		Warn("the public address was not tested: to test it, run holdmail selftest --largest %s", local.Endpoint())
 	}
-	return err
+	for _, endpoint := range local.FurtherEndpoints() {
+		Warn("a further address was not tested: to test it, run holdmail selftest --largest %s", endpoint)
+	}
+	return nil
 }
 
 // SelftestHere tests the relay of this machine, and returns the URL that it has called.

@@ -18,15 +18,27 @@ func (d *dialogue) prove(ctx context.Context, s state) error {
 		return nil
 	}
 	d.heading("Does the largest message arrive?")
-	test := command{args: []string{"selftest", "--largest", s.Endpoint()}, asUser: true}
-	if !d.machine.Connects(ctx, s.Endpoint()) { // doctor says why, and decides whether that is a problem
-		d.say("That cannot be tested from here: this machine gets no connection to %s.", s.PublicURL)
+	err := d.proveAt(ctx, s.Endpoint())
+	d.refused = err != nil
+	if err != nil {
+		return err
+	}
+	for _, endpoint := range s.FurtherEndpoints() {
+		if err := d.proveAt(ctx, endpoint); errors.Is(err, errLeft) { // doctor reports another failure, and how to end that name
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *dialogue) proveAt(ctx context.Context, endpoint string) error {
+	test := command{args: []string{"selftest", "--largest", endpoint}, asUser: true}
+	if !d.machine.Connects(ctx, endpoint) { // doctor says why, and decides whether that is a problem
+		d.say("That cannot be tested from here: this machine gets no connection to %s.", endpoint)
 		d.say("Some routers do not let a machine reach its own public address. Run this on another: %s", d.machine.Line(test))
 		return nil
 	}
-	err := d.call(ctx, test)
-	d.refused = err != nil
-	return err
+	return d.call(ctx, test)
 }
 
 // finish prints the addresses, runs doctor, and ends with the lines for a friend.

@@ -74,6 +74,15 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			name: "a proxy in a container", answers: "3|https://mail.example.org|172.16.0.0/12|||||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES=172.16.0.0/12"},
 		},
+		{name: "Enter does not give an address up", settings: []string{"HOLDMAIL_PUBLIC_URL=" + lan}, answers: "3|https://mail.example.org||||||", says: []string{"contain " + lan + "/didcomm may stop"}},
+		{
+			name: "a yes gives an address up", settings: []string{"HOLDMAIL_PUBLIC_URL=https://mail.example.org"}, answers: "4||y|||||",
+			want: []string{"config set HOLDMAIL_PUBLIC_URL=" + lan},
+		},
+		{
+			name: "an earlier domain is tested, and its identity stays", identity: "https://old.example/didcomm", answers: "||||",
+			settings: []string{"HOLDMAIL_ACME_DOMAIN=new.example,old.example", "HOLDMAIL_ACME_ACCEPT_TERMS=yes"}, says: []string{"Your DID, to which friends write"},
+		},
 		{name: "a network with IPv6", answers: "4|[fd00::5]|||||", want: []string{"config set HOLDMAIL_PUBLIC_URL=http://[fd00::5]:4236"}},
 		{
 			name: "trusted proxies stay", settings: []string{"HOLDMAIL_TRUSTED_PROXIES=10.0.0.1"}, answers: "3|https://mail.example.org||||||",
@@ -110,6 +119,9 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			}
 			if s, _ := f.State(t.Context()); s.PublicURL != "" {
 				tt.want = append(tt.want, "selftest --largest "+s.Endpoint())
+				for _, endpoint := range s.FurtherEndpoints() {
+					tt.want = append(tt.want, "selftest --largest "+endpoint)
+				}
 			}
 			got, want := f.short(strings.Join(f.ran, "\n")), strings.Join(append(tt.want, "doctor"), "\n")
 			if got != want {

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 const listenEverywhere = "ARCHON_BIND_ADDRESS=0.0.0.0"
@@ -86,6 +87,9 @@ func (d *dialogue) byProxy(ctx context.Context, s state) error {
 	if url == "" {
 		return err
 	}
+	if yes, err := d.mayReplace(ctx, s, url); !yes {
+		return err
+	}
 	set, err := d.proxySettings(ctx, s)
 	if err != nil {
 		return err
@@ -143,7 +147,20 @@ func (d *dialogue) byNetwork(ctx context.Context, s state) error {
 	if err != nil || host == "" {
 		return err
 	}
+	if yes, err := d.mayReplace(ctx, s, urlOf(host)); !yes {
+		return err
+	}
 	return d.step(ctx, slices.Concat([]string{"config", "set"}, withOpenPort(s, "HOLDMAIL_PUBLIC_URL="+urlOf(host)))...)
+}
+
+// mayReplace asks before another public URL takes the place of one that may have been given out.
+func (d *dialogue) mayReplace(ctx context.Context, s state, url string) (bool, error) {
+	old := cli.HostOf(s.PublicURL)
+	if s.PublicURL == "" || old == s.OnionName || cli.IsThisMachine(old) || transport.SameRelay(s.PublicURL, url) {
+		return true, nil
+	}
+	d.say("The relay has only one public URL. DIDs and hooks that contain %s may stop working.", s.Endpoint())
+	return d.confirm(ctx, "Give that address up?", false)
 }
 
 // withOpenPort returns a setting, and with it the one that lets other machines connect if they cannot.

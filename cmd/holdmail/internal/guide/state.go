@@ -55,8 +55,10 @@ func (s state) address() string {
 // anyAddress is like address, and falls back to where the relay listens.
 func (s state) anyAddress() status.Address { return relaycli.ForSenders(s.Config, s.running) }
 
-// isAddressed reports whether the user's DID contains the relay's address.
-func (s state) isAddressed() bool { return transport.SameRelay(s.identity.relay(), s.address()) }
+// isAddressed reports whether the user's DID contains the relay's address, or another of its domains.
+func (s state) isAddressed() bool {
+	return slices.ContainsFunc(append(s.FurtherEndpoints(), s.address()), func(own string) bool { return transport.SameRelay(s.identity.relay(), own) })
+}
 
 // isSet reports whether the owner has given a setting a value.
 func (s state) isSet(name string) bool {

@@ -63,6 +63,7 @@ func (r Relay) plan(backup Content, chooseFolder func(*planner)) (Plan, error) {
 	p.namedFiles()
 	p.credential()
 	p.onion()
+	p.domains()
 	if err := p.load(); err != nil {
 		return Plan{}, fmt.Errorf("the backup cannot be used here: %w", err)
 	}

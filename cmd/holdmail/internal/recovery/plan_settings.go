@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -47,6 +48,29 @@ func (p *planner) settings(text []byte) {
 	p.Settings = p.settingsWithout(replaced, string(text), plain)
 	maps.DeleteFunc(replaced, func(_, value string) bool { return value == "" })
 	p.Settings = AddVariables(p.Settings, replaced)
+}
+
+// domains keeps the domains that this machine serves and the backup lacks, since they may have been given out. If the
+// backup gets no certificates by ACME, it names the address that ends.
+func (p *planner) domains() {
+	const variable = "HOLDMAIL_ACME_DOMAIN"
+	present := p.relay.Config
+	restored := strings.Fields(strings.ReplaceAll(strings.ToLower(p.old[variable]), ",", " "))
+	newer := slices.DeleteFunc(slices.Clone(present.HTTPS.Domains), func(d string) bool { return slices.Contains(restored, d) })
+	switch {
+	case len(newer) > 0 && len(restored) == 0:
+		p.note("HTTPS for %[1]s, which the backup lacks: to go on serving it, run sudo holdmail setup --https %[1]s --accept-terms", strings.Join(newer, ","))
+	case len(newer) > 0:
+		all := slices.Concat(restored, newer)
+		if slices.Contains(present.HTTPS.Domains, restored[0]) && slices.Contains(newer, present.HTTPS.Domains[0]) {
+			all = slices.Concat(newer, restored) // the relay has moved to another name since the backup
+		}
+		p.set(variable, strings.Join(all, ","))
+		p.Moved = append(p.Moved, fmt.Sprintf("the relay goes on serving %s, which the backup lacks; to end that, run sudo holdmail config set %s=%s",
+			strings.Join(newer, ","), variable, strings.Join(restored, ",")))
+	case len(present.HTTPS.Domains) == 0 && present.PublicURL != "" && strings.TrimRight(p.old["HOLDMAIL_PUBLIC_URL"], "/") != present.PublicURL:
+		p.note("the public URL %s, which the backup lacks: if it was given out, set HOLDMAIL_PUBLIC_URL again", present.PublicURL)
+	}
 }
 
 // settingsWithout returns the settings of the backup without some variables. Only a plain text keeps its comments.

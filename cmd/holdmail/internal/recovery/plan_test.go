@@ -164,3 +164,20 @@ func TestTheCAFileOfARedisURLLeadsIntoTheDataFolder(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoreEndsNoDomainInSilence(t *testing.T) {
+	const terms = "HOLDMAIL_ACME_ACCEPT_TERMS=yes\nHOLDMAIL_ACME_DOMAIN="
+	for _, tt := range []struct{ present, saved, want, said string }{
+		{"a.example", terms + "a.example\n", "a.example", ""},
+		{"new.example,old.example", terms + "old.example\n", "new.example,old.example", "goes on serving new.example"},
+		{"spare.example", terms + "old.example\n", "old.example,spare.example", "goes on serving spare.example"},
+		{"new.example", "", "", "setup --https new.example"},
+	} {
+		c := config.Config{DataFolder: installed.StateFolder(), HTTPS: config.HTTPS{Domains: strings.Split(tt.present, ",")}}
+		p, err := Relay{System: true, SettingsFile: installed.SystemFile(), Config: c}.Plan(Content{Files: whole.Files{settingsEntry: []byte(tt.saved)}})
+		got, said := strings.Join(p.Config.HTTPS.Domains, ","), strings.Join(append(p.Moved, p.NotBack...), "\n")
+		if err != nil || got != tt.want || !strings.Contains(said, tt.said) || tt.said == "" && said != "" {
+			t.Errorf("%+v: got %q and the remarks %q, %v", tt, got, said, err)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,9 +33,13 @@ type HTTPSFlags struct {
 }
 
 // ServeHTTPS makes a relay get certificates for domains. Without a certificate the relay could answer nobody, so
-// a failure restores the old settings.
+// a failure restores the old settings. The relay goes on serving the names that it had.
 func (f HTTPSFlags) ServeHTTPS(ctx context.Context, relay installed.Relay, domains string) error {
 	domains = strings.NewReplacer("https://", "", "http://", "").Replace(strings.TrimRight(strings.ToLower(domains), "/."))
+	asked := splitDomains(domains)
+	if len(asked) == 0 {
+		return errors.New("--https: want a domain such as mail.example.org")
+	}
 	set := map[string]string{"HOLDMAIL_ACME_DOMAIN": domains}
 	if f.Email != "" {
 		set["HOLDMAIL_ACME_EMAIL"] = f.Email
@@ -52,26 +57,42 @@ func (f HTTPSFlags) ServeHTTPS(ctx context.Context, relay installed.Relay, domai
 		return errors.New("read the terms of the ACME server, for Let's Encrypt at https://letsencrypt.org/repository/, and add --accept-terms")
 	}
 	set["HOLDMAIL_ACME_ACCEPT_TERMS"] = "yes"
-	first, _, _ := strings.Cut(domains, ",")
-	first = strings.TrimSpace(first)
-	port, err := f.port(ctx, relay, before, first)
+	port, err := f.port(ctx, relay, before, asked[0])
 	if err != nil {
 		return err
 	}
 	if port != before.Port {
 		set["ARCHON_DIDCOMM_PORT"] = strconv.Itoa(int(port))
 	}
-	if !strings.HasPrefix(before.PublicURL, "https://") || cli.HostOf(before.PublicURL) != first {
-		set["HOLDMAIL_PUBLIC_URL"] = "" // the default is the first domain
+	n := planNames(before, asked, port)
+	required, err := n.check(func(endpoint string) bool { return mayWork(ctx, relay, endpoint) })
+	if err != nil {
+		return err
+	}
+	set["HOLDMAIL_ACME_DOMAIN"] = strings.Join(n.all(), ",")
+	if n.publicURL == "" || n.publicURL != before.PublicURL {
+		set["HOLDMAIL_PUBLIC_URL"] = n.publicURL
 	}
 	since := time.Now()
 	after, err := applyChange(ctx, relay, installed.Change{Set: set, Test: func(ctx context.Context, c config.Config) error {
-		return testHTTPS(ctx, relay, c, since)
+		return n.test(ctx, relay, c, required, since)
 	}})
-	if err == nil {
-		fmt.Printf("the address is %s; port %d speaks only HTTPS now\n", after.Endpoint(), after.Port)
+	if err != nil {
+		return err
 	}
-	return err
+	fmt.Printf("the address is %s; port %d speaks only HTTPS now\n", after.Endpoint(), after.Port)
+	n.print()
+	return nil
+}
+
+// splitDomains returns the different domains in a value of HOLDMAIL_ACME_DOMAIN.
+func splitDomains(text string) (all []string) {
+	for domain := range strings.SplitSeq(text, ",") {
+		if domain = strings.TrimSpace(domain); domain != "" && !slices.Contains(all, domain) {
+			all = append(all, domain)
+		}
+	}
+	return all
 }
 
 // port returns the port on which the relay should listen. It refuses a domain that Let's Encrypt cannot find either,
@@ -88,10 +109,16 @@ func (f HTTPSFlags) port(ctx context.Context, relay installed.Relay, c config.Co
 		return 0, fmt.Errorf("%s has no address: first create a DNS record that points to your public address; nothing was changed", domain)
 	}
 	own, _ := net.InterfaceAddrs() // without them, the port stays
-	if f.Port == 0 && relay.Kind == installed.OfSystem && isCalledDirectly(found, own) {
+	if f.Port == 0 && !hasPortInURL(c) && relay.Kind == installed.OfSystem && isCalledDirectly(found, own) {
 		return 443, nil
 	}
 	return c.Port, nil
+}
+
+// hasPortInURL reports whether a relay gets certificates already, and its address names the port on which it listens.
+func hasPortInURL(c config.Config) bool {
+	u, err := url.Parse(c.PublicURL)
+	return err == nil && len(c.HTTPS.Domains) > 0 && u.Port() == strconv.Itoa(int(c.Port))
 }
 
 // isCalledDirectly reports whether no router changes the port on the way from a domain's addresses to this machine. IPv4
@@ -108,19 +135,23 @@ func isCalledDirectly(ofDomain []netip.Addr, own []net.Addr) bool {
 	return false
 }
 
-// testHTTPS waits for the certificates, and tests the relay with them. A router may block a machine's own public
+// test waits for the required certificates, and tests the relay with them. A router may block a machine's own public
 // address, so a failure there is only a warning.
-func testHTTPS(ctx context.Context, relay installed.Relay, c config.Config, since time.Time) error {
+func (n names) test(ctx context.Context, relay installed.Relay, c config.Config, required []string, since time.Time) error {
 	fmt.Println("waiting for the certificate; Ctrl-C restores the old settings")
 	s, err := relaycli.AskRelay(ctx, relay.WithoutCallerEnv().Sockets(), func(ctx context.Context, socket string) (status.Snapshot, error) {
-		return awaitCertificates(ctx, socket, since)
+		return awaitCertificates(ctx, socket, required, since)
 	})
+	if err != nil && len(s.Certificates) > 0 && firstMissing(s, n.asked) < 0 {
+		err = fmt.Errorf("%w\nthe address %s works now, and would end: lead its domain to this relay, or give it up with %s", err, n.adopted, unsetPublicURL)
+	}
 	if err != nil {
 		return fmt.Errorf("%w\nthe ACME server connects to port 443 of the domain, which must be forwarded to port %d of this machine", err, c.Port)
 	}
 	if _, err := cli.SelftestHere(ctx, c, client.SelftestOptions{Largest: true}); err != nil {
 		return err
 	}
+	n.warnOfKept(s)
 	for _, f := range doctor.Address(ctx, s) {
 		if advice := f.Do + f.Hint; advice != "" {
 			cli.Warn("%s; %s", f.Text, advice)
@@ -131,16 +162,16 @@ func testHTTPS(ctx context.Context, relay installed.Relay, c config.Config, sinc
 	return nil
 }
 
-// awaitCertificates returns the status of a relay once it has all certificates. It returns an error after a failed order.
-// If the order failed before since, it first makes the relay retry.
-func awaitCertificates(ctx context.Context, socket string, since time.Time) (s status.Snapshot, err error) {
+// awaitCertificates returns the status of a relay once it has the certificates of some domains. It returns an error after
+// a failed order. If the order failed before since, it first makes the relay retry.
+func awaitCertificates(ctx context.Context, socket string, domains []string, since time.Time) (s status.Snapshot, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, 2*orderTimeout, errors.New("timed out waiting for the certificate"))
 	defer cancel()
 	for ask := control.Status; ; time.Sleep(time.Second) {
 		if s, err = ask(ctx, socket); err != nil {
 			return s, cli.Interrupted(ctx, err)
 		}
-		i := slices.IndexFunc(s.Certificates, func(c status.Certificate) bool { return c.Expires == nil || c.Expires.Before(s.Time) })
+		i := firstMissing(s, domains)
 		if i < 0 {
 			return s, nil
 		}
@@ -149,7 +180,14 @@ func awaitCertificates(ctx context.Context, socket string, since time.Time) (s s
 			return s, fmt.Errorf("there is no certificate for %s: %s", c.Domain, c.Failure)
 		}
 		if c.LastFailure != nil {
-			ask = renewCertificates
+			ask = (&renewal{only: domains}).run
 		}
 	}
+}
+
+// firstMissing returns the index of the first certificate for one of the domains that is missing or has expired, or -1.
+func firstMissing(s status.Snapshot, domains []string) int {
+	return slices.IndexFunc(s.Certificates, func(c status.Certificate) bool {
+		return slices.Contains(domains, c.Domain) && (c.Expires == nil || c.Expires.Before(s.Time))
+	})
 }

@@ -1,10 +1,13 @@
 package relaycmd
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/config"
 )
 
 func TestTheRelayMovesToPort443UnlessARouterForwards(t *testing.T) {
@@ -32,6 +35,57 @@ func TestTheRelayMovesToPort443UnlessARouterForwards(t *testing.T) {
 		}
 		if got := isCalledDirectly(domain, own); got != tt.want {
 			t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestHTTPSForAnotherNameKeepsTheAddressesOrRefuses(t *testing.T) {
+	const (
+		acme  = "HOLDMAIL_ACME_DOMAIN="
+		url   = "HOLDMAIL_PUBLIC_URL="
+		onion = "duckduckgogg42xjoc72x3sjasowoarfbgcmvfimaftt6twagswzczad.onion"
+	)
+	for _, tt := range []struct {
+		before                       string
+		port                         uint16
+		domains, publicURL, required string
+		refusal                      string
+	}{
+		{domains: "new.example"},
+		{before: acme + "old.example", domains: "new.example,old.example"},
+		{before: acme + "b.example,a.example", domains: "new.example,b.example,a.example"},
+		{before: acme + "old.example,new.example", domains: "new.example,old.example"},
+		{before: acme + "new.example,old.example", domains: "new.example,old.example", publicURL: "https://new.example"},
+		{before: acme + "old.example " + url + "https://old.example:8443", domains: "new.example,old.example", publicURL: "https://new.example:8443"},
+		{before: url + "https://proxy.example/didcomm", domains: "new.example,proxy.example", required: "new.example,proxy.example"},
+		{before: url + "http://localhost:4236", domains: "new.example"},
+		{before: "HOLDMAIL_ONION_LISTEN=127.0.0.1:1 HOLDMAIL_ONION_NAME=" + onion, domains: "new.example"},
+		{before: acme + "new.example " + url + "https://new.example:4236", port: 443, refusal: "--port 4236"},
+		{before: url + "http://pi.lan:4236", refusal: unsetPublicURL},
+		{before: url + "https://proxy.example/relay", refusal: unsetPublicURL},
+		{before: url + "https://proxy.example:8443", refusal: unsetPublicURL},
+		{before: url + "https://93.184.216.34", refusal: unsetPublicURL},
+		{before: url + "http://" + onion, refusal: "HOLDMAIL_ONION_NAME=" + onion},
+		{before: "HOLDMAIL_ONION_NAME=" + onion, refusal: "tor --write"},
+	} {
+		before, _, err := config.Load(config.Flags{}, append(strings.Fields(tt.before), "HOME=/home/ann", "HOLDMAIL_ACME_ACCEPT_TERMS=yes"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		n := planNames(before, []string{"new.example"}, cmp.Or(tt.port, before.Port))
+		if required, err := n.check(func(string) bool { return false }); err != nil || len(required) != 1 {
+			t.Errorf("%s: addresses that lead nowhere give %v, %v; want only the new name required", tt.before, required, err)
+		}
+		required, err := n.check(func(string) bool { return true })
+		if tt.refusal != "" {
+			if err == nil || !strings.Contains(err.Error(), tt.refusal) {
+				t.Errorf("%s: got %v, want a refusal with %q", tt.before, err, tt.refusal)
+			}
+			continue
+		}
+		got := [3]string{strings.Join(n.all(), ","), n.publicURL, strings.Join(required, ",")}
+		if want := [3]string{tt.domains, tt.publicURL, cmp.Or(tt.required, "new.example")}; got != want || err != nil {
+			t.Errorf("%s: domains, URL and required names = %q, %v; want %q", tt.before, got, err, want)
 		}
 	}
 }

@@ -25,12 +25,8 @@ const orderTimeout = 6 * time.Minute
 // renewal is a request to a relay to look after its certificates at once.
 type renewal struct {
 	force  bool                 // also replace the certificates that are not due
+	only   []string             // the domains to wait for; nil means all
 	before []status.Certificate // that the relay orders by ACME, as they were before the request
-}
-
-// renewCertificates is renewal.run without force.
-func renewCertificates(ctx context.Context, socket string) (status.Snapshot, error) {
-	return new(renewal).run(ctx, socket)
 }
 
 // run makes the relay at a socket ask the ACME server about its certificates, and order those that are due, unless the
@@ -40,7 +36,9 @@ func (r *renewal) run(ctx context.Context, socket string) (status.Snapshot, erro
 	if err != nil {
 		return s, err
 	}
-	r.before = slices.DeleteFunc(slices.Clone(s.Certificates), func(c status.Certificate) bool { return c.File != "" })
+	r.before = slices.DeleteFunc(slices.Clone(s.Certificates), func(c status.Certificate) bool {
+		return c.File != "" || r.only != nil && !slices.Contains(r.only, c.Domain)
+	})
 	if err := r.checkForce(); err != nil || !slices.ContainsFunc(s.Certificates, r.isPending) {
 		return s, err
 	}

@@ -93,7 +93,7 @@ func (n Network) here(ctx context.Context, address string) *client.Client {
 		return nil
 	}
 	relay.Audience = cmp.Or(name, policy.Here)
-	for _, own := range []string{name, "http://" + n.settings.OnionName, local.LocalURL()} {
+	for _, own := range append(local.FurtherEndpoints(), name, "http://"+n.settings.OnionName, local.LocalURL()) {
 		root := strings.TrimSuffix(own, local.BasePath)
 		if SameRelay(address, root) || SameRelay(address, root+local.BasePath) {
 			return relay
