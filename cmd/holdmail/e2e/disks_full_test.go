@@ -131,6 +131,19 @@ func TestTheTableOfFullDisks(t *testing.T) {
 	}
 }
 
+// Two pages hold the letter and its next state, but not the copy too.
+func TestACopyGivesItsRoomToALetterThatMustWait(t *testing.T) {
+	t.Parallel()
+	disk := faultdisk.Mount(t, "-t", "tmpfs", "-o", "size=48m", "tmpfs")
+	run := newScripts(t, newFolderIn(t, disk))
+	run(withIdentity + `friend identity new --relay http://127.0.0.1:1 --file $OUT/away.json >$OUT/away`)
+	fillExcept(t, disk, 2)
+	said, code := run(`h send $(cat $OUT/away) hello --private --retry 0`)
+	if code != 75 || !strings.Contains(said, "the letter waits in the outbox") || !strings.Contains(said, "no copy of this letter is kept") {
+		t.Errorf("send exits with %d and says %q; want 75, a letter that waits, and a warning about its copy", code, said)
+	}
+}
+
 // fillExcept fills a tmpfs, but for some pages. It returns how to make room again.
 func fillExcept(t *testing.T, disk string, pages int) (makeRoom func()) {
 	filler := filepath.Join(disk, "filler")

@@ -1,6 +1,7 @@
 package sendcmd
 
 import (
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
@@ -24,8 +25,24 @@ func (o *outgoing) keepCopy() {
 		c.Files = append(c.Files, sent.File{Name: a.Filename, MediaType: a.MediaType, Bytes: len(a.Content)})
 	}
 	if err := o.at.copy().Keep(c, o.Identity, o.to.DID); err != nil {
-		cli.Warn("no copy of this letter is kept, so \"holdmail read NAME\" will lack it: %v", err)
+		warnOfNoCopy(err)
+		return
 	}
+	o.hasCopied = true
+}
+
+// giveRoom removes the copy that this command has saved, if the disk is too full for the letter itself. It reports
+// whether it has done so.
+func (o *outgoing) giveRoom(err error) bool {
+	if !durable.IsFull(err) || !o.hasCopied || o.at.copy().Remove() != nil {
+		return false
+	}
+	warnOfNoCopy(err)
+	return true
+}
+
+func warnOfNoCopy(why error) {
+	cli.Warn("no copy of this letter is kept, so \"holdmail read NAME\" will lack it: %v", why)
 }
 
 // endFirstTry records that the letter has failed, unless the outbox still has it from an earlier try.

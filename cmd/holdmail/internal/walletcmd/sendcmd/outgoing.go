@@ -40,13 +40,14 @@ type outgoing struct {
 	// leavesOthers means that the caller tries the letters to other recipients.
 	leavesOthers bool
 
-	at       entry        // has only the outbox and the id
-	slot     *outbox.Slot // nil if the outbox cannot be used
-	unkept   error        // why the envelope is not on the disk, or nil
-	letter   outbox.Letter
-	envelope []byte
-	isPacked bool          // this command has made the envelope, so that it has the id of the draft
-	earlier  outbox.Letter // that this one repeats; it has no state if there is none
+	at        entry        // has only the outbox and the id
+	slot      *outbox.Slot // nil if the outbox cannot be used
+	unkept    error        // why the envelope is not on the disk, or nil
+	letter    outbox.Letter
+	envelope  []byte
+	isPacked  bool          // this command has made the envelope, so that it has the id of the draft
+	hasCopied bool          // this command has saved the copy
+	earlier   outbox.Letter // that this one repeats; it has no state if there is none
 }
 
 // send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and newer ones
@@ -216,6 +217,9 @@ func (o *outgoing) save() {
 		o.unkept = o.unsent().Keep(o.envelope)
 	case o.slot != nil:
 		o.unkept = o.slot.Save(o.letter, o.envelope)
+		if o.giveRoom(o.unkept) {
+			o.unkept = o.slot.Save(o.letter, o.envelope)
+		}
 	}
 }
 

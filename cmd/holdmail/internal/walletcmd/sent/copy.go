@@ -185,6 +185,15 @@ func writeWhole(unfinished, path string, content []byte) error {
 	return durable.Rename(unfinished, path)
 }
 
+// Remove deletes the copy.
+func (s Slot) Remove() error {
+	n, ok := s.find()
+	if !ok {
+		return nil
+	}
+	return durable.Remove(s.folder.pathOf(n))
+}
+
 // End records how a letter has ended, while a repeat of its command may still follow.
 func (s Slot) End(state State) error { return s.record(state, s.letter) }
 
