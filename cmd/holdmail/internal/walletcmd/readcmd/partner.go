@@ -69,7 +69,7 @@ func (p partner) mayHaveWritten(o *letter.Opener, e inbox.Entry) bool {
 
 // earlierParts returns a notice for each identity that was set aside and has a part of the conversation.
 func (c collector) earlierParts(p partner, book contacts.Book, name string) (notices []string) {
-	word := nameForShell(name)
+	word := terminal.ShellWord(name)
 	if contacts.IsDID(name) {
 		word = terminal.ShellWord(string(p.DID))
 	}

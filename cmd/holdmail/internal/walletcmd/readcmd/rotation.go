@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -214,7 +213,7 @@ func (r *rotations) announce(book contacts.Book, c claim, contact contacts.Conta
 	}
 	r.add(about, c, fmt.Sprintf("%s announces a new address %s. A thief of the old key could do so too, so confirm it with %[1]s in another way. "+
 		"To change the contact, run: holdmail contact add --replace %[3]s %s%s",
-		contact.Name, place, nameForShell(contact.Name), terminal.ShellWord(string(next)), flag("contacts", r.flags.Contacts)))
+		contact.Name, place, terminal.ShellWord(contact.Name), terminal.ShellWord(string(next)), flag("contacts", r.flags.Contacts)))
 	return true
 }
 
@@ -293,16 +292,6 @@ func hostOf(route did.Route) string {
 		return "an endpoint without a host"
 	}
 	return terminal.Line(u.Host)
-}
-
-// nameForShell returns a name for a command. It leaves out the joiners, which a notice would escape and a command ignores.
-func nameForShell(name string) string {
-	return terminal.ShellWord(strings.Map(func(c rune) rune {
-		if !unicode.IsPrint(c) {
-			return -1
-		}
-		return c
-	}, name))
 }
 
 func isSame(a, b did.ID) bool { return a.Canonical() == b.Canonical() }
