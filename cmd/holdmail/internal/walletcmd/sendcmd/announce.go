@@ -257,20 +257,28 @@ func (m move) command(c contacts.Contact, from wallet.OldIdentity) string {
 // The error is temporary if all failures are.
 func (m move) tellEach(ctx context.Context, recipients []contacts.Contact, told sent.Announcements, header string) error {
 	ctx = cli.ShowTransfers(ctx)
+	p, tell := NewRetrier(m.CorrespondentFlags).withOutage()
+	defer tell()
 	var failed []string
+	var proxyDown error // the last failure of this kind, which stands for all
 	mayPass := true
 	for _, c := range recipients {
 		err := context.Cause(ctx)
 		if err == nil {
-			err = m.tell(ctx, c, told, header)
+			err = m.tell(ctx, p, c, told, header)
 		}
-		if err != nil {
+		if err == nil {
+			continue
+		}
+		if cli.ProxyOutage(err) != nil {
+			proxyDown = err
+		} else {
 			cli.Warn("%s: %v", c.Name, err)
-			failed = append(failed, c.Name)
-			mayPass = mayPass && cli.ExitCode(err) == cli.ExitLater
 		}
+		failed = append(failed, c.Name)
+		mayPass = mayPass && cli.ExitCode(err) == cli.ExitLater
 	}
-	NewRetrier(m.CorrespondentFlags).retry(ctx, func(l outbox.Letter) bool {
+	p.retry(ctx, func(l outbox.Letter) bool {
 		_, isRecipient := contacts.List(recipients).Of(l.To)
 		return !isRecipient
 	})
@@ -278,6 +286,9 @@ func (m move) tellEach(ctx context.Context, recipients []contacts.Contact, told 
 		return nil
 	}
 	err := fmt.Errorf("the new address has not reached %s", strings.Join(failed, ", "))
+	if proxyDown != nil {
+		err = fmt.Errorf("%w: %v", err, proxyDown)
+	}
 	if mayPass {
 		return cli.Temporary(err)
 	}
@@ -285,7 +296,7 @@ func (m move) tellEach(ctx context.Context, recipients []contacts.Contact, told 
 }
 
 // tell sends one letter. Later letters to the contact carry the header, also if this one fails.
-func (m move) tell(ctx context.Context, c contacts.Contact, told sent.Announcements, header string) error {
+func (m move) tell(ctx context.Context, p Retrier, c contacts.Contact, told sent.Announcements, header string) error {
 	if err := told.Tell(c.DID, header); err != nil {
 		return err
 	}
@@ -296,7 +307,7 @@ func (m move) tell(ctx context.Context, c contacts.Contact, told sent.Announceme
 	}
 	o.draft = draft{text: fmt.Sprintf(announcementText, m.self.DID(), m.old.DID()), fromPrior: header}
 	o.leavesOthers = true
-	return o.send(ctx, NewRetrier(m.CorrespondentFlags))
+	return o.send(ctx, p)
 }
 
 // AnnounceCommand returns the command that tells friends of the identity in a file, with NAME for their names. It returns

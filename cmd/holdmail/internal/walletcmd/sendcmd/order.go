@@ -1,7 +1,9 @@
 package sendcmd
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -48,6 +50,8 @@ func (q queue) endPauses(newer entry) {
 // sendOlder tries the chosen letters, which are for the recipient of o, and returns those that are left. While one of
 // them holds up o, it retries as for o itself, and in the end returns a temporary error.
 func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.Letter) bool) (left queue, err error) {
+	p, tell := p.withOutage()
+	defer tell()
 	own := entry{Letter: o.letter}
 	own.Size = int64(len(o.envelope))
 	var notes []string
@@ -76,7 +80,8 @@ func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.
 		o.keepOrder(p, chosen, own)
 	}
 	if err != nil { // without the verdict, which is about the other letter
-		return left, cli.Temporary(fmt.Errorf("an older letter to this recipient goes first: %v", err))
+		why := cmp.Or(cli.ProxyOutage(err), errors.New(err.Error()))
+		return left, cli.Temporary(fmt.Errorf("an older letter to this recipient goes first: %w", why))
 	}
 	return left, nil
 }

@@ -69,8 +69,8 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	isOlder := func(l outbox.Letter) bool {
 		return l.ID != id && isForRecipient(l) && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
 	}
-	p.outage = new(outage)
-	defer p.outage.tell()
+	p, tell := p.withOutage()
+	defer tell()
 	others := p
 	others.until = o.Until
 	var meanwhile sync.WaitGroup

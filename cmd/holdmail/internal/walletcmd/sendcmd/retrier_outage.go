@@ -17,6 +17,16 @@ type outage struct {
 	told    bool
 }
 
+// withOutage returns a Retrier that collects an outage, and the function that warns of it. If p has one already, that is
+// left to the caller that has made it.
+func (p Retrier) withOutage() (_ Retrier, tell func()) {
+	if p.outage != nil {
+		return p, func() {}
+	}
+	p.outage = new(outage)
+	return p, p.outage.tell
+}
+
 // waitsForProxy reports whether the last try of a letter has not reached its proxy.
 func (e entry) waitsForProxy() bool { return cli.ProxyOutage(e.why) != nil }
 

@@ -69,10 +69,8 @@ func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	if ctx.Err() != nil {
 		return
 	}
-	if p.outage == nil {
-		p.outage = new(outage)
-		defer p.outage.tell()
-	}
+	p, tell := p.withOutage()
+	defer tell()
 	queues, notes := p.sort(chosen)
 	cli.WarnEach(notes)
 	var running sync.WaitGroup

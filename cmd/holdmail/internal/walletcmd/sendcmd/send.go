@@ -103,7 +103,7 @@ func (s Send) address(ctx context.Context, to contacts.Contact) (*outgoing, erro
 		cli.Warn("the letter goes to a former DID of %s, and not to the present one", left.Name)
 	}
 	start := time.Now()
-	o.party, o.unknown = c.party(to.DID)
+	o.party, o.unknown = c.forLookup(ctx, NewRetrier(s.CorrespondentFlags), to.DID).party(to.DID)
 	o.lookupTime = time.Since(start)
 	if o.unknown != nil && (ctx.Err() != nil || cli.ExitCode(o.unknown) != cli.ExitLater) {
 		return nil, cli.Interrupted(ctx, o.unknown)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/holdmail/holdmail/appliance/did"
 	connections "github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -43,13 +44,31 @@ func heldByTorsocks(l outbox.Letter) error {
 	return nil
 }
 
+// forLookup returns what looks up the recipient of a new letter. The letter may turn out to repeat one that was written
+// under torsocks, so the lookup takes Tor while such a letter to this recipient is open.
+func (c letterSender) forLookup(ctx context.Context, p Retrier, to did.ID) letterSender {
+	if _, err := to.Party(); err == nil || c.way.Socks != "" {
+		return c
+	}
+	for _, e := range p.entries() {
+		if e.IsOpen() && e.Way.Torsocks && e.To == to {
+			return newLetterSender(ctx, withTorOf(e.Way, c.way), c.Identity)
+		}
+	}
+	return c
+}
+
+// withTorOf returns a way with the Tor of an earlier one.
+func withTorOf(earlier, way outbox.Way) outbox.Way {
+	way.Socks, way.Torsocks = earlier.Socks, true
+	return way
+}
+
 // keepTor makes a repeat go through Tor if the letter was written under torsocks, which is easy to forget.
 func (o *outgoing) keepTor(ctx context.Context, p Retrier) {
 	if !o.earlier.IsOpen() || !o.earlier.Way.Torsocks || o.way.Socks != "" {
 		return
 	}
 	cli.Tell("this letter was written under torsocks, and keeps Tor; to send it without Tor, first run: %s", p.cancelCommand(o.at))
-	way := o.way
-	way.Socks, way.Torsocks = o.earlier.Way.Socks, true
-	o.changeWay(ctx, way, o.Identity)
+	o.changeWay(ctx, withTorOf(o.earlier.Way, o.way), o.Identity)
 }

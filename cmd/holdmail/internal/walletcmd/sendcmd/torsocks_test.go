@@ -71,6 +71,18 @@ func TestALetterThatIsWrittenUnderTorsocksKeepsTor(t *testing.T) {
 	}
 }
 
+func TestTheRepeatOfALetterFromTorsocksLooksUpThroughTor(t *testing.T) {
+	lookedUp := watchLookups(t)
+	useTorsocks(t)
+	s := newSend(t, farEndpoint, farEndpoint)
+	s.To = "did:web:ann.invalid"
+	run(t, s)
+	t.Setenv("LD_PRELOAD", "")
+	if run(t, s); lookedUp() || !wayIn(t, s).Torsocks {
+		t.Error("the repeat has called without Tor")
+	}
+}
+
 func TestALetterThatWaitsTakesTorOnlyUnderTorsocks(t *testing.T) {
 	lookedUp := watchLookups(t)
 	s := newSend(t, farEndpoint, farEndpoint)
@@ -164,6 +176,26 @@ func TestWithTorDownACommandWarnsOnce(t *testing.T) {
 	s.Text = new("Hello again")
 	_, said = wallettest.Printed(t, func() error { s.Run(t.Context()); return nil })
 	wantOnce("send", said)
+}
+
+func TestWithTorDownAnAnnouncementWarnsOnce(t *testing.T) {
+	turnTorOff(t)
+	u := newUser(t, deadRelay)
+	names := []string{"ben", "cat", "dan"}
+	u.Contacts = wallettest.WriteFile(t, "contacts", fmt.Sprintf("ben %s\ncat %s\ndan %s\n",
+		withEndpoints("https://ben.invalid"), withEndpoints("https://cat.invalid"), withEndpoints("https://dan.invalid")))
+	expectTorAt(t, os.Getenv("ARCHON_DIDCOMM_TOR_PROXY"))
+	u.moveTo(t, deadRelay)
+	for _, name := range names[:2] {
+		wallettest.WantTemporary(t, run(t, Send{name, new("hi"), u.LetterFlags}), true)
+	}
+	said, err := u.announce(t, Announce{Names: names})
+	wallettest.WantTemporary(t, err, true)
+	wallettest.WantError(t, err, "has not reached ben, cat, dan: ")
+	wallettest.WantError(t, err, "needs Tor")
+	if got := strings.Count(said, "needs Tor"); got != 1 {
+		t.Errorf("announce warns %d times of Tor, want once:\n%s", got, said)
+	}
 }
 
 // firstWarningOfFollow returns what Follow says until it is stopped, which happens once it has begun to say something.
