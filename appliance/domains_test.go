@@ -58,6 +58,10 @@ func TestProofsWorkAtEachDomainAndAtNoOtherHost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Released programs compare the member audience with the main name.
+	if got := r.ask("GET", "/didcomm/api/v1/challenge?did="+string(ann.DID()), ""); !strings.Contains(got, `"audience":"`+newEndpoint) {
+		t.Errorf("the challenge at the earlier domain is %s, want the main name as its audience", got)
+	}
 	for _, tt := range []struct {
 		called, audience string
 		want             error

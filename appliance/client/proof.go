@@ -71,8 +71,8 @@ func (c *Client) sign(ch challenge, id did.ID, signer *identity.Identity) (Proof
 // challenge is a relay's answer to a request for a challenge.
 type challenge struct {
 	Text     string `json:"challenge"`
-	Audience string `json:"audience"`     // the relay's name for itself; may be ""
-	Main     string `json:"mainAudience"` // its main name, if Audience is a further one
+	Audience string `json:"audience"`        // the relay's name for itself; may be ""
+	Further  string `json:"furtherAudience"` // the name that was called, if it is a further one of the relay
 }
 
 // challenge requests a challenge. It is valid for five minutes and for one proof, which
@@ -97,13 +97,13 @@ func (c *Client) audienceFor(ch challenge) (string, error) {
 	switch {
 	case c.Audience == "" && sameOrigin(ch.Audience, c.base):
 		return ch.Audience, nil
-	case c.Audience == "" && ch.Main != "" && sameOrigin(ch.Main, c.base): // a proxy has changed the Host header
-		return ch.Main, nil
+	case c.Audience == "" && sameOrigin(ch.Further, c.base):
+		return ch.Further, nil
 	case c.Audience == "" && c.NamedOnly:
 		return "", fmt.Errorf("%w: it names itself %+.200q, want a name that begins like %q", ErrAudience, ch.Audience, c.base)
 	case c.Audience == "":
 		return "", nil
-	case ch.Audience == c.Audience, ch.Main == c.Audience, ch.Audience == "" && c.Audience == policy.Here:
+	case ch.Audience == c.Audience, ch.Further == c.Audience, ch.Audience == "" && c.Audience == policy.Here:
 		return c.Audience, nil
 	default:
 		return "", fmt.Errorf("%w: it names itself %+.200q, want %q", ErrAudience, ch.Audience, c.Audience)

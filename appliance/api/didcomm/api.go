@@ -72,7 +72,7 @@ type API struct {
 	Instance    string // random name by which a caller of /health can tell this relay from others
 
 	// FurtherEndpoint, if not "", is the other name by which the clients of these calls know the relay. Challenges then
-	// offer it as their audience, and Endpoint as a second one.
+	// offer it as a second audience.
 	FurtherEndpoint string
 
 	// Policies keeps the delivery policies of the owners. If it is nil, they cannot set any.

@@ -24,13 +24,10 @@ func (a *API) challenge(w http.ResponseWriter, r *http.Request) error {
 	var response struct {
 		Challenge string `json:"challenge"`
 		Audience  string `json:"audience,omitempty"`
-		Main      string `json:"mainAudience,omitempty"`
+		Further   string `json:"furtherAudience,omitempty"`
 	}
 	if bound {
-		response.Audience = a.Endpoint
-		if a.FurtherEndpoint != "" {
-			response.Audience, response.Main = a.FurtherEndpoint, a.Endpoint
-		}
+		response.Audience, response.Further = a.Endpoint, a.FurtherEndpoint
 		response.Challenge, err = a.Verifier.BoundChallenge(r.Context(), id, limits(a.ChallengeLimits, r)...)
 	} else {
 		response.Challenge, err = a.Verifier.Challenge(r.Context(), limits(a.ChallengeLimits, r)...)
