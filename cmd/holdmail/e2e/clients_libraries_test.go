@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -97,6 +98,47 @@ func TestLibrariesCanUseTheRelayToLookUpAnAddress(t *testing.T) {
 	if got := n.seen(); got != nil {
 		t.Errorf("the node got %q, want no call", got)
 	}
+}
+
+// didcomm-node refuses a message with a from_prior that does not verify, and reports one that does.
+func TestALibraryAndHoldmailTellEachOtherOfNewAddresses(t *testing.T) {
+	t.Parallel()
+	x := libraryExchange{library: startLibrary(t, "didcomm-node"), relay: startRelay(t), home: &homeComputer{Dir: t.TempDir()}}
+	address := regexp.MustCompile(`did:peer:\S+`)
+	x.user = address.FindString(x.home.run(t, "identity", "new", "--relay", x.relay.URL))
+	x.other = x.create(t, x.relay.URL+"/didcomm")
+	x.home.run(t, "contact", "add", "lea", x.other)
+
+	moved := x.create(t, x.relay.URL+"/didcomm")
+	x.do(t, extra{"send": extra{"from": moved, "to": x.user, "text": "I have moved", "options": extra{"prior": x.other}}})
+	printed, err := x.home.holdmail(binary, "read").CombinedOutput()
+	if want := "holdmail contact add --replace lea " + moved; err != nil || !strings.Contains(string(printed), want) {
+		t.Fatalf("read: %v, and it prints\n%s\nwant %s", err, printed, want)
+	}
+	x.home.run(t, "contact", "add", "--replace", "lea", "1")
+	var asked struct{ ID string }
+	if err := json.Unmarshal([]byte(x.home.run(t, "read", "1", "--json")), &asked); err != nil || asked.ID == "" {
+		t.Fatalf("the message has the id %q, %v", asked.ID, err)
+	}
+	x.home.run(t, "reply", "1", "Noted")
+	if got := x.do(t, extra{"open": x.fetchOne(t, x.relay, moved)}); got.Message.Thid != asked.ID || got.Prior.Iss != "" {
+		t.Errorf("the library opened %+v, want the thread %s and no from_prior", got, asked.ID)
+	}
+
+	next := address.FindString(x.home.run(t, "identity", "new", "--relay", x.relay.URL, "--replace"))
+	wantPrior := func(iss, sub string, command ...string) {
+		t.Helper()
+		x.home.run(t, command...)
+		got := x.do(t, extra{"open": x.fetchOne(t, x.relay, moved)})
+		if got.Prior.Iss != iss || got.Prior.Sub != sub || got.Message.From != next || got.Message.Body.Content == "" {
+			t.Errorf("after %q the library opened %+v, want a text from %s, and a rotation from %q to %q", command, got, next, iss, sub)
+		}
+	}
+	wantPrior(x.user, next, "identity", "announce", "lea")
+	wantPrior(x.user, next, "send", "lea", "Did you see it?")
+	x.do(t, extra{"send": extra{"from": moved, "to": next, "text": "I did"}})
+	x.home.run(t, "read")
+	wantPrior("", "", "send", "lea", "Good")
 }
 
 // testRead lets the library post a message to the endpoint in the user's DID.

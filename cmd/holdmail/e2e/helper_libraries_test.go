@@ -23,8 +23,10 @@ type libraryAnswer struct {
 	Error         string
 	DID           string
 	Envelopes     []string
-	Authenticated *bool // nil if the library does not say
+	Authenticated *bool                     // nil if the library does not say
+	Prior         struct{ Iss, Sub string } // Prior is a from_prior that the library has verified.
 	Message       struct {
+		ID, Thid    string
 		Type, From  string
 		Body        struct{ Content, Next string }
 		Attachments []struct {

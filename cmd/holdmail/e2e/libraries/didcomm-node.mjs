@@ -1,9 +1,10 @@
-// Wallets of didcomm-node. The options of send are those of pack_encrypted, and sign. The library neither
-// resolves nor posts, so it gets its documents from Veramo's resolver, or unchanged from the node of useNode.
+// Wallets of didcomm-node. The options of send are those of pack_encrypted, sign, and prior, a DID that names
+// the sender as its successor. The library neither resolves nor posts, so it gets its documents from Veramo's
+// resolver, or unchanged from the node of useNode.
 
 import { getResolver } from '@veramo/did-provider-peer';
 import { bytesToMultibase } from '@veramo/utils';
-import { Message } from 'didcomm-node';
+import { FromPrior, Message } from 'didcomm-node';
 
 const secrets = new Map();
 const secretsResolver = {
@@ -52,10 +53,12 @@ export async function create(signing, agreement, { uri, routingKeys }) {
   return did;
 }
 
-export async function send(message, { sign, ...options }) {
+export async function send(message, { sign, prior, ...options }) {
   const [to] = message.to;
   const from = message.from ?? null;
-  const plain = new Message({ ...message, typ: 'application/didcomm-plain+json', created_time: Math.floor(Date.now() / 1000) });
+  const now = Math.floor(Date.now() / 1000);
+  const [from_prior] = prior ? await new FromPrior({ iss: prior, sub: from, iat: now }).pack(null, didResolver, secretsResolver) : [];
+  const plain = new Message({ ...message, typ: 'application/didcomm-plain+json', created_time: now, from_prior });
   const [body] = await plain.pack_encrypted(to, from, sign ? from : null, didResolver, secretsResolver, options);
   const { service } = await didResolver.resolve(to);
   const headers = { 'content-type': 'application/didcomm-encrypted+json' };
@@ -65,5 +68,5 @@ export async function send(message, { sign, ...options }) {
 
 export async function open(envelope) {
   const [message, metadata] = await Message.unpack(envelope, didResolver, secretsResolver, { unwrap_re_wrapping_forward: false });
-  return { message: message.as_value(), authenticated: metadata.authenticated };
+  return { message: message.as_value(), authenticated: metadata.authenticated, prior: metadata.from_prior };
 }

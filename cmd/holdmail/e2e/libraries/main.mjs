@@ -4,7 +4,7 @@
 //   {"create": {"uri", "routingKeys"}}   makes a did:peer:2 with that endpoint, and answers {"did"}
 //   {"send": message}                    packs a message and posts it to the endpoint of its recipient
 //   {"fetch": {"did", "relay"}}          empties a mailbox, and answers {"envelopes"}
-//   {"open": envelope}                   answers {"message", "authenticated"}
+//   {"open": envelope}                   answers {"message", "authenticated", "prior"}
 //   {"node": url}                        looks up all DIDs at that Archon node from now on; only for didcomm-node
 
 import { generateKeyPairSync, randomUUID, sign } from 'node:crypto';
