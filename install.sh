@@ -573,24 +573,140 @@ remove_help() {
 		"$share/zsh/site-functions" "$share/zsh" "$share/fish/vendor_completions.d" "$share/fish" 2>/dev/null || true
 }
 
-torrc=/etc/tor/torrc
+# without_service prints a torrc without the marks of holdmail's block, without the lines that holdmail has written there,
+# and without all lines of the service in $onion_key. Those end at the next service, which an included file may have:
+# with the argument "stop", they also end at an %include. The owner's other lines stay. It lists what it removes in $work/removed.
+without_service() { # without_service TORRC go|stop
+	awk -v key="$onion_key" -v include="$2" -v marked="$marked" -v list="$work/removed" '
+		function flush() { if (held) print blank; held = 0 }
+		{ line = $0; sub(/\r$/, "") }
+		continued { if (!/^[ \t]*#/) continued = /^[^#]*\\$/; if (drop) print line >list; else print line; next }
+		/^[ \t]*# holdmail: begin/ { block = marked; gap = 1; next }
+		/^[ \t]*# holdmail: end/ { block = 0; gap = 1; next }
+		# One empty line stays between the neighbours. Those around a block at the end go with it.
+		/^[ \t]*$/ { if (gap && (held || !kept)) { both = 1; next } flush(); held = 1; blank = line; gap = 0; next }
+		{ name = tolower($1); sub(/^\+/, "", name); value = $2; gsub(/"|#.*/, "", value); sub(/\/+$/, "", value); continued = /^[^#]*\\$/ }
+		name == "hiddenservicedir" { ours = value == key }
+		name == "%include" && include == "stop" { ours = 0 }
+		{ drop = ours && name ~ /^hiddenservice/ && name !~ /(nonanonymousmode|singlehopmode|statistics)$/ }
+		block && (name value == "clientuseipv40" || name value == "clientuseipv61") { drop = 1 }
+		drop { print line >list; gap = 1; next }
+		{ flush(); print line; gap = both = 0; kept = 1 }
+		END { if (!both) flush() }' "$1"
+}
 
-# remove_onion_service undoes "holdmail tor --write".
-remove_onion_service() {
-	onion_key=/var/lib/tor/holdmail
+# ask_tor prints the configuration that Tor takes from a text, and fails if Tor rejects it. Without a User line, Tor runs as
+# the owner of its folders.
+ask_tor() { # ask_tor FILE
+	text=$1
+	set -- tor -f -
+	[ ! -s "$work/defaults" ] || set -- "$@" --defaults-torrc "$work/defaults"
+	if ! "$@" --verify-config --hush <"$text" >"$work/verdict" 2>&1; then
+		tor_user=$(sed -n 's/.*is not owned by this user (root, 0) but by \([^ ]*\) .*/\1/p' "$work/verdict" | head -n 1)
+		[ -n "$tor_user" ] && id "$tor_user" >/dev/null 2>&1 || return 1
+		set -- setpriv --reuid "$tor_user" --regid "$(id -g "$tor_user")" --clear-groups env HOME=/nonexistent "$@"
+		"$@" --verify-config --hush <"$text" >"$work/verdict" 2>&1 || return 1
+	fi
+	"$@" --dump-config short <"$text"
+}
+
+# services prints the lines of the onion services in Tor's configuration, without the service in a folder.
+services() { # services FILE FOLDER
+	awk -v key="$2" '
+		$1 == "HiddenServiceDir" { dir = $2; sub(/\/+$/, "", dir); skip = dir == key }
+		/^HiddenService/ && !skip && $1 !~ /(NonAnonymousMode|SingleHopMode|Statistics)$/' "$1"
+}
+
+# shorten_torrc writes $work/torrc. It fails if Tor accepts the old text, and rejects the new one or finds another service
+# changed in it.
+shorten_torrc() {
+	judged=yes
+	ask_tor "$torrc" >"$work/before" || judged=no
+	for includes in go stop; do
+		: >"$work/removed"
+		without_service "$torrc" $includes >"$work/torrc" || return 1
+		valid=yes
+		ask_tor "$work/torrc" >"$work/after" || valid=no
+		[ $judged = yes ] || return 0
+		[ $valid = no ] || [ "$(services "$work/before" "$onion_key")" != "$(services "$work/after" '')" ] || return 0
+	done
+	return 1
+}
+
+# replace_torrc keeps the owner and the mode of the file, and a link to it.
+replace_torrc() {
+	file=$(readlink -f "$torrc")
+	cp -p "$file" "$file.new"
+	cat "$work/torrc" >"$file.new"
+	sync
+	mv -f "$file.new" "$file"
+}
+
+# tell_tor makes a running Tor read its torrc. Tor exits if it rejects the file, or if it is reloaded in its sandbox.
+tell_tor() { # tell_tor UNIT
+	if [ "$valid" = no ]; then
+		! command -v tor >/dev/null || say "Tor is not reloaded, because it rejects other lines of $torrc: $(tor_verdict)"
+	elif ! systemctl is-active --quiet "$1" 2>/dev/null; then
+		return 0
+	elif grep -qsix 'Sandbox 1' "$work/after" "$work/defaults"; then
+		change systemctl restart "$1"
+	else
+		change systemctl reload "$1"
+	fi
+}
+
+tor_verdict() { sed -n '/running Tor as root/d; s/.*\[warn\] //p' "$work/verdict" | tr '\n' ' '; }
+
+# remove_onion_service undoes "holdmail tor --write" for one Tor, and removes the key.
+remove_onion_service() { # remove_onion_service TORRC UNIT DEFAULT-FOLDER
+	torrc=$1 onion_key=$3 marked=0 block=
 	begin='^[[:space:]]*# holdmail: begin'
 	end='^[[:space:]]*# holdmail: end'
-	grep -q "$begin" $torrc 2>/dev/null && grep -q "$end" $torrc || return 0
-	block=$(sed -n "/$begin/,/$end/p" $torrc)
-	onion_key=$(say "$block" | sed -n 's/^HiddenServiceDir //p')
-	socket=$(say "$block" | sed -n 's/^HiddenServicePort 80 unix://p')
-	change sed -i "/$begin/,/$end/d" $torrc
-	change rm -f $torrc.*T*Z.bak
+	if grep -qs "$begin" "$torrc" && sed -n "/$begin/,\$p" "$torrc" | grep -q "$end"; then
+		marked=1
+		block=$(sed -n "/$begin/,/$end/p" "$torrc" | tr -d '\r')
+		folder=$(say "$block" | awk 'tolower($1) == "hiddenservicedir" { gsub(/"|#.*/, "", $2); sub(/\/+$/, "", $2); if (NF == 2 || $3 ~ /^#/) print $2; exit }')
+		onion_key=${folder:-$3}
+	fi
+	if [ $marked = 1 ] || grep -qs -e "$begin" -e "$end" -e "^[^#]*$onion_key" "$torrc"; then
+		if ! shorten_torrc; then
+			say "kept: $torrc and the key in $onion_key, because without holdmail's lines Tor would stop or change another service. $(tor_verdict)"
+			say "remove the lines of that service yourself, also in included files, and run this command again"
+			unfinished=yes
+			return
+		fi
+		if ! cmp -s "$torrc" "$work/torrc"; then
+			change replace_torrc
+			say "the lines that go from $torrc:"
+			sed 's/^/    /' "$work/removed"
+			change rm -f "$torrc".*T*Z.bak
+			tell_tor "$2" || unfinished=yes
+		fi
+	fi
+	socket=$(say "$block" | sed -n 's/^HiddenServicePort 80 unix://p' | head -n 1)
 	profile=/etc/apparmor.d/local/system_tor
 	if [ -n "$socket" ] && grep -qxF "$socket rw," $profile 2>/dev/null; then
 		change sed -i "\\|^$socket rw,\$|d" $profile
 	fi
-	change systemctl reload 'tor@default' 2>/dev/null || change systemctl reload tor 2>/dev/null || true # Tor is not running
+	change rm -rf "$onion_key" "$onion_key".replaced-* "$3".replaced-*
+}
+
+# remove_onion_services goes through the machine's Tor and Debian's further instances.
+remove_onion_services() {
+	work=$(mktemp -d)
+	trap 'rm -rf "$work"' EXIT
+	defaults=/usr/share/tor/tor-service-defaults-torrc
+	[ ! -e $defaults ] || cp $defaults "$work/defaults"
+	unit=tor
+	[ ! -e /lib/systemd/system/tor@default.service ] || unit=tor@default
+	remove_onion_service /etc/tor/torrc $unit /var/lib/tor/holdmail
+	for instance in /etc/tor/instances/*/torrc; do
+		[ -e "$instance" ] || continue
+		[ -e $defaults-instances ] || return 0
+		name=$(basename "${instance%/torrc}")
+		sed "s/@@NAME@@/$name/g" $defaults-instances >"$work/defaults"
+		remove_onion_service "$instance" "tor@$name" "/var/lib/tor-instances/$name/holdmail"
+	done
 }
 
 # purge removes the data folder only if it is the default one. Another may have other files.
@@ -601,9 +717,9 @@ purge() {
 		say "kept: $data, because it may contain other files; remove the mail there yourself"
 	fi
 	if [ "$(id -u)" -eq 0 ]; then
-		remove_onion_service
+		remove_onion_services
 		drop_ins=$units/holdmail.service.d
-		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail /var/lib/private/holdmail.incomplete "$onion_key" /var/lib/tor/holdmail.replaced-* \
+		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail /var/lib/private/holdmail.incomplete \
 			"$drop_ins/data.conf" "$drop_ins/ports.conf" "$drop_ins/restored.conf" "$drop_ins/restore-is-unfinished.conf" "$drop_ins/takeover.conf" \
 			"$drop_ins/tor.conf" "$drop_ins"/*.conf.replaced* "$units/holdmail-backup.service.d/whole.conf" \
 			/var/lib/holdmail-backup.result /var/lib/systemd/timers/stamp-holdmail-backup.timer
@@ -667,7 +783,7 @@ check_package() {
 # a download of it is cut off.
 main() {
 	run=no pull=no remove=no purge=no dry=no prefix='' work='' stopped=no foreground=no
-	takeover=no undo=no other_relays=''
+	takeover=no undo=no other_relays='' unfinished=no
 	while [ $# -gt 0 ]; do
 		case $1 in
 		--run) run=yes ;;
@@ -694,6 +810,7 @@ main() {
 	share=${bin%/bin}/share
 	if [ $remove = yes ]; then
 		uninstall
+		[ $unfinished = no ] || die "holdmail is removed, but Tor needs your attention: see above"
 		exit 0
 	fi
 

@@ -55,7 +55,7 @@ func layers() [][]string {
 		{"appliance/api/payloads", "appliance/internal/notifications", "appliance/internal/permissions"},
 		{"appliance"},
 		{"cmd/holdmail/internal/verdicttest", "cmd/holdmail/internal/atlogin", "cmd/holdmail/internal/installed", "cmd/holdmail/internal/walletcmd/pack", "cmd/holdmail/internal/walletcmd/contacts", "cmd/holdmail/internal/walletcmd/inbox", "cmd/holdmail/internal/walletcmd/outbox"},
-		{"cmd/holdmail/internal/cli", "cmd/holdmail/internal/relaycli", "cmd/holdmail/internal/installed/installedtest", "cmd/holdmail/internal/recovery", "cmd/holdmail/internal/walletcmd/sent"},
+		{"cmd/holdmail/internal/cli", "cmd/holdmail/internal/relaycli", "cmd/holdmail/internal/installed/installedtest", "cmd/holdmail/internal/localtor", "cmd/holdmail/internal/recovery", "cmd/holdmail/internal/walletcmd/sent"},
 		{"cmd/holdmail/internal/walletcmd/transport", "cmd/holdmail/internal/walletcmd/letter", "cmd/holdmail/internal/walletcmd/wallettest"},
 		{"cmd/holdmail/internal/walletcmd/wallet"},
 		{"cmd/holdmail/internal/walletcmd/sendcmd", "cmd/holdmail/internal/walletcmd/policycmd"},

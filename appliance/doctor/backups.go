@@ -35,8 +35,9 @@ func (f *findings) backup(s status.Snapshot) {
 	}
 	f.lastBackup(s, slices.ContainsFunc(Dismissed(s.Dismissed).Apply((*f)[before:]), Finding.Wrong))
 	if s.UnsavedOnion != "" {
-		f.wrong(kinds.OnionUnsaved, "run sudo holdmail setup --backups FOLDER, or holdmail backup --whole with --recipient; --service-dir names the folder of the key",
-			"the key of the onion address %s is in no backup, so the address would be lost with the disk", s.UnsavedOnion)
+		f.wrong(kinds.OnionUnsaved, "run sudo holdmail setup --backups FOLDER, or holdmail backup --whole with --recipient; --service-dir names the folder of the key"+
+			"; if Tor runs in another container or machine, back the key up there, and run sudo holdmail doctor --dismiss",
+			"the key of the onion address %s is in no backup, so the address would be lost with the disk", s.UnsavedOnion).Optional = true
 	}
 }
 

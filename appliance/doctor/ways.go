@@ -55,13 +55,14 @@ func withoutTor(t *status.Tor, address string) string {
 	return "; " + outgoing.AllowDirect
 }
 
-// hiding says whether a relay with an onion address hides its IP address.
+// hiding says whether the calls of a relay with an onion address show its IP address. Whether Tor hides the onion service
+// depends on Tor's configuration, which the relay does not know.
 func (f *findings) hiding(t *status.Tor) {
 	const shows = "the relay does not hide its IP address, because %s"
 	switch {
 	case t == nil:
 	case t.HidesIP:
-		f.ok("the relay hides its IP address: it calls the Internet only through Tor")
+		f.passed(kinds.ShowsIP, "", "the relay calls the Internet only through Tor, which hides its IP address from the hosts that it calls")
 	case t.Remedy != "":
 		f.wrong(kinds.ShowsIP, t.Remedy, shows, t.ShowsIP)
 	case t.ShowsIP != "":

@@ -248,7 +248,8 @@ type Tor struct {
 	// ProxyProblem says why no SOCKS5 proxy answers there. It is empty if one does.
 	ProxyProblem string `json:"proxyProblem,omitempty"`
 
-	// A relay with an onion address either hides its IP address, or says why not.
+	// A relay with an onion address either calls the Internet only through Tor, or says why not. It does not know whether
+	// Tor hides the onion service itself.
 	HidesIP bool   `json:"hidesIp,omitempty"`
 	ShowsIP string `json:"showsIp,omitempty"`
 	Remedy  string `json:"remedy,omitempty"` // for ShowsIP; "" if the owner has chosen it

@@ -8,8 +8,6 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/appliance/torrc"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
@@ -59,8 +57,7 @@ func findWhole(ctx context.Context, s relaycli.ServiceSettings, socket string) (
 		return r, errors.New("the relay has no data folder: set HOLDMAIL_DATA")
 	}
 	r.SettingsFile = cmp.Or(r.SettingsFile, filepath.Join(r.Config.DataFolder, "holdmail.env"))
-	text, _ := durable.TextFile{Path: installed.Path(torcmd.SystemTorrc)}.Read() // the default folder is tried anyway
-	r.OnionFolders = append([]string{installed.OnionFolder()}, slices.DeleteFunc(torrc.ServiceDirs(text), func(f string) bool { return f == installed.OnionFolder() })...)
+	r.OnionFolders = append([]string{installed.OnionFolder()}, slices.DeleteFunc(torcmd.Folders(), func(f string) bool { return f == installed.OnionFolder() })...)
 	if !r.System {
 		r.OnionFolders = append(r.OnionFolders, r.ownOnionFolder())
 	}

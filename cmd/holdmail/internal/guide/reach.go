@@ -21,7 +21,7 @@ const listenEverywhere = "ARCHON_BIND_ADDRESS=0.0.0.0"
 func (d *dialogue) reach(ctx context.Context, s state) error {
 	d.heading("How do others reach the relay?")
 	d.say("  1  Tor: needs no domain and no open port; your friends need Tor too")
-	d.say("     Without a public URL, the relay then hides its IP address.")
+	d.say("     Without a public URL, the relay then calls the Internet only through Tor.")
 	d.say("  2  a domain of yours, with HTTPS: port 443 must lead to this machine")
 	d.say("  3  a proxy or tunnel that has HTTPS already: nginx, Caddy, Traefik, Cloudflare Tunnel, Tailscale Funnel")
 	d.say("  4  only this network")

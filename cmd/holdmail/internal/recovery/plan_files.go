@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -169,5 +170,10 @@ func (p *planner) onion() {
 		p.set(variable, name)
 	case p.present[variable] != "" && p.present[variable] == OnionName(installed.OnionFolder()):
 		p.set(variable, p.present[variable]) // the address that works
+	}
+	// A name that the backup's settings did not have comes with a proxy, or the relay would not hide.
+	const proxy = "ARCHON_DIDCOMM_TOR_PROXY"
+	if now := installed.FileVariables(p.Settings); now[variable] != "" && p.old[variable] == "" && now[proxy] == "" {
+		p.set(proxy, cmp.Or(p.present[proxy], "127.0.0.1:9050"))
 	}
 }

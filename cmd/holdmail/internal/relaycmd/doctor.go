@@ -118,7 +118,9 @@ func (d Doctor) running(ctx context.Context, socket string, s status.Snapshot) r
 	checkBackupTimer(ctx, s.BackupUnit)
 	risks, stuck := unlessStuck("the folder of the nightly backups", func() []durable.Risk { return backupRisks(s) })
 	s.Risks = append(s.Risks, risks...)
-	found := slices.Concat(settings, checkRunning(ctx, s), stuck)
+	checks, torStuck := withTor(ctx, socket, s.Tor, checkRunning(ctx, s))
+	stuck = append(stuck, torStuck...)
+	found := slices.Concat(settings, checks, stuck)
 	return relayReport{
 		found:     append(doctor.InFile(relay.File, found), atBoot(relay)...),
 		dismissed: s.Dismissed, socket: socket, old: s.Instance == "", partial: stuck != nil,

@@ -9,13 +9,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/appliance/torrc"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/torcmd"
 )
@@ -118,22 +115,23 @@ func (m *move) connectTor(ctx context.Context) error {
 	if c.OnionName == "" || c.Onion.Listen == m.from.loaded.Config.Onion.Listen || m.from.loaded.Config.Onion.Listen == "" {
 		return nil
 	}
-	if recovery.OnionName(installed.OnionFolder()) != c.OnionName {
-		return fmt.Errorf("%s does not reach the relay yet: point its HiddenServicePort to unix:%s, or move its key to %s and run sudo holdmail tor --write",
-			c.OnionName, c.Onion.Listen, installed.OnionFolder())
+	site := torcmd.Find(ctx, c, "")
+	if !site.HasKey() {
+		return fmt.Errorf("%s does not reach the relay yet: point its HiddenServicePort to unix:%s, or move its key to %s and run sudo holdmail tor --write, "+
+			"which also says how to get a lost key back", c.OnionName, c.Onion.Listen, site.Dir())
 	}
-	if err := serveOnion(ctx, c); err != nil {
+	if err := serveOnion(ctx, site); err != nil {
 		return fmt.Errorf("%s does not reach the relay yet; run sudo holdmail tor --write: %w", c.OnionName, err)
 	}
 	return nil
 }
 
-func serveOnion(ctx context.Context, c config.Config) error {
-	tor := torcmd.Setup{Torrc: installed.Path(torcmd.SystemTorrc), ServiceDir: installed.OnionFolder()}
-	dropIn, err := tor.Connect(ctx, torrc.Service{Dir: tor.ServiceDir, Target: c.Onion.Listen, Circuits: c.Onion.Circuits})
+func serveOnion(ctx context.Context, site *torcmd.Site) error {
+	dropIn, err := site.Connect(ctx)
 	if err != nil {
 		return err
 	}
+	site.WarnOfProxy()
 	_, err = installed.SystemRelay(relaycli.Stores).Apply(ctx, installed.Change{DropIns: map[installed.DropIn]string{installed.TorDropIn: dropIn}})
 	return err
 }

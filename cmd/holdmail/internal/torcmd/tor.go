@@ -1,25 +1,23 @@
 package torcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/torhost"
-	"github.com/holdmail/holdmail/appliance/torrc"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/localtor"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 )
 
-const (
-	// SystemTorrc is the configuration file of the Tor that the machine runs as a service.
-	SystemTorrc   = "/etc/tor/torrc"
-	systemDefault = "/usr/share/tor/tor-service-defaults-torrc" // from Debian's package
-)
+// SystemTorrc is the configuration file of the Tor that the machine runs as a service.
+const SystemTorrc = localtor.SystemTorrc
 
 // Setup makes the relay reachable through Tor.
 type Setup struct {
@@ -27,16 +25,19 @@ type Setup struct {
 	Test       bool   `help:"Test the address with a selftest through Tor."`
 	QR         bool   `name:"qr" help:"Print the address as a QR code, even if the output is not a terminal."`
 	Torrc      string `default:"${torrc}" placeholder:"FILE" help:"Configuration file of Tor; the default is ${default}."`
-	ServiceDir string `default:"/var/lib/tor/holdmail" placeholder:"FOLDER" help:"Folder for the key of the address; the default is ${default}."`
+	ServiceDir string `placeholder:"FOLDER" help:"Folder for the key of the address; the default is the one in use, or /var/lib/tor/holdmail."`
 	relaycli.ServiceSettings
-	Socks string         `default:"127.0.0.1:9050" placeholder:"HOST:PORT" help:"SOCKS port of Tor; the default is ${default}."`
+	Socks string         `placeholder:"HOST:PORT" help:"SOCKS port of Tor, which --write stores; the default is the stored one, the one that Tor names, or 127.0.0.1:9050."`
 	Wait  config.Seconds `default:"180" placeholder:"SECONDS" help:"How long to wait for Tor to create the address, and again to publish it; the default is ${default}."`
 }
 
-// Validate rejects a --wait outside 1 to 3600 seconds.
+// Validate rejects a --wait outside 1 to 3600 seconds, and a --socks that the relay would reject.
 func (s Setup) Validate() error {
 	if s.Wait < 1 || s.Wait > 3600 {
 		return errors.New("--wait: want seconds from 1 to 3600")
+	}
+	if err := config.CheckEntered(proxySetting, s.Socks); s.Socks != "" && err != nil {
+		return fmt.Errorf("--socks: %w", err)
 	}
 	return nil
 }
@@ -52,20 +53,37 @@ func (s Setup) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	service := torrc.Service{Dir: s.ServiceDir, Target: c.Onion.Listen, Circuits: c.Onion.Circuits, IPv6Only: torhost.IPv6Only()}
-	fmt.Printf("%s needs these lines:\n\n%s\n", s.Torrc, service.Lines())
+	site := s.site(ctx, c)
+	fmt.Printf("%s needs these lines:\n\n%s\n", site.tor.Torrc, site.wanted().Lines())
 	if (s.Write || s.Test) && torhost.Offline() {
 		fmt.Println("this machine has no network: connect it now, because Tor needs one to publish the address")
 	}
 	if s.Write {
-		err = s.write(ctx, c, service)
+		err = s.write(ctx, site)
 	} else {
-		err = s.show(c)
+		err = s.show(site)
 	}
 	if err != nil || !s.Write && !s.Test {
 		return err
 	}
-	return s.selftest(ctx)
+	return s.selftest(ctx, site)
+}
+
+// site finds the Tor and the folder that the flags mean.
+func (s Setup) site(ctx context.Context, c config.Config) *Site {
+	tors := []localtor.Tor{{Torrc: s.Torrc}}
+	if s.Torrc == SystemTorrc {
+		tors = append(tors, localtor.All()[1:]...)
+	}
+	return findAmong(ctx, tors, c, s.ServiceDir)
+}
+
+// socks returns the SOCKS port that the command tests, and that --write stores.
+func (s Setup) socks(site *Site) string {
+	if _, _, err := net.SplitHostPort(s.Socks); s.Socks != "" && err != nil {
+		return net.JoinHostPort(s.Socks, "9050") // the setting has the same default
+	}
+	return cmp.Or(s.Socks, site.socks())
 }
 
 // config returns the settings of the relay service. Its settings file overrides
@@ -81,16 +99,27 @@ func (s Setup) config() (config.Config, error) {
 	return loaded.Config, cli.AsRoot(err)
 }
 
-// show prints the address, if Tor has created it.
-func (s Setup) show(c config.Config) error {
-	name, err := s.name()
-	if errors.Is(err, torhost.ErrNoName) {
+// show prints the address that was given out, or else the one that Tor has created.
+func (s Setup) show(site *Site) error {
+	name, err := site.name()
+	switch {
+	case site.relay.OnionName != "" && (err == nil || errors.Is(err, torhost.ErrNoName)):
+		name = site.relay.OnionName
+	case errors.Is(err, torhost.ErrNoName):
 		return fmt.Errorf("%w; to set everything up, run: sudo holdmail tor --write", err)
-	}
-	if err != nil {
+	case err != nil:
 		return err
 	}
-	return s.printAddress(name, c)
+	if err := s.printAddress(name, site.relay); err != nil {
+		return err
+	}
+	if site.isKnown() {
+		warn(site.singleHop())
+	}
+	if s.Test {
+		return nil // the test goes on in spite of a lost key
+	}
+	return asError(site.lostKey())
 }
 
 // printAddress prints the address as text and, on a terminal, as a QR code.
@@ -106,23 +135,4 @@ func (s Setup) printAddress(name string, c config.Config) error {
 	}
 	_, err = fmt.Println(code)
 	return err
-}
-
-// name returns the onion name of the service.
-func (s Setup) name() (string, error) { return torhost.ServiceName(s.ServiceDir, s.owner()) }
-
-// owner returns the user that Tor runs as, according to its configuration. It returns
-// the zero User if the configuration cannot be read or does not set a user.
-func (s Setup) owner() torhost.User {
-	files := []string{s.Torrc}
-	if s.Torrc == SystemTorrc {
-		files = append(files, systemDefault)
-	}
-	for _, file := range files {
-		text, _ := durable.TextFile{Path: file}.Read()
-		if owner, err := torhost.Lookup(torrc.User(text)); err == nil {
-			return owner
-		}
-	}
-	return torhost.User{}
 }

@@ -31,17 +31,18 @@ func (s Setup) relay(ctx context.Context) installed.Relay {
 	return relay
 }
 
-// changeRelay gives the relay its onion name and the drop-in for its socket at target. It also sets this Tor as the
-// relay's proxy, unless another one is set. It does not restart a relay that already runs with these changes.
-func (s Setup) changeRelay(ctx context.Context, relay installed.Relay, name, target, dropIn string) error {
-	change, differs, err := s.planChange(relay, name, dropIn)
+// changeRelay gives the relay its onion name, its proxy and the drop-in for its socket. It does not restart a relay that
+// already runs with these changes.
+func (s Setup) changeRelay(ctx context.Context, relay installed.Relay, site *Site, name, dropIn string) error {
+	target := site.relay.Onion.Listen
+	change, differs, err := s.planChange(relay, name, s.socks(site), dropIn)
 	if err != nil {
 		return err
 	}
 	files := slices.Sorted(maps.Keys(differs))
 	changed := slices.ContainsFunc(files, func(file string) bool { return differs[file] })
 	// An earlier run may have been interrupted before the restart.
-	outdated := s.managed() && relay.HasService() && (torhost.CheckTarget(target, s.owner()) != nil || !torhost.OpenedSince(target, files...))
+	outdated := site.managed() && relay.HasService() && (torhost.CheckTarget(target, site.owner()) != nil || !torhost.OpenedSince(target, files...))
 	if changed || outdated {
 		change.Made = func(before, after config.Config) { cli.WarnEach(relaycli.HidingWarnings(before, after)) }
 		if _, err := relay.Apply(ctx, change); err != nil {
@@ -58,14 +59,14 @@ func (s Setup) changeRelay(ctx context.Context, relay installed.Relay, name, tar
 }
 
 // planChange returns the change, and for each of its files whether that file would differ afterwards.
-func (s Setup) planChange(relay installed.Relay, name, dropIn string) (c installed.Change, differs map[string]bool, err error) {
+func (s Setup) planChange(relay installed.Relay, name, socks, dropIn string) (c installed.Change, differs map[string]bool, err error) {
 	text, err := durable.TextFile{Path: relay.File}.Read()
 	if err != nil {
 		return c, nil, err
 	}
 	c.Set = map[string]string{nameSetting: name}
-	if !installed.FileVariables(text).Has(proxySetting) {
-		c.Set[proxySetting] = s.Socks
+	if s.Socks != "" || installed.FileVariables(text)[proxySetting] == "" {
+		c.Set[proxySetting] = socks
 	}
 	edited, err := relay.Edit(c.Set)
 	if err != nil {

@@ -4,105 +4,208 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/appliance/torrc"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/localtor"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 )
 
-// write sets up Tor and the relay, and prints what it changes. It leaves files alone
-// that are already right.
-func (s Setup) write(ctx context.Context, c config.Config, service torrc.Service) error {
-	if _, err := exec.LookPath("tor"); err != nil {
+// write sets up Tor and the relay, and prints what it changes. It leaves files alone that are already right. It never
+// replaces the name that the relay has.
+func (s Setup) write(ctx context.Context, site *Site) error {
+	if !localtor.IsInstalled() {
 		return errors.New("there is no Tor on this machine: install it (sudo apt install tor)")
 	}
 	relay := s.relay(ctx)
 	if err := relay.MayChange(); err != nil {
 		return err
 	}
-	dropIn, err := s.Connect(ctx, service)
-	if err != nil {
-		return cli.AsRoot(err)
-	}
-	name, err := s.awaitName(ctx)
-	if err != nil {
+	if err := site.checkKey(); err != nil {
 		return err
 	}
-	cli.WarnIfInMemory(s.ServiceDir, "the key of the onion address")
-	if old := c.OnionName; old != "" && old != name {
-		fmt.Printf("THE ADDRESS CHANGES: the key of %s is not in %s. holdmail restore can recover the key from a whole backup.\n", old, s.ServiceDir)
-	}
-	if err := s.changeRelay(ctx, relay, name, service.Target, dropIn); err != nil {
+	old := site.text()
+	dropIn, err := site.Connect(ctx)
+	if err != nil {
 		return cli.AsRoot(err)
 	}
-	return s.printAddress(name, c)
-}
-
-// Connect makes Tor serve the service. It returns the drop-in that the relay's service needs for that, or "".
-func (s Setup) Connect(ctx context.Context, service torrc.Service) (dropIn string, err error) {
-	if err := s.adoptKey(); err != nil {
-		return "", err
-	}
-	changed, err := s.writeTorrc(ctx, service)
+	name, err := s.awaitName(ctx, site)
 	if err != nil {
-		return "", err
-	}
-	dropIn, err = s.socketDropIn(service.Target)
-	if err != nil {
-		return "", err
-	}
-	if dropIn != "" {
-		if err := s.allowInAppArmor(ctx, service.Target); err != nil {
-			return "", err
+		if state := site.state(ctx); state != "" && state != "active" {
+			err = errors.Join(err, site.revive(ctx, old))
 		}
+		return err
 	}
-	return dropIn, s.ReloadTor(ctx, changed)
+	cli.WarnIfInMemory(site.dir, "the key of the onion address")
+	if site.relay.OnionName != "" && site.relay.OnionName != name {
+		return asError(site.keyIsGone())
+	}
+	if err := s.changeRelay(ctx, relay, site, name, dropIn); err != nil {
+		return cli.AsRoot(err)
+	}
+	return s.printAddress(name, site.relay)
 }
 
-// writeTorrc adds the service to the torrc, if Tor accepts the result.
-func (s Setup) writeTorrc(ctx context.Context, service torrc.Service) (changed bool, err error) {
-	f := durable.TextFile{
-		Path:   s.Torrc,
-		Backup: s.Torrc + time.Now().UTC().Format(".20060102T150405Z.bak"),
-		Check:  func(candidate string) error { return s.verify(ctx, candidate) },
+// checkKey returns an error if Tor would stop serving the relay's name, or could not use the folder's key. Tor may
+// create a key in an empty folder, because the owner needs a new name to give the old one up.
+func (s *Site) checkKey() error {
+	name, given := nameIn(s.dir), s.relay.OnionName
+	if dir := s.folderOfName(); dir != "" && name != given {
+		giveUp := "move that folder away first"
+		if name != "" {
+			giveUp = "run sudo holdmail config set " + nameSetting + "=" + name + " first"
+		}
+		return fmt.Errorf("the key of the relay's address %s is in %s, not in %s: leave out --service-dir; or, to give up that address, %s", given, dir, s.dir, giveUp)
 	}
-	text, err := f.Read()
-	if err != nil {
-		return false, err
-	}
-	merged, err := torrc.Merge(text, service)
-	if err != nil {
-		return false, fmt.Errorf("%s: %w", s.Torrc, err)
-	}
-	return cli.Replace(f, text, merged)
-}
-
-// verify returns an error if Tor rejects a torrc.
-func (s Setup) verify(ctx context.Context, candidate string) error {
-	args := []string{"--verify-config", "-f", candidate}
-	if s.Torrc == SystemTorrc && paths.Exists(systemDefault) {
-		args = append(args, "--defaults-torrc", systemDefault)
-	}
-	if out, err := exec.CommandContext(ctx, "tor", args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s is unchanged, because Tor rejects the new version: %w\n%s", s.Torrc, err, out)
+	// Tor passes a public key without its secret one as valid, and exits when it loads them.
+	broken := paths.Exists(filepath.Join(s.dir, publicKey)) && !s.hasSecret()
+	switch {
+	case given != "" && (broken || name != "" && name != given):
+		return asError(s.keyIsGone())
+	case broken:
+		return fmt.Errorf("%s lacks the file %s: put it back, or move the folder away", s.dir, secretKey)
 	}
 	return nil
 }
 
+func (s *Site) hasSecret() bool { return paths.Exists(filepath.Join(s.dir, secretKey)) }
+
+// Connect makes Tor serve the relay, and warns of what Tor does otherwise than the relay's settings expect. It returns
+// the drop-in that the relay's service needs, or "". Tor gets no configuration that it rejects.
+func (s *Site) Connect(ctx context.Context) (dropIn string, err error) {
+	if err := s.adoptKey(); err != nil {
+		return "", err
+	}
+	s.ask(ctx) // Tor rejects a folder of another user
+	old := s.text()
+	changed, err := s.writeTorrc(ctx)
+	if err != nil {
+		_, errFolder := s.name()
+		if errors.Is(errFolder, torhost.ErrNoName) {
+			errFolder = nil
+		}
+		return "", errors.Join(err, errFolder)
+	}
+	warn(s.singleHop())
+	dropIn, err = s.socketDropIn()
+	if err != nil {
+		return "", err
+	}
+	if dropIn != "" {
+		if err := allowInAppArmor(ctx, s.relay.Onion.Listen); err != nil {
+			return "", err
+		}
+	}
+	if err := s.reload(ctx, changed); err != nil {
+		return "", errors.Join(s.stopped(), err, s.revive(ctx, old))
+	}
+	return dropIn, asError(s.misled())
+}
+
+// WarnOfProxy warns if the relay's proxy is not a port of this Tor.
+func (s *Site) WarnOfProxy() { warn(s.otherProxy()) }
+
+func warn(all []doctor.Finding) {
+	for _, f := range all {
+		if advice := f.Do + f.Hint; advice != "" {
+			f.Text += ": " + advice
+		}
+		cli.Warn("%s", f.Text)
+	}
+}
+
+// writeTorrc puts the service into the torrc, if Tor accepts the result. It leaves a service alone that the owner's own
+// lines configure.
+func (s *Site) writeTorrc(ctx context.Context) (changed bool, err error) {
+	f := s.file()
+	text, err := f.Read()
+	if err != nil {
+		return false, err
+	}
+	edit, err := localtor.WithBlock(text, s.wanted())
+	_, served := s.service()
+	switch {
+	case errors.Is(err, torrc.ErrMarks):
+		return false, fmt.Errorf("%s: %w", f.Path, err)
+	case served && (s.blockDir == "" || !sameFolder(s.blockDir, s.dir)):
+		cli.PrintWritten(f.Path, false)
+		return false, asError(s.misled())
+	case errors.Is(err, torrc.ErrTaken) && s.HasKey(), err == nil && edit.Text == text:
+		cli.PrintWritten(f.Path, false)
+		return false, asError(s.rejected())
+	case err != nil:
+		return false, fmt.Errorf("%s: %w", f.Path, err)
+	}
+	inForce, unknown := s.tor.Try(ctx, edit.Text)
+	if _, rejected := errors.AsType[*localtor.Rejection](unknown); rejected {
+		return false, fmt.Errorf("%s is unchanged, because Tor rejects the new version: %w", f.Path, unknown)
+	}
+	if err := context.Cause(ctx); err != nil {
+		return false, err
+	}
+	if err := checkParent(s.dir); err != nil {
+		return false, fmt.Errorf("%s is unchanged, because Tor would stop: %w", f.Path, err)
+	}
+	if _, err := cli.Replace(f, text, edit.Text); err != nil {
+		return false, err
+	}
+	s.inForce, s.unknown, s.blockDir = inForce, unknown, s.dir
+	printLines("removed from holdmail's block:", edit.Removed)
+	printLines("moved out of holdmail's block, and still in force:", edit.Moved)
+	return true, nil
+}
+
+// file returns the torrc, whose old text each change keeps.
+func (s *Site) file() durable.TextFile {
+	return durable.TextFile{Path: s.tor.Torrc, Backup: s.tor.Torrc + time.Now().UTC().Format(".20060102T150405Z.bak")}
+}
+
+// checkParent returns an error for a folder that Tor passes as valid, but cannot create.
+func checkParent(dir string) error {
+	parent := filepath.Dir(filepath.Clean(dir))
+	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("it cannot create %s: create %s for Tor's user, or choose another --service-dir", dir, parent)
+	}
+	return nil
+}
+
+func printLines(title string, lines []string) {
+	if len(lines) > 0 {
+		fmt.Println(title)
+	}
+	for _, line := range lines {
+		fmt.Println("   ", terminal.Line(line))
+	}
+}
+
+// keyPatience is how long Tor gets to replace a name that has no key.
+const keyPatience = 2 * time.Second
+
 // awaitName waits until Tor has created the service, and returns its onion name.
-func (s Setup) awaitName(ctx context.Context) (name string, err error) {
+func (s Setup) awaitName(ctx context.Context, site *Site) (name string, err error) {
 	fmt.Println("waiting for Tor to create the address ...")
-	timeout := s.poll(ctx, func(context.Context) bool {
-		name, err = s.name()
-		return !errors.Is(err, torhost.ErrNoName)
+	start, failed := time.Now(), false
+	timeout := s.poll(ctx, site, func(ctx context.Context) bool {
+		name, err = site.name()
+		if errors.Is(err, torhost.ErrNoName) {
+			failed = site.state(ctx) == "failed"
+			return failed
+		}
+		return err != nil || site.hasSecret() || time.Since(start) >= keyPatience
 	})
-	if timeout != nil {
-		return "", s.explainTimeout(ctx, errors.Join(err, torhost.CheckSocks(s.Socks)))
+	switch {
+	case failed:
+		return "", site.stopped()
+	case timeout != nil && (err != nil || ctx.Err() != nil):
+		return "", s.explainTimeout(ctx, site, errors.Join(err, torhost.CheckSocks(s.socks(site))))
 	}
 	return name, err
 }

@@ -531,5 +531,5 @@ complete -c holdmail -n '__holdmail_has tor' -l qr -d 'Print the address as a QR
 complete -c holdmail -n '__holdmail_has tor' -l torrc -r -F -d 'Configuration file of Tor'
 complete -c holdmail -n '__holdmail_has tor' -l service-dir -r -F -d 'Folder for the key of the address'
 complete -c holdmail -n '__holdmail_has tor' -l env-file -r -F -d 'Settings file of the service'
-complete -c holdmail -n '__holdmail_has tor' -l socks -x -d 'SOCKS port of Tor'
+complete -c holdmail -n '__holdmail_has tor' -l socks -x -d 'SOCKS port of Tor, which --write stores'
 complete -c holdmail -n '__holdmail_has tor' -l wait -x -d 'How long to wait for Tor to create the address, and again to publish it'

@@ -1,0 +1,156 @@
+package localtor
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/torrc"
+)
+
+// The marks of the block start like this in every release. install.sh knows them too.
+const (
+	beginMark = "# holdmail: begin"
+	endMark   = "# holdmail: end"
+)
+
+// Edit is a torrc with the relay's block.
+type Edit struct {
+	Text    string
+	Removed []string // the lines of the old block that the new one replaces
+	Moved   []string // the owner's lines in the old block, which now stand beside the new one
+}
+
+// WithBlock returns a torrc in which the block has the lines for s. An empty line parts the block and the other lines of
+// its service from their neighbours. A second call changes nothing. The errors are those of torrc.Merge.
+func WithBlock(text string, s torrc.Service) (Edit, error) {
+	if _, err := torrc.Merge(text, s); err != nil {
+		return Edit{}, err
+	}
+	block, err := torrc.Merge("", s)
+	if err != nil {
+		return Edit{}, err
+	}
+	before, old, after, found := split(text)
+	if !found {
+		if text != "" { // install.sh removes both empty lines with the block
+			text = strings.Join(before, "") + "\n"
+		}
+		return Edit{Text: text + block + "\n"}, nil
+	}
+	above, own, below := sortOut(old)
+	e := Edit{Moved: trimmed(slices.Concat(above, below))}
+	e.Removed = slices.DeleteFunc(trimmed(own), func(line string) bool { return strings.Contains(block, "\n"+line+"\n") })
+	before = slices.Concat(before, above)
+	if len(before) > 0 && !isEmpty(before[len(before)-1]) {
+		before = append(before, "\n")
+	}
+	e.Text = strings.Join(slices.Concat(before, []string{block}, parted(slices.Concat(below, after))), "")
+	return e, nil
+}
+
+// BlockDir returns the folder of the service in the block of a torrc, or "" if there is none.
+func BlockDir(text string) string {
+	_, block, _, _ := split(text)
+	if dirs := torrc.ServiceDirs(strings.Join(block, "")); len(dirs) > 0 {
+		return dirs[0]
+	}
+	return ""
+}
+
+// split returns the entries before, in and after the block. Without a block, before has all of them.
+func split(text string) (before, block, after []string, found bool) {
+	all := entries(text)
+	isMark := func(mark string) func(string) bool {
+		return func(entry string) bool { return strings.HasPrefix(strings.TrimSpace(entry), mark) }
+	}
+	from, to := slices.IndexFunc(all, isMark(beginMark)), slices.IndexFunc(all, isMark(endMark))
+	if from < 0 || to < from {
+		return all, nil, nil, false
+	}
+	return all[:from], all[from+1 : to], all[to+1:], true
+}
+
+// entries returns the lines of a torrc, each with a line feed. An option that a backslash continues is one entry.
+func entries(text string) (all []string) {
+	continued := false
+	for line := range strings.Lines(text) {
+		line = strings.TrimSuffix(line, "\n") + "\n"
+		if continued {
+			all[len(all)-1] += line
+		} else {
+			all = append(all, line)
+		}
+		if !isComment(line) {
+			continued = !strings.Contains(line, "#") && strings.HasSuffix(strings.TrimRight(line, "\r\n"), `\`)
+		}
+	}
+	return all
+}
+
+// sortOut tells the entries that holdmail writes from the owner's. The owner's stand above or below the relay's folder,
+// which decides to which service they belong.
+func sortOut(block []string) (above, own, below []string) {
+	services, hasPort := 0, false
+	for _, entry := range block {
+		name, value := option(entry)
+		if name == "hiddenservicedir" {
+			services++
+		}
+		isPort := services == 1 && !hasPort && name == "hiddenserviceport" && value == "80"
+		hasPort = hasPort || isPort
+		switch {
+		case isPort, services == 1 && (name == "hiddenservicedir" || name == "hiddenserviceexportcircuitid"),
+			name == "clientuseipv4" && value == "0", name == "clientuseipv6" && value == "1":
+			own = append(own, entry)
+		case services == 0:
+			above = append(above, entry)
+		default:
+			below = append(below, entry)
+		}
+	}
+	return above, own, below
+}
+
+// parted returns the entries below the block, with an empty line after those that belong to its service.
+func parted(after []string) []string {
+	end := 0
+	for i, entry := range after {
+		if isOfService(entry) {
+			end = i + 1
+		} else if !isComment(entry) {
+			break
+		}
+	}
+	if end == len(after) || isEmpty(after[end]) {
+		return after
+	}
+	return slices.Insert(after, end, "\n")
+}
+
+// isOfService reports whether an entry applies to the service whose HiddenServiceDir stands above it.
+func isOfService(entry string) bool {
+	name, _ := option(entry)
+	rest, ok := strings.CutPrefix(name, "hiddenservice")
+	return ok && !slices.Contains([]string{"dir", "nonanonymousmode", "singlehopmode", "statistics"}, rest)
+}
+
+// option returns the name of an entry in lower case, and the first word of its value.
+func option(entry string) (name, value string) {
+	entry, _, _ = strings.Cut(entry, "#")
+	words := append(strings.Fields(entry), "", "")
+	return strings.ToLower(strings.TrimPrefix(words[0], "+")), words[1]
+}
+
+func isEmpty(entry string) bool { return strings.TrimSpace(entry) == "" }
+
+func isComment(entry string) bool { return strings.HasPrefix(strings.TrimSpace(entry), "#") }
+
+// trimmed returns the lines that are not empty, without the white space around them.
+func trimmed(entries []string) (lines []string) {
+	for line := range strings.Lines(strings.Join(entries, "")) {
+		if !isEmpty(line) {
+			lines = append(lines, strings.TrimSpace(line))
+		}
+	}
+	return lines
+}
