@@ -88,7 +88,7 @@ func (a contactAdd) report(before contacts.Book, c contacts.Contact) {
 	if !known || old.DID.Canonical() == c.DID.Canonical() {
 		return
 	}
-	cli.Warn("%s has the new DID; %s", old.Name, a.waitingFor(old.DID))
+	cli.Tell("%s has the new DID; %s", old.Name, a.waitingFor(old.DID))
 	for _, other := range before.List {
 		if other.DID.Canonical() == old.DID.Canonical() && other.Name != old.Name {
 			cli.Warn("the contact %s still has the former DID", other.Name)

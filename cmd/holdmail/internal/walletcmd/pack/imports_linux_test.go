@@ -41,6 +41,7 @@ func TestPackDoesNoIO(t *testing.T) {
 	for _, p := range goList(t, `{{join .Imports " "}}`, ".")[0] {
 		first, _, _ := strings.Cut(p, "/")
 		switch {
+		case p == "io": // It has only the interfaces by which a caller hands over an envelope.
 		case slices.Contains([]string{"os", "net", "io", "log", "syscall"}, first),
 			strings.HasPrefix(p, module) && p != module+"appliance/did",
 			strings.Contains(p, "go-jose") && !strings.HasSuffix(p, "/cipher"):

@@ -1,7 +1,7 @@
 // Package pack encrypts and opens DIDComm v2 messages (DIDComm Messaging v2.1).
 //
-// It does no I/O: the caller supplies the secrets and looks up the documents of DIDs. Only the commands of
-// a mailbox's owner use it. The relay has no keys, and must not import it.
+// It opens no file and no connection: the caller supplies the secrets and looks up the documents of DIDs. Only the
+// commands of a mailbox's owner use it. The relay has no keys, and must not import it.
 package pack
 
 import (
