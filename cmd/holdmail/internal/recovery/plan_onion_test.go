@@ -3,18 +3,30 @@ package recovery
 import (
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/whole"
 )
 
+const givenOut = "pg6mmjiyjmcrsslvykfwnntlaru7p5svn6y2ymmju6nubxndf4pscryd.onion"
+
 func TestARestoreAddsNoOnionNameWithoutAProxy(t *testing.T) {
-	const name = "pg6mmjiyjmcrsslvykfwnntlaru7p5svn6y2ymmju6nubxndf4pscryd.onion"
 	for settings, want := range map[string]string{
 		"":                                       "127.0.0.1:9050",
 		"ARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:1\n": "127.0.0.1:1",
 	} {
-		p := plan(t, whole.Manifest{}, map[string]string{settingsEntry: settings, onionEntries + onionName: name, onionEntries + onionKey: "key"})
-		if p.Config.OnionName != name || p.Config.TorProxy != want {
+		p := plan(t, whole.Manifest{}, map[string]string{settingsEntry: settings, onionEntries + onionName: givenOut, onionEntries + onionKey: "key"})
+		if p.Config.OnionName != givenOut || p.Config.TorProxy != want {
 			t.Errorf("%q becomes %q, want the name and the proxy %s", settings, p.Settings, want)
 		}
+	}
+}
+
+func TestABackupWithoutAnOnionAddressLeavesThePresentOne(t *testing.T) {
+	r := Relay{System: true, SettingsFile: installed.SystemFile(), Config: config.Config{DataFolder: installed.StateFolder()}}
+	r.Settings = "HOLDMAIL_ONION_NAME=" + givenOut + "\nARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:1\n"
+	p, err := r.Plan(Content{Files: whole.Files{settingsEntry: nil}})
+	if err != nil || p.Config.OnionName != givenOut || p.Config.TorProxy != "127.0.0.1:1" {
+		t.Errorf("the settings become %q, %v; want %q", p.Settings, err, r.Settings)
 	}
 }
