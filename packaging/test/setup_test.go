@@ -62,5 +62,5 @@ func TestTheHomeComputerPullsWithoutALogin(t *testing.T) {
 	b.run(t, `test "$(stat -c %U "/proc/$(systemctl show --value -p MainPID holdmail-pull)")" = ann`)
 
 	// For root, doctor reads the settings of that service too.
-	b.fails(t, program+" doctor home", "correct HOLDMAIL_PULL_TO in /home/ann/.config/holdmail/pull.env")
+	b.fails(t, program+" doctor home", "set HOLDMAIL_PULL_TO in /home/ann/.config/holdmail/pull.env")
 }
