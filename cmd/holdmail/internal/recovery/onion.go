@@ -55,7 +55,10 @@ func isOtherKey(file []byte, name string) bool {
 	if len(key) != keyBytes {
 		return true
 	}
-	scalar, _ := edwards25519.NewScalar().SetBytesWithClamping(key[:keyBytes/2]) // the length is right
+	// Tor takes the scalar as it is, and other programs write some that are not clamped.
+	var wide [64]byte
+	copy(wide[:], key[:keyBytes/2])
+	scalar, _ := edwards25519.NewScalar().SetUniformBytes(wide[:]) // the length is right
 	public := new(edwards25519.Point).ScalarBaseMult(scalar).Bytes()
 	named, _ := base32.StdEncoding.DecodeString(strings.ToUpper(name[:len(name)-len(".onion")])) // the name is valid
 	return !bytes.HasPrefix(named, public)

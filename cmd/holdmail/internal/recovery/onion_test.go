@@ -1,10 +1,12 @@
 package recovery
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/sha3"
 	"crypto/sha512"
 	"encoding/base32"
+	"encoding/hex"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,12 +31,17 @@ func newService(seed byte) (name string, key []byte) {
 func TestABackupClaimsAnAddressOnlyWithItsKey(t *testing.T) {
 	name, key := newService(1)
 	otherName, otherKey := newService(2)
+	// Tor has derived this name from this key. Its scalar is not clamped, as after a search for a name with a chosen beginning.
+	const chosenName = "7tlsqryuzkt2bkg4jbebczw2qla6rc2bxpqylmegyiq4ysmp2bmmg5yd.onion"
+	chosenKey, _ := hex.AppendDecode([]byte(keyHeader), []byte("efa44f200e7ba87fc748205320bbf1b7164ef74e815bab7448d1e56eed9a910b"+
+		"173678cf4cfd9f2fddc6ca67edb37ac75d5e396630fc77e3b5ef53dd0ce595ef"))
 	for what, tt := range map[string]struct {
 		hostname string
 		key      []byte
 		want     string
 	}{
 		"its key":                       {name, key, name},
+		"a key that is not clamped":     {chosenName, chosenKey, chosenName},
 		"no key":                        {name, nil, ""},
 		"a key that is cut off":         {name, key[:70], ""},
 		"another key beside its name":   {name, otherKey, ""},
@@ -46,7 +53,7 @@ func TestABackupClaimsAnAddressOnlyWithItsKey(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		c, err := Relay{Config: config.Config{OnionName: name, DataFolder: t.TempDir()}, OnionFolders: []string{folder}}.Gather(true)
+		c, err := Relay{Config: config.Config{OnionName: cmp.Or(tt.want, name), DataFolder: t.TempDir()}, OnionFolders: []string{folder}}.Gather(true)
 		if m := c.Manifest; err != nil || m.Onion != tt.want || (len(m.Missing) == 0) != (tt.want != "") {
 			t.Errorf("%s: the backup claims %q and lacks %v (%v), want %q", what, m.Onion, m.Missing, err, tt.want)
 		}
