@@ -69,7 +69,7 @@ type wholeBackup struct {
 	keys     []whole.PublicKey
 	database io.ReadSeeker  // nil if there is none
 	store    storage.Origin // of the database; zero if there is none
-	lacks    error          // why a file that the relay needs is missing
+	lacks    error          // why a file that the relay needs is missing, other than the onion key
 	// lostOnion is the relay's onion name if earlier backups have its key, and this one lacks it.
 	lostOnion string
 }
@@ -118,8 +118,8 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 	if w.lostOnion != "" && b.Keep > 0 {
 		w.lacks = errors.Join(w.lacks, b.rotateWithoutKey(w, relay.Config.DataFolder, series, first))
 	}
-	if w.lacks != nil {
-		return fmt.Errorf("the backup is saved, but it is incomplete: %w", w.lacks)
+	if err := errors.Join(w.NoOnionKey, w.lacks); err != nil {
+		return fmt.Errorf("the backup is saved, but it is incomplete: %w", err)
 	}
 	if err := appliance.RecordWholeBackup(relay.Config, status.Backup{Time: w.Manifest.Time, Bytes: size}, w.Manifest.Onion); err != nil {
 		return fmt.Errorf("the backup is complete, but holdmail status will not show it: %w", err)

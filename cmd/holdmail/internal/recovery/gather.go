@@ -18,6 +18,8 @@ import (
 type Content struct {
 	Manifest whole.Manifest
 	Files    whole.Files
+	// NoOnionKey, if not nil, says that the folder which the owner has named lacks the key of the onion address.
+	NoOnionKey error
 }
 
 // gatherer collects the files of a relay.

@@ -74,7 +74,7 @@ func HasOnion(folder string, service whole.Files) bool {
 	return true
 }
 
-// UseOnionFolder makes Gather look for the key of the onion address in a folder, and fail without it. It ignores "".
+// UseOnionFolder makes Gather look for the key of the onion address in a folder, and set NoOnionKey without it. It ignores "".
 func (r *Relay) UseOnionFolder(folder string) {
 	if folder != "" {
 		r.OnionFolders, r.onionNamed = append([]string{folder}, r.OnionFolders...), true
@@ -93,7 +93,10 @@ func (g *gatherer) onion() {
 		}
 	}
 	if g.relay.onionNamed {
-		g.fail("the key of the onion address", fmt.Errorf("it cannot be read in %s, or is that of another address", g.relay.OnionFolders[0]))
+		const what = "the key of the onion address"
+		why := "it cannot be read in " + g.relay.OnionFolders[0] + ", or is that of another address"
+		g.miss(what, why)
+		g.NoOnionKey = errors.New(what + ": " + why)
 	} else if want != "" {
 		g.miss("the key of "+want, "it cannot be read in "+strings.Join(g.relay.OnionFolders, " or ")+", or another key is in its place; --service-dir names another folder")
 	}

@@ -17,7 +17,7 @@ import (
 // plan plans a restore for a fresh service of the machine.
 func plan(t *testing.T, m whole.Manifest, files map[string]string) Plan {
 	t.Helper()
-	backup := Content{m, whole.Files{}}
+	backup := Content{Manifest: m, Files: whole.Files{}}
 	for name, text := range files {
 		backup.Files[name] = []byte(text)
 	}
@@ -77,7 +77,7 @@ func TestMailIsNotRestoredBelowTheMountPointOfItsDisk(t *testing.T) {
 	point := t.TempDir()
 	relay := Relay{System: true, SettingsFile: installed.SystemFile(), Config: config.Config{DataFolder: point}}
 	for disk, want := range map[string]string{point: installed.StateFolder(), paths.MountPoint(point): point} {
-		p, err := relay.Plan(Content{whole.Manifest{DataFolder: point, DataDisk: disk}, whole.Files{settingsEntry: nil}})
+		p, err := relay.Plan(Content{Manifest: whole.Manifest{DataFolder: point, DataDisk: disk}, Files: whole.Files{settingsEntry: nil}})
 		if err != nil || p.Config.DataFolder != want {
 			t.Errorf("with the disk at %s, the data folder is %q, %v; want %q", disk, p.Config.DataFolder, err, want)
 		}
