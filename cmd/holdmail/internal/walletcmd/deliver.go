@@ -1,6 +1,7 @@
 package walletcmd
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -28,6 +29,9 @@ func (d Deliver) Run(ctx context.Context) error {
 	}
 	relay, err := wallet.ClientOf(ctx, sender, cli.RelayFlags{URL: d.Via, Socks: d.Socks})
 	if err != nil {
+		return err
+	}
+	if err := wallet.NetworkOf(sender, d.Socks).CheckVia(ctx, cmp.Or(d.Via, relay.URL()), d.Endpoint); err != nil {
 		return err
 	}
 	relay.IdleTimeout = transport.DeliverTimeout

@@ -131,7 +131,7 @@ func (s Send) letterSender(ctx context.Context, to contacts.Contact) (letterSend
 	way := outbox.Way{Anonymous: s.Anonymous, Private: s.Private || to.Private, Socks: s.Socks, Gatekeeper: s.Gatekeeper, Proxied: hasHTTPSProxy()}
 	if self != nil {
 		way.Own = wallet.RelaysOf(self)
-		way.OnlyOnion = wallet.NetworkOf(self, s.Socks).HidesIP()
+		way.OnlyOnion = wallet.HasOnlyOnion(self) && wallet.NetworkOf(self, s.Socks).HidesIP()
 	}
 	if s.Via != "" {
 		via, err := transport.ParseRelay(s.Via)

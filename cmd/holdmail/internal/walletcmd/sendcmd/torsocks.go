@@ -6,7 +6,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	connections "github.com/holdmail/holdmail/appliance/outgoing"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -32,14 +31,8 @@ func networkOf(way outbox.Way) transport.Network {
 
 // heldByTorsocks returns an error if a letter that waits cannot take the Tor of torsocks in place of its own way.
 func heldByTorsocks(l outbox.Letter) error {
-	const so = ", so only a command without torsocks tries it"
-	switch {
-	case withTorsocks(l.Way).Torsocks == l.Way.Torsocks:
-		return nil
-	case l.Way.Via != "" && status.KindOf(l.Way.Via).IsNear() && !l.Way.OnlyOnion:
-		return errors.New("your relay would deliver it without Tor" + so)
-	case l.IsExpired():
-		return errors.New("its next try is the last, and its relay may refuse Tor" + so)
+	if l.IsExpired() && withTorsocks(l.Way).Torsocks != l.Way.Torsocks {
+		return errors.New("its next try is the last, and its relay may refuse Tor, so only a command without torsocks tries it")
 	}
 	return nil
 }

@@ -120,9 +120,14 @@ func TestUnderTorsocksNoRelayStandsInForTor(t *testing.T) {
 	wallettest.WantTemporary(t, run(t, written), true)
 	retryAll(t, waiting)
 	retryAll(t, via)
+	wayIn(t, via)
+	via.Text = new("Another letter")
+	wallettest.WantError(t, run(t, via), "would deliver without it")
 	if posts := own.takePosts(); len(posts) > 0 {
 		t.Errorf("the own relay has got %d letters, want none", len(posts))
 	}
+	written.Via, written.Text = own.URL, new("For an onion, which the relay calls through Tor")
+	wallettest.WantError(t, run(t, written), "")
 }
 
 func TestTorsocksEndsNoLetter(t *testing.T) {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
@@ -18,6 +20,23 @@ const DeliverTimeout = 150 * time.Second
 
 // passedOn matches the error with which a relay passes on the status that it has got, whoever has answered.
 var passedOn = lazy.Regexp(`^delivery to \S+ failed: (\d{3})$`)
+
+const errViaWithoutTor forbidden = "torsocks has asked for Tor, and a relay in your network would deliver without it"
+
+// CheckVia returns an error if torsocks has asked for Tor, and the relay at via would call an endpoint on the Internet from
+// the user's network. The relay of an identity with only an onion address hides itself.
+func (n Network) CheckVia(ctx context.Context, via, endpoint string) error {
+	if !n.rule().Torsocks || n.onlyOnion && !n.settings.ShowIP || cli.IsOnion(endpoint) {
+		return nil
+	}
+	isInside := func(address string) bool {
+		return !outgoing.Dialer{Rule: n.rule()}.TakesTor(ctx, net.JoinHostPort(cli.HostOf(address), "443")) || n.IsHere(ctx, address)
+	}
+	if isInside(via) && !isInside(endpoint) {
+		return errViaWithoutTor
+	}
+	return nil
+}
 
 // callVia has the sender's relay at via make the call c, and returns the call with its end.
 func (s Sender) callVia(ctx context.Context, via string, c call, envelope []byte) call {
@@ -53,6 +72,9 @@ func (s Sender) fallBack(ctx context.Context, direct call, envelope []byte) call
 }
 
 func (s Sender) deliver(ctx context.Context, via, endpoint string, envelope []byte) error {
+	if err := s.CheckVia(ctx, via, endpoint); err != nil {
+		return err
+	}
 	relay, err := s.Relay(ctx, via)
 	if err != nil {
 		return err
