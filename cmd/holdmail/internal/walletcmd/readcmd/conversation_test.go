@@ -208,6 +208,23 @@ func TestAnOldIdentityWithAnEarlierPartIsNamed(t *testing.T) {
 	}
 }
 
+func TestAnEarlierPartIsFoundInTheFolderThatMailNames(t *testing.T) {
+	r := newReader(t)
+	r.get(r.meet("ann"), "a")
+	r.write(r.meet("ben").DID(), sent.Copy{Text: "b"}, sent.Sent)
+	r.meet("cat")
+	mail := filepath.Join(t.TempDir(), "mail")
+	must(t, os.Rename(r.mail(), mail))
+	wallettest.Printed(t, func() error { return wallet.ReplaceIdentity(newAddress(t, "https://new.example"), r.file) })
+	flags := flag("identity", filepath.Join(filepath.Dir(r.file), "identity-old-1.json")) + flag("mail", mail)
+	for name, want := range map[string]int{"ann": 1, "ben": 1, "cat": 0} {
+		read := r.command(t, name+" --offline")
+		read.Mail = mail
+		_, said := wallettest.Printed(t, func() error { return read.print(t.Context()) })
+		wantCount(t, said, "holdmail read "+name+" --offline"+flags, want)
+	}
+}
+
 func TestNumbersNeedTheFlagsOfTheirFolder(t *testing.T) {
 	r := newReader(t)
 	const notice = "these numbers belong to this mail folder"

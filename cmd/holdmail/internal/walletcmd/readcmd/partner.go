@@ -74,25 +74,32 @@ func (c collector) earlierParts(p partner, book contacts.Book, name string) (not
 		word = terminal.ShellWord(string(p.DID))
 	}
 	for _, old := range c.oldIdentities() {
-		if old.AgreementKey() != nil && c.hasPart(old, p, book) {
+		for _, mail := range old.Folders(c.read.Mail) {
+			if old.AgreementKey() == nil || !c.hasPart(old, mail, p, book) {
+				continue
+			}
+			flags := old.Flags(c.source.socks)
+			if mail != wallet.MailOf(old.File) {
+				flags += flag("mail", mail)
+			}
 			notices = append(notices, fmt.Sprintf("an old address of yours has an earlier part of this conversation; to see it, run: holdmail read %s --offline%s%s",
-				word, old.Flags(c.source.socks), flag("contacts", c.read.Contacts)))
+				word, flags, flag("contacts", c.read.Contacts)))
 		}
 	}
 	return notices
 }
 
-// hasPart reports whether an old identity has a letter to or from the partner. It uses no network, and saves nothing.
-func (c collector) hasPart(old wallet.OldIdentity, p partner, book contacts.Book) bool {
-	mail := wallet.MailOf(old.File)
+// hasPart reports whether an old identity has a letter to or from the partner in a folder. It uses no network, and saves
+// nothing.
+func (c collector) hasPart(old wallet.OldIdentity, mail string, p partner, book contacts.Book) bool {
 	if copies, _ := sent.In(mail).List(old.DID(), p.dids...); len(copies) > 0 {
 		return true
 	}
-	o := letter.Opener{Inbox: inbox.Inbox(mail), Secrets: wallet.SecretsOf(old.Identity), Contacts: book, MaxBytes: c.maxAnswer, Lookup: noLookup}
+	o := wallet.OfflineOpener(old.Identity, inbox.Inbox(mail), book)
 	seen, _ := o.Inbox.Seen() // A folder that cannot be read has nothing to show.
 	fresh, _ := o.Inbox.NewExcept(nil)
 	return slices.ContainsFunc(append(seen, fresh...), func(e inbox.Entry) bool {
-		if !p.mayHaveWritten(&o, e) {
+		if !p.mayHaveWritten(o, e) {
 			return false
 		}
 		l := o.Peek(e)

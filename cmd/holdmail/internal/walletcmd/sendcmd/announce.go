@@ -13,7 +13,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
@@ -192,13 +191,8 @@ func (m move) acquaintances(ctx context.Context) (chosen []contacts.Contact, err
 	return chosen, nil
 }
 
-// mailOf returns the mail of an old identity. --replace does not move a folder that --mail names, so that may have some.
 func (m move) mailOf(old wallet.OldIdentity) correspondence {
-	c := correspondence{owner: old.Identity, book: m.book, folders: []string{wallet.MailOf(old.File)}}
-	if m.Mail != "" && !paths.Same(m.Mail, c.folders[0]) {
-		c.folders = append(c.folders, m.Mail)
-	}
-	return c
+	return correspondence{owner: old.Identity, book: m.book, folders: old.Folders(m.Mail)}
 }
 
 // sign returns a new header. It needs the network only for an old DID that does not contain its keys. It then asks the

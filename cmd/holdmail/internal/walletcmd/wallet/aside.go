@@ -125,6 +125,16 @@ func AsidesOf(file string) (all []OldIdentity) {
 // HasMail reports whether an old identity has a mail folder.
 func (old OldIdentity) HasMail() bool { return paths.IsTaken(MailOf(old.File)) }
 
+// Folders returns the folders that may have mail of an old identity, its own first. mail is the value of --mail, and
+// --replace does not move that folder.
+func (old OldIdentity) Folders(mail string) []string {
+	own := MailOf(old.File)
+	if mail == "" || paths.Same(mail, own) {
+		return []string{own}
+	}
+	return []string{own, mail}
+}
+
 // Command returns the command that gets the mail of an old identity from a relay, or from its own if that is "".
 func (old OldIdentity) Command(relay, socks string) string {
 	command := "holdmail read" + old.Flags(socks)
