@@ -33,7 +33,7 @@ type plainMessage struct {
 	From        string                `json:"from,omitzero"`
 	To          list[string]          `json:"to,omitempty"`
 	Thread      loose                 `json:"thid,omitzero"`
-	FromPrior   loose                 `json:"from_prior,omitzero"`
+	FromPrior   rotationText          `json:"from_prior,omitzero"`
 	Created     moment                `json:"created_time,omitzero"`
 	Body        jsontext.Value        `json:"body"`
 	Attachments list[plainAttachment] `json:"attachments,omitempty"`
@@ -64,7 +64,7 @@ func (m Message) encode() ([]byte, error) {
 	}
 	p := plainMessage{
 		ID: loose(m.ID), MediaType: "application/didcomm-plain+json", Type: m.Type, From: m.From, To: m.To, Thread: loose(m.Thread),
-		FromPrior: loose(m.FromPrior), Created: momentOf(m.Created), Body: m.Body,
+		FromPrior: rotationText(m.FromPrior), Created: momentOf(m.Created), Body: m.Body,
 	}
 	if len(p.Body) == 0 {
 		p.Body = jsontext.Value("{}")

@@ -7,11 +7,29 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/holdmail/holdmail/appliance/did"
 )
 
 // clockSkew is how far the clocks of a sender and of a relay may differ.
 const clockSkew = time.Hour
+
+// maxRotation is the size limit of from_prior, in bytes. A reader keeps many of them while their keys are looked up.
+const maxRotation = 2 * maxHeader
+
+// rotationText is the value of from_prior. A value that is no string becomes a text that is no JWT, so that it hides no
+// message and is still warned of.
+type rotationText string
+
+func (t *rotationText) UnmarshalJSONFrom(in *jsontext.Decoder) error {
+	kind := in.PeekKind()
+	err := (*loose)(t).UnmarshalJSONFrom(in)
+	if kind != jsontext.KindString && kind != jsontext.KindNull {
+		*t = "?"
+	}
+	return err
+}
 
 // Rotation is the header from_prior, by which one DID names another as its successor (DIDComm Messaging v2.1,
 // "DID Rotation"). It is a stranger's claim until Verify has accepted it.
@@ -62,6 +80,9 @@ func SignRotation(prior did.Party, signer Signer, next did.ID, now time.Time) (s
 // ParseRotation reads the value of from_prior. It returns an error if that names no prior DID, and leaves all other
 // checks to Verify.
 func ParseRotation(jwt string) (Rotation, error) {
+	if len(jwt) > maxRotation {
+		return Rotation{}, errors.New("it is too long")
+	}
 	r := Rotation{parts: strings.SplitN(jwt, ".", 4)}
 	if len(r.parts) != 3 {
 		return Rotation{}, errors.New("it is no signed JWT")

@@ -85,6 +85,7 @@ func TestWhichRotationsVerify(t *testing.T) {
 		"sub twice":         {old.jwt(header(kid), claims(moved.ID, `,"sub":"did:web:a.example"`)), "claims are damaged"},
 		"another issuer":    {old.jwt(header(kid), fmt.Sprintf(`{"iss":%q,"sub":%q}`, thief.ID, moved.ID)), "another DID"},
 		"no issuer":         {old.jwt(header(kid), `{"iss":{}}`), "iss is no DID"},
+		"a huge signature":  {strings.Join(good, ".") + strings.Repeat("A", 1<<20), "too long"},
 		"four parts":        {strings.Join(good, ".") + ".", "no signed JWT"},
 	} {
 		r, err := ParseRotation(c.jwt)
@@ -103,6 +104,9 @@ func TestAFromPriorOfAnyFormHidesNoMessage(t *testing.T) {
 		opened, err := bob.open(anonymous(t, []byte(`{"type":"t","from_prior":`+value+`,"body":{"content":"hello"}}`), bob))
 		if text, _ := opened.Message.Text(); err != nil || text != "hello" {
 			t.Errorf("with %s, the text is %q, %v", value, text, err)
+		}
+		if got := opened.Message.FromPrior; (got == "") != (value == "null") {
+			t.Errorf("with %s, the header is %q; want none only for null, so that the others are warned of", value, got)
 		}
 	}
 }
