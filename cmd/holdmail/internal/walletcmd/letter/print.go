@@ -54,7 +54,7 @@ func (l Letter) sender() string {
 	}
 	switch {
 	case l.AfterChange:
-		return "(from a former address of " + l.Former + ", after the change: somebody else may have its key) " + oneLine(string(l.From))
+		return "(from a former address of " + l.Former + ", first read after the change: somebody else may have its key) " + oneLine(string(l.From))
 	case l.Former != "":
 		return l.Former + " (proved, at an earlier address)"
 	case l.Proved && l.Contact != "":

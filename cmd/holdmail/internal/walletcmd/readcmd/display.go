@@ -221,20 +221,22 @@ func (d *display) learn(l letter.Letter, afterChange bool) {
 	}
 }
 
-// formerOwner returns the contact that had the DID of a letter's sender, if the letter came after the contact's change.
-// It marks a new letter, so that later reads tell it from the earlier ones.
+// formerOwner returns the contact that had the DID of a letter's proved sender, if the letter was first read after the
+// contact's change. It marks a new letter, so that later reads tell it from the earlier ones. A letter that lacks the key
+// of its sender gets the mark too, because it is no longer new when it opens.
 func (d *display) formerOwner(e inbox.Entry, l letter.Letter) (contacts.Contact, bool) {
-	if !l.Proved {
-		return contacts.Contact{}, false
+	sender := l.From
+	if l.Error != "" {
+		sender = did.ID(l.Claimed)
 	}
-	c, ok := d.opener.Contacts.ByFormer(l.From)
+	c, ok := d.opener.Contacts.ByFormer(sender)
 	if !ok || !l.New {
-		return c, ok && d.inbox.IsFormer(e)
+		return c, ok && l.Proved && d.inbox.IsFormer(e)
 	}
 	if err := d.inbox.MarkFormer(e); err != nil {
-		cli.Warn("a later read cannot tell that message %d came after the change of %s: %v", e.Number, c.Name, err)
+		cli.Warn("a later read cannot tell that message %d was first read after the change of %s: %v", e.Number, c.Name, err)
 	}
-	return c, true
+	return c, l.Proved
 }
 
 func (d *display) print(e inbox.Entry, l letter.Letter) error {
@@ -248,7 +250,7 @@ func (d *display) print(e inbox.Entry, l letter.Letter) error {
 		return err
 	}
 	if afterChange {
-		cli.Warn("message %d is from a former address of %s, and came after you changed that contact: somebody else may have its key", l.Number, c.Name)
+		cli.Warn("message %d is from a former address of %s, and was first read after you changed that contact: somebody else may have its key", l.Number, c.Name)
 	}
 	d.learn(l, afterChange)
 	return nil

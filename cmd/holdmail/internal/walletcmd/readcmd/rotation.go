@@ -213,7 +213,7 @@ func (r *rotations) announce(book contacts.Book, c claim, contact contacts.Conta
 	}
 	r.add(about, c, fmt.Sprintf("%s announces a new address %s. A thief of the old key could do so too, so confirm it with %[1]s in another way. "+
 		"To change the contact, run: holdmail contact add --replace %[3]s %s%s",
-		contact.Name, place, terminal.ShellWord(contact.Name), terminal.ShellWord(string(next)), flag("contacts", r.flags.Contacts)))
+		contact.Name, place, terminal.ShellWord(contact.Name), terminal.ShellWord(string(next)), r.flags.folderFlags()+flag("contacts", r.flags.Contacts)))
 	return true
 }
 

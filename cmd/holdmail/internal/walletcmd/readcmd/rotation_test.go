@@ -37,7 +37,8 @@ func TestEachFormOfReadTellsOfANewAddressOnce(t *testing.T) {
 	header := succeeds(t, old.DID(), old, moved.DID())
 	r.get(moved, "a", header)
 	r.get(moved, "b", header)
-	command := changeCommand + " 'Aunt May' " + string(moved.DID()) + " --contacts " + terminal.ShellWord(r.contacts) + "\n"
+	command := changeCommand + " 'Aunt May' " + string(moved.DID()) +
+		" --identity " + terminal.ShellWord(r.file) + " --contacts " + terminal.ShellWord(r.contacts) + "\n"
 	for _, arguments := range []string{"cat", "", "--all --json", "2"} {
 		stdout, said := r.read(t, arguments)
 		wantCount(t, stdout, "May", 0)
@@ -155,6 +156,38 @@ func TestALaterLetterFromAFormerAddressIsMarked(t *testing.T) {
 	stdout, _ := r.read(t, "ann")
 	for _, from := range []string{"From: ann (proved, at an earlier address)", "From: ann (proved)", "From: (from a former address of ann"} {
 		wantCount(t, stdout, from, 1)
+	}
+}
+
+func TestALetterFromAFormerAddressIsMarkedIfItOpensLater(t *testing.T) {
+	const formerDID did.ID = "did:cid:ann"
+	keys := newAddress(t, "https://old.example")
+	var isPublished atomic.Bool
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !isPublished.Load() {
+			fmt.Fprint(w, `{"didResolutionMetadata":{"error":"notFound"},"didDocument":{}}`)
+			return
+		}
+		fmt.Fprintf(w, `{"didDocument":{"id":"%s","keyAgreement":["%[1]s#key-1"],"verificationMethod":[{"id":"%[1]s#key-1",
+			"type":"JsonWebKey2020","publicKeyJwk":{"kty":"OKP","crv":"X25519","x":%q}}]}}`,
+			formerDID, base64.RawURLEncoding.EncodeToString(keys.AgreementKey().PublicKey().Bytes()))
+	}))
+	defer node.Close()
+	r := newReader(t)
+	read := func(arguments string) (stdout, stderr string) {
+		return wallettest.Printed(t, func() error { return r.command(t, arguments+" --gatekeeper "+node.URL).print(t.Context()) })
+	}
+	must(t, contacts.Add(r.contacts, contacts.Contact{Name: "ann", DID: formerDID}))
+	r.replace("ann", newAddress(t, "https://new.example").DID())
+	r.get(keys, "hello", func(m *pack.Message) { m.From = string(formerDID) })
+	wantCount(t, r.wantTexts(t, "", ""), "former address", 0)
+	read("1")
+	isPublished.Store(true)
+	_, said := read("1")
+	wantCount(t, said, "message 1 is from a former address of ann", 1)
+	want := []jsonLine{{Direction: "received", Former: "ann", AfterChange: true, Text: "hello"}}
+	if got := r.readJSON(t, "ann"); !slices.Equal(got, want) {
+		t.Errorf("read ann = %+v, want %+v", got, want)
 	}
 }
 
