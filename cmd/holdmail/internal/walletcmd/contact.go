@@ -2,11 +2,10 @@ package walletcmd
 
 import (
 	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
@@ -59,17 +58,13 @@ func (a contactAdd) Run() error {
 	return nil
 }
 
-func (a contactAdd) flags() wallet.CorrespondentFlags {
-	return wallet.CorrespondentFlags{MailFlags: a.MailFlags, ContactsFlag: a.ContactsFlag}
-}
-
 // address returns the DID that the argument names: by itself, or as the proved sender of a message.
 func (a contactAdd) address() (did.ID, error) {
-	number, err := strconv.Atoi(a.DID)
-	if err != nil {
+	number, ok := wallet.ParseNumber(a.DID)
+	if !ok {
 		return cli.ParseDID(a.DID)
 	}
-	l, err := a.flags().ProvedLetter(number)
+	l, err := wallet.CorrespondentFlags{MailFlags: a.MailFlags, ContactsFlag: a.ContactsFlag}.ProvedLetter(number)
 	return l.From, err
 }
 
@@ -96,17 +91,19 @@ func (a contactAdd) report(before contacts.Book, c contacts.Contact) {
 	}
 }
 
-// waitingFor says how many letters wait for a former address, and how to stop them.
+// waitingFor says how many letters wait for a former address, and how to stop them. Identities share the contacts, so
+// it also looks into the usual outbox if the flags name another.
 func (a contactAdd) waitingFor(former did.ID) string {
-	ids := sendcmd.NewRetrier(a.flags()).OpenLettersTo(former)
-	cancel := "holdmail outbox"
-	if a.Identity != "" {
-		cancel += " --identity " + terminal.ShellWord(a.Identity)
+	var ids, commands []string
+	for _, flags := range slices.Compact([]wallet.MailFlags{a.MailFlags, {}}) {
+		outbox := sendcmd.NewRetrier(wallet.CorrespondentFlags{MailFlags: flags})
+		found := slices.DeleteFunc(outbox.OpenLettersTo(former), func(id string) bool { return slices.Contains(ids, id) })
+		if len(found) > 0 {
+			ids = append(ids, found...)
+			commands = append(commands, outbox.CancelCommand(found...))
+		}
 	}
-	if a.Mail != "" {
-		cancel += " --mail " + terminal.ShellWord(a.Mail)
-	}
-	cancel += " --cancel " + strings.Join(ids, " --cancel ")
+	cancel := strings.Join(commands, "; ")
 	switch len(ids) {
 	case 0:
 		return "no letter waits for the former address"

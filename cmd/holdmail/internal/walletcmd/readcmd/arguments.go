@@ -3,12 +3,12 @@ package readcmd
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // argument is the number of a message, the name of a contact, or a DID.
@@ -29,11 +29,8 @@ func (a *argument) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// number reads an integer in any form that Go has. Digits are never a name, even if a contact has that name.
-func (a argument) number() (int, bool) {
-	n, err := strconv.ParseInt(string(a), 0, strconv.IntSize)
-	return int(n), err == nil
-}
+// number returns the number of a message. Digits are never a name, even if a contact has that name.
+func (a argument) number() (int, bool) { return wallet.ParseNumber(string(a)) }
 
 // numbers returns the numbers among the arguments.
 func (r Read) numbers() (numbers []int) {

@@ -3,6 +3,7 @@ package sendcmd
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -50,8 +51,11 @@ func (p Retrier) withCancelAdvice(err error, e entry) error {
 	return fmt.Errorf("%w; to end its tries, run: %s", err, p.cancelCommand(e))
 }
 
-func (p Retrier) cancelCommand(e entry) string {
-	command := "holdmail outbox --cancel " + e.ID[:shortID]
+func (p Retrier) cancelCommand(e entry) string { return p.CancelCommand(e.ID[:shortID]) }
+
+// CancelCommand returns the command that cancels letters, given their ids as outbox lists them.
+func (p Retrier) CancelCommand(ids ...string) string {
+	command := "holdmail outbox --cancel " + strings.Join(ids, " --cancel ")
 	usual, _ := wallet.IdentityFile("")
 	switch {
 	case p.mail != "":

@@ -3,6 +3,7 @@ package wallet
 import (
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
@@ -14,6 +15,13 @@ import (
 
 // maxNumbered is the size limit of an envelope that is named by its number, in bytes. No larger one opens.
 const maxNumbered = 256 << 20
+
+// ParseNumber reads the number of a message as the parser of the command line reads any integer, so that an argument
+// means one message in all commands.
+func ParseNumber(text string) (number int, ok bool) {
+	n, err := strconv.ParseInt(text, 0, strconv.IntSize)
+	return int(n), err == nil
+}
 
 // OfflineOpener returns an Opener for the mail of owner that looks up no sender.
 func OfflineOpener(owner *identity.Identity, folder inbox.Inbox, book contacts.Book) *letter.Opener {
