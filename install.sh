@@ -598,7 +598,8 @@ without_service() { # without_service TORRC go|stop
 # ask_tor prints the configuration that Tor takes from a text, and fails if Tor rejects it. Without a User line, Tor runs as
 # the owner of its folders.
 ask_tor() { # ask_tor FILE
-	text=$1
+	text=$work/asked
+	tr -d '\r' <"$1" >"$text" # Tor drops carriage returns only from files
 	set -- tor -f -
 	[ ! -s "$work/defaults" ] || set -- "$@" --defaults-torrc "$work/defaults"
 	if ! "$@" --verify-config --hush <"$text" >"$work/verdict" 2>&1; then
@@ -665,8 +666,14 @@ remove_onion_service() { # remove_onion_service TORRC UNIT DEFAULT-FOLDER
 	if grep -qs "$begin" "$torrc" && sed -n "/$begin/,\$p" "$torrc" | grep -q "$end"; then
 		marked=1
 		block=$(sed -n "/$begin/,/$end/p" "$torrc" | tr -d '\r')
-		folder=$(say "$block" | awk 'tolower($1) == "hiddenservicedir" { gsub(/"|#.*/, "", $2); sub(/\/+$/, "", $2); if (NF == 2 || $3 ~ /^#/) print $2; exit }')
-		onion_key=${folder:-$3}
+		folders=$(say "$block" | awk 'tolower($1) == "hiddenservicedir" { gsub(/"|#.*/, "", $2); sub(/\/+$/, "", $2); if (NF == 2 || $3 ~ /^#/) print $2 }')
+		if [ "$(say "$folders" | wc -l)" -eq 1 ]; then
+			onion_key=${folders:-$3}
+		elif ! say "$folders" | grep -qxF "$3"; then
+			say "kept: $torrc and all keys, because holdmail's block has several services. Move yours out of it, and run this command again"
+			unfinished=yes
+			return
+		fi
 	fi
 	if [ $marked = 1 ] || grep -qs -e "$begin" -e "$end" -e "^[^#]*$onion_key" "$torrc"; then
 		if ! shorten_torrc; then
@@ -682,8 +689,10 @@ remove_onion_service() { # remove_onion_service TORRC UNIT DEFAULT-FOLDER
 			change rm -f "$torrc".*T*Z.bak
 			tell_tor "$2" || unfinished=yes
 		fi
+	elif [ -d "$onion_key" ] && ask_tor "$torrc" | grep -qxF -e "HiddenServiceDir $onion_key" -e "HiddenServiceDir $onion_key/"; then
+		say "a file that $torrc includes still has a service in $onion_key: remove its lines, or Tor creates a new key there"
 	fi
-	socket=$(say "$block" | sed -n 's/^HiddenServicePort 80 unix://p' | head -n 1)
+	socket=$(say "$block" | sed -n "\\|^HiddenServiceDir $onion_key/*\$|,\$s/^HiddenServicePort 80 unix://p" | head -n 1)
 	profile=/etc/apparmor.d/local/system_tor
 	if [ -n "$socket" ] && grep -qxF "$socket rw," $profile 2>/dev/null; then
 		change sed -i "\\|^$socket rw,\$|d" $profile

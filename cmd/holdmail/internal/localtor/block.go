@@ -1,6 +1,7 @@
 package localtor
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -48,13 +49,38 @@ func WithBlock(text string, s torrc.Service) (Edit, error) {
 	return e, nil
 }
 
-// BlockDir returns the folder of the service in the block of a torrc, or "" if there is none.
+// BlockDir returns the folder of the relay's service in the block of a torrc, or "" if there is none.
 func BlockDir(text string) string {
 	_, block, _, _ := split(text)
-	if dirs := torrc.ServiceDirs(strings.Join(block, "")); len(dirs) > 0 {
+	if dirs := torrc.ServiceDirs(strings.Join(block[ownService(block):], "")); len(dirs) > 0 {
 		return dirs[0]
 	}
 	return ""
+}
+
+// ownService returns the index of the entry that starts the relay's service, or len(block). The owner may have put other
+// services into the block, so it takes the first of those that look most like holdmail's.
+func ownService(block []string) int {
+	best, start := len(block), len(block)
+	likeness := map[int]int{}
+	for i, entry := range block {
+		switch name, value := option(entry); {
+		case name == "hiddenservicedir":
+			start, likeness[i] = i, 1
+			if filepath.Base(unquote(value)) == "holdmail" {
+				likeness[i] += 4
+			}
+		case start == len(block):
+		case name == "hiddenserviceexportcircuitid":
+			likeness[start] += 2
+		case name == "hiddenserviceport" && value == "80":
+			likeness[start]++
+		}
+		if likeness[start] > likeness[best] {
+			best = start
+		}
+	}
+	return best
 }
 
 // split returns the entries before, in and after the block. Without a block, before has all of them.
@@ -90,10 +116,10 @@ func entries(text string) (all []string) {
 // sortOut tells the entries that holdmail writes from the owner's. The owner's stand above or below the relay's folder,
 // which decides to which service they belong.
 func sortOut(block []string) (above, own, below []string) {
-	services, hasPort := 0, false
-	for _, entry := range block {
+	start, services, hasPort := ownService(block), 0, false
+	for i, entry := range block {
 		name, value := option(entry)
-		if name == "hiddenservicedir" {
+		if name == "hiddenservicedir" && i >= start {
 			services++
 		}
 		isPort := services == 1 && !hasPort && name == "hiddenserviceport" && value == "80"

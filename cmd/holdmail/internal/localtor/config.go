@@ -17,6 +17,7 @@ const DefaultSocks = "127.0.0.1:9050"
 // Config is what Tor has made of its defaults, its torrc and the files that these include.
 type Config struct {
 	User      string   // "" if Tor runs as the user who starts it
+	DataDir   string   // "" if Tor chooses it; only Try reports it
 	Socks     []string // host and port of each fixed TCP port that reaches onion services; those that also reach the Internet come first
 	Sandbox   bool     // a reload with an onion service ends Tor
 	SingleHop bool     // the onion services connect to their clients from this machine's IP address
@@ -40,6 +41,8 @@ func parse(dump string) (c Config) {
 		switch name {
 		case "User":
 			c.User = value
+		case "DataDirectory":
+			c.DataDir = value
 		case "SocksPort":
 			socks = append(socks, value)
 		case "Sandbox":

@@ -111,6 +111,7 @@ func (t Tor) InForce(ctx context.Context) (Config, error) {
 	if r, ok := errors.AsType[*Rejection](err); ok && r.isForLackOfRights() {
 		return Config{}, ErrUnknown
 	}
+	c.DataDir = ""
 	return c, err
 }
 
@@ -186,7 +187,7 @@ func (q question) run(ctx context.Context, command ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "tor", append(append(command, "-f", "-"), q.options...)...)
-	cmd.Stdin = strings.NewReader(q.torrc + "\n")
+	cmd.Stdin = strings.NewReader(strings.ReplaceAll(q.torrc, "\r", "") + "\n") // Tor drops carriage returns only from files
 	cmd.WaitDelay = time.Second
 	if q.defaults != "" {
 		file, err := inMemory(q.defaults)

@@ -27,8 +27,7 @@ func ClosedWay(t *status.Tor, dismissed doctor.Dismissed) string {
 func HidingWarnings(before, after config.Config) (all []string) {
 	was, is := appliance.TorOf(before), appliance.TorOf(after)
 	// A relay with a remedy shows its IP address in some calls, and still keeps it apart from the onion name elsewhere.
-	meansToHide := func(t status.Tor) bool { return t.HidesIP || t.Remedy != "" }
-	if was.HidesIP && !is.HidesIP || meansToHide(was) && !meansToHide(is) {
+	if was.HidesIP && !is.HidesIP || MeansToHide(was) && !MeansToHide(is) {
 		all = append(all, "this change ends the hiding: the relay no longer hides its IP address, because "+cmp.Or(is.ShowsIP, "it has no onion address"))
 	}
 	if is.ClosedWay != "" && is.ClosedWay != was.ClosedWay {
@@ -36,3 +35,6 @@ func HidingWarnings(before, after config.Config) (all []string) {
 	}
 	return all
 }
+
+// MeansToHide reports whether the relay's only outside address is an onion, and the owner has not turned the hiding off.
+func MeansToHide(t status.Tor) bool { return t.HidesIP || t.Remedy != "" }

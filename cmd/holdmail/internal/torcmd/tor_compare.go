@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/localtor"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 )
 
 // The kinds of the differences between Tor's configuration and the relay's settings. Dismissals are stored under them.
@@ -62,7 +63,7 @@ func Examine(ctx context.Context, t status.Tor, circuits bool, found []doctor.Fi
 	relay := config.Config{OnionName: t.Name, TorProxy: t.Proxy}
 	relay.Onion.Listen, relay.Onion.Circuits = t.Listen, circuits
 	s := Find(ctx, relay, "")
-	s.meansToHide = meansToHide(t)
+	s.meansToHide = relaycli.MeansToHide(t)
 	return s.complete(found)
 }
 
@@ -105,7 +106,7 @@ func (s *Site) rejected() []doctor.Finding {
 // lostKey reports that the folder lacks the key of the name that was given out, unless Tor has it in another folder.
 func (s *Site) lostKey() []doctor.Finding {
 	_, err := os.Stat(filepath.Join(s.dir, secretKey))
-	if s.relay.OnionName == "" || s.HasKey() || errors.Is(err, fs.ErrPermission) {
+	if s.relay.OnionName == "" || s.HasKey() && !s.hasBrokenKey() || errors.Is(err, fs.ErrPermission) {
 		return nil
 	}
 	if _, served := s.service(); err != nil && !served && s.blockDir == "" && !paths.Exists(s.dir) {
@@ -168,11 +169,18 @@ func (s *Site) misled() []doctor.Finding {
 		case target == listen && service.Circuits != s.relay.Onion.Circuits:
 			return problem(kindNotServed, do, "Tor's service in %s and the relay disagree: HiddenServiceExportCircuitID haproxy must be set exactly if HOLDMAIL_ONION_CIRCUITS is on", s.dir)
 		case target == listen:
-		case ours || torhost.CheckTarget(target, torhost.User{}) != nil: // the owner's own lines may lead through a proxy
+		case ours || !s.mayLeadToRelay(target):
 			return problem(kindNotServed, do, "Tor's service in %s leads to %s, but the relay listens for Tor at %s", s.dir, target, s.relay.Onion.Listen)
 		}
 	}
 	return nil
+}
+
+// mayLeadToRelay reports whether another target in the owner's own lines is the relay's port, or may be a proxy in front of
+// the relay. A service with another name than the relay's belongs to the program that listens there.
+func (s *Site) mayLeadToRelay(target string) bool {
+	isPort := strings.HasSuffix(target, fmt.Sprint(":", s.relay.Port)) // the relay is stopped during a restore
+	return s.relay.OnionName != "" && (isPort || torhost.CheckTarget(target, torhost.User{}) == nil)
 }
 
 // singleHop is a problem for a relay that is meant to hide, and otherwise only a fact.

@@ -3,6 +3,8 @@ package torcmd
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,13 +14,13 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/onion"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/appliance/torrc"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/localtor"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
 )
 
 // Site is the Tor and the folder that serve a relay, or are to serve it, with what that Tor says of its configuration.
@@ -26,8 +28,8 @@ type Site struct {
 	tor   localtor.Tor
 	dir   string
 	relay config.Config
-	// meansToHide is set if the relay's only outside address is an onion, and the owner has not turned the hiding off.
-	meansToHide bool
+
+	meansToHide bool // by relaycli.MeansToHide
 
 	inForce  localtor.Config // zero if unknown is not nil
 	unknown  error           // why Tor has not told what is in force
@@ -46,7 +48,7 @@ func findAmong(ctx context.Context, tors []localtor.Tor, relay config.Config, di
 	named.OnionName = cmp.Or(relay.OnionName, "future.onion") // Tor is about to create it
 	var sites []*Site
 	for _, tor := range tors {
-		s := &Site{tor: tor, relay: relay, meansToHide: meansToHide(appliance.TorOf(named))}
+		s := &Site{tor: tor, relay: relay, meansToHide: relaycli.MeansToHide(appliance.TorOf(named))}
 		s.ask(ctx)
 		s.dir = cmp.Or(dir, s.folderOfName(), s.blockDir, s.DefaultFolder())
 		if s.folderOfName() != "" {
@@ -56,8 +58,6 @@ func findAmong(ctx context.Context, tors []localtor.Tor, relay config.Config, di
 	}
 	return sites[max(0, slices.IndexFunc(sites, func(s *Site) bool { return s.blockDir != "" }))]
 }
-
-func meansToHide(t status.Tor) bool { return t.HidesIP || t.Remedy != "" }
 
 // Folders returns the folders that the machine's Tors may have onion services in. It does not run Tor, which the sandbox
 // of the nightly backups would not allow.
@@ -157,8 +157,19 @@ func (s *Site) owner() torhost.User {
 	return owner
 }
 
-// name returns the onion name in the folder, with the errors of torhost.ServiceName.
-func (s *Site) name() (string, error) { return torhost.ServiceName(s.dir, s.owner()) }
+// name returns the onion name in the folder, with the errors of torhost.ServiceName. The owner and the mode of a folder
+// that Tor has accepted are right.
+func (s *Site) name() (string, error) {
+	if _, accepted := s.service(); accepted {
+		if name := nameIn(s.dir); name != "" {
+			return name, nil
+		}
+		if _, err := os.Stat(filepath.Join(s.dir, "hostname")); errors.Is(err, fs.ErrNotExist) {
+			return "", torhost.ErrNoName
+		}
+	}
+	return torhost.ServiceName(s.dir, s.owner())
+}
 
 // socks returns the proxy for the relay: the stored one, or else a port of this Tor. It does not look for a port that
 // answers elsewhere, because that would be another Tor's.

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -160,9 +161,11 @@ func TestEachCommandLeavesATorrcThatTorAccepts(t *testing.T) {
 		{name: "a port far below", torrc: shop + oldBlock + "\n# ssh\nNickname x\n" + ssh, written: shop + ownLines + ssh, purged: shop},
 		{name: "a port in the block", torrc: shop + beginLine + ownLines + ssh + endLine, written: shop + ownLines + ssh, purged: shop, says: ssh},
 		{name: "a service in the block", torrc: beginLine + ownLines + shop + endLine, written: ownLines + shop, purged: shop, says: "HiddenServiceDir @/shop"},
+		{name: "a service above ours in the block", torrc: beginLine + shop + ownLines + endLine, written: shop + ownLines, purged: shop, says: "HiddenServiceDir @/shop"},
 		{name: "an edited target", torrc: strings.Replace(oldBlock, "unix:@/onion.sock", "81", 1), written: ownLines, says: "HiddenServicePort 80 81"},
 		{name: "a continued line in lower case", torrc: oldBlock + "hiddenserviceport 22 \\\n127.0.0.1:22\n" + shop, written: ownLines + ssh + shop, purged: shop},
 		{name: "carriage returns", torrc: strings.ReplaceAll(oldBlock+flood+shop, "\n", "\r\n"), written: ownLines + flood + shop, purged: shop},
+		{name: "a line that is continued after a carriage return", torrc: strings.ReplaceAll(shop+"HiddenServicePort 22 \\\n127.0.0.1:22\n", "\n", "\r\n"), written: shop + ssh + ownLines, purged: shop + ssh},
 		{name: "an included service", torrc: oldBlock + "%include @/included\n" + ssh, included: shop, written: ownLines + shop + ssh, purged: shop + ssh},
 		{name: "a line below an include", torrc: oldBlock + "%include @/included\n" + ssh, included: "Nickname x\n", written: ownLines + ssh},
 		{
@@ -247,6 +250,22 @@ func (m machine) wantPurged(services string, refused bool) {
 	}
 }
 
+func TestTheRelayAcceptsTheSettingsInTheGuide(t *testing.T) {
+	guide, err := os.ReadFile("../../../../docs/tor.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	settings := regexp.MustCompile("(HOLDMAIL_ONION_LISTEN|"+proxySetting+")=([^ `\n]+)").FindAllStringSubmatch(string(guide), -1)
+	if len(settings) == 0 {
+		t.Fatal("the guide has no settings")
+	}
+	for _, s := range settings {
+		if err := config.CheckEntered(s[1], s[2]); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 func TestTheNameIsStoredWithTheProxyThatIsTested(t *testing.T) {
 	for _, tt := range []struct{ name, torrc, stored, flag, want string }{
 		{name: "Tor's port", torrc: "SocksPort auto\nSocksPort 1\n", want: "127.0.0.1:1"},
@@ -296,6 +315,93 @@ func TestALostKeyDoesNotEndTheAddress(t *testing.T) {
 	}
 	if out := m.run(Setup{Write: true}); !strings.Contains(out, "age -d") || strings.Contains(out, "waiting for Tor") {
 		t.Errorf("Tor is told to load a folder without its secret key:\n%s", out)
+	}
+}
+
+func TestTorIsNotToldToLoadADamagedKey(t *testing.T) {
+	m := newMachine(t, "SocksPort 1\n\n"+oldBlock)
+	name := m.createKeys("keys")
+	key, settings := m.read("keys/"+secretKey), m.read("relay.env")
+	for _, damaged := range []string{"", key[:32], strings.Repeat("\x00", 96)} {
+		for given, want := range map[string]string{name: "age -d", "": secretKey} {
+			m.write("keys/"+secretKey, damaged)
+			m.write("relay.env", settings+nameSetting+"="+given+"\n")
+			if out := m.run(Setup{Write: true}); !strings.Contains(out, want) || strings.Contains(out, "waiting for Tor") {
+				t.Errorf("with the key %q and the name %q, want a refusal with %q:\n%s", damaged, given, want, out)
+			}
+		}
+	}
+}
+
+func TestALostKeyIsExplainedBeforeTorHasCreatedAnother(t *testing.T) {
+	m := newMachine(t, "SocksPort 1\n\n"+oldBlock)
+	m.write("relay.env", m.read("relay.env")+nameSetting+"="+givenOut+"\n")
+	if out := m.run(Setup{Write: true}); !strings.Contains(out, "age -d") || !strings.Contains(out, "config set "+nameSetting) {
+		t.Errorf("want both remedies:\n%s", out)
+	}
+}
+
+func TestTorJudgesTheFolderOfTheKey(t *testing.T) {
+	m := newMachine(t, "SocksPort 1\n")
+	if out := m.run(Setup{Write: true, ServiceDir: "@/missing/keys"}); m.services() != "" || !strings.Contains(out, "cannot create") {
+		t.Errorf("Tor is given a folder that it cannot create:\n%s", out)
+	}
+	if out := m.run(Setup{Write: true, ServiceDir: "@/data/keys"}); !strings.Contains(m.services(), "@/data/keys") {
+		t.Errorf("a folder in the data folder, which Tor creates first, is refused:\n%s", out)
+	}
+
+	m = newMachine(t, "SocksPort 1\n\n"+oldBlock+"HiddenServiceDirGroupReadable 1\n")
+	m.fakeKey("keys", givenOut)
+	if err := os.Chmod(m.expand("@/keys"), 0o750); err != nil {
+		t.Fatal(err)
+	}
+	if out := m.run(Setup{Write: true}); m.setting(nameSetting) != givenOut || strings.Contains(out, "chmod") {
+		t.Errorf("a mode that Tor accepts is refused:\n%s", out)
+	}
+}
+
+func TestTheAddressOfAnotherProgramIsNotTaken(t *testing.T) {
+	program, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer program.Close()
+	m := newMachine(t, "SocksPort 1\nHiddenServiceDir @/keys\nHiddenServicePort 80 "+program.Addr().String()+"\n")
+	m.fakeKey("keys", givenOut)
+	if out := m.run(Setup{Write: true, ServiceDir: "@/keys"}); m.setting(nameSetting) != "" {
+		t.Errorf("the relay has taken the name of another program:\n%s", out)
+	}
+
+	// With the relay's name, that program is a proxy in front of it, or the relay itself, which a restore has stopped.
+	m.write("relay.env", m.read("relay.env")+nameSetting+"="+givenOut+"\n")
+	site := m.site()
+	connect := func() error { _, err := site.Connect(m.Context()); return err }
+	if out, err := m.printed(connect); err != nil {
+		t.Errorf("a proxy is refused:\n%s", out)
+	}
+	program.Close()
+	if out, err := m.printed(connect); err == nil {
+		t.Errorf("a port without a program is accepted:\n%s", out)
+	}
+	site.relay.Port = uint16(program.Addr().(*net.TCPAddr).Port)
+	if out, err := m.printed(connect); err != nil {
+		t.Errorf("the port of the stopped relay is refused:\n%s", out)
+	}
+}
+
+func TestThePurgeGuessesNoKeyAndNamesAServiceThatStays(t *testing.T) {
+	m := newMachine(t, beginLine+shop+strings.ReplaceAll(ownLines, "@/keys", "@/other")+endLine)
+	m.fakeKey("shop", givenOut)
+	before := m.read("torrc")
+	if out, err := m.printed(m.purge); err == nil || m.read("torrc") != before || m.read("shop/hostname") == "" {
+		t.Errorf("want a refusal that keeps both services of the block:\n%s", out)
+	}
+
+	m = newMachine(t, "%include @/included\n")
+	m.write("included", ownLines)
+	m.fakeKey("keys", givenOut)
+	if out, _ := m.printed(m.purge); !strings.Contains(out, "still has a service in @/keys") {
+		t.Errorf("the service in an included file is not named:\n%s", out)
 	}
 }
 

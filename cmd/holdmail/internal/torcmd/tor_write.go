@@ -1,6 +1,7 @@
 package torcmd
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,7 @@ func (s Setup) write(ctx context.Context, site *Site) error {
 		if state := site.state(ctx); state != "" && state != "active" {
 			err = errors.Join(err, site.revive(ctx, old))
 		}
-		return err
+		return errors.Join(err, asError(site.lostKey()))
 	}
 	cli.WarnIfInMemory(site.dir, "the key of the onion address")
 	if site.relay.OnionName != "" && site.relay.OnionName != name {
@@ -65,15 +66,27 @@ func (s *Site) checkKey() error {
 		}
 		return fmt.Errorf("the key of the relay's address %s is in %s, not in %s: leave out --service-dir; or, to give up that address, %s", given, dir, s.dir, giveUp)
 	}
-	// Tor passes a public key without its secret one as valid, and exits when it loads them.
-	broken := paths.Exists(filepath.Join(s.dir, publicKey)) && !s.hasSecret()
+	broken := s.hasBrokenKey()
 	switch {
 	case given != "" && (broken || name != "" && name != given):
 		return asError(s.keyIsGone())
 	case broken:
-		return fmt.Errorf("%s lacks the file %s: put it back, or move the folder away", s.dir, secretKey)
+		return fmt.Errorf("the file %s in %s is missing or damaged: put it back, or move the folder away", secretKey, s.dir)
 	}
 	return nil
+}
+
+// secretKeySize is the length of Tor's file with a secret key, which starts with "==".
+const secretKeySize = 96
+
+// hasBrokenKey reports whether the secret key is missing beside its public key, is blank, or is cut off. Tor passes such a
+// folder as valid, and exits when it loads the key.
+func (s *Site) hasBrokenKey() bool {
+	key, err := os.ReadFile(filepath.Join(s.dir, secretKey))
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist) && paths.Exists(filepath.Join(s.dir, publicKey))
+	}
+	return len(bytes.Trim(key, "\x00")) == 0 || bytes.HasPrefix(key, []byte("==")) && len(key) != secretKeySize
 }
 
 func (s *Site) hasSecret() bool { return paths.Exists(filepath.Join(s.dir, secretKey)) }
@@ -151,7 +164,7 @@ func (s *Site) writeTorrc(ctx context.Context) (changed bool, err error) {
 	if err := context.Cause(ctx); err != nil {
 		return false, err
 	}
-	if err := checkParent(s.dir); err != nil {
+	if err := checkParent(s.dir, inForce.DataDir); err != nil && unknown == nil {
 		return false, fmt.Errorf("%s is unchanged, because Tor would stop: %w", f.Path, err)
 	}
 	if _, err := cli.Replace(f, text, edit.Text); err != nil {
@@ -168,9 +181,12 @@ func (s *Site) file() durable.TextFile {
 	return durable.TextFile{Path: s.tor.Torrc, Backup: s.tor.Torrc + time.Now().UTC().Format(".20060102T150405Z.bak")}
 }
 
-// checkParent returns an error for a folder that Tor passes as valid, but cannot create.
-func checkParent(dir string) error {
+// checkParent returns an error for a folder that Tor passes as valid, but cannot create. Tor creates its data folder first.
+func checkParent(dir, dataDir string) error {
 	parent := filepath.Dir(filepath.Clean(dir))
+	if dataDir == "" && (parent == "/var/lib/tor" || filepath.Base(parent) == ".tor") || dataDir != "" && sameFolder(parent, dataDir) {
+		return nil
+	}
 	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("it cannot create %s: create %s for Tor's user, or choose another --service-dir", dir, parent)
 	}
