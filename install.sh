@@ -612,9 +612,15 @@ ask_tor() { # ask_tor FILE
 }
 
 # services prints the lines of the onion services in Tor's configuration, without the service in a folder.
+# Tor prints a byte outside ASCII as an octal escape.
 services() { # services FILE FOLDER
-	awk -v key="$2" '
-		$1 == "HiddenServiceDir" { dir = $2; sub(/\/+$/, "", dir); skip = dir == key }
+	LC_ALL=C awk -v key="$2" '
+		function digit(n) { return substr(dir, RSTART + n, 1) }
+		$1 == "HiddenServiceDir" {
+			dir = $2; gsub(/"/, "", dir); sub(/\/+$/, "", dir)
+			while (match(dir, /\\[23][0-7][0-7]/)) dir = substr(dir, 1, RSTART - 1) sprintf("%c", 64 * digit(1) + 8 * digit(2) + digit(3)) substr(dir, RSTART + 4)
+			skip = dir == key
+		}
 		/^HiddenService/ && !skip && $1 !~ /(NonAnonymousMode|SingleHopMode|Statistics)$/' "$1"
 }
 
@@ -639,7 +645,7 @@ replace_torrc() {
 	file=$(readlink -f "$torrc")
 	cp -p "$file" "$file.new"
 	cat "$work/torrc" >"$file.new"
-	sync
+	sync "$file.new"
 	mv -f "$file.new" "$file"
 }
 

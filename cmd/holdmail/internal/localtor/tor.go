@@ -46,6 +46,8 @@ var ErrUnknown = errors.New("it is not possible to ask Tor about its configurati
 // Rejection is Tor's refusal of a configuration.
 type Rejection struct {
 	Reason string // Tor's warnings and errors, on one line
+
+	unlogged bool // The program has failed without a line of Tor's log, as it does if it cannot start.
 }
 
 func (r *Rejection) Error() string { return r.Reason }
@@ -108,7 +110,7 @@ func (t Tor) InForce(ctx context.Context) (Config, error) {
 	}
 	// Tor corrects the mode of its data folder even when it only checks, so it gets one that does not exist.
 	c, err := t.ask(ctx, string(text), "--DataDirectory", "/nonexistent/holdmail")
-	if r, ok := errors.AsType[*Rejection](err); ok && r.isForLackOfRights() {
+	if r, ok := errors.AsType[*Rejection](err); ok && (r.unlogged || r.isForLackOfRights()) {
 		return Config{}, ErrUnknown
 	}
 	c.DataDir = ""
@@ -156,7 +158,8 @@ type question struct {
 func (q question) verify(ctx context.Context) error {
 	out, err := q.run(ctx, "--verify-config", "--hush")
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
-		return &Rejection{Reason: cmp.Or(complaints(out+string(exit.Stderr)), err.Error())}
+		log := out + string(exit.Stderr)
+		return &Rejection{Reason: cmp.Or(complaints(log), err.Error()), unlogged: !logPrefix().MatchString(log)}
 	}
 	if err != nil {
 		return ErrUnknown
@@ -225,7 +228,7 @@ func inMemory(text string) (*os.File, error) {
 }
 
 var (
-	logPrefix   = lazy.Regexp(`^.*?\[(warn|err)\] `)
+	logPrefix   = lazy.Regexp(`(?m)^.*?\[(warn|err)\] `)
 	ownedByUser = lazy.Regexp(`is not owned by this user \(root, 0\) but by \S+ \((\d+)\)`)
 	lacksRights = lazy.Regexp(`Permission denied|is not owned by this user|Could not open|Unable to open|Error reading included`)
 	cannotSetID = lazy.Regexp(`Error setting (groups|configured|.*[ug]id)|Problem with User value`)

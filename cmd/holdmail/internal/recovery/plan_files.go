@@ -168,10 +168,8 @@ func (p *planner) onion() {
 	case name != "":
 		p.Onion = service
 		p.set(variable, name)
-	case p.present[variable] != "" && p.present[variable] == OnionName(installed.OnionFolder()):
-		p.set(variable, p.present[variable]) // the address that works
-	case p.present[variable] != "" && p.old[variable] == "":
-		p.set(variable, p.present[variable]) // it was given out, even if its key is lost or elsewhere
+	case p.present[variable] != "":
+		p.set(variable, p.present[variable]) // The present name was given out, wherever its key is.
 	}
 	// A name that the backup's settings did not have comes with a proxy, or the relay would not hide.
 	const proxy = "ARCHON_DIDCOMM_TOR_PROXY"

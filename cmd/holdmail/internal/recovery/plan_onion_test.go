@@ -22,11 +22,14 @@ func TestARestoreAddsNoOnionNameWithoutAProxy(t *testing.T) {
 	}
 }
 
-func TestABackupWithoutAnOnionAddressLeavesThePresentOne(t *testing.T) {
+func TestABackupWithoutAnOnionKeyLeavesThePresentAddress(t *testing.T) {
 	r := Relay{System: true, SettingsFile: installed.SystemFile(), Config: config.Config{DataFolder: installed.StateFolder()}}
 	r.Settings = "HOLDMAIL_ONION_NAME=" + givenOut + "\nARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:1\n"
-	p, err := r.Plan(Content{Files: whole.Files{settingsEntry: nil}})
-	if err != nil || p.Config.OnionName != givenOut || p.Config.TorProxy != "127.0.0.1:1" {
-		t.Errorf("the settings become %q, %v; want %q", p.Settings, err, r.Settings)
+	const givenUp = "64fuihdmzd7bfou7vq5gc3hpowruge6565wapqt4z6oom5zwrukuh7qd.onion"
+	for _, saved := range []string{"", "HOLDMAIL_ONION_NAME=" + givenUp + "\nARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:1\n"} {
+		p, err := r.Plan(Content{Files: whole.Files{settingsEntry: []byte(saved)}})
+		if err != nil || p.Config.OnionName != givenOut || p.Config.TorProxy != "127.0.0.1:1" {
+			t.Errorf("with %q in the backup, the settings become %q, %v; want %q", saved, p.Settings, err, r.Settings)
+		}
 	}
 }

@@ -405,6 +405,12 @@ func TestThePurgeGuessesNoKeyAndNamesAServiceThatStays(t *testing.T) {
 	}
 }
 
+func TestThePurgeFindsAFolderThatTorPrintsWithEscapes(t *testing.T) {
+	m := newMachine(t, shop+strings.Replace(oldBlock, "@/keys", "@/schlüssel", 1))
+	m.fakeKey("schlüssel", givenOut)
+	m.wantPurged(shop, false)
+}
+
 func TestTheTestCallsTheAddressThatWasGivenOut(t *testing.T) {
 	m := newMachine(t, oldBlock)
 	m.write("relay.env", m.read("relay.env")+nameSetting+"="+givenOut+"\n")
