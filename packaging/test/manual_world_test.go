@@ -43,6 +43,19 @@ for user in ann ben desk; do
 done
 ln -s /srv/go /usr/local/go; sed -i /HOLDMAIL_GO_DOWNLOADS/d /etc/environment`
 
+// nightOfPushes posts four events as GitHub does while the desktop is off, and waits until the desktop has dealt with them.
+const nightOfPushes = `desk() { setpriv --reuid desk --regid desk --clear-groups env HOME=/home/desk XDG_RUNTIME_DIR=/run/user/$(id -u desk) "$@"; }
+url=$(desk holdmail hook list | grep '^site' | grep -o 'https://[^ ]*')
+desk systemctl --user stop holdmail-pull
+n=0
+for branch in main main main draft; do
+	n=$((n + 1)) body="{\"ref\":\"refs/heads/$branch\",\"after\":\"$n\"}"
+	signature=$(printf %s "$body" | openssl dgst -sha256 -hmac secret -r | cut -d ' ' -f 1)
+	curl -fsS "$url" -H 'Content-Type: application/json' -H 'X-GitHub-Event: push' -H "X-GitHub-Delivery: $n" -H "X-Hub-Signature-256: sha256=$signature" -d "$body"
+done
+desk systemctl --user start holdmail-pull
+for _ in $(seq 120); do desk holdmail hook log site | grep -v waits | grep -c push | grep -qx 5 && break; sleep 1; done`
+
 // bootForManual boots a Debian on which nothing of holdmail is installed. users get a warm cache for their builds.
 func bootForManual(t *testing.T, users ...string) box {
 	t.Helper()
@@ -61,7 +74,10 @@ func bootForManual(t *testing.T, users ...string) box {
 func happenings() map[string]string {
 	return map[string]string{
 		// A box has this machine's clock, which may have no time server.
-		"Test it from outside":   "holdmail doctor --dismiss || true",
+		"Test it from outside": "holdmail doctor --dismiss || true",
+		"Deploy on a push": `git init -q /srv/github/ann/site; git -C /srv/github/ann/site commit -q --allow-empty -m first
+git config --system url./srv/github/.insteadOf https://github.com/`,
+		"See what has arrived":   nightOfPushes,
 		"Upgrade":                "cd /srv/origin; git commit -q --allow-empty -m second",
 		"The relay does not run": "echo HOLDMAIL_LOG_LEVEL=loud >>/etc/holdmail/holdmail.env; ! systemctl restart holdmail",
 		"The database is damaged": `setpriv --reuid ben --regid ben --clear-groups env HOME=/home/ben holdmail send ann "This one is unlucky"
