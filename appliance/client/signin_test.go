@@ -20,8 +20,8 @@ func TestARefusedDIDNamesItsRemedy(t *testing.T) {
 		name       string
 		id         did.ID
 		refusal    Error
-		state      string // that the relay names, or ""
-		status     int    // of a look-up at the relay
+		state      string // what the relay says of its Gatekeeper, or ""
+		status     int    // the relay's answer to a look-up
 		body, want string // want is "" for no remedy
 		lasting    bool
 	}{

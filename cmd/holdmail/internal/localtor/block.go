@@ -153,7 +153,7 @@ func parted(after []string) []string {
 	return slices.Insert(after, end, "\n")
 }
 
-// isOfService reports whether an entry applies to the service whose HiddenServiceDir stands above it.
+// isOfService reports whether an entry applies to the service of the HiddenServiceDir above it.
 func isOfService(entry string) bool {
 	name, _ := option(entry)
 	rest, ok := strings.CutPrefix(name, "hiddenservice")

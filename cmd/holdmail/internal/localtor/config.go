@@ -28,7 +28,7 @@ type Config struct {
 // Service is an onion service.
 type Service struct {
 	Dir      string   // absolute
-	Targets  []string // of port 80: the path of a socket, or host and port
+	Targets  []string // where port 80 leads: the path of a socket, or host and port
 	Circuits bool     // each connection starts with a PROXY header
 }
 

@@ -176,7 +176,7 @@ func (s *Site) writeTorrc(ctx context.Context) (changed bool, err error) {
 	return true, nil
 }
 
-// file returns the torrc, whose old text each change keeps.
+// file returns the torrc. Each change keeps the old text in a copy.
 func (s *Site) file() durable.TextFile {
 	return durable.TextFile{Path: s.tor.Torrc, Backup: s.tor.Torrc + time.Now().UTC().Format(".20060102T150405Z.bak")}
 }

@@ -21,7 +21,7 @@ type Book struct {
 	moves []move
 }
 
-// move is a line of the file with the former DIDs. It names its contact by the present DID. So it follows a contact
+// move is a line of the file with the former DIDs. It names its contact by the present DID, and so follows a contact
 // that is renamed in an editor, and never passes to another person who gets that name.
 type move struct{ former, present did.ID }
 

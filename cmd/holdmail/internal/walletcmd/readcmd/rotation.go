@@ -21,8 +21,8 @@ import (
 
 // Anybody can put the header from_prior into a letter.
 const (
-	maxFindings = 3   // of one topic in an hour
-	maxClaims   = 100 // that wait for lookups, and that are remembered as valid
+	maxFindings = 3   // findings of one topic that are printed in an hour
+	maxClaims   = 100 // headers that wait for lookups, and headers that are remembered as valid
 	maxHosts    = 3   // in one notice
 )
 

@@ -47,7 +47,7 @@ type outgoing struct {
 	envelope  []byte
 	isPacked  bool          // this command has made the envelope, so that it has the id of the draft
 	hasCopied bool          // this command has saved the copy
-	earlier   outbox.Letter // that this one repeats; it has no state if there is none
+	earlier   outbox.Letter // the letter that this one repeats, or the zero value
 }
 
 // send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and newer ones

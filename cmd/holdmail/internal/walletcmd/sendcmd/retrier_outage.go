@@ -13,7 +13,7 @@ import (
 type outage struct {
 	mu      sync.Mutex // guards the rest
 	waiting []delay
-	late    []delay // that have had no turn, perhaps because of the outage
+	late    []delay // letters that have missed their turn, perhaps because of the outage
 	told    bool
 }
 

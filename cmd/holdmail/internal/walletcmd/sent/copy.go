@@ -36,7 +36,7 @@ const (
 
 // Copy is what a sender keeps of a letter.
 type Copy struct {
-	ID     string `json:"id,omitzero"`     // of the message, if it is known
+	ID     string `json:"id,omitzero"`     // the message's id, if it is known
 	Thread string `json:"thread,omitzero"` // a stranger's text
 	Text   string `json:"text"`
 	Cut    bool   `json:"cut,omitzero"` // the letter has a longer text

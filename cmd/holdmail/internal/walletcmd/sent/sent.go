@@ -67,13 +67,13 @@ func (f Folder) outbox() outbox.Outbox { return outbox.In(filepath.Dir(string(f)
 // Entry is a copy that is not opened.
 type Entry struct {
 	Name    string // stays the same when the state changes
-	Path    string // of its file, which is renamed when the state changes
+	Path    string // the file is renamed when the state changes
 	To      did.ID
 	Written time.Time
 	State   State
 	Reason  string // for the state, as long as the outbox has it; it may quote a relay
 
-	sealed []byte // of a pending copy, which another command may rename at any time
+	sealed []byte // the content of a pending copy, which another command may rename at any time
 }
 
 // List returns the copies of the letters from one DID to any of the others, oldest first. It decrypts nothing.

@@ -92,7 +92,7 @@ func (n node) missingText(id did.ID, err error, answer *lookupAnswer) string {
 type lookupAnswer struct {
 	next   http.RoundTripper
 	status int    // 0 if nothing has answered
-	start  []byte // of the body, unless the status is 200
+	start  []byte // the start of the body, unless the status is 200
 }
 
 // RoundTrip implements http.RoundTripper.
