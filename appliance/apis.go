@@ -2,7 +2,6 @@ package appliance
 
 import (
 	"slices"
-
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/admission"

@@ -21,10 +21,10 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 	}
 	mail, hooks := a.apis(budgets), a.hooks(budgets)
 	own := router(append(mail(c.Endpoint()), hooks(hookURL(c))))
-	named := byDomain{usual: own, further: map[string]http.Handler{}}
+	named := apart.Domains{Main: own, Further: map[string]http.Handler{}}
 	for _, endpoint := range c.FurtherEndpoints() {
 		u, _ := url.Parse(endpoint) // the settings are valid
-		named.further[u.Hostname()] = router(append(mail(endpoint), hooks(strings.TrimSuffix(endpoint, c.BasePath))))
+		named.Further[u.Hostname()] = router(append(mail(endpoint), hooks(strings.TrimSuffix(endpoint, c.BasePath))))
 	}
 	if !addresses.OnionIsPrivate(c) {
 		return named
@@ -44,21 +44,4 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 		sides.Tor = router(append(apart.ForTor(mail(onion), names), unnamedHooks))
 	}
 	return sides
-}
-
-// byDomain lets the relay name itself by the domain that a client has called. Wallets sign proofs only for that name, and
-// some senders of webhooks sign the URL. A client chooses the Host header, so it only selects among the relay's names.
-type byDomain struct {
-	usual   http.Handler
-	further map[string]http.Handler
-}
-
-// ServeHTTP implements http.Handler.
-func (b byDomain) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	host, _, _ := strings.Cut(r.Host, ":")
-	if calls, ok := b.further[strings.ToLower(strings.TrimSuffix(host, "."))]; ok {
-		calls.ServeHTTP(w, r)
-		return
-	}
-	b.usual.ServeHTTP(w, r)
 }

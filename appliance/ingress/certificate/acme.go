@@ -136,6 +136,7 @@ func (a *ACME) Run(ctx context.Context) {
 	for domain := range a.wake {
 		g.Go(func() { a.runFor(ctx, domain) })
 	}
+	<-ctx.Done()
 	g.Wait()
 }
 

@@ -1,5 +1,5 @@
 // Package apart keeps the onion name of a relay apart from its other addresses. It tells the clients of the own network,
-// of Tor and of the Internet from each other, and adapts the calls for the last two.
+// of Tor and of the Internet from each other, and adapts the calls for the last two. It also tells the relay's domains apart.
 //
 // It does not know when the rule applies, nor what a call does.
 package apart
@@ -32,6 +32,22 @@ func (s Sides) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		s.OwnNetwork.ServeHTTP(w, r)
 	}
+}
+
+// Domains lets the relay name itself by the domain that a client has called. Wallets sign proofs only for that name, and
+// some senders of webhooks sign the URL. A client chooses the Host header, so it only selects among the relay's names.
+type Domains struct {
+	Main    http.Handler
+	Further map[string]http.Handler // the keys are domains in lower case
+}
+
+// ServeHTTP implements http.Handler.
+func (d Domains) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if calls, ok := d.Further[strings.ToLower(strings.TrimSuffix(hostOf(r), "."))]; ok {
+		calls.ServeHTTP(w, r)
+		return
+	}
+	d.Main.ServeHTTP(w, r)
 }
 
 // hostOf returns the host that the client has called, without its port.

@@ -49,7 +49,8 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 
 			photo := make([]byte, 10*mib)
 			rand.Read(photo)
-			send := sendcmd.Send{To: string(owner.DID()), Text: new("Look"), Attach: []string{filepath.Join(folder, "photo.jpg")}}
+			send := sendcmd.Send{To: string(owner.DID()), Text: new("Look")}
+			send.Attach = []string{filepath.Join(folder, "photo.jpg")}
 			send.Identity = filepath.Join(folder, "identity.json")
 			for n := range tt.photos {
 				photo[0] = byte(n) // read saves equal files once
