@@ -59,7 +59,7 @@ func savedKinds(t *testing.T) []savedKind {
 			show: `$H hook new a --verify stripe --secret-file $F --hooks h --relay https://relay.example >/dev/null && cat h-secrets/a`, want: "whsec_a\nwhsec_b\n"},
 		{name: "stored secrets", file: "h-secrets/a", text: "whsec_a\n", comments: true,
 			show: `echo a b verify=stripe >h; echo whsec_b | $H hook secret a --keep-old --hooks h && cat $F`, want: "whsec_b\nwhsec_a\n"},
-		{name: "policy", file: "policy.json", text: policy, json: true, show: `$H policy check $F`, want: `Gr\u00fc\u00dfe`},
+		{name: "policy", file: "policy.json", text: policy, json: true, show: `$H policy check $F`, want: "Grüße"},
 		{name: "JWK", file: "key", text: jwk, json: true, show: imports, want: one},
 		{name: "PEM", file: "key", text: string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8})), comments: true, show: imports, want: "Ed25519"},
 		{name: "hex", file: "key", text: strings.Repeat("0", 63) + "1\n", comments: true, show: imports, want: one},

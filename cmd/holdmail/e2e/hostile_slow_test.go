@@ -32,7 +32,7 @@ func TestCommandsPrintNothingThatATerminalObeys(t *testing.T) {
 			{"pull", "--once", "--relay", url, "--to", "http://127.0.0.1:1"}, {"doctor", "--relay", url},
 		} {
 			out, _ := u.run(t, args...)
-			if strings.ContainsFunc(out, func(c rune) bool { return (c < ' ' || c > '~') && c != '\n' && c != 'µ' }) || len(out) > 2000 {
+			if strings.ContainsFunc(out, func(c rune) bool { return (c < ' ' || c > '~') && !strings.ContainsRune("\nµé", c) }) || len(out) > 2000 { // A tag keeps its letters.
 				t.Errorf("%s: holdmail %s printed %.2000q", name, args[0], out)
 			}
 		}
