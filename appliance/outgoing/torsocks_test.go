@@ -103,18 +103,24 @@ func TestUnderTorsocksADialerWithoutARuleTakesTor(t *testing.T) {
 
 func TestUnderTorsocksNoOutsideNameServerIsAsked(t *testing.T) {
 	useTorsocks(t, "")
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	own := listener.Addr().String()
 	for _, tt := range []struct {
 		name     string
 		resolver *net.Resolver
 		server   string
 		want     bool
 	}{
-		{"a name in the own network", nearResolver("pi.lan"), "127.0.0.1:1", true},
+		{"a name in the own network", nearResolver("pi.lan"), own, true},
 		{"that name at an outside server", nearResolver("pi.lan"), "11.0.0.2:53", false},
-		{"a neighbour", nearResolver("pi.LOCAL."), "127.0.0.1:1", false},
-		{"a domain", Resolver("127.0.0.1:1"), "127.0.0.1:1", false},
+		{"a neighbour", nearResolver("pi.LOCAL."), own, false},
+		{"a domain", Resolver(own), own, false},
 	} {
-		conn, err := tt.resolver.Dial(t.Context(), "udp", tt.server) // it sends nothing
+		conn, err := tt.resolver.Dial(t.Context(), "tcp", tt.server)
 		if err == nil {
 			conn.Close()
 		}
