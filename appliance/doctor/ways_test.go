@@ -38,7 +38,7 @@ func TestTheHostsFileIsAdvisedFirstWhereItHelps(t *testing.T) {
 			said += f.Text + " " + f.Do + f.Hint + "\n"
 		}
 		before, _, named := strings.Cut(said, "HOLDMAIL_HIDE_IP=off")
-		if !named || strings.Contains(before, "/etc/hosts") != tt.helps {
+		if !named || strings.Contains(strings.ReplaceAll(before, `\`, "/"), "/etc/hosts") != tt.helps {
 			t.Errorf("%s: doctor says %q, want the setting, and the hosts file before it = %v", name, said, tt.helps)
 		}
 	}
