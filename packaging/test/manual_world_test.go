@@ -46,6 +46,7 @@ ln -s /srv/go /usr/local/go; sed -i /HOLDMAIL_GO_DOWNLOADS/d /etc/environment`
 // nightOfPushes posts four events as GitHub does while the desktop is off, and waits until the desktop has dealt with them.
 const nightOfPushes = `desk() { setpriv --reuid desk --regid desk --clear-groups env HOME=/home/desk XDG_RUNTIME_DIR=/run/user/$(id -u desk) "$@"; }
 url=$(desk holdmail hook list | grep '^site' | grep -o 'https://[^ ]*')
+for _ in $(seq 120); do desk holdmail hook log site | grep -q ' 200 ' && break; sleep 1; done
 desk systemctl --user stop holdmail-pull
 n=0
 for branch in main main main draft; do
