@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -22,6 +21,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
@@ -81,7 +81,7 @@ func TestAPullThatDoesNotAnswerIsShownAsStuck(t *testing.T) {
 	check(t, err)
 	defer s.relay.wait()
 	s.log.answerTimeout = 50 * time.Millisecond
-	socket, err := net.Listen("unix", s.log.socket())
+	socket, err := operator.ListenUnix(s.log.socket(), "")
 	check(t, err)
 	defer socket.Close()
 	answer := httptest.NewRecorder()
