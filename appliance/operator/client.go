@@ -20,7 +20,7 @@ const maxReason = 1 << 10 // size limit of the reason for an error, in bytes
 
 // Listens reports whether a program listens on a socket from ListenUnix, and this user may call it.
 func Listens(socket string) bool {
-	conn, err := dial(context.Background(), socket)
+	conn, err := reach(socket)
 	if err != nil {
 		return false
 	}

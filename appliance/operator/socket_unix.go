@@ -21,6 +21,9 @@ func listen(path, group string) (net.Listener, error) {
 	return unixsocket.Listen(path, mode, group)
 }
 
+// reach returns a connection to the program at a socket, without waiting for it if it is stuck.
+func reach(path string) (net.Conn, error) { return net.Dial("unix", path) }
+
 // dial returns fs.ErrNotExist for a missing socket, even if its path is too long for one.
 func dial(_ context.Context, path string) (net.Conn, error) {
 	conn, err := net.Dial("unix", path)

@@ -17,11 +17,14 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // socketFile is the private file that stands for a socket on Windows. Everybody on the computer can reach its port, so a
 // connection begins with a password from each side. Each listener makes new ones: a program that takes the port of a
 // dead listener learns a password that opens nothing, and cannot give the other.
+//
+// The listener also locks the file. The lock tells a listener that is stuck from such a program, since both may be silent.
 type socketFile struct {
 	Port   uint16 `json:"port"` // on loopback
 	Client string `json:"client"`
@@ -52,7 +55,26 @@ func listen(path, group string) (net.Listener, error) {
 	if err := durable.CreateFile(path, text, 0o600); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	return listener{l, path, file}, nil
+	opened, err := durable.OpenFile(path, os.O_RDONLY, 0)
+	if err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	_ = filelock.Wait(opened, filelock.Exclusive) // on a disk without locks, a stuck listener counts as dead
+	return listener{l, path, file, opened}, nil
+}
+
+// isLocked reports whether the listener that has written the file still lives. Earlier releases take no lock.
+func isLocked(path string) bool {
+	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	if err := filelock.Try(f, filelock.Shared); err != nil {
+		return errors.Is(err, filelock.ErrBusy)
+	}
+	_ = filelock.Unlock(f) // closing releases it too, but perhaps later
+	return false
 }
 
 // removeStale removes the file of a listener that has died.
@@ -83,8 +105,9 @@ func readSocketFile(path string) (file socketFile, err error) {
 
 type listener struct {
 	net.Listener
-	path string
-	file socketFile
+	path   string
+	file   socketFile
+	locked *os.File // is the file at path
 }
 
 // Accept leaves the passwords to the first Read, so that they fall under the server's limits of time and connections.
@@ -106,7 +129,7 @@ func (l listener) Close() error {
 	if err := l.Listener.Close(); err != nil {
 		return err // after an earlier Close, the file may be that of another listener
 	}
-	return durable.Remove(l.path)
+	return errors.Join(l.locked.Close(), durable.Remove(l.path))
 }
 
 // guarded is a connection that ends at once unless its client is admitted.
@@ -122,26 +145,50 @@ func (c guarded) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
-// dial returns ErrNotRunning unless the program at the port is the one that has written the file.
+// reach returns a connection to the program that has written the file, without waiting for it if it is stuck.
+func reach(path string) (net.Conn, error) {
+	if !isLocked(path) {
+		return dial(context.Background(), path)
+	}
+	conn, _, err := connect(context.Background(), path)
+	return conn, err
+}
+
+// dial returns ErrNotRunning unless the program at the port is the one that has written the file. If that program is
+// stuck, dial waits for it as long as for an answer.
 func dial(ctx context.Context, path string) (net.Conn, error) {
-	file, err := readSocketFile(path)
-	if errors.Is(err, errNoSocket) {
-		return nil, ErrNotRunning
-	}
+	conn, file, err := connect(ctx, path)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := outgoing.Dialer{}.DialContext(ctx, "tcp", loopback(file.Port).String())
-	if err != nil {
-		return nil, err
+	timeout, alive := requestTimeout, isLocked(path)
+	if alive {
+		timeout = AnswerTimeout
 	}
-	_ = conn.SetDeadline(time.Now().Add(requestTimeout)) // fails only for a closed connection
+	deadline := time.Now().Add(timeout)
+	_ = conn.SetDeadline(deadline) // fails only for a closed connection
 	if !says(conn, file.Client) || !hears(conn, file.Server) {
 		_ = conn.Close()
+		if alive && !time.Now().Before(deadline) {
+			return nil, os.ErrDeadlineExceeded
+		}
 		return nil, cmp.Or(ctx.Err(), ErrNotRunning)
 	}
 	_ = conn.SetDeadline(time.Time{})
 	return conn, nil
+}
+
+// connect returns a connection to the port that the file names, whichever program has that port.
+func connect(ctx context.Context, path string) (net.Conn, socketFile, error) {
+	file, err := readSocketFile(path)
+	if errors.Is(err, errNoSocket) {
+		return nil, file, ErrNotRunning
+	}
+	if err != nil {
+		return nil, file, err
+	}
+	conn, err := outgoing.Dialer{}.DialContext(ctx, "tcp", loopback(file.Port).String())
+	return conn, file, err
 }
 
 func says(conn net.Conn, password string) bool {

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 func TestAClientWithoutThePasswordGetsNothing(t *testing.T) {
@@ -75,6 +77,29 @@ func TestAnotherProgramAtThePortGetsNoRequest(t *testing.T) {
 		if got := <-heard; !strings.HasPrefix("client", string(got)) {
 			t.Errorf("the other program has heard %q", got)
 		}
+	}
+}
+
+// The port of a process that is stuck accepts connections, and says no password.
+func TestAListenerThatIsStuckStillCountsAsRunning(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	l, err := ListenUnix(path, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), requestTimeout+time.Second)
+	defer cancel()
+	if _, err := Ask(ctx, "pull", path, "GET", "/", nil); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("Ask: %v, want it to wait for an answer as long as its context allows", err)
+	}
+	if !Listens(path) {
+		t.Error("it does not count as listening")
+	}
+	if second, err := ListenUnix(path, ""); err == nil {
+		second.Close()
+		t.Error("a second listener has taken its file")
 	}
 }
 
