@@ -270,7 +270,7 @@ func TestAnUnreadableStoreIsNamedWhileItMayHaveMail(t *testing.T) {
 	r := u.start(b)
 	defer r.Close()
 	r.want("~/a unreadable")
-	r.left.record.Former[0].Left = time.Now().Add(-r.left.record.Former[0].TTL)
+	r.left.record.Former[0].Left = r.left.now().Add(-r.left.record.Former[0].TTL)
 	r.want("")
 }
 
