@@ -103,7 +103,11 @@ func CheckAnswers(ctx context.Context, running history.Client) error {
 	if !IsSilent(ctx, running, AnswerTimeout) {
 		return nil
 	}
-	return fmt.Errorf("holdmail pull is stuck: it has not answered for %v; if you have paused it with Ctrl-Z, continue it, and otherwise run %s", AnswerTimeout, service.RestartCommand())
+	return errStuck(AnswerTimeout)
+}
+
+func errStuck(waited time.Duration) error {
+	return fmt.Errorf("holdmail pull is stuck: it has not answered for %v; if you have paused it with Ctrl-Z, continue it, and otherwise run %s", waited, service.RestartCommand())
 }
 
 // IsSilent reports whether a log begins no answer in time. The socket of a pull that is stuck still accepts connections.
@@ -174,7 +178,11 @@ func (f Flags) CheckPull(ctx context.Context) error {
 	socket, file := filepath.Join(state, settings.SocketName), filepath.Join(state, settings.JournalName)
 	for {
 		if operator.Listens(socket) {
-			if _, err := (history.Client{Socket: socket}).Drop(ctx, nil); !errors.Is(err, operator.ErrNotRunning) {
+			_, err := history.Client{Socket: socket}.Drop(ctx, nil)
+			if errors.Is(err, context.DeadlineExceeded) {
+				return errStuck(startTimeout)
+			}
+			if !errors.Is(err, operator.ErrNotRunning) {
 				return err
 			}
 		}

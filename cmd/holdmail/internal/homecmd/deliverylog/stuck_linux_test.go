@@ -13,7 +13,7 @@ import (
 )
 
 // The socket of a process that is stopped accepts connections, and answers none.
-func TestUseEndsBesideAStuckPull(t *testing.T) {
+func TestCallsEndBesideAStuckPullAndNameIt(t *testing.T) {
 	t.Chdir(t.TempDir()) // the path of a socket has at most 107 bytes
 	socket, err := net.Listen("unix", settings.SocketName)
 	if err != nil {
@@ -29,5 +29,10 @@ func TestUseEndsBesideAStuckPull(t *testing.T) {
 	})
 	if err == nil || !strings.Contains(err.Error(), "is stuck") {
 		t.Errorf("error %v, want one that says that pull is stuck", err)
+	}
+	ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if err := (Flags{State: "."}).CheckPull(ctx); err == nil || !strings.Contains(err.Error(), "is stuck") {
+		t.Errorf("CheckPull: error %v, want one that says that pull is stuck", err)
 	}
 }
