@@ -32,14 +32,9 @@ const (
 	copiedHeader = "Holdmail-Copied"
 )
 
-// answerBackup sends a copy of the mail. There is one at a time, so that clients cannot fill the disk.
+// answerBackup sends a copy of the mail.
 func (s *Server) answerBackup(w http.ResponseWriter, r *http.Request) {
-	if !s.beginBackup(w) {
-		return
-	}
-	defer func() { <-s.backup }()
 	conn := http.NewResponseController(w)
-	_ = conn.SetReadDeadline(time.Time{}) // otherwise the request ends with its ReadTimeout
 	file, err := s.options.Backups.Copy(r.Context(), tellProgress(w, conn))
 	w.Header().Del(copiedHeader)
 	if err != nil {
@@ -57,17 +52,6 @@ func (s *Server) answerBackup(w http.ResponseWriter, r *http.Request) {
 	for err == nil {
 		_ = conn.SetWriteDeadline(time.Now().Add(pieceTimeout))
 		_, err = io.CopyN(w, file, pieceBytes) // ends with io.EOF, or if the client has gone
-	}
-}
-
-// beginBackup reports whether no backup and no check is running. The caller takes an element from s.backup at the end.
-func (s *Server) beginBackup(w http.ResponseWriter) bool {
-	select {
-	case s.backup <- struct{}{}:
-		return true
-	default:
-		http.Error(w, "another backup is running, or a check", http.StatusServiceUnavailable)
-		return false
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 type mail struct {
 	text  string
 	took  time.Duration // to copy it
+	undo  time.Duration // to remove a copy that is not wanted any more
 	err   error
 	saved []int64
 }
@@ -30,6 +31,7 @@ func (m *mail) Copy(ctx context.Context, progress func(int64)) (*os.File, error)
 	select {
 	case <-time.After(m.took):
 	case <-ctx.Done():
+		time.Sleep(m.undo)
 		return nil, context.Cause(ctx)
 	}
 	progress(int64(len(m.text)))
@@ -73,6 +75,22 @@ func TestABackupArrivesWholeAndIsRecorded(t *testing.T) {
 	}
 	if err := control.BackupSaved(t.Context(), o.Socket, bytes); err != nil || !slices.Equal(m.saved, []int64{bytes}) {
 		t.Errorf("BackupSaved = %v, and the relay has recorded %v", err, m.saved)
+	}
+}
+
+// On a slow disk, the relay still removes its copy when the client has long gone and the next command begins.
+func TestTheNextCallWaitsForABackupWhoseClientHasGone(t *testing.T) {
+	t.Parallel() // takes longer than a client may take to send a request
+	o := options(t)
+	o.Backups = &mail{text: "mail", took: time.Hour, undo: 6 * time.Second}
+	serve(t, o)
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	if _, err := control.NewBackup(ctx, o.Socket, func(int64) { leave() }); !errors.Is(err, context.Canceled) {
+		t.Fatalf("the backup that was cancelled = %v", err)
+	}
+	if got, err := control.Check(t.Context(), o.Socket, func(int64) {}); err != nil || got.Bytes != 4 {
+		t.Errorf("the next Check = %+v, %v; want what the relay has found", got, err)
 	}
 }
 

@@ -13,12 +13,7 @@ const progressInterval = 500 * time.Millisecond
 
 // answerCheck reads all mail and returns what is damaged.
 func (s *Server) answerCheck(w http.ResponseWriter, r *http.Request) {
-	if !s.beginBackup(w) {
-		return
-	}
-	defer func() { <-s.backup }()
 	conn := http.NewResponseController(w)
-	_ = conn.SetReadDeadline(time.Time{}) // otherwise the request ends with its ReadTimeout
 	tell, told := tellProgress(w, conn), time.Now()
 	found, err := s.options.Backups.Check(r.Context(), func(read int64) {
 		if time.Since(told) > progressInterval {

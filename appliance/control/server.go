@@ -39,7 +39,6 @@ type Options struct {
 type Server struct {
 	options Options
 	socket  net.Listener
-	backup  chan struct{} // has an element while a backup runs
 }
 
 // Open opens the socket with mode 0600, or with 0660 for a group. It creates the folder if necessary. It
@@ -53,7 +52,7 @@ func Open(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Server{o, peerListener{socket}, make(chan struct{}, 1)}, nil
+	return &Server{o, peerListener{socket}}, nil
 }
 
 // Serve answers requests until ctx ends. Then it closes the socket and ends the requests.
@@ -61,12 +60,12 @@ func (s *Server) Serve(ctx context.Context) {
 	if s == nil {
 		return
 	}
-	calls := http.NewServeMux()
+	calls, backups := http.NewServeMux(), newTurn()
 	calls.HandleFunc("GET "+statusPath, s.answerStatus)
 	calls.HandleFunc("GET "+settingsPath, s.answerSettings)
 	calls.HandleFunc("POST "+linkPath, s.answerLink)
-	calls.HandleFunc("GET "+checkPath, forOwner(s.answerCheck))
-	calls.HandleFunc("GET "+backupPath, forOwner(s.answerBackup))
+	calls.HandleFunc("GET "+checkPath, forOwner(backups.alone(s.answerCheck)))
+	calls.HandleFunc("GET "+backupPath, forOwner(backups.alone(s.answerBackup)))
 	calls.HandleFunc("POST "+backupPath, forOwner(s.answerSaved))
 	calls.HandleFunc("POST "+backupResultPath, forOwner(s.answerBackupEnded))
 	calls.HandleFunc("GET "+didsPath, with(s.options.Directory, answerDIDs))

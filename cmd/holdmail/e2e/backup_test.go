@@ -140,12 +140,14 @@ func TestAKilledBackupLeavesNothing(t *testing.T) {
 		}
 		cmd := r.command("backup", "--socket", socket, folder)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		var said output
+		cmd.Stderr = &said
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
 		eventually(t, time.Minute, func() (bool, string) {
 			info, err := os.Stat(filepath.Join(folder, "holdmail-0001.db.incomplete"))
-			return err == nil && info.Size() > 0, fmt.Sprint("the backup has not begun: ", err)
+			return err == nil && info.Size() > 0, fmt.Sprintf("the backup has not begun: %v\n%s", err, &said)
 		})
 		if err := cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
