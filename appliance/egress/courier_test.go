@@ -96,7 +96,7 @@ func TestPlainTextServiceReceivesOnlyAHandshake(t *testing.T) {
 		heard <- first[:n]
 	})
 	c := egress.NewPublicCourier(egress.Options{Clearnet: patient})
-	e, err := egress.ParseEndpoint("https://" + address + "/SET")
+	e, err := egress.ParseEndpoint("https://" + address + "/SET-owned")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestPlainTextServiceReceivesOnlyAHandshake(t *testing.T) {
 		t.Error("delivered")
 	}
 	const handshakeRecord = 0x16
-	if got := <-heard; len(got) == 0 || got[0] != handshakeRecord || strings.Contains(string(got), "SET") {
+	if got := <-heard; len(got) == 0 || got[0] != handshakeRecord || strings.Contains(string(got), "owned") {
 		t.Errorf("it was sent %q", got)
 	}
 }

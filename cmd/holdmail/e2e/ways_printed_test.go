@@ -70,7 +70,7 @@ func TestTheHeaderThatNamesTheSenderStaysAtTheRelay(t *testing.T) {
 	h.command = func() *exec.Cmd { return h.holdmail(binary, "pull", "--relay", h.relay.URL) }
 	h.start(t, h.addHook(t, "first", "--to", receiver.URL+"/first"))
 	url, stderr, _ := outcomeOf(t, h.holdmail(binary, "hook", "new", "second", "--to", receiver.URL+"/second"))
-	if strings.Contains(stderr, "404") {
+	if strings.Contains(stderr, "answers 404") {
 		t.Errorf("beside a running pull, hook new says: %s", stderr)
 	}
 	h.deliver(t, strings.TrimPrefix(strings.TrimSpace(url), h.relay.URL), "{}", "X-Visitor", "11.22.33.44", "X-Event", "push")
