@@ -240,7 +240,7 @@ func TestACauseIsNotPostedAgainWhenTheDataFolderReturns(t *testing.T) {
 	}
 }
 
-// The relay of each release has posted three problems: its clock, its unknown address, and a failed whole backup. An
+// The relay of each release has posted its unknown address, a failed whole backup and, before 7f3a7dca, its clock. An
 // expired message and a failed backup of the database were dismissed. See write_used in write.sh beside the fixtures.
 func TestReleasedAlertsAreOnlyRemindedOf(t *testing.T) {
 	archives, err := filepath.Glob("../cmd/holdmail/testdata/released/*/used.tar.gz")
@@ -271,8 +271,13 @@ func TestReleasedAlertsAreOnlyRemindedOf(t *testing.T) {
 				return s
 			}
 			got := postedAt(stopped.Add(week))
-			if strings.Count(got, "Reminder: ") != 3 || strings.Contains(got, "Problem: ") || strings.Contains(got, "Resolved") {
-				t.Errorf("after a week, the relay has posted:\n%s\nwant three reminders", got)
+			recorded, err := os.ReadFile(filepath.Join(filepath.Dir(archive), "used.json"))
+			var posted struct{ Alerts []string }
+			if err := errors.Join(err, json.Unmarshal(recorded, &posted)); err != nil || len(posted.Alerts) < 2 {
+				t.Fatalf("the release has posted %q, %v; want two or more problems", posted.Alerts, err)
+			}
+			if strings.Count(got, "Reminder: ") != len(posted.Alerts) || strings.Contains(got, "Problem: ") || strings.Contains(got, "Resolved") {
+				t.Errorf("after a week, the relay has posted:\n%s\nwant a reminder of each of %q", got, posted.Alerts)
 			}
 		})
 	}

@@ -36,18 +36,23 @@ func TestReleasedFilesOpen(t *testing.T) {
 			if err != nil || key.Setup().Code() != code {
 				t.Fatalf("key = %v, %v; want that of %s", key, err, code)
 			}
-			text := releasedFile(t, folder, "hooks")
-			hooks, err := pull.ParseHooks(bytes.NewReader(text))
-			lines := ""
-			for _, h := range hooks {
-				lines += h.Line() + "\n"
-			}
-			if err != nil || lines != string(text) {
-				t.Errorf("hooks = %+v, %v; want %s", hooks, err, text)
-			}
+			wantSameHooks(t, releasedFile(t, folder, "hooks"))
 			recordsForgotten := !slices.Contains([]string{"b7397e1", "d9ae65e", "3035efd"}, filepath.Base(folder))
 			wantReleasedDelivery(t, releasedCopy(t, folder, "pull-ledger.db.gz"), key, delivery, recordsForgotten)
 		})
+	}
+}
+
+// wantSameHooks checks that a hooks file is written as it was read.
+func wantSameHooks(t testing.TB, text []byte) {
+	t.Helper()
+	hooks, err := pull.ParseHooks(bytes.NewReader(text))
+	lines := ""
+	for _, h := range hooks {
+		lines += h.Line() + "\n"
+	}
+	if err != nil || lines != string(text) {
+		t.Errorf("hooks = %+v, %v; want %s", hooks, err, text)
 	}
 }
 

@@ -91,6 +91,17 @@ func TestReleasedJournalIsListed(t *testing.T) {
 	})
 }
 
+func TestReleasedFiltersAndTheirStatesOpen(t *testing.T) {
+	forReleasesWith(t, "filters.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "filters.tar.gz")
+		h.wantRecorded(t, "filters.json", "log", h.run(t, "hook", "log", "--json"))
+		if _, shown, err := h.try(t, "hook", "show", "3"); err != nil || !bytes.Contains(shown, []byte("no space")) {
+			t.Errorf("hook show: %v\n%s\nwant the standard error of the script", err, shown)
+		}
+		wantSameHooks(t, releasedFile(t, "", h.config("hooks")))
+	})
+}
+
 func TestReleasedPairingStaysWithItsComputer(t *testing.T) {
 	forReleasesWith(t, "home.json", func(t *testing.T, h releasedHome) {
 		bound, err := pairing.Check(h.config("relay.json"), pairing.Computer{ID: "other"})

@@ -120,7 +120,7 @@ func TestReleasedVariablesReachAProgramOfPull(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := env.Deliver(t.Context(), pull.Delivery{Waited: true, Repeat: true,
+	answer, err := env.Deliver(t.Context(), pull.Delivery{Waited: true, Repeat: true, Superseded: 1,
 		Request: webhook.Request{Method: "POST", Headers: [][2]string{{"Content-Type", "text/plain"}}}})
 	if err != nil {
 		t.Fatal(err)

@@ -208,3 +208,38 @@ func TestReleasedLetterOfAnOnionIdentityGoesOnlyThroughTor(t *testing.T) {
 		}
 	})
 }
+
+// The conversation has own copies, and messages from a former DID from before and after the contact was changed.
+func TestReleasedConversationHasBothSides(t *testing.T) {
+	forReleasesWith(t, "copies.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "copies.tar.gz")
+		for name, f := range untar(t, releasedFile(t, h.release, "copies.tar.gz")) { // these are the times of arrival
+			must(t, os.Chtimes(filepath.Join(h.path, name), f.modified, f.modified))
+		}
+		h.wantRecorded(t, "copies.json", "bob", h.run(t, "read", "bob", "--offline", "--json"))
+	})
+}
+
+func TestReleasedAnnouncementIsRepeated(t *testing.T) {
+	forReleasesWith(t, "copies.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "copies.tar.gz")
+		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory")
+		h.run(t, "send", "May", "Hello again", "--via", relay)
+		old := strings.Fields(string(releasedFile(t, h.release, "printed.txt")))[0]
+		_, notes, err := h.try(t, "read", "--identity", "may.json", "--relay", relay, "--contacts", h.write(t, "mays-contacts", []byte("ann "+old+"\n")))
+		if err != nil || !bytes.Contains(notes, []byte("contact add --replace")) {
+			t.Errorf("May's read: %v\n%s\nwant the command that changes her contact", err, notes)
+		}
+	})
+}
+
+func TestReleasedUnopenedMessageIsTriedAgain(t *testing.T) {
+	forReleasesWith(t, "copies.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "copies.tar.gz")
+		document := h.recorded(t, "copies.json", "carol")[0]
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { json.NewEncoder(w).Encode(document) }))
+		defer node.Close()
+		shown := h.run(t, "read", "--json", "--relay", h.serve(t, "ARCHON_DIDCOMM_DB=memory"), "--gatekeeper", node.URL)
+		wantValues(t, "read", shown, jsonValues(t, []byte(`{"number":3,"text":"Opens later"}`)))
+	})
+}

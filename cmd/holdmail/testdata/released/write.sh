@@ -2,9 +2,10 @@
 # Has the program of a release write its fixtures, and records what it prints about them.
 #
 #     sudo bash write.sh PROGRAM FOLDER [home] [redis] [database] [whole] [wallet] [used] [results] [moved] [sentinels] [nightly]
-#                                       [paused] [failed] [lost] [hidden]
+#                                       [paused] [failed] [lost] [hidden] [copies] [filters]
 #
-# The parts from wallet on need release 9e60005 or later, those from paused on 3b302049, and those from lost on e30bfcc2.
+# The parts from wallet on need release 9e60005 or later, those from paused on 3b302049, those from lost on e30bfcc2, and
+# those from copies on 7f3a7dca.
 # The part nightly needs the recovery key of whole.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
@@ -110,14 +111,7 @@ write_mail() {
 	holdmail contact add 'Aunt May' "$(holdmail identity new --relay $friend --file may.json)" --private
 
 	# The keys of a did:cid are looked up, and then kept in the mail folder.
-	jq --arg did $cid '.did = $did | .kid = $did + "#key-1"' bob.json >carol.json
-	chmod 600 carol.json
-	mkdir -p gatekeeper/api/v1/did
-	jq '{didDocument: {id: .did, keyAgreement: [.kid], verificationMethod: [
-		{id: .kid, controller: .did, type: "JsonWebKey2020", publicKeyJwk: (.agreementKeyJwk | del(.d))}]}}' \
-		carol.json >gatekeeper/api/v1/did/$cid
-	python3 -m http.server -b 127.0.0.1 -d gatekeeper 4224 2>/dev/null &
-	await call http://127.0.0.1:4224
+	start_node $cid
 
 	echo 'Soup of the day' >menu.txt
 	holdmail send --identity bob.json "$ann" 'Lunch at noon?' --attach menu.txt
@@ -126,6 +120,7 @@ write_mail() {
 	deposit junk "$ann"
 	holdmail send --identity bob.json "$ann" 'Delete this'
 	holdmail read --relay $url --gatekeeper http://127.0.0.1:4224
+	stop "$node" || true
 	rm "$config"/identity.mail/seen/000005-*
 	holdmail send --identity bob.json "$ann" 'Not shown yet'
 	holdmail read --relay $url >/dev/full || true
@@ -133,6 +128,19 @@ write_mail() {
 	echo whsec_old | holdmail hook new shop --verify stripe --deadline 2s
 	echo whsec_new | holdmail hook secret shop --keep-old
 	tar -C "$config" --format=pax --numeric-owner -czf config.tar.gz contacts hooks-secrets identity.mail
+}
+
+# start_node DID makes carol.json, which has the keys of bob.json, and serves its document.
+start_node() {
+	jq --arg did "$1" '.did = $did | .kid = $did + "#key-1"' bob.json >carol.json
+	chmod 600 carol.json
+	mkdir -p gatekeeper/api/v1/did
+	jq '{didDocument: {id: .did, keyAgreement: [.kid], verificationMethod: [
+		{id: .kid, controller: .did, type: "JsonWebKey2020", publicKeyJwk: (.agreementKeyJwk | del(.d))}]}}' \
+		carol.json >"gatekeeper/api/v1/did/$1"
+	python3 -m http.server -b 127.0.0.1 -d gatekeeper 4224 2>/dev/null &
+	node=$!
+	await call http://127.0.0.1:4224
 }
 
 # write_journal leaves a delivery in each state.
@@ -578,6 +586,51 @@ write_hidden() {
 	holdmail send --retry 0 Joe 'Only through Tor' || [ $? -eq 75 ]
 	grep -rq onlyOnion "$config/identity.mail/outbox"
 	pack hidden.tar.gz .config/holdmail/{contacts,identity.json,identity.mail}
+}
+
+# write_copies leaves a conversation with a contact who has moved, the own announcement of a move, and an unopened message.
+write_copies() {
+	local ann cid=did:cid:bagaaieraxdxq4fm2kjh6yqjxjor3t2idczkmxd4v7in4u353fa6m6sms2pnq
+	new_home
+	ARCHON_DIDCOMM_DB=memory HOLDMAIL_PUBLIC_URL=$public start
+	holdmail contact add bob "$(holdmail identity new --relay $public --file bob.json)"
+	holdmail contact add May "$(holdmail identity new --relay $public --file may.json)"
+	ann=$(holdmail identity new --relay $public --replace)
+	holdmail identity announce May
+	holdmail send --identity bob.json "$ann" 'Lunch at noon?'
+	holdmail read
+	echo 'Soup of the day' >menu.txt
+	holdmail reply 1 'Better at one' --attach menu.txt
+	holdmail contact add --replace bob "$(holdmail identity new --relay $public --file moved.json)"
+	holdmail send --identity bob.json "$ann" 'From the former address'
+	holdmail send bob 'To the new address'
+	start_node $cid
+	holdmail send --identity carol.json --gatekeeper http://127.0.0.1:4224 "$ann" 'Opens later'
+	stop "$node" || true
+	holdmail read --gatekeeper http://127.0.0.1:4224
+	stop "$relay"
+	record copies.json bob holdmail read bob --offline --json
+	record copies.json carol cat gatekeeper/api/v1/did/$cid
+	pack copies.tar.gz .config/holdmail/{contacts*,identity*} may.json
+}
+
+# write_filters leaves hooks with each option, and deliveries that are skipped, superseded, failing and dropped.
+write_filters() {
+	local body pull=(holdmail pull --relay "$url" --once)
+	new_home
+	printf '#!/bin/sh\necho no space >&2\nexit 1\n' >fail
+	chmod +x fail
+	holdmail hook new site --to ./fail --if 'ref=main,a b' --order latest --timeout 10m
+	echo secret | holdmail hook new issues --to ./fail --verify gitlab --on 'issue,note*' --order strict
+	CONCH_RELAY_SETUP=$(holdmail pair --show) ARCHON_DIDCOMM_DB=memory start
+	"${pull[@]}"
+	for body in '{"ref":"other"}' '{"ref":"main"}' '{"ref":"a b"}'; do call "$(hook site)" -d "$body"; done
+	call "$(hook issues)" -H 'X-Gitlab-Token: secret' -d '{"object_kind":"issue"}'
+	"${pull[@]}" || true
+	stop "$relay"
+	holdmail hook drop 4
+	record filters.json log holdmail hook log --json
+	pack filters.tar.gz .config/holdmail/hooks{,-secrets} .local/state/holdmail/pull-ledger.db
 }
 
 python3 -c 'import ctypes; exit(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512)) != 5)' ||
