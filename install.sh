@@ -861,6 +861,7 @@ report_backups() {
 
 # purge removes the data folder only if it is the default one. Another may have other files.
 purge() {
+	change rm -rf "$(default_folder)-records"
 	if [ "$data" = "$(default_folder)" ]; then
 		change rm -rf "$data"
 	else
@@ -870,7 +871,7 @@ purge() {
 		remove_onion_services
 		report_backups
 		drop_ins=$units/holdmail.service.d
-		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail /var/lib/private/holdmail.incomplete \
+		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail /var/lib/private/holdmail.incomplete /var/lib/private/holdmail-records \
 			"$drop_ins/data.conf" "$drop_ins/ports.conf" "$drop_ins/restored.conf" "$drop_ins/restore-is-unfinished.conf" "$drop_ins/takeover.conf" \
 			"$drop_ins/tor.conf" "$drop_ins"/*.conf.replaced* "$units/holdmail-backup.service.d/whole.conf" \
 			/var/lib/holdmail-backup.result /var/lib/systemd/timers/stamp-holdmail-backup.timer

@@ -141,7 +141,7 @@ func (a *Appliance) readFiles() fileFigures {
 		backupResults: a.counters.backups.All(),
 		unsavedOnion:  backupstate.UnsavedOnion(c.DataFolder, c.OnionName),
 	}
-	f.backupUnit = backupstate.Unit(os.Getenv("STATE_DIRECTORY"), c.DataFolder, status.Snapshot{Backup: f.backup, BackupResults: f.backupResults})
+	f.backupUnit = backupstate.Unit(c.StateFolder, c.DataFolder, status.Snapshot{Backup: f.backup, BackupResults: f.backupResults})
 	return f
 }
 

@@ -44,7 +44,7 @@ func RelayFiles() []RelayFile {
 		{Name: "failed-start.json", ByRelay: true, Description: "the [alert about a failed start](alerts.md#a-relay-that-cannot-start), if the relay could not record that alert in its own data folder. This file is in the default data folder"},
 		{Name: "dismissed.json", ByRelay: true, Description: "the problems that you have dismissed with [`holdmail doctor --dismiss`](troubleshooting.md#dismiss-a-problem)"},
 		{Name: "sentinels.json", ByRelay: true, Description: "the [Redis Sentinels](redis.md#sentinel) that the relay has discovered"},
-		{Name: StoresName, ByRelay: true, Description: "a folder that records where the relay keeps its mail, and [where it has kept mail before](database.md#mail-that-is-left-behind). It stays in the default data folder, if the relay can write there"},
+		{Name: StoresName, ByRelay: true, Description: "a folder that records where the relay keeps its mail, and [where it has kept mail before](database.md#mail-that-is-left-behind). It stays in the default data folder, if the relay can write there. A service has it in `holdmail-records` beside that folder"},
 		{Name: storeNote, ByRelay: true, Description: "where the relay kept its mail at the last start"},
 		{Name: literalNote, ByRelay: true, Description: "the path of the data folder that an older version has used, if that version read the settings file differently"},
 		{Name: "control.sock", ByRelay: true, MarksRun: true, Description: "the socket for commands such as `holdmail status`, if systemd provides no runtime folder"},

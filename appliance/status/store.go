@@ -127,6 +127,9 @@ type LeftBehind struct {
 
 // Summary says what is known about the store.
 func (l LeftBehind) Summary() string {
+	if l.Replaced && l.Problem != "" {
+		return fmt.Sprintf("the database in %s is behind the one that the relay had there before %s: %s, and lacks the mail that has arrived in the other", l.Store, l.Since.Local().Format("2006-01-02 15:04 MST"), l.Problem)
+	}
 	if l.Replaced {
 		return fmt.Sprintf("mail is left behind in an earlier store in %s, which the present one has hidden or replaced since %s", l.Store, l.Since.Local().Format("2006-01-02 15:04 MST"))
 	}

@@ -163,3 +163,7 @@ func (t *Transfer) Newest() (envelope, delivery uint64, err error) {
 	})
 	return envelope, delivery, err
 }
+
+// SkipIDs moves the position of the next envelope ahead by a random number of 2^47 or more, as a restore does. New messages
+// then get no id that another copy of the file has used.
+func (t *Transfer) SkipIDs(ctx context.Context) error { return t.store.skipIDs(ctx) }

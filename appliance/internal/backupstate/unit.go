@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// serviceFolder is the STATE_DIRECTORY of the service of the machine. Other relays have no unit for backups.
+	// serviceFolder is the default data folder of the service of the machine. Other relays have no unit for backups.
 	serviceFolder = "/var/lib/holdmail"
 	timer         = "holdmail-backup.timer"
 	timerLink     = "/etc/systemd/system/timers.target.wants/" + timer
@@ -24,7 +24,7 @@ const (
 	oldResultName = "backup.result"
 )
 
-// Unit returns the state of the unit for backups, or nil if it is not in use. The relay has the given STATE_DIRECTORY and
+// Unit returns the state of the unit for backups, or nil if it is not in use. The relay has the given default data folder and
 // data folder, and s has its Backup and BackupResults.
 func Unit(stateFolder, dataFolder string, s status.Snapshot) *status.BackupUnit {
 	if stateFolder != serviceFolder {

@@ -19,6 +19,7 @@ import (
 // arrivals collects how long the mail lasts that has arrived since the record was last brought up to date.
 type arrivals struct {
 	longest atomic.Int64  // a time.Duration; 0 if nothing has arrived
+	stored  atomic.Bool   // an envelope or a delivery has reached the disk since the start
 	signal  chan struct{} // buffers one signal that something has arrived
 }
 
@@ -73,7 +74,11 @@ func (m watchedMail) AddAll(ctx context.Context, all []storage.Envelope) ([][]st
 		longest = max(longest, cmp.Or(e.TTL, m.usualTTL))
 	}
 	defer m.arrivals.during(longest)()
-	return m.MailStore.AddAll(ctx, all)
+	ids, err := m.MailStore.AddAll(ctx, all)
+	if err == nil && len(ids) > 0 {
+		m.arrivals.stored.Store(true)
+	}
+	return ids, err
 }
 
 type watchedOrdinary struct {
@@ -95,7 +100,11 @@ type watchedQueue struct {
 
 func (q watchedQueue) Add(ctx context.Context, d storage.Delivery) error {
 	defer q.arrivals.during(q.ttl)()
-	return q.Store.Add(ctx, d)
+	err := q.Store.Add(ctx, d)
+	if err == nil {
+		q.arrivals.stored.Store(true)
+	}
+	return err
 }
 
 type watchedRows struct {
@@ -121,6 +130,9 @@ func (l *LeftBehind) takeArrivals() {
 		current.MailUntil = now.Add(ttl + ttl/16)
 	}
 	current.Empty = false
+	if l.config.Engine == "bolt" && l.arrivals.stored.Load() { // after a power cut, this one step shows a copy from before the start
+		current.Position = max(current.Position, l.position+1)
+	}
 }
 
 // lookForMail enters in the record whether the store has mail now. Other relays, a restore or a migration may have brought it.

@@ -62,6 +62,7 @@ type LeftBehind struct {
 
 	mu         sync.Mutex // guards the rest; held while stores are read
 	record     record
+	position   uint64    // of the file before the first deposit
 	saved      []byte    // the text of the record that is saved, or is being saved
 	unsaved    bool      // the last save has failed
 	boot       time.Time // when the machine booted, by its clock at the last update
@@ -110,7 +111,7 @@ func (l *LeftBehind) watch(ctx context.Context) {
 	}
 }
 
-// Close records whether the store has mail. Call it after the last request, and before the store is closed. A nil
+// Close records the position of the store, and whether it has mail. Call it after the last request, and before the store is closed. A nil
 // LeftBehind does nothing.
 func (l *LeftBehind) Close() {
 	if l == nil || l.config.Engine == "memory" {
@@ -119,7 +120,10 @@ func (l *LeftBehind) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	hang.Unless(ctx.Done(), func() (none struct{}) {
-		l.update(ctx, true)
+		l.mu.Lock()
+		l.readPosition()
+		l.updateLocked(ctx, true)
+		l.mu.Unlock()
 		l.writing.Lock() // another call may be writing the same text
 		defer l.writing.Unlock()
 		return none

@@ -24,6 +24,8 @@ type replacedStore struct {
 	// Migration is the trace of the last migration that has brought its mail. The entry stays for this, because the store
 	// may come back for more mail, and the same trace then proves nothing.
 	Migration string `json:"migration,omitempty"`
+	// progress is set if it is a copy of the file that took its place. The entry stays, so that its return is no restore.
+	progress
 }
 
 // maxReplaced is how many of these a relay remembers.
@@ -92,7 +94,7 @@ func (l *LeftBehind) addReplaced(u usedStore) {
 	}
 	all := []replacedStore{entry}
 	for _, earlier := range l.record.Replaced {
-		if earlier.Origin == u.Origin {
+		if earlier.Origin == u.Origin && !earlier.isCopy() {
 			all[0].Migration = earlier.Migration
 		} else if len(all) < maxReplaced {
 			all = append(all, earlier)
@@ -105,6 +107,15 @@ func (l *LeftBehind) addReplaced(u usedStore) {
 func (l *LeftBehind) checkReplaced(ctx context.Context) (found []status.LeftBehind) {
 	var kept []replacedStore
 	for _, r := range l.record.Replaced {
+		if r.isCopy() {
+			if l.now().Before(r.MailUntil) {
+				found = append(found, r.reportOfCopy())
+			} else {
+				r.MailUntil = time.Time{}
+			}
+			kept = append(kept, r)
+			continue
+		}
 		if r.Origin == l.record.Current.Origin || !l.now().Before(r.MailUntil) {
 			r.MailUntil = time.Time{}
 		} else if trace := l.migrationFrom(ctx, r.Origin); trace != "" && trace != r.Migration {

@@ -24,6 +24,7 @@ import (
 	"github.com/holdmail/holdmail/storage/migration"
 	"github.com/holdmail/holdmail/storage/redis"
 	"github.com/holdmail/holdmail/storage/table"
+	"github.com/holdmail/holdmail/systemd"
 )
 
 // maxFormer is how many former stores a relay remembers.
@@ -51,16 +52,22 @@ func Remember(c config.Config, opened Stores, log *slog.Logger) *LeftBehind {
 		}
 	}
 	l.record.follow(past, c, l.now())
+	var before usedStore
 	if i := slices.IndexFunc(past, l.record.Current.is); i >= 0 && c.Engine != "memory" {
-		_ = l.compare(context.Background(), past[i]) // a file that cannot be read is a problem of its own
+		before = past[i]
+		_ = l.compare(context.Background(), before) // a file that cannot be read is a problem of its own
 	}
-	if c.Engine == "bolt" {
+	if file, ok := l.store.Mail.(*bolt.Transfer); ok && c.Engine == "bolt" {
+		l.compareCopies(context.Background(), file, before)
 		l.lookForMail(context.Background())
 	}
 	l.publishLost()
 	if c.Engine == "memory" && len(l.record.Former)+len(l.record.Replaced) == 0 { // such a relay needs no file
 		l.saved = l.record.text()
 		return l
+	}
+	if systemd.Managed() && c.StateFolder != "" {
+		_ = os.Mkdir(serviceFolder(c), 0o700) // for the machine's service, systemd has done that
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -156,6 +163,7 @@ type usedStore struct {
 	URL    string         `json:"url,omitempty"` // the database in Redis, without users and passwords
 	Origin storage.Origin `json:"origin,omitzero"`
 	TTL    time.Duration  `json:"ttl"` // the longest TTL of its mail and deliveries
+	progress
 
 	First time.Time `json:"first,omitzero"` // the first start with it, or with the store that it is a copy of
 	Left  time.Time `json:"left,omitzero"`  // the first start without it
@@ -252,9 +260,16 @@ func LastStore(c config.Config) (config.Config, bool) {
 	return c, false
 }
 
-// recordFolders returns where the records may be. The data folder is for a relay that cannot write to the default one,
-// as in a container.
+// serviceFolder returns the folder in which a service has its records. It is beside the default data folder, so that a disk
+// that is mounted there does not hide it.
+func serviceFolder(c config.Config) string { return c.StateFolder + "-records" }
+
+// recordFolders returns where the records may be, the best place first. The data folder is for a relay that cannot write to
+// the default one, as in a container.
 func recordFolders(c config.Config) (all []string) {
+	if _, err := os.Stat(serviceFolder(c)); err == nil && c.StateFolder != "" {
+		all = []string{filepath.Join(serviceFolder(c), config.StoresName)}
+	}
 	for _, folder := range []string{c.StateFolder, c.DataFolder} {
 		if folder != "" {
 			all = append(all, filepath.Join(folder, config.StoresName))

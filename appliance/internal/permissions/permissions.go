@@ -41,7 +41,7 @@ func ownAccess(c config.Config) access {
 		variables[f.Setting] = os.Getenv(f.Setting)
 	}
 	return access{
-		config: c, variables: variables, user: os.Geteuid(), service: systemd.Managed() && os.Getenv("STATE_DIRECTORY") == stateFolder,
+		config: c, variables: variables, user: os.Geteuid(), service: systemd.Managed() && c.StateFolder == stateFolder,
 		mounts: ownMounts, permits: unix.Access,
 	}
 }

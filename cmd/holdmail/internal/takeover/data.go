@@ -41,7 +41,7 @@ func (m *move) copyData(ctx context.Context) error {
 	if err := m.stage(ctx, staged); err != nil {
 		return fmt.Errorf("copying %s: %w", m.from.loaded.Config.DataFolder, err)
 	}
-	for _, path := range []string{installed.StateFolder(), folder} {
+	for _, path := range []string{installed.StateFolder(), folder, folder + "-records", installed.StateFolder() + "-records"} {
 		if err := m.setAside(path); err != nil {
 			return err
 		}
@@ -161,7 +161,7 @@ func (m *move) setAside(path string) error {
 		m.undo = append(m.undo, func() error { return os.RemoveAll(path) })
 		return nil
 	}
-	if !info.IsDir() && path == installed.StateFolder() {
+	if !info.IsDir() && strings.HasPrefix(path, installed.StateFolder()) {
 		return nil
 	}
 	aside := path + ".replaced-" + rand.Text()[:8]
