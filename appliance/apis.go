@@ -118,6 +118,9 @@ func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service,
 	if slices.Contains(a.config.FurtherEndpoints(), endpoint) { // new DIDs get the main endpoint at every domain
 		calls.Endpoint, calls.FurtherEndpoint = a.config.Endpoint(), endpoint
 		verifier.MainAudience = calls.Endpoint
+		named := newOutbound(a.config, mail, a.forwarding)
+		named.OwnEndpoints = ownEndpoints(a.config, endpoint)
+		calls.Outbound = named
 	}
 	if a.owners != nil {
 		calls.Serves = a.owners.Keeps

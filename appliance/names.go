@@ -3,6 +3,7 @@ package appliance
 import (
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/api"
@@ -31,11 +32,19 @@ func newDirectory(c config.Config, r resolvers) *services.Directory {
 	}
 }
 
-// ownNames returns the DIDs of this relay: one for its public URL, one for its onion service, and one for each further
-// domain.
+// withFurther returns a directory in which these earlier domains are this relay too.
+func withFurther(d services.Directory, c config.Config, further ...string) *services.Directory {
+	for _, endpoint := range further {
+		id, _ := services.NameOf(endpoint)
+		d.Names, d.Endpoints = append(slices.Clip(d.Names), id), ownEndpoints(c, further...)
+	}
+	return &d
+}
+
+// ownNames returns the DIDs of this relay: one for its public URL, and one for its onion service.
 func ownNames(c config.Config) (names []did.ID) {
 	onion := config.Config{OnionName: c.OnionName, BasePath: c.BasePath}
-	for _, endpoint := range append([]string{c.Endpoint(), onion.Endpoint()}, c.FurtherEndpoints()...) {
+	for _, endpoint := range []string{c.Endpoint(), onion.Endpoint()} {
 		if endpoint != "" {
 			id, _ := services.NameOf(endpoint)
 			names = append(names, id)
@@ -81,12 +90,15 @@ func ownHost(c config.Config) string {
 
 // ownEndpoints returns the endpoints of this relay, with and without the base path. They come from the
 // settings, because a client chooses the Host header.
-func ownEndpoints(c config.Config) (own []egress.Endpoint) {
+//
+// An earlier domain may lead to another relay by now, so mail for it goes over the network. Only a request that has arrived
+// by that name shows that it leads here: further has its endpoint then.
+func ownEndpoints(c config.Config, further ...string) (own []egress.Endpoint) {
 	bases := []string{strings.TrimSuffix(c.PublicURL, c.BasePath)}
 	if c.OnionName != "" {
 		bases = append(bases, "http://"+c.OnionName)
 	}
-	for _, endpoint := range c.FurtherEndpoints() {
+	for _, endpoint := range further {
 		bases = append(bases, strings.TrimSuffix(endpoint, c.BasePath))
 	}
 	for _, base := range bases {

@@ -14,8 +14,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/services"
 )
 
 const testOnion = "2gzyxa5ihm7nsggfxnu52rck2vv4rvmdlkiu3zzui5du4xyclen53wid.onion"
@@ -124,7 +124,7 @@ func twoDomains(t *testing.T) (webhookRelay, config.Config) {
 	return r, c
 }
 
-func TestAnEarlierDomainStaysTheRelaysOwn(t *testing.T) {
+func TestAnEarlierDomainIsServedButIsNoShortCut(t *testing.T) {
 	r, c := twoDomains(t)
 	r.send("sms")
 	if got := r.receive().URL; !strings.HasPrefix(got, "https://old.example/hooks/") {
@@ -133,9 +133,41 @@ func TestAnEarlierDomainStaysTheRelaysOwn(t *testing.T) {
 	if got := r.ask("GET", "/didcomm/did.json", ""); !strings.Contains(got, `"did:web:old.example:didcomm"`) {
 		t.Errorf("the document is %s, want the DID of the old name", got)
 	}
-	old, _ := egress.ParseEndpoint(oldEndpoint)
-	if !slices.Contains(ownEndpoints(c), old) || !slices.Contains(ownNames(c), "did:web:old.example:didcomm") {
-		t.Errorf("the relay's endpoints are %v and its DIDs %v, want the old name among them", ownEndpoints(c), ownNames(c))
+	usual := newDirectory(c, resolvers{})
+	for d, want := range map[*services.Directory]bool{usual: false, withFurther(*usual, c, oldEndpoint): true} {
+		place, err := d.At(oldEndpoint)
+		if byDID := d.Here(policy.Target{ServiceDID: "did:web:old.example:didcomm"}); err != nil || place.Here != want || byDID != want {
+			t.Errorf("the old name is here by its URL: %v, %v, and by its DID: %v; want %v", place.Here, err, byDID, want)
+		}
+	}
+}
+
+func TestOnlyACallAtAnEarlierDomainDeliversThereWithoutTheNetwork(t *testing.T) {
+	system := net.DefaultResolver
+	t.Cleanup(func() { net.DefaultResolver = system })
+	ctx, lookedUp := context.WithCancel(t.Context())
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		lookedUp()
+		return nil, errors.New("no name server")
+	}}
+	r, _ := twoDomains(t)
+	ann, err := identity.New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	deliverAt := func(ctx context.Context, called string) error {
+		relay, err := client.New(called)
+		if err == nil {
+			relay.HTTP = r.client
+			_, err = relay.Deliver(ctx, ann, oldEndpoint, []byte(`{"protected":"e30","ciphertext":"a","recipients":[{"header":{"kid":"did:cid:ben#k"}}]}`))
+		}
+		return err
+	}
+	if err := deliverAt(t.Context(), oldEndpoint); err != nil {
+		t.Errorf("at the earlier domain: %v, want the message stored", err)
+	}
+	if err := deliverAt(ctx, newEndpoint); !errors.Is(err, context.Canceled) {
+		t.Errorf("at the main domain: %v, want a lookup of the earlier one", err)
 	}
 }
 

@@ -87,11 +87,6 @@ func loopbackEndpoints(c config.Config) []egress.Endpoint {
 // url returns the URL that clients give their tools.
 func (p *openPayload) url() string { return p.services.Endpoints[0].String() }
 
-func (p *openPayload) isHere(url string) bool {
-	place, _ := p.services.At(url) // only other places have errors
-	return place.Here
-}
-
 // payloads returns a function that returns the calls of OpenPayload, for one of the relay's endpoints.
 func (a *Appliance) payloads(budgets *admission.Admission) func(endpoint string) api.Table {
 	c, p, peers := a.config.OpenPayload, a.openPayload, a.stores.Peers
@@ -99,9 +94,14 @@ func (a *Appliance) payloads(budgets *admission.Admission) func(endpoint string)
 		return func(string) api.Table { return api.Table{} }
 	}
 	budgets = budgets.Apart(openPayloadClass, openpayload.MaxEnvelopeBytes)
+	served := withFurther(*p.services, a.config, a.config.FurtherEndpoints()...)
+	isServed := func(url string) bool {
+		place, _ := served.At(url) // only other places have errors
+		return place.Here
+	}
 	calls := payloads.API{
 		Relay:     a.payloadRelay(budgets, p.url()),
-		Proofs:    &proof.Verifier{Directory: p.directory, IsHere: p.isHere, Now: a.stores.Now, Started: a.counters.started, HasUnlisted: p.parcels.HasUnlisted},
+		Proofs:    &proof.Verifier{Directory: p.directory, IsHere: isServed, Now: a.stores.Now, Started: a.counters.started, HasUnlisted: p.parcels.HasUnlisted},
 		Directory: p.directory, Parcels: p.parcels, Charge: budgets.Charge, PrivateRules: a.owners != nil,
 	}
 	p.parcels.Skipped = a.dispatch.Skipped
@@ -118,6 +118,9 @@ func (a *Appliance) payloads(budgets *admission.Admission) func(endpoint string)
 		named := calls
 		if endpoint != a.config.Endpoint() {
 			named.Relay = a.payloadRelay(budgets, strings.TrimSuffix(endpoint, a.config.BasePath))
+		}
+		if slices.Contains(a.config.FurtherEndpoints(), endpoint) {
+			named.Relay.Services = withFurther(*p.services, a.config, endpoint)
 		}
 		return api.Table{Routes: named.Routes()}
 	}

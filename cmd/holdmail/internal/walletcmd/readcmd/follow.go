@@ -116,12 +116,17 @@ func (c collector) watch(ctx context.Context, address string, fetched func()) {
 		if first || err != nil {
 			wait = 0 // the answer tells at once of losses, and that the relay works again
 		}
+		isDue := start.Sub(asked).Abs() >= lossesInterval
+		if relay != nil && isDue && !transport.SameRelay(relay.URL(), address) { // an earlier domain may answer again
+			relay.HTTP.CloseIdleConnections()
+			relay = nil
+		}
 		if relay == nil || err != nil { // the relay may have to be reached differently after a restart
 			relay, err = c.connectEager(ctx, address)
 		}
 		if err == nil {
 			caller := relay
-			if wait == 0 || start.Sub(asked).Abs() >= lossesInterval {
+			if wait == 0 || isDue {
 				caller = c.withLosses(relay, address)
 				asked = start.Round(0) // Round leaves the wall clock, which also runs while the computer sleeps
 			}

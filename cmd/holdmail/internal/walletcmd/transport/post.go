@@ -24,7 +24,9 @@ func (s Sender) post(ctx context.Context, uri string, envelope []byte) error {
 		return err
 	}
 	var relay *client.Client
-	if slices.ContainsFunc(s.Own, func(own string) bool { return SameRelay(own, written) }) {
+	if s.successorOf(written) != "" { // it needs no --private, because the owner of this machine has chosen that name
+		relay, err = s.remote(to.String())
+	} else if slices.ContainsFunc(s.Own, func(own string) bool { return SameRelay(own, written) }) {
 		relay, err = s.Relay(ctx, to.String())
 	} else {
 		relay = s.here(ctx, written)

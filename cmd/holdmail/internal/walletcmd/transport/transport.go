@@ -7,7 +7,9 @@ package transport
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,11 +41,15 @@ func NewNetwork(socks string) Network {
 }
 
 // Relay returns a client for a relay that the user has chosen. If address is a public name of this machine's relay,
-// the client connects locally. An http address on this machine stays valid when its relay changes to HTTPS.
+// the client connects locally. At an earlier domain it does so only if no relay answers there, so that the mail here
+// stays within reach. An http address on this machine stays valid when its relay changes to HTTPS.
 func (n Network) Relay(ctx context.Context, address string) (*client.Client, error) {
 	if !cli.IsThisMachine(cli.HostOf(address)) {
-		relay := n.here(ctx, address)
-		if relay != nil {
+		local := address
+		if main := n.successorOf(address); main != "" && !n.answers(ctx, address) {
+			local = main
+		}
+		if relay := n.here(ctx, local); relay != nil {
 			return relay, nil
 		}
 	}
@@ -52,6 +58,33 @@ func (n Network) Relay(ctx context.Context, address string) (*client.Client, err
 		relay.HTTP.Transport = &loopbackTransport{plain: &http.Client{Transport: relay.HTTP.Transport}, network: n, address: address}
 	}
 	return relay, err
+}
+
+// successorOf returns the endpoint of this machine's relay if address is at one of its earlier domains, and otherwise "".
+// Such a domain may lead to another relay by now.
+func (n Network) successorOf(address string) string {
+	if !n.hasRelay || !strings.HasPrefix(address, "https:") {
+		return ""
+	}
+	local, err := installed.Listening()
+	if err != nil || !isAmong(address, local.BasePath, local.FurtherEndpoints()...) {
+		return ""
+	}
+	return local.Endpoint()
+}
+
+// answers reports whether the network leads to a relay at an address.
+func (n Network) answers(ctx context.Context, address string) bool {
+	relay, err := n.remote(address)
+	if err != nil {
+		return false
+	}
+	defer relay.HTTP.CloseIdleConnections()
+	ctx, cancel := context.WithTimeout(ctx, n.RuleFor(address).Extend(askTimeout))
+	defer cancel()
+	_, err = relay.Endpoint(ctx)
+	refused, ok := errors.AsType[*client.Error](err)
+	return err == nil || ok && refused.ByRelay
 }
 
 // HasRelay reports whether anything shows that this machine has a relay.
@@ -91,13 +124,18 @@ func (n Network) here(ctx context.Context, address string) *client.Client {
 		return nil
 	}
 	relay.Audience = cmp.Or(name, policy.Here)
-	for _, own := range append(local.FurtherEndpoints(), name, "http://"+n.settings.OnionName, local.LocalURL()) {
-		root := strings.TrimSuffix(own, local.BasePath)
-		if SameRelay(address, root) || SameRelay(address, root+local.BasePath) {
-			return relay
-		}
+	if !isAmong(address, local.BasePath, name, "http://"+n.settings.OnionName, local.LocalURL()) {
+		return nil
 	}
-	return nil
+	return relay
+}
+
+// isAmong reports whether an address is one of a relay's URLs, with or without its base path.
+func isAmong(address, basePath string, urls ...string) bool {
+	return slices.ContainsFunc(urls, func(own string) bool {
+		root := strings.TrimSuffix(own, basePath)
+		return SameRelay(address, root) || SameRelay(address, root+basePath)
+	})
 }
 
 // SameRelay reports whether two URLs name the same relay, with or without /didcomm.
