@@ -226,7 +226,7 @@ func TestSendRetriesTheOlderLetterInPlaceOfItsOwn(t *testing.T) {
 func TestALetterBehindOneForTorDoesNotGoThroughTheOwnRelay(t *testing.T) {
 	own := newStandIn(t, stored)
 	p := penPals{newSend(t, own.URL, onionEndpoint), own}
-	t.Setenv("ARCHON_DIDCOMM_TOR_PROXY", startTor(t, newStandIn(t, relayOff)))
+	t.Setenv("ARCHON_DIDCOMM_TOR_PROXY", wallettest.StartTor(t, newStandIn(t, relayOff)))
 	p.sendLater(t, 2, 3)
 	first := p.retrier().entries()[0]
 	wallettest.Printed(t, func() error { return cancelLetter(t.Context(), first) })

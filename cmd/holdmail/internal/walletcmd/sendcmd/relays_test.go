@@ -78,35 +78,6 @@ func (s *standIn) takePosts() []int64 {
 	return posted
 }
 
-// startTor returns the address of a SOCKS proxy that leads every call to the stand-in.
-func startTor(t *testing.T, to *standIn) string {
-	tor := httptest.NewUnstartedServer(to)
-	tor.Listener = socksListener{tor.Listener}
-	tor.Start()
-	t.Cleanup(tor.Close)
-	return tor.Listener.Addr().String()
-}
-
-// socksListener returns each connection after its SOCKS5 handshake.
-type socksListener struct{ net.Listener }
-
-func (l socksListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	read := func(n byte) []byte {
-		b := make([]byte, n)
-		io.ReadFull(conn, b)
-		return b
-	}
-	read(read(2)[1]) // the methods
-	conn.Write([]byte{5, 0})
-	read(read(5)[4] + 2) // the name and the port
-	conn.Write([]byte{5, 0, 0, 1, 0, 0, 0, 0, 0, 0})
-	return conn, nil
-}
-
 // turnTorOff leaves the wallet without Tor.
 func turnTorOff(t *testing.T) {
 	// The port of an open connection stays taken, and nothing listens there.

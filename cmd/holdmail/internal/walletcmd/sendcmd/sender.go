@@ -127,38 +127,52 @@ func hasKeys(to did.Party, keys [][]byte) bool {
 	return true
 }
 
-// deliver tries the recipient's routes in their order, until one takes the envelope. Otherwise the try has the failure
-// with the highest retryRank, so that one route's refusal ends no letter that another route may still take.
+// deliver tries the recipient's routes in their order, and again in each round of --retry, until one takes the envelope.
+// Otherwise the try has the failure with the highest retryRank, so that one route's refusal ends no letter that another
+// route may still take.
 func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte) (t try) {
-	var start time.Time // when the last call at a route began
-	pause := c.Pause
-	c.Pause = func(ctx context.Context, d time.Duration, why error) error {
-		defer func() { start = time.Now() }()
-		return pause(ctx, d, why)
-	}
 	c.Unwrapped = len(envelope)
-	for _, route := range to.Routes {
-		start = time.Now()
-		err := c.sendOn(ctx, route, to.ID, envelope)
-		if err == nil || ctx.Err() != nil {
-			return try{err: cli.Interrupted(ctx, err)}
-		}
-		t.delay += time.Since(start)
-		t.tooLarge = t.tooLarge || transport.FailureIn(err).TooLarge
-		t.doubtful = t.doubtful || transport.FailureIn(err).Doubtful
-		if t.err == nil || retryRank(err) > retryRank(t.err) {
-			t.err = err
+	sendOn := c.routeSender(to, envelope)
+	last := make([]try, len(to.Routes))
+	var tries []func() error
+	for i := range to.Routes {
+		tries = append(tries, func() error {
+			start := time.Now()
+			err := sendOn(ctx, i)
+			last[i] = try{err: err, delay: time.Since(start)}
+			return err
+		})
+	}
+	if err := c.Retry(ctx, tries...); err == nil || ctx.Err() != nil {
+		return try{err: cli.Interrupted(ctx, err)}
+	}
+	for _, route := range last {
+		t.delay += route.delay
+		t.tooLarge = t.tooLarge || transport.FailureIn(route.err).TooLarge
+		t.doubtful = t.doubtful || transport.FailureIn(route.err).Doubtful
+		if t.err == nil || retryRank(route.err) > retryRank(t.err) {
+			t.err = route.err
 		}
 	}
 	return t
 }
 
-func (c letterSender) sendOn(ctx context.Context, route did.Route, to did.ID, envelope []byte) error {
-	endpoint, wrapped, err := pack.Wrap(envelope, to, route, c.lookup)
-	if err != nil {
-		return lookupError(err)
+// routeSender returns a function that sends an envelope on the route with an index. Its tries of one route in a row have
+// the same bytes. It keeps only the last forward for a mediator, because a stranger's DID may name many.
+func (c letterSender) routeSender(to did.Party, envelope []byte) func(ctx context.Context, route int) error {
+	var endpoint string
+	var wrapped []byte
+	wrappedFor := -1
+	return func(ctx context.Context, route int) error {
+		if route != wrappedFor {
+			uri, forward, err := pack.Wrap(envelope, to.ID, to.Routes[route], c.lookup)
+			if err != nil {
+				return lookupError(err)
+			}
+			endpoint, wrapped, wrappedFor = uri, forward, route
+		}
+		return c.Send(ctx, endpoint, wrapped)
 	}
-	return c.Send(ctx, endpoint, wrapped)
 }
 
 // retryRank ranks the failure of a route: the higher it is, the likelier is a later success.

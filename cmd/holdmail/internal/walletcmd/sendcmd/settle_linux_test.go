@@ -24,7 +24,7 @@ import (
 func TestTheTableOfAnswers(t *testing.T) {
 	turnTorOff(t)
 	far := newStandIn(t, stored)
-	tor := startTor(t, far)
+	tor := wallettest.StartTor(t, far)
 	own := startRelay(t, "ARCHON_DIDCOMM_TOR_PROXY="+tor)
 	older := inFrontOf(t, own, func(res *http.Response) { res.Header.Del("Holdmail-Refused-With") })
 	tunnel := inFrontOf(t, own, func(res *http.Response) {
@@ -74,7 +74,7 @@ func TestTheTableOfAnswers(t *testing.T) {
 func TestALetterThatIsTooLargeBehindTheOwnRelayHoldsUpNoSmallerOne(t *testing.T) {
 	turnTorOff(t)
 	far := newStandIn(t, relayOff)
-	own := startRelay(t, "ARCHON_DIDCOMM_TOR_PROXY="+startTor(t, far))
+	own := startRelay(t, "ARCHON_DIDCOMM_TOR_PROXY="+wallettest.StartTor(t, far))
 	for _, via := range []string{own, ""} { // without --via, the relay stands in for Tor
 		p := penPals{newSend(t, own, onionEndpoint), far}
 		p.Via = via
@@ -122,7 +122,7 @@ func TestARefusalWithoutARelaysWordHoldsUpNoOtherLetter(t *testing.T) {
 	turnTorOff(t)
 	far := newStandIn(t, stored)
 	far.refused.Store(3)
-	tor := startTor(t, far)
+	tor := wallettest.StartTor(t, far)
 	own := startRelay(t, "ARCHON_DIDCOMM_TOR_PROXY="+tor)
 	for name, way := range map[string]func(*Send){
 		"directly":             func(s *Send) { s.Socks = tor },

@@ -1,8 +1,10 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -27,36 +29,63 @@ type Sender struct {
 	Pause func(ctx context.Context, d time.Duration, why error) error
 }
 
-// Send posts an envelope, with the same bytes at each try. Its error is one sentence, and is marked as temporary if a
-// later call may succeed. The envelope may then have arrived all the same. The error has a Failure if the endpoint may be called.
+// Send posts an envelope once. Its error is one sentence, and is marked as temporary if a later call may succeed. The
+// envelope may then have arrived all the same. The error has a Failure if the endpoint may be called.
 func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) error {
-	return s.Retry(ctx, func() error {
-		c := s.try(ctx, endpoint, envelope)
-		if IsNotKept(c.err) && s.isOwn(ctx, endpoint) {
-			c.unlisted = RecipientOf(envelope)
-		}
-		return c.result()
-	})
+	c := s.try(ctx, endpoint, envelope)
+	if IsNotKept(c.err) && s.isOwn(ctx, endpoint) {
+		c.unlisted = RecipientOf(envelope)
+	}
+	return c.result()
 }
 
-// Retry calls try again while its error is temporary. The first try always runs, no other begins after s.Until, and
-// none is cut short.
-func (s Sender) Retry(ctx context.Context, try func() error) error {
+// way is one of the functions that Retry calls.
+type way struct {
+	try  func() error
+	err  error         // of its last try
+	wait time.Duration // what is left of the pause that err asks for
+}
+
+func (w *way) hasEnded() bool {
+	return cli.ExitCode(w.err) != cli.ExitLater || errors.Is(w.err, cli.ErrNoTor)
+}
+
+// Retry calls the tries in their order until one succeeds, and otherwise returns the last error. Further rounds have those
+// whose error is temporary, each after the pause that it asks for. The first round always runs, no other begins after
+// s.Until, and none is cut short.
+func (s Sender) Retry(ctx context.Context, tries ...func() error) (err error) {
+	var ways []*way
+	for _, try := range tries {
+		ways = append(ways, &way{try: try})
+	}
+	var wait time.Duration
 	for backoff := time.Second; ; backoff = min(2*backoff, time.Minute) {
-		err := try()
-		if err == nil || ctx.Err() != nil {
-			return cli.Interrupted(ctx, err)
+		for _, w := range ways {
+			w.wait -= wait
+			if w.wait > 0 {
+				continue
+			}
+			err = w.try()
+			if err == nil || ctx.Err() != nil {
+				return cli.Interrupted(ctx, err)
+			}
+			w.err, w.wait = err, FailureIn(err).Wait
 		}
+		ways = slices.DeleteFunc(ways, (*way).hasEnded)
+		if len(ways) == 0 {
+			return err
+		}
+		next := slices.MinFunc(ways, func(a, b *way) int { return cmp.Compare(a.wait, b.wait) })
 		left := time.Until(s.Until)
-		wait := backoff
+		wait = backoff
 		if backoff == time.Second { // a single second still has room for one retry
 			wait = min(backoff, (left / 2).Round(time.Millisecond))
 		}
-		wait = max(wait, FailureIn(err).Wait)
-		if cli.ExitCode(err) != cli.ExitLater || errors.Is(err, cli.ErrNoTor) || wait >= left {
+		wait = max(wait, next.wait)
+		if wait >= left {
 			return err
 		}
-		if err := s.Pause(ctx, wait, err); err != nil {
+		if err := s.Pause(ctx, wait, next.err); err != nil {
 			return err
 		}
 	}
