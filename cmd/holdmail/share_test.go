@@ -23,7 +23,7 @@ func TestCompletionsWorkInTheShells(t *testing.T) {
 		{"fish --no-config -i", "source " + absolute(t, fishFile)},
 	} {
 		for typed, want := range map[string]string{
-			"ident\tn\t--f\tkey":                       "identity new --file key",
+			"ident\tn\t--fi\tkey":                      "identity new --file key",
 			"mailb\tsh\thttps://relay.example --arc\t": "mailbox show https://relay.example --archive",
 			"ser\t--po\t4300":                          "serve --port 4300",
 			"policy ch\tru\t":                          "policy check rules.json",

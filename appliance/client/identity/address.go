@@ -29,23 +29,26 @@ var errOtherDID = errors.New("the recovery phrase does not belong to the DID")
 
 // NewAddress returns an identity with a new recovery phrase, and the Ed25519 and X25519 keys that follow from it. Its
 // did:peer:2 contains both, and the endpoint of its relay, which is also its list of relays. It is not saved.
-func NewAddress(endpoint string) (*Identity, error) {
-	if _, err := addressOf(nil, endpoint); err != nil { // before the search, which takes longer for a longer endpoint
+func NewAddress(endpoint string) (*Identity, error) { return NewAddressAt([]string{endpoint}) }
+
+// NewAddressAt is like NewAddress for an address with several relays, which senders try in this order.
+func NewAddressAt(endpoints []string) (*Identity, error) {
+	if _, err := addressOf(nil, endpoints); err != nil { // before the search, which takes longer for longer endpoints
 		return nil, err
 	}
 	entropy := make([]byte, entropyBytes)
 	for {
 		rand.Read(entropy)
-		if isFor(entropy, endpoint) {
-			return addressOf(phraseOf(entropy), endpoint)
+		if isFor(entropy, endpoints) {
+			return addressOf(phraseOf(entropy), endpoints)
 		}
 	}
 }
 
-// isFor reports whether the entropy of a phrase was chosen for an endpoint. One in 65,536 fits by chance. A mistyped URL
-// would otherwise give another DID, without any error.
-func isFor(entropy []byte, endpoint string) bool {
-	sum := sha256.Sum256(append(slices.Clip(entropy), endpoint...))
+// isFor reports whether the entropy of a phrase was chosen for the endpoints of an address. One in 65,536 fits by chance. A
+// mistyped or forgotten URL would otherwise give another DID, without any error.
+func isFor(entropy []byte, endpoints []string) bool {
+	sum := sha256.Sum256(append(slices.Clip(entropy), strings.Join(endpoints, "\n")...))
 	return sum[0] == 0 && sum[1] == 0
 }
 
@@ -53,6 +56,11 @@ func isFor(entropy []byte, endpoint string) bool {
 // may be written as for Import, with any text before and after it. The error is a TextError if it is not valid, and
 // ErrOtherRelay if no endpoint fits. It never contains the phrase.
 func Recover(phrase []byte, endpoints ...string) (*Identity, error) {
+	return RecoverAt(phrase, slices.Collect(slices.Chunk(endpoints, 1))...)
+}
+
+// RecoverAt is like Recover for an identity from NewAddressAt. Each guess is a list of endpoints that it may have.
+func RecoverAt(phrase []byte, guesses ...[]string) (*Identity, error) {
 	text, err := durable.DecodeText(phrase)
 	if err != nil {
 		return nil, TextError{err}
@@ -65,21 +73,21 @@ func Recover(phrase []byte, endpoints ...string) (*Identity, error) {
 		return nil, TextError{err}
 	}
 	for _, words := range phrases {
-		if i, err := recoverAt(words, endpoints); !errors.Is(err, ErrOtherRelay) {
+		if i, err := recoverWords(words, guesses...); !errors.Is(err, ErrOtherRelay) {
 			return i, err
 		}
 	}
 	return nil, ErrOtherRelay
 }
 
-func recoverAt(words, endpoints []string) (*Identity, error) {
+func recoverWords(words []string, guesses ...[]string) (*Identity, error) {
 	entropy, err := entropyOf(words)
 	if err != nil {
 		return nil, TextError{err}
 	}
-	for _, endpoint := range endpoints {
-		if isFor(entropy, endpoint) {
-			return addressOf(words, endpoint)
+	for _, endpoints := range guesses {
+		if isFor(entropy, endpoints) {
+			return addressOf(words, endpoints)
 		}
 	}
 	return nil, ErrOtherRelay
@@ -87,7 +95,7 @@ func recoverAt(words, endpoints []string) (*Identity, error) {
 
 // recoverDID returns the identity of an address, if the words are its recovery phrase.
 func recoverDID(id did.ID, words []string) (*Identity, error) {
-	i, err := recoverAt(words, endpointsOf(id))
+	i, err := recoverWords(words, endpointsOf(id))
 	if err != nil || i.id != id {
 		return nil, errOtherDID
 	}
@@ -101,8 +109,11 @@ func endpointsOf(id did.ID) (endpoints []string) {
 	return endpoints
 }
 
-// addressOf returns the identity with the keys of a phrase, at an endpoint.
-func addressOf(words []string, endpoint string) (*Identity, error) {
+// addressOf returns the identity with the keys of a phrase, at its endpoints.
+func addressOf(words, endpoints []string) (*Identity, error) {
+	if len(endpoints) == 0 {
+		return nil, errors.New("an address needs an endpoint")
+	}
 	seed, err := seedOf(words)
 	if err != nil {
 		return nil, err
@@ -120,12 +131,12 @@ func addressOf(words []string, endpoint string) (*Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	id, err := did.Parse(string(did.PeerAddress(agreement.PublicKey(), ed25519.PublicKey(key.public.Point), endpoint)))
+	id, err := did.Parse(string(did.PeerAddress(agreement.PublicKey(), ed25519.PublicKey(key.public.Point), endpoints...)))
 	if err != nil {
 		return nil, errors.New("the endpoint is too long for a DID")
 	}
 	return &Identity{
-		id: id, keyID: string(id) + did.AddressKey, key: key, agreement: agreement, relays: []string{endpoint}, phrase: strings.Join(words, " "),
+		id: id, keyID: string(id) + did.AddressKey, key: key, agreement: agreement, relays: slices.Clone(endpoints), phrase: strings.Join(words, " "),
 	}, nil
 }
 

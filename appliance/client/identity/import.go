@@ -50,7 +50,7 @@ func Import(name string, secret []byte, position Position) (*Identity, error) {
 	if undecoded != nil {
 		return nil, TextError{undecoded}
 	}
-	if address, err := Recover(secret, endpointsOf(id)...); err == nil && address.id == id {
+	if address, err := RecoverAt(secret, endpointsOf(id)); err == nil && address.id == id {
 		return address, nil
 	}
 	key, words, err := parseKey(id, text, position)

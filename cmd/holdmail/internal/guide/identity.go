@@ -39,7 +39,8 @@ func (d *dialogue) identity(ctx context.Context, s state) error {
 		create.args = append(create.args, "--replace")
 		question = "Create a new identity? The old one is kept, with its mail."
 	}
-	d.say("(If you have lost an identity that you had at this relay, answer r to recover it with its recovery phrase.)")
+	d.say("(If you have lost an identity that you had at this relay, answer r to recover it with its recovery phrase.")
+	d.say("If it had a fallback, answer n, and run the line that you have kept with the phrase.)")
 	answer, err := d.ask(ctx, question+" [y/N/r]", func(answer string) error {
 		if !slices.Contains([]string{"r", "recover", "y", "yes", "n", "no"}, strings.ToLower(answer)) {
 			return errors.New("answer y or n, or r to recover an identity")

@@ -10,7 +10,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/relaycli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -57,7 +56,7 @@ func (s state) anyAddress() status.Address { return relaycli.ForSenders(s.Config
 
 // isAddressed reports whether the user's DID contains the relay's address, or another of its domains.
 func (s state) isAddressed() bool {
-	return slices.ContainsFunc(append(s.FurtherEndpoints(), s.address()), func(own string) bool { return transport.SameRelay(s.identity.relay(), own) })
+	return slices.ContainsFunc(append(s.FurtherEndpoints(), s.address()), func(own string) bool { return wallet.IsListed(wallet.EndpointsIn(s.identity.id), own) })
 }
 
 // isSet reports whether the owner has given a setting a value.

@@ -16,11 +16,11 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// makeAddress creates an identity whose DID names a relay. It warns of anything that would keep mail from arriving.
+// makeAddress creates an identity whose DID names its relays. It warns of anything that would keep mail from arriving.
 func (n identityNew) makeAddress(ctx context.Context) error {
-	at, err := transport.ParseRelay(*n.Relay)
+	relays, err := parseRelays(*n.Relay, n.Fallback)
 	if err != nil {
-		return fmt.Errorf("--relay: %w", err)
+		return err
 	}
 	file, err := wallet.IdentityFile(n.File)
 	if err != nil {
@@ -29,12 +29,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	if paths.IsTaken(file) && !n.Replace {
 		return fmt.Errorf("%s: file exists, and a key is never overwritten: use --replace to set it aside, or --file to choose another file", file)
 	}
-	// The endpoint becomes a part of the DID, so the relay is asked for it first.
-	survey, err := n.survey(ctx, at)
-	if err != nil {
-		return err
-	}
-	created, err := identity.NewAddress(survey.Endpoint)
+	created, surveys, err := n.create(ctx, relays)
 	if err != nil {
 		return err
 	}
@@ -46,26 +41,85 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	warnOfReach(survey)
+	for i, s := range surveys {
+		warnOfReach(s, relays[i].flag)
+	}
 	if n.Replace {
 		adviseOnOldAddresses(ctx, file, n.Socks)
 		if command := sendcmd.AnnounceCommand(file, n.File, n.Socks); command != "" {
 			cli.Tell("to tell your friends of the new address, run: %s", command)
 		}
 	}
-	if survey.Refuses(ctx, created) {
-		cli.Warn("this relay keeps mail only for a list of owners; its operator must run: sudo holdmail mailbox allow %s", created.DID())
+	for _, s := range surveys {
+		if s.Refuses(ctx, created) {
+			cli.Warn("%s keeps mail only for a list of owners; its operator must run: sudo holdmail mailbox allow %s", s.Endpoint, created.DID())
+		}
 	}
 	return n.finish(created)
 }
 
+// typedRelay is a relay of an address, and the flag that has named it.
+type typedRelay struct {
+	egress.Endpoint
+	flag string
+}
+
+// parseRelays returns the relays of an address in their order. fallback may be nil.
+func parseRelays(relay string, fallback *string) ([]typedRelay, error) {
+	first, err := transport.ParseRelay(relay)
+	if err != nil {
+		return nil, fmt.Errorf("--relay: %w", err)
+	}
+	relays := []typedRelay{{first, "--relay"}}
+	if fallback == nil {
+		return relays, nil
+	}
+	switch second, err := transport.ParseRelay(*fallback); {
+	case err != nil:
+		return nil, fmt.Errorf("--fallback: %w", err)
+	case first.Onion() != second.Onion():
+		return nil, errors.New("--relay and --fallback must both be onion addresses, or neither: the DID would link the hidden relay to the other")
+	case transport.SameRelay(first.String(), second.String()):
+		return nil, errors.New("--fallback is the same as --relay: want a second relay")
+	default:
+		return append(relays, typedRelay{second, "--fallback"}), nil
+	}
+}
+
+// create returns an identity that is not saved yet, and what each relay has said. The endpoints become a part of the DID, so
+// the relays are asked for them first.
+func (n identityNew) create(ctx context.Context, relays []typedRelay) (*identity.Identity, []transport.Survey, error) {
+	var surveys []transport.Survey
+	var endpoints []string
+	for _, at := range relays {
+		s, err := n.survey(ctx, at)
+		if err != nil {
+			return nil, nil, err
+		}
+		surveys, endpoints = append(surveys, s), append(endpoints, s.Endpoint)
+	}
+	created, err := identity.NewAddressAt(endpoints)
+	if err != nil || len(relays) == 1 {
+		return created, surveys, err
+	}
+	for _, s := range surveys {
+		if s.Err != nil {
+			continue
+		}
+		if err := wallet.CheckName(ctx, created, n.Socks, s.Endpoint); err != nil {
+			return nil, nil, fmt.Errorf("no identity was created, because %w", err)
+		}
+	}
+	return created, surveys, context.Cause(ctx)
+}
+
 // survey asks the relay. It returns an error if the address cannot work, but not if the relay may only be stopped.
-func (n identityNew) survey(ctx context.Context, at egress.Endpoint) (transport.Survey, error) {
+func (n identityNew) survey(ctx context.Context, at typedRelay) (transport.Survey, error) {
 	network := transport.NewNetwork(n.Socks)
-	s := network.Survey(ctx, at)
+	s := network.Survey(ctx, at.Endpoint)
 	if s.Err != nil && !(at.Onion() && isTimeout(s.Err)) { // a second wait for a dead onion service would take as long
-		if other := network.OtherScheme(ctx, at); other != "" {
-			return s, fmt.Errorf("no identity was created, because the relay does not answer at %s, but at %s: give that URL to --relay", at, other)
+		if other := network.OtherScheme(ctx, at.Endpoint); other != "" {
+			return s, fmt.Errorf("no identity was created, because the relay does not answer at %s, but at %s: give that URL to %s", at, other, at.flag)
 		}
 	}
 	return s, context.Cause(ctx)
@@ -75,12 +129,12 @@ func isTimeout(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// warnOfReach warns if friends cannot reach the relay.
-func warnOfReach(s transport.Survey) {
+// warnOfReach warns if friends cannot reach the relay that a flag has named.
+func warnOfReach(s transport.Survey, flag string) {
 	chosen := status.Address{Kind: status.KindOf(s.Endpoint), URL: s.Endpoint}
 	better := "give the relay an onion address or HTTPS, and create an identity with that address"
 	if best := status.ForSenders([]status.Address{chosen, {Kind: status.KindOf(s.Name), URL: s.Name}}); best != chosen && s.Name != "" {
-		better = "create an identity with --relay " + best.URL
+		better = "create an identity with " + flag + " " + best.URL
 	}
 	if transport.IsAtHome(s.Endpoint) {
 		cli.Warn("%s; for friends elsewhere, %s", chosen.Reach(), better)

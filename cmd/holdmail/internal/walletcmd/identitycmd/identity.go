@@ -32,11 +32,12 @@ type Identities struct {
 }
 
 type identityNew struct {
-	Relay   *string `placeholder:"URL" help:"URL or onion name by which your friends reach your relay. It becomes a part of your DID, and cannot be changed later."`
-	Socks   string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for checking the relay. Without it, an onion address is called through Tor."`
-	QR      bool    `name:"qr" help:"Also print the DID as a QR code."`
-	File    string  `placeholder:"FILE" help:"New identity file; the default is ${folder}identity.json."`
-	Replace bool    `help:"Replace your present identity, which is kept with its mail under a name such as identity-old-1.json. This needs --relay."`
+	Relay    *string `placeholder:"URL" help:"URL or onion name by which your friends reach your relay. It becomes a part of your DID, and cannot be changed later."`
+	Fallback *string `placeholder:"URL" help:"URL or onion name of a second relay, such as a friend's, which takes your mail while the first is down. It also becomes a part of your DID."`
+	Socks    string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for checking the relay. Without it, an onion address is called through Tor."`
+	QR       bool    `name:"qr" help:"Also print the DID as a QR code."`
+	File     string  `placeholder:"FILE" help:"New identity file; the default is ${folder}identity.json."`
+	Replace  bool    `help:"Replace your present identity, which is kept with its mail under a name such as identity-old-1.json. This needs --relay."`
 }
 
 // Help is shown below the summary of the command.
@@ -52,6 +53,9 @@ Without --relay, the identity is only for scripts that use "holdmail fetch". It 
 func (n identityNew) Validate() error {
 	if n.Relay == nil && (n.Replace || n.Socks != "") {
 		return errors.New("--replace and --socks need --relay")
+	}
+	if n.Relay == nil && n.Fallback != nil {
+		return errors.New("--fallback needs --relay")
 	}
 	return wallet.CheckSocks(n.Socks)
 }

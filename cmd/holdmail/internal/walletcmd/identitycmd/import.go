@@ -21,12 +21,13 @@ const maxKey = 64 << 10
 
 // identityImport saves an existing identity.
 type identityImport struct {
-	DID     string  `arg:"" optional:"" name:"did" did:"" help:"The DID, a copy of an identity file, or a file with the recovery phrase and the line that was printed with it. A DID may be followed by # and the name of the key that senders encrypt for."`
-	Key     string  `placeholder:"FILE" help:"File with a recovery phrase, a copy of an identity file, or the private key that signs for the DID: a JWK, an Ed25519 key in PEM, or 64 hex digits. The default is standard input."`
-	Relay   *string `placeholder:"URL" help:"URL or onion name with which the identity was created. With the recovery phrase, it takes the place of the DID."`
-	Account uint32  `placeholder:"NUMBER" help:"With the phrase of an Archon wallet: the account of the identity, as the wallet shows it; the default is 0."`
-	Index   uint32  `placeholder:"NUMBER" help:"With the phrase of an Archon wallet: the index of the identity, as the wallet shows it; the default is 0."`
-	File    string  `placeholder:"FILE" help:"Identity file; the default is ${folder}identity.json. If the file has another identity, that one is kept with its mail under a new name. Importing it again brings its mail back."`
+	DID      string  `arg:"" optional:"" name:"did" did:"" help:"The DID, a copy of an identity file, or a file with the recovery phrase and the line that was printed with it. A DID may be followed by # and the name of the key that senders encrypt for."`
+	Key      string  `placeholder:"FILE" help:"File with a recovery phrase, a copy of an identity file, or the private key that signs for the DID: a JWK, an Ed25519 key in PEM, or 64 hex digits. The default is standard input."`
+	Relay    *string `placeholder:"URL" help:"URL or onion name with which the identity was created. With the recovery phrase, it takes the place of the DID."`
+	Fallback *string `placeholder:"URL" help:"With --relay: the second relay, if the identity was created with one."`
+	Account  uint32  `placeholder:"NUMBER" help:"With the phrase of an Archon wallet: the account of the identity, as the wallet shows it; the default is 0."`
+	Index    uint32  `placeholder:"NUMBER" help:"With the phrase of an Archon wallet: the index of the identity, as the wallet shows it; the default is 0."`
+	File     string  `placeholder:"FILE" help:"Identity file; the default is ${folder}identity.json. If the file has another identity, that one is kept with its mail under a new name. Importing it again brings its mail back."`
 }
 
 // Run prints the DID once the identity is saved.
@@ -79,16 +80,19 @@ func (i *identityImport) placeArgument() error {
 	if i.Relay != nil && (i.DID != "" || i.Account != 0 || i.Index != 0) {
 		return errors.New("--relay needs only the phrase: leave out the DID, --account and --index, or leave out --relay")
 	}
+	if i.Relay == nil && i.Fallback != nil {
+		return errors.New("--fallback needs --relay")
+	}
 	return nil
 }
 
 func (i identityImport) identityOf(ctx context.Context, secret []byte) (*identity.Identity, error) {
-	phrase, relay := cutImportLine(string(secret))
+	phrase, relay, fallback := cutImportLine(string(secret))
 	if i.Relay != nil {
-		return recoverAddress(ctx, *i.Relay, []byte(phrase))
+		return recoverAddress(ctx, *i.Relay, cmp.Or(i.Fallback, fallback), []byte(phrase))
 	}
 	if i.DID == "" && relay != "" {
-		return recoverAddress(ctx, relay, []byte(phrase))
+		return recoverAddress(ctx, relay, fallback, []byte(phrase))
 	}
 	imported, err := identity.Import(i.DID, secret, identity.Position{Account: i.Account, Index: i.Index})
 	if i.DID == "" && errors.Is(err, did.ErrNotDID) && !errors.As(err, new(identity.TextError)) {
@@ -104,7 +108,7 @@ func (i identityImport) readSecret(ctx context.Context) ([]byte, error) {
 	}
 	const words = 12
 	phrase, err := cli.AskSecret(ctx, "Recovery phrase of twelve words (it is not shown; an empty line ends it): ", func(text string) bool {
-		text, _ = cutImportLine(text)
+		text, _, _ = cutImportLine(text)
 		return len(strings.FieldsFunc(text, func(c rune) bool { return !unicode.IsLetter(c) })) >= words
 	})
 	return []byte(phrase), err

@@ -23,6 +23,9 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 		return
 	}
 	relays := wallet.RelaysOf(present)
+	if slices.ContainsFunc(asides, func(old wallet.OldIdentity) bool { return old.DID() != present.DID() }) {
+		cli.Tell("your policy, your notification of new mail and your line in the relay's list of owners stay with the old address: set them again for the new one")
+	}
 	fmt.Fprintln(os.Stderr, `holdmail: "holdmail read" will also ask your relay whether mail waits for an old address of yours. `+
 		"If the relay must not learn that both addresses are yours, move the old identity file and its mail to another folder.")
 	network := transport.NewNetwork(socks)
@@ -51,7 +54,7 @@ func adviceFor(old wallet.OldIdentity, present []string, socks string) (lines []
 	}
 	lines = []string{fmt.Sprintf("read will not notice mail for the old address at %s; to get it, run from time to time: %s",
 		strings.Join(unasked, " and "), old.Command("", socks))}
-	if len(unasked) < len(theirs) || len(present) == 0 || transport.IsAtHome(present[0]) && !strings.HasPrefix(present[0], "https:") {
+	if len(present) == 0 || wallet.IsListed(theirs, present[0]) || transport.IsAtHome(present[0]) && !strings.HasPrefix(present[0], "https:") {
 		return lines // it has been forwarded, or a relay cannot forward to the present one
 	}
 	for _, relay := range unasked {

@@ -1,6 +1,7 @@
 package identitycmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,39 +19,68 @@ import (
 )
 
 // importLine matches the line that printPhrase tells owners to keep, also after an editor has changed its dashes and quotes.
-var importLine = lazy.Regexp(`(?i)holdmail\s+identity\s+import\s+\p{Pd}+relay[\s=]+['"‘“]?([^\s'"’”,;\x60]+)`)
+var importLine = lazy.Regexp(`(?i)holdmail\s+identity\s+import\s+\p{Pd}+relay` + keptURL + `(?:['"’”]?[\s\\#]+\p{Pd}+fallback` + keptURL + `)?`)
 
-// cutImportLine returns a text without the line that printPhrase tells owners to keep, and the relay in that line, or "".
-func cutImportLine(text string) (rest, relay string) {
+const keptURL = `[\s=]+['"‘“]?([^\s'"’”,;\x60]+)`
+
+// cutImportLine returns a text without the line that printPhrase tells owners to keep. It also returns the relay in that
+// line, or "", and its fallback, or nil.
+func cutImportLine(text string) (rest, relay string, fallback *string) {
 	if found := importLine().FindStringSubmatch(text); found != nil {
 		relay = strings.TrimSuffix(found[1], ".")
+		if found[2] != "" {
+			fallback = new(strings.TrimSuffix(found[2], "."))
+		}
 	}
-	return importLine().ReplaceAllString(text, ""), relay
+	return importLine().ReplaceAllString(text, ""), relay, fallback
 }
 
-// recoverAddress returns the address that a phrase was made for. It calls the relay only if no spelling of the typed URL
-// fits, because the relay may have a base path or another name.
-func recoverAddress(ctx context.Context, typed string, phrase []byte) (*identity.Identity, error) {
-	at, err := transport.ParseRelay(typed)
+// recoverAddress returns the address that a phrase was made for. It calls a relay only if no spelling of the typed URLs
+// fits, because the relay may have a base path or another name. fallback may be nil.
+func recoverAddress(ctx context.Context, relay string, fallback *string, phrase []byte) (*identity.Identity, error) {
+	relays, err := parseRelays(relay, fallback)
 	if err != nil {
-		return nil, fmt.Errorf("--relay: %w", err)
+		return nil, err
 	}
-	recovered, err := identity.Recover(phrase, spellings(at)...)
+	var endpoints [][]string // the possible ones of each relay
+	for _, at := range relays {
+		endpoints = append(endpoints, spellings(at.Endpoint))
+	}
+	recovered, err := identity.RecoverAt(phrase, combinations(endpoints)...)
+	var asked []string
+	for i, at := range relays {
+		if !errors.Is(err, identity.ErrOtherRelay) {
+			break
+		}
+		survey := transport.NewNetwork("").Survey(ctx, at.Endpoint)
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		asked = append(asked, at.String())
+		if survey.Err != nil {
+			asked[i] += " (which does not answer)"
+		}
+		endpoints[i] = append(endpoints[i], survey.Endpoint, cmp.Or(survey.Name, survey.Endpoint))
+		recovered, err = identity.RecoverAt(phrase, combinations(endpoints)...)
+	}
 	if !errors.Is(err, identity.ErrOtherRelay) {
 		return recovered, err
 	}
-	survey := transport.NewNetwork("").Survey(ctx, at)
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
+	return nil, fmt.Errorf("%s: %w: give the URL that the address was created with, including its port and path, and its --fallback if it had one, "+
+		"or the DID instead of --relay; if all that is right, check the order of the words", strings.Join(asked, " with the fallback "), err)
+}
+
+// combinations returns each list that has one element of each of the choices, and the list of their first elements first.
+func combinations(choices [][]string) (all [][]string) {
+	if len(choices) == 0 {
+		return [][]string{nil}
 	}
-	if recovered, err = identity.Recover(phrase, survey.Endpoint, survey.Name); !errors.Is(err, identity.ErrOtherRelay) {
-		return recovered, err
+	for _, first := range choices[0] {
+		for _, rest := range combinations(choices[1:]) {
+			all = append(all, append([]string{first}, rest...))
+		}
 	}
-	if survey.Err != nil {
-		err = fmt.Errorf("%w, which does not answer", err)
-	}
-	return nil, fmt.Errorf("%s: %w: give the URL that the address was created with, including its port and path, or the DID instead of --relay; "+
-		"if the URL is right, check the order of the words", at, err)
+	return all
 }
 
 // spellings returns the endpoints that somebody may mean by the address of a relay, and that address first.
@@ -91,9 +121,11 @@ func printPhrase(owner *identity.Identity, path string) error {
 	if _, err := fmt.Println(phrase); err != nil || !cli.IsTerminal(os.Stderr) {
 		return err
 	}
-	for _, relay := range wallet.EndpointsIn(owner.DID()) {
-		fmt.Fprintf(os.Stderr, "Whoever has these words can read your mail and write in your name. Keep them away from this computer, with this line:\n"+
-			"    holdmail identity import --relay %s\n", terminal.ShellWord(relay))
+	relays := wallet.EndpointsIn(owner.DID())
+	for i, relay := range relays {
+		relays[i] = terminal.ShellWord(relay)
 	}
+	fmt.Fprintf(os.Stderr, "Whoever has these words can read your mail and write in your name. Keep them away from this computer, with this line:\n"+
+		"    holdmail identity import --relay %s\n", strings.Join(relays, " --fallback "))
 	return nil
 }

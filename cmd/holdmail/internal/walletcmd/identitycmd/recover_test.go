@@ -1,10 +1,12 @@
 package identitycmd
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -57,5 +59,37 @@ func TestAMistakeInAKeptPhraseIsNamed(t *testing.T) {
 	} {
 		_, err := identityImport{}.identityOf(t.Context(), []byte(text))
 		wallettest.WantError(t, err, want)
+	}
+}
+
+// An address with a fallback. Nothing listens at its ports.
+const (
+	pairPhrase = "jewel wood borrow smart over pistol night island attract captain raw visit"
+	pairLine   = "holdmail identity import --relay http://127.0.0.1:1/didcomm --fallback http://127.0.0.1:2/x"
+	pairDID    = "did:peer:2.Ez6LSefVDugdceFp6YLvH2RekZVw6uL9NtvpouEfT7JC7374W.Vz6Mkr2GJCS1EDVz8jAzX8cMjbPqrcsV1Tdb6D9rHWxfmDxGh" +
+		".SeyJ0IjoiZG0iLCJzIjp7InVyaSI6Imh0dHA6Ly8xMjcuMC4wLjE6MS9kaWRjb21tIiwiYSI6WyJkaWRjb21tL3YyIl19fQ" +
+		".SeyJ0IjoiZG0iLCJzIjp7InVyaSI6Imh0dHA6Ly8xMjcuMC4wLjE6Mi94IiwiYSI6WyJkaWRjb21tL3YyIl19fQ"
+)
+
+func TestThePhraseChecksBothRelaysInTheirOrder(t *testing.T) {
+	first, second := new("localhost:1"), new("127.0.0.1:2/x")
+	for name, tt := range map[string]struct {
+		flags identityImport
+		line  string
+		want  error
+	}{
+		"both flags":           {flags: identityImport{Relay: first, Fallback: second}},
+		"the DID":              {flags: identityImport{DID: pairDID}},
+		"the line":             {line: pairLine + "."},
+		"the line and --relay": {flags: identityImport{Relay: first}, line: pairLine},
+		"an editor's line":     {line: "Holdmail identity import –relay “localhost:1”\r\n–fallback “localhost:2/x”"},
+		"a forgotten fallback": {flags: identityImport{Relay: first}, want: identity.ErrOtherRelay},
+		"a mistyped fallback":  {flags: identityImport{Relay: first, Fallback: new("127.0.0.1:2/y")}, want: identity.ErrOtherRelay},
+		"the other order":      {flags: identityImport{Relay: second, Fallback: first}, want: identity.ErrOtherRelay},
+	} {
+		got, err := tt.flags.identityOf(t.Context(), []byte(pairPhrase+"\n"+tt.line))
+		if !errors.Is(err, tt.want) || err == nil && (got.DID() != pairDID || len(got.Relays()) != 2) {
+			t.Errorf("%s: error = %v, want %v, and otherwise the address with both relays", name, err, tt.want)
+		}
 	}
 }

@@ -23,3 +23,11 @@ func TestAQRCodeThatIsWiderThanTheTerminalIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestOneLineHasBothRelays(t *testing.T) {
+	owner, err := identityImport{DID: pairDID}.identityOf(t.Context(), []byte(pairPhrase))
+	wallettest.WantError(t, err, "")
+	shown := wallettest.AtTerminal(t, 80, "", func() error { return printPhrase(owner, "") })
+	wallettest.WantSaid(t, shown, "holdmail identity import")
+	wallettest.WantSaid(t, shown, pairLine+"\n")
+}

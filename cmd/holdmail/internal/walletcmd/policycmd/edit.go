@@ -23,10 +23,13 @@ type policyCopyTo struct {
 	To string `arg:"" name:"relay" did:"" relay:"" help:"URL of the other relay, or a DID that names that relay."`
 }
 
-// Run returns once the relay has the new policy.
+// Run returns once the relay has the new policy, and the identity has the other relay on its list.
 func (c policyCopyTo) Run(ctx context.Context) error {
-	return c.edit(ctx, func(a account, d *simple.Delivery) error {
-		copy, err := c.find(ctx, a, c.To, policy.Store)
+	var own account
+	var copy policy.Target
+	err := c.edit(ctx, func(a account, d *simple.Delivery) (err error) {
+		own = a
+		copy, err = c.find(ctx, a, c.To, policy.Store)
 		if err != nil || slices.Contains(d.Copies, copy) {
 			return err
 		}
@@ -36,6 +39,10 @@ func (c policyCopyTo) Run(ctx context.Context) error {
 		d.Copies = append(d.Copies, copy)
 		return nil
 	})
+	if err == nil {
+		c.addRelay(ctx, own, copy)
+	}
+	return err
 }
 
 // policyForwardTo sends mail on to another relay.

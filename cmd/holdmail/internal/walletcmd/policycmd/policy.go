@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -34,7 +35,7 @@ type Policies struct {
 
 // policyFlags find the policy of an identity.
 type policyFlags struct {
-	Relay    string  `placeholder:"URL" relay:"" help:"URL of the relay that has your mailbox; the default is the first of \"holdmail identity relays\"${orElseHere}."`
+	Relay    string  `placeholder:"URL" relay:"" help:"URL of the relay that has your mailbox; the default is the first relay of your address if \"holdmail identity relays\" lists it, and otherwise the first of that list${orElseHere}."`
 	Socks    string  `placeholder:"HOST:PORT" help:"SOCKS5 proxy for relays outside your network. Without it, an onion address is called through Tor."`
 	Identity string  `placeholder:"FILE" help:"Identity file; the default is ${folder}identity.json."`
 	Audience *string `placeholder:"URL" relay:"" help:"Public URL of the relay that has your mailbox, if you reach it through a different URL."`
@@ -76,8 +77,8 @@ func (f policyFlags) open(ctx context.Context) (a account, err error) {
 // nil.
 func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*client.Client, string, error) {
 	flags := cli.RelayFlags{URL: f.Relay}
-	if flags.URL == "" && owner != nil && len(wallet.RelaysOf(owner)) > 0 {
-		flags.URL = wallet.RelaysOf(owner)[0]
+	if flags.URL == "" && owner != nil {
+		flags.URL = mainRelay(owner)
 	}
 	address, err := flags.Address()
 	if err != nil {
@@ -101,6 +102,15 @@ func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*cl
 		relay.Audience = cmp.Or(relay.Audience, policy.Here)
 	}
 	return relay, address, cli.CallError(cli.Interrupted(ctx, err))
+}
+
+// mainRelay returns the relay to which senders write first, if it is listed, and otherwise the first that is listed, or "".
+func mainRelay(owner *identity.Identity) string {
+	listed, first := wallet.RelaysOf(owner), cmp.Or(wallet.EndpointsIn(owner.DID())...)
+	if i := slices.IndexFunc(listed, func(relay string) bool { return transport.SameRelay(relay, first) }); i >= 0 {
+		return listed[i]
+	}
+	return cmp.Or(listed...)
 }
 
 // clientFor returns a client for the relay at address. It uses the SOCKS proxy only for relays outside

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -22,42 +20,78 @@ import (
 // maxUnread limits the places that are named for one policy, which may come from a hostile relay.
 const maxUnread = 4
 
-// addRelay adds the target of a forward to the relays of the identity, or warns that read will not look there. The
-// policy is set by then, so a failure is no error.
+// addRelay makes read look at the target of a forward. New mail is only there, so it is listed even if read then fails at
+// the old relay.
 func (f policyForwardTo) addRelay(ctx context.Context, a account, target policy.Target) {
-	file, _ := wallet.IdentityFile(f.Identity) // it has been opened
-	inUse := f.relaysInUse(a)
-	address, shown := f.To, typed.Line(f.To)
-	if strings.HasPrefix(f.To, "did:") {
-		// The target has the DID that the user has typed. For a URL it has one that the other relay has chosen.
-		address = target.Describe()
-		shown = terminal.Line(address)
-		if !wallet.IsListed(inUse, address) && !f.isRelay(ctx, a.owner, address) {
-			cli.Warn("your mail goes to %s", UnreadText(f.To, file, inUse))
-			return
-		}
-	}
-	if wallet.IsListed(inUse, address) {
+	address := f.unlisted(ctx, a, f.To, target)
+	if address == "" || !f.list(a, address) {
 		return
 	}
-	switch err := addToList(file, a.owner.DID(), inUse, address); {
-	case err == nil:
-		fmt.Fprintf(os.Stderr, "holdmail: added %s to \"holdmail identity relays\", so read and fetch call it too\n", shown)
-		warnOfOtherName(address, target.Describe())
-		warnOfOtherName(a.address, a.relay.Audience)
-	case len(inUse) >= wallet.MaxRelays:
-		cli.Warn("your mail goes to %s", UnreadText(address, file, inUse))
-	default:
-		cli.Warn("read will not look at %s, which cannot be added to \"holdmail identity relays\" (%v); to get that mail, run: holdmail read --relay %s%s",
-			address, err, terminal.ShellWord(address), fileFlag("--identity", file))
+	if err := f.checkNames(ctx, a, address); err != nil {
+		cli.Warn("in \"holdmail identity relays\", %v", err)
 	}
 }
 
-// warnOfOtherName warns if a relay has a public name other than its address, at which wallet.OneOf keeps read from calling it.
-func warnOfOtherName(address, name string) {
-	if host := cli.HostOf(address); cli.IsHTTP(name) && !cli.IsThisMachine(host) && host != cli.HostOf(name) {
-		cli.Warn("%s calls itself %s: with several relays, \"holdmail identity relays\" needs the public URL of each", address, name)
+// addRelay makes read look at the relay that gets copies, unless read would then fail.
+func (c policyCopyTo) addRelay(ctx context.Context, a account, target policy.Target) {
+	address := c.unlisted(ctx, a, c.To, target)
+	if address == "" {
+		return
 	}
+	file, _ := wallet.IdentityFile(c.Identity) // it has been opened
+	inUse := c.relaysInUse(a)
+	if err := c.checkNames(ctx, a, address); err != nil {
+		cli.Warn("read will not look for the copies, because %v. With that corrected, run: %s", err, listCommand(file, append(slices.Clone(inUse), address)))
+		cli.Tell("until then, this gets the copies: %s", readCommand(file, address))
+	} else if c.list(a, address) {
+		cli.Tell("without Tor, that relay sees your IP address at each read; to take it off the list, run: %s", listCommand(file, inUse))
+	}
+}
+
+// unlisted returns the URL to list for a target that the user has named. It returns "" if that is listed, or, with a
+// warning, if it is no relay.
+func (f policyFlags) unlisted(ctx context.Context, a account, name string, target policy.Target) string {
+	inUse, address := f.relaysInUse(a), name
+	if strings.HasPrefix(name, "did:") {
+		// The target has the DID that the user has typed. For a URL it has one that the other relay has chosen.
+		address = target.Describe()
+	}
+	if wallet.IsListed(inUse, address) {
+		return ""
+	}
+	if strings.HasPrefix(name, "did:") && !f.isRelay(ctx, a.owner, address) {
+		file, _ := wallet.IdentityFile(f.Identity) // it has been opened
+		cli.Warn("your mail goes to %s", UnreadText(name, file, inUse))
+		return ""
+	}
+	return address
+}
+
+// list adds a relay to the list of the identity, or warns that read will not look there. The policy is set by then, so a
+// failure is no error.
+func (f policyFlags) list(a account, address string) (added bool) {
+	file, _ := wallet.IdentityFile(f.Identity) // it has been opened
+	inUse := f.relaysInUse(a)
+	err := addToList(file, a.owner.DID(), inUse, address)
+	switch {
+	case err == nil:
+		cli.Tell("added %s to \"holdmail identity relays\", so read and fetch call it too", terminal.Line(address))
+	case len(inUse) >= wallet.MaxRelays:
+		cli.Warn("your mail goes to %s", UnreadText(address, file, inUse))
+	default:
+		cli.Warn("read will not look at %s, which cannot be added to \"holdmail identity relays\" (%v); to get that mail, run: %s", address, err, readCommand(file, address))
+	}
+	return err == nil
+}
+
+// checkNames returns an error if a further relay on the list makes read fail, there or at a relay that was alone.
+func (f policyFlags) checkNames(ctx context.Context, a account, added string) error {
+	if inUse := f.relaysInUse(a); len(inUse) == 1 {
+		if err := wallet.CheckName(ctx, a.owner, f.Socks, inUse[0]); err != nil {
+			return err
+		}
+	}
+	return wallet.CheckName(ctx, a.owner, f.Socks, added)
 }
 
 // relaysInUse returns the relays of an account's identity. Without a list or an address, those are the relay of this
@@ -181,14 +215,25 @@ func UnreadText(place, file string, relays []string) string {
 		local, _ := cli.RelayFlags{}.Address() // it has answered
 		relays = []string{local}
 	}
-	command := "holdmail identity relays" + fileFlag("--file", file)
-	for _, relay := range append(slices.Clone(relays), added) {
-		command += " " + terminal.ShellWord(relay)
-	}
+	command := listCommand(file, append(slices.Clone(relays), added))
 	if len(relays) >= wallet.MaxRelays {
 		return fmt.Sprintf("%s, where read will not look; an identity has at most %d relays, so leave one out of: %s", place, wallet.MaxRelays, command)
 	}
 	return fmt.Sprintf("%s, where read will not look; if you have a mailbox there, run: %s", place, command)
+}
+
+// listCommand returns the command that sets the relays of the identity in a file.
+func listCommand(file string, relays []string) string {
+	command := "holdmail identity relays" + fileFlag("--file", file)
+	for _, relay := range relays {
+		command += " " + terminal.ShellWord(relay)
+	}
+	return command
+}
+
+// readCommand returns the command that reads at one relay.
+func readCommand(file, relay string) string {
+	return "holdmail read --relay " + terminal.ShellWord(relay) + fileFlag("--identity", file)
 }
 
 // fileFlag returns a flag that names an identity file, after a space, or "" for the default file.

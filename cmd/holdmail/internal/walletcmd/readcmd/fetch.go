@@ -67,7 +67,25 @@ func (c collector) connectEager(ctx context.Context, address string) (*client.Cl
 	return relay.Eager(), nil
 }
 
-// collect fetches from all relays at once. It calls show after each, so a relay that is slow holds up no other mail.
+// orderWait is how long the mail of one relay waits for the other relays, so that all mail is shown by its arrival.
+const orderWait = 2 * time.Second
+
+// awaitFetches waits for the end of one of the running fetches, and then up to orderWait for the others. It returns how many
+// still run.
+func awaitFetches(done <-chan struct{}, running int) int {
+	<-done
+	late := time.After(orderWait)
+	for running--; running > 0; running-- {
+		select {
+		case <-done:
+		case <-late:
+			return running
+		}
+	}
+	return 0
+}
+
+// collect fetches from all relays at once, and calls show as they answer. A slow relay holds up other mail only for orderWait.
 // Warnings come last, where the mail does not push them off the screen.
 func (c collector) collect(ctx context.Context, show func() error) error {
 	addresses, err := c.addresses()
@@ -95,8 +113,8 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 			notices[i] = finishNotices(err == nil)
 		})
 	}
-	for range addresses {
-		<-done
+	for left := len(addresses); left > 0; {
+		left = awaitFetches(done, left)
 		if err == nil && ctx.Err() == nil {
 			err = c.withInbox(show)
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -102,4 +103,21 @@ func TestOnlyAnotherProgramsIdentityIsAWallets(t *testing.T) {
 	if err != nil || !isOfWallet(imported) {
 		t.Errorf("an imported phrase does not count as a wallet's: %v", err)
 	}
+}
+
+func TestMailWaitsBrieflyForTheOtherRelays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start, done := time.Now(), make(chan struct{})
+		for _, seconds := range []time.Duration{5, 6, 60, 61} {
+			time.AfterFunc(seconds*time.Second, func() { done <- struct{}{} })
+		}
+		var shown []time.Duration
+		for left := 4; left > 0; {
+			left = awaitFetches(done, left)
+			shown = append(shown, time.Since(start))
+		}
+		if got, want := fmt.Sprint(shown), "[7s 1m1s]"; got != want {
+			t.Errorf("mail is shown after %s, want %s", got, want)
+		}
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -82,6 +83,31 @@ func (f OwnerFlags) FromEach(ctx context.Context, owner *identity.Identity, rela
 func OneOf(count int, relay *client.Client, address string) {
 	relay.MaxEnvelope = relay.MaxAnswer / int64(count)
 	relay.NamedOnly = count > 1 && !cli.IsThisMachine(cli.HostOf(address))
+}
+
+// nameTimeout is how long a relay may take to answer CheckName.
+const nameTimeout = 30 * time.Second
+
+// CheckName returns an error with the remedy if OneOf would keep owner from fetching at a relay. A relay that does not
+// answer passes. socks is the value of --socks.
+func CheckName(ctx context.Context, owner *identity.Identity, socks, address string) error {
+	network := NetworkOf(owner, socks)
+	ctx, cancel := context.WithTimeout(ctx, network.RuleFor(address).Extend(nameTimeout))
+	defer cancel()
+	relay, err := network.Relay(ctx, address)
+	if err != nil {
+		return nil
+	}
+	defer relay.HTTP.CloseIdleConnections()
+	OneOf(2, relay, address)
+	if !relay.NamedOnly || !errors.Is(transport.AskIfListed(ctx, relay, owner), client.ErrAudience) {
+		return nil
+	}
+	const rule = "each of several relays must call itself by the URL that you use"
+	if name, _ := relay.Endpoint(ctx); name != "" && !transport.SameRelay(name, address) {
+		return fmt.Errorf("%s, and %s calls itself %s: use that URL in its place", rule, address, terminal.Line(name))
+	}
+	return fmt.Errorf("%s, and %s does not: its operator must set HOLDMAIL_PUBLIC_URL", rule, address)
 }
 
 // JoinErrors combines the errors of several relays, and returns nil if none failed. The result is
