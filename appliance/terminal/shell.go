@@ -1,6 +1,6 @@
 package terminal
 
-// ShellWord returns a word for a command that the reader may paste into a shell. On Windows that is PowerShell.
+// ShellWord returns a word for a command that the reader may paste into sh, bash, zsh or fish. On Windows it is for PowerShell.
 func ShellWord(word string) string {
 	if plainWord().MatchString(word) {
 		return word

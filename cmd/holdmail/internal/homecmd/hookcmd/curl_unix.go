@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
 // maxArgument is below the length that Linux allows for an argument, 128 KiB.
@@ -54,22 +56,24 @@ func isPlain(body []byte) bool {
 	})
 }
 
-// shellQuote returns text as one word of a POSIX shell. printf makes the characters that are not printable
+// shellQuote returns text as one word of a shell, always in quotes. printf makes the characters that are not printable
 // ASCII.
 func shellQuote(text string) string {
-	if isPlain([]byte(text)) {
-		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	if word := terminal.ShellWord(text); word == text {
+		return "'" + word + "'"
+	} else if isPlain([]byte(text)) {
+		return word
 	}
 	var format strings.Builder
 	for _, c := range []byte(text) {
 		switch {
 		case c == '%':
 			format.WriteString("%%")
-		case c < ' ' || c > '~' || c == '\'' || c == '\\':
+		case c < ' ' || c > '~' || c == '\'' || c == '\\' || c == '-' && format.Len() == 0: // printf would take the last for an option
 			fmt.Fprintf(&format, `\%03o`, c)
 		default:
 			format.WriteByte(c)
 		}
 	}
-	return `"$(printf '` + format.String() + `')"`
+	return `"$(printf ` + terminal.ShellWord(format.String()) + `)"`
 }

@@ -29,12 +29,13 @@ func TestCurlSendsTheSameRequest(t *testing.T) {
 		{"no body", "GET", "/x?a[]={1,2}&b=%2f..", nil, ""},
 		{"dots and a hash", "DELETE", "/a/../b/./c?x=1#y&z=2", nil, ""},
 		{"a file name", "POST", "/", http.Header{"X-Empty": {""}, "X-Two": {"1", "2"}}, "@/etc/passwd"},
+		{"backslashes", "POST", `/?a=\`, http.Header{"-V": {"\xe9)\""}, "X-End": {`\\`}}, `C:\\temp \n \'; exit 1 #\`},
 		{"line breaks", "PUT", "/", nil, "one\ntwo\n"},
 		{"all bytes", "POST", "/?" + "q=\xe9'", http.Header{"X-Latin": {"caf\xe9 100% '\\n\t."}}, string(all)},
 		{"escape sequences", "POST", "/", nil, "\x1b[201~\nid\n"},
 		{"a large body", "POST", "/", nil, strings.Repeat("0123456789", 120_000)},
 	} {
-		for _, shell := range []string{"sh", "bash"} {
+		for _, shell := range []string{"sh", "bash", "zsh", "fish"} {
 			t.Run(tt.name+" in "+shell, func(t *testing.T) {
 				t.Parallel()
 				var got *http.Request
