@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hookhash"
@@ -15,7 +16,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/timelimit"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
 // failure is a way in which deliveries of a hook have failed.
@@ -85,7 +88,20 @@ func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
 			l.hooks[hookhash.Text(hook.ID)] = hook
 		}
 	}
-	if err := h.Failed(ctx, func(e journal.Entry) { l.addFailed(e); l.addFailing(e) }); err != nil {
+	var visits []journal.Entry // these may hold up others
+	err := h.Failed(ctx, func(e journal.Entry) {
+		l.addFailed(e)
+		if e.IsVisit() && e.Failing() && l.isStrict(e) {
+			visits = append(visits, e)
+		} else {
+			l.addFailing(e, false)
+		}
+	})
+	held := sync.OnceValue(func() map[visitLine]bool { return heldVisits(ctx, h) })
+	for _, e := range visits {
+		l.addFailing(e, held()[visitLine{e.HookHash, e.Method}])
+	}
+	if err != nil {
 		f.wrong(kinds.LogUnreadable, "see what holdmail hook log says", "the log of deliveries cannot be read: %v", err)
 	}
 	return l
@@ -200,8 +216,25 @@ func (l *failedLog) repair(h HomeComputer, e journal.Entry, t journal.Target) st
 		return "if the program needs more time, " + timelimit.Remedy(hook.Name, took)
 	case isUnreachable(t.Error):
 		return "start the program that receives deliveries, or correct its target: " + h.setTarget([]pull.Hook{hook})
+	case t.CutShort > 0:
+		return "check whether the script has done its work; if it restarts holdmail pull or the computer, let it do so last and without waiting, as with systemctl --no-block"
 	}
-	return fmt.Sprintf("see holdmail hook show %d, and correct the program, or its URL or path: %s", e.Number, h.setTarget([]pull.Hook{hook}))
+	return fmt.Sprintf("see holdmail hook show %d, and correct the program, or its URL or path: %s", e.Number, h.setTarget([]pull.Hook{hook})) + h.unlikeShell(t)
+}
+
+// unlikeShell returns remedies, each after a semicolon, for a script that may fail only because it does not run in its
+// owner's shell.
+func (h HomeComputer) unlikeShell(t journal.Target) (remedies string) {
+	if _, isScript := target.Command(cmp.Or(t.To, h.Target)); !isScript {
+		return ""
+	}
+	if strings.HasSuffix(t.Error, "exit status 127") {
+		remedies = "; if it misses a command, add that folder to PATH in " + h.Files.Settings + ", and run " + h.Restart
+	}
+	if s, _ := h.Pull(); s != nil && s.Restricted != "" {
+		remedies += "; " + s.Restricted
+	}
+	return remedies
 }
 
 // deliveryText names a delivery, and its last result at a target.
@@ -235,11 +268,11 @@ func isUnreachable(text string) bool { return strings.HasPrefix(text, pull.ErrUn
 
 // addFailing counts a delivery if it is failing now. A stray request counts only if it holds up others. A program that
 // fails comes before one that cannot be reached, which the check of the targets names too.
-func (l *failedLog) addFailing(e journal.Entry) {
+func (l *failedLog) addFailing(e journal.Entry, holdsOthers bool) {
 	found, counts := l.failing[e.Hook], false
 	for _, t := range e.Targets {
 		unreachable := isUnreachable(t.Error)
-		if t.State != journal.Waiting || !unreachable && (t.Tries == 0 || pull.IsStray(e, t) && !l.isStrict(e)) {
+		if t.State != journal.Waiting || !unreachable && (t.Tries == 0 || pull.IsStray(e, t) && !holdsOthers) {
 			continue
 		}
 		if found.count == 0 && !counts || isUnreachable(found.target.Error) && !unreachable {
@@ -251,6 +284,30 @@ func (l *failedLog) addFailing(e journal.Entry) {
 		found.count++
 		l.failing[e.Hook] = found
 	}
+}
+
+// visitLine names the visits that keep an order among each other.
+type visitLine struct{ hookHash, method string }
+
+// heldVisits returns the lines in which a visit waits for its first try.
+func heldVisits(ctx context.Context, h HomeComputer) map[visitLine]bool {
+	held := map[visitLine]bool{}
+	isUntried := func(t journal.Target) bool { return t.State == journal.Waiting && t.Tries == 0 }
+	if h.Log == nil {
+		return held
+	}
+	_ = h.Log(ctx, func(log Deliveries) error { // the caller reports a log that cannot be read
+		for e, err := range log.List(ctx, history.Selection{}) {
+			if err != nil {
+				return err
+			}
+			if e.IsVisit() && slices.ContainsFunc(e.Targets, isUntried) {
+				held[visitLine{e.HookHash, e.Method}] = true
+			}
+		}
+		return nil
+	})
+	return held
 }
 
 func (l *failedLog) isStrict(e journal.Entry) bool { return l.hooks[e.HookHash].Order == "strict" }

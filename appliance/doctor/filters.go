@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -27,13 +26,7 @@ type Deliveries interface {
 	Drop(ctx context.Context, ids []string) (numbers []uint64, err error)
 }
 
-// The check of a hook's conditions opens only its last events.
-const (
-	maxSamples     = 100      // how many skipped events it opens, and how many others
-	maxSampleBytes = 32 << 20 // the total size of their bodies; the last body may exceed it
-)
-
-// newOptions checks that a pull knows the options of the hooks, and that their conditions can hold.
+// newOptions checks that a pull knows the options of the hooks.
 func (f *findings) newOptions(ctx context.Context, h HomeComputer) {
 	hooks, _ := h.Hooks() // an error is reported already
 	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool {
@@ -42,147 +35,76 @@ func (f *findings) newOptions(ctx context.Context, h HomeComputer) {
 	if h.Log == nil || len(hooks) == 0 {
 		return
 	}
-	var found findings
 	err := h.Log(ctx, func(log Deliveries) error {
-		found = nil
-		if _, err := log.Drop(ctx, nil); errors.Is(err, errors.ErrUnsupported) {
-			found.wrong(kinds.SettingsChanged, "run "+h.Restart,
-				"the running holdmail pull is older than the options of %s, so it cannot read %s, and goes on with the hooks that it had before",
-				hookNames(hooks), h.Files.Hooks).about(hooksFile)
-			return nil
+		_, err := log.Drop(ctx, nil)
+		return err
+	})
+	if errors.Is(err, errors.ErrUnsupported) {
+		f.wrong(kinds.SettingsChanged, "run "+h.Restart,
+			"the running holdmail pull is older than the options of %s, so it cannot read %s, and goes on with the hooks that it had before",
+			hookNames(hooks), h.Files.Hooks).about(hooksFile)
+	}
+}
+
+// filters adds a hint for each hook that has skipped real events, and passed none. That is no problem, because a healthy hook
+// for tags can pass nothing for a week.
+func (f *findings) filters(ctx context.Context, h HomeComputer) {
+	hooks, _ := h.Hooks() // an error is reported already
+	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool { return len(hook.On)+len(hook.If) == 0 })
+	if h.Log == nil || len(hooks) == 0 {
+		return
+	}
+	err := h.Log(ctx, func(log Deliveries) error {
+		skipped, others := map[string][]uint64{}, map[string][]uint64{} // the keys are hashes of hooks
+		for e, err := range log.List(ctx, history.Selection{}) {
+			switch {
+			case err != nil:
+				return err
+			case e.Trial != "", e.Unverified, e.IsVisit(), slices.ContainsFunc(e.Targets, isRefusedForPath):
+			case slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State == journal.Skipped }):
+				skipped[e.HookHash] = append(skipped[e.HookHash], e.Number)
+			default:
+				others[e.HookHash] = append(others[e.HookHash], e.Number)
+			}
 		}
-		return found.conditions(ctx, h, log, hooks)
+		for _, hook := range hooks {
+			hash := hookhash.Text(hook.ID)
+			if _, _, passes := sample(ctx, h, log, hook, others[hash]); passes {
+				continue
+			}
+			if last, reason, passes := sample(ctx, h, log, hook, skipped[hash]); !passes && reason != "" {
+				f.hint(fmt.Sprintf("if it should have run, see holdmail hook show --body %d, correct --on or --if with holdmail hook set %s, and run holdmail hook replay %[1]d", last.Number, hook.Name),
+					"hook %s: its filter has skipped events, and passed none; the last, id %d of %s: %s", hook.Name, last.Number, last.Received.Local().Format(time.DateTime), reason)
+			}
+		}
+		return nil
 	})
 	if err != nil {
-		found.hint("see what holdmail hook log says", "the filters of the hooks were not tested: %v", err)
+		f.hint("see what holdmail hook log says", "the filters of the hooks were not tested: %v", err)
 	}
-	*f = append(*f, found...)
 }
 
-// samples has the last events of a hook that may show whether its conditions can hold.
-type samples struct {
-	hook            pull.Hook
-	sender          signature.Sender
-	skipped, others []uint64 // the numbers of the events, the oldest first
-	incomplete      bool     // there are more
-}
+// maxSamples is how many events sample opens.
+const maxSamples = 10
 
-// add keeps an event unless it is no evidence: that of a test, of a browser or of a stranger, or one of another type.
-func (s *samples) add(e journal.Entry) {
-	switch {
-	case e.Trial != "", e.Unverified, e.Verified != s.hook.Verify && s.hook.Verify != "":
-		return
-	case e.Verified == "" && e.Method == http.MethodGet, slices.ContainsFunc(e.Targets, isRefusedForPath):
-		return
-	case e.Type != "" && !s.sender.HasTwoNames() && !eventfilter.HasType(s.hook.On, []string{e.Type}):
-		return
-	}
-	list := &s.others
-	if slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State == journal.Skipped }) {
-		list = &s.skipped
-	}
-	if len(*list) == maxSamples {
-		*list, s.incomplete = (*list)[1:], true
-	}
-	*list = append(*list, e.Number)
-}
-
-// conditions reports each field of if= that no event of the right type has had.
-func (f *findings) conditions(ctx context.Context, h HomeComputer, log Deliveries, hooks []pull.Hook) error {
-	byHash := map[string]*samples{}
-	for _, hook := range hooks {
-		if len(hook.If) > 0 {
-			sender, _ := signature.Of(hook.Verify) // without a sender, events have no types
-			byHash[hookhash.Text(hook.ID)] = &samples{hook: hook, sender: sender}
-		}
-	}
-	if len(byHash) == 0 {
-		return nil
-	}
-	for e, err := range log.List(ctx, history.Selection{}) {
-		if err != nil {
-			return err
-		}
-		if s := byHash[e.HookHash]; s != nil {
-			s.add(e)
-		}
-	}
-	for _, hook := range hooks {
-		if s := byHash[hookhash.Text(hook.ID)]; s != nil {
-			f.missingFields(hook, s.search(ctx, h, log))
-		}
-	}
-	return nil
-}
-
-// search is the result of a look for the fields of a hook's conditions.
-type search struct {
-	missing    []eventfilter.Condition
-	nested     map[string]bool // has the fields that were an object or a list
-	events     int
-	last       journal.Entry
-	incomplete bool
-}
-
-// search opens events until each field has had a value. It begins with those that have passed some filter.
-func (s *samples) search(ctx context.Context, h HomeComputer, log Deliveries) search {
-	found := search{nested: map[string]bool{}, incomplete: s.incomplete}
-	for _, text := range s.hook.If {
-		c, err := eventfilter.ParseCondition(text)
-		if err == nil && !slices.ContainsFunc(found.missing, func(other eventfilter.Condition) bool { return other.Field() == c.Field() }) {
-			found.missing = append(found.missing, c)
-		}
-	}
-	bytes := int64(0)
-	for _, number := range slices.Backward(slices.Concat(s.skipped, s.others)) {
-		if len(found.missing) == 0 || bytes > maxSampleBytes {
-			found.incomplete = true
-			break
-		}
+// sample reports whether one of the last events with these numbers passes the filter, which may have changed since they came.
+// Otherwise it returns the last one and its reason, which is "" if all are pings and challenges.
+func sample(ctx context.Context, h HomeComputer, log Deliveries, hook pull.Hook, numbers []uint64) (last journal.Entry, reason string, passes bool) {
+	sender, _ := signature.Of(hook.Verify) // without a sender, events have no types
+	for _, number := range numbers[max(0, len(numbers)-maxSamples):] {
 		r, err := log.Request(ctx, strconv.FormatUint(number, 10))
 		if err != nil {
 			continue // it has just left the log
 		}
-		bytes += r.Entry.Size
 		d, err := pull.Open(h.Key, r.Entry, r.Sealed)
-		if err == nil && !s.sender.IsChallenge(d.Request) && eventfilter.HasType(s.hook.On, s.sender.Types(d.Request)) {
-			found.add(r.Entry, eventfilter.DocumentOf(d.Request.Body))
+		if err != nil || sender.IsChallenge(d.Request) || signature.IsPing(d.Request) {
+			continue
 		}
-	}
-	return found
-}
-
-func (s *search) add(e journal.Entry, document eventfilter.Document) {
-	s.events++
-	if e.Number > s.last.Number {
-		s.last = e
-	}
-	s.missing = slices.DeleteFunc(s.missing, func(c eventfilter.Condition) bool {
-		_, kind := document.Find(c.Path)
-		if kind == eventfilter.Nested {
-			s.nested[c.Field()] = true
+		skip := eventfilter.Check(hook.On, hook.If, sender.Types(d.Request), d.Request.Body)
+		if skip == nil {
+			return r.Entry, "", true
 		}
-		return kind == eventfilter.Plain
-	})
-}
-
-func (f *findings) missingFields(hook pull.Hook, s search) {
-	if s.events == 0 {
-		return
+		last, reason = r.Entry, skip.Error()
 	}
-	events := "every event of the right type so far"
-	if s.incomplete {
-		events = "each of the last events of the right type"
-	}
-	do := fmt.Sprintf("compare it with holdmail hook show --body %d, and run holdmail hook set %s with the right --if for each condition; "+
-		"if only other events have the field, clear this with holdmail doctor --dismiss", s.last.Number, hook.Name)
-	for _, c := range s.missing {
-		was := "missing"
-		if s.nested[c.Field()] {
-			was = "an object, a list or missing"
-		}
-		f.wrong(kinds.FieldMissing, do, "hook %s: the field %s of --if was %s in %s, so no event passes the filter; events: %d; the last, id %d of %s",
-			hook.Name, c.Field(), was, events, s.events, s.last.Number, s.last.Received.Local().Format(time.DateTime),
-		).about(hook.Name + " " + c.Field()).lastAt(s.last.Received)
-	}
+	return last, reason, false
 }

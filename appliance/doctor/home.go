@@ -56,6 +56,7 @@ type HomeFiles struct {
 // file that it is in, or its hook and the command that mends it.
 func Home(ctx context.Context, h HomeComputer) []Finding {
 	f, _ := checkHome(ctx, h)
+	f.filters(ctx, h)
 	return f
 }
 

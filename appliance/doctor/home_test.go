@@ -353,46 +353,61 @@ func wantNone(t *testing.T, all []doctor.Finding) {
 	}
 }
 
-func TestAFieldThatNoEventHasHadIsAProblem(t *testing.T) {
-	h := homeWith(t, "site site-id verify=github on=push if=reff=main if=repository.name=site")
-	noEvidence := func(body string) {
-		h.addEvent(t, "ping", body, nil)
-		h.addEvent(t, "ping", body, func(e *journal.Entry) { e.Type = "" }) // an older pull has stored no type
-		h.addEvent(t, "push", body, func(e *journal.Entry) { e.Trial = "token" })
-		h.addEvent(t, "push", body, func(e *journal.Entry) { e.Verified, e.Unverified = "", true })
+// wantFilterHint fails unless the hint about the hook site ends with a text. With "", it wants no such hint.
+func (h *home) wantFilterHint(t *testing.T, want string) {
+	t.Helper()
+	found, got := h.check(t), ""
+	wantNone(t, found)
+	for _, f := range found {
+		if strings.HasPrefix(f.Text, "hook site: its filter") && f.Hint != "" {
+			got += f.Text
+		}
 	}
-	noEvidence(`{}`)
-	wantNone(t, h.check(t))
-
-	h.addEvent(t, "push", `{"ref":"main","repository":{"name":"other"}}`, nil)
-	h.addEvent(t, "push", `{}`, nil)
-	noEvidence(`{"reff":"main"}`)
-	found := h.check(t)
-	wantOnly(t, found, "hook site: the field reff of --if was missing in every event of the right type so far, so no event passes the filter; events: 2", "hook show --body 6, and run holdmail hook set site")
-	wantNone(t, doctor.Dismiss(found).Apply(h.check(t)))
-
-	h.hooks[0].If = []string{"repository=site"}
-	wantOnly(t, h.check(t), "the field repository of --if was an object", "hook set site")
-	h.hooks[0].If = []string{"ref=other"}
-	wantNone(t, h.check(t))
+	if !strings.HasSuffix(got, want) || want == "" && got != "" {
+		t.Errorf("the hint is %q, want %q", got, want)
+	}
 }
 
-func TestOnlyTheLastEventsAreOpened(t *testing.T) {
-	h := homeWith(t, "site site-id verify=github if=ref=main")
-	for range 150 {
-		h.addEvent(t, "push", `{}`, nil)
+func TestAFilterThatHasPassedNoRealEventGetsAHint(t *testing.T) {
+	h := homeWith(t, "site site-id verify=github on=push,ping if=ref=main")
+	noEvidence := func(body string) {
+		h.addEvent(t, "ping", body, nil)
+		h.addEvent(t, "push", body, func(e *journal.Entry) { e.Trial = "token" })
+		h.addEvent(t, "push", body, func(e *journal.Entry) { e.Verified, e.Unverified = "", true })
+		h.addEvent(t, "push", body, func(e *journal.Entry) { e.Verified, e.Method = "", http.MethodHead })
 	}
-	wantOnly(t, h.check(t), "in each of the last events of the right type, so no event passes the filter; events: 100", "hook set site")
+	noEvidence(`{}`)
+	h.wantFilterHint(t, "")
+	h.addEvent(t, "release", `{}`, nil)
+	h.wantFilterHint(t, `its type is "release"; the hook wants push,ping`)
+	h.addEvent(t, "push", `ref=main`, nil)
+	h.wantFilterHint(t, "its body is not JSON, so it has no field ref")
+	h.addEvent(t, "push", `{"ref":"master"}`, nil)
+	noEvidence(`{"ref":"main"}`)
+	h.wantFilterHint(t, `its field ref is "master"; the hook wants ref=main`)
+	h.hooks[0].If = []string{"ref=master"}
+	h.wantFilterHint(t, "")
+}
 
-	h.log = fakeLog{}
+func TestOneEventThatHasPassedSparesTheHint(t *testing.T) {
+	h := homeWith(t, "site site-id verify=github if=ref=main")
 	h.addEvent(t, "push", `{"ref":"main"}`, func(e *journal.Entry) { e.Targets[0].State = journal.Accepted })
 	for range 150 {
 		h.addEvent(t, "push", `{}`, nil)
 	}
-	wantNone(t, h.check(t))
+	h.wantFilterHint(t, "")
 	if h.log.opened != 1 {
 		t.Errorf("%d events were opened, want only the accepted one", h.log.opened)
 	}
+}
+
+func TestAFailingVisitIsAProblemOnlyIfItHoldsUpAnother(t *testing.T) {
+	h := homeWith(t, "site site-id order=strict")
+	h.failed = []journal.Entry{entryOf("site", 1, journal.Target{State: journal.Waiting, Tries: 1, Status: 404})}
+	h.failed[0].Method = http.MethodGet
+	wantNone(t, h.check(t))
+	h.addEvent(t, "", "", func(e *journal.Entry) { e.Verified, e.Method, e.Targets[0].State = "", http.MethodGet, journal.Waiting })
+	wantOnly(t, h.check(t), "later events wait", "hook drop 1")
 }
 
 func TestAPullThatCannotReadTheHooksIsAProblem(t *testing.T) {
@@ -425,6 +440,12 @@ func TestEachProblemOfAHookNamesItAndItsRemedy(t *testing.T) {
 		{"hook site: deliveries that were set aside: 2", "holdmail hook set site --timeout 20m; then run holdmail hook replay --failed --hook site", logged("site", slow)},
 		{"hook site: the program fails; deliveries that are failing: 2; the first, id 7", "holdmail hook set site --timeout 20m", logged("site", slowNow)},
 		{`exit status 2; its standard error ends with: no \x1b[2Jroom`, "hook replay --failed --hook site tries at once, and holdmail hook drop 7", logged("site", failing)},
+		{"exit status 127", "add that folder to PATH in", logged("site", journal.Target{To: "exec:/a", State: journal.Waiting, Tries: 1, Error: "exit status 127"})},
+		{"cut short", "systemctl --no-block", logged("site", journal.Target{State: journal.SetAside, Tries: 3, CutShort: 3, Error: "cut short"})},
+		{"exit status 1", "; lift the limits;", func(h *home) {
+			logged("site", journal.Target{To: "exec:/a", State: journal.Waiting, Tries: 1, Error: "exit status 1"})(h)
+			h.pull.Restricted = "lift the limits"
+		}},
 		{"hook door: the program fails, and later events wait", "holdmail hook set door --to TARGET", logged("door", failing)},
 		{"hook site: deliveries wait for their program", "holdmail hook set site --to TARGET", logged("site", journal.Target{State: journal.Waiting, Error: pull.ErrUnreachable.Error()})},
 		{"hook gone: deliveries that were set aside", "the hook was removed: run holdmail hook replay 8 --to", logged("gone", journal.Target{State: journal.SetAside})},

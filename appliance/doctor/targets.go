@@ -175,7 +175,7 @@ func exampleURL(to string) (*url.URL, error) {
 // command checks a program that is run for each delivery, without running it.
 func (f *findings) command(h HomeComputer, path string, hooks []pull.Hook) {
 	searchPath := runnable.SearchPath()
-	if s, err := h.Pull(); err == nil && s != nil && !s.Stopped {
+	if s, err := h.Pull(); err == nil && s != nil {
 		searchPath = cmp.Or(s.SearchPath, searchPath)
 	}
 	err := runnable.Check(path, searchPath)

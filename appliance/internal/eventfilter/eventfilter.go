@@ -14,6 +14,32 @@ import (
 	"unicode/utf8"
 )
 
+// Check returns nil if an event has one of the types in on, and meets all conditions. Otherwise it returns the reason.
+// types are the names of the event's type.
+func Check(on, conditions, types []string, body []byte) error {
+	switch wanted := strings.Join(on, ","); {
+	case HasType(on, types):
+	case len(types) == 0:
+		return fmt.Errorf("it has no type; the hook wants %s", wanted)
+	default:
+		return fmt.Errorf("its type is %.100q; the hook wants %s", types[0], wanted)
+	}
+	if len(conditions) == 0 {
+		return nil
+	}
+	document := DocumentOf(body)
+	for _, text := range conditions {
+		condition, err := ParseCondition(text)
+		if err != nil {
+			return err
+		}
+		if err := condition.Check(document); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // ParseTypes reads a list such as push,release*.
 func ParseTypes(list string) (patterns []string, err error) {
 	for pattern := range strings.SplitSeq(list, ",") {
@@ -93,6 +119,9 @@ func (c Condition) Check(d Document) error {
 	value, kind := d.Find(c.Path)
 	switch {
 	case kind == Missing:
+		if _, whole := d.Find(nil); whole == Missing {
+			return fmt.Errorf("its body is not JSON, so it has no field %s", c.Field())
+		}
 		return fmt.Errorf("it has no field %s", c.Field())
 	case kind == Nested:
 		return fmt.Errorf("its field %s is an object or a list", c.Field())

@@ -128,7 +128,6 @@ var (
 	Forgotten     = declare(Row{Name: "deliveries-forgotten", Key: "b63adc833e292dcc", Source: Machine, Alert: Condition})
 	LogUnreadable = declare(Row{Name: "log-unreadable", Key: "83716991b5307ef9", Source: Machine, Alert: Condition})
 	HookFailed    = declare(Row{Name: "hook-failed", Key: "f684c73cba75b2ba", Source: Machine, Alert: Loss})
-	FieldMissing  = declare(Row{Name: "hook-field-missing", Key: "2eba60df7d627c39", Source: Machine, Alert: Condition})
 	HookExpiring  = declare(Row{Name: "hook-expiring", Key: "6a8bd57dd80a8d34", Source: Relay, Alert: Condition})
 	HookExpired   = declare(Row{Name: "hook-expired", Key: "e5ad6d223e0d8d15", Source: Relay, Alert: Loss,
 		Replaces: []Kind{"hook-expiring"}})

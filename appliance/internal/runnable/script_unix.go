@@ -75,5 +75,5 @@ func (c checker) checkEnv(script, argument string) error {
 			return c.checkInterpreter(script, found)
 		}
 	}
-	return problem("install that interpreter, or write its full path after #!", "the interpreter of %s is missing: env finds no %q in the PATH %s", script, name, c.searchPath)
+	return problem("install that interpreter, or write its full path after #!, or add its folder to PATH in pull.env", "the interpreter of %s is missing: env finds no %q in the PATH %s", script, name, c.searchPath)
 }

@@ -13,8 +13,8 @@ import (
 // HasTypes reports whether the sender names the type of its events.
 func (s Sender) HasTypes() bool { return s.typeHeader != "" || len(s.typeFields) > 0 }
 
-// HasTwoNames reports whether the sender has one name for a type in the body, and another in a header.
-func (s Sender) HasTwoNames() bool { return s.typeHeader != "" && len(s.typeFields) > 0 }
+// hasTwoNames reports whether the sender has one name for a type in the body, and another in a header.
+func (s Sender) hasTwoNames() bool { return s.typeHeader != "" && len(s.typeFields) > 0 }
 
 // Types returns the names of the type of an event: the one in its body, and then the one in its header.
 func (s Sender) Types(r webhook.Request) (names []string) {
@@ -39,6 +39,33 @@ func (s Sender) typeIn(body []byte) (field, name string) {
 		}
 	}
 	return "", ""
+}
+
+// RetryID returns what all tries of an event have in common, if the headers show a sender that signs each try anew: an id in
+// the body, or an id in a header together with the body. id is "" if there is none.
+func RetryID(r webhook.Request) (id string, body []byte) {
+	for _, s := range senders() {
+		signed, err := header(r, s.signedIDHeader)
+		if s.signedIDHeader == "" || err != nil {
+			continue
+		}
+		if prefix, isID := strings.CutSuffix(s.signedIDHeader, "Id"); isID {
+			if len(r.Values(prefix+"Timestamp")) > 0 { // other senders may mean the webhook by that id
+				return signed, r.Body
+			}
+		} else if id, _ := eventfilter.DocumentOf(r.Body).Find([]string{s.idField}); id != "" && id != "null" {
+			return id, nil
+		}
+	}
+	return "", nil
+}
+
+// IsPing reports whether a request is the event with which some sender tests a URL.
+func IsPing(r webhook.Request) bool {
+	return slices.ContainsFunc(senders(), func(s Sender) bool {
+		name, _ := header(r, s.typeHeader)
+		return name != "" && name == s.pingType
+	})
 }
 
 // IsChallenge reports whether a request is the sender's check of a new URL, which the program must answer. The zero

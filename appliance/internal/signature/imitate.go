@@ -3,6 +3,7 @@ package signature
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha1"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
@@ -22,9 +23,10 @@ import (
 
 // Event is what the owner of a hook wants to try it with.
 type Event struct {
-	URL  string // has no query
-	ID   string
-	Body []byte // is nil for an empty object
+	URL        string // has no query
+	ID         string
+	Body       []byte // is nil for an object that has only the type, and what Conditions want
+	Conditions []string
 	// Type replaces the type in the body, if the sender has it there.
 	Type string
 	// DefaultType is for an event that has no type otherwise. It does not change a Body.
@@ -52,6 +54,11 @@ func (s Sender) Imitate(e Event, secret string, now time.Time) (r webhook.Reques
 	if len(s.idHeaders) > 0 {
 		r.Headers = append(r.Headers, [2]string{s.idHeaders[0], e.ID})
 	}
+	fill := strings.NewReplacer("{id}", e.ID, "{time}", now.UTC().Format(time.RFC3339Nano))
+	for _, line := range s.usualHeaders {
+		name, value, _ := strings.Cut(line, ": ")
+		r.Headers = append(r.Headers, [2]string{name, fill.Replace(value)})
+	}
 	keys, err := s.keys(secret)
 	if err != nil {
 		return r, err
@@ -64,15 +71,17 @@ func (s Sender) Imitate(e Event, secret string, now time.Time) (r webhook.Reques
 func (s Sender) bodyOf(e Event) ([]byte, error) {
 	body, name := e.Body, e.Type
 	if body == nil {
-		body, name = []byte("{}"), cmp.Or(e.Type, e.DefaultType)
+		body, name = eventfilter.Example(e.Conditions), cmp.Or(e.Type, e.DefaultType)
 	}
 	field, present := s.typeIn(body)
 	if name == "" || name == present || len(s.typeFields) == 0 || s.isOnlyForHeader(name) {
 		return body, nil
 	}
-	field = cmp.Or(field, s.typeFields[0])
 	if e.Body == nil && s.envelope != "" {
-		body = []byte(s.envelope)
+		body = eventfilter.Example(append(slices.Clip(e.Conditions), s.envelope))
+	}
+	if e.Body == nil || field == "" {
+		field = s.typeFields[0]
 	}
 	body, err := eventfilter.Document(body).With(strings.Split(field, "."), name)
 	if err != nil {
@@ -85,12 +94,12 @@ func (s Sender) bodyOf(e Event) ([]byte, error) {
 const hookSuffix = " Hook"
 
 func (s Sender) isOnlyForHeader(name string) bool {
-	return s.HasTwoNames() && strings.HasSuffix(strings.ToLower(name), strings.ToLower(hookSuffix))
+	return s.hasTwoNames() && strings.HasSuffix(strings.ToLower(name), strings.ToLower(hookSuffix))
 }
 
 // forHeader returns Tag Push Hook for tag_push, if the sender has two names.
 func (s Sender) forHeader(name string) string {
-	if !s.HasTwoNames() || s.isOnlyForHeader(name) {
+	if !s.hasTwoNames() || s.isOnlyForHeader(name) {
 		return name
 	}
 	if name == "build" {
@@ -159,6 +168,12 @@ func newHub(name string) firstSigner {
 	return func(r *webhook.Request, _ string, keys [][]byte, _ time.Time) {
 		r.Headers = append(r.Headers, [2]string{name, "sha256=" + hex.EncodeToString(mac(sha256.New, keys[0], [][]byte{r.Body}))})
 	}
+}
+
+// newGitHub also signs with SHA-1, which older programs check.
+func newGitHub(r *webhook.Request, id string, keys [][]byte, now time.Time) {
+	newHub("X-Hub-Signature-256")(r, id, keys, now)
+	r.Headers = append(r.Headers, [2]string{"X-Hub-Signature", "sha1=" + hex.EncodeToString(mac(sha1.New, keys[0], [][]byte{r.Body}))})
 }
 
 func newShopify(r *webhook.Request, _ string, keys [][]byte, _ time.Time) {

@@ -38,6 +38,8 @@ type Sender struct {
 	idHeaders []string
 	// signedIDHeader differs between any two events, and the signature covers it. A sender that signs a time needs one.
 	signedIDHeader string
+	// idField has the id of an event in the JSON of the body, if signedIDHeader differs between its tries too.
+	idField string
 	// isProbe recognises the unsigned requests with which the sender tests a URL. It is nil if there are none.
 	isProbe func(r webhook.Request) bool
 	// isChallenge recognises the signed check of a new URL, which the program answers. It is nil if there is none.
@@ -48,8 +50,10 @@ type Sender struct {
 	typeHeader string
 	// pingType is the type in the header of the event with which the sender tests a URL. It is "" if there is none.
 	pingType string
-	// envelope is the JSON around the first of typeFields, if programs need more than an empty object.
+	// envelope is the condition that programs expect of the JSON around the first of typeFields. It is "" for most senders.
 	envelope string
+	// usualHeaders are the other headers that it always sends, for Imitate. {id} and {time} stand for those of the event.
+	usualHeaders []string
 }
 
 // senders returns the table. docs/dev/architecture.md says how to add a row.
@@ -59,7 +63,8 @@ func senders() []Sender {
 		// Sources: docs.stripe.com/webhooks, and the npm package stripe.
 		{
 			Name: "stripe", keys: stripeKeys, read: readStripe, sign: signStripe, signNew: signedBy(signStripe),
-			signedIDHeader: "Stripe-Signature", typeFields: []string{"type"},
+			signedIDHeader: "Stripe-Signature", idField: "id", typeFields: []string{"type"},
+			usualHeaders: []string{"User-Agent: Stripe/1.0 (+https://stripe.com/docs/webhooks)"},
 		},
 
 		// It waits three seconds. The id is in the body. The challenge url_verification is signed, and the program answers it.
@@ -68,7 +73,8 @@ func senders() []Sender {
 		{
 			Name: "slack", Deadline: 2500 * time.Millisecond, knownBy: "X-Slack-Signature", keys: slackKeys, read: readSlack, sign: signSlack,
 			signNew: signedBy(signSlack), isProbe: isSlackProbe, isChallenge: isSlackChallenge,
-			signedIDHeader: "X-Slack-Signature", typeFields: []string{"event.type", "type"}, envelope: `{"type":"event_callback"}`,
+			signedIDHeader: "X-Slack-Signature", idField: "event_id", typeFields: []string{"event.type", "type"}, envelope: "type=event_callback",
+			usualHeaders: []string{"User-Agent: Slackbot 1.0 (+https://api.slack.com/robots)"},
 		},
 
 		// The id is in Webhook-Id.
@@ -88,14 +94,21 @@ func senders() []Sender {
 
 		// Two steps of one call can have equal forms.
 		// Sources: twilio.com/docs/usage/webhooks/webhooks-connection-overrides, and the npm package twilio.
-		{Name: "twilio", keys: plainKeys, read: readTwilio, sign: signTwilio, signNew: newTwilio, idHeaders: []string{"I-Twilio-Idempotency-Token"}},
+		{
+			Name: "twilio", keys: plainKeys, read: readTwilio, sign: signTwilio, signNew: newTwilio, idHeaders: []string{"I-Twilio-Idempotency-Token"},
+			usualHeaders: []string{"User-Agent: TwilioProxy/1.1"},
+		},
 
 		// Two events can have equal bodies. The ping is a signed event, and the program gets it.
 		// Sources: docs.github.com/webhooks/using-webhooks/best-practices-for-using-webhooks, and the npm package
 		// @octokit/webhooks-methods.
 		{
-			Name: "github", alsoFor: "Gitea and Forgejo", keys: plainKeys, read: readHub("X-Hub-Signature-256"), signNew: newHub("X-Hub-Signature-256"),
+			Name: "github", alsoFor: "Gitea and Forgejo", keys: plainKeys, read: readHub("X-Hub-Signature-256"), signNew: newGitHub,
 			idHeaders: []string{"X-GitHub-Delivery"}, typeHeader: "X-GitHub-Event", pingType: "ping",
+			usualHeaders: []string{
+				"User-Agent: GitHub-Hookshot/0000000", "X-GitHub-Hook-ID: 1",
+				"X-GitHub-Hook-Installation-Target-ID: 1", "X-GitHub-Hook-Installation-Target-Type: repository",
+			},
 		},
 
 		// Gitea and Forgejo wait five seconds. Both send this header, and GitHub's.
@@ -110,6 +123,9 @@ func senders() []Sender {
 			Name: "gitlab", keys: gitLabKeys, read: readStandard, sign: signStandard, signNew: newGitLab, tokenHeader: "X-Gitlab-Token",
 			signedIDHeader: "Webhook-Id", idHeaders: []string{"Webhook-Id", "Idempotency-Key"},
 			typeFields: []string{"object_kind", "event_name"}, typeHeader: "X-Gitlab-Event",
+			usualHeaders: []string{
+				"User-Agent: GitLab/18.0.0", "X-Gitlab-Instance: https://gitlab.example", "X-Gitlab-Event-UUID: {id}", "X-Gitlab-Webhook-UUID: {id}",
+			},
 		},
 
 		// The first id is that of Cloud, and the second that of Data Center. Neither promises that a retry keeps it.
@@ -117,6 +133,7 @@ func senders() []Sender {
 		{
 			Name: "bitbucket", keys: plainKeys, read: readHub("X-Hub-Signature"), signNew: newHub("X-Hub-Signature"),
 			idHeaders: []string{"X-Request-UUID", "X-Request-Id"}, typeHeader: "X-Event-Key", pingType: "diagnostics:ping",
+			usualHeaders: []string{"User-Agent: Bitbucket-Webhooks/2.0", "X-Hook-UUID: {id}", "X-Attempt-Number: 1"},
 		},
 
 		// It waits five seconds, of which the connection may take one.
@@ -124,6 +141,10 @@ func senders() []Sender {
 		{
 			Name: "shopify", Deadline: 4 * time.Second, knownBy: "X-Shopify-Hmac-Sha256", keys: plainKeys, read: readShopify, signNew: newShopify,
 			idHeaders: []string{"X-Shopify-Webhook-Id"}, typeHeader: "X-Shopify-Topic",
+			usualHeaders: []string{
+				"User-Agent: Shopify-Captain-Hook", "X-Shopify-Shop-Domain: example.myshopify.com", "X-Shopify-API-Version: 2026-10",
+				"X-Shopify-Event-Id: {id}", "X-Shopify-Triggered-At: {time}",
+			},
 		},
 	}
 }

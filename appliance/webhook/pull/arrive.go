@@ -126,7 +126,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 		d.entry.Targets = append(d.entry.Targets, t)
 	}
 	if full != nil && d.entry.Waits() && d.filtered.skip == nil && d.entry.Trial == "" && !p.replacesOne(d) {
-		return p.leaveAtRelay(s, d.supersedesOlder(), full)
+		return p.leaveAtRelay(s, d.supersedesOlder() && !d.entry.IsVisit(), full)
 	}
 	p.addPending(d)
 	p.begin(d, s.Live)
@@ -164,11 +164,12 @@ func (p *Pull) settleAtOnce(d *pending, live bool, status int) {
 
 // initialTarget returns the state in which a new delivery begins at a target.
 func (p *Pull) initialTarget(to string, id identity) (journal.Target, error) {
-	t := journal.Target{To: to, State: journal.Waiting, Known: id.neverResent}
+	t := journal.Target{To: to, State: journal.Waiting, Alike: id.neverResent}
 	for i, digest := range slices.Concat(id.digests, id.former) {
 		switch had, err := p.isKnownTo(digest, to); {
 		case err != nil:
 			return t, err
+		case slices.Contains(id.own, digest):
 		case had && id.firstIsAmbiguous && i == 0:
 			t.Marked, t.Alike = true, true
 		case had && (id.provesRepeat || slices.Contains(id.event, digest)):

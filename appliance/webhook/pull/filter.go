@@ -3,7 +3,6 @@ package pull
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
@@ -28,31 +27,6 @@ func (h Hook) checkFilter() error {
 		return errors.New("on= needs verify=, which names the sender")
 	case !sender.HasTypes():
 		return fmt.Errorf("on= cannot be used with %s, which names no type of event", sender.Name)
-	}
-	return nil
-}
-
-// filter returns nil if an event passes the filter of the hook, and otherwise the reason. types are the names of its type.
-func (h Hook) filter(r webhook.Request, types []string) error {
-	switch on := strings.Join(h.On, ","); {
-	case eventfilter.HasType(h.On, types):
-	case len(types) == 0:
-		return fmt.Errorf("it has no type; the hook wants %s", on)
-	default:
-		return fmt.Errorf("its type is %.100q; the hook wants %s", types[0], on)
-	}
-	if len(h.If) == 0 {
-		return nil
-	}
-	document := eventfilter.DocumentOf(r.Body)
-	for _, text := range h.If {
-		condition, err := eventfilter.ParseCondition(text)
-		if err != nil {
-			return err
-		}
-		if err := condition.Check(document); err != nil {
-			return err
-		}
 	}
 	return nil
 }
@@ -83,7 +57,7 @@ func (p *Pull) runFilter(d *pending, hook Hook, r webhook.Request) {
 	}
 	d.filtered = filterResult{line: hook.Line(), challenge: sender.IsChallenge(r)}
 	if !d.filtered.challenge {
-		d.filtered.skip = hook.filter(r, types)
+		d.filtered.skip = eventfilter.Check(hook.On, hook.If, types, r.Body)
 	}
 }
 
@@ -126,7 +100,7 @@ func (p *Pull) skip(d *pending) {
 		t := &d.entry.Targets[i]
 		if t.State == journal.Waiting && !t.Chosen && !d.attempt(t.To).running {
 			t.State, t.Error, t.NextTry = journal.Skipped, withheldText(d.filtered.skip.Error(), *t), time.Time{}
-			t.Known = t.Known && t.Marked // it must run if it is sent again, unless the target has had it
+			t.Known, t.Alike = t.Known && t.Marked, t.Alike && t.Marked // it must run if it is sent again, unless the target has had it
 			skipped = true
 		}
 	}

@@ -51,6 +51,8 @@ type Delivery struct {
 	// Stderr gets what a program writes to its standard error, unless it is nil. The log keeps the end of it. It is safe for
 	// concurrent use.
 	Stderr io.Writer
+	// Stdout is like Stderr for its standard output. The log keeps the end of that only after a failure.
+	Stdout io.Writer
 }
 
 // waitedAfter is the age at which a delivery has Waited.
@@ -60,18 +62,31 @@ const waitedAfter = time.Minute
 // or the hook no longer accepts its path.
 var errUnusable = errors.New("the request cannot be handed over")
 
-// callTarget calls the handler of a target. It reads the request from the journal if d lacks it.
-func (p *Pull) callTarget(ctx context.Context, to string, d Delivery, e journal.Entry) (webhook.Response, error) {
+// callTarget calls the handler of a target. It reads the request from the journal if d lacks it. Before a script runs, it
+// calls saveStart on the goroutine of Run, and waits for the commit.
+func (p *Pull) callTarget(ctx context.Context, to string, d Delivery, e journal.Entry, saveStart func(saved chan<- error)) (r result) {
 	handler, err := p.Targets(to)
 	if err != nil {
-		return webhook.Response{}, fmt.Errorf("%w: %w", ErrUnreachable, err)
+		return result{err: fmt.Errorf("%w: %w", ErrUnreachable, err)}
 	}
 	if d.Request.Method == "" {
 		if err := p.loadRequest(&d, e); err != nil {
-			return webhook.Response{}, fmt.Errorf("%w: %w", errUnusable, err)
+			return result{err: fmt.Errorf("%w: %w", errUnusable, err)}
 		}
 	}
-	return p.callHandler(ctx, handler, d)
+	s, isScript := handler.(script)
+	if isScript && s.CanStart() && p.ask(ctx, saveStart) != nil {
+		return result{err: errStopped}
+	}
+	stdout, stderr, began := &tail{}, &tail{}, time.Now()
+	d.Stdout, d.Stderr = stdout, stderr
+	r.answer, r.err = p.callHandler(ctx, handler, d)
+	r.took, r.stdout, r.stderr = time.Since(began), stdout.String(), stderr.String()
+	if isScript && errors.Is(r.err, errStopped) {
+		r.err = errCutShort
+	}
+	r.cutShort = isScript && r.err != nil && ctx.Err() != nil // the same signal may have ended the script
+	return r
 }
 
 // loadRequest reads the request of a delivery from the journal.
@@ -118,10 +133,10 @@ func (p *Pull) finishing(ctx context.Context) (context.Context, context.CancelFu
 // errStopped means that Run was told to stop before the handler had answered.
 var errStopped = errors.New("stopped")
 
-// maxStderrBytes is how many bytes of a program's standard error the log keeps.
-const maxStderrBytes = 4 << 10
+// maxTailBytes is how many bytes the log keeps of each output stream of a program.
+const maxTailBytes = 4 << 10
 
-// tail is a writer that keeps the last maxStderr bytes.
+// tail is a writer that keeps the last maxTailBytes.
 type tail struct {
 	mu   sync.Mutex // guards the rest; a process that a program leaves behind may write later
 	last []byte
@@ -131,9 +146,9 @@ type tail struct {
 func (t *tail) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.cut = t.cut || len(t.last)+len(b) > maxStderrBytes
-	t.last = append(t.last, b[max(0, len(b)-maxStderrBytes):]...)
-	t.last = t.last[max(0, len(t.last)-maxStderrBytes):]
+	t.cut = t.cut || len(t.last)+len(b) > maxTailBytes
+	t.last = append(t.last, b[max(0, len(b)-maxTailBytes):]...)
+	t.last = t.last[max(0, len(t.last)-maxTailBytes):]
 	return len(b), nil
 }
 

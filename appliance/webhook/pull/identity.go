@@ -29,11 +29,13 @@ type identity struct {
 	// firstIsAmbiguous means that two events can have the same first digest, so that only the others prove a repeat.
 	firstIsAmbiguous bool
 	// neverResent means that the sender never sends these bytes twice, because it signs each retry with a new time. An equal
-	// request is therefore a replay, and is withheld even after a target has refused the first.
+	// request is therefore a replay, and is withheld even after a target has refused the first. That holds only for the first digest.
 	neverResent bool
 	// former are digests under which the ledger may have the request from an earlier release, or from before its hook
 	// named a sender.
 	former [][sha256.Size]byte
+	// own are digests that this very delivery has put into the ledger before.
+	own [][sha256.Size]byte
 }
 
 // identify returns the identity of a request whose signature is not checked.
@@ -41,7 +43,7 @@ func identify(h Hook, path string, r webhook.Request) identity {
 	plain, proven := digest(h, path, r)
 	numbered := sha256.Sum256(append([]byte("numbered"), plain[:]...))
 	if proven {
-		return identity{digests: [][sha256.Size]byte{numbered}, provesRepeat: true, former: [][sha256.Size]byte{plain}}
+		return identity{digests: withRetryDigest(numbered, h, path, r), provesRepeat: true, former: [][sha256.Size]byte{plain}}
 	}
 	id := identity{digests: digestsWithHeaders(plain, r)}
 	if len(id.digests) == 0 {
@@ -51,6 +53,21 @@ func identify(h Hook, path string, r webhook.Request) identity {
 		id.addEventID(digestWithHeader(plain, name, value))
 	}
 	return id
+}
+
+// withRetryDigest returns the digest of one try. If its sender signs each try anew and gives the event an id, a second digest
+// follows, which all tries have.
+func withRetryDigest(try [sha256.Size]byte, h Hook, path string, r webhook.Request) [][sha256.Size]byte {
+	id, body := signature.RetryID(r)
+	if id == "" {
+		return [][sha256.Size]byte{try}
+	}
+	d := sha256.New()
+	for _, s := range []string{"retry for " + h.ID, path, r.Query(), id} {
+		writeWithLength(d, s)
+	}
+	d.Write(body)
+	return [][sha256.Size]byte{try, [sha256.Size]byte(d.Sum(nil))}
 }
 
 // addEventID adds the digest with the id that a sender in the table has given its event. The other digests stay, so that
@@ -65,7 +82,7 @@ func (id *identity) addEventID(digest [sha256.Size]byte) {
 // proofs returns the digests that only the same request can have.
 func (id identity) proofs() [][sha256.Size]byte {
 	if id.provesRepeat {
-		return id.digests
+		return id.digests[:1]
 	}
 	return id.event
 }
@@ -88,7 +105,7 @@ func digestWithHeader(plain [sha256.Size]byte, name, value string) [sha256.Size]
 	return [sha256.Size]byte(d.Sum(nil))
 }
 
-// identifySigned returns the identity of a request with a valid signature. If that covers a time, the identity is of the
+// identifySigned returns the identity of a request with a valid signature. If that covers a time, its first digest is of the
 // signed bytes alone, so that nothing that a relay can change makes the request a new one. Otherwise two events can have
 // the same signed bytes, and only an equal id at the same address proves a repeat.
 func identifySigned(h Hook, path string, r webhook.Request, proof signature.Proof) identity {
@@ -104,6 +121,9 @@ func identifySigned(h Hook, path string, r webhook.Request, proof signature.Proo
 	}
 	signed := [sha256.Size]byte(d.Sum(nil))
 	id := identity{digests: [][sha256.Size]byte{signed}, provesRepeat: true, firstIsAmbiguous: !proof.Timed, neverResent: proof.Timed}
+	if proof.Timed {
+		id.digests = withRetryDigest(signed, h, path, r)
+	}
 	if proof.ID != "" {
 		d.Reset()
 		for _, s := range []string{"event", string(signed[:]), proof.ID, withQuery(path, r)} {

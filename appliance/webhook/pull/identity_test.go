@@ -178,22 +178,22 @@ func (h *home) expectHanded(want string) {
 
 // d1 is an event, d2 a copy of that request, d3 the sender's retry, d4 an equal second event, and d5 Slack's probe.
 func TestSequencesOfEachSender(t *testing.T) {
-	const timed, untimed = "d1 accepted, d2 repeat, d3 accepted, d4 accepted", "d1 accepted, d2 repeat, d3 repeat, d4 accepted"
+	const usual = "d1 accepted, d2 repeat, d3 repeat, d4 accepted"
 	tests := []struct {
 		sender, handed, log string
 		probe               int // the answer of pull; 0 leaves the relay's 200
 	}{
-		{"stripe", "d1 d3 d4", timed + ", d5 aside", 401},
-		{"slack", "d1 d3 d4", timed, 0},
-		{"standard", "d1 d3 d4", timed + ", d5 aside", 401},
-		{"svix", "d1 d3 d4", timed + ", d5 aside", 401},
-		{"twilio", "d1 d4*", untimed + ", d5 aside", 401},
-		{"github", "d1 d4*", untimed + ", d5 aside", 401},
-		{"gitlab", "d1 d4*", untimed + ", d5 aside", 401},
-		{"gitlab signing", "d1 d3 d4", timed + ", d5 aside", 401},
-		{"bitbucket", "d1 d4*", untimed + ", d5 aside", 401},
-		{"bitbucket center", "d1 d4*", untimed + ", d5 aside", 401},
-		{"shopify", "d1 d4*", untimed + ", d5 aside", 401},
+		{"stripe", "d1 d4", usual + ", d5 aside", 401},
+		{"slack", "d1 d4", usual, 0},
+		{"standard", "d1 d4", usual + ", d5 aside", 401},
+		{"svix", "d1 d4", usual + ", d5 aside", 401},
+		{"twilio", "d1 d4*", usual + ", d5 aside", 401},
+		{"github", "d1 d4*", usual + ", d5 aside", 401},
+		{"gitlab", "d1 d4*", usual + ", d5 aside", 401},
+		{"gitlab signing", "d1 d4", usual + ", d5 aside", 401},
+		{"bitbucket", "d1 d4*", usual + ", d5 aside", 401},
+		{"bitbucket center", "d1 d4*", usual + ", d5 aside", 401},
+		{"shopify", "d1 d4*", usual + ", d5 aside", 401},
 	}
 	untested := senderNames()
 	for _, tt := range tests {
@@ -414,4 +414,52 @@ func TestSenderImpliesADeadlineUnlessTheHookHasOne(t *testing.T) {
 			t.Errorf("%s: registered a deadline of %v seconds, want %v", options, got, want)
 		}
 	}
+}
+
+// d2 and d3 are retries, each with a new time and signature.
+func TestARetryRunsUntilTheProgramHasAcceptedOne(t *testing.T) {
+	for _, sender := range []string{"stripe", "slack", "standard", "svix", "gitlab signing"} {
+		for _, verify := range []string{"", strings.Fields(sender)[0]} {
+			for first, prepare := range map[string]func(*home){
+				"refused": func(h *home) { h.answerWith(400, "d1") },
+				"aside":   func(h *home) { h.answerWith(301, "d1") },
+				"skipped": func(h *home) { h.hooks[0].If = []string{"a=b"} },
+			} {
+				t.Run(sender+" "+verify+" "+first, func(t *testing.T) {
+					h := newHomeFor(t, verify)
+					prepare(h)
+					for i := range 3 {
+						h.receive(fmt.Sprint("d", i+1), eventOf(sender, "e1", h.now.Add(time.Duration(i)*time.Second)))
+						h.hooks[0].If = nil
+					}
+					h.expectStates("d1 " + first + ", d2 accepted, d3 repeat")
+				})
+			}
+		}
+	}
+}
+
+func TestOnlyItsIDMakesAnEventOfStripeARetry(t *testing.T) {
+	h := newHomeFor(t, "stripe")
+	h.now = time.Now().Truncate(time.Second) // a test event has the real time
+	for i, body := range []string{`{"id":"e1","pending_webhooks":2}`, `{"id":"e1","pending_webhooks":1}`, `{}`, `{}`} {
+		h.receive(fmt.Sprint("d", i+1), fromStripe(senderSecret, body, h.now.Add(time.Duration(i)*time.Second)))
+	}
+	trial, _, err := h.postTrial("", []byte(`{"id":"e1"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	trial.URL = post("").URL
+	h.receive("test", trial)
+	h.expectHanded("d1 d3 d4 test")
+}
+
+func TestAnEventThatIsVerifiedLateIsNoRetryOfItself(t *testing.T) {
+	h := newHomeFor(t, "")
+	h.fail("d1")
+	h.receive("d1", eventOf("stripe", "e1", h.now))
+	h.fail()
+	h.hooks[0].Verify = "stripe"
+	h.receive("d2", eventOf("stripe", "e1", h.now.Add(time.Second)))
+	h.expectStates("d1 accepted, d2 repeat")
 }

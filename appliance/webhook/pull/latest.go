@@ -16,13 +16,23 @@ type latestHook struct {
 
 // sequence has the events to one path of a hook.
 type sequence struct {
-	newest *pending   // the last event that supersedes older ones, whatever has become of it; nil before the first
+	// newest has the last event that supersedes older ones, whatever has become of it, for each value of pending.visit.
+	newest map[string]*pending
 	open   []*pending // these wait or have failed, so that a newer event can supersede them
+}
+
+// newestFor returns the last of the events that could supersede d, or nil.
+func (s *sequence) newestFor(d *pending) *pending {
+	event, visit := s.newest[""], s.newest[d.visit()]
+	if event == nil || visit != nil && compareArrival(event, visit) < 0 {
+		return visit
+	}
+	return event
 }
 
 func (h *latestHook) sequence(path string) *sequence {
 	if h.byPath[path] == nil {
-		h.byPath[path] = &sequence{}
+		h.byPath[path] = &sequence{newest: map[string]*pending{}}
 	}
 	return h.byPath[path]
 }
@@ -82,10 +92,10 @@ func (p *Pull) readSequences() {
 
 // addSettled adds an event of the log to a sequence. The newest events come first.
 func (p *Pull) addSettled(s *sequence, d *pending) {
-	if s.newest == nil && d.supersedesOlder() {
+	if s.newest[d.visit()] == nil && d.supersedesOlder() {
 		p.runFilterOnSaved(d, p.hooks.served[d.entry.HookHash])
 		if d.supersedesOlder() {
-			s.newest = d
+			s.newest[d.visit()] = d
 		}
 	}
 	if d.isOpen() {
@@ -98,7 +108,8 @@ func (p *Pull) forgetSequences() {
 	for _, h := range p.latest {
 		maps.DeleteFunc(h.byPath, func(_ string, s *sequence) bool {
 			s.open = slices.DeleteFunc(s.open, func(d *pending) bool { return p.current(d) == nil })
-			return len(s.open) == 0 && (s.newest == nil || p.current(s.newest) == nil)
+			isLogged := func(d *pending) bool { return p.current(d) != nil }
+			return len(s.open) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(s.newest)), isLogged)
 		})
 	}
 }
@@ -124,11 +135,11 @@ func (p *Pull) keepLatest(d *pending) {
 		return
 	}
 	s := p.latest[d.entry.HookHash].sequence(d.orderPath)
-	if s.newest != nil && p.comesLate(d, s.newest) {
-		p.supersedeOne(d, s.newest)
+	if newest := s.newestFor(d); newest != nil && p.comesLate(d, newest) {
+		p.supersedeOne(d, newest)
 	}
-	if d.supersedesOlder() && (s.newest == nil || compareArrival(s.newest, d) <= 0) {
-		s.newest = d
+	if newest := s.newest[d.visit()]; d.supersedesOlder() && (newest == nil || compareArrival(newest, d) <= 0) {
+		s.newest[d.visit()] = d
 	}
 	if !slices.ContainsFunc(s.open, func(other *pending) bool { return other.entry.ID == d.entry.ID }) {
 		s.open = append(s.open, d)
@@ -153,7 +164,7 @@ func (p *Pull) findNewest(changed *pending) {
 
 func (h *latestHook) isNewest(d *pending) bool {
 	s := h.byPath[d.orderPath]
-	return s != nil && s.newest != nil && s.newest.entry.ID == d.entry.ID
+	return s != nil && s.newest[d.visit()] != nil && s.newest[d.visit()].entry.ID == d.entry.ID
 }
 
 // lateAfter is how long an event must have waited at the relay before its date counts for more than the order of arrival.
@@ -169,15 +180,18 @@ func (p *Pull) comesLate(d, newest *pending) bool {
 
 // supersede withholds the open events that are older than the newest one.
 func (p *Pull) supersede(s *sequence) {
-	if s.newest == nil {
+	if len(s.newest) == 0 {
 		return
 	}
 	s.open = slices.DeleteFunc(s.open, func(d *pending) bool {
 		d = p.current(d)
-		if d != nil && !d.excluded && d.isOpen() && compareArrival(d, s.newest) < 0 {
-			p.supersedeOne(d, s.newest)
+		if d == nil {
+			return true
 		}
-		return d == nil || !d.isOpen()
+		if newest := s.newestFor(d); newest != nil && !d.excluded && d.isOpen() && compareArrival(d, newest) < 0 {
+			p.supersedeOne(d, newest)
+		}
+		return !d.isOpen()
 	})
 }
 
@@ -221,7 +235,7 @@ func (p *Pull) replacesOne(d *pending) bool {
 	s := h.byPath[orderPathOf(d.entry)]
 	return s != nil && slices.ContainsFunc(s.open, func(old *pending) bool {
 		old = p.pending[old.entry.ID]
-		return old != nil && old.entry.Waits() && !old.isRunning()
+		return old != nil && old.entry.Waits() && !old.isRunning() && (d.visit() == "" || d.visit() == old.visit())
 	})
 }
 

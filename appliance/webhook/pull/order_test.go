@@ -560,3 +560,31 @@ func TestAFailureAtAnotherProgramIsReplayedThere(t *testing.T) {
 	h.replay(history.Selection{Failed: true}, "")
 	h.expectStates("ping skipped, ping accepted")
 }
+
+// An id has the method of its request. The first request fails.
+func TestAVisitIsInOrderOnlyWithItsOwnMethod(t *testing.T) {
+	for _, tt := range []struct{ order, ids, want string }{
+		{"latest", "POST1 GET2 GET3", "POST1 GET3+1"},
+		{"latest", "GET1 GET2", "GET2+1"},
+		{"latest", "POST1 GET2 PUT3", "PUT3+2"},
+		{"strict", "GET1 GET2 POST3", "GET1 POST3"},
+		{"strict", "POST1 GET2 PUT3", "POST1"},
+	} {
+		t.Run(tt.order+" "+tt.ids, func(t *testing.T) {
+			h, ids := newHome(t), strings.Fields(tt.ids)
+			h.setOptions("order=" + tt.order)
+			h.fail(ids[0])
+			for _, id := range ids {
+				r := post(id)
+				r.Method = id[:len(id)-1]
+				h.relay.add(h.seal(id, h.now, r))
+			}
+			h.mustPullOnce()
+			h.expectRuns(tt.want)
+			if strings.HasPrefix(tt.want, ids[0]) { // the same holds after a restart
+				h.mustPullOnce()
+				h.expectRuns(tt.want + " " + ids[0])
+			}
+		})
+	}
+}

@@ -48,6 +48,15 @@ func orderPathOf(e journal.Entry) string {
 	return path
 }
 
+// visit returns the method of a visit, and "" for any other delivery. In an order, a visit holds up or supersedes only the
+// visits with its method, which may be the events of a sender.
+func (d *pending) visit() string {
+	if d.entry.IsVisit() {
+		return d.entry.Method
+	}
+	return ""
+}
+
 // attempt is the state of a delivery at one target.
 type attempt struct {
 	queued  bool          // it is in a queue, or with the handler

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 )
 
 const (
@@ -37,12 +36,14 @@ func (p *Pull) next(q *targetQueue) int {
 		return -1
 	}
 	gathers := q.order == latest && !p.gathering[q.hookHash].IsZero()
-	stopped := map[string]bool{} // has the paths with a delivery that waits for its next try
+	type line struct{ path, visit string }
+	stopped := map[line]bool{} // has the lines with a delivery that waits for its next try
 	for i, d := range q.ready {
 		switch {
-		case stopped[d.orderPath], q.isBusyWith(d.orderPath), gathers && !d.filtered.challenge && !d.urgent:
+		case stopped[line{d.orderPath, ""}], stopped[line{d.orderPath, d.visit()}]:
+		case q.isBusyWith(d.orderPath), gathers && !d.filtered.challenge && !d.urgent:
 		case q.order == strict && d.attempt(q.to).paused:
-			stopped[d.orderPath] = true
+			stopped[line{d.orderPath, d.visit()}] = true
 		default:
 			return i
 		}
@@ -217,23 +218,24 @@ func (p *Pull) startHandler(ctx context.Context, q *targetQueue, d *pending) {
 	p.handling.deliveries++
 	p.handling.bytes += size
 	e := d.entry // a copy, because the handler runs beside the loop that changes the delivery
-	stderr := &tail{}
-	delivery := Delivery{ID: e.ID, Hook: p.hookOf(&e), Received: receiptOf(e), Repeat: t.Marked, Superseded: t.Superseded, Stderr: stderr}
+	delivery := Delivery{ID: e.ID, Hook: p.hookOf(&e), Received: receiptOf(e), Repeat: t.Marked, Superseded: t.Superseded}
 	delivery.Verified = e.Verified != "" && e.Verified == delivery.Hook.Verify
 	if d.request != nil {
 		delivery.Request = *d.request
 		delivery.Path = d.path
 	}
+	if q.failedProbes == 0 { // a probe is no run
+		p.Journal.SetRunning(e.ID, q.to, p.Now())
+	}
 	p.work(func() func() {
-		began := time.Now()
-		answer, err := p.callTarget(ctx, q.to, delivery, e)
-		took := time.Since(began)
+		r := p.callTarget(ctx, q.to, delivery, e, func(saved chan<- error) { p.saveStart(q, d, saved) })
 		return func() {
 			p.handling.deliveries--
 			p.handling.bytes -= size
 			a := d.attempt(q.to)
 			a.queued, a.running = false, false
-			p.settle(ctx, q, d, result{answer, err, took, stderr.String()})
+			p.endRun(d, q.to)
+			p.settle(ctx, q, d, r)
 		}
 	})
 }

@@ -59,6 +59,7 @@ func (p *Pull) plan(d *pending) {
 	if !served {
 		p.after(hookGrace, func() { p.abandon(d) })
 	}
+	p.limitCutShort(d)
 	p.applyRules(d)
 	p.dequeue(d)
 	for _, t := range d.entry.Targets {

@@ -22,10 +22,11 @@ const maxKeptAnswerBytes = 200
 
 // result is what came of a call to a handler.
 type result struct {
-	answer webhook.Response
-	err    error
-	took   time.Duration
-	stderr string
+	answer         webhook.Response
+	err            error
+	took           time.Duration
+	stdout, stderr string
+	cutShort       bool // a script has failed while Run was ending
 }
 
 // settle records the result of a try.
@@ -50,17 +51,24 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 	if isRedirect(r.answer.Status) {
 		t.Error = redirectText(r.answer)
 	}
-	t.State, t.Answer = p.stateAfter(r), ""
+	t.State, t.Answer, t.Stdout = p.stateAfter(r), "", ""
 	if t.State != journal.Accepted {
 		t.Answer = string(r.answer.Body[:min(len(r.answer.Body), maxKeptAnswerBytes)])
+		t.Stdout = r.stdout
 	}
 	if dropped != nil && t.State != journal.Accepted {
 		t.State = journal.Dropped
 	}
-	if t.State == journal.Waiting {
+	if r.cutShort {
+		t.CutShort, t.Marked = t.CutShort+1, true
+	} else {
+		t.CutShort = 0
+	}
+	if t.State == journal.Waiting && !errors.Is(r.err, errCutShort) {
 		p.postpone(q, d, t, r.answer)
 	}
 	p.saveResult(ctx, q, d, r, *t)
+	p.limitCutShort(d)
 	p.applyRules(d) // a newer event or another filter may have come during the try
 }
 
@@ -210,7 +218,7 @@ func IsStray(e journal.Entry, t journal.Target) bool {
 		return signature.IsMissing(t.Error)
 	case t.State == journal.Refused && t.Tries == 0: // it was refused for its path
 		return true
-	case e.Verified != "", e.Method != http.MethodGet && e.Method != http.MethodHead && e.Method != http.MethodOptions:
+	case !e.IsVisit():
 		return false
 	}
 	// Some senders put their events into the query of a GET.
@@ -244,7 +252,7 @@ func (p *Pull) unreachable(q *targetQueue, d *pending, err error) {
 		return
 	}
 	q.failedProbes++
-	if q.problem == "" {
+	if q.problem == "" && q.failedProbes == 1 {
 		p.Log.Warn("the program cannot be reached; deliveries wait", "hook", d.entry.Hook, "cause", err)
 	}
 	p.setProblem(q, problem)

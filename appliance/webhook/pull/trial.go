@@ -29,7 +29,8 @@ import (
 // journal.Entry.Trial, and the answer that a sender would get, with the start of its body. A Pull never takes the event
 // for a repeat of another, and it supersedes none.
 //
-// A nil body means an empty object. eventType replaces the type in a body. If it is empty, an event without a type gets
+// A nil body means an object that meets the conditions of the hook.
+// eventType replaces the type in a body. If it is empty, an event without a type gets
 // the type that the hook wants, if there is only one and it fits in without a change of the given body.
 func (r *Relay) Test(ctx context.Context, key seal.Key, h Hook, eventType string, body []byte) (token string, answer webhook.Response, err error) {
 	request, token, err := newTrial(r.base, key, h, eventType, body)
@@ -46,7 +47,7 @@ func newTrial(relay string, key seal.Key, h Hook, eventType string, body []byte)
 	if err := h.checkTrial(sender, eventType); err != nil {
 		return r, "", err
 	}
-	event := signature.Event{URL: h.URL(cmp.Or(h.Relay, relay)), ID: uuid.NewString(), Body: body, Type: eventType}
+	event := signature.Event{URL: h.URL(cmp.Or(h.Relay, relay)), ID: uuid.NewString(), Body: body, Conditions: h.If, Type: eventType}
 	signedURL := event.URL
 	if !h.accepts("") {
 		event.URL += (&url.URL{Path: h.Paths[0]}).EscapedPath()

@@ -1,10 +1,12 @@
 package pull_test
 
 import (
+	"crypto/sha1"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -134,6 +136,38 @@ func TestATrialGetsOnlyATypeThatIsCertain(t *testing.T) {
 		r, _, err := h.postTrial(tt.given, nil)
 		if got := fmt.Sprint(r.Values("X-Github-Event"), err); !strings.Contains(got, tt.want) {
 			t.Errorf("%+v: got %s", tt, got)
+		}
+	}
+}
+
+func TestTheDefaultBodyOfATestMeetsTheConditions(t *testing.T) {
+	for options, want := range map[string]string{
+		"": `{}`,
+		"if=ref=a,b if=ref=b if=n=1.50 if=on=true if=id=007":     `{"id":"007","n":1.50,"on":true,"ref":"b"}`,
+		`if=commits.1.author.name=Ann if=a\.b= if=years.2026=[]`: `{"a.b":"","commits":[null,{"author":{"name":"Ann"}}],"years":{"2026":"[]"}}`,
+		"verify=stripe on=paid if=data.n=1":                      `{"type":"paid","data":{"n":1}}`,
+		"verify=slack on=message if=event.channel=C1":            `{"event":{"type":"message","channel":"C1"},"type":"event_callback"}`,
+	} {
+		h := newHome(t)
+		h.setOptions(options)
+		if r, _, err := h.postTrial("", nil); err != nil || string(r.Body) != want {
+			t.Errorf("%s: the body is %s, %v; want %s", options, r.Body, err, want)
+		}
+	}
+}
+
+func TestATestHasTheUsualHeadersOfItsSender(t *testing.T) {
+	for _, tt := range []struct{ sender, header, want string }{
+		{"github", "X-Hub-Signature", fmt.Sprintf("^sha1=%x$", mac(sha1.New, senderSecret, "{}"))},
+		{"github", "User-Agent", "^GitHub-Hookshot/"},
+		{"gitlab", "X-Gitlab-Event-UUID", "^[0-9a-f-]{36}$"},
+		{"shopify", "X-Shopify-Shop-Domain", `\.myshopify\.com$`},
+		{"shopify", "X-Shopify-API-Version", `^\d{4}-\d\d$`},
+		{"shopify", "X-Shopify-Triggered-At", `^\d{4}-.*Z$`},
+	} {
+		r, _, err := newHomeFor(t, tt.sender).postTrial("", nil)
+		if got := strings.Join(r.Values(http.CanonicalHeaderKey(tt.header)), ", "); err != nil || !regexp.MustCompile(tt.want).MatchString(got) {
+			t.Errorf("%s of %s is %q, %v; want %s", tt.header, tt.sender, got, err, tt.want)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package pull
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/signature"
@@ -138,6 +139,7 @@ func (p *Pull) verifySaved(d *pending, hook Hook) error {
 	}
 	p.runFilter(d, hook, request)
 	id.neverResent = id.neverResent && d.filtered.skip == nil // a skipped event may come again
+	id.own = d.entry.Digests
 	for i, t := range d.entry.Targets {
 		if t.State != journal.Waiting && t.State != journal.SetAside || t.Known || t.Extra {
 			continue
@@ -156,6 +158,7 @@ func (p *Pull) verifySaved(d *pending, hook Hook) error {
 	}
 	d.entry.Verified = hook.Verify
 	d.entry.Unverified = false
-	d.entry.Digests = append(id.digests, d.entry.Digests[:min(len(d.entry.Digests), journal.MaxDigests-len(id.digests))]...)
+	others := slices.DeleteFunc(slices.Clone(id.own), func(digest [32]byte) bool { return slices.Contains(id.digests, digest) })
+	d.entry.Digests = append(id.digests, others[:min(len(others), journal.MaxDigests-len(id.digests))]...)
 	return nil
 }

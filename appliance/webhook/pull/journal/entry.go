@@ -82,8 +82,8 @@ type Target struct {
 	// Known means that the target had this request or an equal one before. It stays known if the
 	// target refuses it this time.
 	Known bool `json:"known,omitempty"`
-	// Alike means that the target had another event with the first of the digests. That digest alone stays known if
-	// the target refuses this event, so that its sender can send it again.
+	// Alike means that the first of the digests alone stays known if the target refuses this event, so that its sender can
+	// send it again. The target had another event with that digest, or the sender never repeats these signed bytes.
 	Alike bool `json:"alike,omitempty"`
 	// Chosen means that the owner has replayed the delivery by its id, so that it is handed over even if it is old or does
 	// not pass the filter.
@@ -92,12 +92,36 @@ type Target struct {
 	Superseded int `json:"superseded,omitempty"`
 	// Stderr is the end of what the program wrote to its standard error in the last try.
 	Stderr string `json:"stderr,omitempty"`
+	// Stdout is the same for its standard output, unless the target accepted the delivery.
+	Stdout string `json:"stdout,omitempty"`
+	// Running is the time that Journal.SetRunning has got. It is not saved.
+	Running time.Time `json:"running,omitzero"`
+	// Started is saved before a script runs, and is zero again with its result. Once the journal is opened again, it
+	// returns a run without a result as a try that was cut short.
+	Started time.Time `json:"started,omitzero"`
+	// CutShort counts the last tries in a row that the end of pull has cut short.
+	CutShort int `json:"cutShort,omitempty"`
+}
+
+// killed returns the target after a run that has left no result.
+func (t Target) killed() Target {
+	t.Tries, t.CutShort, t.Marked = t.Tries+1, t.CutShort+1, true
+	t.LastTry, t.Started, t.NextTry = t.Started, time.Time{}, time.Time{}
+	t.Status, t.Took, t.Answer, t.Stdout, t.Stderr = 0, 0, "", "", ""
+	t.Error = "the run was cut short: pull was killed, or the computer went down"
+	return t
 }
 
 // Again returns the target with the delivery waiting for it once more, marked as a repeat.
 func (t Target) Again() Target {
 	known := t.Known || t.State == Accepted || t.State == Repeat || t.State == Superseded
-	return Target{To: t.To, State: Waiting, Marked: true, Known: known, Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded}
+	return Target{To: t.To, State: Waiting, Marked: true, Known: known, Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded, Started: t.Started}
+}
+
+// IsVisit reports whether a browser or a link preview may have made the request: it is a GET, HEAD or OPTIONS without a
+// checked signature.
+func (e *Entry) IsVisit() bool {
+	return e.Verified == "" && (e.Method == "GET" || e.Method == "HEAD" || e.Method == "OPTIONS")
 }
 
 // Waits reports whether the delivery waits for a target.
@@ -132,7 +156,7 @@ func (e *Entry) latestDate() time.Time {
 func (e *Entry) sizeInLog(sealed []byte) int64 {
 	size := len(sealed) + recordBytes
 	for _, t := range e.Targets {
-		size += base64.StdEncoding.EncodedLen(len(t.Stderr))
+		size += base64.StdEncoding.EncodedLen(len(t.Stderr) + len(t.Stdout))
 	}
 	return int64(size)
 }
@@ -223,19 +247,30 @@ type storedTarget struct {
 	Target
 	Withheld State  `json:"withheld,omitempty"` // the real state
 	Stderr   []byte `json:"stderr,omitempty"`   // it is stored as base64, so that its size does not depend on its characters
+	Stdout   []byte `json:"stdout,omitempty"`
+	Opening  uint64 `json:"opening,omitempty"` // that of the Journal which has saved Started
 }
 
-func store(t Target) storedTarget {
-	s := storedTarget{Target: t, Stderr: []byte(t.Stderr)}
+func (j *Journal) store(t Target) storedTarget {
+	t.Running = time.Time{}
+	s := storedTarget{Target: t, Stderr: []byte(t.Stderr), Stdout: []byte(t.Stdout)}
+	if !t.Started.IsZero() {
+		s.Opening = j.runs.opening()
+	}
 	if t.State == Skipped || t.State == Superseded || t.State == Dropped {
 		s.State, s.Withheld = Repeat, t.State
 	}
 	return s
 }
 
-func (s storedTarget) target() Target {
+// target returns a target of the delivery with an id as it is now.
+func (j *Journal) target(id string, s storedTarget) Target {
 	t := s.Target
-	t.State, t.Stderr = cmp.Or(s.Withheld, s.State), string(s.Stderr)
+	t.State, t.Stderr, t.Stdout = cmp.Or(s.Withheld, s.State), string(s.Stderr), string(s.Stdout)
+	t.Running = j.runs.since(id, t.To)
+	if !t.Started.IsZero() && s.Opening != j.runs.opening() {
+		return t.killed()
+	}
 	return t
 }
 
@@ -245,7 +280,7 @@ func (j *Journal) pack(e *Entry, number []byte, h head) ([]byte, error) {
 	short.Path, short.Type = shorten(e.Path), shorten(e.Type)
 	for i, t := range e.Targets {
 		t.Error, t.Answer = shorten(t.Error), shorten(t.Answer)
-		short.Targets[i] = store(t)
+		short.Targets[i] = j.store(t)
 	}
 	text, err := json.Marshal(short)
 	if err != nil {
@@ -270,7 +305,7 @@ func (j *Journal) unpack(number, record []byte) (e Entry, err error) {
 	e = stored.Entry
 	e.Targets = make([]Target, len(stored.Targets))
 	for i, t := range stored.Targets {
-		e.Targets[i] = t.target()
+		e.Targets[i] = j.target(e.ID, t)
 	}
 	e.Number, e.LogBytes = binary.BigEndian.Uint64(number), parseHead(record).bytes
 	return e, nil

@@ -58,6 +58,7 @@ type Journal struct {
 	cipher cipher.AEAD // encrypts the records of the log
 	limits Limits
 	since  time.Time
+	runs   runs
 
 	mu       sync.Mutex // guards the rest; held while writing
 	ledger   ledger
@@ -121,7 +122,7 @@ func (j *Journal) Fits(deliveries int, bytes int64) error {
 }
 
 const (
-	resultsReserveBytes  = 512 << 10      // bytes for the commit of the results of all handlers that run
+	resultsReserveBytes  = 1 << 20        // bytes for the commit of the results of all handlers that run
 	deliveryReserveBytes = 4 * pages.Size // bytes that the commit of a delivery takes besides its request
 	reserveStepBytes     = 256 << 10
 )

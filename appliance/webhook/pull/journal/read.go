@@ -61,7 +61,9 @@ type direction struct{ backwards, onlyWaiting bool }
 
 func (j *Journal) list(d direction) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
+		resumed := time.Now()
 		for last, more := []byte(nil), true; more; {
+			resumed = j.giveWay(resumed)
 			var page []Entry
 			var err error
 			page, last, err = j.page(d, last)
@@ -138,12 +140,21 @@ const (
 	maxWindow   = 2048
 )
 
-// A long search of a journal from OpenReadOnly pauses, so that a process that waits in Open gets the file. bbolt tries the
+// A long list or search of a journal from OpenReadOnly pauses, so that a process that waits in Open gets the file. bbolt tries the
 // lock every 50 milliseconds.
 const (
 	searchTurn  = lockTimeout / 4
 	searchPause = 100 * time.Millisecond
 )
+
+// giveWay makes that pause if it is due. It gets and returns the end of the last one.
+func (j *Journal) giveWay(resumed time.Time) time.Time {
+	if !j.isReadOnly() || time.Since(resumed) <= searchTurn {
+		return resumed
+	}
+	time.Sleep(searchPause)
+	return time.Now()
+}
 
 // Search is like Newest for the deliveries with a number below before, unless that is 0, and of the hook with a name, unless
 // that is "". If troubled is set, it yields only those that wait or have failed. It decodes no others, and none ahead of
@@ -189,10 +200,7 @@ type candidate struct{ key, record []byte }
 
 // next returns the records of the next window that are wanted, the oldest first.
 func (s *search) next() (found []candidate, err error) {
-	if s.journal.isReadOnly() && time.Since(s.resumed) > searchTurn {
-		time.Sleep(searchPause)
-		s.resumed = time.Now()
-	}
+	s.resumed = s.journal.giveWay(s.resumed)
 	recent := s.journal.recentResults()
 	err = s.journal.view(func(tx *bbolt.Tx) error {
 		c := boltfile.TreeOf(tx, logTree).Cursor()

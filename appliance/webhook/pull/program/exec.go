@@ -62,6 +62,9 @@ func NewExec(path string, timeout time.Duration, log io.Writer) (*Exec, error) {
 // String returns the path of the program.
 func (e *Exec) String() string { return e.path }
 
+// CanStart reports whether Check finds nothing wrong with the program. A Pull then saves the start of its run.
+func (e *Exec) CanStart() bool { return Check(e.path) == nil }
+
 // Deliver runs the program with the body as its standard input, and the rest of the request in its
 // environment. Its exit code becomes the status of the answer, and its standard output the body.
 //
@@ -83,7 +86,7 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 	defer p.close()
 	cmd := p.cmd
 	cmd.WaitDelay = endGrace
-	streams, err := newStreams(cmd, &limitedWriter{to: output, left: maxAnswerBytes + 1}, p.watch(e.stderr(d)))
+	streams, err := newStreams(cmd, tee(output, maxAnswerBytes+1, d.Stdout), p.watch(e.stderr(d)))
 	if err != nil {
 		return webhook.Response{}, startError(err)
 	}
@@ -129,12 +132,15 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 }
 
 // stderr returns where the standard error of a program goes. The log gets its start, and the delivery all of it.
-func (e *Exec) stderr(d pull.Delivery) io.Writer {
-	log := &limitedWriter{to: e.log, left: maxStderrBytes}
-	if d.Stderr == nil {
-		return log
+func (e *Exec) stderr(d pull.Delivery) io.Writer { return tee(e.log, maxStderrBytes, d.Stderr) }
+
+// tee returns a writer that passes the first bytes on to start, and all bytes to whole, unless that is nil.
+func tee(start io.Writer, bytes int64, whole io.Writer) io.Writer {
+	limited := &limitedWriter{to: start, left: bytes}
+	if whole == nil {
+		return limited
 	}
-	return io.MultiWriter(&limitedWriter{to: d.Stderr, left: math.MaxInt64}, log)
+	return io.MultiWriter(&limitedWriter{to: whole, left: math.MaxInt64}, limited)
 }
 
 // exitError returns the error for a program that has failed. The failure may be that of env, or of the interpreter.

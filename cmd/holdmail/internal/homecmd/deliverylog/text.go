@@ -59,19 +59,30 @@ func (table Table) targetRow(e journal.Entry, t journal.Target) string {
 	if len(e.Targets) > 1 || t.Extra {
 		last += "  " + cmp.Or(WithoutPassword(t.To), "HOLDMAIL_PULL_TO")
 	}
-	if t.Error != "" && t.State != journal.Accepted {
-		last += "  " + t.Error
-	} else if t.Answer != "" {
-		last += "  " + strings.Join(strings.Fields(t.Answer), " ")
-	}
-	if words := lastLine(t.Stderr); words != "" && t.State != journal.Accepted {
-		last += ": " + words
+	if t.Running.IsZero() {
+		last += reasonText(t)
+	} else {
+		last += "  running since " + t.Running.Local().Format(time.Stamp)
 	}
 	if t.Superseded > 0 {
 		last += fmt.Sprintf("  (in the place of %d older)", t.Superseded)
 	}
 	return fmt.Sprintf(deliveryRow, e.Received.Local().Format(time.Stamp), terminal.Line(e.Hook), table.typeColumn(e.Type), terminal.Line(e.Method),
 		terminal.Line(cmp.Or(e.Path, "/")), status.Size(e.Size), AnswerText(t), took(t), fmt.Sprint(t.Tries), terminal.Line(last)+"\n")
+}
+
+// reasonText returns the end of a row, which says why a target has not accepted a delivery.
+func reasonText(t journal.Target) (text string) {
+	words := lastLine(t.Stderr)
+	if t.Error != "" && t.State != journal.Accepted {
+		text, words = "  "+t.Error, cmp.Or(words, lastLine(t.Stdout))
+	} else if t.Answer != "" {
+		text = "  " + strings.Join(strings.Fields(t.Answer), " ")
+	}
+	if words != "" && t.State != journal.Accepted {
+		text += ": " + words
+	}
+	return text
 }
 
 // lastLine returns the last line of a program's output that is not blank. A progress bar ends its lines with \r.
@@ -82,6 +93,9 @@ func lastLine(output string) string {
 
 // AnswerText returns what a target answered, and what follows from that.
 func AnswerText(t journal.Target) string {
+	if t.State == journal.Waiting && !t.Running.IsZero() {
+		return "running"
+	}
 	words := map[journal.State]string{
 		journal.Waiting: "waits", journal.Accepted: "", journal.Refused: "refused", journal.SetAside: "set aside", journal.Repeat: "repeat",
 		journal.Skipped: "skipped", journal.Superseded: "superseded", journal.Dropped: "dropped",
@@ -133,13 +147,15 @@ type loggedTarget struct {
 	NextTry      time.Time     `json:"nextTry,omitzero"`
 	Stderr       string        `json:"stderr,omitempty"`     // the end of it
 	Superseded   int           `json:"superseded,omitempty"` // counts the older events that this one has replaced
+	Stdout       string        `json:"stdout,omitempty"`     // the end of it, after a failure
+	RunningSince time.Time     `json:"runningSince,omitzero"`
 }
 
 // NewDelivery returns a delivery for encoding as JSON.
 func NewDelivery(e journal.Entry) Delivery {
 	d := Delivery{ID: e.Number, DeliveryID: e.ID, Received: e.Received, Hook: e.Hook, Method: e.Method, Path: e.Path, Bytes: e.Size, Targets: []loggedTarget{}, Type: e.Type}
 	for _, t := range e.Targets {
-		d.Targets = append(d.Targets, loggedTarget{WithoutPassword(t.To), t.State, t.Status, t.Error, t.Answer, t.Took.Milliseconds(), t.Tries, t.NextTry, t.Stderr, t.Superseded})
+		d.Targets = append(d.Targets, loggedTarget{WithoutPassword(t.To), t.State, t.Status, t.Error, t.Answer, t.Took.Milliseconds(), t.Tries, t.NextTry, t.Stderr, t.Superseded, t.Stdout, t.Running})
 	}
 	return d
 }

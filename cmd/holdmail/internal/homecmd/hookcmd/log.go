@@ -274,6 +274,11 @@ func (d hookDrop) Run(ctx context.Context) error {
 	}
 	printTable(found)
 	for _, e := range found {
+		if slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return !t.Running.IsZero() }) {
+			cli.Tell("the program of delivery %d is still running, and goes on to its end; it will not be tried again", e.Number)
+		}
+	}
+	for _, e := range found {
 		if !slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State == journal.Dropped }) {
 			return fmt.Errorf("delivery %d was not dropped, because it neither waits nor has failed", e.Number)
 		}

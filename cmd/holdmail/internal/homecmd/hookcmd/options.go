@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 // HelpVariables returns the texts that the help of Hooks takes from the table of senders.
@@ -154,10 +155,16 @@ func withoutEscapes(condition string) string {
 	return strings.NewReplacer(`\\`, "_", `\,`, "_", `\=`, "_").Replace(condition)
 }
 
+// pushType matches the types that forges give to a push.
+var pushType = lazy.Regexp(`(?i)^(push|repo:(push|refs_changed))\b`)
+
 // doubtsOfFilter returns a text for each part of a filter that is valid, but seldom what the owner means.
 func doubtsOfFilter(h pull.Hook) (doubts []string) {
 	if h.Order == "latest" && len(h.On)+len(h.If) == 0 && slices.Contains([]string{"github", "gitlab", "bitbucket"}, h.Verify) {
 		doubts = append(doubts, "with --order latest and no filter, an event of any type or branch takes the place of those that wait; choose the events that count with --on and --if")
+	}
+	if h.Order == "latest" && len(h.If) == 0 && slices.ContainsFunc(h.On, pushType().MatchString) {
+		doubts = append(doubts, "with --order latest, a push to any branch takes the place of those that wait; name your branch with --if, such as --if ref=refs/heads/main")
 	}
 	if types := strings.Join(h.On, ","); strings.Contains(types, " ") && h.Verify != "gitlab" {
 		doubts = append(doubts, fmt.Sprintf("--on %q has a type with a space; separate several types with commas", types))

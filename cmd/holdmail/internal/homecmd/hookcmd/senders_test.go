@@ -28,3 +28,14 @@ func TestTheDoubtsOfAFilterAreDecidedForEachSender(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLatestOfAllPushesIsDoubted(t *testing.T) {
+	for on, want := range map[string]int{"push": 1, "Push Hook": 1, "repo:push": 1, "release": 0, "tag_push": 0} {
+		h := pull.Hook{Verify: "gitlab", Order: "latest", On: []string{on}}
+		without := doubtsOfFilter(h)
+		h.If = []string{"ref=main"}
+		if with := doubtsOfFilter(h); len(without) != want || len(with) > 0 {
+			t.Errorf("--on %s has the doubts %q, and with a condition %q; want %d and none", on, without, with, want)
+		}
+	}
+}

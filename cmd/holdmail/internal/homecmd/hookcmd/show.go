@@ -62,7 +62,7 @@ func (s hookShow) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(os.Stderr, deliverylog.Heading(), deliverylog.Rows(found.Entry), stderrText(found.Entry))
+	fmt.Fprint(os.Stderr, deliverylog.Heading(), deliverylog.Rows(found.Entry), outputText(found.Entry))
 	_, err = fmt.Println(curl(r, d.Request.Body))
 	return err
 }
@@ -83,17 +83,22 @@ func printBody(body []byte) error {
 	return nil
 }
 
-// stderrText returns what the programs of a delivery have written to their standard error, escaped and indented.
-func stderrText(e journal.Entry) (text string) {
+// outputText returns what the programs of a delivery have written in their last tries.
+func outputText(e journal.Entry) (text string) {
 	for _, t := range e.Targets {
-		output := strings.TrimRight(strings.ReplaceAll(t.Stderr, "\r\n", "\n"), "\n")
-		if output == "" {
-			continue
-		}
 		name := cmp.Or(deliverylog.WithoutPassword(t.To), "the program")
-		text += terminal.Text(fmt.Sprintf("standard error of %s:\n    %s\n", name, strings.ReplaceAll(output, "\n", "\n    ")))
+		text += streamText("standard output of "+name, t.Stdout) + streamText("standard error of "+name, t.Stderr)
 	}
 	return text
+}
+
+// streamText returns the output of a program below a heading, escaped and indented, or "" if there is none.
+func streamText(heading, output string) string {
+	output = strings.TrimRight(strings.ReplaceAll(output, "\r\n", "\n"), "\r\n")
+	if output == "" {
+		return ""
+	}
+	return terminal.Text(fmt.Sprintf("%s:\n    %s\n", heading, strings.ReplaceAll(output, "\n", "\n    ")))
 }
 
 // hooks returns the hooks, whose secrets re-sign a request. A delivery can be shown without its hook.

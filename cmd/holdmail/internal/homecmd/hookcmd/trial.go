@@ -35,7 +35,7 @@ const maxTestBody = 256 << 20
 type hookTest struct {
 	Name  string `arg:"" help:"Name of the hook."`
 	Type  string `placeholder:"TYPE" help:"Type of the event, such as push. The default is the type in the body, or else the hook's --on if that names one type."`
-	Body  string `placeholder:"FILE" help:"File with the body of the event, or - for standard input; the default is {}. For a sender that puts the type into the body, --type changes the body."`
+	Body  string `placeholder:"FILE" help:"File with the body of the event, or - for standard input; the default is JSON with only what the hook's --if wants. For a sender that puts the type into the body, --type changes the body."`
 	Hooks string `placeholder:"FILE" env:"HOLDMAIL_PULL_HOOKS" help:"Hooks file; the default is ${folder}hooks."`
 	Relay string `placeholder:"URL" env:"HOLDMAIL_PULL_RELAY" relay:"" help:"URL of the relay; the default is the one that pull calls."`
 	deliverylog.Flags
@@ -271,7 +271,7 @@ func (t *trial) comesFirst(e journal.Entry, other journal.Target) bool {
 	if other.State != journal.Waiting || !slices.ContainsFunc(t.event.Targets, func(own journal.Target) bool { return own.To == other.To && isUntried(own) }) {
 		return false
 	}
-	return isUnreachable(other) || pathOf(e) == pathOf(t.event) && (other.Tries == 0 || t.hook.Order == "strict")
+	return isUnreachable(other) || pathOf(e) == pathOf(t.event) && (other.Tries == 0 || t.hook.Order == "strict" && !e.IsVisit())
 }
 
 func isUnreachable(t journal.Target) bool {
@@ -314,12 +314,7 @@ func (t *trial) report() string {
 			line += " to " + deliverylog.WithoutPassword(target.To)
 		}
 		b.WriteString(oneLine(line+": "+t.result(target)) + "\n")
-		if stderr := strings.TrimRight(target.Stderr, "\r\n"); stderr != "" {
-			b.WriteString("its standard error:\n")
-			for line := range strings.SplitSeq(stderr, "\n") {
-				b.WriteString("    " + terminal.Text(strings.TrimSuffix(line, "\r")) + "\n")
-			}
-		}
+		b.WriteString(streamText("its standard output", target.Stdout) + streamText("its standard error", target.Stderr))
 	}
 	return b.String()
 }

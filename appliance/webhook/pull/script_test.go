@@ -1,0 +1,114 @@
+package pull_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
+
+// endless is a handler that prints, reports its start, and works until it is stopped.
+type endless chan pull.Delivery
+
+func (e endless) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, error) {
+	io.WriteString(d.Stdout, "building")
+	e <- d
+	<-ctx.Done()
+	return webhook.Response{}, ctx.Err()
+}
+
+type endlessScript struct{ endless }
+
+func (endlessScript) CanStart() bool { return true }
+
+// interrupt ends pull while the first delivery runs, and returns that as the handler and the log had it. A kill leaves the
+// journal as it was then.
+func (h *home) interrupt(isScript, kill bool) (pull.Delivery, journal.Entry) {
+	h.Helper()
+	started := make(endless)
+	var handler pull.Handler = started
+	if isScript {
+		handler = endlessScript{started}
+	}
+	log, stop := h.start(func(p *pull.Pull) {
+		p.StopTimeout, p.Targets = 0, func(string) (pull.Handler, error) { return handler, nil }
+	})
+	d := <-started
+	h.awaitAcks(1)
+	e, errFind := log.Journal.Find(1)
+	file, errRead := os.ReadFile(h.journal)
+	stop()
+	if kill {
+		errRead = errors.Join(errRead, os.WriteFile(h.journal, file, 0o600))
+	}
+	if err := errors.Join(errFind, errRead); err != nil {
+		h.Fatal(err)
+	}
+	return d, e
+}
+
+func TestThreeRunsThatAreCutShortSetAnEventAside(t *testing.T) {
+	for _, kill := range []bool{false, true} {
+		h := newSite(t, "order=strict")
+		h.push("v1")
+		for run := range 3 {
+			if d, e := h.interrupt(true, kill); d.Repeat != (run > 0) || e.Failing() != (run > 0) || !e.Targets[0].Running.Equal(h.now) {
+				t.Errorf("kill = %v, run %d: Repeat = %v, and the log has %+v; want it running, and a repeat after the first", kill, run+1, d.Repeat, e.Targets)
+			}
+			if got := h.entry(1).Targets[0]; got.Tries != run+1 || !got.Running.IsZero() || !strings.Contains(got.Error, "cut short") || !kill && got.Stdout != "building" {
+				t.Errorf("kill = %v: after run %d, the log has %+v", kill, run+1, got)
+			}
+		}
+		h.push("v2")
+		h.mustPullOnce()
+		h.expectStates("v1 aside, v2 accepted")
+	}
+}
+
+func TestOnlyRunsInARowThatAreCutShortCount(t *testing.T) {
+	h := newSite(t, "")
+	h.push("v1")
+	h.fail("v1")
+	for range 2 {
+		h.interrupt(true, true)
+		h.interrupt(true, false)
+		h.mustPullOnce()
+	}
+	h.expectStates("v1 waiting")
+}
+
+func TestAWebServerIsRunningWithoutASavedStart(t *testing.T) {
+	h := newSite(t, "")
+	h.push("v1")
+	if _, e := h.interrupt(false, true); e.Targets[0].Running.IsZero() {
+		t.Errorf("the log has %+v, want it running", e.Targets)
+	}
+	if got, want := h.entry(1).Targets[0], (journal.Target{State: journal.Waiting}); got != want {
+		t.Errorf("after a kill, the log has %+v, want %+v", got, want)
+	}
+}
+
+func TestTheEndOfStandardOutputIsKeptOnlyAfterAFailure(t *testing.T) {
+	h := newSite(t, "")
+	h.push("v1")
+	end := strings.Repeat("e", 4096)
+	for _, tt := range []struct {
+		status int
+		want   string
+	}{{500, end}, {200, ""}} {
+		h.handler.answer = func(d pull.Delivery) (webhook.Response, error) {
+			io.WriteString(d.Stdout, "start"+end)
+			return webhook.Response{Status: tt.status}, nil
+		}
+		h.mustPullOnce()
+		if got := h.entry(1).Targets[0].Stdout; got != tt.want {
+			t.Errorf("after %d, the log has %d bytes, %.10q; want %d", tt.status, len(got), got, len(tt.want))
+		}
+	}
+}
