@@ -632,7 +632,7 @@ remove_other_pulls() {
 	if [ "$(id -u)" -ne 0 ]; then
 		unit=/etc/systemd/system/holdmail-pull.service
 		[ -e $unit ] && systemctl show --property ExecStart holdmail-pull 2>/dev/null | grep -qF "path=$(readlink -f "$bin/holdmail") " || return 0
-		change sudo sh -c "systemctl disable --quiet --now holdmail-pull && rm $unit && systemctl daemon-reload" ||
+		change sudo sh -c "systemctl disable --quiet --now holdmail-pull && rm -f $unit $unit.d/00-scripts.conf && systemctl daemon-reload" ||
 			die "a service of the machine runs $bin/holdmail, so nothing was removed: as root, run systemctl disable --now holdmail-pull and rm $unit"
 		return
 	fi
@@ -640,7 +640,7 @@ remove_other_pulls() {
 		unit=$home/.config/systemd/user/holdmail-pull.service
 		grep -qs -D skip "^ExecStart=$bin/holdmail " "$unit" || continue
 		change setpriv --reuid "$uid" --regid "$gid" --clear-groups env -i XDG_RUNTIME_DIR="/run/user/$uid" sh -c \
-			"systemctl --user stop holdmail-pull 2>/dev/null; rm -f \"\$@\"" sh "$unit" "${unit%/*}/default.target.wants/holdmail-pull.service" ||
+			"systemctl --user stop holdmail-pull 2>/dev/null; rm -f \"\$@\"" sh "$unit" "$unit.d/00-scripts.conf" "${unit%/*}/default.target.wants/holdmail-pull.service" ||
 			say "cannot remove $unit"
 	done
 }
@@ -664,8 +664,10 @@ uninstall() {
 	[ "$(id -u)" -ne 0 ] || give_program_back
 	change rm -rf "$bin/holdmail" "$units/holdmail.service" "$units/holdmail-pull.service" \
 		"$units/holdmail-backup.service" "$units/holdmail-backup.timer" \
-		"$units/holdmail.service.d/retries.conf" "$units/holdmail.service.d/operator.conf"
-	[ ! -d "$units/holdmail.service.d" ] || change rmdir "$units/holdmail.service.d" 2>/dev/null || true # has files of others
+		"$units/holdmail.service.d/retries.conf" "$units/holdmail.service.d/operator.conf" "$units/holdmail-pull.service.d/00-scripts.conf"
+	for unit in holdmail holdmail-pull; do
+		[ ! -d "$units/$unit.service.d" ] || change rmdir "$units/$unit.service.d" 2>/dev/null || true # has files of others
+	done
 	change manager daemon-reload 2>/dev/null || true
 	remove_help
 	if [ $purge = yes ]; then

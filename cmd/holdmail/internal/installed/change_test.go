@@ -153,7 +153,7 @@ func TestTheFolderOfANewDropInIsNotPrivate(t *testing.T) {
 func TestTheInstallerRemovesExactlyTheListedDropIns(t *testing.T) {
 	script := strings.ReplaceAll(read(t, "../../../../install.sh"), "\\\n", " ")
 	names := func(text string) (all []DropIn) {
-		for _, m := range regexp.MustCompile(`/([a-z-]+\.conf)"`).FindAllStringSubmatch(text, -1) {
+		for _, m := range regexp.MustCompile(`/([0-9a-z-]+\.conf)"`).FindAllStringSubmatch(text, -1) {
 			all = append(all, DropIn(m[1]))
 		}
 		slices.Sort(all)

@@ -14,7 +14,7 @@ import (
 // DropIn is the file name of a drop-in, which adds lines to a unit.
 type DropIn string
 
-// The drop-ins that holdmail and its installers write. All but the last belong to the relay's service.
+// The drop-ins that holdmail and its installers write. All but the last two belong to the relay's service.
 const (
 	DataDropIn       DropIn = "data.conf"              // lets the relay use a folder on another disk
 	PortsDropIn      DropIn = "ports.conf"             // lets it open a port below 1024
@@ -25,6 +25,7 @@ const (
 	UnfinishedDropIn DropIn = doctor.UnfinishedRestore // keeps it from starting with a part of a backup
 	TakeoverDropIn   DropIn = "takeover.conf"          // keeps it from starting with a part of a user's relay
 	NightlyDropIn    DropIn = "whole.conf"             // belongs to holdmail-backup, and sorts after override.conf, which may have an older command
+	ScriptsDropIn    DropIn = "00-scripts.conf"        // belongs to holdmail-pull, and sorts before the owner's drop-ins
 )
 
 // dropIns lists them all, and says which ones are generated again on another machine.
@@ -38,6 +39,7 @@ var dropIns = map[DropIn]struct{ generated bool }{
 	UnfinishedDropIn: {},
 	TakeoverDropIn:   {generated: true},
 	NightlyDropIn:    {},
+	ScriptsDropIn:    {},
 }
 
 // IsGenerated reports whether a new machine gets the drop-in from the installer or from the settings, so that a backup

@@ -1,6 +1,7 @@
 package pullcmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -29,6 +30,8 @@ import (
 type Check struct {
 	home.Flags
 	targetFlags
+	// Log, if it is not nil, takes the place of the usual way to the log, which writes to the journal of a stopped pull.
+	Log func(ctx context.Context, use func(doctor.Deliveries) error) error `kong:"-"`
 }
 
 // BeforeReset makes root check the service that the machine runs for another user. It leaves the problems of the
@@ -77,28 +80,37 @@ func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 		return nil, err
 	}
 	h := toCheck(d.Flags, computer, target)
+	h.Log = d.Log
+	if h.Log == nil {
+		h.Log = func(ctx context.Context, use func(doctor.Deliveries) error) error { return useLog(ctx, computer, use) }
+	}
+	h.Failed = func(ctx context.Context, each func(journal.Entry)) error {
+		return h.Log(ctx, func(log doctor.Deliveries) error { return eachFailed(ctx, log, each) })
+	}
+	h.Pull = func() (*doctor.PullStatus, error) {
+		s, err := home.ReadStatus(h.Files.Status)
+		if s != nil && s.Stopped { // its next start reads the settings again
+			s.SearchPath = d.SearchPath(cmp.Or(s.SearchPath, os.Getenv("PATH")))
+		}
+		return s, err
+	}
 	h.Files.Settings, h.Files.Overridden = d.FileName(), d.overridden()
 	_, h.Pairing = pairing.Check(computer.KeyFile, d.Computer())
 	return append(readDismissed(computer.State).Apply(doctor.Home(ctx, h)), accessHints(computer, target)...), nil
 }
 
-// toCheck returns a computer as package doctor wants it, except for its settings file and its pairing.
+// toCheck returns a computer as package doctor wants it, except for its settings file, its pairing, its status and its log.
 func toCheck(f home.Flags, computer home.Computer, target string) doctor.HomeComputer {
 	files := doctor.HomeFiles{Key: computer.KeyFile, Hooks: computer.Hooks, Status: filepath.Join(computer.State, settings.StatusName)}
 	return doctor.HomeComputer{
 		Key:     computer.Key,
 		Relay:   computer.Relay,
 		Hooks:   func() ([]pull.Hook, error) { return hookfile.Read(computer.Hooks) },
-		Pull:    func() (*doctor.PullStatus, error) { return home.ReadStatus(files.Status) },
 		Target:  target,
 		Files:   files,
 		Restart: service.RestartCommand(),
 		MaxAge:  time.Duration(f.MaxAge),
 		Secrets: func(h pull.Hook) error { return hookfile.CheckSecrets(computer.Hooks, h) },
-		Log:     func(ctx context.Context, use func(doctor.Deliveries) error) error { return useLog(ctx, computer, use) },
-		Failed: func(ctx context.Context, each func(journal.Entry)) error {
-			return useLog(ctx, computer, func(log doctor.Deliveries) error { return eachFailed(ctx, log, each) })
-		},
 	}
 }
 

@@ -43,3 +43,6 @@ func NotifyReady() error { return nil }
 
 // UserHome returns "", because the service belongs to the user's own login.
 func UserHome() (string, error) { return "", nil }
+
+// Restricted returns "", because the service puts no limits on scripts.
+func Restricted() string { return "" }

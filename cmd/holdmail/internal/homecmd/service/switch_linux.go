@@ -10,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 )
 
 // pullService is a service of holdmail pull, with the state in which it was found.
@@ -21,6 +22,8 @@ type pullService struct {
 	masked  bool
 	enabled bool
 	started bool // it runs, or waits for its next try
+
+	hasScripts bool // the drop-in for scripts exists
 }
 
 func findPullService(ctx context.Context, unit installed.Unit) (pullService, error) {
@@ -35,6 +38,7 @@ func findPullService(ctx context.Context, unit installed.Unit) (pullService, err
 		s.umask = p.Value("UMask")
 	}
 	if !unit.IsOfAnotherUser() {
+		s.hasScripts = paths.IsTaken(unit.DropInFile(installed.ScriptsDropIn))
 		s.text, err = durable.TextFile{Path: unit.File()}.Read()
 	}
 	return s, err
@@ -53,12 +57,13 @@ func (s pullService) isOn() bool { return s.enabled || s.started }
 
 // turnOn gives the unit's file a text, and returns once the service runs with it.
 func (s pullService) turnOn(ctx context.Context, text string) error {
-	if err := s.write(ctx, text); err != nil {
+	if err := s.write(ctx, text, scriptsText); err != nil {
 		return err
 	}
 	if text != "" {
 		cli.PrintWritten(s.unit.File(), text != s.text)
 	}
+	s.printScripts()
 	if err := s.unit.Enable(ctx); err != nil {
 		return err
 	}
@@ -69,7 +74,10 @@ func (s pullService) turnOn(ctx context.Context, text string) error {
 	return s.awaitStatus(ctx)
 }
 
-func (s pullService) write(ctx context.Context, text string) error {
+func (s pullService) write(ctx context.Context, text, scripts string) error {
+	if err := s.writeScripts(scripts); err != nil {
+		return err
+	}
 	if err := s.unit.Write(text); err != nil {
 		return err
 	}
@@ -115,8 +123,8 @@ func (s pullService) restore(ctx context.Context) error {
 	if err := now.turnOff(ctx); err != nil {
 		return err
 	}
-	if now.text != s.text {
-		if err := s.write(ctx, s.text); err != nil {
+	if now.text != s.text || now.hasScripts != s.hasScripts {
+		if err := s.write(ctx, s.text, ""); err != nil {
 			return err
 		}
 	}

@@ -22,11 +22,12 @@ import (
 // settingsFile is pull.env together with the environment, as one command sees them.
 type settingsFile struct {
 	config.File
-	flags    map[string]*kong.Flag // of all commands, by their variables
-	typed    map[string]bool       // the variables whose flags are on the command line
-	values   map[string]string     // that take the place of the environment's
-	problems []Problem
-	lastLine map[string]int // of each variable in the file
+	flags      map[string]*kong.Flag // of all commands, by their variables
+	typed      map[string]bool       // the variables whose flags are on the command line
+	values     map[string]string     // that take the place of the environment's
+	problems   []Problem
+	lastLine   map[string]int // of each variable in the file
+	searchPath []string       // the folders of the file's PATH, with inheritedPath among them, or nil
 }
 
 // Problem is a mistake in the file or the environment. Its text says where it is.
@@ -51,6 +52,10 @@ func readSettings(path string, command *kong.Context) *settingsFile {
 		f.lastLine[e.Name] = e.Line
 	}
 	for _, e := range append(environment(), file.Entries...) {
+		if e.Line > 0 && systemName(e.Name) == "PATH" {
+			f.takeSearchPath(e)
+			continue
+		}
 		if !f.checkName(e) || !f.isInForce(e) {
 			continue
 		}

@@ -88,6 +88,11 @@ func (s Settings) export() error {
 			return fmt.Errorf("%s in %s: %w", name, s.file.Name, err)
 		}
 	}
+	if s.home == "" && s.file.searchPath != nil {
+		if err := os.Setenv("PATH", s.SearchPath(os.Getenv("PATH"))); err != nil {
+			return fmt.Errorf("PATH in %s: %w", s.file.Name, err)
+		}
+	}
 	return useProxyForAll()
 }
 
