@@ -27,9 +27,10 @@ type row struct {
 
 // outcome is what became of an event at one target, in short.
 type outcome struct {
-	State string `json:"state"`
-	Tone  tone   `json:"tone"`
-	Tries int    `json:"tries"`
+	State   string    `json:"state"`
+	Tone    tone      `json:"tone"`
+	Tries   int       `json:"tries"`
+	Running time.Time `json:"running,omitzero"` // since when
 }
 
 // rows never returns nil.
@@ -50,10 +51,11 @@ func (s *server) row(e journal.Entry, m mask) row {
 }
 
 func outcomeOf(t journal.Target) outcome {
-	o := outcome{State: deliverylog.AnswerText(t), Tries: t.Tries}
+	o := outcome{State: deliverylog.AnswerText(t), Tries: t.Tries, Running: t.Running}
 	switch alone := (journal.Entry{Targets: []journal.Target{t}}); {
 	case t.State == journal.Accepted:
 		o.State, o.Tone = strings.TrimSpace(o.State+" accepted"), good
+	case !t.Running.IsZero():
 	case alone.Failed() || alone.Failing():
 		o.Tone = bad
 	}
@@ -80,6 +82,7 @@ type result struct {
 	To           string    `json:"to"`
 	Error        string    `json:"error,omitempty"` // or the reason why it was not handed over
 	Answer       string    `json:"answer,omitempty"`
+	Stdout       string    `json:"stdout,omitempty"`
 	Stderr       string    `json:"stderr,omitempty"`
 	Superseded   int       `json:"superseded,omitempty"`
 	Milliseconds int64     `json:"milliseconds"`
@@ -135,7 +138,7 @@ func resultOf(t journal.Target, m mask) result {
 		return m.showExcerpt(strings.ReplaceAll(colour().ReplaceAllString(text, ""), "\r\n", "\n"))
 	}
 	r := result{
-		outcome: outcomeOf(t), To: m.show(t.To), Answer: output(t.Answer), Stderr: output(t.Stderr), Superseded: t.Superseded,
+		outcome: outcomeOf(t), To: m.show(t.To), Answer: output(t.Answer), Stdout: output(t.Stdout), Stderr: output(t.Stderr), Superseded: t.Superseded,
 		Milliseconds: t.Took.Milliseconds(), LastTry: t.LastTry,
 	}
 	if t.To == "" {
@@ -144,7 +147,7 @@ func resultOf(t journal.Target, m mask) result {
 	if t.State != journal.Accepted {
 		r.Error = output(t.Error)
 	}
-	if t.State == journal.Waiting {
+	if t.State == journal.Waiting && t.Running.IsZero() {
 		r.NextTry = t.NextTry
 	}
 	return r

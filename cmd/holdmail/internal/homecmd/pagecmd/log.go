@@ -65,13 +65,17 @@ func (l *logReader) list(ctx context.Context, q query) ([]journal.Entry, error) 
 
 // request returns the delivery with a number, and its request.
 func (l *logReader) request(ctx context.Context, number uint64) (history.Request, error) {
-	read := func(log deliverylog.Log) (history.Request, error) {
+	return askLog(l, func(log deliverylog.Log) (history.Request, error) {
 		return log.Request(ctx, strconv.FormatUint(number, 10))
-	}
-	return ask(l, read, func() (history.Request, error) {
+	})
+}
+
+// askLog is like ask for a function that reads either log.
+func askLog[T any](l *logReader, read func(deliverylog.Log) (T, error)) (T, error) {
+	return ask(l, read, func() (none T, _ error) {
 		log, err := l.openFile()
 		if err != nil {
-			return history.Request{}, err
+			return none, err
 		}
 		return read(log)
 	})

@@ -88,4 +88,5 @@ func (s *server) serve(l net.Listener) {
 	s.replaying.Lock()
 	defer s.replaying.Unlock()
 	s.relay.wait()
+	s.checks.wait()
 }

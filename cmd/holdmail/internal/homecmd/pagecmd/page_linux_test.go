@@ -25,6 +25,7 @@ func inBrowser(c *computer) (b *browser, host string) {
 	c.Helper()
 	s, host := c.startPage()
 	b = startChromium(c.TB)
+	await(c.TB, "the findings, which move the list down", func() bool { _, checked := s.checks.cards(c.Context(), maskFor(nil)); return !checked.IsZero() })
 	b.open(s.page.Link(host))
 	b.sees("#pull", "pull")
 	return b, host
@@ -55,7 +56,8 @@ func TestTheKeyboardOpensFiltersReadsAndReplaysAndMarkupStaysText(t *testing.T) 
 	}
 	const states = "#rows .state"
 	b.sees(states, "^skipped|200 accepted|500 set aside$")
-	b.sees("#cards h2", "^pull is running|No event waits at the relay$")
+	b.sees("#findings", "hook shop: deliveries that were set aside")
+	b.sees("#pull h2, #relay h2", "^pull is running|No event waits at the relay$")
 	b.sees("#row-1", "shop\t"+markup("type"))
 
 	b.tabTo("#rows a")
@@ -110,6 +112,19 @@ func TestTheKeyboardOpensFiltersReadsAndReplaysAndMarkupStaysText(t *testing.T) 
 	b.send("Page.reload", nil)
 	b.sees("#title", markup("type"))
 	hasNoMarkup()
+}
+
+func TestBothStreamsOpenAtTheirEnd(t *testing.T) {
+	c := newComputer(t)
+	long := strings.Repeat("line\n", 200)
+	c.save(sent{hook: "site", target: journal.Target{State: journal.SetAside, Tries: 1, Stdout: long + markup("stdout"), Stderr: long}})
+	b, _ := inBrowser(c)
+	b.sees("#rows .state", "set aside")
+	b.click("#row-1")
+	b.sees("#results", markup("stdout"))
+	if got := b.eval("Array.from(document.querySelectorAll('.stream'), (s) => s.scrollTop > 0 && s.scrollHeight - s.scrollTop - s.clientHeight < 2).join()"); got != "true,true" {
+		t.Errorf("the streams are at their end: %s", got)
+	}
 }
 
 func TestAClickReplaysAndShowsTheResultWhilePullIsStopped(t *testing.T) {
@@ -168,7 +183,7 @@ func TestThePageKeepsItsPlaceAndSaysWhatIsGoingOn(t *testing.T) {
 	<-began
 	b.send("Page.reload", nil)
 	b.sees("#replay[aria-disabled=true]", "Replay")
-	b.sees("#pull", "2 events wait")
+	b.sees("#pull", "Running now: 1. 1 event waits")
 	release()
 	b.sees("#replay[aria-disabled=false]", "Replay")
 }

@@ -96,7 +96,7 @@ func TestPullOnceWaitsForAReplayAndAWaitingPullStopsNormally(t *testing.T) {
 	}
 }
 
-func TestAReplayedEventCountsAsWaitingUntilItsResult(t *testing.T) {
+func TestAReplayedEventCountsAsRunningUntilItsResult(t *testing.T) {
 	c := newComputer(t)
 	c.save(sent{hook: "site"})
 	c.slowProgram()
@@ -106,8 +106,8 @@ func TestAReplayedEventCountsAsWaitingUntilItsResult(t *testing.T) {
 	defer c.duringReplay(v)()
 	// pull may call the program before it has saved the replay.
 	await(t, "the replay in the log", func() bool { return answerOf[event](v, "GET", "events/1").IsReplayed })
-	if got := v.state(""); got.Pull.Detail != "1 event waits for a program." {
-		t.Errorf("got %+v; want that the event waits for its replay", got)
+	if got := v.state(""); got.Pull.Detail != "Running now: 1. No event waits for a program." {
+		t.Errorf("got %+v; want that the event runs", got)
 	}
 }
 

@@ -39,6 +39,7 @@ type server struct {
 	page      *operator.Page
 	log       *logReader
 	relay     *relayWatch
+	checks    checks
 	hooksFile string
 
 	replaying sync.RWMutex // has a reader for each replay that runs
@@ -61,10 +62,12 @@ func newServer(ctx context.Context, f deliverylog.Flags) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &server{
+	s := &server{
 		ctx: ctx, flags: f, page: operator.NewPage(document, "holdmail hook page"), hooksFile: hooksFile, ids: map[string]string{},
 		log: &logReader{folder: folder, key: key, answerTimeout: deliverylog.AnswerTimeout}, relay: &relayWatch{ask: askRelay(f.Settings, f.Key, f.State)},
-	}, nil
+	}
+	s.checks.run = s.findings
+	return s, nil
 }
 
 func (s *server) handler() http.Handler {
@@ -133,6 +136,16 @@ func (s *server) label(name, hash string) string {
 	return label
 }
 
+// unnamed returns the hooks that label has got without a name, including removed ones.
+func (s *server) unnamed() (hooks []pull.Hook) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range s.ids {
+		hooks = append(hooks, pull.Hook{ID: id, Name: id})
+	}
+	return hooks
+}
+
 // nameOf is the opposite of label.
 func (s *server) nameOf(label string) string {
 	s.mu.Lock()
@@ -148,6 +161,9 @@ type state struct {
 	Hooks    []string `json:"hooks,omitempty"`    // has labels
 	Events   []row    `json:"events"`             // is null if the log cannot be read
 	HasOlder bool     `json:"hasOlder"`
+	// Findings has the problems and hints of doctor home at the time Checked.
+	Findings []card    `json:"findings,omitempty"`
+	Checked  time.Time `json:"checked,omitzero"`
 	// HandsOver is true while pull runs, or a replay in its place.
 	HandsOver bool `json:"handsOver"`
 	// First has the commands that lead to a first event.
@@ -190,6 +206,7 @@ func (s *server) sendState(w http.ResponseWriter, r *http.Request) error {
 		now.Pull = s.pullCard(now.HandsOver, entries, m)
 	}
 	now.Relay = s.relay.card(s.ctx, now.Pull.Tone == good, m)
+	now.Findings, now.Checked = s.checks.cards(s.ctx, maskFor(append(s.unnamed(), hooks...)))
 	s.page.SendJSON(w, now)
 	return nil
 }

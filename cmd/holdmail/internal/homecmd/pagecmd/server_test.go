@@ -160,7 +160,9 @@ func TestReplayHandsOverOnceWhetherPullRunsOrNot(t *testing.T) {
 	replay := func(number int64) {
 		t.Helper()
 		answerOf[[]row](v, "POST", fmt.Sprintf("events/%d/replay", number))
-		await(t, "the result", func() bool { return v.state("").Events[2-number].Outcomes[0] == outcome{"200 accepted", good, 1} })
+		await(t, "the result", func() bool {
+			return v.state("").Events[2-number].Outcomes[0] == outcome{State: "200 accepted", Tone: good, Tries: 1}
+		})
 		if got := c.handed.Load(); got != number {
 			t.Errorf("the program has had %d requests, want %d", got, number)
 		}

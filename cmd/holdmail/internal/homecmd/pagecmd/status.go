@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,7 +27,7 @@ const (
 	neutral tone = ""
 )
 
-// card is one of the two boxes at the top of the page.
+// card is a box at the top of the page.
 type card struct {
 	Tone   tone   `json:"tone"`
 	Title  string `json:"title"`
@@ -58,13 +59,20 @@ func (s *server) pullCard(runs bool, listed []journal.Entry, m mask) card {
 	case last.RefusedForTime > 0:
 		return card{bad, "pull is running, with a problem", "It leaves events at the relay because of their time. Run holdmail doctor home."}
 	}
-	var n int64
+	var n, running int64
 	for _, e := range listed {
 		if e.Waits() {
 			n++
 		}
+		if slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State == journal.Waiting && !t.Running.IsZero() }) {
+			running++
+		}
 	}
-	return card{good, "pull is running", waiting(max(n, last.Waiting)) + " for a program."}
+	detail := waiting(max(n, last.Waiting)-running) + " for a program."
+	if running > 0 {
+		detail = fmt.Sprintf("Running now: %d. %s", running, detail)
+	}
+	return card{good, "pull is running", detail}
 }
 
 // stuckCard describes a pull that does not answer, as after Ctrl-Z.
