@@ -110,3 +110,19 @@ func TestAServiceNoticesADiskOnItsDefaultFolder(t *testing.T) {
 		t.Error("the relay reports no loss")
 	}
 }
+
+func TestTheLatestRecordCountsAfterAnEarlierReleaseHasRun(t *testing.T) {
+	u := newUser(t)
+	t.Setenv("NOTIFY_SOCKET", filepath.Join(u.home, "notify"))
+	c := u.settings("HOLDMAIL_DATA=~/a")
+	u.run(c, "", 1)
+	u.must(os.CopyFS(u.home+"/other", os.DirFS(c.DataFolder)))
+	u.run(c, "", 1)
+	disk{u, c.DataFolder}.toggle() // the owner goes back to a copy
+
+	r := readRecords(c)[0]
+	u.must(os.Chtimes(r.path, time.Time{}, time.Now().Add(-time.Hour)))
+	r.Current.progress = progress{}
+	u.must(writeIfChanged(filepath.Join(c.StateFolder, "stores", filepath.Base(r.path)), r.text()))
+	u.run(c, "", 0)
+}

@@ -153,7 +153,8 @@ type record struct {
 	// Replaced has the stores that had mail when others took their places, the latest first.
 	Replaced []replacedStore `json:"replaced,omitempty"`
 
-	path string
+	path  string
+	saved time.Time
 }
 
 // usedStore is a store that a relay has used.
@@ -278,7 +279,8 @@ func recordFolders(c config.Config) (all []string) {
 	return slices.Compact(all)
 }
 
-// readRecords returns the records of all relays that it can read. Root may be reading, so it opens only small, plain files.
+// readRecords returns the records of all relays that it can read, the latest first: an earlier release may have run in
+// between, with its record in another folder. Root may be reading, so it opens only small, plain files.
 func readRecords(c config.Config) (all []record) {
 	for _, folder := range recordFolders(c) {
 		entries, _ := os.ReadDir(folder)
@@ -287,12 +289,13 @@ func readRecords(c config.Config) (all []record) {
 			if err != nil || !stat.Mode().IsRegular() || stat.Size() > maxRecordBytes || !strings.HasSuffix(e.Name(), ".json") {
 				continue
 			}
-			r := record{path: filepath.Join(folder, e.Name())}
+			r := record{path: filepath.Join(folder, e.Name()), saved: stat.ModTime()}
 			if text, err := os.ReadFile(r.path); err == nil && json.Unmarshal(text, &r) == nil && r.Current.Name != "" {
 				all = append(all, r)
 			}
 		}
 	}
+	slices.SortStableFunc(all, func(a, b record) int { return b.saved.Compare(a.saved) })
 	return all
 }
 
