@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -45,22 +47,41 @@ func (f Fetch) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// With --keep or --archive, messages are meant to be fetched again, so no history filters them.
+	remembers := len(relays) > 0 && !f.Keep && !f.Archive
 	if f.Out == "" {
-		return f.run(ctx, relays, pickups, printedLines{pickup.Lines{Out: os.Stdout}}, nil)
+		var history *pickup.History
+		if remembers && len(relays) > 1 {
+			if folder := f.printedFolder(); folder != nil {
+				defer folder.Close()
+				history, _ = folder.History()
+			}
+		}
+		return f.run(ctx, relays, pickups, printedLines{pickup.Lines{Out: os.Stdout}}, history)
 	}
 	folder, err := pickup.OpenFolder(f.Out, &savedPaths{})
 	if err != nil {
 		return cli.CallError(err)
 	}
 	var history *pickup.History
-	// With --keep or --archive, messages are meant to be fetched again, so no history filters them.
-	if len(relays) > 0 && !f.Keep && !f.Archive {
+	if remembers {
 		history, err = folder.History()
 	}
 	if err == nil {
 		err = f.run(ctx, relays, pickups, folder, history)
 	}
 	return cmp.Or(err, folder.Close())
+}
+
+// printedFolder opens the folder for the history of printed messages, whose copies another relay may get later. It returns nil if
+// the folder cannot be used, or would be another user's. Such a copy is then printed again, with the same id.
+func (f Fetch) printedFolder() *pickup.Folder {
+	file, _ := wallet.IdentityFile(f.Identity) // it has been opened
+	if !isOwnMail(file) {
+		return nil
+	}
+	folder, _ := pickup.OpenFolder(filepath.Join(wallet.MailOf(file), "printed"), io.Discard)
+	return folder
 }
 
 // printedLines prints messages where the progress of their transfer may be shown.

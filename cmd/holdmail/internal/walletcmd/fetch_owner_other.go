@@ -6,3 +6,5 @@ package walletcmd
 func asOwnerOfMail(string) func(write func() error) error {
 	return func(write func() error) error { return write() }
 }
+
+func isOwnMail(string) bool { return true }

@@ -42,6 +42,13 @@ func asOwnerOfMail(file string) func(write func() error) error {
 	}
 }
 
+// isOwnMail reports whether this user has the mail folder of an identity file, or else the file, which must be no pipe.
+func isOwnMail(file string) bool {
+	_, owner := ownerOfMail(file)
+	stat, err := os.Stat(file)
+	return err == nil && stat.Mode().IsRegular() && owner != nil && int(owner.Uid) == os.Geteuid()
+}
+
 // ownerOfMail returns the path that decides who has the mail, and its status, which is nil if there is none.
 func ownerOfMail(file string) (path string, owner *syscall.Stat_t) {
 	folder := wallet.MailOf(file)

@@ -183,7 +183,8 @@ func TestThePageKeepsItsPlaceAndSaysWhatIsGoingOn(t *testing.T) {
 	<-began
 	b.send("Page.reload", nil)
 	b.sees("#replay[aria-disabled=true]", "Replay")
-	b.sees("#pull", "Running now: 1. 1 event waits")
+	b.sees("#pull", "2 events wait")
+	b.sees("#results", "running since")
 	release()
 	b.sees("#replay[aria-disabled=false]", "Replay")
 }

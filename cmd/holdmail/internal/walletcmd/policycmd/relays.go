@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -44,7 +45,10 @@ func (c policyCopyTo) addRelay(ctx context.Context, a account, target policy.Tar
 		cli.Warn("read will not look for the copies, because %v. With that corrected, run: %s", err, listCommand(file, append(slices.Clone(inUse), address)))
 		cli.Tell("until then, this gets the copies: %s", readCommand(file, address))
 	} else if c.list(a, address) {
-		cli.Tell("without Tor, that relay sees your IP address at each read; to take it off the list, run: %s", listCommand(file, inUse))
+		if status.KindOf(address) != status.Onion {
+			cli.Tell("without Tor, that relay sees your IP address at each read")
+		}
+		cli.Tell("to take it off the list, run: %s", listCommand(file, inUse))
 	}
 }
 

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 )
@@ -35,6 +37,9 @@ func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) erro
 	c := s.try(ctx, endpoint, envelope)
 	if IsNotKept(c.err) && s.isOwn(ctx, endpoint) {
 		c.unlisted = RecipientOf(envelope)
+	}
+	if c.err != nil && !errors.As(c.err, new(*client.Error)) && s.Via == "" && s.successorOf(endpoint) != "" {
+		return fmt.Errorf("%w; %s", c.result(), earlierDomainAdvice)
 	}
 	return c.result()
 }

@@ -48,6 +48,7 @@ func (n Network) Relay(ctx context.Context, address string) (*client.Client, err
 		local := address
 		if main := n.successorOf(address); main != "" && !n.answers(ctx, address) {
 			local = main
+			cli.Warn("no relay answers at %s, so the relay of this machine is asked in its place; %s", address, earlierDomainAdvice)
 		}
 		if relay := n.here(ctx, local); relay != nil {
 			return relay, nil
@@ -59,6 +60,8 @@ func (n Network) Relay(ctx context.Context, address string) (*client.Client, err
 	}
 	return relay, err
 }
+
+const earlierDomainAdvice = "this earlier domain may lead to another relay by now; if it still leads here, let this machine reach it, as with a line in /etc/hosts"
 
 // successorOf returns the endpoint of this machine's relay if address is at one of its earlier domains, and otherwise "".
 // Such a domain may lead to another relay by now.

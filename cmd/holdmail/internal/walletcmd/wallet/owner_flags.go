@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -56,6 +57,9 @@ func (f OwnerFlags) Open(ctx context.Context) (pickup.Pickup, error) {
 	relays := RelaysOf(owner)
 	if f.URL == "" && len(relays) > 0 {
 		f.URL = relays[0]
+		if len(relays) > 1 {
+			cli.Tell("this calls only the first of your relays; to call another, name it: %s", strings.Join(relays[1:], ", "))
+		}
 	}
 	return f.Pickup(ctx, owner)
 }
