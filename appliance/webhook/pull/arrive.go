@@ -116,7 +116,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 		d.entry.Verified = hook.Verify
 		id.former = unchecked.proofs() // the same request may have come before the hook had verify=
 	}
-	d.entry.Digests = id.digests
+	d.entry.Digests, d.entry.Event = id.digests, id.retried
 	for _, to := range hook.targets() {
 		t, err := p.initialTarget(to, id)
 		if err != nil {
@@ -128,6 +128,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 	if full != nil && d.entry.Waits() && d.filtered.skip == nil && d.entry.Trial == "" && !p.replacesOne(d) {
 		return p.leaveAtRelay(s, d.supersedesOlder() && !d.entry.IsVisit(), full)
 	}
+	p.noteRetry(d)
 	p.addPending(d)
 	p.begin(d, s.Live)
 	return taken

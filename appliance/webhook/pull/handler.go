@@ -85,7 +85,7 @@ func (p *Pull) callTarget(ctx context.Context, to string, d Delivery, e journal.
 	if isScript && errors.Is(r.err, errStopped) {
 		r.err = errCutShort
 	}
-	r.cutShort = isScript && r.err != nil && ctx.Err() != nil // the same signal may have ended the script
+	r.cutShort = isScript && (r.err != nil || p.Retries(r.answer.Status)) && ctx.Err() != nil // the same signal may have ended the script
 	return r
 }
 

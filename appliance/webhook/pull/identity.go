@@ -34,6 +34,8 @@ type identity struct {
 	// former are digests under which the ledger may have the request from an earlier release, or from before its hook
 	// named a sender.
 	former [][sha256.Size]byte
+	// retried is the one of digests that all tries of the event have, or zero.
+	retried [sha256.Size]byte
 	// own are digests that this very delivery has put into the ledger before.
 	own [][sha256.Size]byte
 }
@@ -43,7 +45,7 @@ func identify(h Hook, path string, r webhook.Request) identity {
 	plain, proven := digest(h, path, r)
 	numbered := sha256.Sum256(append([]byte("numbered"), plain[:]...))
 	if proven {
-		return identity{digests: withRetryDigest(numbered, h, path, r), provesRepeat: true, former: [][sha256.Size]byte{plain}}
+		return identity{digests: [][sha256.Size]byte{numbered}, provesRepeat: true, former: [][sha256.Size]byte{plain}}.withRetried(h, path, r)
 	}
 	id := identity{digests: digestsWithHeaders(plain, r)}
 	if len(id.digests) == 0 {
@@ -55,19 +57,20 @@ func identify(h Hook, path string, r webhook.Request) identity {
 	return id
 }
 
-// withRetryDigest returns the digest of one try. If its sender signs each try anew and gives the event an id, a second digest
-// follows, which all tries have.
-func withRetryDigest(try [sha256.Size]byte, h Hook, path string, r webhook.Request) [][sha256.Size]byte {
-	id, body := signature.RetryID(r)
-	if id == "" {
-		return [][sha256.Size]byte{try}
+// withRetried adds a digest that all tries have, if the sender signs each try anew and gives the event an id.
+func (id identity) withRetried(h Hook, path string, r webhook.Request) identity {
+	event, body := signature.RetryID(r)
+	if event == "" {
+		return id
 	}
 	d := sha256.New()
-	for _, s := range []string{"retry for " + h.ID, path, r.Query(), id} {
+	for _, s := range []string{"retry for " + h.ID, path, r.Query(), event} {
 		writeWithLength(d, s)
 	}
 	d.Write(body)
-	return [][sha256.Size]byte{try, [sha256.Size]byte(d.Sum(nil))}
+	id.retried = [sha256.Size]byte(d.Sum(nil))
+	id.digests = append(id.digests, id.retried)
+	return id
 }
 
 // addEventID adds the digest with the id that a sender in the table has given its event. The other digests stay, so that
@@ -122,7 +125,7 @@ func identifySigned(h Hook, path string, r webhook.Request, proof signature.Proo
 	signed := [sha256.Size]byte(d.Sum(nil))
 	id := identity{digests: [][sha256.Size]byte{signed}, provesRepeat: true, firstIsAmbiguous: !proof.Timed, neverResent: proof.Timed}
 	if proof.Timed {
-		id.digests = withRetryDigest(signed, h, path, r)
+		id = id.withRetried(h, path, r)
 	}
 	if proof.ID != "" {
 		d.Reset()

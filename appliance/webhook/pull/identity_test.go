@@ -463,3 +463,39 @@ func TestAnEventThatIsVerifiedLateIsNoRetryOfItself(t *testing.T) {
 	h.receive("d2", eventOf("stripe", "e1", h.now.Add(time.Second)))
 	h.expectStates("d1 accepted, d2 repeat")
 }
+
+// d2 and d3 are retries that come while d1 waits, and d4 is a copy of d1.
+func TestAWithheldRetryTakesThePlaceOfATryThatFails(t *testing.T) {
+	for _, options := range []string{"", "verify=stripe", "order=strict", "verify=stripe order=latest"} {
+		for status, handed := range map[int]string{200: "d1", 400: "d1 d3", 301: "d1 d3"} {
+			t.Run(fmt.Sprint(options, status), func(t *testing.T) {
+				h := newHome(t)
+				h.setOptions(options)
+				try := func(n time.Duration) webhook.Request { return eventOf("stripe", "e1", h.now.Add(n*time.Second)) }
+				for i, n := range []time.Duration{0, 1, 2, 0} {
+					h.relay.add(h.seal(fmt.Sprint("d", i+1), h.now, try(n)))
+				}
+				h.fail("d1")
+				h.mustPullOnce()
+				h.answerWith(status, "d1")
+				h.mustPullOnce()
+				h.receive("d5", try(3))
+				h.expectHanded("d1 " + handed)
+			})
+		}
+	}
+}
+
+func TestTheRetryOfADroppedEventRuns(t *testing.T) {
+	h := newHomeFor(t, "stripe")
+	h.answerWith(400, "d1")
+	h.receive("d1", eventOf("stripe", "e1", h.now))
+	log, stop := h.start(nil)
+	if _, err := log.Drop(t.Context(), []string{"1"}); err != nil {
+		t.Fatal(err)
+	}
+	stop()
+	h.receive("d2", eventOf("stripe", "e1", h.now))
+	h.receive("d3", eventOf("stripe", "e1", h.now.Add(time.Second)))
+	h.expectStates("d1 dropped, d2 repeat, d3 accepted")
+}

@@ -61,6 +61,7 @@ func (p *Pull) plan(d *pending) {
 	}
 	p.limitCutShort(d)
 	p.applyRules(d)
+	p.releaseRetry(d)
 	p.dequeue(d)
 	for _, t := range d.entry.Targets {
 		if served || t.Extra {
@@ -83,7 +84,7 @@ func (d *pending) retarget(now []string) bool {
 	d.entry.Targets = slices.DeleteFunc(d.entry.Targets, isReplaced)
 	for _, to := range now {
 		if !slices.ContainsFunc(d.entry.Targets, func(t journal.Target) bool { return t.To == to }) {
-			d.entry.Targets = append(d.entry.Targets, journal.Target{To: to, State: journal.Waiting, Chosen: old.Chosen, Superseded: old.Superseded})
+			d.entry.Targets = append(d.entry.Targets, journal.Target{To: to, State: journal.Waiting, Chosen: old.Chosen, Superseded: old.Superseded, Retry: old.Retry})
 		}
 	}
 	return true

@@ -70,6 +70,7 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 	p.saveResult(ctx, q, d, r, *t)
 	p.limitCutShort(d)
 	p.applyRules(d) // a newer event or another filter may have come during the try
+	p.releaseRetry(d)
 }
 
 // saveResult saves the result of a try. Then the sender gets the answer, if it waits for this

@@ -112,3 +112,25 @@ func TestTheEndOfStandardOutputIsKeptOnlyAfterAFailure(t *testing.T) {
 		}
 	}
 }
+
+// trapping is a script that exits with 75 when it is stopped.
+type trapping struct{ endlessScript }
+
+func (s trapping) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, error) {
+	s.endless <- d
+	<-ctx.Done()
+	return webhook.Response{Status: 503}, nil
+}
+
+func TestAScriptThatAsksForARetryAtAStopIsCutShort(t *testing.T) {
+	h, started := newSite(t, ""), make(endless)
+	h.push("v1")
+	_, stop := h.start(func(p *pull.Pull) {
+		p.StopTimeout, p.Targets = 0, func(string) (pull.Handler, error) { return trapping{endlessScript{started}}, nil }
+	})
+	<-started
+	stop()
+	if got := h.entry(1).Targets[0]; got.CutShort != 1 || !got.Marked {
+		t.Errorf("the log has %+v, want a run that was cut short", got)
+	}
+}

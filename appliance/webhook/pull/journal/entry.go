@@ -48,7 +48,9 @@ type Entry struct {
 	Size     int64     `json:"size"`   // the size of the body in bytes
 	// Digests identify the request: the ledger remembers for each of them which targets had it.
 	Digests [][32]byte `json:"digests,omitempty"`
-	Targets []Target   `json:"targets"` // the first answers the sender
+	// Event is the one of Digests that all tries of a sender have in common, if it signs each anew.
+	Event   [32]byte `json:"event,omitzero"`
+	Targets []Target `json:"targets"` // the first answers the sender
 	// Verified names the sender whose signature the request has, if that was checked. Unverified means that the
 	// request has failed that check.
 	Verified   string `json:"verified,omitempty"`
@@ -101,6 +103,8 @@ type Target struct {
 	Started time.Time `json:"started,omitzero"`
 	// CutShort counts the last tries in a row that the end of pull has cut short.
 	CutShort int `json:"cutShort,omitempty"`
+	// Retry is the id of the sender's latest retry that was withheld while this delivery waited.
+	Retry string `json:"retry,omitempty"`
 }
 
 // killed returns the target after a run that has left no result.
@@ -115,7 +119,7 @@ func (t Target) killed() Target {
 // Again returns the target with the delivery waiting for it once more, marked as a repeat.
 func (t Target) Again() Target {
 	known := t.Known || t.State == Accepted || t.State == Repeat || t.State == Superseded
-	return Target{To: t.To, State: Waiting, Marked: true, Known: known, Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded, Started: t.Started}
+	return Target{To: t.To, State: Waiting, Marked: true, Known: known, Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded, Started: t.Started, Retry: t.Retry}
 }
 
 // IsVisit reports whether a browser or a link preview may have made the request: it is a GET, HEAD or OPTIONS without a
@@ -140,6 +144,9 @@ func (e *Entry) targetsOf(digest [32]byte) []Target {
 	targets := slices.Clone(e.Targets)
 	for i, t := range targets {
 		targets[i].Known = t.Known || t.Alike && digest == e.Digests[0]
+		if t.State == Dropped && digest == e.Event { // the owner has given up only this try
+			targets[i].State = Refused
+		}
 	}
 	return targets
 }
