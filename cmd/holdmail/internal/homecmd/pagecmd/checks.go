@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/pullcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 // checkInterval is the least time between two runs of the checks, which call the relay and each program.
@@ -83,8 +84,19 @@ func (s *server) findings(ctx context.Context) (found []doctor.Finding) {
 	if err != nil {
 		return []doctor.Finding{{Text: "the checks cannot run: " + err.Error(), Do: "run holdmail doctor home"}}
 	}
+	for i, f := range found {
+		if named := namedEvent().FindStringSubmatch(f.Text); named != nil {
+			if e, d, m, err := s.openNumber(context.WithoutCancel(ctx), named[1]); err == nil {
+				m = m.withCredentials(withShortHead(d.Request), s.targetsOf(e))
+				found[i].Text, found[i].Do, found[i].Plain = m.hideFrom(minSecret, f.Text), m.hideFrom(minSecret, f.Do), m.hideFrom(minSecret, f.Plain)
+			}
+		}
+	}
 	return found
 }
+
+// namedEvent matches the event whose result a finding quotes, which may have the credentials of that event.
+var namedEvent = lazy.Regexp(`\bid (\d+) of `)
 
 // useLog calls use with the log, unless it is empty. It writes nothing.
 func (s *server) useLog(ctx context.Context, use func(doctor.Deliveries) error) error {

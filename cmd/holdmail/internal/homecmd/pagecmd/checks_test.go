@@ -15,6 +15,10 @@ import (
 func TestThePageHasTheFindingsOfDoctorWithoutSecrets(t *testing.T) {
 	c := newComputer(t)
 	c.save(sent{hook: idOf("gone"), id: idOf("gone"), target: journal.Target{State: journal.SetAside, Tries: 1, Status: 500, Answer: "swordfish", Stderr: "swordfish"}})
+	c.save(sent{
+		hook: "shop", headers: [][2]string{{"X-Token", "swordfish"}},
+		target: journal.Target{State: journal.SetAside, Tries: 1, Status: 302, Error: "the program redirects to /login/swordfish"},
+	})
 	v := c.visit()
 	await(t, "the checks", func() bool { return !v.state("hook=site").Checked.IsZero() })
 	if got := fmt.Sprint(v.state("hook=site").Findings); !strings.Contains(got, "set aside: 1") || strings.Contains(got, "swordfish") || strings.Contains(got, idOf("gone")) {

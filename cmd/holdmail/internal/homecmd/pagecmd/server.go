@@ -237,11 +237,15 @@ func firstCommands(hooks []pull.Hook, name string) []string {
 
 // open returns the delivery that a call names, with its request and the mask for its body.
 func (s *server) open(r *http.Request) (e journal.Entry, d pull.Delivery, m mask, err error) {
-	number, err := parseNumber(r.PathValue("number"))
+	return s.openNumber(r.Context(), r.PathValue("number"))
+}
+
+func (s *server) openNumber(ctx context.Context, text string) (e journal.Entry, d pull.Delivery, m mask, err error) {
+	number, err := parseNumber(text)
 	if err != nil {
 		return e, d, m, err
 	}
-	found, err := s.log.request(r.Context(), number)
+	found, err := s.log.request(ctx, number)
 	if err != nil {
 		return e, d, m, err
 	}

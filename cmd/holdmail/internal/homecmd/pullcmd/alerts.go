@@ -50,7 +50,7 @@ func (c Pull) alert(ctx context.Context, computer home.Computer, target string, 
 func (c Pull) alertCheck(computer home.Computer, target string, report *statusReport) func(context.Context) []doctor.Finding {
 	h := toCheck(c.Flags, computer, target)
 	h.Files.Settings, _ = c.SettingsFile() // as in the status
-	h.Pull = report.status
+	h.Pull = withSearchPath(c.Settings, report.status)
 	log := &history.Log{Journal: report.journal}
 	h.Log = func(_ context.Context, use func(doctor.Deliveries) error) error { return use(log) }
 	h.Failed = func(ctx context.Context, each func(journal.Entry)) error {

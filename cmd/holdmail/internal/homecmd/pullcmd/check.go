@@ -87,16 +87,21 @@ func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 	h.Failed = func(ctx context.Context, each func(journal.Entry)) error {
 		return h.Log(ctx, func(log doctor.Deliveries) error { return eachFailed(ctx, log, each) })
 	}
-	h.Pull = func() (*doctor.PullStatus, error) {
-		s, err := home.ReadStatus(h.Files.Status)
-		if s != nil && s.Stopped { // its next start reads the settings again
-			s.SearchPath = d.SearchPath(cmp.Or(s.SearchPath, os.Getenv("PATH")))
-		}
-		return s, err
-	}
+	h.Pull = withSearchPath(d.Settings, func() (*doctor.PullStatus, error) { return home.ReadStatus(h.Files.Status) })
 	h.Files.Settings, h.Files.Overridden = d.FileName(), d.overridden()
 	_, h.Pairing = pairing.Check(computer.KeyFile, d.Computer())
 	return append(readDismissed(computer.State).Apply(doctor.Home(ctx, h)), accessHints(computer, target)...), nil
+}
+
+// withSearchPath adds the folders of the settings to the PATH in a status, which is the one that pull has inherited.
+func withSearchPath(file settings.Settings, read func() (*doctor.PullStatus, error)) func() (*doctor.PullStatus, error) {
+	return func() (*doctor.PullStatus, error) {
+		s, err := read()
+		if s != nil {
+			s.SearchPath = file.SearchPath(cmp.Or(s.SearchPath, file.InheritedPath()))
+		}
+		return s, err
+	}
 }
 
 // toCheck returns a computer as package doctor wants it, except for its settings file, its pairing, its status and its log.

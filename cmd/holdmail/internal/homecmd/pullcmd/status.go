@@ -425,7 +425,7 @@ func (c Pull) report(computer home.Computer, p *pull.Pull, log *slog.Logger) *st
 	if path, err := c.SettingsFile(); err == nil {
 		r.latest.Settings = path
 	}
-	r.latest.Target, r.latest.SearchPath, r.latest.Timeout = c.To, os.Getenv("PATH"), time.Duration(c.Timeout)
+	r.latest.Target, r.latest.SearchPath, r.latest.Timeout = c.To, c.InheritedPath(), time.Duration(c.Timeout)
 	r.latest.Restricted = service.Restricted()
 	if !c.Once {
 		r.latest.Started = time.Now()

@@ -28,6 +28,7 @@ type settingsFile struct {
 	problems   []Problem
 	lastLine   map[string]int // of each variable in the file
 	searchPath []string       // the folders of the file's PATH, with inheritedPath among them, or nil
+	inherited  string         // the environment's PATH
 }
 
 // Problem is a mistake in the file or the environment. Its text says where it is.
@@ -51,6 +52,7 @@ func readSettings(path string, command *kong.Context) *settingsFile {
 	for _, e := range file.Entries {
 		f.lastLine[e.Name] = e.Line
 	}
+	f.inherited = os.Getenv("PATH")
 	for _, e := range append(environment(), file.Entries...) {
 		if e.Line > 0 && systemName(e.Name) == "PATH" {
 			f.takeSearchPath(e)

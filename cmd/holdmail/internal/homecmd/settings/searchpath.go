@@ -20,6 +20,7 @@ func (f *settingsFile) takeSearchPath(e config.Entry) {
 	}
 	f.searchPath = nil
 	for _, e.Value = range append(filepath.SplitList(e.Value), inheritedPath) {
+		e.Value = strings.Trim(e.Value, `"`)
 		if slices.Contains([]string{inheritedPath, "${PATH}", "%PATH%"}, systemName(e.Value)) {
 			f.searchPath, before = append(f.searchPath, before...), nil
 		} else if folder, err := f.Path(e); err != nil {
@@ -29,6 +30,9 @@ func (f *settingsFile) takeSearchPath(e config.Entry) {
 		}
 	}
 }
+
+// InheritedPath returns the PATH without the folders of the file.
+func (s Settings) InheritedPath() string { return s.file.inherited }
 
 // SearchPath returns the PATH of the scripts of a pull that inherits the given one.
 func (s Settings) SearchPath(inherited string) string {

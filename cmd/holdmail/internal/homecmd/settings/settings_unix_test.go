@@ -25,6 +25,7 @@ func TestTheFoldersOfTheFileAddToThePath(t *testing.T) {
 		"PATH=~/a::$HOME/b:${HOME}/c:$PATH":           "~/a:~/b:~/c:/usr/bin:/bin",
 		`export PATH="${PATH}:/a b" # tools`:          "/usr/bin:/bin:/a b",
 		"PATH=/a:$PATH\r\nPATH=/b:$PATH\r\nPATH=\r\n": "/b:/a:/usr/bin:/bin",
+		`PATH=/a:"$PATH"`:                             "/a:/usr/bin:/bin",
 		"PATH=$NVM_BIN:/a":                            "/a:/usr/bin:/bin",
 	} {
 		home := newHome(t, text)
