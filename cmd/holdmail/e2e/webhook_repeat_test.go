@@ -50,16 +50,16 @@ func hmacSHA256(key, text string) []byte {
 // attemptTime returns a time in Unix seconds that differs for each attempt.
 func attemptTime(n int) string { return strconv.FormatInt(time.Now().Unix()-60+int64(n), 10) }
 
-func TestGitHubRedelivers(t *testing.T) { testRedelivery(t, githubSigns, 1) }
+func TestGitHubRedelivers(t *testing.T) { testRedelivery(t, githubSigns) }
 
-func TestStripeRedelivers(t *testing.T) { testRedelivery(t, stripeSigns, 2) }
+func TestStripeRedelivers(t *testing.T) { testRedelivery(t, stripeSigns) }
 
-func TestStandardWebhooksRedelivers(t *testing.T) { testRedelivery(t, standardSigns, 2) }
+func TestStandardWebhooksRedelivers(t *testing.T) { testRedelivery(t, standardSigns) }
 
 // testRedelivery delivers three events twice: one that the receiver refuses, one that is set aside
 // because the receiver does not know its address, and one that the receiver accepts. The last
-// arrives as often as accepted says.
-func testRedelivery(t *testing.T, sign signRepeat, accepted int) {
+// arrives once.
+func testRedelivery(t *testing.T, sign signRepeat) {
 	t.Parallel()
 	h := newHomeComputer(t)
 	h.command = func() *exec.Cmd {
@@ -76,9 +76,9 @@ func testRedelivery(t *testing.T, sign signRepeat, accepted int) {
 	}{
 		{"refused", http.StatusBadRequest, "delivery refused", 2},
 		{"set aside", http.StatusNotFound, "delivery set aside", 2},
-		{"accepted", http.StatusOK, "", accepted},
+		{"accepted", http.StatusOK, "", 1},
 	} {
-		body := fmt.Sprintf(`{"event":%q}`, tt.event)
+		body := fmt.Sprintf(`{"id":%q}`, tt.event)
 		h.deliver(t, hook, body, append(sign(tt.event, 1, body), "Test-Number", tt.event, "Test-Status", strconv.Itoa(tt.status))...)
 		h.awaitNumber(t, tt.event, 1)
 		eventually(t, time.Minute, func() (bool, string) { return strings.Contains(h.log.String(), tt.log), h.log.String() })
