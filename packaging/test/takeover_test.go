@@ -126,6 +126,6 @@ func TestATakeoverNeedsNoSessionAndCanBeRepeated(t *testing.T) {
 	b.run(t, selftest)
 	b.fails(t, withSignal+"KILL "+takeOver, "run this command again")
 	b.fails(t, "systemctl start holdmail", "ssert")
-	t.Log(b.run(t, takeOver+"; test \"$(ls /var/lib/private)\" = holdmail"))
+	t.Log(b.run(t, takeOver+"; ls /var/lib/private; test \"$(ls /var/lib/private | xargs)\" = 'holdmail holdmail-records'"))
 	annSees(t, b, `test "$(systemctl --user is-active holdmail)" = inactive; holdmail read`, "Hello, me")
 }
