@@ -276,7 +276,7 @@ func importers() map[string][]string {
 	return map[string][]string{
 		"filippo.io/age":                            {"cmd/holdmail/internal/whole"},
 		"filippo.io/edwards25519":                   {"appliance/did", "cmd/holdmail/internal/recovery"},
-		"github.com/alecthomas/kong":                {oneFileOf + "appliance/config", "cmd/holdmail", "cmd/holdmail/internal/cli", "cmd/holdmail/internal/homecmd", "cmd/holdmail/internal/homecmd/settings", "cmd/holdmail/internal/homecmd/replay", "cmd/holdmail/internal/setupcmd", "cmd/holdmail/internal/walletcmd/wallettest"},
+		"github.com/alecthomas/kong":                {oneFileOf + "appliance/config", "cmd/holdmail", "cmd/holdmail/internal/cli", "cmd/holdmail/internal/homecmd", "cmd/holdmail/internal/homecmd/settings", "cmd/holdmail/internal/setupcmd", "cmd/holdmail/internal/walletcmd/wallettest"},
 		"github.com/boombuler/barcode":              {"cmd/holdmail/internal/cli", "appliance/page"},
 		"github.com/coder/websocket":                {"appliance/openpayload/live"},
 		"github.com/coreos/go-systemd/v22":          {"systemd"},

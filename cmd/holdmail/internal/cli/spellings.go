@@ -108,3 +108,12 @@ func UnwrapDID(argument string) (string, error) {
 	}
 	return argument, nil
 }
+
+// Parse fills in a command that another one runs, so that its defaults, the environment and its settings apply.
+func Parse[Command any](command *Command, args ...string) error {
+	parser, err := kong.New(command, Spellings())
+	if err == nil {
+		_, err = parser.Parse(args)
+	}
+	return err
+}

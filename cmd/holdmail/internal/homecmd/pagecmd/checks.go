@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -68,16 +66,12 @@ func (c *checks) wait() {
 	}
 }
 
-// findings runs the checks. It parses a command line for them, so that the defaults, the environment and pull.env apply as they
-// do for doctor.
+// findings runs the checks.
 func (s *server) findings(ctx context.Context) (found []doctor.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, 2*relayTimeout)
 	defer cancel()
 	c := pullcmd.Check{Flags: home.Flags{Settings: s.flags.Settings}, Log: s.useLog}
-	parser, err := kong.New(&c, cli.Spellings())
-	if err == nil {
-		_, err = parser.Parse([]string{"--key", s.flags.Key, "--state", s.flags.State})
-	}
+	err := cli.Parse(&c, "--key", s.flags.Key, "--state", s.flags.State)
 	if err == nil {
 		found, err = c.Findings(ctx, false)
 	}

@@ -357,6 +357,7 @@ func TestTheTopSaysWhatWaitsAtTheRelay(t *testing.T) {
 	c.post(sent{hook: "shop"})
 	v := c.visit()
 	await(t, "the relay's answer", func() bool { return v.state("").Relay.Title == "2 events wait at the relay" })
+	await(t, "the checks", func() bool { return !v.state("").Checked.IsZero() })
 
 	proxy := httptest.NewServer(http.NotFoundHandler())
 	proxy.Close()
@@ -364,6 +365,7 @@ func TestTheTopSaysWhatWaitsAtTheRelay(t *testing.T) {
 	before := c.asked.Load()
 	v = c.visit()
 	await(t, "the error of the proxy", func() bool { return v.state("").Relay.Tone == bad })
+	await(t, "the checks", func() bool { return !v.state("").Checked.IsZero() })
 	if c.asked.Load() != before {
 		t.Error("the page has called the relay without its proxy")
 	}

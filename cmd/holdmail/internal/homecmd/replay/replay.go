@@ -14,8 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -68,15 +66,10 @@ func UntilHangup(ctx context.Context) (_ context.Context, stop func()) {
 	}
 }
 
-// handOver hands over deliveries that wait. It parses a command line for pull, so that the defaults, the environment
-// and pull.env apply as they do for pull itself.
+// handOver hands over deliveries that wait.
 func handOver(ctx context.Context, f deliverylog.Flags, numbers []uint64) error {
 	c := pullcmd.Pull{Flags: home.Flags{Settings: f.Settings}}
-	parser, err := kong.New(&c, cli.Spellings())
-	if err != nil {
-		return err
-	}
-	if _, err := parser.Parse([]string{"--once", "--offline", "--key", f.Key, "--state", f.State}); err != nil {
+	if err := cli.Parse(&c, "--once", "--offline", "--key", f.Key, "--state", f.State); err != nil {
 		return err
 	}
 	ctx, stop := UntilHangup(ctx)
