@@ -19,7 +19,7 @@ var ErrSlow = errors.New("the relay is too slow")
 // Once mail arrives at one relay, the others wait for mail no longer. Each relay has timeout to
 // deliver its mail, beyond the time that it may wait, so that a slow one cannot hold up the caller.
 func RunAll(ctx context.Context, pickups []Pickup, timeout time.Duration) []error {
-	arrived, arrive := context.WithCancel(ctx)
+	arrived, arrive := context.WithCancel(context.WithoutCancel(ctx)) // a stop must not look like an arrival
 	defer arrive()
 	errs := make([]error, len(pickups))
 	var running sync.WaitGroup
