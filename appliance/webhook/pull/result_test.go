@@ -79,11 +79,9 @@ func TestFailedDeliveryIsTriedAgainAndSetAside(t *testing.T) {
 				return webhook.Response{Status: 200}, nil
 			}
 			h.relay.add(h.seal("d1", h.now, post("x", [2]string{"Webhook-Id", "m1"})))
-			stop, wait := h.runFor(50 * time.Millisecond)
+			const tryFor = 50 * time.Millisecond
+			stop, wait := h.runFor(tryFor)
 			eventually(t, "it is set aside", func() bool { return inspectStatus(h).Failed == 1 })
-			if got := len(h.handler.deliveredIDs()); got < 3 {
-				t.Errorf("tried %d times, want several", got)
-			}
 			failing.Store(false)
 			tried := len(h.handler.deliveredIDs())
 			h.relay.add(h.seal("d2", h.now, post("x", [2]string{"Webhook-Id", "m1"}))) // the sender's repeat
@@ -95,8 +93,9 @@ func TestFailedDeliveryIsTriedAgainAndSetAside(t *testing.T) {
 			if got := len(h.handler.deliveredIDs()); got != tried+1 {
 				t.Errorf("%d more tries, want only that of the repeat", got-tried)
 			}
-			if got := h.states(); got != "d1 aside, d2 accepted" {
-				t.Error(got)
+			h.expectStates("d1 aside, d2 accepted")
+			if got := h.entry(1).Targets[0]; got.Tries != tried || tried < 2 || got.Failing < tryFor {
+				t.Errorf("set aside after %d tries (the handler had %d) and %v, want retries for %v", got.Tries, tried, got.Failing, tryFor)
 			}
 		})
 	}
