@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -62,11 +64,14 @@ func (h Hook) URL(relay string) string { return strings.TrimRight(relay, "/") + 
 
 // Line returns the line that ParseHooks reads as h.
 func (h Hook) Line() string {
-	line := h.ID
+	var line strings.Builder
+	line.Grow(256) // enough for most hooks
 	if h.Name != h.ID {
-		line = h.Name + " " + line
+		line.WriteString(h.Name + " ")
 	}
-	return strings.Join(append([]string{line}, h.options()...), " ")
+	line.WriteString(h.ID)
+	h.writeOptions(&line)
+	return line.String()
 }
 
 func (h Hook) equal(other Hook) bool {
@@ -124,8 +129,8 @@ func parseHook(words []string) (h Hook, err error) {
 	last := ""
 	for _, word := range words[names:] {
 		option, value, found := strings.Cut(word, "=")
-		if isFilter(option) && strings.HasPrefix(value, `"`) || !found && isFilter(last) {
-			return h, errors.New(`want options such as deadline=3s; a filter with spaces needs two quotes: if="name=Ann Lee"`)
+		if strings.HasPrefix(value, `"`) && isQuoted(option) || !found && isQuoted(last) {
+			return h, errors.New(`want options such as deadline=3s; a value with spaces needs two quotes, as in if="name=Ann Lee"`)
 		}
 		last = option
 		if !found && len(h.To) > 0 || opensQuote(value) {
@@ -153,18 +158,27 @@ func (h *Hook) setName(words []string) error {
 	return nil
 }
 
-// A quote has a meaning only where a filter begins, and where a full path must begin, before or after the exec: of to=.
-// Anywhere else it is a part of its word, as in a URL.
-var quotedValue = lazy.Regexp(`(?:([\t\pZ](?i:to)=)(?:exec:"|"exec:)|([\t\pZ](?i:on|if)=)")((?:[^"\n]|"")*)"`)
+// quotedValue matches a value in quotes. A quote has a meaning only where the value of a quoted option begins, and where a
+// full path must begin, before or after the exec: of to=. Anywhere else it is a part of its word, as in a URL.
+var quotedValue = sync.OnceValue(func() *regexp.Regexp {
+	var names []string
+	for _, o := range options() {
+		if o.spaces == quoted {
+			names = append(names, o.name)
+		}
+	}
+	return regexp.MustCompile(`(?:([\t\pZ](?i:to)=)(?:exec:"|"exec:)|([\t\pZ](?i:` + strings.Join(names, "|") + `)=)")((?:[^"\n]|"")*)"`)
+})
 
 func quote(text string) string { return `"` + strings.ReplaceAll(text, `"`, `""`) + `"` }
 
-func isFilter(option string) bool {
-	return strings.EqualFold(option, "on") || strings.EqualFold(option, "if")
+func isQuoted(name string) bool {
+	o, _ := optionNamed(name) // the zero option has no quotes
+	return o.spaces == quoted
 }
 
-// quoteFilter returns the value of a filter as it is in the line of a hook.
-func quoteFilter(value string) string {
+// quoteValue returns the value of a quoted option as it is in the line of a hook.
+func quoteValue(value string) string {
 	if strings.ContainsFunc(value, unicode.IsSpace) || strings.HasPrefix(value, `"`) || opensQuote(value) {
 		return quote(value)
 	}
@@ -193,11 +207,11 @@ func maskQuoted(text string) string {
 	if !strings.Contains(text, `"`) {
 		return text // pull reads the file before each poll
 	}
-	return quotedValue().ReplaceAllStringFunc(text, func(quoted string) string {
-		parts := quotedValue().FindStringSubmatch(quoted)
+	return quotedValue().ReplaceAllStringFunc(text, func(found string) string {
+		parts := quotedValue().FindStringSubmatch(found)
 		masked := mask + hex.EncodeToString([]byte(strings.ReplaceAll(parts[3], `""`, `"`))) + mask
-		if filter := parts[2]; filter != "" {
-			return filter + masked
+		if option := parts[2]; option != "" {
+			return option + masked
 		}
 		return parts[1] + target.OfCommand(masked)
 	})

@@ -112,8 +112,7 @@ func (hookSet) Help() string {
 }
 
 func (s hookSet) Validate() error {
-	hasValues := func(o option) bool { return len(o.values) > 0 }
-	if !slices.ContainsFunc(s.options(), hasValues) && len(s.Unset) == 0 && s.Relay == "" && s.SecretFile == "" {
+	if len(s.given()) == 0 && len(s.Unset) == 0 && s.Relay == "" && s.SecretFile == "" {
 		return errors.New("want an option to change, such as --timeout 10m, or --unset and the name of an option")
 	}
 	if err := config.CheckURL(s.Relay); err != nil && s.Relay != "" {
@@ -125,21 +124,14 @@ func (s hookSet) Validate() error {
 
 // unset returns a hook without the options that --unset names.
 func (s hookSet) unset(h pull.Hook) (pull.Hook, error) {
-	all := s.options()
-	var names []string
-	for _, o := range all {
-		names = append(names, o.name)
-	}
 	for _, typed := range s.Unset {
 		name := strings.ToLower(strings.Trim(typed, "- "))
-		i := slices.Index(names, name)
-		switch {
-		case i < 0:
-			return h, fmt.Errorf("--unset: %.40q is not an option of a hook: want one of %s", typed, strings.Join(names, ", "))
-		case len(all[i].values) > 0, name == "relay" && s.Relay != "":
+		if err := h.Unset(name); err != nil {
+			return h, fmt.Errorf("--unset %.40q: %w", typed, err)
+		}
+		if s.given()[name] != nil || name == "relay" && s.Relay != "" {
 			return h, fmt.Errorf("--%s replaces the whole option: leave out --unset %[1]s", name)
 		}
-		all[i].clear(&h)
 	}
 	return h, nil
 }

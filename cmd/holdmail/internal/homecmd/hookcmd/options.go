@@ -3,6 +3,7 @@ package hookcmd
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -35,27 +36,15 @@ type optionFlags struct {
 	Ready    string   `placeholder:"STATUS|PATH" help:"Wait until the program has started: it must answer a GET with this HTTP status, such as 405, or answer a GET of this path, such as /healthz, with 200."`
 }
 
-// option is an option of a hook, with the values that the command line gives it.
-type option struct {
-	name   string
-	values []string
-	clear  func(*pull.Hook)
-}
-
-// options returns all options of a hook. Only withRelay gives relay= a value.
-func (f optionFlags) options() []option {
-	return []option{
-		{"to", f.To, func(h *pull.Hook) { h.To = nil }},
-		{"verify", unlessEmpty(f.Verify), func(h *pull.Hook) { h.Verify = "" }},
-		{"on", f.On, func(h *pull.Hook) { h.On = nil }},
-		{"if", f.If, func(h *pull.Hook) { h.If = nil }},
-		{"order", unlessEmpty(f.Order), func(h *pull.Hook) { h.Order = "" }},
-		{"timeout", unlessEmpty(f.Timeout), func(h *pull.Hook) { h.Timeout = 0 }},
-		{"deadline", unlessEmpty(f.Deadline), func(h *pull.Hook) { h.Deadline = 0 }},
-		{"paths", unlessEmpty(f.Paths), func(h *pull.Hook) { h.Paths = nil }},
-		{"ready", unlessEmpty(f.Ready), func(h *pull.Hook) { h.Ready = pull.Ready{} }},
-		{"relay", nil, func(h *pull.Hook) { h.Relay = "" }},
+// given returns the values of the flags on the command line, by the name of their option.
+func (f optionFlags) given() map[string][]string {
+	all := map[string][]string{
+		"to": f.To, "verify": unlessEmpty(f.Verify), "on": f.On, "if": f.If,
+		"order": unlessEmpty(f.Order), "timeout": unlessEmpty(f.Timeout),
+		"deadline": unlessEmpty(f.Deadline), "paths": unlessEmpty(f.Paths), "ready": unlessEmpty(f.Ready),
 	}
+	maps.DeleteFunc(all, func(_ string, values []string) bool { return len(values) == 0 })
+	return all
 }
 
 func unlessEmpty(value string) []string {
@@ -67,13 +56,14 @@ func unlessEmpty(value string) []string {
 
 // apply returns a hook in which the flags have replaced the options that they name.
 func (f optionFlags) apply(h pull.Hook) (pull.Hook, error) {
-	for _, o := range f.options() {
-		if len(o.values) > 0 {
-			o.clear(&h)
+	given := f.given()
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		if err := h.Unset(name); err != nil {
+			return h, err
 		}
-		for _, value := range o.values {
-			if err := setOption(&h, o.name, value); err != nil {
-				return h, fmt.Errorf("--%s: %w", o.name, err)
+		for _, value := range given[name] {
+			if err := setOption(&h, name, value); err != nil {
+				return h, fmt.Errorf("--%s: %w", name, err)
 			}
 		}
 	}

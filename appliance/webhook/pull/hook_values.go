@@ -1,0 +1,173 @@
+package pull
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
+	"github.com/holdmail/holdmail/appliance/internal/signature"
+	"github.com/holdmail/holdmail/appliance/internal/spelling"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
+)
+
+// MaxDeadline is how long the sender of a delivery can wait for an answer at most.
+const MaxDeadline = 9 * time.Second
+
+// maxTargets is how many targets a hook may have.
+const maxTargets = 8
+
+// deadline returns how long the relay lets senders wait, or 0 for its default. The owner's choice comes before the time
+// limit of the sender.
+func (h Hook) deadline() time.Duration {
+	sender, _ := signature.Of(h.Verify) // the zero Sender has no limit
+	return cmp.Or(h.Deadline, sender.Deadline)
+}
+
+func parseSender(text string) (string, error) {
+	sender, err := signature.Of(text)
+	return sender.Name, err
+}
+
+func addTypes(types []string, list string) ([]string, error) {
+	more, err := eventfilter.ParseTypes(list)
+	return append(types, more...), err
+}
+
+func addCondition(conditions []string, text string) ([]string, error) {
+	_, err := eventfilter.ParseCondition(text)
+	return append(conditions, text), err
+}
+
+// CheckURLs returns an error if a URL in the options is mistyped. Set accepts such a URL, so that it does not stop the
+// other hooks of a file.
+func (h Hook) CheckURLs() error {
+	for _, to := range h.To {
+		if _, isCommand := target.Command(to); isCommand {
+			continue
+		}
+		if err := spelling.CheckURL(to); err != nil {
+			return fmt.Errorf("the URL of to= is mistyped: %w", err)
+		}
+	}
+	if err := spelling.CheckURL(h.Relay); err != nil && h.Relay != "" {
+		return fmt.Errorf("the URL of relay= is mistyped: %w", err)
+	}
+	return nil
+}
+
+func parseRelay(text string) (string, error) {
+	u, err := url.Parse(strings.TrimRight(text, "/"))
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
+		return "", errors.New("want a URL such as https://relay.example")
+	}
+	return u.String(), nil
+}
+
+func parseDeadline(text string) (time.Duration, error) {
+	deadline, err := spelling.Duration(text, 0)
+	if err != nil {
+		return 0, fmt.Errorf("want more than 0s and at most %v: %w", MaxDeadline, err)
+	}
+	if deadline <= 0 || deadline > MaxDeadline {
+		return 0, fmt.Errorf("want more than 0s and at most %v", MaxDeadline)
+	}
+	return deadline, nil
+}
+
+// The values of Hook.Order.
+const (
+	strict = "strict"
+	latest = "latest"
+)
+
+func parseOrder(text string) (string, error) {
+	if order := spelling.Word(text); order == strict || order == latest {
+		return order, nil
+	}
+	return "", errors.New("want strict or latest")
+}
+
+func parseDuration(text string) (time.Duration, error) {
+	d, err := spelling.Duration(text, 0)
+	if err != nil {
+		return 0, fmt.Errorf("want a duration such as 10m: %w", err)
+	}
+	if d <= 0 {
+		return 0, errors.New("want a duration above 0, such as 10m")
+	}
+	return d, nil
+}
+
+// durationText returns 10m in the place of 10m0s.
+func durationText(d time.Duration) string {
+	text := d.String()
+	if d%time.Minute == 0 {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if d%time.Hour == 0 {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}
+
+// addPrefixes adds a list such as /webhook/,/webhook-test/ to prefixes.
+func addPrefixes(prefixes []string, list string) ([]string, error) {
+	for path := range strings.SplitSeq(list, ",") {
+		prefix, err := joinSegments(path)
+		if err != nil {
+			return nil, errors.New("want path prefixes, separated by commas, such as /webhook/,/webhook-test/")
+		}
+		prefixes = append(prefixes, prefix)
+	}
+	return prefixes, nil
+}
+
+func addTarget(targets []string, text string) ([]string, error) {
+	if err := target.Check(text); err != nil {
+		return nil, err
+	}
+	if slices.Contains(targets, text) {
+		return nil, errors.New("the hook has this target already")
+	}
+	if len(targets) == maxTargets {
+		return nil, fmt.Errorf("want at most %d targets", maxTargets)
+	}
+	return append(targets, text), nil
+}
+
+// Ready says how a program shows that it is ready for deliveries. The zero value means that it always is.
+type Ready struct {
+	Status int    // the status of its answer to a GET
+	Path   string // the path of that GET; "" means the path of the delivery
+}
+
+// parseReady reads a status such as 405, or a path such as /healthz, which then answers 200.
+func parseReady(text string) (Ready, error) {
+	if u, err := url.Parse(text); err == nil && strings.HasPrefix(text, "/") && u.Host == "" && u.Fragment == "" {
+		return Ready{http.StatusOK, text}, nil
+	}
+	status, err := strconv.Atoi(text)
+	if err != nil || status < 200 || status > 599 {
+		return Ready{}, errors.New("want the HTTP status of a program that is ready, such as 405, or a path that answers 200 then, such as /healthz")
+	}
+	return Ready{Status: status}, nil
+}
+
+// String returns what parseReady reads as r.
+func (r Ready) String() string {
+	if r.Path != "" {
+		return r.Path
+	}
+	return strconv.Itoa(r.Status)
+}
+
+// Senders returns two lists for a help text, in the form "a, b or c". all has the values of Hook.Verify. withTypes has
+// the senders that allow Hook.On, each with the field or header that has the type of an event.
+func Senders() (all, withTypes string) { return signature.Names(), signature.NamesWithTypes() }
