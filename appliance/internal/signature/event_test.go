@@ -134,6 +134,7 @@ func TestTheTypeOfAnImitationGoesWhereItsSenderHasIt(t *testing.T) {
 		{"gitlab", Event{Type: "tag_push"}, `{"object_kind":"tag_push"}`, "tag_push,Tag Push Hook"},
 		{"gitlab", Event{Type: "Push Hook"}, `{}`, "Push Hook"},
 		{"gitlab", Event{Body: given(`{"object_kind":"build"}`), DefaultType: "Push Hook"}, `{"object_kind":"build"}`, "build,Job Hook"},
+		{"standard", Event{Conditions: []string{"0.x=1"}, DefaultType: "a"}, `{"type":"a"}`, "a"},
 		{"twilio", Event{Type: "a"}, "", ""},
 	} {
 		s, _ := Of(tt.sender)

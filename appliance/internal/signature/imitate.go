@@ -84,6 +84,10 @@ func (s Sender) bodyOf(e Event) ([]byte, error) {
 		field = s.typeFields[0]
 	}
 	body, err := eventfilter.Document(body).With(strings.Split(field, "."), name)
+	if err != nil && e.Body == nil && len(e.Conditions) > 0 { // no event of the sender meets them, as the filter will say
+		e.Conditions = nil
+		return s.bodyOf(e)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s has the type in the field %s of the body: %w", s.Name, field, err)
 	}
