@@ -152,8 +152,12 @@ func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
 	found := l.failed[key]
 	hook, exists := l.hookOf(found.entry)
 	what, do := key.words(h, l, found)
-	do += "; then run holdmail hook replay --failed --hook " + key.hook
-	if !exists {
+	switch {
+	case hook.MaxAge > 0: // any other replay would skip it
+		do += fmt.Sprintf("; then run holdmail hook replay %d if it is not too late for that", found.entry.Number)
+	case exists:
+		do += "; then run holdmail hook replay --failed --hook " + key.hook
+	default:
 		do = fmt.Sprintf("the hook was removed: run holdmail hook replay %d --to TARGET if you still want this delivery", found.entry.Number)
 	}
 	do += fmt.Sprintf(", or give the last one up with holdmail hook drop %d", found.entry.Number)
@@ -205,11 +209,13 @@ func (key failure) words(h HomeComputer, l *failedLog, found failures) (what, do
 // repair returns what to do about the program that has failed for a delivery.
 func (l *failedLog) repair(h HomeComputer, e journal.Entry, t journal.Target) string {
 	hook, exists := l.hookOf(e)
-	switch took := timedOut(t); {
+	switch took, p := timedOut(t), h.optionProblem(hook, t.To); {
 	case t.Extra:
 		return "start or correct the program of holdmail hook replay --to"
 	case !exists:
 		return "the hook was removed, so its deliveries will be set aside"
+	case p != nil:
+		return p.Do
 	case took > 0 && hook.Timeout > took:
 		return "the hook has a longer timeout now; if that is not enough, " + timelimit.Remedy(hook.Name, hook.Timeout)
 	case took > 0:

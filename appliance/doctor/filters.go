@@ -26,12 +26,10 @@ type Deliveries interface {
 	Drop(ctx context.Context, ids []string) (numbers []uint64, err error)
 }
 
-// newOptions checks that a pull knows the options of the hooks.
+// newOptions checks that a pull knows the options of the hooks. From 7f3a7dca on, a pull reports that itself.
 func (f *findings) newOptions(ctx context.Context, h HomeComputer) {
 	hooks, _ := h.Hooks() // an error is reported already
-	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool {
-		return len(hook.On)+len(hook.If) == 0 && hook.Order == "" && hook.Timeout == 0
-	})
+	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool { return hook.Version() == 0 })
 	if h.Log == nil || len(hooks) == 0 {
 		return
 	}
@@ -50,7 +48,7 @@ func (f *findings) newOptions(ctx context.Context, h HomeComputer) {
 // for tags can pass nothing for a week.
 func (f *findings) filters(ctx context.Context, h HomeComputer) {
 	hooks, _ := h.Hooks() // an error is reported already
-	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool { return len(hook.On)+len(hook.If) == 0 })
+	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool { return filterOf(hook).IsEmpty() })
 	if h.Log == nil || len(hooks) == 0 {
 		return
 	}
@@ -73,7 +71,7 @@ func (f *findings) filters(ctx context.Context, h HomeComputer) {
 				continue
 			}
 			if last, reason, passes := sample(ctx, h, log, hook, skipped[hash]); !passes && reason != "" {
-				f.hint(fmt.Sprintf("if it should have run, see holdmail hook show --body %d, correct --on or --if with holdmail hook set %s, and run holdmail hook replay %[1]d", last.Number, hook.Name),
+				f.hint(fmt.Sprintf("if it should have run, see holdmail hook show --body %d, correct the filter with holdmail hook set %s, and run holdmail hook replay %[1]d", last.Number, hook.Name),
 					"hook %s: its filter has skipped events, and passed none; the last, id %d of %s: %s", hook.Name, last.Number, last.Received.Local().Format(time.DateTime), reason)
 			}
 		}
@@ -82,6 +80,10 @@ func (f *findings) filters(ctx context.Context, h HomeComputer) {
 	if err != nil {
 		f.hint("see what holdmail hook log says", "the filters of the hooks were not tested: %v", err)
 	}
+}
+
+func filterOf(h pull.Hook) eventfilter.Filter {
+	return eventfilter.Filter{On: h.On, If: h.If, Match: h.Match, Unless: h.Unless}
 }
 
 // maxSamples is how many events sample opens.
@@ -100,7 +102,7 @@ func sample(ctx context.Context, h HomeComputer, log Deliveries, hook pull.Hook,
 		if err != nil || sender.IsChallenge(d.Request) || signature.IsPing(d.Request) {
 			continue
 		}
-		skip := eventfilter.Check(hook.On, hook.If, sender.Types(d.Request), d.Request.Body)
+		skip := filterOf(hook).Check(sender.Types(d.Request), d.Request.Body)
 		if skip == nil {
 			return r.Entry, "", true
 		}

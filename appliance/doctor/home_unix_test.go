@@ -16,3 +16,9 @@ func TestHomeLooksForAnInterpreterInThePathOfTheService(t *testing.T) {
 	found := h.check(t)
 	wantOnly(t, doctor.Dismiss(found).Apply(found), `env finds no "sh" in the PATH /of/the/service`, "its full path")
 }
+
+func TestHomeNamesAMissingWorkingFolder(t *testing.T) {
+	h := newHome(t)
+	h.program, h.hooks[0].Dir = "exec:/bin/sh", filepath.Join(t.TempDir(), "app")
+	wantOnly(t, h.check(t), h.hooks[0].Dir+" is missing", "--dir")
+}

@@ -178,7 +178,16 @@ func (f *findings) command(h HomeComputer, path string, hooks []pull.Hook) {
 	if s, err := h.Pull(); err == nil && s != nil {
 		searchPath = cmp.Or(s.SearchPath, searchPath)
 	}
-	err := runnable.Check(path, searchPath)
+	var err error
+	if len(hooks) == 0 {
+		err = runnable.Check(path, searchPath)
+	}
+	for _, hook := range hooks {
+		err = cmp.Or(err, runnable.Check(path, cmp.Or(runnable.SearchPathIn(hook.Env), searchPath)))
+		if p := h.optionProblem(hook, target.OfCommand(path)); p != nil {
+			f.wrong(kinds.TargetCannotStart, p.Do, "hook %s: %s cannot start: %v", hook.Name, path, p).about(hook.Name + " " + path)
+		}
+	}
 	p, found := errors.AsType[*runnable.Problem](err)
 	switch {
 	case found:
@@ -188,6 +197,14 @@ func (f *findings) command(h HomeComputer, path string, hooks []pull.Hook) {
 	default:
 		f.encoding(path, hooks)
 	}
+}
+
+// optionProblem returns why the options of a hook keep one of its targets from starting, or nil.
+func (h HomeComputer) optionProblem(hook pull.Hook, to string) (p *runnable.Problem) {
+	if path, isCommand := target.Command(cmp.Or(to, h.Target)); isCommand {
+		p, _ = errors.AsType[*runnable.Problem](runnable.CheckOptions(path, hook.Dir, hook.Env))
+	}
+	return p
 }
 
 // encoding checks that the interpreter can read a program that starts.

@@ -27,38 +27,58 @@ func DocumentOf(body []byte) Document {
 	return nil
 }
 
-// Kind says what a document has at a place.
+// Kind says what a document has at a place. Of several places, the greatest counts.
 type Kind int
 
 const (
-	Missing Kind = iota
-	Plain        // a string, a number, true, false or null
-	Nested       // an object or a list
+	Missing  Kind = iota
+	Nested        // an object or a list
+	Plain         // a string, a number, true, false or null
+	matching      // a plain value that a search wants
 )
+
+// anyName in a path stands for each member and element. No name equals it, because it is not UTF-8.
+const anyName = "\xff"
+
+// found is what a document has at a path.
+type found struct {
+	value string
+	kind  Kind
+}
 
 // Find returns what is at a path. A string is decoded, and other plain values are as they were written. Of two members
 // with one name the last counts, as in most programs.
 func (d Document) Find(path []string) (value string, kind Kind) {
+	f := d.search(path, func(string) bool { return false })
+	return f.value, f.kind
+}
+
+// search is like Find for a path that may have anyName. It reads the document once, and prefers a value that is wanted.
+func (d Document) search(path []string, wanted func(string) bool) found {
 	in := jsontext.NewDecoder(bytes.NewBuffer(d), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	value, kind, err := find(in, path)
+	f, err := find(in, path, wanted)
 	if err != nil {
-		return "", Missing
+		return found{}
 	}
-	return value, kind
+	return f
 }
 
 // find reads the next value to its end, and returns what is at a path within it.
-func find(in *jsontext.Decoder, path []string) (value string, kind Kind, err error) {
+func find(in *jsontext.Decoder, path []string, wanted func(string) bool) (f found, err error) {
 	opening := in.PeekKind()
 	isNested := opening == '{' || opening == '['
 	switch {
 	case len(path) == 0 && isNested:
-		return "", Nested, in.SkipValue()
+		return found{kind: Nested}, in.SkipValue()
 	case len(path) == 0:
 		token, err := in.ReadToken()
-		return token.String(), Plain, err
+		f = found{token.String(), Plain}
+		if wanted(f.value) {
+			f.kind = matching
+		}
+		return f, err
 	case !isNested:
-		return "", Missing, in.SkipValue()
+		return f, in.SkipValue()
 	}
 	_, err = in.ReadToken()
 	for index := 0; err == nil && in.PeekKind() != '}' && in.PeekKind() != ']'; index++ {
@@ -66,18 +86,25 @@ func find(in *jsontext.Decoder, path []string) (value string, kind Kind, err err
 		if opening == '{' {
 			token, err := in.ReadToken()
 			if err != nil {
-				return "", Missing, err
+				return f, err
 			}
 			name = token.String()
 		}
-		if name == path[0] {
-			value, kind, err = find(in, path[1:])
-		} else {
+		switch path[0] {
+		case anyName:
+			var next found
+			next, err = find(in, path[1:], wanted)
+			if next.kind > f.kind {
+				f = next
+			}
+		case name:
+			f, err = find(in, path[1:], wanted)
+		default:
 			_, err = in.ReadValue()
 		}
 	}
 	if err == nil {
 		_, err = in.ReadToken()
 	}
-	return value, kind, err
+	return f, err
 }

@@ -1,10 +1,11 @@
 // Package eventfilter reads fields from the JSON of a webhook, and compares them and the type of its event with what the
-// owner wants.
+// owner wants. It also puts them into the variables of a script.
 //
 // It does not know where a sender has the type, nor whether a request is genuine.
 package eventfilter
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,26 +15,39 @@ import (
 	"unicode/utf8"
 )
 
-// Check returns nil if an event has one of the types in on, and meets all conditions. Otherwise it returns the reason.
-// types are the names of the event's type.
-func Check(on, conditions, types []string, body []byte) error {
-	switch wanted := strings.Join(on, ","); {
-	case HasType(on, types):
+// Filter has the options of a hook that choose its events.
+type Filter struct{ On, If, Match, Unless []string }
+
+// IsEmpty reports whether each event passes.
+func (f Filter) IsEmpty() bool { return len(f.On)+len(f.If)+len(f.Match)+len(f.Unless) == 0 }
+
+// Check returns nil if an event passes, and otherwise the reason. types are the names of the event's type.
+func (f Filter) Check(types []string, body []byte) error {
+	switch wanted := strings.Join(f.On, ","); {
+	case HasType(f.On, types):
 	case len(types) == 0:
 		return fmt.Errorf("it has no type; the hook wants %s", wanted)
 	default:
 		return fmt.Errorf("its type is %.100q; the hook wants %s", types[0], wanted)
 	}
-	if len(conditions) == 0 {
+	if len(f.If)+len(f.Match)+len(f.Unless) == 0 {
 		return nil
 	}
-	document := DocumentOf(body)
-	for _, text := range conditions {
-		condition, err := ParseCondition(text)
+	d := DocumentOf(body)
+	return cmp.Or(
+		checkAll(d, f.If, ParseCondition, Condition.Check),
+		checkAll(d, f.Match, ParsePattern, Pattern.require),
+		checkAll(d, f.Unless, ParsePattern, Pattern.exclude),
+	)
+}
+
+func checkAll[T Condition | Pattern](d Document, texts []string, parse func(string) (T, error), check func(T, Document) error) error {
+	for _, text := range texts {
+		rule, err := parse(text)
 		if err != nil {
 			return err
 		}
-		if err := condition.Check(document); err != nil {
+		if err := check(rule, d); err != nil {
 			return err
 		}
 	}
@@ -73,23 +87,27 @@ type Condition struct {
 // ParseCondition reads a text such as a.b=x,y. A backslash before a dot, a comma, an equals sign or a backslash takes
 // its meaning away, and \u000a stands for a character. Any other backslash stands for itself.
 func ParseCondition(text string) (c Condition, err error) {
+	field, values, err := cutCondition(text)
+	if err != nil {
+		return c, err
+	}
+	return Condition{splitList(field, '.'), splitList(values, ',')}, nil
+}
+
+// cutCondition returns the two sides of a condition, with their escapes.
+func cutCondition(text string) (field, values string, err error) {
 	if !isPlain(text) {
-		return c, errors.New(`want one line of UTF-8; write a line break as \u000a`)
+		return "", "", errors.New(`want one line of UTF-8; write a line break as \u000a`)
 	}
 	parts := split(text, '=')
-	if len(parts) < 2 || parts[0] == "" {
-		return c, errors.New("want a field and its values, such as ref=refs/heads/main or action=opened,reopened")
+	field = parts[0]
+	if len(parts) < 2 || field == "" {
+		return "", "", errors.New("want a field and its values, such as ref=refs/heads/main or action=opened,reopened")
 	}
-	if field := parts[0]; strings.ContainsAny(field[len(field)-1:], "! <>") || field[0] == '.' && len(field) > 1 {
-		return c, errors.New("want the field, an equals sign and its values, such as repository.name=site; there is no other comparison, and the field has no dot before it and no space after it")
+	if strings.ContainsAny(field[len(field)-1:], "! <>") || field[0] == '.' && len(field) > 1 {
+		return "", "", errors.New("want the field, an equals sign and its values, such as repository.name=site; there is no other comparison, and the field has no dot before it and no space after it")
 	}
-	for _, name := range split(parts[0], '.') {
-		c.Path = append(c.Path, unescape(name))
-	}
-	for _, value := range split(text[len(parts[0])+1:], ',') {
-		c.Values = append(c.Values, unescape(value))
-	}
-	return c, nil
+	return field, text[len(field)+1:], nil
 }
 
 // String returns the text that ParseCondition reads as c.
@@ -117,18 +135,24 @@ func (c Condition) Field() string {
 // Check returns nil if the condition holds for a document, and otherwise the reason.
 func (c Condition) Check(d Document) error {
 	value, kind := d.Find(c.Path)
-	switch {
-	case kind == Missing:
-		if _, whole := d.Find(nil); whole == Missing {
-			return fmt.Errorf("its body is not JSON, so it has no field %s", c.Field())
-		}
-		return fmt.Errorf("it has no field %s", c.Field())
-	case kind == Nested:
-		return fmt.Errorf("its field %s is an object or a list", c.Field())
-	case !slices.Contains(c.Values, value):
-		return fmt.Errorf("its field %s is %.100q; the hook wants %s", c.Field(), value, c)
+	if kind == Plain && slices.Contains(c.Values, value) {
+		return nil
 	}
-	return nil
+	return d.mismatch(c.Field(), found{value, kind}, c.String())
+}
+
+// mismatch returns the reason why a field does not meet a condition.
+func (d Document) mismatch(field string, f found, condition string) error {
+	switch f.kind {
+	case Missing:
+		if _, whole := d.Find(nil); whole == Missing {
+			return fmt.Errorf("its body is not JSON, so it has no field %s", field)
+		}
+		return fmt.Errorf("it has no field %s", field)
+	case Nested:
+		return fmt.Errorf("its field %s is an object or a list", field)
+	}
+	return fmt.Errorf("its field %s is %.100q; the hook wants %s", field, f.value, condition)
 }
 
 func isPlain(text string) bool {
@@ -143,7 +167,7 @@ func split(text string, separator byte) (parts []string) {
 	start := 0
 	for i := 0; i < len(text); i++ {
 		switch {
-		case text[i] == '\\' && i+1 < len(text) && strings.IndexByte(escapable, text[i+1]) >= 0:
+		case text[i] == '\\' && i+1 < len(text) && (text[i+1] == separator || strings.IndexByte(escapable, text[i+1]) >= 0):
 			i++
 		case text[i] == separator:
 			parts = append(parts, text[start:i])
@@ -151,6 +175,15 @@ func split(text string, separator byte) (parts []string) {
 		}
 	}
 	return append(parts, text[start:])
+}
+
+// splitList is like split, and replaces the escapes in the parts.
+func splitList(text string, separator byte) []string {
+	parts := split(text, separator)
+	for i, part := range parts {
+		parts[i] = unescape(part)
+	}
+	return parts
 }
 
 func escape(text, separators string) string {

@@ -35,6 +35,9 @@ func script(path string) (file string, text []byte) {
 // ownMisreading returns nil, because a script in another encoding does not start here, and Check reports that.
 func ownMisreading(string, []byte) *Misreading { return nil }
 
+// checkKind returns nil, because each kind of program takes each folder and variable here.
+func checkKind(string, string, []string) error { return nil }
+
 func readsUTF8() bool { return true }
 
 func check(path, searchPath string) error {

@@ -1,11 +1,14 @@
 package runnable
 
 import (
+	"errors"
 	"os/exec"
 	"path/filepath"
 	"strings"
 
 	"golang.org/x/sys/windows"
+
+	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
 )
 
 // Evidence says what Check goes by.
@@ -58,6 +61,29 @@ func Caveat(path string) string {
 	}
 	return ""
 }
+
+// checkKind refuses the options that are not safe for a batch file.
+func checkKind(path, dir string, env []string) error {
+	if _, kind, err := Find(path); err != nil || kind != Batch {
+		return nil
+	}
+	if len(filepath.VolumeName(dir)) > len("C:") {
+		return misfit{problem("give the share a drive letter, or use a .ps1 file", "cmd would run %s in the folder of Windows instead of %s", path, dir)}
+	}
+	for _, text := range env {
+		v, _ := eventfilter.ParseVariable(text)
+		if _, isFixed := v.Fixed(); !isFixed {
+			return misfit{problem("use a .ps1 or .exe file, or remove that --env",
+				"a batch file gets no field of an event, because cmd would run what a sender puts into the variable %s", v.Name)}
+		}
+	}
+	return nil
+}
+
+// misfit is a problem that is also errors.ErrUnsupported.
+type misfit struct{ error }
+
+func (m misfit) Unwrap() []error { return []error{m.error, errors.ErrUnsupported} }
 
 // script returns the file that runs for a path, and its text if it is a script.
 func script(path string) (file string, text []byte) {

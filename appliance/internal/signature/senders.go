@@ -103,7 +103,8 @@ func senders() []Sender {
 		// Sources: docs.github.com/webhooks/using-webhooks/best-practices-for-using-webhooks, and the npm package
 		// @octokit/webhooks-methods.
 		{
-			Name: "github", alsoFor: "Gitea and Forgejo", keys: plainKeys, read: readHub("X-Hub-Signature-256"), signNew: newGitHub,
+			Name: "github", spellings: []string{"gitea", "forgejo"}, alsoFor: "Gitea and Forgejo",
+			keys: plainKeys, read: readHub("X-Hub-Signature-256"), signNew: newGitHub,
 			idHeaders: []string{"X-GitHub-Delivery"}, typeHeader: "X-GitHub-Event", pingType: "ping",
 			usualHeaders: []string{
 				"User-Agent: GitHub-Hookshot/0000000", "X-GitHub-Hook-ID: 1",
@@ -149,9 +150,15 @@ func senders() []Sender {
 	}
 }
 
-// Of returns the sender with a name, in any case.
+// Of returns the sender with a name, in any case. Beside those in the table, there are token and token:HEADER.
 func Of(name string) (Sender, error) {
 	name = strings.ToLower(name)
+	if name == tokenName {
+		return tokenSender(authorization)
+	}
+	if header, ok := strings.CutPrefix(name, tokenName+":"); ok {
+		return tokenSender(header)
+	}
 	for _, s := range named() {
 		if s.Name == name || slices.Contains(s.spellings, name) {
 			return s, nil
@@ -179,7 +186,7 @@ func Names() string {
 		}
 		names = append(names, s.Name)
 	}
-	return orList(names)
+	return orList(append(names, tokenName))
 }
 
 // NamesWithTypes is like Names for the senders that have types of event, each with the usual place of the type.

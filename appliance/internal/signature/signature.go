@@ -92,13 +92,6 @@ func (s Sender) Check(a Arrival, secrets []string) (Proof, error) {
 	return Proof{Signed: c.signed, Timed: true}, checkTime(c.time, a.Received)
 }
 
-// hasToken reports whether a request has one of the secrets as its token.
-func (s Sender) hasToken(r webhook.Request, secrets []string) bool {
-	token, err := header(r, s.tokenHeader)
-	isToken := func(secret string) bool { return hmac.Equal([]byte(token), []byte(secret)) }
-	return s.tokenHeader != "" && err == nil && slices.ContainsFunc(secrets, isToken)
-}
-
 // id returns the id of an event. A request without one is still valid.
 func (s Sender) id(r webhook.Request) string {
 	for _, name := range s.idHeaders {

@@ -93,6 +93,9 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 		Path: withQuery(path, request), Size: int64(len(request.Body)), Sealed: s.Sealed, Trial: trialOf(p.Key, hook, request),
 	}}
 	d.waited, _ = s.waited()
+	if hook.MaxAge > 0 {
+		p.noteAge(&d.entry, s)
+	}
 	p.runFilter(d, hook, request)
 	if !dated.Equal(s.received()) {
 		d.entry.Signed = dated
@@ -114,7 +117,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 			return taken
 		}
 		d.entry.Verified = hook.Verify
-		id.former = unchecked.proofs() // the same request may have come before the hook had verify=
+		id.former = append(id.former, unchecked.proofs()...) // the same request may have come before the hook had verify=
 	}
 	d.entry.Digests, d.entry.Event = id.digests, id.retried
 	for _, to := range hook.targets() {

@@ -31,8 +31,12 @@ func (h Hook) checkFilter() error {
 	return nil
 }
 
-// hasRules reports whether a hook has a filter or an order.
-func (h Hook) hasRules() bool { return len(h.On)+len(h.If) > 0 || h.Order != "" }
+func (h Hook) filter() eventfilter.Filter {
+	return eventfilter.Filter{On: h.On, If: h.If, Match: h.Match, Unless: h.Unless}
+}
+
+// hasRules reports whether a hook has a filter, an order or a greatest age.
+func (h Hook) hasRules() bool { return !h.filter().IsEmpty() || h.Order != "" || h.MaxAge > 0 }
 
 // filterResult is what the filter of a hook makes of a request.
 type filterResult struct {
@@ -57,7 +61,7 @@ func (p *Pull) runFilter(d *pending, hook Hook, r webhook.Request) {
 	}
 	d.filtered = filterResult{line: hook.Line(), challenge: sender.IsChallenge(r)}
 	if !d.filtered.challenge {
-		d.filtered.skip = eventfilter.Check(hook.On, hook.If, types, r.Body)
+		d.filtered.skip = hook.filter().Check(types, r.Body)
 	}
 }
 
@@ -73,7 +77,7 @@ func (p *Pull) runFilterOnSaved(d *pending, hook Hook) {
 	}
 }
 
-// applyRules applies the present filter and order of its hook to a delivery that has changed, or has met a changed hook. The
+// applyRules applies the present rules of its hook to a delivery that has changed, or has met a changed hook. The
 // signature comes first.
 func (p *Pull) applyRules(d *pending) {
 	hook := p.hooks.served[d.entry.HookHash]
@@ -88,6 +92,7 @@ func (p *Pull) applyRules(d *pending) {
 	if d.filtered.skip != nil {
 		p.skip(d)
 	}
+	p.expire(d)
 	if hook.Order == latest {
 		p.keepLatest(d)
 	}
@@ -99,8 +104,7 @@ func (p *Pull) skip(d *pending) {
 	for i := range d.entry.Targets {
 		t := &d.entry.Targets[i]
 		if t.State == journal.Waiting && !t.Chosen && !d.attempt(t.To).running {
-			t.State, t.Error, t.NextTry = journal.Skipped, withheldText(d.filtered.skip.Error(), *t), time.Time{}
-			t.Known, t.Alike = t.Known && t.Marked, t.Alike && t.Marked // it must run if it is sent again, unless the target has had it
+			skipTarget(t, d.filtered.skip.Error())
 			skipped = true
 		}
 	}
@@ -108,6 +112,11 @@ func (p *Pull) skip(d *pending) {
 		p.Log.Info("delivery skipped: it does not pass the filter of its hook", "id", d.entry.ID, "hook", d.entry.Hook)
 		p.saveWithheld(d)
 	}
+}
+
+func skipTarget(t *journal.Target, reason string) {
+	t.State, t.Error, t.NextTry = journal.Skipped, withheldText(reason, *t), time.Time{}
+	t.Known, t.Alike = t.Known && t.Marked, t.Alike && t.Marked // it must run if it is sent again, unless the target has had it
 }
 
 // withheldText returns why a target does not get an event, and what had become of the event there before.

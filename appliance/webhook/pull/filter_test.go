@@ -66,7 +66,8 @@ func (h *home) entry(number uint64) journal.Entry {
 func TestOptionsOfFilterAndOrderSurviveTheirLine(t *testing.T) {
 	want := pull.Hook{
 		ID: "abc", Name: "site", Verify: "gitlab", On: []string{"Push Hook", "tag*"}, Order: "latest", Timeout: 90 * time.Minute,
-		If: []string{`title=Zoë's "big" day #1, to=exec:"/x"`, `"a=b`, `a=b"c`, `a=if="b`, "a=#1"},
+		If:    []string{`title=Zoë's "big" day #1, to=exec:"/x"`, `"a=b`, `a=b"c`, `a=if="b`, "a=#1", `a=b env="c`},
+		Match: []string{`a=\* *`}, Unless: []string{"a=*[skip ci]*"}, Env: []string{`A="{b}" #1`}, Dir: t.TempDir() + " #1", MaxAge: time.Minute,
 	}
 	got, err := pull.ParseHooks(strings.NewReader(want.Line() + ` # if="x`))
 	if err != nil || !reflect.DeepEqual(got, []pull.Hook{want}) {
@@ -75,6 +76,7 @@ func TestOptionsOfFilterAndOrderSurviveTheirLine(t *testing.T) {
 	for options, want := range map[string]string{
 		"on=push": "needs verify=", "verify=twilio on=sms": "no type", "if=ref": "its values", "if=name=Ann Lee": "two quotes",
 		`if="name=Ann`: "two quotes", "order=newest": "strict or latest", "timeout=0s": "above 0", "timeout=soon": "such as 10m",
+		"dir=app": "full path", "env=A=1 env=A=2": "already", "env=A=b c": "two quotes", "match=a*=b": "whole name", "unless=a": "its values",
 	} {
 		if _, err := pull.ParseHooks(strings.NewReader("abc " + options)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", options, err, want)
@@ -165,5 +167,14 @@ func TestAChallengeIsOutsideFilterAndOrder(t *testing.T) {
 		if h.relay.answers["d3"].Status != 200 {
 			t.Errorf("%s: the sender got %+v, want the program's answer", options, h.relay.answers["d3"])
 		}
+	}
+}
+
+func TestPatternsChooseTheEvents(t *testing.T) {
+	for _, options := range []string{"match=ref=v*", "unless=ref=m*"} {
+		h := newSite(t, options)
+		h.receive("d1", gitHubEvent("d1", "push", "main"))
+		h.receive("d2", gitHubEvent("d2", "push", "v1"))
+		h.expectStates("d1 skipped, d2 accepted")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -62,6 +63,11 @@ const waitedAfter = time.Minute
 // or the hook no longer accepts its path.
 var errUnusable = errors.New("the request cannot be handed over")
 
+// isUnusable reports whether a try has failed because of its request, so that another would fail too.
+func isUnusable(err error) bool {
+	return errors.Is(err, errUnusable) || errors.Is(err, eventfilter.ErrVariable)
+}
+
 // callTarget calls the handler of a target. It reads the request from the journal if d lacks it. Before a script runs, it
 // calls saveStart on the goroutine of Run, and waits for the commit.
 func (p *Pull) callTarget(ctx context.Context, to string, d Delivery, e journal.Entry, saveStart func(saved chan<- error)) (r result) {
@@ -75,7 +81,7 @@ func (p *Pull) callTarget(ctx context.Context, to string, d Delivery, e journal.
 		}
 	}
 	s, isScript := handler.(script)
-	if isScript && s.CanStart() && p.ask(ctx, saveStart) != nil {
+	if isScript && s.CheckStart(d.Hook) == nil && p.ask(ctx, saveStart) != nil {
 		return result{err: errStopped}
 	}
 	stdout, stderr, began := &tail{}, &tail{}, time.Now()

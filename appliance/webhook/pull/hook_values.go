@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/signature"
@@ -43,6 +45,26 @@ func addTypes(types []string, list string) ([]string, error) {
 func addCondition(conditions []string, text string) ([]string, error) {
 	_, err := eventfilter.ParseCondition(text)
 	return append(conditions, text), err
+}
+
+func addPattern(patterns []string, text string) ([]string, error) {
+	_, err := eventfilter.ParsePattern(text)
+	return append(patterns, text), err
+}
+
+func addVariable(variables []string, text string) ([]string, error) {
+	v, err := eventfilter.ParseVariable(text)
+	if err == nil && slices.ContainsFunc(variables, func(other string) bool { return strings.HasPrefix(other, v.Name+"=") }) {
+		err = fmt.Errorf("the hook sets %s already", v.Name)
+	}
+	return append(variables, text), err
+}
+
+func parseFolder(path string) (string, error) {
+	if !filepath.IsAbs(path) || strings.ContainsFunc(path, unicode.IsControl) {
+		return "", errors.New("want the full path of a folder")
+	}
+	return path, nil
 }
 
 // CheckURLs returns an error if a URL in the options is mistyped. Set accepts such a URL, so that it does not stop the

@@ -42,11 +42,21 @@ type Hook struct {
 	On []string
 	// If has conditions such as ref=refs/heads/main, which must all hold for the JSON of an event. See Condition.
 	If []string
+	// Match is like If, but * stands for any text in a value, and for any member or element in a field.
+	Match []string
+	// Unless has patterns like those of Match. An event is skipped if it matches one of them.
+	Unless []string
+	// MaxAge is the age above which an event is no longer handed over, unless it is replayed by its id. 0 means any age.
+	MaxAge time.Duration
 	// Order holds for each path and target. With "strict", later events wait for an earlier one that fails. With "latest",
 	// only the newest of the events that wait is handed over. With "", later events pass one that fails.
 	Order string
 	// Timeout is how long a program may take for one request. 0 means the timeout of its Handler.
 	Timeout time.Duration
+	// Dir is the full path of the working folder of scripts. Empty means that of this process.
+	Dir string
+	// Env has more variables for scripts, such as TAG={ref}. Braces name a field as If does, and {?a} a parameter of the query.
+	Env []string
 }
 
 // NewHook returns a hook with a new random ID of 128 bits.
@@ -94,7 +104,7 @@ func CheckHookName(name string) error {
 // ParseHooks reads one hook from each line of a file, however it was saved: an id, or a name and an id, and then
 // options such as deadline=3s, which Set explains. It skips empty lines and comments.
 //
-// The path of a program and a filter may be in quotes, as in to=exec:"C:\Ann Lee\a.bat" and if="name=Ann Lee". Spaces and #
+// A path, a filter and a variable may be in quotes, as in to=exec:"C:\Ann Lee\a.bat" and if="name=Ann Lee". Spaces and #
 // are then parts of it, and "" stands for a quote. A backslash never escapes a quote.
 func ParseHooks(r io.Reader) (hooks []Hook, err error) {
 	text, err := durable.ReadText(r, maxHooksBytes)

@@ -225,10 +225,10 @@ func TestSequencesOfEachSender(t *testing.T) {
 	}
 }
 
-// senderNames returns the values of Hook.Verify.
+// senderNames returns the values of Hook.Verify, except token, which has no ids of its own.
 func senderNames() []string {
 	all, _ := pull.Senders()
-	return strings.Fields(regexp.MustCompile(`\(.*?\)|,| or `).ReplaceAllString(all, " "))
+	return strings.Fields(regexp.MustCompile(`\(.*?\)|,| or token`).ReplaceAllString(all, " "))
 }
 
 // d1 is an event, d2 a copy of that request, and d3 an equal second event. d4 is a copy after the hook has got verify=.

@@ -29,15 +29,16 @@ const (
 
 // polls is the state of the calls that fetch deliveries. There is one call at a time.
 type polls struct {
-	busy         bool      // a call or a pause is under way
-	prepared     bool      // the hooks were read since the last poll
-	connected    bool      // the relay has our key and our hooks
-	full         error     // the error of a relay that cannot store the hooks until deliveries leave it
-	drained      bool      // the last poll found no deliveries
-	problem      string    // why deliveries of the last poll stay at the relay
-	expired      time.Time // when readings was last renewed, and the journal expired
-	asked        time.Time // when the last poll began
-	waitingSince time.Time // the earliest arrival of a sender that may still wait
+	busy         bool          // a call or a pause is under way
+	prepared     bool          // the hooks were read since the last poll
+	connected    bool          // the relay has our key and our hooks
+	full         error         // the error of a relay that cannot store the hooks until deliveries leave it
+	drained      bool          // the last poll found no deliveries
+	problem      string        // why deliveries of the last poll stay at the relay
+	expired      time.Time     // when readings was last renewed, and the journal expired
+	asked        time.Time     // when the last poll began
+	waitingSince time.Time     // the earliest arrival of a sender that may still wait
+	relayAhead   time.Duration // how far the relay's clock was ahead at least, when the last poll began
 	readings     readings
 	outage       outage    // the present failure of the relay or the journal
 	forgotten    time.Time // the result of Journal.Forgotten at the last poll
@@ -79,6 +80,7 @@ func (p *Pull) startPoll(ctx context.Context) {
 		registered = p.hooks.digest
 	}
 	now := p.Now()
+	p.polls.relayAhead = p.Relay.time().Sub(now)
 	p.work(func() func() {
 		b, err := p.Relay.next(ctx, wait, maxBatch, registered, now)
 		return func() {

@@ -117,6 +117,7 @@ func (p *Pull) enqueue(d *pending, to string) {
 		q.ready = slices.Insert(q.ready, i, d)
 	}
 	a.queued, a.paused = true, false
+	p.noteOutage(q, d)
 	p.schedule(q)
 }
 
@@ -205,9 +206,11 @@ func (p *Pull) nextTurn() (next int) {
 func (p *Pull) startHandler(ctx context.Context, q *targetQueue, d *pending) {
 	if d.target(q.to) != nil {
 		p.verifyLate(d)
+		p.expire(d)
+		p.releaseRetry(d)
 	}
 	t := d.target(q.to)
-	if _, served := p.hooks.served[q.hookHash]; t == nil || !served && !t.Extra { // the hooks have changed
+	if _, served := p.hooks.served[q.hookHash]; t == nil || !served && !t.Extra { // the hooks have changed, or it is too old
 		d.attempt(q.to).queued = false
 		return
 	}

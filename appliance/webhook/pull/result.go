@@ -92,7 +92,7 @@ func (p *Pull) saveResult(ctx context.Context, q *targetQueue, d *pending, r res
 		q.finish(d)
 		p.schedule(q)
 		p.sendAcknowledgements(ctx) // this comes first, since the sender waits
-		p.logResult(q, d, t)
+		p.logResult(q, d, t, r.err)
 		p.reportResult(d)
 	})
 }
@@ -120,6 +120,9 @@ func (p *Pull) postpone(q *targetQueue, d *pending, t *journal.Target, answer we
 	}
 	pause := min(p.pauses.retry.after(t.Tries), p.TryFor-t.Failing)
 	pause = max(pause, min(retryAfter(answer, p.Now()), p.TryFor))
+	if limit := p.hooks.served[q.hookHash].MaxAge; limit > 0 && !t.Chosen { // it must not hold up others once it is too old
+		pause = min(pause, limit-p.age(&d.entry)+time.Millisecond)
+	}
 	t.NextTry = p.Now().Add(pause)
 	if q.order == strict && !d.filtered.challenge {
 		p.enqueue(d, q.to)
@@ -135,7 +138,7 @@ func (p *Pull) postpone(q *targetQueue, d *pending, t *journal.Target, answer we
 }
 
 // logResult logs what went wrong, and shows it in the status.
-func (p *Pull) logResult(q *targetQueue, d *pending, t journal.Target) {
+func (p *Pull) logResult(q *targetQueue, d *pending, t journal.Target, err error) {
 	p.reached(q)
 	cause, _, _ := strings.Cut(t.Error, "?") // a redirect may repeat the query of the sender
 	log := p.Log.With("id", d.entry.ID, "hook", d.entry.Hook, "status", t.Status, "cause", cause)
@@ -145,6 +148,8 @@ func (p *Pull) logResult(q *targetQueue, d *pending, t journal.Target) {
 	case t.State == journal.Dropped:
 	case t.State == journal.Refused:
 		log.Warn("delivery refused by the program")
+	case isUnusable(err):
+		log.Error("delivery set aside")
 	case t.State == journal.SetAside && isRedirect(t.Status):
 		log.Error("delivery set aside: correct the URL of the program, and holdmail hook replay hands it over again")
 	case t.State == journal.SetAside:
@@ -153,7 +158,7 @@ func (p *Pull) logResult(q *targetQueue, d *pending, t journal.Target) {
 		log.Warn("the program failed; the delivery will be retried")
 	}
 	problem := ""
-	if t.State == journal.Waiting || t.State == journal.SetAside && !isRedirect(t.Status) {
+	if t.State == journal.Waiting || t.State == journal.SetAside && !isRedirect(t.Status) && !isUnusable(err) {
 		problem = "the program fails for the hook " + d.entry.Hook
 	}
 	if problem != q.problem && IsStray(d.entry, t) {
@@ -166,7 +171,7 @@ func (p *Pull) logResult(q *targetQueue, d *pending, t journal.Target) {
 // target failed, or if the answer means "not now".
 func (p *Pull) stateAfter(r result) journal.State {
 	switch {
-	case errors.Is(r.err, errUnusable):
+	case isUnusable(r.err):
 		return journal.SetAside
 	case r.err != nil || p.Retries(r.answer.Status):
 		return journal.Waiting
@@ -245,6 +250,7 @@ func (p *Pull) unreachable(q *targetQueue, d *pending, err error) {
 	}
 	p.applyRules(d)
 	for _, waiting := range q.ready {
+		p.noteOutage(q, waiting)
 		if waiting.answers(q.to) {
 			p.releaseSender(waiting)
 		}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -163,4 +164,11 @@ func TestSlowHookDelaysNoOther(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
+}
+
+func TestAValueThatFitsNoVariableSetsItsEventAside(t *testing.T) {
+	h := newHome(t)
+	h.handler.answer = func(pull.Delivery) (webhook.Response, error) { return webhook.Response{}, eventfilter.ErrVariable }
+	h.receive("d1", post("x"))
+	h.expectStates("d1 aside")
 }

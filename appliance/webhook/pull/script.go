@@ -10,8 +10,8 @@ import (
 // script is a Handler whose program ends with this process, and may itself be what ends it. Each of its runs therefore counts
 // as a try, even without a result.
 type script interface {
-	// CanStart reports whether Deliver is likely to run the program. Otherwise the call costs no commit.
-	CanStart() bool
+	// CheckStart returns nil if Deliver is likely to run the program. Otherwise the call costs no commit.
+	CheckStart(Hook) error
 }
 
 // maxCutShort is how many runs in a row may be cut short. A script that restarts pull would otherwise run for ever.

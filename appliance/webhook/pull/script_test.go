@@ -25,7 +25,7 @@ func (e endless) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response
 
 type endlessScript struct{ endless }
 
-func (endlessScript) CanStart() bool { return true }
+func (endlessScript) CheckStart(pull.Hook) error { return nil }
 
 // interrupt ends pull while the first delivery runs, and returns that as the handler and the log had it. A kill leaves the
 // journal as it was then.

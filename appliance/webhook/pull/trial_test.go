@@ -73,7 +73,7 @@ func TestTrialsOfEachSenderPassAndAreNoRepeats(t *testing.T) {
 			var tokens []string
 			for i := range 2 {
 				r, token, err := h.postTrial("", nil)
-				if err != nil || len(r.Values("Authorization")) > 0 {
+				if err != nil || strings.Contains(fmt.Sprint(r.Headers), h.key.Token()) {
 					t.Fatalf("posted %+v, %v; want no token of the relay in it", r, err)
 				}
 				h.receive(fmt.Sprint("d", i+1), r)

@@ -370,3 +370,22 @@ func (h *home) pullOnceTo(target string) {
 		h.Fatal(err)
 	}
 }
+
+func TestATokenChangesNothingAboutRepeats(t *testing.T) {
+	token, key := [2]string{"Authorization", senderSecret}, [2]string{"Idempotency-Key", "1"}
+	other := post("press", token)
+	other.URL += "&off"
+	for _, options := range []string{"", "verify=token"} {
+		h := newHome(t)
+		h.setOptions(options)
+		for i, r := range []webhook.Request{post("press", token), post("press", token), other, post("x", token, key), post("x", token, key)} {
+			h.receive(fmt.Sprint("d", i+1), r)
+		}
+		h.expectStates("d1 accepted, d2 accepted, d3 accepted, d4 accepted, d5 repeat")
+		for _, d := range h.handler.got {
+			if d.Repeat != (d.ID == "d2") {
+				t.Errorf("%q: %s is marked as a repeat: %t", options, d.ID, d.Repeat)
+			}
+		}
+	}
+}

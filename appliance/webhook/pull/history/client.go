@@ -51,6 +51,16 @@ func (c Client) Drop(ctx context.Context, ids []string) (numbers []uint64, err e
 	return c.change(ctx, dropPath, question{Selection: Selection{IDs: ids}})
 }
 
+// HooksVersion returns the greatest version of the hooks file that pull reads, as pull.Hook.Version counts.
+func (c Client) HooksVersion(ctx context.Context) (int, error) {
+	for l, err := range c.ask(ctx, dropPath, question{}) {
+		if !errors.Is(err, errors.ErrUnsupported) {
+			return max(1, l.HooksVersion), err
+		}
+	}
+	return 0, nil
+}
+
 func (c Client) change(ctx context.Context, path string, q question) (numbers []uint64, err error) {
 	for l, err := range c.ask(ctx, path, q) {
 		if err != nil {

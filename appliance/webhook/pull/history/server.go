@@ -22,6 +22,8 @@ const (
 	dropPath    = "/drop"    // ends the tries of deliveries, and sends their numbers
 	reloadPath  = "/reload"  // has the hooks read and registered
 
+	hooksVersion = 2 // the greatest pull.Hook.Version
+
 	maxQuestion  = 1 << 20 // bytes
 	maxFollowers = 8       // of the connections that operator.Serve allows
 )
@@ -36,11 +38,12 @@ type question struct {
 // line is a line of an answer. The last one has Done or an error, so that the client can tell whether the
 // answer is complete.
 type line struct {
-	Entry   *journal.Entry `json:"entry,omitempty"`
-	Sealed  []byte         `json:"sealed,omitempty"`
-	Numbers []uint64       `json:"numbers,omitempty"`
-	Error   string         `json:"error,omitempty"`
-	Done    bool           `json:"done,omitempty"`
+	Entry        *journal.Entry `json:"entry,omitempty"`
+	Sealed       []byte         `json:"sealed,omitempty"`
+	Numbers      []uint64       `json:"numbers,omitempty"`
+	HooksVersion int            `json:"hooksVersion,omitempty"` // for dropPath, which clients call to learn it
+	Error        string         `json:"error,omitempty"`
+	Done         bool           `json:"done,omitempty"`
 }
 
 // Server lets other processes of this user, and root, use a Log.
@@ -111,7 +114,7 @@ func (s *Server) drop(ctx context.Context, q question, out *output) error {
 	if err != nil {
 		return err
 	}
-	return out.write(line{Numbers: numbers})
+	return out.write(line{Numbers: numbers, HooksVersion: hooksVersion})
 }
 
 func (s *Server) reload(ctx context.Context, _ question, _ *output) error {

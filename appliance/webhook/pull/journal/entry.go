@@ -25,7 +25,7 @@ const (
 	SetAside State = "aside"    // the target has failed for too long or redirected it, its signature is wrong, or its hook is gone
 	Repeat   State = "repeat"   // it is withheld, because the target has had an equal request
 
-	Skipped    State = "skipped"    // it is withheld, because it does not pass the filter of its hook
+	Skipped    State = "skipped"    // it is withheld, because it does not pass the filter of its hook, or is too old for it
 	Superseded State = "superseded" // a newer event has replaced it, since its hook wants only the latest
 	Dropped    State = "dropped"    // the owner has ended its tries
 )
@@ -57,6 +57,10 @@ type Entry struct {
 	Unverified bool   `json:"unverified,omitempty"`
 	// Type is the type of the event, if its hook names a sender that has types.
 	Type string `json:"type,omitempty"`
+	// Age is how old the event was at the time Fetched, which is by this computer's clock. Both are zero unless its hook
+	// had a greatest age then.
+	Age     time.Duration `json:"age,omitempty"`
+	Fetched time.Time     `json:"fetched,omitzero"`
 	// Trial is the token of an event of holdmail hook test.
 	Trial string `json:"trial,omitempty"`
 

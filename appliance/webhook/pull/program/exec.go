@@ -62,8 +62,12 @@ func NewExec(path string, timeout time.Duration, log io.Writer) (*Exec, error) {
 // String returns the path of the program.
 func (e *Exec) String() string { return e.path }
 
-// CanStart reports whether Check finds nothing wrong with the program. A Pull then saves the start of its run.
-func (e *Exec) CanStart() bool { return Check(e.path) == nil }
+// CheckStart is like Check, with the folder and the variables of a hook. The error is errors.ErrUnsupported if they never fit
+// this kind of program.
+func (e *Exec) CheckStart(h pull.Hook) error {
+	searchPath := cmp.Or(runnable.SearchPathIn(h.Env), runnable.SearchPath())
+	return cmp.Or(withRemedy(runnable.CheckOptions(e.path, h.Dir, h.Env)), withRemedy(runnable.Check(e.path, searchPath)))
+}
 
 // Deliver runs the program with the body as its standard input, and the rest of the request in its
 // environment. Its exit code becomes the status of the answer, and its standard output the body.
@@ -79,13 +83,17 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 	ctx, stop := timelimit.Start(ctx, timeout)
 	defer stop()
 	output := &bytes.Buffer{}
+	variables, err := e.variables(d)
+	if err != nil {
+		return webhook.Response{}, err
+	}
 	p, err := newProcess(ctx, e.path, d)
 	if err != nil {
-		return webhook.Response{}, startError(cmp.Or(Check(e.path), err))
+		return webhook.Response{}, startError(cmp.Or(e.CheckStart(d.Hook), err))
 	}
 	defer p.close()
 	cmd := p.cmd
-	cmd.WaitDelay = endGrace
+	cmd.Dir, cmd.Env, cmd.WaitDelay = d.Hook.Dir, append(cmd.Env, variables...), endGrace
 	streams, err := newStreams(cmd, tee(output, maxAnswerBytes+1, d.Stdout), p.watch(e.stderr(d)))
 	if err != nil {
 		return webhook.Response{}, startError(err)
@@ -101,7 +109,7 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 		if timelimit.IsOver(ctx) {
 			return webhook.Response{}, timelimit.Error("start", timeout, d.Hook.Name)
 		}
-		return webhook.Response{}, startError(cmp.Or(Check(e.path), err))
+		return webhook.Response{}, startError(cmp.Or(e.CheckStart(d.Hook), err))
 	}
 	streams.begin(d.Request.Body)
 	err = wait()
@@ -127,8 +135,16 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 	case code == exitNotNow:
 		return webhook.Response{Status: http.StatusServiceUnavailable}, nil
 	default:
-		return webhook.Response{}, e.exitError(code, p.explain(err))
+		return webhook.Response{}, e.exitError(d.Hook, code, p.explain(err))
 	}
+}
+
+// variables returns the variables that the hook sets for a delivery, if the program can start with them.
+func (e *Exec) variables(d pull.Delivery) ([]string, error) {
+	if err := withRemedy(runnable.CheckOptions(e.path, d.Hook.Dir, d.Hook.Env)); err != nil {
+		return nil, startError(err)
+	}
+	return hookEnvironment(d.Hook, d.Request)
 }
 
 // stderr returns where the standard error of a program goes. The log gets its start, and the delivery all of it.
@@ -144,8 +160,8 @@ func tee(start io.Writer, bytes int64, whole io.Writer) io.Writer {
 }
 
 // exitError returns the error for a program that has failed. The failure may be that of env, or of the interpreter.
-func (e *Exec) exitError(code int, err error) error {
-	cause := Check(e.path)
+func (e *Exec) exitError(h pull.Hook, code int, err error) error {
+	cause := e.CheckStart(h)
 	switch {
 	case cause == nil:
 		return fmt.Errorf("the program failed: %w", err)
@@ -156,9 +172,12 @@ func (e *Exec) exitError(code int, err error) error {
 }
 
 // Check returns an error with the cause if the file at path shows that it cannot start. It does not run the file.
-func Check(path string) error {
-	if p, found := errors.AsType[*runnable.Problem](runnable.Check(path, runnable.SearchPath())); found {
-		return fmt.Errorf("%w; %s", p, p.Do)
+func Check(path string) error { return withRemedy(runnable.Check(path, runnable.SearchPath())) }
+
+// withRemedy returns a problem with what to do about it, and nil for a check that could not tell.
+func withRemedy(err error) error {
+	if p, found := errors.AsType[*runnable.Problem](err); found {
+		return fmt.Errorf("%w; %s", err, p.Do)
 	}
 	return nil
 }
@@ -177,7 +196,7 @@ func Caveat(path string) string {
 // environment, so a request with very long headers fails alone. All other causes concern the program.
 func startError(err error) error {
 	if errors.Is(err, syscall.E2BIG) {
-		return fmt.Errorf("the headers are too long for the environment of a program: %w", err)
+		return fmt.Errorf("the variables and headers are too long for the environment of a program: %w", err)
 	}
 	return fmt.Errorf("%w: %w", pull.ErrUnreachable, err)
 }

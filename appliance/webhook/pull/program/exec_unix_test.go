@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
 )
@@ -328,5 +329,45 @@ func TestAScriptThatCannotStartIsUnreachableForItsCause(t *testing.T) {
 		if _, err := e.Deliver(t.Context(), newDelivery(func(*pull.Delivery) {})); !errors.Is(err, pull.ErrUnreachable) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want ErrUnreachable with %q", script, err, want)
 		}
+	}
+}
+
+func TestAScriptWaitsForItsFolder(t *testing.T) {
+	e, _ := newExec(t, "pwd", time.Minute)
+	d := newDelivery(func(d *pull.Delivery) { d.Hook.Dir = filepath.Join(t.TempDir(), "my app") })
+	if _, err := e.Deliver(t.Context(), d); !errors.Is(err, pull.ErrUnreachable) || !strings.Contains(err.Error(), "my app is missing") || e.CheckStart(d.Hook) == nil {
+		t.Errorf("got %v, want the missing folder", err)
+	}
+	if err := os.Symlink(t.TempDir(), d.Hook.Dir); err != nil {
+		t.Fatal(err)
+	}
+	if answer, err := e.Deliver(t.Context(), d); err != nil || string(answer.Body) != d.Hook.Dir+"\n" {
+		t.Errorf("it ran in %q, %v; want %s", answer.Body, err, d.Hook.Dir)
+	}
+}
+
+func TestAScriptGetsTheVariablesOfItsHook(t *testing.T) {
+	t.Setenv("TAG", "inherited")
+	e, _ := newExec(t, `printf %s "$TAG|$A"`, time.Minute)
+	for body, want := range map[string]string{
+		`{"ref":"v2$(id)"}`: "v2$(id)|a / b;c", "text": "|a / b;c", `{"ref":"x","type":"url_verification"}`: "|a ", `{"ref":"\u0000"}`: "",
+	} {
+		answer, err := e.Deliver(t.Context(), newDelivery(func(d *pull.Delivery) {
+			d.Hook.Env, d.Request.Body = []string{"TAG={ref}", "A=a {?a}"}, []byte(body)
+		}))
+		if string(answer.Body) != want || errors.Is(err, eventfilter.ErrVariable) != (want == "") || errors.Is(err, pull.ErrUnreachable) {
+			t.Errorf("%s: got %q, %v; want %q", body, answer.Body, err, want)
+		}
+	}
+}
+
+func TestAnInterpreterIsFoundInThePathOfTheHook(t *testing.T) {
+	e, _ := newExec(t, "", time.Minute)
+	folder := t.TempDir()
+	if err := errors.Join(os.WriteFile(e.String(), []byte("#!/usr/bin/env own-sh\n"), 0o700), os.Symlink("/bin/sh", folder+"/own-sh")); err != nil {
+		t.Fatal(err)
+	}
+	if with, without := e.CheckStart(pull.Hook{Env: []string{"PATH=" + folder}}), e.CheckStart(pull.Hook{}); with != nil || without == nil {
+		t.Errorf("with the PATH: %v; without it: %v", with, without)
 	}
 }

@@ -225,3 +225,17 @@ func TestAProgramWithAnOrderEndsWhenItsStarterIsKilled(t *testing.T) {
 		t.Error("the program still runs")
 	}
 }
+
+func TestABatchFileGetsItsFolderAndOnlyFixedVariables(t *testing.T) {
+	path, folder := batchFile(t, "a.cmd", "echo %STAGE%>out"), t.TempDir()
+	for _, hook := range []pull.Hook{{Dir: folder, Env: []string{"STAGE={a}"}}, {Dir: folder, Env: []string{"STAGE={?a}"}}, {Dir: `\\localhost\share`}} {
+		_, err := deliver(t.Context(), strings.TrimSuffix(path, ".cmd"), func(d *pull.Delivery) { d.Hook = hook })
+		if !errors.Is(err, pull.ErrUnreachable) || !errors.Is(err, errors.ErrUnsupported) {
+			t.Errorf("%s: got %v, want a refusal", hook.Line(), err)
+		}
+	}
+	_, err := deliver(t.Context(), path, func(d *pull.Delivery) { d.Hook.Dir, d.Hook.Env = folder, []string{"STAGE={{live"} })
+	if got, _ := os.ReadFile(filepath.Join(folder, "out")); err != nil || string(got) != "{live\r\n" {
+		t.Errorf("it wrote %q, %v", got, err)
+	}
+}

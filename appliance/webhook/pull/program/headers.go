@@ -3,11 +3,15 @@ package program
 import (
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hookheader"
+	"github.com/holdmail/holdmail/appliance/internal/signature"
+	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
@@ -108,6 +112,33 @@ func environment(d pull.Delivery) []string {
 		all = append(all, variable+"="+strings.Join(values, ", "))
 	}
 	return all
+}
+
+// hookEnvironment returns the variables of a hook's dir= and env= for a request.
+func hookEnvironment(h pull.Hook, r webhook.Request) (all []string, err error) {
+	if h.Dir != "" {
+		all = append(all, "PWD="+h.Dir)
+	}
+	if len(h.Env) == 0 {
+		return all, nil
+	}
+	if sender, _ := signature.Of(h.Verify); sender.IsChallenge(r) {
+		r = webhook.Request{} // no filter has checked its fields
+	}
+	document := eventfilter.DocumentOf(r.Body)
+	query, _ := url.ParseQuery(strings.ReplaceAll(r.Query(), ";", "%3B")) // it has the parameters that are well formed
+	for _, text := range h.Env {
+		v, err := eventfilter.ParseVariable(text)
+		if err != nil {
+			return nil, err
+		}
+		value, err := v.Value(document, query)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, v.Name+"="+value)
+	}
+	return all, nil
 }
 
 // ownEnvironment returns the variables of holdmail pull that a program inherits: those that are not

@@ -166,9 +166,9 @@ func (f Flags) Entries(ctx context.Context, numbers []uint64) (found []journal.E
 	return found, err
 }
 
-// CheckPull returns errors.ErrUnsupported if a pull runs that has no filters and orders, and another error if it cannot
-// tell. It does not open the journal.
-func (f Flags) CheckPull(ctx context.Context) error {
+// CheckPull returns errors.ErrUnsupported if a pull runs that cannot read this version of the hooks file, and another error
+// if it cannot tell. It does not open the journal.
+func (f Flags) CheckPull(ctx context.Context, version int) error {
 	state, err := f.StateFolder(f.State)
 	if err != nil {
 		return nil // no pull can run without the folder
@@ -178,7 +178,10 @@ func (f Flags) CheckPull(ctx context.Context) error {
 	socket, file := filepath.Join(state, settings.SocketName), filepath.Join(state, settings.JournalName)
 	for {
 		if operator.Listens(socket) {
-			_, err := history.Client{Socket: socket}.Drop(ctx, nil)
+			reads, err := history.Client{Socket: socket}.HooksVersion(ctx)
+			if err == nil && reads < version {
+				return errors.ErrUnsupported
+			}
 			if errors.Is(err, context.DeadlineExceeded) {
 				return errStuck(startTimeout)
 			}

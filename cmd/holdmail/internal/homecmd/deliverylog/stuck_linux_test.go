@@ -32,7 +32,7 @@ func TestCallsEndBesideAStuckPullAndNameIt(t *testing.T) {
 	}
 	ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := (Flags{State: "."}).CheckPull(ctx); err == nil || !strings.Contains(err.Error(), "is stuck") {
+	if err := (Flags{State: "."}).CheckPull(ctx, 1); err == nil || !strings.Contains(err.Error(), "is stuck") {
 		t.Errorf("CheckPull: error %v, want one that says that pull is stuck", err)
 	}
 }

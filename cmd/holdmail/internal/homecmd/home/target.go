@@ -74,14 +74,7 @@ func fullURL(typed, address string) (string, error) {
 
 // fullCommand returns the target for the path of a program. After exec:, a name may also be that of an installed program.
 func fullCommand(path string, afterExec bool) (string, error) {
-	if rest, ok := strings.CutPrefix(path, "~"); ok && (rest == "" || os.IsPathSeparator(rest[0])) {
-		folder, err := os.UserHomeDir()
-		if err != nil {
-			return "", fmt.Errorf("replacing ~: %w; write the full path", err)
-		}
-		path = folder + rest
-	}
-	full, err := absolute(path)
+	full, err := FullPath(path)
 	if err != nil {
 		return "", err
 	}
@@ -97,14 +90,21 @@ func fullCommand(path string, afterExec bool) (string, error) {
 	if !errors.Is(err, os.ErrNotExist) {
 		return "", err
 	}
-	if afterExec || filepath.IsAbs(path) || strings.HasPrefix(path, ".") {
+	if afterExec || filepath.IsAbs(path) || strings.HasPrefix(path, ".") || strings.HasPrefix(path, "~") {
 		return "", fmt.Errorf("there is no file %s: create the program first, or write exec: and its full path", full)
 	}
 	return "", fmt.Errorf("there is no file %s: want a program such as ./deploy, a port such as 3000, or a URL with http:// or https://", full)
 }
 
-// absolute is like filepath.Abs, but keeps a .. that leads out of a linked folder.
-func absolute(path string) (string, error) {
+// FullPath is like filepath.Abs, but replaces a leading ~, and keeps a .. that leads out of a linked folder.
+func FullPath(path string) (string, error) {
+	if rest, ok := strings.CutPrefix(path, "~"); ok && (rest == "" || os.IsPathSeparator(rest[0])) {
+		folder, err := os.UserHomeDir()
+		if err != nil {
+			return "", fmt.Errorf("replacing ~: %w; write the full path", err)
+		}
+		path = folder + rest
+	}
 	full, err := filepath.Abs(path)
 	if err != nil || !paths.Exists(path) || paths.Same(path, full) {
 		return full, err

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
@@ -38,6 +39,15 @@ func (f changeFlags) log() deliverylog.Flags {
 	return deliverylog.Flags{Settings: f.Settings, Key: f.Setting(settings.KeyVariable), State: f.State}
 }
 
+// targetsOf returns the targets of a hook. If it names none, that is the usual one, unless only pull can find that.
+func (f changeFlags) targetsOf(h pull.Hook) []string {
+	usual := cmp.Or(f.Setting("HOLDMAIL_PULL_TO"), target.OfCommand(f.Setting("HOLDMAIL_PULL_EXEC")))
+	if len(h.To) > 0 || target.Check(usual) != nil {
+		return h.To
+	}
+	return []string{usual}
+}
+
 // findHook reads the file at path, and returns the hook with a name and all others.
 func findHook(path, name string) (h pull.Hook, others []pull.Hook, err error) {
 	hooks, err := hookfile.Read(path)
@@ -54,13 +64,18 @@ func findHook(path, name string) (h pull.Hook, others []pull.Hook, err error) {
 // checkPull returns an error if a pull runs that could not read a file with these hooks. It would keep its former hooks,
 // and so hand over what a filter is meant to keep back.
 func (f changeFlags) checkPull(ctx context.Context, hooks []pull.Hook) error {
-	isNew := func(h pull.Hook) bool { return len(h.On)+len(h.If) > 0 || h.Order != "" || h.Timeout > 0 }
-	if !slices.ContainsFunc(hooks, isNew) {
+	version, name := 0, ""
+	for _, h := range hooks {
+		if h.Version() > version {
+			version, name = h.Version(), h.Name
+		}
+	}
+	if version == 0 {
 		return nil
 	}
-	err := f.log().CheckPull(ctx)
+	err := f.log().CheckPull(ctx, version)
 	if errors.Is(err, errors.ErrUnsupported) {
-		err = errOlderPull("--on, --if, --order and --timeout")
+		err = errOlderPull("the options of the hook " + name)
 	}
 	if err != nil {
 		return cli.Interrupted(ctx, fmt.Errorf("nothing was changed: %w", err))
@@ -108,7 +123,7 @@ type hookSet struct {
 
 // Help is shown below the summary of the command.
 func (hookSet) Help() string {
-	return "The options that you do not name stay as they are. --to, --on and --if replace all earlier values of that option. If --verify names a new sender, you are asked for its secret."
+	return "The options that you do not name stay as they are. A flag that can be repeated, such as --if or --env, replaces all earlier values of its option. If --verify names a new sender, you are asked for its secret."
 }
 
 func (s hookSet) Validate() error {
@@ -177,6 +192,9 @@ func (s hookSet) plan(ctx context.Context, path string) (old, h pull.Hook, err e
 	if h, err = withRelay(h, s.Relay); err != nil {
 		return old, h, err
 	}
+	if err := checkScripts(h, s.targetsOf(h)); err != nil {
+		return old, h, err
+	}
 	all := append(others, h)
 	if err := hookfile.CheckSecretNames(all); err != nil {
 		return old, h, fmt.Errorf("%s: %w", path, err)
@@ -233,7 +251,7 @@ func saveHook(path string, old, h pull.Hook, secrets []string) error {
 }
 
 func (s hookSet) warn(h pull.Hook) {
-	warnOfOptions(h)
+	warnOfOptions(h, s.targetsOf(h))
 	if s.Relay != "" && !signsURL(h) {
 		cli.Warn("--relay has no effect, because only a hook for Twilio remembers the URL of the relay")
 	}

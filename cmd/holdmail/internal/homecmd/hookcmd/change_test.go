@@ -199,6 +199,11 @@ func TestAnOlderPullGetsNoOptionThatItLacks(t *testing.T) {
 	if !strings.Contains(said, "--failed leaves out what is failing now") {
 		t.Errorf("hook log --failed says %q, want a warning", said)
 	}
+
+	calls.HandleFunc("POST /drop", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, `{} {"done":true}`) }) // as 7f3a7dca
+	wantRefused("a 1\n", "new b --dir .", "set a --env A=1", "set a --match a=b", "set a --unless a=b", "set a --max-age 1m",
+		"set a --verify token", "secret a --verify token:X-Door")
+	f.mustRun("set", "a", "--if", "a=b")
 }
 
 // stderrOf returns what run writes to standard error.
@@ -244,8 +249,9 @@ func TestTheOptionsAreShownWithoutPasswords(t *testing.T) {
 func TestLikelyTyposInAFilterAreFound(t *testing.T) {
 	for options, want := range map[string]string{
 		"on=push if=ref=main,dev if=a=b=c order=latest": "", `if="a=b\, c"`: "", "order=strict": "",
-		"order=latest": "no filter", `on="push release"`: "with commas", "if=ref=refs/heads/*": "only --on has patterns", "if=a==b": "one equals sign",
+		"order=latest": "no filter", `on="push release"`: "with commas", "if=ref=refs/heads/*": "use --match", "if=a==b": "one equals sign",
 		"if=a=1,b=2": "repeat --if", `if="a=b, c"`: "begins with a space", "if=a=1 if=a=2": "names a field again",
+		"on=push match=ref=v* unless=a=1 unless=a=2 order=latest": "", "match=a=v* match=a=w*": "names a field again", "unless=a=1,b=2": "repeat --unless",
 	} {
 		hooks, err := pull.ParseHooks(strings.NewReader("a 1 verify=github " + options))
 		if err != nil {

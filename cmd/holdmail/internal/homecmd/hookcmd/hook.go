@@ -18,7 +18,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
@@ -69,6 +68,9 @@ func (n hookNew) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := checkScripts(h, n.targetsOf(h)); err != nil {
+		return err
+	}
 	path, err := n.HooksFile(n.Hooks)
 	if err != nil {
 		return err
@@ -116,10 +118,7 @@ func (n hookNew) add(ctx context.Context, path string, h pull.Hook) (err error) 
 		return err
 	}
 	cli.WarnIfReadable(path) // anyone with the id of a hook can send to it
-	warnOfOptions(h)
-	if len(h.To) == 0 {
-		warnOfPrograms(n.usualProgram())
-	}
+	warnOfOptions(h, n.targetsOf(h))
 	if runs, _ := n.tellPull(ctx); !runs {
 		cli.Warn("the URL answers 404 until pull is running; before you give it to the sender, run: %s", service.StartCommand())
 	}
@@ -133,15 +132,6 @@ func (n hookNew) add(ctx context.Context, path string, h pull.Hook) (err error) 
 		return fmt.Errorf("%w; the hook was created, but no request reaches your program until you run: holdmail hook secret %s", err, h.Name)
 	}
 	return nil
-}
-
-// usualProgram returns the target of hooks that name none, if it is a program with a full path.
-func (n hookNew) usualProgram() []string {
-	usual := cmp.Or(n.Setting("HOLDMAIL_PULL_TO"), target.OfCommand(n.Setting("HOLDMAIL_PULL_EXEC")))
-	if path, isCommand := target.Command(usual); !isCommand || !filepath.IsAbs(path) {
-		return nil
-	}
-	return []string{usual}
 }
 
 // save checks the file again, because another command may have changed it.

@@ -1,6 +1,7 @@
 package hookcmd
 
 import (
+	"errors"
 	"net/http"
 	"os"
 	"strings"
@@ -39,5 +40,16 @@ func TestTheCommandForPowerShellHasASendersWordsOnlyInQuotes(t *testing.T) {
 				t.Errorf("%s\nlacks %s", command, part)
 			}
 		}
+	}
+}
+
+func TestFieldsAreRefusedForABatchFile(t *testing.T) {
+	const text = "a 1 env=A={a}\n"
+	f := newHomeWithHooks(t, text)
+	for _, args := range [][]string{{"set", "a"}, {"new", "b", "--env", "A={a}"}} {
+		if err := f.run(append(args, "--to", f.write("a.bat", "ver"))...); !errors.Is(err, errors.ErrUnsupported) {
+			t.Errorf("%q: got %v, want a refusal", args, err)
+		}
+		f.wantFile(text)
 	}
 }

@@ -79,7 +79,7 @@ func (l hookLog) warnOfName() {
 
 // warnOfOlderPull prints a warning if the pull that runs has a narrower meaning of --failed.
 func warnOfOlderPull(ctx context.Context, f deliverylog.Flags) {
-	if errors.Is(f.CheckPull(ctx), errors.ErrUnsupported) {
+	if errors.Is(f.CheckPull(ctx, 1), errors.ErrUnsupported) {
 		cli.Warn("--failed leaves out what is failing now, because an older holdmail pull is running: restart it")
 	}
 }
@@ -196,7 +196,7 @@ func (r hookReplay) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	warnOfPrograms([]string{to})
+	warnOfScripts(pull.Hook{}, scriptsAmong([]string{to}))
 	if r.Failed {
 		warnOfOlderPull(ctx, r.Flags)
 	}

@@ -10,11 +10,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 // HelpVariables returns the texts that the help of Hooks takes from the table of senders.
@@ -26,9 +23,14 @@ func HelpVariables() map[string]string {
 // optionFlags are the flags that become the options in the line of a hook.
 type optionFlags struct {
 	To       []string `placeholder:"PROGRAM" sep:"none" help:"Program that gets the requests: a script such as ./deploy, or a web server such as 3000 (a port), localhost:3000/gh or a URL. Repeat the flag for several. The default is the program that holdmail pull has in --to or --exec."`
-	Verify   string   `placeholder:"SENDER" help:"Accept only requests that this sender has signed with the secret that you enter. The senders are ${senders}."`
+	Dir      string   `placeholder:"FOLDER" help:"Working folder of the script. While it is missing, events wait."`
+	Env      []string `placeholder:"NAME=VALUE" sep:"none" help:"Variable for the script, such as 'TAG={ref}'. In the value, {ref} is a field of the event's JSON, {?name} is a parameter of its query, and {{ is a brace. Repeat the flag for several."`
+	Verify   string   `placeholder:"SENDER" help:"Accept only requests that this sender has signed with the secret that you enter. The senders are ${senders}. With token, the secret itself must be in the header Authorization, and with token:HEADER in that header."`
 	On       []string `placeholder:"TYPE" sep:"none" help:"Pass on only events of these types, such as push,release, or invoice.* for all that begin alike. It needs --verify with one of these senders, which put the type into the field or header in brackets: ${sendersWithTypes}."`
 	If       []string `placeholder:"FIELD=VALUE" sep:"none" help:"Pass on only events that have this value in this field of their JSON, such as ref=refs/heads/main. Commas allow several values, as in issue.state=open,closed. Repeat the flag for several conditions, which must all hold."`
+	Match    []string `placeholder:"FIELD=PATTERN" sep:"none" help:"Like --if, but * stands for any text, as in 'ref=refs/tags/v*'. In the field, it stands for any element or member, as in 'commits.*.author.name=Ann'."`
+	Unless   []string `placeholder:"FIELD=PATTERN" sep:"none" help:"Skip the events that would pass this as a --match. Repeat the flag for several reasons to skip."`
+	MaxAge   string   `placeholder:"2m" help:"Do not pass on an event that is older than this. Use it for commands that must not run late, and not for deploys."`
 	Order    string   `placeholder:"strict|latest" help:"With strict, later events wait for an earlier one that fails. With latest, only the newest of the waiting events runs. By default, later events run while a failed one waits for its next try."`
 	Timeout  string   `placeholder:"10m" help:"How long the program may take for one event; the default is the --timeout of holdmail pull, usually 60s."`
 	Deadline string   `placeholder:"3s" help:"How long the relay keeps a sender waiting for your program's answer before it answers 200 itself; at most 9s. The default is 9s, or less for senders that are known to give up sooner."`
@@ -39,8 +41,9 @@ type optionFlags struct {
 // given returns the values of the flags on the command line, by the name of their option.
 func (f optionFlags) given() map[string][]string {
 	all := map[string][]string{
-		"to": f.To, "verify": unlessEmpty(f.Verify), "on": f.On, "if": f.If,
-		"order": unlessEmpty(f.Order), "timeout": unlessEmpty(f.Timeout),
+		"to": f.To, "dir": unlessEmpty(f.Dir), "env": f.Env, "verify": unlessEmpty(f.Verify),
+		"on": f.On, "if": f.If, "match": f.Match, "unless": f.Unless,
+		"max-age": unlessEmpty(f.MaxAge), "order": unlessEmpty(f.Order), "timeout": unlessEmpty(f.Timeout),
 		"deadline": unlessEmpty(f.Deadline), "paths": unlessEmpty(f.Paths), "ready": unlessEmpty(f.Ready),
 	}
 	maps.DeleteFunc(all, func(_ string, values []string) bool { return len(values) == 0 })
@@ -76,10 +79,14 @@ func (f optionFlags) apply(h pull.Hook) (pull.Hook, error) {
 }
 
 func setOption(h *pull.Hook, name, value string) (err error) {
-	if name == "to" {
-		if value, err = home.FullTarget(value); err != nil {
-			return err
-		}
+	switch name {
+	case "to":
+		value, err = home.FullTarget(value)
+	case "dir":
+		value, err = home.FullPath(value)
+	}
+	if err != nil {
+		return err
 	}
 	return h.Set(name, value)
 }
@@ -97,6 +104,26 @@ func checkLine(h pull.Hook) error {
 		return errors.New("an option has a character that the hooks file cannot keep")
 	}
 	return nil
+}
+
+// checkScripts returns an error if a script among targets can never run with the options of a hook.
+func checkScripts(h pull.Hook, targets []string) error {
+	for _, script := range scriptsAmong(targets) {
+		if err := script.CheckStart(h); errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+	}
+	return nil
+}
+
+func scriptsAmong(targets []string) (scripts []*program.Exec) {
+	for _, to := range targets {
+		path, isCommand := target.Command(to)
+		if script, err := program.NewExec(path, 0, nil); isCommand && err == nil {
+			scripts = append(scripts, script)
+		}
+	}
+	return scripts
 }
 
 // withRelay returns a hook that remembers the URL of the relay, if its sender signs that URL. pull may use another.
@@ -126,95 +153,4 @@ func shownTarget(to string) string {
 		return u.String()
 	}
 	return deliverylog.WithoutPassword(to)
-}
-
-// warnOfOptions prints a warning for each likely mistake in the options of a hook.
-func warnOfOptions(h pull.Hook) {
-	warnOfPrograms(h.To)
-	if filter := wideFilter(h); h.Order == "latest" && filter != "" {
-		cli.Warn("%s lets several kinds of event pass, and --order latest runs only the newest of them all, "+
-			"so a release may take the place of a push; if each kind must run, create a hook for each", filter)
-	}
-	for _, doubt := range doubtsOfFilter(h) {
-		cli.Warn("%s", doubt)
-	}
-}
-
-// withoutEscapes removes the escaped separators from a condition.
-func withoutEscapes(condition string) string {
-	return strings.NewReplacer(`\\`, "_", `\,`, "_", `\=`, "_").Replace(condition)
-}
-
-// pushType matches the types that forges give to a push.
-var pushType = lazy.Regexp(`(?i)^(push|repo:(push|refs_changed))\b`)
-
-// doubtsOfFilter returns a text for each part of a filter that is valid, but seldom what the owner means.
-func doubtsOfFilter(h pull.Hook) (doubts []string) {
-	if h.Order == "latest" && len(h.On)+len(h.If) == 0 && slices.Contains([]string{"github", "gitlab", "bitbucket"}, h.Verify) {
-		doubts = append(doubts, "with --order latest and no filter, an event of any type or branch takes the place of those that wait; choose the events that count with --on and --if")
-	}
-	if h.Order == "latest" && len(h.If) == 0 && slices.ContainsFunc(h.On, pushType().MatchString) {
-		doubts = append(doubts, "with --order latest, a push to any branch takes the place of those that wait; name your branch with --if, such as --if ref=refs/heads/main")
-	}
-	if types := strings.Join(h.On, ","); strings.Contains(types, " ") && h.Verify != "gitlab" {
-		doubts = append(doubts, fmt.Sprintf("--on %q has a type with a space; separate several types with commas", types))
-	}
-	seen := map[string]bool{}
-	for _, condition := range h.If {
-		field, values, _ := strings.Cut(withoutEscapes(condition), "=")
-		doubt := ""
-		switch {
-		case seen[field]:
-			doubt = "names a field again, and all --if must hold; to allow one of several values, write them with commas"
-		case strings.HasSuffix(values, "*") || strings.Contains(values, "*,"):
-			doubt = "wants a * in the value: only --on has patterns"
-		case strings.HasPrefix(values, "="):
-			doubt = "wants a value that begins with =; write one equals sign"
-		case strings.Contains(values[strings.Index(values+",", ","):], "="):
-			doubt = "has values of one field only; for another field, repeat --if"
-		case strings.HasPrefix(values, " ") || strings.Contains(values, ", "):
-			doubt = `wants a value that begins with a space; write a comma within a value as \,`
-		}
-		seen[field] = true
-		if doubt != "" {
-			doubts = append(doubts, fmt.Sprintf("--if %q %s", condition, doubt))
-		}
-	}
-	return doubts
-}
-
-// wideFilter returns the flag of a filter that has several values, or "".
-func wideFilter(h pull.Hook) string {
-	if types := strings.Join(h.On, ","); strings.ContainsAny(types, ",*") {
-		return "--on " + types
-	}
-	for _, condition := range h.If {
-		if _, values, _ := strings.Cut(withoutEscapes(condition), "="); strings.Contains(values, ",") {
-			return "--if " + condition
-		}
-	}
-	return ""
-}
-
-// warnOfPrograms prints what the owner must know about the programs among targets, each text once.
-func warnOfPrograms(targets []string) {
-	said := map[string]bool{"": true}
-	for _, to := range targets {
-		path, isCommand := target.Command(to)
-		if !isCommand {
-			continue
-		}
-		if err := program.Check(path); err != nil {
-			cli.Warn("events will wait, because the program cannot run: %v", err)
-		}
-		if doubt, advice := service.DoubtAccess(path); doubt != "" {
-			cli.Warn("%s: %s", doubt, advice)
-		}
-		for caveat := range strings.SplitSeq(program.Caveat(path), "\n") {
-			if !said[caveat] {
-				said[caveat] = true
-				cli.Warn("%s", caveat)
-			}
-		}
-	}
 }

@@ -1,15 +1,19 @@
 package hookcmd
 
 import (
+	"log/slog"
 	"maps"
 	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 )
 
 // examples has a value for each option with a flag, as the hooks file has it.
@@ -17,6 +21,7 @@ func examples(t *testing.T) map[string]string {
 	return map[string]string{
 		"to": "http://one", "verify": "github", "on": "push", "if": "a=1", "order": "latest", "timeout": "10m",
 		"deadline": "3s", "paths": "/a/", "ready": "405",
+		"dir": t.TempDir(), "env": "A=b, {c} #1", "match": "a=* *", "unless": "a=*[skip ci]*", "max-age": "2m",
 	}
 }
 
@@ -61,5 +66,42 @@ func TestEachFlagSetsAndUnsetsItsOption(t *testing.T) {
 		f.wantFile(line + " " + name + "=" + value + "\n")
 		f.mustRun("set", "a", "--unset", name)
 		f.wantFile(line + "\n")
+	}
+}
+
+func TestThisPullReadsEachOption(t *testing.T) {
+	var h pull.Hook
+	for name, value := range examples(t) {
+		if err := h.Set(name, value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	folder, err := os.MkdirTemp("", "") // The path of t.TempDir is too long for a socket on macOS.
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(folder) })
+	client := history.Client{Socket: filepath.Join(folder, "socket")}
+	server, err := history.Listen(client.Socket, &history.Log{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var g sync.WaitGroup
+	t.Cleanup(g.Wait)
+	g.Go(func() { server.Serve(t.Context(), slog.New(slog.DiscardHandler)) })
+	if got, err := client.HooksVersion(t.Context()); got != h.Version() || err != nil {
+		t.Errorf("it reads version %d, %v; want %d", got, err, h.Version())
+	}
+}
+
+func TestAFolderIsSavedAsAFullPath(t *testing.T) {
+	f, here := newHomeWithHooks(t, "a 1 to=http://server\n"), t.TempDir()
+	t.Chdir(here)
+	home, _ := os.UserHomeDir()
+	for typed, want := range map[string]string{"my app": filepath.Join(here, "my app"), "~/app": filepath.Join(home, "app")} {
+		said := stderrOf(t, func() { f.mustRun("set", "a", "--dir", typed) })
+		if h, _, err := findHook(f.hooks, "a"); h.Dir != want || !strings.Contains(said, "no effect on a web server") {
+			t.Errorf("--dir %s saves %q, %v, and says %q; want %s and a warning", typed, h.Dir, err, said, want)
+		}
 	}
 }

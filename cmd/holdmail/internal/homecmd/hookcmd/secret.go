@@ -51,7 +51,7 @@ func (s hookSecret) change(ctx context.Context) (h pull.Hook, err error) {
 	if err != nil {
 		return h, err
 	}
-	if _, h, err = s.plan(path); err != nil {
+	if _, h, err = s.plan(ctx, path); err != nil {
 		return h, err
 	}
 	entered, err := s.readSecrets(ctx, h)
@@ -67,7 +67,7 @@ func (s hookSecret) change(ctx context.Context) (h pull.Hook, err error) {
 }
 
 // plan returns the hook as the file at path has it, and as it is to be. The latter has the secrets that stay.
-func (s hookSecret) plan(path string) (old, h pull.Hook, err error) {
+func (s hookSecret) plan(ctx context.Context, path string) (old, h pull.Hook, err error) {
 	old, others, err := findHook(path, s.Name)
 	if err != nil {
 		return old, h, err
@@ -77,6 +77,11 @@ func (s hookSecret) plan(path string) (old, h pull.Hook, err error) {
 	}
 	if err := hookfile.CheckSecretNames(append(others, h)); err != nil {
 		return old, h, fmt.Errorf("%s: %w", path, err)
+	}
+	if h.Line() != old.Line() {
+		if err := s.checkPull(ctx, append(others, h)); err != nil {
+			return old, h, err
+		}
 	}
 	h.Secrets = nil
 	if s.KeepOld && h.Verify == old.Verify {
@@ -94,7 +99,7 @@ func (s hookSecret) save(ctx context.Context, path string, entered []string) err
 		return err
 	}
 	defer unlock()
-	old, h, err := s.plan(path)
+	old, h, err := s.plan(ctx, path)
 	if err != nil {
 		return err
 	}
@@ -180,7 +185,11 @@ func (f secretFlag) open(ctx context.Context, h pull.Hook) (io.ReadCloser, error
 	switch {
 	case f.asks():
 		fmt.Fprintln(os.Stderr, "The sender and this hook need the same secret. Copy it from the sender's webhook settings, or make one up if they ask for one.")
-		line, err := cli.AskSecret(ctx, "Signing secret of "+h.Verify+" (your typing is hidden): ", func(string) bool { return true })
+		what := "Signing secret of " + h.Verify
+		if strings.HasPrefix(h.Verify, "token") {
+			what = "Token"
+		}
+		line, err := cli.AskSecret(ctx, what+" (your typing is hidden): ", func(string) bool { return true })
 		return io.NopCloser(strings.NewReader(line)), err
 	case f.isPiped():
 		return io.NopCloser(os.Stdin), nil

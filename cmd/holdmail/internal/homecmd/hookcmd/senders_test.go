@@ -12,7 +12,7 @@ import (
 func TestTheDoubtsOfAFilterAreDecidedForEachSender(t *testing.T) {
 	type traits struct{ hasBranches, hasSpacesInTypes bool }
 	decided := map[string]traits{
-		"stripe": {}, "slack": {}, "standard": {}, "svix": {}, "twilio": {}, "shopify": {},
+		"stripe": {}, "slack": {}, "standard": {}, "svix": {}, "twilio": {}, "shopify": {}, "token": {},
 		"github": {hasBranches: true}, "bitbucket": {hasBranches: true}, "gitlab": {hasBranches: true, hasSpacesInTypes: true},
 	}
 	all, _ := pull.Senders()

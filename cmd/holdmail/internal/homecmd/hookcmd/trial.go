@@ -115,7 +115,7 @@ func (c hookTest) prepare(ctx context.Context, client history.Client) error {
 	if err := deliverylog.CheckAnswers(ctx, client); err != nil {
 		return fmt.Errorf("no event was sent, because %w", err)
 	}
-	err := c.CheckPull(ctx)
+	err := c.CheckPull(ctx, 1)
 	if err == nil {
 		err = client.Reload(ctx)
 	}

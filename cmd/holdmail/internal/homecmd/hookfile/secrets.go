@@ -72,7 +72,7 @@ func ParseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 	}
 	for i, line := range strings.Split(text, "\n") {
 		secret, _ := durable.CutComment(line)
-		if h.Verify == "github" { // its users choose the secret, which may have a # anywhere
+		if h.Verify == "github" || strings.HasPrefix(h.Verify, "token") { // the owner chooses the secret, which may have a # anywhere
 			secret = strings.TrimSpace(line)
 		}
 		switch {

@@ -2,6 +2,7 @@ package pagecmd
 
 import (
 	"encoding/base64"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -52,21 +53,26 @@ type mask struct {
 	secrets []string
 	byStart map[string][]string // has the secrets by their first minSecret bytes
 	isFirst *[256]bool          // marks their first bytes
+	senders map[string]bool     // the values of verify=, which may name the header of a token
 	hashes  map[string]bool     // of the ids of hooks, which find an id in a URL even if it is short or its hook is removed
 }
 
 // maskFor returns the mask for the ids and the signing secrets of hooks, and for the ids of the hooks of entries.
 func maskFor(hooks []pull.Hook, entries ...journal.Entry) mask {
-	m := mask{hashes: map[string]bool{}}
+	m := mask{hashes: map[string]bool{}, senders: map[string]bool{}}
 	var secrets []string
 	for _, h := range hooks {
 		secrets = append(append(secrets, h.ID), h.Secrets...)
-		m.hashes[deliverylog.HookHash(h.ID)] = true
+		m.hashes[deliverylog.HookHash(h.ID)], m.senders[h.Verify] = true, true
 	}
 	for _, e := range entries {
-		m.hashes[e.HookHash] = true
+		m.hashes[e.HookHash], m.senders[e.Verified] = true, true
 	}
 	return m.with(secrets...)
+}
+
+func (m mask) hidesHeader(name string) bool {
+	return isCredential(name) || m.senders["token:"+http.CanonicalHeaderKey(name)]
 }
 
 // with returns a mask that hides more secrets.
@@ -97,7 +103,7 @@ func (m mask) withIDOf(r webhook.Request) mask {
 func (m mask) withCredentials(r webhook.Request, targets []string) mask {
 	var secrets []string
 	for _, h := range r.Headers {
-		if isCredential(h[0]) {
+		if m.hidesHeader(h[0]) {
 			secrets = append(secrets, formsOf(h[0], h[1])...)
 		}
 	}
@@ -205,7 +211,7 @@ func (m mask) show(text string) string {
 
 // showHeader returns the value of a header as the page shows it.
 func (m mask) showHeader(name, value string) string {
-	if isCredential(name) && value != "" {
+	if m.hidesHeader(name) && value != "" {
 		return scheme().FindString(value) + masked
 	}
 	return m.show(value)

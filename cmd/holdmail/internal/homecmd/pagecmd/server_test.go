@@ -438,3 +438,13 @@ func BenchmarkFirstScreen(b *testing.B) {
 		}
 	}
 }
+
+func TestTheHeaderOfATokenIsMaskedUnderAnyName(t *testing.T) {
+	const sender = "token:X-Door"
+	for _, m := range []mask{maskFor([]pull.Hook{{Verify: sender}}), maskFor(nil, journal.Entry{Verified: sender})} {
+		echo := m.withCredentials(webhook.Request{Headers: [][2]string{{"X-Door", "an-earlier-one"}}}, nil).show("an-earlier-one")
+		if got := m.showHeader("x-door", "1234"); got != masked || echo != masked {
+			t.Errorf("the page shows %q, and in an answer %q", got, echo)
+		}
+	}
+}

@@ -32,6 +32,9 @@ func neededFiles(computer home.Computer, usual string) []string {
 	hooks, _ := hookfile.Read(computer.Hooks) // the caller reports an error
 	for _, h := range hooks {
 		targets = append(targets, h.To...)
+		if h.Dir != "" {
+			files = append(files, h.Dir)
+		}
 	}
 	for _, to := range targets {
 		if path, isCommand := target.Command(to); isCommand {
