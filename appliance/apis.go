@@ -100,9 +100,9 @@ func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service,
 	calls := &didcomm.API{
 		Mailbox:         mail,
 		Verifier:        verifier,
-		Outbound:        deliveries,
+		Outbound:        natOutbound{deliveries, a},
 		Policies:        a.policiesForClients(),
-		Services:        newDirectory(a.config, a.resolvers),
+		Services:        natDirectory{newDirectory(a.config, a.resolvers), a},
 		Report:          a.reportFor,
 		Losses:          a.losses.Of,
 		RelayLimits:     a.limitsFor,
@@ -120,7 +120,7 @@ func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service,
 		verifier.MainAudience = calls.Endpoint
 		named := newOutbound(a.config, mail, a.forwarding)
 		named.OwnEndpoints = ownEndpoints(a.config, endpoint)
-		calls.Outbound = named
+		calls.Outbound = natOutbound{named, a}
 	}
 	if a.owners != nil {
 		calls.Serves = a.owners.Keeps

@@ -38,6 +38,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/page"
 	"github.com/holdmail/holdmail/appliance/request"
@@ -59,6 +60,7 @@ type Appliance struct {
 	counters        counters
 	sockets         *systemd.Sockets
 	instance        *problems.Instance
+	natBlocks       outgoing.NATProbe
 	dismissals      *dismissals.List
 
 	stores        engine.Stores
@@ -116,6 +118,7 @@ func newWithClock(ctx context.Context, c config.Config, log *slog.Logger, machin
 		counters:        newCounters(c, log),
 		sockets:         sockets,
 		instance:        newInstance(c),
+		natBlocks:       outgoing.NewNATProbe(),
 		dismissals:      openDismissals(c, log),
 		stores:          opened,
 	}

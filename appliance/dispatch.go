@@ -38,7 +38,7 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 	sender := &outbound.Service{Courier: newCourier(c), Slots: slots}
 	o := dispatch.Options{
 		Store:        a.policiesForMail(),
-		Directory:    newDirectory(c, a.resolvers),
+		Directory:    natDirectory{newDirectory(c, a.resolvers), a},
 		Sender:       sender,
 		Slots:        dispatchSlots,
 		Personas:     a.stores.Mailbox,
@@ -55,7 +55,9 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 		o.Listed = func(mailbox string) bool { return a.owners.Names(did.ID(mailbox)) }
 	}
 	if p := a.openPayload; p != nil {
-		o.Others = append(o.Others, relay.Outbox(p.parcels, p.services, sender))
+		parcels := relay.Outbox(p.parcels, p.services, sender)
+		parcels.Directory = natDirectory{parcels.Directory, a}
+		o.Others = append(o.Others, parcels)
 	}
 	if a.stores.Peers == nil {
 		return dispatch.New(o)

@@ -91,8 +91,8 @@ func ownHost(c config.Config) string {
 // ownEndpoints returns the endpoints of this relay, with and without the base path. They come from the
 // settings, because a client chooses the Host header.
 //
-// An earlier domain may lead to another relay by now, so mail for it goes over the network. Only a request that has arrived
-// by that name shows that it leads here: further has its endpoint then.
+// An earlier domain may lead to another relay by now, so mail for it goes over the network. further has its endpoint if a
+// request has arrived by that name, or if it isBehindNAT.
 func ownEndpoints(c config.Config, further ...string) (own []egress.Endpoint) {
 	bases := []string{strings.TrimSuffix(c.PublicURL, c.BasePath)}
 	if c.OnionName != "" {

@@ -106,13 +106,18 @@ const newEndpoint, oldEndpoint = "https://new.example/didcomm", "https://old.exa
 
 // twoDomains starts a relay that has moved from one domain to another. Its transport leads each https URL to the relay's
 // listener for Tor, which needs no certificate.
-func twoDomains(t *testing.T) (webhookRelay, config.Config) {
+func twoDomains(t *testing.T, prepare ...func(*Appliance)) (webhookRelay, config.Config) {
 	c := memoryConfig(t)
 	c.PublicURL, c.Onion.Listen, c.Onion.Circuits = "https://new.example", "127.0.0.1:0", false
 	c.DataFolder = t.TempDir()
 	c.HTTPS = config.HTTPS{Domains: []string{"new.example", "old.example"}, AcceptTerms: true, Directory: "https://127.0.0.1:1"}
 	var a *Appliance
-	r := webhookRelay{t: t, key: newKey(t)}.start(c, func(opened *Appliance) { a = opened })
+	r := webhookRelay{t: t, key: newKey(t)}.start(c, func(opened *Appliance) {
+		a = opened
+		for _, p := range prepare {
+			p(a)
+		}
+	})
 	t.Cleanup(r.stop)
 	r.url, r.client = "https://old.example", &http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,

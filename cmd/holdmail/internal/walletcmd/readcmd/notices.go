@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
@@ -38,10 +39,11 @@ func (c collector) noticeTimeout(address string) time.Duration {
 // notices asks a relay about mail that a fetch from it does not bring, and returns a warning for each kind. If sure is
 // false, a call has failed and there may be more.
 func (c collector) notices(ctx context.Context, address string) (notices []string, sure bool) {
-	var old []string
+	var old, left []string
 	var errOld error
 	var asking sync.WaitGroup
 	asking.Go(func() { old, errOld = c.waitingForOld(ctx, address) })
+	asking.Go(func() { left = c.leftHere(ctx, address) })
 	record, err := c.policyAt(ctx, address)
 	if transport.IsUnlisted(err) {
 		notices = append(notices, fmt.Sprintf("%s keeps mail only for a list of owners, and refuses yours; its operator must run: sudo holdmail mailbox allow %s",
@@ -54,7 +56,7 @@ func (c collector) notices(ctx context.Context, address string) (notices []strin
 		}
 	}
 	asking.Wait()
-	return append(notices, old...), !client.Temporary(err) && errOld == nil && ctx.Err() == nil
+	return slices.Concat(notices, old, left), !client.Temporary(err) && errOld == nil && ctx.Err() == nil
 }
 
 // startNotices asks for notices during a fetch, for a command that does not ask again. Call finish when the fetch has
@@ -126,6 +128,25 @@ func (c collector) unread(ctx context.Context, p *policy.Policy) []string {
 	return slices.DeleteFunc(places, func(place string) bool { return !cli.IsHTTP(place) && len(c.relays) > 1 })
 }
 
+// leftHere returns a notice if address is at an earlier domain of this machine's relay and leads to another relay, while
+// the relay here has mail for the owner that this read does not fetch.
+func (c collector) leftHere(ctx context.Context, address string) []string {
+	main := c.SuccessorOf(address)
+	isHere := func(relay string) bool { return c.IsHere(ctx, relay) }
+	if main == "" || !isHere(main) || slices.ContainsFunc(c.relays, isHere) {
+		return nil
+	}
+	local, err := c.connect(ctx, main)
+	if err != nil {
+		return nil
+	}
+	if found, _ := peek(ctx, local, c.owner); !found || !c.LeadsElsewhere(ctx, address) {
+		return nil
+	}
+	command := wallet.OldIdentity{Identity: c.owner, File: c.source.file}.Command(main, c.source.socks)
+	return []string{address + " leads to another relay now, and mail for you still waits at the relay of this machine; to get it, run: " + command}
+}
+
 // maxOldAtOnce is for how many old identities one relay is asked at the same time.
 const maxOldAtOnce = 4
 
@@ -190,9 +211,6 @@ func (c collector) hasMail(ctx context.Context, address string, old wallet.OldId
 	if err != nil {
 		return false, err
 	}
-	defer relay.HTTP.CloseIdleConnections()
-	relay.Peek = true
-	relay.MaxEnvelope = 1 << 10 // the beginning of an envelope is enough
 	// The relay must not get a proof that it could use at another relay of the old identity.
 	theirs := wallet.RelaysOf(old.Identity)
 	relay.NamedOnly = address != "" && !cli.IsThisMachine(cli.HostOf(address)) && (len(theirs) != 1 || !wallet.IsListed(theirs, address))
@@ -200,7 +218,15 @@ func (c collector) hasMail(ctx context.Context, address string, old wallet.OldId
 	if c.source.known != nil {
 		ofOld.source.known = &knownFiles{losses: c.source.known.losses}
 	}
-	err = ofOld.withLosses(relay, address).FetchEach(ctx, old.Identity, 0, func(client.Message) error { return errFound })
+	return peek(ctx, ofOld.withLosses(relay, address), old.Identity)
+}
+
+// peek reports whether a relay has mail for an owner, and leaves it there as unread. It is the last use of the client.
+func peek(ctx context.Context, relay *client.Client, owner *identity.Identity) (bool, error) {
+	defer relay.HTTP.CloseIdleConnections()
+	relay.Peek = true
+	relay.MaxEnvelope = 1 << 10 // the beginning of an envelope is enough
+	err := relay.FetchEach(ctx, owner, 0, func(client.Message) error { return errFound })
 	if errors.Is(err, errFound) || errors.Is(err, client.ErrTooLong) {
 		return true, nil
 	}

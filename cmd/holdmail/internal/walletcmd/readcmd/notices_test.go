@@ -1,8 +1,11 @@
 package readcmd
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -45,5 +48,48 @@ func TestAnOldOnionAddressIsNamedOnlyThroughTor(t *testing.T) {
 	c := collector{Network: wallet.NetworkOf(present, ""), owner: present}
 	if _, err := c.hasMail(t.Context(), relay, wallet.OldIdentity{Identity: old, File: file}); !errors.Is(err, cli.ErrNoTor) {
 		t.Errorf("the question ends with %v, want one that needs Tor", err)
+	}
+}
+
+func TestReadNamesTheCommandForMailThatAnEarlierDomainHasLeftHere(t *testing.T) {
+	const main, old, mail = "https://new.example/didcomm", "https://old.example/didcomm", `{"id":"1","message":"{}"}`
+	relayOf := func(name, messages string) http.HandlerFunc {
+		return func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			fmt.Fprintf(w, `{"challenge":%q,"audience":%q,"endpoint":%[2]q,"messages":[%s]}`, strings.Repeat("c", 43), name, messages)
+		}
+	}
+	for _, tt := range []struct {
+		name, leadsTo, messages string
+		relays                  []string
+		want                    bool
+	}{
+		{"mail is left", old, mail, []string{old}, true},
+		{"the mailbox is empty", old, "", []string{old}, false},
+		{"the name still leads here", main, mail, []string{old}, false},
+		{"read calls both relays", old, mail, []string{old, main}, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			here, there := httptest.NewTLSServer(relayOf(main, tt.messages)), httptest.NewServer(relayOf(tt.leadsTo, ""))
+			defer here.Close()
+			defer there.Close()
+			usual := http.DefaultTransport
+			defer func() { http.DefaultTransport = usual }()
+			http.DefaultTransport = &http.Transport{DialTLSContext: func(context.Context, string, string) (net.Conn, error) {
+				return net.Dial("tcp", there.Listener.Addr().String())
+			}}
+			t.Setenv("HOLDMAIL_ENV_FILE", "")
+			t.Setenv("ARCHON_DIDCOMM_PORT", strings.TrimPrefix(here.URL, "https://127.0.0.1:"))
+			t.Setenv("HOLDMAIL_PUBLIC_URL", "https://new.example")
+			t.Setenv("HOLDMAIL_ACME_DOMAIN", "new.example,old.example")
+			t.Setenv("HOLDMAIL_ACME_ACCEPT_TERMS", "yes")
+			t.Setenv("HOLDMAIL_DATA", t.TempDir())
+			c := collectorOf(t, tt.relays...)
+			c.Network = wallet.NetworkOf(c.owner, "127.0.0.1:1") // the proxy prevents lookups
+			notices, _ := c.notices(t.Context(), old)
+			if strings.Contains(strings.Join(notices, "\n"), " --relay "+main) != tt.want {
+				t.Errorf("the notices are %q, want the command: %v", notices, tt.want)
+			}
+		})
 	}
 }

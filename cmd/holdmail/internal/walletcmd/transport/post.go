@@ -24,8 +24,13 @@ func (s Sender) post(ctx context.Context, uri string, envelope []byte) error {
 		return err
 	}
 	var relay *client.Client
-	if s.successorOf(written) != "" { // it needs no --private, because the owner of this machine has chosen that name
-		relay, err = s.remote(to.String())
+	if main := s.SuccessorOf(written); main != "" { // it needs no --private, because the owner of this machine has chosen that name
+		if s.isBehindNAT(ctx, written) {
+			relay = s.here(ctx, main)
+		}
+		if relay == nil {
+			relay, err = s.remote(to.String())
+		}
 	} else if slices.ContainsFunc(s.Own, func(own string) bool { return SameRelay(own, written) }) {
 		relay, err = s.Relay(ctx, to.String())
 	} else {

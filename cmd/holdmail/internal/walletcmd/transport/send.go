@@ -38,7 +38,7 @@ func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) erro
 	if IsNotKept(c.err) && s.isOwn(ctx, endpoint) {
 		c.unlisted = RecipientOf(envelope)
 	}
-	if c.err != nil && !errors.As(c.err, new(*client.Error)) && s.Via == "" && s.successorOf(endpoint) != "" {
+	if c.err != nil && !errors.As(c.err, new(*client.Error)) && s.Via == "" && s.SuccessorOf(endpoint) != "" {
 		return fmt.Errorf("%w; %s", c.result(), earlierDomainAdvice)
 	}
 	return c.result()

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/installed"
@@ -29,6 +30,7 @@ type Network struct {
 	socks     string        // for all relays outside the user's network; may be ""
 	settings  config.Config // as installed.OutboundSettings returns them
 	hasRelay  bool
+	natBlocks outgoing.NATProbe
 	apart     bool   // as Apart says
 	onlyOnion bool   // as OfOnion says
 	torsocks  string // as AfterTorsocks says; may be ""
@@ -37,7 +39,7 @@ type Network struct {
 // NewNetwork returns the network of this machine. socks is the proxy that the user has chosen, or "".
 func NewNetwork(socks string) Network {
 	settings, found := installed.OutboundSettings()
-	return Network{socks: socks, settings: settings, hasRelay: found}
+	return Network{socks: socks, settings: settings, hasRelay: found, natBlocks: outgoing.NewNATProbe()}
 }
 
 // Relay returns a client for a relay that the user has chosen. If address is a public name of this machine's relay,
@@ -46,7 +48,9 @@ func NewNetwork(socks string) Network {
 func (n Network) Relay(ctx context.Context, address string) (*client.Client, error) {
 	if !cli.IsThisMachine(cli.HostOf(address)) {
 		local := address
-		if main := n.successorOf(address); main != "" && !n.answers(ctx, address) {
+		if main := n.SuccessorOf(address); main != "" && n.isBehindNAT(ctx, address) {
+			local = main
+		} else if main != "" && !n.answers(ctx, address) {
 			local = main
 			cli.Warn("no relay answers at %s, so the relay of this machine is asked in its place; %s", address, earlierDomainAdvice)
 		}
@@ -63,9 +67,9 @@ func (n Network) Relay(ctx context.Context, address string) (*client.Client, err
 
 const earlierDomainAdvice = "this earlier domain may lead to another relay by now; if it still leads here, let this machine reach it, as with a line in /etc/hosts"
 
-// successorOf returns the endpoint of this machine's relay if address is at one of its earlier domains, and otherwise "".
+// SuccessorOf returns the endpoint of this machine's relay if address is at one of its earlier domains, and otherwise "".
 // Such a domain may lead to another relay by now.
-func (n Network) successorOf(address string) string {
+func (n Network) SuccessorOf(address string) string {
 	if !n.hasRelay || !strings.HasPrefix(address, "https:") {
 		return ""
 	}
@@ -76,18 +80,40 @@ func (n Network) successorOf(address string) string {
 	return local.Endpoint()
 }
 
+// isBehindNAT reports whether an address at an earlier domain leads to this machine, and the router keeps the machine from
+// reaching it. A proxy may pass each name to another relay, so it is false for a relay behind one.
+func (n Network) isBehindNAT(ctx context.Context, address string) bool {
+	local, err := installed.Listening()
+	return err == nil && !local.ProxyProtocol && proxyFor(address) == nil && n.natBlocks(ctx, n.RuleFor(address), address, cli.HostOf(local.Endpoint()))
+}
+
+// LeadsElsewhere reports whether another relay than this machine's answers at an earlier domain.
+func (n Network) LeadsElsewhere(ctx context.Context, address string) bool {
+	if n.isBehindNAT(ctx, address) {
+		return false
+	}
+	name, answers := n.nameAt(ctx, address)
+	return answers && !SameRelay(name, n.SuccessorOf(address))
+}
+
 // answers reports whether the network leads to a relay at an address.
 func (n Network) answers(ctx context.Context, address string) bool {
+	_, answers := n.nameAt(ctx, address)
+	return answers
+}
+
+// nameAt is like answers, and also returns the main endpoint of that relay, or "".
+func (n Network) nameAt(ctx context.Context, address string) (name string, answers bool) {
 	relay, err := n.remote(address)
 	if err != nil {
-		return false
+		return "", false
 	}
 	defer relay.HTTP.CloseIdleConnections()
 	ctx, cancel := context.WithTimeout(ctx, n.RuleFor(address).Extend(askTimeout))
 	defer cancel()
-	_, err = relay.Endpoint(ctx)
+	name, err = relay.Endpoint(ctx)
 	refused, ok := errors.AsType[*client.Error](err)
-	return err == nil || ok && refused.ByRelay
+	return name, err == nil || ok && refused.ByRelay
 }
 
 // HasRelay reports whether anything shows that this machine has a relay.

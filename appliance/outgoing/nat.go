@@ -1,0 +1,74 @@
+package outgoing
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/ipaddr"
+)
+
+const (
+	routerTimeout   = 2 * time.Second // the router is one hop away
+	natProbeTimeout = 10 * time.Second
+	silenceTTL      = time.Minute // spares each message of a backlog the routerTimeout
+)
+
+// NATProbe reports whether a router without NAT loopback keeps this machine from reaching an https URL that leads to it: the
+// URL has only public addresses of ownHost, and no server for either name is reached there. It sends no request. If the rule
+// asks for Tor, it returns false without a lookup.
+type NATProbe func(ctx context.Context, rule Rule, address, ownHost string) bool
+
+// NewNATProbe returns the probe for the network of this machine. It is safe for concurrent use.
+func NewNATProbe() NATProbe {
+	return (&router{lookup: Resolver("").LookupNetIP, dial: Dialer{Timeout: routerTimeout}.DialContext}).blocks
+}
+
+// router is the state of a NATProbe.
+type router struct {
+	lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	dial   func(ctx context.Context, network, address string) (net.Conn, error)
+
+	silentSince atomic.Pointer[time.Time] // when a connection last timed out
+}
+
+func (r *router) blocks(ctx context.Context, rule Rule, address, ownHost string) bool {
+	u, err := url.Parse(address)
+	if err != nil || rule.NeedsTor(u.Hostname()) || rule.NeedsTor(ownHost) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, natProbeTimeout)
+	defer cancel()
+	found, _ := r.lookup(ctx, "ip", u.Hostname()) // empty after an error
+	own, _ := r.lookup(ctx, "ip", ownHost)
+	// A router that is offline may answer every lookup with one private address.
+	isOther := func(a netip.Addr) bool { return !ipaddr.Public(a) || !slices.Contains(own, a) }
+	return len(found) > 0 && !slices.ContainsFunc(found, isOther) && r.stops(ctx, u, ownHost)
+}
+
+// stops reports whether a connection fails, or gets a certificate for neither name, such as that of a router's own
+// page. It asks for ownHost, because a proxy may pass the other name to another server, which may be down.
+func (r *router) stops(ctx context.Context, u *url.URL, ownHost string) bool {
+	if last := r.silentSince.Load(); last != nil && time.Since(*last) < silenceTTL {
+		return true
+	}
+	conn, err := r.dial(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")))
+	if err != nil {
+		tried := ctx.Err() == nil && !errors.As(err, new(*net.DNSError))
+		if tried && os.IsTimeout(err) {
+			r.silentSince.Store(new(time.Now()))
+		}
+		return tried
+	}
+	defer conn.Close()
+	wrong, ok := errors.AsType[*tls.CertificateVerificationError](tls.Client(conn, &tls.Config{ServerName: ownHost}).HandshakeContext(ctx))
+	return ok && wrong.UnverifiedCertificates[0].VerifyHostname(ownHost) != nil && wrong.UnverifiedCertificates[0].VerifyHostname(u.Hostname()) != nil
+}
