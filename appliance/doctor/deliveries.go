@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/timelimit"
@@ -222,6 +223,8 @@ func (l *failedLog) repair(h HomeComputer, e journal.Entry, t journal.Target) st
 		return "if the program needs more time, " + timelimit.Remedy(hook.Name, took)
 	case isUnreachable(t.Error):
 		return "start the program that receives deliveries, or correct its target: " + h.setTarget([]pull.Hook{hook})
+	case strings.HasPrefix(t.Error, eventfilter.ErrVariable.Error()):
+		return "let the script read that field from its standard input, and change --env with holdmail hook set " + hook.Name
 	case t.CutShort > 0:
 		return "check whether the script has done its work; if it restarts holdmail pull or the computer, let it do so last and without waiting, as with systemctl --no-block"
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/alert"
+	"github.com/holdmail/holdmail/appliance/internal/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
@@ -245,6 +246,7 @@ func withoutWords(e journal.Entry) journal.Entry {
 		e.Targets[i].Answer, e.Targets[i].Stderr = "", ""
 		switch {
 		case isUnreachable(t.Error), t.Status == 0 && timelimit.IsError(t.Error): // these words are pull's own
+		case strings.HasPrefix(t.Error, eventfilter.ErrVariable.Error()): // so are these
 		case t.Status == 0:
 			e.Targets[i].Error = "see holdmail hook log"
 		default:

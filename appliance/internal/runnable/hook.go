@@ -26,7 +26,7 @@ func checkFolder(dir string) error {
 	case errors.Is(err, os.ErrPermission):
 		return problem("let this user enter it"+orAnother, "its working folder %s is closed to this user", dir)
 	case err != nil || !folder.IsDir():
-		return problem("create or mount that folder"+orAnother, "its working folder %s is missing", dir)
+		return problem("create or mount that folder"+orAnother, "its working folder %s is missing, or is not a folder", dir)
 	}
 	return nil
 }

@@ -119,11 +119,13 @@ func skipTarget(t *journal.Target, reason string) {
 	t.Known, t.Alike = t.Known && t.Marked, t.Alike && t.Marked // it must run if it is sent again, unless the target has had it
 }
 
+const beforeThat = "; before that: "
+
 // withheldText returns why a target does not get an event, and what had become of the event there before.
 func withheldText(reason string, t journal.Target) string {
 	switch {
 	case t.Error != "":
-		return reason + "; before that: " + t.Error
+		return reason + beforeThat + t.Error
 	case t.Tries == 0 && !t.LastTry.IsZero():
 		return reason + "; the program had accepted it before the replay"
 	}

@@ -49,6 +49,8 @@ type Delivery struct {
 	Verified bool
 	// Superseded counts the older events that this one has taken the place of, if the hook's Order is "latest".
 	Superseded int
+	// Expires is when it gets too old for the hook's MaxAge, or zero. It is for a handler that first waits for its program.
+	Expires time.Time
 	// Stderr gets what a program writes to its standard error, unless it is nil. The log keeps the end of it. It is safe for
 	// concurrent use.
 	Stderr io.Writer

@@ -2,6 +2,7 @@ package pull_test
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -88,19 +89,23 @@ func (h *home) withClock(p *pull.Pull) (advance func(time.Duration)) {
 func TestAnEventAgesWhileTheComputerSleepsWithTheAnswerUnread(t *testing.T) {
 	h := newGarage(t, "max-age=2m")
 	h.relay.add(h.command("d1", 0))
+	second := h.command("d2", -time.Hour) // it comes when the computer wakes, and falls asleep again
+	second.WaitedMs = new(int64)
 	p, j := h.newPull(h.handler)
-	advance, slept := h.withClock(p), false
+	advance, polls := h.withClock(p), 0
 	p.Relay.SetTransport(afterPoll(func() {
-		if !slept {
-			slept = true
-			advance(time.Hour)
+		polls++
+		advance(time.Hour)
+		h.relay.set(func() { h.relay.clock = p.Now() })
+		if polls == 1 {
+			h.relay.add(second)
 		}
 	}))
 	p.Once = true
 	if err := errors.Join(p.Run(t.Context()), j.Close()); err != nil {
 		t.Fatal(err)
 	}
-	h.expectStates("d1 skipped")
+	h.expectStates("d1 skipped, d2 skipped")
 }
 
 func TestAnEventAgesBehindASlowOne(t *testing.T) {
@@ -171,4 +176,47 @@ func TestOnlyAReplayByIDIgnoresTheAge(t *testing.T) {
 	h.expectStates("d1 skipped")
 	h.replay(history.Selection{IDs: []string{"1"}}, "")
 	h.expectStates("d1 accepted")
+}
+
+func TestAReplayThatComesTooLateLeavesTheFailure(t *testing.T) {
+	h := newGarage(t, "max-age=2m")
+	h.handler.answer = func(d pull.Delivery) (webhook.Response, error) {
+		fmt.Fprint(d.Stderr, "no door")
+		return webhook.Response{}, errors.New("broken")
+	}
+	h.relay.add(h.command("d1", 0))
+	h.mustPullOnce()
+	h.pass(time.Hour)
+	for range 2 {
+		h.replay(history.Selection{Failed: true}, "")
+		h.expectStates("d1 aside")
+		if got := h.entry(1).Targets[0]; got.Error != "it was 1h0m0s old; the hook has max-age=2m; before that: broken" || got.Stderr != "no door" {
+			t.Errorf("the log has %+v, want the age and the failure", got)
+		}
+	}
+}
+
+func TestAReplayByIDAlsoSavesAnEventThatWaitsForItsTurn(t *testing.T) {
+	h := newGarage(t, "max-age=2m order=strict")
+	h.fail("d1")
+	h.relay.add(h.command("d1", 0), h.command("d2", 0))
+	h.mustPullOnce()
+	h.pass(time.Hour)
+	h.replay(history.Selection{IDs: []string{"2"}}, "")
+	h.expectStates("d1 aside, d2 accepted")
+}
+
+func TestAProgramIsLookedForBeforeItsEventIsTooOld(t *testing.T) {
+	h := newGarage(t, "max-age=1s")
+	h.handler.answer = func(d pull.Delivery) (webhook.Response, error) {
+		if want := h.now.Add(time.Second); !d.Expires.Equal(want) {
+			t.Errorf("it expires at %v, want %v", d.Expires, want)
+		}
+		return webhook.Response{}, pull.ErrUnreachable
+	}
+	h.relay.add(h.command("d1", 0))
+	p, j := h.newPull(h.handler)
+	p.SetProbePause(time.Hour)
+	h.runPull(p, j)
+	eventually(t, "a second probe", func() bool { return len(h.handler.deliveredIDs()) > 1 })
 }

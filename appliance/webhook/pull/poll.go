@@ -38,7 +38,7 @@ type polls struct {
 	expired      time.Time     // when readings was last renewed, and the journal expired
 	asked        time.Time     // when the last poll began
 	waitingSince time.Time     // the earliest arrival of a sender that may still wait
-	relayAhead   time.Duration // how far the relay's clock was ahead at least, when the last poll began
+	relayAhead   time.Duration // how far the relay's clock is ahead, as compareClocks finds it
 	readings     readings
 	outage       outage    // the present failure of the relay or the journal
 	forgotten    time.Time // the result of Journal.Forgotten at the last poll
@@ -80,12 +80,12 @@ func (p *Pull) startPoll(ctx context.Context) {
 		registered = p.hooks.digest
 	}
 	now := p.Now()
-	p.polls.relayAhead = p.Relay.time().Sub(now)
 	p.work(func() func() {
 		b, err := p.Relay.next(ctx, wait, maxBatch, registered, now)
 		return func() {
 			p.polls.busy = false
 			if ctx.Err() == nil {
+				p.compareClocks(now)
 				p.updateWaitingSince(asked, wait, len(b.deliveries))
 				p.checkRegistered(b, registered)
 				p.polled(ctx, b.deliveries, err, time.Since(asked))
@@ -269,12 +269,13 @@ func (p *Pull) connect(ctx context.Context) {
 // with the latest hooks.
 func (p *Pull) register(ctx context.Context, then func(error)) {
 	p.polls.registering = true
-	hooks := p.hooks.all
+	hooks, asked := p.hooks.all, p.Now()
 	p.work(func() func() {
 		losses, err := p.Relay.connect(ctx, p.Key, hooks)
 		return func() {
 			p.polls.registering = false
 			p.polls.connected = err == nil && slices.EqualFunc(hooks, p.hooks.all, Hook.equal)
+			p.compareClocks(asked)
 			p.logLosses(losses)
 			then(err)
 		}

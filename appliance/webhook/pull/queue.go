@@ -221,7 +221,7 @@ func (p *Pull) startHandler(ctx context.Context, q *targetQueue, d *pending) {
 	p.handling.deliveries++
 	p.handling.bytes += size
 	e := d.entry // a copy, because the handler runs beside the loop that changes the delivery
-	delivery := Delivery{ID: e.ID, Hook: p.hookOf(&e), Received: receiptOf(e), Repeat: t.Marked, Superseded: t.Superseded}
+	delivery := Delivery{ID: e.ID, Hook: p.hookOf(&e), Received: receiptOf(e), Repeat: t.Marked, Superseded: t.Superseded, Expires: p.expiry(&e, t)}
 	delivery.Verified = e.Verified != "" && e.Verified == delivery.Hook.Verify
 	if d.request != nil {
 		delivery.Request = *d.request

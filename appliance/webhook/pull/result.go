@@ -120,8 +120,8 @@ func (p *Pull) postpone(q *targetQueue, d *pending, t *journal.Target, answer we
 	}
 	pause := min(p.pauses.retry.after(t.Tries), p.TryFor-t.Failing)
 	pause = max(pause, min(retryAfter(answer, p.Now()), p.TryFor))
-	if limit := p.hooks.served[q.hookHash].MaxAge; limit > 0 && !t.Chosen { // it must not hold up others once it is too old
-		pause = min(pause, limit-p.age(&d.entry)+time.Millisecond)
+	if end := p.expiry(&d.entry, t); !end.IsZero() { // it must not hold up others once it is too old
+		pause = min(pause, end.Sub(p.Now())+time.Millisecond)
 	}
 	t.NextTry = p.Now().Add(pause)
 	if q.order == strict && !d.filtered.challenge {
@@ -268,7 +268,7 @@ func (p *Pull) unreachable(q *targetQueue, d *pending, err error) {
 		return
 	}
 	probes := q.failedProbes
-	p.pause(q.probe.next(), func() {
+	p.pause(p.probePause(q), func() {
 		if q.failedProbes <= probes { // otherwise a later probe has its own pause
 			p.retryNow(q)
 		}

@@ -1,7 +1,9 @@
 package history
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -89,6 +91,7 @@ func again(e *journal.Entry, s Selection, to string) {
 			isMeant = !t.Extra && (!waits || isFailing(t)) && (byID || !isWithheld(t))
 		}
 		if !isMeant {
+			e.Targets[i].Chosen = t.Chosen || byID && waits && to == ""
 			continue
 		}
 		next := t.Again()
@@ -98,6 +101,10 @@ func again(e *journal.Entry, s Selection, to string) {
 		}
 		if waits && (s.Failed || t.Tries == 0) && to == "" { // this is only its next try
 			next.Marked = t.Marked
+		}
+		if !e.Fetched.IsZero() && !byID && (hasFailed(t) || isFailing(t)) {
+			next.Failure = cmp.Or(t.Error, fmt.Sprint("status ", t.Status))
+			next.Stdout, next.Stderr = t.Stdout, t.Stderr
 		}
 		e.Targets[i] = next
 	}

@@ -107,6 +107,8 @@ type Target struct {
 	Started time.Time `json:"started,omitzero"`
 	// CutShort counts the last tries in a row that the end of pull has cut short.
 	CutShort int `json:"cutShort,omitempty"`
+	// Failure is how a delivery with an Age had failed before its replay. It stays a failure if it is too old for another try.
+	Failure string `json:"failure,omitempty"`
 	// Retry is the id of the sender's latest retry that was withheld while this delivery waited.
 	Retry string `json:"retry,omitempty"`
 }

@@ -216,6 +216,9 @@ func (h *HTTP) checkReady(ctx context.Context, d pull.Delivery) error {
 		}
 		h.checks.add(asked.String(), status)
 	}
+	if !d.Expires.IsZero() && time.Now().After(d.Expires) {
+		return fmt.Errorf("%w: it has answered the GET of ready= too late", pull.ErrUnreachable)
+	}
 	if status == want.Status {
 		return nil
 	}

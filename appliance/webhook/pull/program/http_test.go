@@ -467,3 +467,18 @@ func TestCredentialsOfTheOwnerWin(t *testing.T) {
 		}
 	}
 }
+
+func TestAProgramThatIsReadyTooLateGetsNoEvent(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer server.Close()
+	h, err := program.NewHTTP(server.URL, time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for left, want := range map[time.Duration]error{time.Hour: nil, -time.Second: pull.ErrUnreachable} {
+		d := newDelivery(func(d *pull.Delivery) { d.Hook.Ready, d.Expires = pull.Ready{Status: 200}, time.Now().Add(left) })
+		if _, err := h.Deliver(t.Context(), d); !errors.Is(err, want) {
+			t.Errorf("with %v left: got %v, want %v", left, err, want)
+		}
+	}
+}

@@ -252,6 +252,7 @@ func TestLikelyTyposInAFilterAreFound(t *testing.T) {
 		"order=latest": "no filter", `on="push release"`: "with commas", "if=ref=refs/heads/*": "use --match", "if=a==b": "one equals sign",
 		"if=a=1,b=2": "repeat --if", `if="a=b, c"`: "begins with a space", "if=a=1 if=a=2": "names a field again",
 		"on=push match=ref=v* unless=a=1 unless=a=2 order=latest": "", "match=a=v* match=a=w*": "names a field again", "unless=a=1,b=2": "repeat --unless",
+		"unless=ref=^main$": "regular expression", "match=ref=refs/tags/v.*": "regular expression", "match=ref=refs/tags/v1.*": "",
 	} {
 		hooks, err := pull.ParseHooks(strings.NewReader("a 1 verify=github " + options))
 		if err != nil {

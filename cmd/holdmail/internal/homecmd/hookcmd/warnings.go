@@ -20,8 +20,11 @@ func warnOfOptions(h pull.Hook, targets []string) {
 		cli.Warn("--dir and --env have no effect on a web server; they are for a script")
 	}
 	for _, variable := range h.Env {
-		if name, _, _ := strings.Cut(variable, "="); shellSyntax().MatchString(variable) {
+		switch name, _, _ := strings.Cut(variable, "="); {
+		case shellSyntax().MatchString(variable):
 			cli.Warn("--env %s: no shell reads the value, so $ and ~ stay as they are", name)
+		case oddField().MatchString(strings.ReplaceAll(variable, "{{", "")):
+			cli.Warn("--env %s: braces name one field, such as {commits.0.id}; write {{ for a brace", name)
 		}
 	}
 	if filter := wideFilter(h); h.Order == "latest" && filter != "" {
@@ -33,8 +36,14 @@ func warnOfOptions(h pull.Hook, targets []string) {
 	}
 }
 
-// shellSyntax matches a variable in which a shell would replace something.
-var shellSyntax = lazy.Regexp(`\$[A-Z{]|[=:]~/`)
+var (
+	// shellSyntax matches a variable in which a shell would replace something.
+	shellSyntax = lazy.Regexp(`\$[A-Z{]|[=:]~/`)
+	// oddField matches braces that are meant as a pattern or as JSON.
+	oddField = lazy.Regexp(`\{[^}]*[*"]`)
+	// regexpSyntax matches a pattern that is meant as a regular expression.
+	regexpSyntax = lazy.Regexp(`^\^|\$$|(^|/|/v)\.[*+]|\\[dw[]|\(.*\|.*\)`)
+)
 
 // withoutEscapes removes the escaped separators from a condition.
 func withoutEscapes(condition string) string {
@@ -68,6 +77,8 @@ func doubtsOfConditions(flag string, conditions []string) (doubts []string) {
 			doubt = "names a field again, and all " + flag + " must hold; to allow one of several values, write them with commas"
 		case flag == "--if" && (strings.Contains(field, "*") || strings.Contains(values+",", "*,")):
 			doubt = "wants the character *; for a pattern, use --match"
+		case flag != "--if" && regexpSyntax().MatchString(values):
+			doubt = "looks like a regular expression; in a pattern, * is any text, and the rest must match as it is written"
 		case strings.HasPrefix(values, "="):
 			doubt = "wants a value that begins with =; write one equals sign"
 		case strings.Contains(values[strings.Index(values+",", ","):], "="):

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/lazy"
 )
 
 const (
@@ -64,6 +65,9 @@ func WriteSecrets(hooksPath string, h pull.Hook, secrets []string) error {
 	return durable.ReplaceFile(path, []byte(strings.Join(secrets[:min(len(secrets), maxSecrets)], "\n")+"\n"), 0o600)
 }
 
+// commentLine matches a line that is clearly a comment, and must not pass as a token.
+var commentLine = lazy.Regexp(`^\s*#+(\s|$)`)
+
 // ParseSecrets returns the secret on each line. Its errors do not contain them.
 func ParseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 	text, err := durable.ReadText(r, maxSecretText)
@@ -72,7 +76,8 @@ func ParseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 	}
 	for i, line := range strings.Split(text, "\n") {
 		secret, _ := durable.CutComment(line)
-		if h.Verify == "github" || strings.HasPrefix(h.Verify, "token") { // the owner chooses the secret, which may have a # anywhere
+		isToken := strings.HasPrefix(h.Verify, "token") && !commentLine().MatchString(line)
+		if h.Verify == "github" || isToken { // the owner chooses the secret, which may have a # anywhere
 			secret = strings.TrimSpace(line)
 		}
 		switch {
