@@ -84,10 +84,6 @@ func (h Hook) Line() string {
 	return line.String()
 }
 
-func (h Hook) equal(other Hook) bool {
-	return h.Line() == other.Line() && slices.Equal(h.Secrets, other.Secrets)
-}
-
 var (
 	hookID   = lazy.Regexp(`^[A-Za-z0-9._~-]{1,256}$`)
 	hookName = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9._~-]{0,63}$`) // never . or ..

@@ -220,3 +220,19 @@ func TestAProgramIsLookedForBeforeItsEventIsTooOld(t *testing.T) {
 	h.runPull(p, j)
 	eventually(t, "a second probe", func() bool { return len(h.handler.deliveredIDs()) > 1 })
 }
+
+func TestAnOutageIsNoProblemOnceNoEventWaits(t *testing.T) {
+	h := newGarage(t, "max-age=2m")
+	h.relay.add(h.command("d1", 0))
+	p, j := h.newPull(h.handler)
+	advance := h.withClock(p)
+	h.handler.answer = func(pull.Delivery) (webhook.Response, error) {
+		advance(time.Hour)
+		return webhook.Response{}, pull.ErrUnreachable
+	}
+	p.Once = true
+	if err := errors.Join(p.Run(t.Context()), j.Close()); err != nil || h.status.Handler != "" {
+		t.Errorf("Run = %v, with the problem %q", err, h.status.Handler)
+	}
+	h.expectStates("d1 aside")
+}

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -212,7 +213,7 @@ type hookList struct {
 // readHooks calls Hooks, and has changed hooks registered with the relay.
 func (p *Pull) readHooks() error {
 	hooks, err := p.Hooks()
-	if err != nil || p.hooks.served != nil && slices.EqualFunc(hooks, p.hooks.all, Hook.equal) {
+	if err != nil || p.hooks.served != nil && reflect.DeepEqual(hooks, p.hooks.all) {
 		return err
 	}
 	p.hooks.all, p.polls.connected, p.hooks.changed = hooks, false, p.Now()
@@ -274,7 +275,7 @@ func (p *Pull) register(ctx context.Context, then func(error)) {
 		losses, err := p.Relay.connect(ctx, p.Key, hooks)
 		return func() {
 			p.polls.registering = false
-			p.polls.connected = err == nil && slices.EqualFunc(hooks, p.hooks.all, Hook.equal)
+			p.polls.connected = err == nil && reflect.DeepEqual(hooks, p.hooks.all)
 			p.compareClocks(asked)
 			p.logLosses(losses)
 			then(err)

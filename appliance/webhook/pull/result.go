@@ -262,7 +262,9 @@ func (p *Pull) unreachable(q *targetQueue, d *pending, err error) {
 	if q.problem == "" && q.failedProbes == 1 {
 		p.Log.Warn("the program cannot be reached; deliveries wait", "hook", d.entry.Hook, "cause", err)
 	}
-	p.setProblem(q, problem)
+	if len(q.ready) > 0 { // otherwise no probe will show that the program is back
+		p.setProblem(q, problem)
+	}
 	if p.Once && q.failedProbes == maxProbes {
 		p.errOnce = err
 		return
