@@ -18,7 +18,9 @@ func (h verifiedHome) attempt(t testing.TB, sender, path, id string, at time.Tim
 		body, headers["Content-Type"], headers["I-Twilio-Idempotency-Token"] = "CallSid=CA1&Digits=1", "application/x-www-form-urlencoded", id
 	case "github":
 		headers["X-Github-Delivery"] = id
-	case "stripe", "slack":
+	case "slack":
+		body = fmt.Sprintf(`{"event_id":%q}`, id)
+	case "stripe":
 		body = fmt.Sprintf(`{"id":%q}`, id)
 	}
 	var list []string
@@ -36,10 +38,9 @@ func (h verifiedHome) attempt(t testing.TB, sender, path, id string, at time.Tim
 // then while it runs. The program has the senders' own verifiers.
 func TestSequencesOfSendersWithHomeOffAndOn(t *testing.T) {
 	t.Parallel()
-	const timed, untimed = "accepted accepted accepted", "accepted repeat accepted"
-	want := map[string]string{"stripe": timed, "slack": timed, "standard": timed, "svix": timed, "twilio": untimed, "github": untimed}
+	const want = "accepted repeat accepted"
 	h, hooks := newVerifiedHome(t), map[string]string{}
-	for sender := range want {
+	for _, sender := range []string{"stripe", "slack", "standard", "svix", "twilio", "github"} {
 		secret := secretFile(t, h.sign(t, sender, "", "{}", time.Now()).Secret)
 		hooks[sender] = h.addHook(t, sender, "--verify", sender, "--secret-file", secret, "--relay", examplePublic)
 	}
@@ -61,7 +62,7 @@ func TestSequencesOfSendersWithHomeOffAndOn(t *testing.T) {
 	h.results(t, 3*len(hooks))
 	sendAll("on")
 	for sender, got := range h.results(t, 6*len(hooks)) {
-		if twice := want[sender] + " " + want[sender]; got != twice {
+		if twice := want + " " + want; got != twice {
 			t.Errorf("%s: the log has %q, want %q", sender, got, twice)
 		}
 	}
