@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/internal/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/apart"
+	"github.com/holdmail/holdmail/appliance/internal/natloop"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/openpayload/relay"
 	"github.com/holdmail/holdmail/appliance/outbound"
@@ -100,9 +101,9 @@ func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service,
 	calls := &didcomm.API{
 		Mailbox:         mail,
 		Verifier:        verifier,
-		Outbound:        natOutbound{deliveries, a},
+		Outbound:        natloop.Outbound{Service: deliveries, Domains: a.earlier},
 		Policies:        a.policiesForClients(),
-		Services:        natDirectory{newDirectory(a.config, a.resolvers), a},
+		Services:        natloop.Directory{Directory: newDirectory(a.config, a.resolvers), Domains: a.earlier},
 		Report:          a.reportFor,
 		Losses:          a.losses.Of,
 		RelayLimits:     a.limitsFor,
@@ -120,7 +121,7 @@ func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service,
 		verifier.MainAudience = calls.Endpoint
 		named := newOutbound(a.config, mail, a.forwarding)
 		named.OwnEndpoints = ownEndpoints(a.config, endpoint)
-		calls.Outbound = natOutbound{named, a}
+		calls.Outbound = natloop.Outbound{Service: named, Domains: a.earlier}
 	}
 	if a.owners != nil {
 		calls.Serves = a.owners.Keeps

@@ -33,12 +33,12 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/hang"
 	"github.com/holdmail/holdmail/appliance/internal/losses"
+	"github.com/holdmail/holdmail/appliance/internal/natloop"
 	"github.com/holdmail/holdmail/appliance/internal/notifications"
 	"github.com/holdmail/holdmail/appliance/internal/permissions"
 	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/page"
 	"github.com/holdmail/holdmail/appliance/request"
@@ -60,7 +60,7 @@ type Appliance struct {
 	counters        counters
 	sockets         *systemd.Sockets
 	instance        *problems.Instance
-	natBlocks       outgoing.NATProbe
+	earlier         *natloop.Domains
 	dismissals      *dismissals.List
 
 	stores        engine.Stores
@@ -118,7 +118,7 @@ func newWithClock(ctx context.Context, c config.Config, log *slog.Logger, machin
 		counters:        newCounters(c, log),
 		sockets:         sockets,
 		instance:        newInstance(c),
-		natBlocks:       outgoing.NewNATProbe(),
+		earlier:         newEarlierDomains(c),
 		dismissals:      openDismissals(c, log),
 		stores:          opened,
 	}

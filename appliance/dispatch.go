@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/dispatch"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
+	"github.com/holdmail/holdmail/appliance/internal/natloop"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/openpayload"
 	"github.com/holdmail/holdmail/appliance/openpayload/directory"
@@ -38,7 +39,7 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 	sender := &outbound.Service{Courier: newCourier(c), Slots: slots}
 	o := dispatch.Options{
 		Store:        a.policiesForMail(),
-		Directory:    natDirectory{newDirectory(c, a.resolvers), a},
+		Directory:    natloop.Directory{Directory: newDirectory(c, a.resolvers), Domains: a.earlier},
 		Sender:       sender,
 		Slots:        dispatchSlots,
 		Personas:     a.stores.Mailbox,
@@ -56,7 +57,7 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 	}
 	if p := a.openPayload; p != nil {
 		parcels := relay.Outbox(p.parcels, p.services, sender)
-		parcels.Directory = natDirectory{parcels.Directory, a}
+		parcels.Directory = natloop.Directory{Directory: parcels.Directory, Domains: a.earlier}
 		o.Others = append(o.Others, parcels)
 	}
 	if a.stores.Peers == nil {

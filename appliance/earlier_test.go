@@ -7,6 +7,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/natloop"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
@@ -22,7 +23,7 @@ func TestWithoutNATLoopbackAnEarlierDomainIsHere(t *testing.T) {
 	var a *Appliance
 	r, c := twoDomains(t, func(opened *Appliance) {
 		a = opened
-		a.natBlocks = func(_ context.Context, _ outgoing.Rule, _, ownHost string) bool { return ownHost == "new.example" }
+		a.earlier.Probe = func(_ context.Context, _ outgoing.Rule, _, ownHost string) bool { return ownHost == "new.example" }
 	})
 	ann, err := identity.New()
 	if err != nil {
@@ -44,7 +45,7 @@ func TestWithoutNATLoopbackAnEarlierDomainIsHere(t *testing.T) {
 	for endpoint, want := range map[cacheAt]bool{oldEndpoint: true, "https://old.example:8443/didcomm": false, "https://other.example/didcomm": false} {
 		d := newDirectory(c, resolvers{})
 		d.Resolver = endpoint
-		if place, err := (natDirectory{d, a}).Locate(t.Context(), target, policy.Store); err != nil || place.Here != want {
+		if place, err := (natloop.Directory{Directory: d, Domains: a.earlier}).Locate(t.Context(), target, policy.Store); err != nil || place.Here != want {
 			t.Errorf("%s is here: %v, %v; want %v", endpoint, place.Here, err, want)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/internal/addresses"
+	"github.com/holdmail/holdmail/appliance/internal/natloop"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/appliance/services"
@@ -39,6 +41,21 @@ func withFurther(d services.Directory, c config.Config, further ...string) *serv
 		d.Names, d.Endpoints = append(slices.Clip(d.Names), id), ownEndpoints(c, further...)
 	}
 	return &d
+}
+
+// newEarlierDomains returns the earlier domains that may take the local way. Behind a proxy the list is empty, because that
+// may pass each name to another relay.
+func newEarlierDomains(c config.Config) *natloop.Domains {
+	d := &natloop.Domains{Names: map[did.ID]egress.Endpoint{}, MainHost: ownHost(c), Rule: wayForClients(c), Probe: outgoing.NewNATProbe()}
+	if c.ProxyProtocol {
+		return d
+	}
+	d.Endpoints = ownEndpoints(config.Config{BasePath: c.BasePath}, c.FurtherEndpoints()...)
+	for _, endpoint := range c.FurtherEndpoints() {
+		id, _ := services.NameOf(endpoint)
+		d.Names[id], _ = egress.ParseEndpoint(endpoint) // the settings are valid
+	}
+	return d
 }
 
 // ownNames returns the DIDs of this relay: one for its public URL, and one for its onion service.
@@ -92,7 +109,7 @@ func ownHost(c config.Config) string {
 // settings, because a client chooses the Host header.
 //
 // An earlier domain may lead to another relay by now, so mail for it goes over the network. further has its endpoint if a
-// request has arrived by that name, or if it isBehindNAT.
+// request has arrived by that name. Package natloop has the other exception.
 func ownEndpoints(c config.Config, further ...string) (own []egress.Endpoint) {
 	bases := []string{strings.TrimSuffix(c.PublicURL, c.BasePath)}
 	if c.OnionName != "" {

@@ -47,7 +47,7 @@ var parts = []part{{
 }, {
 	name: "subjects",
 	packages: below("appliance/", "mailbox/... auth owners request dispatch/... outbound services notify/subscription "+
-		"webhook/queue openpayload/... internal/losses internal/tally internal/turnedaway"),
+		"webhook/queue openpayload/... internal/losses internal/natloop internal/tally internal/turnedaway"),
 	mayImport: "storage foundations",
 }, {
 	name:      "clients",
