@@ -165,6 +165,7 @@ func newRelay(t *testing.T) *relay {
 		proxy.ServeHTTP(w, call)
 	}))
 	t.Cleanup(server.Close)
+	t.Cleanup(server.CloseClientConnections) // the connection of a killed program can stay open within a request
 	r.url = server.URL
 	return r
 }
