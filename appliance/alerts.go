@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/alert"
+	"github.com/holdmail/holdmail/appliance/internal/container"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/hang"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
@@ -197,7 +198,7 @@ func failedStartFile(c config.Config) string {
 func cannotStart(cause error) alert.Problem {
 	p := status.Problem{
 		Kind: string(kinds.CannotStart), Subject: rootOf(cause),
-		Text: "the relay cannot start: " + cause.Error(), Remedy: "run sudo holdmail doctor on its machine",
+		Text: "the relay cannot start: " + cause.Error(), Remedy: container.Advice("run sudo holdmail doctor on its machine"),
 	}
 	if errors.Is(cause, config.ErrInvalid) { // the error may quote a secret
 		p.Subject = "settings"

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/internal/addresses"
+	"github.com/holdmail/holdmail/appliance/internal/container"
 	"github.com/holdmail/holdmail/appliance/internal/natloop"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -77,7 +78,7 @@ func Addresses(c config.Config) []status.Address {
 	if err != nil { // it is a name
 		bound = netip.IPv4Unspecified()
 	}
-	return addresses.Of(c, addresses.Machine{Names: c.HTTPS.Domains, Listener: netip.AddrPortFrom(bound, c.Port)}).Open()
+	return addresses.Of(c, addresses.Machine{Names: c.HTTPS.Domains, Listener: netip.AddrPortFrom(bound, c.Port), Isolated: container.IsIsolated()}).Open()
 }
 
 // nameRoutes returns the calls that answer with the document of the DID for endpoint. A did:web without a path

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/backupstate"
+	"github.com/holdmail/holdmail/appliance/internal/container"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/internal/hang"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
@@ -113,7 +114,9 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 
 // ways returns the list of the relay's addresses. names are those in its certificates.
 func (a *Appliance) ways(names []string) addresses.List {
-	return addresses.Of(a.config, addresses.Machine{Names: names, Listener: a.Addr().(*net.TCPAddr).AddrPort(), Own: lan.OwnAddresses()})
+	return addresses.Of(a.config, addresses.Machine{
+		Names: names, Listener: a.Addr().(*net.TCPAddr).AddrPort(), Own: lan.OwnAddresses(), Isolated: container.IsIsolated(),
+	})
 }
 
 // fileFigures are the figures that come from files other than the store.

@@ -121,6 +121,8 @@ type Config struct {
 	Metrics string // address and port of the figures for Prometheus; "" for none
 
 	Page string // address and port of the status page on loopback, or the path of a Unix socket; "" for none
+	// PageHostPort is the port on the loopback of a container's host that leads to Page; 0 for none.
+	PageHostPort uint16
 
 	LogLevel  slog.Level
 	LogFormat string // "auto", "text" or "json"

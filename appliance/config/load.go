@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/internal/container"
 	"github.com/holdmail/holdmail/appliance/internal/hookage"
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -64,6 +66,10 @@ func inPlaces(err error, places map[string]string) error {
 func ControlSocket(environ []string) string {
 	return tolerant(Flags{}, unquotedEnviron(environ), nil).ControlSocket
 }
+
+// ContainerNetworks returns the networks of the program's container, if others reach it only through published ports.
+// It returns nil if the program has the user's own network.
+func ContainerNetworks() []netip.Prefix { return slices.Clone(container.Networks()) }
 
 // tolerant returns the values of the valid settings.
 func tolerant(flags Flags, env, places map[string]string) (c Config) {
@@ -139,6 +145,9 @@ func (c *Config) warnings() []string {
 	}
 	if c.Onion.Listen != "" && !filepath.IsAbs(c.Onion.Listen) {
 		all = append(all, named("HOLDMAIL_ONION_LISTEN")+" is a port, so every user of this machine can pretend to be Tor; the permissions of a Unix socket prevent that")
+	}
+	if bound, _ := netip.ParseAddr(c.BindAddress); container.IsIsolated() && (bound.IsLoopback() || c.BindAddress == "localhost") {
+		all = append(all, named("ARCHON_BIND_ADDRESS")+" is the container's own loopback, which a published port does not reach: unset it, and publish the port on 127.0.0.1 instead")
 	}
 	if c.OpenPayload.On && c.OpenPayload.Live == "open" {
 		all = append(all, named("HOLDMAIL_OPENPAYLOAD_LIVE")+" is open, so anyone who knows a DID can receive its messages; token prevents that")

@@ -270,6 +270,8 @@ func groups(c *Config) []group {
 				"group that may run holdmail status and page; the relay must be a member"},
 			{"HOLDMAIL_PAGE", "page", "127.0.0.1:4238", absolutePath, localListen(&c.Page),
 				"address of the status page that holdmail page opens; it must be on this machine"},
+			{"HOLDMAIL_PAGE_HOST_PORT", "page-host-port", "", plain, number(&c.PageHostPort, 1, math.MaxUint16),
+				"in a container, the port on the host's loopback that is published for the status page; the page then listens on the container's own network"},
 			{"HOLDMAIL_METRICS", "metrics", "", plain, addressPort(&c.Metrics),
 				"address at which Prometheus can read the relay's metrics, as can anybody else who can connect to it"},
 		}},

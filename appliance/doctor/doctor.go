@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/container"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
 )
@@ -80,13 +81,14 @@ func (f *findings) passed(kind kinds.Kind, subject, format string, values ...any
 
 // hint adds advice that changes no exit code and raises no alert. The result is valid until the next finding is added.
 func (f *findings) hint(advice, format string, values ...any) *Finding {
-	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Hint: advice})
+	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Hint: container.Advice(advice)})
 	return &(*f)[len(*f)-1]
 }
 
 // wrong adds a problem. The result is valid until the next finding is added.
 func (f *findings) wrong(kind kinds.Kind, do, format string, values ...any) *Finding {
-	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Do: do})
+	text := fmt.Sprintf(format, values...)
+	*f = append(*f, Finding{Text: text, Do: container.Advice(do) + container.AboutLoopback(text)})
 	return (*f)[len(*f)-1].of(kind)
 }
 
@@ -106,7 +108,7 @@ func (f *Finding) about(subject string) *Finding {
 
 // plainly gives a finding the advice that a terminal shows.
 func (f *Finding) plainly(advice string) *Finding {
-	f.Plain = advice
+	f.Plain = container.Advice(advice) + container.AboutLoopback(f.Text)
 	return f
 }
 

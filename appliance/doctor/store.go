@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/container"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -95,8 +96,12 @@ func (f *findings) copyOnWrite(s status.Store) {
 		return
 	}
 	file := terminal.ShellWord(s.File)
+	where := ""
+	if container.Inside() {
+		file, where = "FILE", " on the host with the path that the file has there"
+	}
 	// flock refuses while a relay has the file open.
-	f.hint("stop the relay, run this, and start it again: sudo flock --verbose -n "+file+" sh -ec '"+rewrite+"' "+file,
+	f.hint("stop the relay, run this"+where+", and start it again: sudo flock --verbose -n "+file+" sh -ec '"+rewrite+"' "+file,
 		"%s is on btrfs with copy-on-write, so mail cannot be removed while that disk is full", s.File)
 }
 

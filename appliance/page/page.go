@@ -13,11 +13,13 @@ package page
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"path/filepath"
 	"sync"
 
+	"github.com/holdmail/holdmail/appliance/internal/container"
 	"github.com/holdmail/holdmail/appliance/internal/localpage"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -32,6 +34,9 @@ type Options struct {
 	Group  string // whose members may open the Unix socket; "" for none
 	Status func(context.Context) status.Snapshot
 	Log    *slog.Logger
+	// HostPort is the port on the loopback of a container's host that leads to the port in Listen. It counts only in a
+	// container with a network of its own, on which the page then listens.
+	HostPort uint16
 }
 
 // Server serves the page.
@@ -49,6 +54,9 @@ type Server struct {
 
 // New returns a Server that does not listen yet.
 func New(o Options) *Server {
+	if !container.IsIsolated() {
+		o.HostPort = 0
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	return &Server{options: o, page: localpage.New(document, "holdmail page"), ctx: ctx, stop: stop}
 }
@@ -61,7 +69,10 @@ func (s *Server) Link() (string, error) {
 		return "", err
 	}
 	host := "127.0.0.1:4238"
-	if address.Network() == "tcp" {
+	switch {
+	case s.options.HostPort != 0:
+		host = fmt.Sprint("127.0.0.1:", s.options.HostPort)
+	case address.Network() == "tcp":
 		host = address.String()
 	}
 	return s.page.Link(host), nil
@@ -91,6 +102,9 @@ func (s *Server) listen() (net.Addr, error) {
 func open(o Options) (net.Listener, error) {
 	if filepath.IsAbs(o.Listen) {
 		return operator.ListenUnix(o.Listen, o.Group)
+	}
+	if _, port, err := net.SplitHostPort(o.Listen); err == nil && o.HostPort != 0 {
+		return net.Listen("tcp4", ":"+port) // the container's IPv6 address may be public
 	}
 	return net.Listen("tcp", o.Listen)
 }

@@ -15,6 +15,8 @@ import (
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/holdmail/holdmail/appliance/internal/container"
 )
 
 // maxLine is the length limit of a Line, in bytes.
@@ -87,3 +89,7 @@ func (w asciiWriter) Write(p []byte) (int, error) {
 	}
 	return len(p), nil
 }
+
+// Advice returns a text with advice for the place where the program runs. In its container, that has Docker's commands
+// instead of those of sudo and systemd. It escapes nothing.
+func Advice(text string) string { return container.Advice(text) }

@@ -22,7 +22,7 @@ import (
 // clientCommands are the commands that all systems have.
 type clientCommands struct {
 	Selftest cli.Selftest           `cmd:"" group:"operator" help:"Test a relay: hand it a test message, fetch the message, and remove it."`
-	Health   cli.Health             `cmd:"" group:"operator" help:"Report through the exit code whether a relay can accept mail."`
+	Health   health                 `cmd:"" group:"operator" help:"Report through the exit code whether a relay can accept mail."`
 	Identity identitycmd.Identities `cmd:"" group:"owner" help:"Create, show or recover your identity: your keys, and the address (DID) that others write to."`
 	Send     sendcmd.Send           `cmd:"" group:"owner" help:"Encrypt a message, and send it to the recipient's relay."`
 	Read     readcmd.Read           `cmd:"" group:"owner" help:"Fetch and print your new messages, or print a conversation. The messages stay on this computer."`

@@ -1,5 +1,5 @@
 # The image has the static binary, the certificate authorities, their licences and an empty data folder.
-# The script "context" beside this file prepares the folder from which it is built.
+# The script "context" beside this file prepares the folder from which it is built. Dockerfile.source builds the same image from a clone.
 FROM scratch
 ARG TARGETARCH
 ARG TARGETVARIANT
@@ -10,6 +10,7 @@ COPY doc-$TARGETARCH$TARGETVARIANT /usr/share/doc
 COPY --chown=65532:65532 data /data
 
 USER 65532:65532
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/
 ENV HOLDMAIL_DATA=/data
 # A new container on the same volume is the same home computer.
 ENV HOLDMAIL_PULL_ANY_COMPUTER=true

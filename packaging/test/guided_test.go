@@ -53,9 +53,15 @@ func (b box) login(t *testing.T, screen *strings.Builder) session {
 // loginAs is like login for any user who has ann's prompt.
 func (b box) loginAs(t *testing.T, user string, screen *strings.Builder) session {
 	t.Helper()
+	return startShell(t, screen, "./debian-box", "run", "--user", user, b.folder, "env", "TERM=dumb", "bash", "--login")
+}
+
+// startShell runs a program on a new terminal, and returns once that shows ann's prompt.
+func startShell(t *testing.T, screen *strings.Builder, program string, args ...string) session {
+	t.Helper()
 	pty, tty := openPTY(t)
 	defer tty.Close()
-	shell := exec.Command("./debian-box", "run", "--user", user, b.folder, "env", "TERM=dumb", "bash", "--login")
+	shell := exec.Command(program, args...)
 	shell.Stdin, shell.Stdout, shell.Stderr = tty, tty, tty
 	shell.Env = append(os.Environ(), "TERM=dumb")
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}

@@ -21,6 +21,7 @@ type Machine struct {
 	Names    []string       // in the relay's certificates
 	Listener netip.AddrPort // where the relay listens
 	Own      []netip.Addr   // of the machine
+	Isolated bool           // it is a container, and others reach it at an address and a port of its host
 }
 
 // List has the ways to a relay, the endpoint first.
@@ -87,6 +88,8 @@ func (l *List) add(address string, from origin, vague bool) {
 
 func (m Machine) listensAt() []netip.Addr {
 	switch ip := m.Listener.Addr().Unmap(); {
+	case m.Isolated:
+		return nil
 	case ip.IsValid() && !ip.IsUnspecified():
 		return []netip.Addr{ip.WithZone("")}
 	case len(m.Own) == 0:

@@ -28,6 +28,9 @@ func IsSharedFolder(path string) bool { return sharedFolder().MatchString(filepa
 // folderAdvice says how the relay gets its data folder and everything in it.
 func (a access) folderAdvice() string {
 	folder := filepath.Clean(a.config.DataFolder)
+	if a.inContainer {
+		return "the container's user must own the data folder; " + a.onHost(folder, "chown -R")
+	}
 	if IsSharedFolder(folder) || !a.service && isBelow(folder, stateFolder) {
 		return "the relay needs a data folder that nothing else uses: set HOLDMAIL_DATA"
 	}
@@ -43,6 +46,11 @@ func (a access) folderAdvice() string {
 		steps = append(steps, restartCommand)
 	}
 	return "the relay's user must own this file and the data folder, and be able to reach them; run: " + commands(steps...)
+}
+
+// onHost says how a container's user gets a mounted path. Only the host knows the source of a mount.
+func (a access) onHost(path, chown string) string {
+	return fmt.Sprintf("find the SOURCE that is mounted at %s, and name its owner in user: of the compose file, or run on the host: sudo %s %d SOURCE", path, chown, a.user)
 }
 
 // giveFolder returns commands that follow no link in the folder. The folder itself may be one.
@@ -103,6 +111,8 @@ func (a access) filesAdvice(failed string) string {
 	}
 	all := strings.Join(slices.Compact(words), " ")
 	switch {
+	case a.inContainer:
+		return "the container's user must be able to read this file; " + a.onHost(failed, "chown")
 	case !a.service:
 		return "the relay's user must be able to read this file; run: " +
 			commands(append(slices.Compact(open), fmt.Sprint("sudo chown ", a.user, " ", all), "sudo chmod u+r "+all)...)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/container"
 	"github.com/holdmail/holdmail/appliance/internal/engine"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -31,8 +32,10 @@ type access struct {
 	// service means that the relay is the service of the machine. It then runs in a sandbox, as a user whose number
 	// may change.
 	service bool
-	mounts  func() string // returns the text of /proc/self/mountinfo
-	permits func(path string, mode uint32) error
+	// inContainer means that the paths differ from those on the host, where the commands must run.
+	inContainer bool
+	mounts      func() string // returns the text of /proc/self/mountinfo
+	permits     func(path string, mode uint32) error
 }
 
 func ownAccess(c config.Config) access {
@@ -42,7 +45,7 @@ func ownAccess(c config.Config) access {
 	}
 	return access{
 		config: c, variables: variables, user: os.Geteuid(), service: systemd.Managed() && c.StateFolder == stateFolder,
-		mounts: ownMounts, permits: unix.Access,
+		inContainer: container.Inside(), mounts: ownMounts, permits: unix.Access,
 	}
 }
 

@@ -102,3 +102,14 @@ func TestTheLogNamesAuthoritiesThatTheSandboxHides(t *testing.T) {
 		}
 	}
 }
+
+func TestAContainerNamesNoPathOfItsOwnInACommand(t *testing.T) {
+	for _, failed := range []string{"/data/holdmail.db", "/etc/key.pem"} {
+		a := accessWith(config.Config{DataFolder: "/data", HTTPS: config.HTTPS{KeyFile: "/etc/key.pem"}}, false, map[string]error{failed: syscall.EACCES})
+		a.inContainer = true
+		advice := a.advice(&fs.PathError{Op: "open", Path: failed, Err: syscall.EACCES})
+		if _, command, _ := strings.Cut(advice, "sudo "); !strings.HasSuffix(command, " 1234 SOURCE") || strings.Contains(command, "/") {
+			t.Errorf("%s: got %q, want a command for the source of the mount", failed, advice)
+		}
+	}
+}

@@ -15,7 +15,7 @@ func TestManagersWaitLongerThanAStopTakes(t *testing.T) {
 	for file, pattern := range map[string]string{
 		"packaging/home-assistant/config.yaml": `(?m)^timeout: (\d+)$`,
 		"systemd/holdmail-pull.service":        `(?m)^TimeoutStopSec=(\d+)$`,
-		"docs/docker.md":                       `stop_grace_period: (\d+)s`,
+		"packaging/docker/pull/compose.yaml":   `stop_grace_period: (\d+)s`,
 	} {
 		text, err := os.ReadFile("../../../" + file)
 		found := regexp.MustCompile(pattern).FindSubmatch(text)

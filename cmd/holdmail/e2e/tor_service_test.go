@@ -5,8 +5,14 @@ package e2e
 import (
 	"net/http"
 	"net/url"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/tornet"
 )
 
 func TestOnionServicesReachARelay(t *testing.T) {
@@ -34,4 +40,32 @@ func TestOnionServicesReachARelay(t *testing.T) {
 		})
 		client.CloseIdleConnections()
 	}
+}
+
+// Only the folders and the SOCKS port differ from those in the containers.
+func TestTheTorOfTheComposeFileServesTheRelay(t *testing.T) {
+	t.Parallel()
+	dir, socks := t.TempDir(), "127.0.0.1:"+freePort(t)
+	file := func(name string) string {
+		text, err := os.ReadFile("../../../packaging/docker/tor/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.NewReplacer("/var/lib/tor", dir+"/data", "/run/holdmail", dir, "0.0.0.0:9050", socks, "tor:9050", socks).Replace(string(text))
+	}
+	if err := os.Mkdir(dir+"/data", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	node, err := tornet.Run(dir, startTorNetwork(t)+file("image/torrc"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(node.Stop)
+	tor := onionService{Socks: socks, Onion: node.AwaitHost(t, dir+"/data/holdmail"), Process: node}
+	env := []string{"HOLDMAIL_ONION_NAME=" + tor.Onion}
+	for _, setting := range regexp.MustCompile(`([A-Z_]+): "?([^"\s]+)`).FindAllStringSubmatch(file("compose.yaml"), -1) {
+		env = append(env, setting[1]+"="+setting[2])
+	}
+	torMailbox{startRelay(t, env...), tor}.awaitFrom(t, socks)
+	mustRun(t, exec.Command(binary, "selftest", "--socks", socks, tor.url()+"/didcomm"))
 }

@@ -1,6 +1,5 @@
 # Runs three relays on one Redis server, behind Caddy: docker compose up --detach
-# docs/scaling.md says when you need this. Untested with Docker: the tests run the same
-# programs with the files beside this one, but without containers.
+# docs/scaling.md says when you need this. Build the image first, with docker compose build in the folder above.
 x-relay: &relay
   image: ghcr.io/holdmail/holdmail
   restart: unless-stopped
@@ -29,8 +28,9 @@ services:
     image: caddy:2
     restart: unless-stopped
     ports:
-      - "80:80"
-      - "443:443"
+      # Only IPv4, because Docker would pass IPv6 clients on as if they came from your own network.
+      - "0.0.0.0:80:80"
+      - "0.0.0.0:443:443"
     volumes:
       - ./Caddyfile:/etc/caddy/Caddyfile:ro
       - certificates:/data

@@ -14,7 +14,8 @@ services:
     restart: on-failure
     stop_grace_period: 20s
     ports:
-      - "4236:4236"
+      # Only IPv4, because Docker would pass IPv6 clients on as if they came from your own network.
+      - "0.0.0.0:4236:4236"
     volumes:
       - ${APP_DATA_DIR}/data:/data
 

@@ -189,6 +189,9 @@ func (s *restoration) connectTor(ctx context.Context) error {
 	name := s.Config.OnionName
 	folder, _ := s.onionFolder(ctx)
 	switch {
+	case len(s.Onion) == 0 && name != "" && installed.InContainer():
+		s.note("the key of the onion address %s, which belongs in Tor's container: see docs/docker.md", name)
+		return nil
 	case len(s.Onion) == 0:
 		if name != "" && !slices.ContainsFunc(s.relay.OnionFolders, func(f string) bool { return recovery.OnionName(f) == name }) {
 			s.note("the onion address %s: put its key in %s before you run holdmail tor --write, or that command says how to take it out of another backup", name, folder)

@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 )
 
@@ -21,7 +22,7 @@ func Tell(format string, args ...any) {
 func WarnEach(texts []string) error {
 	defer HideTransfers()()
 	for _, text := range texts {
-		if _, err := fmt.Fprintln(os.Stderr, "holdmail: warning:", typed.Text(text)); err != nil {
+		if _, err := fmt.Fprintln(os.Stderr, "holdmail: warning:", typed.Text(terminal.Advice(text))); err != nil {
 			return err
 		}
 	}

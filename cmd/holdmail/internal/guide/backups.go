@@ -11,6 +11,10 @@ import (
 // backups asks where the nightly backups go.
 func (d *dialogue) backups(ctx context.Context, s state) error {
 	d.heading("Where do backups go?")
+	if s.inContainer {
+		d.say("A cron job on the host makes the backups of a container: see docs/docker.md.")
+		return nil
+	}
 	if !s.hasTimer {
 		d.say("Nightly backups need the system service. docs/backup.md shows how to make them with cron.")
 		return nil

@@ -14,7 +14,7 @@ import (
 
 // prove sends the largest envelope through the public URL, where a proxy may refuse it. tor --write tests an onion address.
 func (d *dialogue) prove(ctx context.Context, s state) error {
-	if s.PublicURL == "" || status.KindOf(s.PublicURL) == status.Onion {
+	if s.PublicURL == "" || status.KindOf(s.PublicURL) == status.Onion || d.needsRestart(s) {
 		return nil
 	}
 	d.heading("Does the largest message arrive?")
@@ -29,6 +29,11 @@ func (d *dialogue) prove(ctx context.Context, s state) error {
 		}
 	}
 	return nil
+}
+
+// needsRestart reports whether a test would reach a relay that is stopped, or has the settings from before the dialogue.
+func (d *dialogue) needsRestart(s state) bool {
+	return s.inContainer && (d.changed || s.running.Time.IsZero())
 }
 
 func (d *dialogue) proveAt(ctx context.Context, endpoint string) error {
@@ -55,6 +60,12 @@ func (d *dialogue) finish(ctx context.Context) error {
 		d.showCode("Your DID, to which friends write with holdmail send:", string(s.identity.id))
 	}
 	d.showEarlierMail(s)
+	if d.needsRestart(s) {
+		d.showInvitation(s)
+		d.heading("One step is left")
+		d.say("Restart the container, as with docker compose restart. Then run this set-up again, and skip each question: it tests the relay.")
+		return nil
+	}
 	d.heading("Is everything all right?")
 	err = d.step(ctx, "doctor")
 	if errors.Is(err, errLeft) {

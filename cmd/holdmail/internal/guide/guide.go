@@ -52,6 +52,7 @@ type dialogue struct {
 	newIdentity bool // this dialogue has created or recovered the user's identity
 	newPhrase   bool // it has created the identity
 	newKey      bool // it has created the recovery key of the backups
+	changed     bool // it has run a command for the relay
 	refused     bool // the last test of the public URL has failed
 }
 
@@ -104,6 +105,7 @@ func (d *dialogue) repeat(ctx context.Context, topic func(context.Context, state
 
 // step shows a command for the relay, and runs it.
 func (d *dialogue) step(ctx context.Context, args ...string) error {
+	d.changed = true
 	return d.call(ctx, command{args: args})
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,21 +21,29 @@ const listenEverywhere = "ARCHON_BIND_ADDRESS=0.0.0.0"
 // reach asks how others reach the relay.
 func (d *dialogue) reach(ctx context.Context, s state) error {
 	d.heading("How do others reach the relay?")
-	d.say("  1  Tor: needs no domain and no open port; your friends need Tor too")
-	d.say("     If this is its only address, the relay also calls others only through Tor, which keeps your IP address private.")
-	d.say("  2  a domain of yours, with HTTPS: your router must forward port 443 to this machine")
+	choose, numbers := "Choose 1 to 4", "1, 2, 3 or 4"
+	ways := map[string]func(context.Context, state) error{"2": d.byDomain, "3": d.byProxy, "4": d.byNetwork}
+	if s.inContainer {
+		choose, numbers = "Choose 2 to 4", "2, 3 or 4"
+		d.say("For an onion address, skip this, and use the compose file with Tor: see docs/docker.md.")
+		d.say("  2  a domain of yours, with HTTPS: its port 443 must lead to port %d of this container", s.Port)
+	} else {
+		ways["1"] = d.byTor
+		d.say("  1  Tor: needs no domain and no open port; your friends need Tor too")
+		d.say("     If this is its only address, the relay also calls others only through Tor, which keeps your IP address private.")
+		d.say("  2  a domain of yours, with HTTPS: your router must forward port 443 to this machine")
+	}
 	d.say("  3  a proxy or tunnel that has HTTPS already: nginx, Caddy, Traefik, Cloudflare Tunnel, Tailscale Funnel")
 	d.say("  4  only this network: for trying it out, or for mail within your home")
-	question := "Choose 1 to 4 (Enter skips):"
+	question := choose + " (Enter skips):"
 	if s.address() != "" {
 		d.say("The address is %s. If you give it up, mail to the DIDs that contain it no longer arrives.", s.address())
-		question = "Choose 1 to 4 (Enter keeps the address):"
+		question = choose + " (Enter keeps the address):"
 	}
-	ways := map[string]func(context.Context, state) error{"1": d.byTor, "2": d.byDomain, "3": d.byProxy, "4": d.byNetwork}
 	answer, err := d.ask(ctx, question, func(answer string) error {
 		switch {
 		case ways[answer] == nil:
-			return errors.New("answer 1, 2, 3 or 4")
+			return errors.New("answer " + numbers)
 		case (answer == "3" || answer == "4") && s.HTTPS.On():
 			return errors.New("the relay's port speaks only HTTPS: first remove HOLDMAIL_ACME_DOMAIN or the certificate files with holdmail config unset")
 		}
@@ -97,7 +106,11 @@ func (d *dialogue) byProxy(ctx context.Context, s state) error {
 	if err := d.step(ctx, slices.Concat([]string{"config", "set", "HOLDMAIL_PUBLIC_URL=" + url}, set)...); err != nil {
 		return err
 	}
-	d.say("Let the proxy pass requests on to port %d of this machine: docs/proxy.md has a recipe for each.", s.Port)
+	if s.containerNetworks != nil {
+		d.say("Let the proxy pass requests on to port %d of this container, and publish that port only for the proxy: see docs/docker.md.", s.Port)
+	} else {
+		d.say("Let the proxy pass requests on to port %d of this machine: docs/proxy.md has a recipe for each.", s.Port)
+	}
 	d.say("If you use Cloudflare, turn its Browser Integrity Check off. If you use Tailscale, turn this machine's key expiry off.")
 	return nil
 }
@@ -114,10 +127,12 @@ func (d *dialogue) proxySettings(ctx context.Context, s state) (set []string, er
 		}
 		return nil
 	})
-	switch {
+	switch isHere := proxy == "" || cli.IsThisMachine(proxy); {
 	case err != nil || proxy == "" && len(s.TrustedProxies) > 0:
 		return nil, err
-	case proxy == "" || cli.IsThisMachine(proxy):
+	case isHere && s.containerNetworks != nil:
+		proxy = hostNetworks(s.containerNetworks)
+	case isHere:
 		set = []string{"HOLDMAIL_TRUSTED_PROXIES=127.0.0.1,::1"}
 		if !s.isSet("ARCHON_BIND_ADDRESS") {
 			set = append(set, "ARCHON_BIND_ADDRESS=127.0.0.1")
@@ -127,15 +142,28 @@ func (d *dialogue) proxySettings(ctx context.Context, s state) (set []string, er
 	return withOpenPort(s, "HOLDMAIL_TRUSTED_PROXIES="+proxy), nil
 }
 
+// hostNetworks returns the networks from which a container sees its host and the containers beside it. Docker may give a
+// project another part of its pool after each docker compose down.
+func hostNetworks(own []netip.Prefix) string {
+	pool := netip.MustParsePrefix("172.16.0.0/12")
+	var all []string
+	for _, network := range own {
+		if pool.Overlaps(network) {
+			network = pool
+		}
+		all = append(all, network.String())
+	}
+	return strings.Join(slices.Compact(all), ",")
+}
+
 func (d *dialogue) byNetwork(ctx context.Context, s state) error {
 	found := cli.HostOf(s.running.AddressOf(status.LocalNetwork))
 	question := "Name or IP address of this machine in your network (Enter skips):"
 	if found != "" {
 		question = "Name or IP address of this machine in your network [" + found + "]:"
 	}
-	urlOf := func(host string) string {
-		return "http://" + net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(int(s.Port)))
-	}
+	port := strconv.Itoa(int(s.Port))
+	urlOf := func(host string) string { return "http://" + net.JoinHostPort(strings.Trim(host, "[]"), port) }
 	d.say("This address must not change later, so let your router always give this machine the same one.")
 	host, err := d.ask(ctx, question, func(answer string) error {
 		if config.CheckEntered("HOLDMAIL_PUBLIC_URL", urlOf(answer)) != nil || strings.Contains(answer, "/") || status.KindOf(urlOf(answer)) != status.LocalNetwork {
@@ -146,6 +174,15 @@ func (d *dialogue) byNetwork(ctx context.Context, s state) error {
 	host = cmp.Or(host, found)
 	if err != nil || host == "" {
 		return err
+	}
+	if s.containerNetworks != nil {
+		published, err := d.ask(ctx, "Port that the host publishes for the relay ["+port+"]:", func(answer string) error {
+			return config.CheckEntered("ARCHON_DIDCOMM_PORT", answer)
+		})
+		if err != nil {
+			return err
+		}
+		port = cmp.Or(published, port)
 	}
 	if yes, err := d.mayReplace(ctx, s, urlOf(host)); !yes {
 		return err

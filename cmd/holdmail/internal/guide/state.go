@@ -2,6 +2,7 @@ package guide
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -24,6 +25,9 @@ type state struct {
 	identity    savedIdentity   // of the user; empty if there is none
 	identityErr error           // why the user's identity file cannot be read
 	earlier     []savedIdentity // that identity new --replace has set aside
+
+	inContainer       bool           // a change is in force only after the user has restarted the container
+	containerNetworks []netip.Prefix // nil if the relay has the user's own network
 
 	hasTimer  bool // for nightly backups
 	nightly   recovery.Nightly

@@ -19,3 +19,6 @@ func SettingsFile() string { return "" }
 
 // InVolume returns the usual path of a user's file, because the image is for Linux.
 func InVolume(usual, _ string) string { return usual }
+
+// InContainer returns false, because the image is for Linux.
+func InContainer() bool { return false }

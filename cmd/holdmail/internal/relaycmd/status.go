@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"path/filepath"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -148,7 +150,21 @@ func (p Page) Run(ctx context.Context) error {
 	if err != nil {
 		host = "HOST"
 	}
+	if config.ContainerNetworks() != nil && !filepath.IsAbs(link.Listen) {
+		host, link.Listen = "HOST", u.Host
+		p.warnUnlessPublished(ctx)
+	}
 	fmt.Printf("%s\n\nThe link works once, within ten minutes. To open it on another computer, run this there first:\n\n    ssh -L %s:%s %s\n",
 		terminal.Line(link.URL), terminal.Line(u.Port()), terminal.Line(link.Listen), host)
 	return nil
+}
+
+func (p Page) warnUnlessPublished(ctx context.Context) {
+	const name = "HOLDMAIL_PAGE_HOST_PORT"
+	running, _ := relaycli.AskRelay(ctx, p.Sockets(), control.InForce) // the relay has just answered
+	for _, s := range running.Values {
+		if s.Name == name && s.Value == "" {
+			cli.Warn("the page is on the container's own loopback: to open it, publish 127.0.0.1:4238:4238 and set %s=4238 (docs/docker.md)", name)
+		}
+	}
 }

@@ -23,7 +23,7 @@ func (t *table) aside(text string) string {
 	if !t.atTerminal {
 		return ""
 	}
-	return " (" + text + ")"
+	return " (" + terminal.Advice(text) + ")"
 }
 
 // row adds a line. The value may contain text from the network.

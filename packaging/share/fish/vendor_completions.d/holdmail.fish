@@ -137,6 +137,7 @@ complete -c holdmail -n '__holdmail_has serve' -l openpayload-dns -x -d 'DNS ser
 complete -c holdmail -n '__holdmail_has serve' -l control -x -d 'Unix socket through which commands such as holdmail status reach the relay'
 complete -c holdmail -n '__holdmail_has serve' -l control-group -x -d 'group that may run holdmail status and page'
 complete -c holdmail -n '__holdmail_has serve' -l page -x -d 'address of the status page that holdmail page opens'
+complete -c holdmail -n '__holdmail_has serve' -l page-host-port -x -d 'in a container, the port on the host'\''s loopback that is published for the status page'
 complete -c holdmail -n '__holdmail_has serve' -l metrics -x -d 'address at which Prometheus can read the relay'\''s metrics, as can anybody else who can connect to it'
 complete -c holdmail -n '__holdmail_has serve' -l log-level -x -d 'lowest level to log'
 complete -c holdmail -n '__holdmail_has serve' -l log-format -x -d 'format of the log'

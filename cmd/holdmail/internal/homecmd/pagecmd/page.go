@@ -15,6 +15,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
@@ -41,7 +42,9 @@ func (p Page) Run(ctx context.Context) error {
 	}
 	host := l.Addr().String()
 	fmt.Printf("%s\n\nThe link works once, within ten minutes. The page stays open until you press Ctrl-C.\n", s.page.Link(host))
-	if err := openBrowser(s.page, host); errors.Is(err, errNoBrowser) {
+	if config.ContainerNetworks() != nil {
+		cli.Warn("the page is on the container's own loopback: to open it, run this command in a container with the host's network (docs/docker.md)")
+	} else if err := openBrowser(s.page, host); errors.Is(err, errNoBrowser) {
 		printTunnel(l.Addr().(*net.TCPAddr).Port)
 	} else if err != nil {
 		cli.Warn("the browser cannot be started, so open the link yourself: %v", err)

@@ -27,7 +27,7 @@ func (p program) steps() string {
 	case p.isAt("usr/bin/holdmail") && p.getenv("SUPERVISOR_TOKEN") != "":
 		return "copy a newer packaging/home-assistant to /addons/holdmail, and update the app in Home Assistant's settings"
 	case p.isAt("holdmail"):
-		return "build or pull a newer image, and run docker compose up --detach, which keeps the volume; on Umbrel, update the app"
+		return "make a backup, run git pull in your checkout, and then docker compose up --detach --build, which keeps the volume; on Umbrel, update the app"
 	case strings.HasPrefix(filepath.Base(folder), "holdmail") && p.has("etc/yunohost/apps/"+filepath.Base(folder)):
 		return "run sudo yunohost app upgrade " + terminal.ShellWord(filepath.Base(folder)) + " --file FOLDER with the folder of a newer package"
 	case p.isAt("usr/local/bin/holdmail") && p.has("etc/holdmail/holdmail.env"):

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package container
+
+import "net/netip"
+
+func virtualNetworks() []netip.Prefix { return nil }

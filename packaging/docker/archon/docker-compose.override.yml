@@ -1,0 +1,18 @@
+# Replaces the relay of an Archon node. Copy it beside the node's docker-compose.yml, and keep its name: see docs/archon.md.
+# The service keeps the node's settings, and so its Gatekeeper, Tor, Redis and port. Choose the store in the node's .env.
+services:
+  didcomm:
+    image: holdmail-local
+    pull_policy: never
+    build:
+      context: ../holdmail # your clone of holdmail
+      dockerfile: packaging/docker/Dockerfile.source
+    user: "65532:65532"
+    volumes:
+      - holdmail:/data
+    healthcheck:
+      test: [CMD, /holdmail, health, --fetch]
+    stop_grace_period: 20s
+
+volumes:
+  holdmail:

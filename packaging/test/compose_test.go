@@ -1,0 +1,19 @@
+//go:build box
+
+package test
+
+import "testing"
+
+// Without an address, Docker also publishes a port on IPv6, and passes those clients on from its own address.
+func TestEachPublishedPortNamesAnIPv4Address(t *testing.T) {
+	if found := outside(t, `grep -rnE --include '*.y*ml' '^ *- *"?[0-9]+:[0-9]+' packaging || [ $? = 1 ]`); found != "" {
+		t.Errorf("these ports hide their clients:\n%s", found)
+	}
+}
+
+func TestBothDockerfilesRunTheProgramAlike(t *testing.T) {
+	const settings = `sed -n '/^USER/,$p' packaging/docker/`
+	if released, source := outside(t, settings+"Dockerfile"), outside(t, settings+"Dockerfile.source"); released != source || source == "" {
+		t.Errorf("Dockerfile ends with\n%s\nand Dockerfile.source with\n%s", released, source)
+	}
+}
