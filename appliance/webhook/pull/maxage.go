@@ -21,6 +21,9 @@ func (p *Pull) compareClocks(asked time.Time) {
 	}
 }
 
+// maxLostInReboot is how far a clock without a battery goes back in a power cut. Such a machine saves its time each hour.
+const maxLostInReboot = 2 * time.Hour
+
 // noteAge records how old a new delivery is.
 func (p *Pull) noteAge(e *journal.Entry, s *sealed) {
 	now := p.Now().Round(0) // Round drops the monotonic clock, which stands still while the computer sleeps
@@ -28,6 +31,9 @@ func (p *Pull) noteAge(e *journal.Entry, s *sealed) {
 	waited, known := s.waited()
 	if !known || s.Restarted {
 		age = max(age, now.Sub(e.Received)).Abs() // it is negative if a clock has gone back
+	}
+	if s.Restarted && waited > age+maxLostInReboot {
+		waited = 0 // the relay derives it from its TTL, which was raised
 	}
 	e.Age, e.Fetched = max(age, waited), now
 }

@@ -51,6 +51,8 @@ func TestTheGreatestAgeCountsAtTheFetch(t *testing.T) {
 		"the relay was suspended":          {young, old, young, false, "skipped"},
 		"the relay lost time in a reboot":  {young, young, old, true, "skipped"},
 		"both went back in a reboot":       {young, -old, -old, true, "skipped"},
+		"both went back to the receipt":    {old, young, young, true, "skipped"},
+		"the relay got a longer TTL":       {24 * time.Hour, young, young, true, "accepted"},
 		"the relay does not name the wait": {unknown, young, old, false, "skipped"},
 	} {
 		t.Run(name, func(t *testing.T) {
