@@ -187,7 +187,7 @@ work=$1
 git clone --quiet . "$work/clone"
 base=$(images from scratch)
 files=$(images mount "$base")
-cp -a --parents /bin /lib /lib64 /etc/alternatives/awk /etc/ssl/certs/ca-certificates.crt "$files"
+cp -P --parents /bin /lib /lib64 /etc/alternatives/awk /etc/ssl/certs/ca-certificates.crt "$files"
 mkdir "$files/tmp"
 images config --env PATH=/goroot/bin:/usr/bin --env GOCACHE=/cache --env GOMODCACHE=/modules --env GOPROXY=off "$base"
 images commit --quiet "$base" go

@@ -31,7 +31,7 @@ func TestEveryAddressIsListed(t *testing.T) {
 			[]string{"local network https://pi.local:4236", "local network https://192.168.1.5:4236"}},
 	} {
 		var got []string
-		for _, a := range Of(tt.config, Machine{tt.names, netip.MustParseAddrPort(tt.listener), []netip.Addr{netip.MustParseAddr("192.168.1.5")}}).Open() {
+		for _, a := range Of(tt.config, Machine{tt.names, netip.MustParseAddrPort(tt.listener), []netip.Addr{netip.MustParseAddr("192.168.1.5")}, false}).Open() {
 			got = append(got, fmt.Sprint(a.Kind, " ", a.URL))
 		}
 		if !slices.Equal(got, tt.want) {
@@ -78,7 +78,7 @@ func TestARelayThatHidesOffersNoPublicAddressAndNamesTheWaysThatItCloses(t *test
 			}[setting]()
 		}
 		own := []netip.Addr{netip.MustParseAddr("11.0.0.5"), netip.MustParseAddr("192.168.1.5")}
-		l := Of(c, Machine{strings.Fields(tt.names), netip.MustParseAddrPort("0.0.0.0:443"), own})
+		l := Of(c, Machine{strings.Fields(tt.names), netip.MustParseAddrPort("0.0.0.0:443"), own, false})
 		var open []string
 		for _, a := range l.Open() {
 			open = append(open, a.URL)
@@ -86,5 +86,12 @@ func TestARelayThatHidesOffersNoPublicAddressAndNamesTheWaysThatItCloses(t *test
 		if l.OnionIsPrivate() != tt.hides || OnionIsPrivate(c) != tt.hides || l.ClosedWay() != tt.closed || strings.Join(open, " ") != tt.open {
 			t.Errorf("%s with %q: hides = %t, closed = %q, open = %q; want %t, %q, %q", tt.settings, tt.names, l.OnionIsPrivate(), l.ClosedWay(), open, tt.hides, tt.closed, tt.open)
 		}
+	}
+}
+
+func TestAContainerOffersNoAddressOfItsOwn(t *testing.T) {
+	m := Machine{Listener: netip.MustParseAddrPort("0.0.0.0:4236"), Own: []netip.Addr{netip.MustParseAddr("172.18.0.2")}, Isolated: true}
+	if got := Of(config.Config{PublicURL: "http://pi.local:8080"}, m).Open(); len(got) != 1 || got[0].URL != "http://pi.local:8080" {
+		t.Errorf("got %v, want only the public URL", got)
 	}
 }
