@@ -58,7 +58,7 @@ open -H 'Host: other.example'; open; open; fails far curl -s http://203.0.113.1:
 func startsFromAClone(g guest) {
 	g.in("/holdmail").run(g.docs(dockerPage, "Start the relay")[0], "PASS")
 	g.wantVersion()
-	g.wantOwnHints(g.run("relay status; fails relay doctor; fails relay tor --write; docker compose logs", "docs/docker.md"))
+	g.wantOwnHints(g.run("relay status; fails relay doctor; fails relay tor --write; docker compose logs", "no Tor on this machine: use the compose file"))
 	g.wantPage(g.run(g.docs(dockerPage, "Open the status page")[0]))
 
 	setup, restart, _ := strings.Cut(g.docs(dockerPage, "Set it up")[0], "\n")

@@ -89,7 +89,10 @@ Only if you start the relay by hand, add this flag to holdmail serve instead:
     --relay-setup %[3]s
 
 `, k, path, k.Setup().Code())
-	program, start := cli.ProgramName(), "pull"
+	program, start, target := cli.ProgramName(), "pull", "3000"
+	if config.ContainerNetworks() != nil {
+		target = "http://app:3000" // a port alone is on the container's own loopback
+	}
 	if service.IsAvailable() {
 		start = "setup --pull"
 	}
@@ -97,10 +100,10 @@ Only if you start the relay by hand, add this flag to holdmail serve instead:
 		fmt.Fprintf(os.Stderr, "Tell this computer where the relay is, with its URL in place of the example:\n    %s pair --relay https://relay.example\n", program)
 	}
 	fmt.Fprintf(os.Stderr, `Create a webhook URL on this computer. --to names your program: the port of a web server, or a script such as %s
-    %s hook new app --to 3000
+    %s hook new app --to %s
 Then start to fetch the webhooks:
-    %[2]s %s
-`, settings.ExampleScript, program, start)
+    %[2]s %[4]s
+`, settings.ExampleScript, program, target, start)
 	if p.Relay != "" && p.File != "" && !p.Gives(settings.KeyVariable, p.File) {
 		cli.Warn("the service finds this key only if HOLDMAIL_PULL_KEY in %s names it", p.FileName())
 	}

@@ -45,6 +45,9 @@ func (s Setup) Validate() error {
 // Run prints the lines for the torrc and the address. The flags decide what else it
 // does.
 func (s Setup) Run(ctx context.Context) error {
+	if s.Write && installed.InContainer() && !localtor.IsInstalled() {
+		return errNoTor
+	}
 	// A Tor with another torrc can serve a user's relay.
 	if err := s.Candidates().CheckTakenOver(); err != nil && s.Write && s.Torrc == SystemTorrc {
 		return err

@@ -20,11 +20,13 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 )
 
+var errNoTor = errors.New("there is no Tor on this machine: install it (sudo apt install tor)")
+
 // write sets up Tor and the relay, and prints what it changes. It leaves files alone that are already right. It never
 // replaces the name that the relay has.
 func (s Setup) write(ctx context.Context, site *Site) error {
 	if !localtor.IsInstalled() {
-		return errors.New("there is no Tor on this machine: install it (sudo apt install tor)")
+		return errNoTor
 	}
 	relay := s.relay(ctx)
 	if err := relay.MayChange(); err != nil {
