@@ -19,9 +19,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/durable"
-
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 // State says what is to happen to a letter, or what has happened.
@@ -81,7 +80,22 @@ type Letter struct {
 	NextTry time.Time `json:"nextTry,omitzero"`
 	// TooLarge means that a try was refused for the size of the letter, so that it holds up no smaller one.
 	TooLarge bool `json:"tooLarge,omitzero"`
+	// Again means that no command can repeat the letter, because it has an id of its own.
+	Again bool `json:"again,omitzero"`
+	// Superseded means that a new message to the recipient has followed a letter that is Sent.
+	Superseded bool `json:"superseded,omitzero"`
 }
+
+// Unattended returns the letter as it counts once its send has ended. An interrupted letter waits if no command can repeat it.
+func (l Letter) Unattended() Letter {
+	if l.State == Started && l.Again {
+		l.State, l.Reason = Waiting, "its send was interrupted"
+	}
+	return l
+}
+
+// IsRepeatable reports whether the same text counts as a repeat of the letter.
+func (l Letter) IsRepeatable() bool { return l.State != GivenUp && !l.Superseded && !l.IsForgotten() }
 
 // IsOpen reports whether the letter may still be delivered.
 func (l Letter) IsOpen() bool { return l.State == Started || l.State == Waiting }

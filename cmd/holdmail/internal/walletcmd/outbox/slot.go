@@ -103,7 +103,7 @@ func (s *Slot) Load() (Letter, []byte, error) {
 	}
 	saved, err := os.ReadFile(s.box.path(s.id))
 	_, envelope, _ := bytes.Cut(saved, []byte("\n"))
-	return l, envelope, err
+	return l.Unattended(), envelope, err
 }
 
 // Save puts a letter into the slot. It is on the disk when Save returns nil.

@@ -33,6 +33,7 @@ type draft struct {
 	id          string
 	thread      string // it may be ""
 	fromPrior   string // it may be "", and does not count in recognizing a repeat
+	salt        string // unless it is "", the draft repeats no other
 	text        string
 	attachments []pack.Attachment
 }
@@ -170,5 +171,6 @@ func (d draft) digest(from did.ID, to did.Party) [sha256.Size]byte {
 	if d.thread != "" { // other letters have the digests that earlier releases gave them
 		fmt.Fprintf(h, " in %q", d.thread)
 	}
+	io.WriteString(h, d.salt)
 	return [sha256.Size]byte(h.Sum(nil))
 }

@@ -60,6 +60,10 @@ func listLetters(entries []entry) error {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ID\tSTATE\tSINCE\tTO\tREASON")
 	for _, e := range entries {
+		isSending := e.State == outbox.Started && e.box.IsBusy(e.ID)
+		if !isSending {
+			e.Letter = e.Unattended()
+		}
 		state := string(e.State)
 		since := e.Since.Format("2006-01-02 15:04")
 		reason := e.Reason
@@ -71,7 +75,7 @@ func listLetters(entries []entry) error {
 		case e.State == outbox.Waiting && e.IsExpired():
 			state = "expired"
 			reason = "it gets one more try; at first, " + reason
-		case e.State == outbox.Started && e.box.IsBusy(e.ID):
+		case isSending:
 			state = "sending"
 		case e.State == outbox.Started:
 			state = "interrupted"

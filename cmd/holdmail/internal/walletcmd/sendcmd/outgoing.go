@@ -22,7 +22,10 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
-const sendAsNew = "to send the same text as a new message, run the command again"
+const (
+	waitsInOutbox = "the message waits in the outbox for seven days, and each send and read tries it again"
+	sendAsNew     = "to send the same text as a new message, run the command again; a send or reply with --again is never a repeat"
+)
 
 // outgoing is the letter of one send. Its envelope is in the outbox before the first try, so that a repeat of the
 // command sends the same bytes, however the first has ended. The recipient drops an envelope that it has seen.
@@ -88,6 +91,9 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 		if left, t.err = o.sendOlder(ctx, p, isOlder); t.err == nil {
 			t = o.try(ctx)
 		}
+		if t.err == nil && o.earlier.State == "" {
+			p.supersede(isOlder)
+		}
 		err = o.conclude(ctx, t)
 		if saved, unsaved := box.Letter(id); t.doubtful && unsaved == nil && saved.State == outbox.Waiting {
 			err = p.withCancelAdvice(err, o.at)
@@ -115,7 +121,7 @@ func (o *outgoing) locate(p Retrier) (outbox.Outbox, string) {
 		if from != "" && e.box != own {
 			from = e.Identity
 		}
-		if e.To == o.to.DID && e.State != outbox.GivenUp && !e.IsForgotten() && e.ID == idFrom(from) {
+		if e.To == o.to.DID && e.IsRepeatable() && e.ID == idFrom(from) {
 			return e.box, e.ID
 		}
 	}
@@ -128,6 +134,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	o.keepSender(ctx, p)
 	o.keepTor(ctx, p)
 	o.letter = outbox.Letter{State: outbox.Started, Since: time.Now(), To: o.to.DID, Name: o.to.Name, Options: o.options, Keys: keysOf(o.party)}
+	o.letter.Again = o.draft.salt != ""
 	if o.Identity != nil {
 		o.letter.Identity = o.Identity.DID()
 	}
@@ -167,7 +174,7 @@ func (o *outgoing) loadEarlier() []byte {
 	var last outbox.Letter
 	if o.slot != nil {
 		l, envelope, err := o.slot.Load()
-		if err == nil && l.State != outbox.GivenUp && !l.IsForgotten() {
+		if err == nil && l.IsRepeatable() {
 			o.earlier = l
 			return envelope
 		}
@@ -217,6 +224,8 @@ func (o *outgoing) unsent() inbox.Unsent { return o.mail.Unsent(o.draft.digest(o
 
 func (o *outgoing) save() {
 	switch {
+	case o.noOutbox && o.letter.Again:
+		o.errSave = errors.New("--again makes a new message each time")
 	case o.noOutbox && o.earlier.State != outbox.Waiting:
 		o.errSave = o.unsent().Keep(o.envelope)
 	case o.slot != nil:
@@ -254,6 +263,8 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 		return o.concludeRepeat(t)
 	case o.letter.State == outbox.Started && o.errSave != nil:
 		return fmt.Errorf("%w; the message may have arrived, so a repeat may show it twice: %v", t.err, o.errSave)
+	case o.letter.State == outbox.Started && o.letter.Again:
+		return cli.Temporary(fmt.Errorf("%w; %s", t.err, waitsInOutbox))
 	case o.letter.State == outbox.Started:
 		return fmt.Errorf("%w; the message may not have arrived: repeat the command to send it, and it is shown once", t.err)
 	case o.letter.State == outbox.GivenUp:
@@ -272,7 +283,7 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 		return notKept(t.err, o.errSave)
 	}
 	o.unsent().Forget() // there is rarely one, and it expires by itself
-	return fmt.Errorf("%w; the message waits in the outbox for seven days, and each send and read tries it again", t.err)
+	return fmt.Errorf("%w; %s", t.err, waitsInOutbox)
 }
 
 // concludeRepeat is conclude for a failed repeat of a letter that waits. The letter takes over other options only if a first

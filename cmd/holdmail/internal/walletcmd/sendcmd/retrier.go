@@ -211,6 +211,9 @@ func (p Retrier) pruneAndQueue(chosen func(outbox.Letter) bool) (queues []queue,
 func (p Retrier) pruneAndQueueEntries(entries []entry) (queues []queue, warnings []string) {
 	places := map[string]int{}
 	for i, e := range entries {
+		if e.State == outbox.Started && e.Again && isInterrupted(e) {
+			e.Letter = e.Unattended()
+		}
 		switch {
 		case e.warning != "":
 		case e.err != nil:
@@ -222,7 +225,7 @@ func (p Retrier) pruneAndQueueEntries(entries []entry) (queues []queue, warnings
 			if err != nil && !errors.Is(err, outbox.ErrBusy) {
 				e.warning = fmt.Sprintf("%s has expired, and cannot be removed from the outbox: %v", e, err)
 			}
-		case e.State == outbox.Started && isInterrupted(e):
+		case e.State == outbox.Started && !e.Again && isInterrupted(e):
 			e.warning = p.interruptionText(e)
 		case e.State == outbox.Waiting:
 			if _, ok := places[e.queueName()]; !ok {
@@ -418,5 +421,24 @@ func finish(slot *outbox.Slot, e entry, end outbox.Letter) {
 	}
 	if err != nil {
 		cli.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)
+	}
+}
+
+// supersede makes the text of each chosen letter that the outbox has delivered count as a new message.
+func (p Retrier) supersede(chosen func(outbox.Letter) bool) {
+	for _, e := range p.entries() {
+		if e.State != outbox.Sent || !e.IsRepeatable() || !chosen(e.Letter) {
+			continue
+		}
+		err := withSlot(e, func(slot *outbox.Slot, l outbox.Letter, _ []byte) error {
+			l.Superseded = true
+			if slot.Save(l, nil) == nil {
+				return nil
+			}
+			return removeLetter(slot, e, sent.Sent) // a removal needs no room
+		})
+		if err != nil && !errors.Is(err, outbox.ErrBusy) {
+			cli.Warn("the text of %s still counts as a repeat, unless you add --again: %v", e, err)
+		}
 	}
 }

@@ -6,6 +6,7 @@ package sendcmd
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -46,6 +47,7 @@ func (Send) Help() string {
 type LetterFlags struct {
 	Attach    []string `sep:"none" placeholder:"FILE" help:"File to send with the text. Repeat the flag for several."`
 	Anonymous bool     `help:"Hide the sender from the recipient. This needs no identity."`
+	Again     bool     `help:"Send a new message, even if the same text is in the outbox or has just left it. Do not repeat such a command after exit code 75."`
 	NoOutbox  bool     `env:"HOLDMAIL_SEND_NO_OUTBOX" help:"If the message cannot be delivered now, do not keep it in the outbox. This is for scripts that retry by themselves."`
 	DeliveryFlags
 }
@@ -96,6 +98,9 @@ func (s Send) write(ctx context.Context, to contacts.Contact, thread string) err
 		return err
 	}
 	o.draft.thread = thread
+	if s.Again {
+		o.draft.salt = rand.Text()
+	}
 	o.Until = o.Until.Add(time.Since(typing)) // the time to write the message does not count
 	return o.send(ctx, NewRetrier(s.CorrespondentFlags))
 }

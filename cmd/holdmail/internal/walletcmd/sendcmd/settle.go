@@ -104,5 +104,8 @@ func checkPause(l outbox.Letter, now time.Time) error {
 	if l.Size >= largeLetterBytes {
 		why = "it is large, and its last try has failed"
 	}
+	if l.Again {
+		return fmt.Errorf("%s; the next try is after %s", why, dateOf(l.NextTry))
+	}
 	return fmt.Errorf("%s; the next try is after %s, or when you repeat its command", why, dateOf(l.NextTry))
 }

@@ -203,7 +203,7 @@ func (n name) stateIn(box outbox.Outbox) (state State, reason string) {
 	switch {
 	case n.isFinal() && state != n.state:
 		return n.state, ""
-	case state == Interrupted && box.IsBusy(n.letter):
+	case l.State == outbox.Started && box.IsBusy(n.letter):
 		return Sending, ""
 	}
 	return state, l.Reason
@@ -211,7 +211,7 @@ func (n name) stateIn(box outbox.Outbox) (state State, reason string) {
 
 // StateOf returns the state of a letter in the outbox, if no command is at work on it. It is Unknown for the zero Letter.
 func StateOf(l outbox.Letter) State {
-	switch l.State {
+	switch l.Unattended().State {
 	case outbox.Started:
 		return Interrupted
 	case outbox.Waiting:
