@@ -1,6 +1,7 @@
 package walletcmd
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -47,6 +48,7 @@ func (a contactAdd) Run() error {
 	if err != nil {
 		return err
 	}
+	wallet.WarnOfSudo(cmp.Or(a.Contacts, a.Identity))
 	before, _ := contacts.ReadBook(file) // Add and Replace report the error.
 	save := contacts.Add
 	if a.Replace {
@@ -118,6 +120,7 @@ type contactList struct{ wallet.ContactsFlag }
 
 // Run prints a line for each contact.
 func (l contactList) Run() error {
+	wallet.WarnOfSudo(l.Contacts)
 	list, err := l.ReadContacts()
 	if len(list) == 0 && err == nil && cli.IsTerminal(os.Stdout) {
 		fmt.Fprintln(os.Stderr, `you have no contacts: "holdmail contact add NAME DID" adds one`)
@@ -140,5 +143,6 @@ func (r contactRemove) Run() error {
 	if err != nil {
 		return err
 	}
+	wallet.WarnOfSudo(r.Contacts)
 	return contacts.Remove(file, r.Name)
 }

@@ -2,9 +2,7 @@
 
 package walletcmd
 
-// asOwnerOfMail returns a function that only runs the write, because new files inherit the rights of their folder.
-func asOwnerOfMail(string) func(write func() error) error {
-	return func(write func() error) error { return write() }
-}
+// checkOwnerOfMail returns nil, because new files inherit the rights of their folder.
+func checkOwnerOfMail(string) error { return nil }
 
 func isOwnMail(string) bool { return true }

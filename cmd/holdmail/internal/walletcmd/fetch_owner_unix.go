@@ -3,43 +3,21 @@
 package walletcmd
 
 import (
-	"errors"
 	"fmt"
 	"os"
-	"sync"
 	"syscall"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// asOwnerOfMail returns a function that runs writes to the mail folder of an identity file as the user who has that
-// folder, or else the file. That user's read could not open what another has saved. Only root can act as another user,
-// so for others the function fails, and writes nothing. It is safe for concurrent use.
-func asOwnerOfMail(file string) func(write func() error) error {
+// checkOwnerOfMail returns an error if another user has the mail folder of an identity file, or else the file. That user's
+// read could not open what this one has saved. Root passes, because it gives its files away.
+func checkOwnerOfMail(file string) error {
 	path, owner := ownerOfMail(file)
-	if owner == nil || int(owner.Uid) == os.Geteuid() {
-		return func(write func() error) error { return write() }
+	if user := os.Geteuid(); owner == nil || user == 0 || user == int(owner.Uid) {
+		return nil
 	}
-	var mu sync.Mutex // held while the whole process is the other user
-	return func(write func() error) error {
-		mu.Lock()
-		defer mu.Unlock()
-		user, group := os.Geteuid(), os.Getegid()
-		if user != 0 {
-			return fmt.Errorf("%s belongs to another user, who could not read what you save", path)
-		}
-		err := syscall.Setegid(int(owner.Gid))
-		if err == nil {
-			err = syscall.Seteuid(int(owner.Uid))
-		}
-		if err == nil {
-			err = write()
-		}
-		if err != nil {
-			err = fmt.Errorf("writing as the owner of %s: %w", path, err)
-		}
-		return errors.Join(err, syscall.Seteuid(user), syscall.Setegid(group))
-	}
+	return fmt.Errorf("%s belongs to another user, who could not read what you save", path)
 }
 
 // isOwnMail reports whether this user has the mail folder of an identity file, or else the file, which must be no pipe.

@@ -33,11 +33,11 @@ func (f Fetch) saveForRead(pickups []pickup.Pickup) (tell func()) {
 	file, _ := wallet.IdentityFile(f.Identity) // it has been opened
 	owner := pickups[0].Owner
 	copiers := make([]*copier, len(pickups))
-	asOwner := asOwnerOfMail(file)
 	for i, p := range pickups {
 		store := readcmd.StoreForFetch(owner, file, f.Socks)
-		guard := store.Guard
-		store.Guard = func(write func() error) error { return asOwner(func() error { return guard(write) }) }
+		if err := checkOwnerOfMail(file); err != nil {
+			store.Guard = func(func() error) error { return err }
+		}
 		copiers[i] = &copier{inbox: store, next: p.Store}
 		pickups[i].Store = copiers[i]
 	}

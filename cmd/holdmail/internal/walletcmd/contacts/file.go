@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
 
@@ -144,7 +145,7 @@ func changeLines(text string, old Contact, change func(line string) string) stri
 // edit makes the change that plan returns for the present contacts. It locks the folder, so that no change of another
 // command is lost.
 func edit(path string, plan func(List) (change, error)) error {
-	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+	if err := owned.MakeFolder(filepath.Dir(path)); err != nil {
 		return err
 	}
 	folder, err := filelock.OpenFolder(filepath.Dir(path))
@@ -173,7 +174,7 @@ func edit(path string, plan func(List) (change, error)) error {
 // save changes or creates a file. A new file is for its owner alone.
 func save(path string, change change) error {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
-		return durable.CreateDocument(path, []byte(change("")))
+		return owned.CreateDocument(path, []byte(change("")))
 	}
 	return durable.TextFile{Path: path}.Edit(change)
 }

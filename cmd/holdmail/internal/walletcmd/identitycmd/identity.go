@@ -15,9 +15,9 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -105,14 +105,14 @@ func saveIdentity(i *identity.Identity, path string) error {
 		return err
 	}
 	if path == "" {
-		if err := durable.MakeFolder(filepath.Dir(file)); err != nil {
+		if err := owned.MakeFolder(filepath.Dir(file)); err != nil {
 			return err
 		}
 	}
 	if err := wallet.FinishSetAside(file); err != nil {
 		return err
 	}
-	if err := i.Save(file); err != nil {
+	if err := owned.Create(file, "", i.Save); err != nil {
 		return err
 	}
 	_, err = fmt.Println(i.DID())

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 const (
@@ -27,7 +27,7 @@ func (in Inbox) FilesOf(e Entry) string { return in.path("files", strconv.Itoa(e
 // the sender wants. It replaces no file and follows no link: if the name is in use for other content, it gets a number.
 // The disk decides whether a name is in use, so that also holds where it ignores case or the Unicode normalization form.
 func SaveAttachment(folder, wanted string, content []byte) (string, error) {
-	if err := durable.MakeFolder(folder); err != nil {
+	if err := owned.MakeFolder(folder); err != nil {
 		return "", err
 	}
 	stem, extension := harmless(wanted)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 const (
@@ -71,7 +72,7 @@ func (b batch) write(folder string) (rest batch, err error) {
 // create writes the envelope to a file with a temporary name, and leaves it open.
 func (p pending) create(folder string) (*os.File, error) {
 	// O_NONBLOCK changes nothing for a regular file, and saves package os four system calls.
-	f, err := durable.OpenFile(filepath.Join(folder, "."+p.id+unfinishedMark+rand.Text()), os.O_WRONLY|os.O_CREATE|os.O_EXCL|syscall.O_NONBLOCK, 0o600)
+	f, err := owned.OpenFile(filepath.Join(folder, "."+p.id+unfinishedMark+rand.Text()), os.O_WRONLY|os.O_EXCL|syscall.O_NONBLOCK)
 	if err != nil {
 		return nil, err
 	}

@@ -7,13 +7,14 @@ import (
 	"path/filepath"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 // createDownload is like durable.CreateDocument. Before the file gets its name, it gets the mark that a browser sets, with
 // which the system and other programs warn before they run it.
 func createDownload(path string, content []byte) error {
 	unmarked := filepath.Join(filepath.Dir(path), unfinishedMark+rand.Text()[:10])
-	if err := durable.CreateDocument(unmarked, content); err != nil {
+	if err := owned.CreateDocument(unmarked, content); err != nil {
 		return err
 	}
 	defer durable.Remove(unmarked) // does nothing once the file is renamed

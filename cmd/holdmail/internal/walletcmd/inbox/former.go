@@ -3,7 +3,7 @@ package inbox
 import (
 	"os"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 // formerFolder has an empty file for each entry that was first shown when its sender had become a contact's former DID.
@@ -12,10 +12,10 @@ const formerFolder = "former"
 
 // MarkFormer records that an entry has come from a DID that its contact no longer had. ShowNew makes the mark durable.
 func (in Inbox) MarkFormer(e Entry) error {
-	if err := durable.MakeFolder(in.path(formerFolder)); err != nil {
+	if err := owned.MakeFolder(in.path(formerFolder)); err != nil {
 		return err
 	}
-	f, err := durable.OpenFile(in.path(formerFolder, e.ID), os.O_WRONLY|os.O_CREATE, 0o600)
+	f, err := owned.OpenFile(in.path(formerFolder, e.ID), os.O_WRONLY)
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 const (
@@ -204,7 +205,7 @@ func isEnvelope(f fs.DirEntry, id string) bool {
 
 // lock waits until no other process shows new mail.
 func (in Inbox) lock(ctx context.Context) (*pickup.Folder, error) {
-	if err := durable.MakeFolder(in.path(seenFolder)); err != nil {
+	if err := cmp.Or(owned.MakeFolder(in.path(seenFolder)), owned.MakeFolder(in.path(newFolder))); err != nil {
 		return nil, err
 	}
 	for start := time.Now(); ; {

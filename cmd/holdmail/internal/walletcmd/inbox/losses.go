@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"os"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 // lossesFolder has a file for each mailbox at which mail was lost, so that relays need no common lock.
@@ -29,10 +29,10 @@ func (in Inbox) KeepShownLosses(mailbox string, shown status.Losses) error {
 	if err != nil {
 		return err
 	}
-	if err := durable.MakeFolder(in.path(lossesFolder)); err != nil {
+	if err := owned.MakeFolder(in.path(lossesFolder)); err != nil {
 		return err
 	}
-	return durable.ReplaceFile(in.lossesFile(mailbox), text, 0o600)
+	return owned.ReplaceFile(in.lossesFile(mailbox), text)
 }
 
 func (in Inbox) lossesFile(mailbox string) string {

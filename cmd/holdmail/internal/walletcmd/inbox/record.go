@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 // recordFile lists the names that were ever in seen/. A message that the user has deleted thus keeps its number, and
@@ -49,7 +49,7 @@ func (in Inbox) record(recorded []Entry) error {
 			names = append(names, "\n"+filepath.Base(e.SeenAt)...) // a full disk may have cut the line before
 		}
 	}
-	f, err := durable.OpenFile(in.path(recordFile), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	f, err := owned.OpenFile(in.path(recordFile), os.O_WRONLY|os.O_APPEND)
 	if err != nil {
 		return err
 	}

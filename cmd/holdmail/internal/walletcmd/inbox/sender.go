@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 const sendersFolder = "senders"
@@ -42,10 +42,10 @@ func (in Inbox) KeepSender(e Entry, sender did.Party) error {
 	if err != nil {
 		return err
 	}
-	if err := durable.MakeFolder(in.path(sendersFolder)); err != nil {
+	if err := owned.MakeFolder(in.path(sendersFolder)); err != nil {
 		return err
 	}
-	return durable.ReplaceFile(in.senderFile(e, sender.ID), text, 0o600)
+	return owned.ReplaceFile(in.senderFile(e, sender.ID), text)
 }
 
 // Sender returns the keys that KeepSender has saved for an entry, if they belong to id.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 // Store returns a store for one pickup. It takes no lock, so neither a slow relay nor a slow reader holds up another
@@ -96,7 +96,7 @@ func (s *Store) Sync() error {
 }
 
 func (s *Store) writeBatch() error {
-	if err := durable.MakeFolder(s.inbox.path(newFolder)); err != nil {
+	if err := owned.MakeFolder(s.inbox.path(newFolder)); err != nil {
 		return err
 	}
 	s.written += len(s.batch)

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 const closeSetsTime = false
@@ -16,4 +16,4 @@ func lastUsed(file fs.FileInfo) time.Time { return time.Unix(file.Sys().(*syscal
 func allowedStem(stem, _ string) string { return stem }
 
 // createDownload sets no mark, because Linux has none.
-func createDownload(path string, content []byte) error { return durable.CreateDocument(path, content) }
+func createDownload(path string, content []byte) error { return owned.CreateDocument(path, content) }

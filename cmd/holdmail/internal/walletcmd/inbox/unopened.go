@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 const (
@@ -32,10 +33,10 @@ type Unopened struct {
 // MarkUnopened records that an entry needs another try. It changes nothing if the entry has a mark. ShowNew makes the mark
 // durable before the entry's move.
 func (in Inbox) MarkUnopened(e Entry, sender did.ID) error {
-	if err := durable.MakeFolder(in.path(unopenedFolder)); err != nil {
+	if err := owned.MakeFolder(in.path(unopenedFolder)); err != nil {
 		return err
 	}
-	f, err := durable.OpenFile(in.path(unopenedFolder, e.ID), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := owned.OpenFile(in.path(unopenedFolder, e.ID), os.O_WRONLY|os.O_EXCL)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
@@ -141,5 +142,5 @@ func (in Inbox) Waited() time.Time {
 
 // NoteWait records that a reader has waited long for the keys of unopened entries, and has not got them.
 func (in Inbox) NoteWait() error {
-	return durable.ReplaceFile(in.path(unopenedFolder, waitedFile), nil, 0o600)
+	return owned.ReplaceFile(in.path(unopenedFolder, waitedFile), nil)
 }

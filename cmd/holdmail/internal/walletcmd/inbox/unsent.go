@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 // unsentTTL is how long an envelope waits for another try. After that, the same text is a new message.
@@ -22,8 +23,8 @@ func (in Inbox) Unsent(digest [sha256.Size]byte) Unsent {
 	folder := in.path("unsent")
 	files, _ := os.ReadDir(folder) // what cannot be read is packed anew
 	for _, f := range files {
-		if stat, err := f.Info(); err == nil && time.Since(stat.ModTime()) > unsentTTL {
-			os.Remove(filepath.Join(folder, f.Name()))
+		if stat, err := f.Info(); err == nil && !f.IsDir() && time.Since(stat.ModTime()) > unsentTTL {
+			owned.RemoveAll(filepath.Join(folder, f.Name()))
 		}
 	}
 	return Unsent(filepath.Join(folder, hex.EncodeToString(digest[:])))
@@ -40,10 +41,10 @@ func (u Unsent) Envelope() []byte {
 
 // Keep saves the envelope.
 func (u Unsent) Keep(envelope []byte) error {
-	if err := durable.MakeFolder(filepath.Dir(string(u))); err != nil {
+	if err := owned.MakeFolder(filepath.Dir(string(u))); err != nil {
 		return err
 	}
-	return durable.ReplaceFile(string(u), envelope, 0o600)
+	return owned.ReplaceFile(string(u), envelope)
 }
 
 // Forget deletes the envelope that was kept.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
 
@@ -40,11 +41,11 @@ func (o Outbox) Lock(id string) (*Slot, error) {
 }
 
 func (o Outbox) lock(id string) (*Slot, error) {
-	if err := durable.MakeFolder(string(o)); err != nil {
+	if err := owned.MakeFolder(string(o)); err != nil {
 		return nil, err
 	}
 	for {
-		lock, err := durable.OpenFile(o.path(id+lockSuffix), os.O_RDWR|os.O_CREATE, 0o600)
+		lock, err := owned.OpenFile(o.path(id+lockSuffix), os.O_RDWR)
 		if err != nil {
 			return nil, err
 		}
@@ -122,7 +123,7 @@ func (s *Slot) Save(l Letter, envelope []byte) error {
 		os.Chtimes(path, l.Since, l.Since) // if that fails, the file has the time at which it was saved
 		return nil
 	}
-	if err := durable.ReplaceFileIf(s.box.path(s.id), bytes.Join([][]byte{line, envelope}, []byte("\n")), 0o600, setTime); err != nil {
+	if err := owned.ReplaceFileIf(s.box.path(s.id), bytes.Join([][]byte{line, envelope}, []byte("\n")), setTime); err != nil {
 		return err
 	}
 	s.isChanged = true

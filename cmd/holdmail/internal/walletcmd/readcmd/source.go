@@ -9,10 +9,10 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -98,7 +98,7 @@ func (c collector) withInboxFolder(write func() error) error {
 	if _, err := c.current(); err != nil {
 		return err
 	}
-	if err := durable.MakeFolder(string(c.inbox)); err != nil {
+	if err := owned.MakeFolder(string(c.inbox)); err != nil {
 		return err
 	}
 	return c.withInbox(write)

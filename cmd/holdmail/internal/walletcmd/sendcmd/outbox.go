@@ -1,6 +1,7 @@
 package sendcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ func (Outbox) Help() string {
 
 // Run lists or cancels the letters. It uses no network.
 func (o Outbox) Run(ctx context.Context) error {
+	wallet.WarnOfSudo(cmp.Or(o.Identity, o.Mail))
 	file, err := wallet.IdentityFile(o.Identity)
 	if err != nil {
 		return err

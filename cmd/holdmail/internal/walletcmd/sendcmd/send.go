@@ -79,6 +79,7 @@ func (f DeliveryFlags) Validate() error {
 func (s Send) Run(ctx context.Context) error {
 	to, err := s.recipient()
 	if err != nil {
+		wallet.WarnOfSudo(s.Identity)
 		return err
 	}
 	s.warnOfText(to)

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 // The names of the files of Announcements begin with one of these, and end with a hash of two DIDs.
@@ -49,10 +50,10 @@ func (a Announcements) Signed(prior did.ID, sign func() (string, error)) (string
 	if err != nil {
 		return "", err
 	}
-	if err := durable.MakeFolder(a.folder); err != nil {
+	if err := owned.MakeFolder(a.folder); err != nil {
 		return "", err
 	}
-	if err := durable.CreateDocument(path, []byte(header)); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := owned.CreateDocument(path, []byte(header)); err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", err
 	}
 	return readHeader(path) // another command may have been first
@@ -60,10 +61,10 @@ func (a Announcements) Signed(prior did.ID, sign func() (string, error)) (string
 
 // Tell makes a header the one for later letters to a DID.
 func (a Announcements) Tell(to did.ID, header string) error {
-	if err := durable.MakeFolder(a.folder); err != nil {
+	if err := owned.MakeFolder(a.folder); err != nil {
 		return err
 	}
-	return durable.ReplaceFile(a.path(toldMark, to), []byte(header), 0o600)
+	return owned.ReplaceFile(a.path(toldMark, to), []byte(header))
 }
 
 // Header returns the header for a letter to a person with these DIDs, and the first of the DIDs that was told. The header
@@ -115,7 +116,7 @@ func (a Announcements) Unsearched(ids ...did.ID) (first inbox.Position) {
 // because a note that is lost or damaged only makes a search longer.
 func (a Announcements) Searched(before inbox.Position, ids ...did.ID) {
 	for _, id := range ids {
-		if f, err := durable.OpenFile(a.path(searchedMark, id), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600); err == nil {
+		if f, err := owned.OpenFile(a.path(searchedMark, id), os.O_WRONLY|os.O_TRUNC); err == nil {
 			fmt.Fprintln(f, before.Number, before.Checksum)
 			f.Close()
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
 )
 
@@ -150,7 +151,7 @@ func (s Slot) Begin(last State) error {
 func (s Slot) Keep(c Copy, from *identity.Identity, to did.ID) error {
 	// The outbox has made the mail folder. These two are not worth a sync.
 	for _, folder := range []string{string(s.folder), s.folder.pending()} {
-		if err := os.Mkdir(folder, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		if err := owned.Mkdir(folder); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
 	}
@@ -195,7 +196,7 @@ func (s Slot) write(c Copy, from *identity.Identity, to did.ID) (*Unfinished, er
 	if !ok {
 		n = name{pair: pairOf(from.DID(), to), written: time.Now(), state: Unknown, letter: s.letter}
 	}
-	f, err := durable.OpenFile(filepath.Join(s.folder.pending(), unfinishedMark+s.letter), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	f, err := owned.OpenFile(filepath.Join(s.folder.pending(), unfinishedMark+s.letter), os.O_WRONLY|os.O_TRUNC)
 	if err != nil {
 		return nil, err
 	}

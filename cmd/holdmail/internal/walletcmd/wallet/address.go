@@ -1,6 +1,7 @@
 package wallet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,12 +9,11 @@ import (
 	"os"
 	"slices"
 
-	"github.com/holdmail/holdmail/appliance/terminal"
-
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
@@ -75,7 +75,7 @@ func ClientOf(ctx context.Context, owner *identity.Identity, relay cli.RelayFlag
 // OpenAddress is like OpenIdentity for the commands that need an encryption key.
 func OpenAddress(path string) (*identity.Identity, error) {
 	file, err := IdentityFile(path)
-	if err != nil {
+	if err := cmp.Or(err, CheckSudo(path)); err != nil {
 		return nil, err
 	}
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {

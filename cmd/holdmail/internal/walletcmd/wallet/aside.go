@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
 // nextMark follows the name of an identity file in the name of the file that is about to replace it.
@@ -29,7 +30,7 @@ func ReplaceIdentity(created *identity.Identity, file string) error {
 	}
 	next := file + nextMark + rand.Text()[:10]
 	defer durable.Remove(next) // does nothing once the file is renamed
-	if err := created.Save(next); err != nil {
+	if err := owned.Create(next, file, created.Save); err != nil {
 		return fmt.Errorf("the identity in %s stays, because the new one cannot be saved: %w", file, err)
 	}
 	if err := setAside(file, next); err != nil {
@@ -42,7 +43,7 @@ func ReplaceIdentity(created *identity.Identity, file string) error {
 // setAside gives an identity file and the folder with its mail names that are not in use, and gives its name to next.
 func setAside(file, next string) error {
 	aside := freeAsideName(file)
-	if os.Mkdir(MailOf(file), 0o700) == nil { // to lock out a read that is about to save its first message
+	if owned.Mkdir(MailOf(file)) == nil { // to lock out a read that is about to save its first message
 		defer os.Remove(MailOf(aside)) // both only if they are empty
 		defer os.Remove(MailOf(file))
 	}

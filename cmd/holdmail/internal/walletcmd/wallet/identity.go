@@ -5,20 +5,23 @@
 package wallet
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/typed"
 )
 
 // OpenIdentity opens the identity file at path, or the default file if path is "".
 func OpenIdentity(path string) (*identity.Identity, error) {
 	file, err := IdentityFile(path)
-	if err != nil {
+	if err := cmp.Or(err, CheckSudo(path)); err != nil {
 		return nil, err
 	}
 	opened, err := identity.Open(file)
@@ -29,6 +32,26 @@ func OpenIdentity(path string) (*identity.Identity, error) {
 		warnOfTypos(file, opened)
 	}
 	return opened, err
+}
+
+// CheckSudo returns fs.ErrNotExist, wrapped, if path is "" and sudo has led a user to a default identity that is missing.
+func CheckSudo(path string) error {
+	caller := os.Getenv("SUDO_USER")
+	if path != "" || os.Geteuid() != 0 || caller == "" || caller == "root" {
+		return nil
+	}
+	file, err := IdentityFile("")
+	if err != nil || paths.IsTaken(file) {
+		return nil
+	}
+	return fmt.Errorf("%s: %w: leave out sudo to use the identity and the contacts of %s", file, fs.ErrNotExist, typed.Line(caller))
+}
+
+// WarnOfSudo is like CheckSudo for a command that works without an identity. named is a path from its flags, or "".
+func WarnOfSudo(named string) {
+	if err := CheckSudo(named); err != nil {
+		cli.Warn("%v", err)
+	}
 }
 
 // warnOfTypos prints a warning for each mistyped DID and URL in an identity file.
