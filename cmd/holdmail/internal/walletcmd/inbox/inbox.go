@@ -1,8 +1,9 @@
 // Package inbox keeps the envelopes of one identity in a folder, and remembers which of them were shown.
 //
 // An envelope arrives in new/, under a name that is derived from its bytes. Once it has been shown it moves to seen/,
-// and its name gets a number. The time of its file is when it arrived at the relay. The package opens no envelope, so
-// nothing that a sender writes into one can hide another. An envelope that may open only later also has a mark in unopened/.
+// and its name gets a number. The time of its file is when it arrived at the relay, and the file shown keeps that time.
+// The package opens no envelope, so nothing that a sender writes into one can hide another.
+// An envelope that may open only later also has a mark in unopened/.
 package inbox
 
 import (
@@ -57,8 +58,25 @@ type Entry struct {
 func (e Entry) IsNew() bool { return e.Path != e.SeenAt }
 
 // Seen returns the entries that were shown, by their numbers. It writes nothing.
-func (in Inbox) Seen() ([]Entry, error) {
-	entries, _, err := in.SeenFrom(Position{})
+func (in Inbox) Seen() ([]Entry, error) { return in.SeenIf(func(Entry) bool { return true }) }
+
+// SeenIf is like Seen for the entries that wanted chooses by their Number and ID. It reads only the names of the others.
+func (in Inbox) SeenIf(wanted func(Entry) bool) ([]Entry, error) {
+	entries, err := in.list(seenFolder, func(name string) (Entry, bool) {
+		e, ok := parseSeen(name)
+		return e, ok && wanted(e)
+	})
+	if len(entries) == 0 {
+		return nil, err
+	}
+	recorded, _ := in.recorded() // without it, each entry has the time of its file
+	for i, e := range entries {
+		entries[i].SeenAt = e.Path
+		if arrived, err := time.Parse(time.RFC3339Nano, recorded.arrivals[e.ID]); err == nil {
+			entries[i].Arrived = arrived
+		}
+	}
+	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Number, b.Number) })
 	return entries, err
 }
 
@@ -70,34 +88,28 @@ type Position struct {
 
 // After returns the position that follows an entry.
 func (p Position) After(e Entry) Position {
-	return Position{e.Number + 1, p.Checksum + crc32.ChecksumIEEE([]byte(filepath.Base(e.SeenAt)))}
+	return Position{e.Number + 1, p.Checksum + crc32.ChecksumIEEE([]byte(e.seenName()))}
 }
 
 // SeenFrom is like Seen, without the entries before a position. It reads only the names of those. If the names have
 // changed, as after a restore, it returns all entries. It also returns the position at which the entries begin.
 func (in Inbox) SeenFrom(from Position) ([]Entry, Position, error) {
 	var skipped Position
-	entries, err := in.list(seenFolder, func(name string) (Entry, bool) {
-		e, ok := in.parseSeen(name)
-		if ok && e.Number < from.Number && uuid.Validate(e.ID) == nil {
+	entries, err := in.SeenIf(func(e Entry) bool {
+		if e.Number < from.Number {
 			skipped = skipped.After(e)
-			return e, false
 		}
-		return e, ok
+		return e.Number >= from.Number
 	})
 	if skipped.Checksum != from.Checksum {
 		return in.SeenFrom(Position{})
 	}
-	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Number, b.Number) })
 	return entries, from, err
 }
 
 // SeenExcept returns the entries that were shown, oldest first, without those with an id in skip. It writes nothing.
 func (in Inbox) SeenExcept(skip map[string]bool) ([]Entry, error) {
-	entries, err := in.list(seenFolder, func(name string) (Entry, bool) {
-		e, ok := in.parseSeen(name)
-		return e, ok && !skip[e.ID]
-	})
+	entries, err := in.SeenIf(func(e Entry) bool { return !skip[e.ID] })
 	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Or(a.Arrived.Compare(b.Arrived), cmp.Compare(a.Number, b.Number)) })
 	return entries, err
 }
@@ -109,18 +121,17 @@ func (in Inbox) NewExcept(skip map[string]bool) ([]Entry, error) {
 		return nil, err
 	}
 	recorded, err := in.recorded()
-	shown := make(map[string]bool, len(recorded))
-	for _, e := range recorded {
-		shown[e.ID] = true
-	}
-	return slices.DeleteFunc(entries, func(e Entry) bool { return shown[e.ID] }), err
+	return slices.DeleteFunc(entries, func(e Entry) bool { return recorded.has(e.ID) }), err
 }
 
-// parseSeen parses the name of a file in seen/.
-func (in Inbox) parseSeen(name string) (Entry, bool) {
+// seenName returns the name of the entry's file in seen/.
+func (e Entry) seenName() string { return fmt.Sprintf("%06d-%s", e.Number, e.ID) }
+
+// parseSeen is the reverse of seenName.
+func parseSeen(name string) (Entry, bool) {
 	digits, id, _ := strings.Cut(name, "-")
 	number, err := strconv.Atoi(digits)
-	return Entry{Number: number, ID: id, SeenAt: in.path(seenFolder, name)}, err == nil
+	return Entry{Number: number, ID: id}, err == nil && uuid.Validate(id) == nil
 }
 
 // ShowNew calls show for each new entry, oldest first. An entry stays new until show has returned nil for it. It stops
@@ -142,24 +153,23 @@ func (in Inbox) ShowNew(ctx context.Context, show func(Entry) error) error {
 
 func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 	waiting, err := in.waiting()
-	seen, seenErr := in.Seen()
-	recorded, recordErr := in.recorded()
-	if err := cmp.Or(err, seenErr, recordErr); err != nil {
+	known, moved, historyErr := in.history()
+	if err := cmp.Or(err, historyErr); err != nil {
 		return err
 	}
-	last, known := 0, map[string]bool{}
-	for _, e := range slices.Concat(seen, recorded) {
-		last, known[e.ID] = max(last, e.Number), true
-	}
 	for _, e := range waiting {
-		if known[e.ID] { // a copy, or it was fetched again before its acknowledgement
+		if known.has(e.ID) { // a copy, or it was fetched again before its acknowledgement
 			err = durable.Remove(e.Path)
 		} else {
-			e.Number, e.SeenAt = last+1, in.path(seenFolder, fmt.Sprintf("%06d-%s", last+1, e.ID))
-			switch err = show(e); {
-			case err == nil:
-				last++
+			e.Number = known.highest + 1
+			e.SeenAt = in.path(seenFolder, e.seenName())
+			if err = show(e); err == nil {
 				err = durable.Rename(e.Path, e.SeenAt)
+			}
+			switch {
+			case err == nil:
+				known.highest++
+				moved = append(moved, e)
 			case errors.Is(err, ErrLater):
 				err = nil
 			}
@@ -168,7 +178,7 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 			break
 		}
 	}
-	return cmp.Or(err, in.syncMarks(), in.record(recorded))
+	return cmp.Or(err, in.syncMarks(), in.record(moved, (*os.File).Close))
 }
 
 // waiting returns the new entries, oldest first and without numbers.
@@ -176,16 +186,21 @@ func (in Inbox) waiting() ([]Entry, error) { return in.waitingExcept(nil) }
 
 func (in Inbox) waitingExcept(skip map[string]bool) ([]Entry, error) {
 	entries, err := in.list(newFolder, func(name string) (Entry, bool) { return Entry{ID: name}, !skip[name] })
-	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Arrived.Compare(b.Arrived) })
+	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Or(a.Arrived.Compare(b.Arrived), cmp.Compare(a.ID, b.ID)) })
 	return entries, err
 }
 
-// list returns the entries of a folder, which may be missing. It ignores files with other names.
+// list returns the entries of a folder, which may be missing, in any order. It ignores files with other names.
 func (in Inbox) list(folder string, parse func(name string) (Entry, bool)) (entries []Entry, err error) {
-	files, err := os.ReadDir(in.path(folder))
+	opened, err := os.Open(in.path(folder))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
+	if err != nil {
+		return nil, err
+	}
+	defer opened.Close()
+	files, err := opened.ReadDir(-1) // os.ReadDir would also sort them
 	for _, f := range files {
 		e, ok := parse(f.Name())
 		if !ok || !isEnvelope(f, e.ID) {

@@ -3,58 +3,88 @@ package inbox
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/google/uuid"
+	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
 )
 
-// recordFile lists the names that were ever in seen/. A message that the user has deleted thus keeps its number, and
-// with it its folder of attachments, and a late copy does not bring it back.
+// recordFile lists the names that were ever in seen/. A message that the user has deleted thus keeps its number, and a
+// late copy does not bring it back. A space and the time of arrival follow each name, unless an older release has
+// written it. Such a release ignores the time.
 const recordFile = "shown"
 
-// recorded returns the entries in recordFile. Their files may be gone.
-func (in Inbox) recorded() (entries []Entry, err error) {
-	text, err := os.ReadFile(in.path(recordFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	for name := range strings.FieldsSeq(string(text)) {
-		if e, ok := in.parseSeen(name); ok && uuid.Validate(e.ID) == nil {
-			entries = append(entries, e)
-		}
-	}
-	return entries, err
+// record is the content of recordFile. The files of its entries may be gone.
+type record struct {
+	arrivals map[string]string // by the id of the entry; a time may be missing or cut off
+	highest  int               // number
 }
 
-// record adds to recordFile the entries of seen/ that are not among recorded. It first makes their move durable: one
+func (r record) has(id string) bool {
+	_, ok := r.arrivals[id]
+	return ok
+}
+
+// recorded reads recordFile, which may be missing.
+func (in Inbox) recorded() (record, error) {
+	saved, err := os.ReadFile(in.path(recordFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	text := string(saved)
+	r := record{arrivals: make(map[string]string, strings.Count(text, "\n"))}
+	for line := range strings.Lines(text) {
+		name, arrived, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if e, ok := parseSeen(name); ok {
+			r.arrivals[e.ID], r.highest = arrived, max(r.highest, e.Number)
+		}
+	}
+	return r, err
+}
+
+// history is like recorded, and includes the entries of seen/ that a killed read has not recorded. It also returns those.
+func (in Inbox) history() (r record, unrecorded []Entry, err error) {
+	r, err = in.recorded()
+	if err != nil {
+		return r, nil, err
+	}
+	unrecorded, err = in.SeenIf(func(e Entry) bool {
+		r.highest = max(r.highest, e.Number)
+		return !r.has(e.ID)
+	})
+	for _, e := range unrecorded {
+		r.arrivals[e.ID] = ""
+	}
+	return r, unrecorded, err
+}
+
+// Highest returns the highest number that an entry has ever had, or 0.
+func (in Inbox) Highest() (int, error) {
+	r, _, err := in.history()
+	return r.highest, err
+}
+
+// record adds entries of seen/ to recordFile, and calls finish to close it. It first makes their move durable: one
 // that is recorded, and back in new/ after a crash, would be deleted as a copy.
-func (in Inbox) record(recorded []Entry) error {
-	seen, err := in.Seen()
-	if err := cmp.Or(err, in.syncNames()); err != nil {
+func (in Inbox) record(entries []Entry, finish func(*os.File) error) error {
+	if err := in.syncNames(); err != nil {
 		return err
 	}
-	known := make(map[string]bool, len(recorded))
-	for _, e := range recorded {
-		known[e.ID] = true
-	}
-	var names []byte
-	for _, e := range seen {
-		if !known[e.ID] {
-			names = append(names, "\n"+filepath.Base(e.SeenAt)...) // a full disk may have cut the line before
-		}
+	var lines []byte
+	for _, e := range entries { // a full disk may have cut the line before
+		lines = fmt.Appendf(lines, "\n%s %s", filepath.Base(e.SeenAt), e.Arrived.UTC().Format(time.RFC3339Nano))
 	}
 	f, err := owned.OpenFile(in.path(recordFile), os.O_WRONLY|os.O_APPEND)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(names)
-	return cmp.Or(err, f.Close())
+	_, err = f.Write(lines)
+	return cmp.Or(err, finish(f))
 }
 
 // syncNames makes the name of each entry durable, in seen/ or in new/.

@@ -27,7 +27,8 @@ type Store struct {
 	Guard func(write func() error) error
 
 	inbox   Inbox
-	known   map[string]bool // ids of the entries that were shown or added; nil before the first message
+	shown   record          // as it was at the first message
+	added   map[string]bool // ids; nil before the first message
 	used    bool
 	batch   batch
 	written int       // files since the last Sync
@@ -53,7 +54,7 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 		return Entry{}, false, err
 	}
 	e.ID = idOf(m.Envelope)
-	if s.known[e.ID] {
+	if s.shown.has(e.ID) || s.added[e.ID] {
 		return e, false, nil
 	}
 	s.unsure = true // also if another process has written the file
@@ -61,7 +62,7 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 	if stat, err := os.Lstat(path); err == nil && stat.Mode().IsRegular() && stat.Size() == int64(len(m.Envelope)) {
 		return e, false, nil
 	}
-	s.known[e.ID] = true
+	s.added[e.ID] = true
 	s.used = true
 	s.batch = append(s.batch, pending{e.ID, m.ID, m.Envelope, s.arrival(m)})
 	// Batches start small and double, so that a slow relay's first messages can be shown before its answer ends.
@@ -107,7 +108,7 @@ func (s *Store) writeBatch() error {
 
 // begin prepares for the first message.
 func (s *Store) begin() error {
-	if s.known != nil {
+	if s.added != nil {
 		return nil
 	}
 	removeAbandoned(s.inbox.path(newFolder), time.Now())
@@ -115,10 +116,7 @@ func (s *Store) begin() error {
 	if err != nil {
 		return err
 	}
-	s.known = make(map[string]bool, len(recorded))
-	for _, e := range recorded {
-		s.known[e.ID] = true
-	}
+	s.shown, s.added = recorded, map[string]bool{}
 	return nil
 }
 

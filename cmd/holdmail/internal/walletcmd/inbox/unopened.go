@@ -68,8 +68,12 @@ func (in Inbox) Unopened() (unopened []Unopened, err error) {
 	if err != nil || len(marks) == 0 {
 		return nil, err
 	}
+	isMarked := map[string]bool{}
+	for _, mark := range marks {
+		isMarked[mark.ID] = true
+	}
 	waiting, err := in.waiting() // before seen/, so that an entry that moves is in one of the two
-	seen, seenErr := in.Seen()
+	seen, seenErr := in.SeenIf(func(e Entry) bool { return isMarked[e.ID] })
 	if err := cmp.Or(err, seenErr); err != nil {
 		return nil, err
 	}

@@ -100,11 +100,7 @@ func (r Read) print(ctx context.Context) error {
 	if name := r.name(); name != "" {
 		return r.printConversation(ctx, owner, folder, name)
 	}
-	seen, err := folder.Seen()
-	if err != nil {
-		return err
-	}
-	earlier, err := r.choose(seen)
+	earlier, err := r.earlier(folder)
 	if err != nil {
 		return err
 	}
@@ -130,7 +126,7 @@ func (r Read) print(ctx context.Context) error {
 		return cli.Temporary(err)
 	}
 	if err == nil && d.shown == 0 && !r.JSON {
-		fmt.Fprintln(os.Stderr, nothingNew(len(seen)))
+		fmt.Fprintln(os.Stderr, nothingNew(folder))
 	}
 	if err == nil && r.Archive && c.cursors.isEmpty() {
 		cli.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
@@ -179,7 +175,20 @@ func (c collector) readOnce(ctx context.Context, d *display) error {
 	return cmp.Or(err, unfetched)
 }
 
-// choose returns the earlier messages that the flags ask for.
+// earlier returns the earlier messages that the flags ask for.
+func (r Read) earlier(folder inbox.Inbox) ([]inbox.Entry, error) {
+	numbers := r.numbers()
+	if !r.All && r.Last == 0 && len(numbers) == 0 {
+		return nil, nil
+	}
+	seen, err := folder.SeenIf(func(e inbox.Entry) bool { return len(numbers) == 0 || slices.Contains(numbers, e.Number) })
+	if err != nil {
+		return nil, err
+	}
+	return r.choose(seen)
+}
+
+// choose is like earlier for a list of messages.
 func (r Read) choose(seen []inbox.Entry) (chosen []inbox.Entry, err error) {
 	if r.All {
 		return seen, nil
@@ -194,7 +203,9 @@ func (r Read) choose(seen []inbox.Entry) (chosen []inbox.Entry, err error) {
 	return append(chosen, seen[max(0, len(seen)-r.Last):]...), nil
 }
 
-func nothingNew(earlier int) string {
+func nothingNew(folder inbox.Inbox) string {
+	earlier := 0
+	folder.SeenIf(func(inbox.Entry) bool { earlier++; return false }) // the count is only advice
 	if earlier == 0 {
 		return "no new messages"
 	}

@@ -178,6 +178,18 @@ func (c correspondence) header(ctx context.Context, folder string, to contacts.C
 	return header, err
 }
 
+// noteHeard records that the recipient of a reply has written, so that addHeader need not search the mail. After a failure it does.
+func (r Reply) noteHeard(to contacts.Contact) {
+	file, _ := wallet.IdentityFile(r.Identity) // the reply has used all of these
+	mail, _ := r.Inbox()
+	book, _ := r.ReadBook()
+	if self, err := identity.Open(file); err == nil {
+		for _, id := range append(book.FormerOf(to), to.DID) {
+			sent.AnnouncementsOf(self.DID(), string(mail)).Heard(id)
+		}
+	}
+}
+
 // addHeader gives the letter the from_prior that its recipient is due. A failure stops no letter.
 func (o *outgoing) addHeader(ctx context.Context) {
 	if o.options.Anonymous || o.draft.fromPrior != "" {

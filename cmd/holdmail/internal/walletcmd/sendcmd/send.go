@@ -205,6 +205,7 @@ func (r Reply) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.noteHeard(to)
 	thread := cmp.Or(l.Thread, l.ID)
 	if len(thread) > maxThreadBytes {
 		cli.Warn("the reply names no thread, because the id of that thread has %d bytes, and the limit is %d", len(thread), maxThreadBytes)

@@ -23,6 +23,20 @@ func ParseNumber(text string) (number int, ok bool) {
 	return int(n), err == nil
 }
 
+// Numbered returns the entries with these numbers, each once, or an error if one is missing.
+func Numbered(folder inbox.Inbox, numbers ...int) ([]inbox.Entry, error) {
+	seen, err := folder.SeenIf(func(e inbox.Entry) bool { return slices.Contains(numbers, e.Number) })
+	if err != nil {
+		return nil, err
+	}
+	for _, number := range numbers {
+		if !slices.ContainsFunc(seen, func(e inbox.Entry) bool { return e.Number == number }) {
+			return nil, fmt.Errorf("no message has the number %d in %s: \"holdmail read --all\" prints the numbers, and needs the same --identity and --mail as this command", number, folder)
+		}
+	}
+	return seen, nil
+}
+
 // OfflineOpener returns an Opener for the mail of owner that looks up no sender.
 func OfflineOpener(owner *identity.Identity, folder inbox.Inbox, book contacts.Book) *letter.Opener {
 	return &letter.Opener{Inbox: folder, Secrets: SecretsOf(owner), Contacts: book, MaxBytes: maxNumbered,
@@ -40,16 +54,12 @@ func (f CorrespondentFlags) ProvedLetter(number int) (letter.Letter, error) {
 	if err != nil {
 		return letter.Letter{}, err
 	}
-	seen, err := folder.Seen()
+	seen, err := Numbered(folder, number)
 	if err != nil {
 		return letter.Letter{}, err
 	}
-	i := slices.IndexFunc(seen, func(e inbox.Entry) bool { return e.Number == number })
-	if i < 0 {
-		return letter.Letter{}, fmt.Errorf("no message has the number %d in %s: \"holdmail read --all\" prints the numbers, and needs the same --identity and --mail as this command", number, folder)
-	}
 	book, _ := f.ReadBook() // The caller reads the contacts too, and reports the error.
-	l := OfflineOpener(owner, folder, book).Peek(seen[i])
+	l := OfflineOpener(owner, folder, book).Peek(seen[0])
 	switch {
 	case l.Error != "":
 		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved, because the message does not open: %s", number, typed.Line(l.Error))
