@@ -67,7 +67,7 @@ func (a contactAdd) address() (did.ID, error) {
 	if !ok {
 		return cli.ParseDID(a.DID)
 	}
-	l, err := wallet.CorrespondentFlags{MailFlags: a.MailFlags, ContactsFlag: a.ContactsFlag}.ProvedLetter(number)
+	l, err := wallet.CorrespondentFlags{MailFlags: a.MailFlags, ContactsFlag: a.ContactsFlag}.ProvedLetter(wallet.Number(number))
 	return l.From, err
 }
 

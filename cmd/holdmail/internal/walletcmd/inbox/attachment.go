@@ -30,13 +30,8 @@ func SaveAttachment(folder, wanted string, content []byte) (string, error) {
 	if err := owned.MakeFolder(folder); err != nil {
 		return "", err
 	}
-	stem, extension := harmless(wanted)
-	stem = allowedStem(stem, extension)
 	for n := 1; n <= maxNamesakes; n++ {
-		path := filepath.Join(folder, stem+extension)
-		if n > 1 {
-			path = filepath.Join(folder, fmt.Sprintf("%s-%d%s", stem, n, extension))
-		}
+		path := filepath.Join(folder, namesake(wanted, n))
 		stat, err := os.Lstat(path)
 		if err == nil && holds(path, stat, content) {
 			return path, nil
@@ -48,7 +43,31 @@ func SaveAttachment(folder, wanted string, content []byte) (string, error) {
 			return path, err
 		}
 	}
-	return "", fmt.Errorf("%s has too many files named like %s", folder, stem+extension)
+	return "", fmt.Errorf("%s has too many files named like %s", folder, namesake(wanted, 1))
+}
+
+// FindAttachment returns the path of the file that SaveAttachment has written, or "" if it is gone or changed. before is the
+// number of earlier attachments of the message, each of which may have had the same name.
+func FindAttachment(folder, wanted string, content []byte, before int) string {
+	for n := 1; ; n++ {
+		path := filepath.Join(folder, namesake(wanted, n))
+		switch stat, err := os.Lstat(path); {
+		case err == nil && holds(path, stat, content):
+			return path
+		case err != nil && n > before:
+			return ""
+		}
+	}
+}
+
+// namesake returns the name for the nth file of a folder that wants the same name.
+func namesake(wanted string, n int) string {
+	stem, extension := harmless(wanted)
+	stem = allowedStem(stem, extension)
+	if n > 1 {
+		stem += "-" + strconv.Itoa(n)
+	}
+	return stem + extension
 }
 
 func holds(path string, stat fs.FileInfo, content []byte) bool {

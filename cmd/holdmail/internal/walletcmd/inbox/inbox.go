@@ -80,6 +80,20 @@ func (in Inbox) SeenIf(wanted func(Entry) bool) ([]Entry, error) {
 	return entries, err
 }
 
+// SeenAfter is like Seen for the entries above a number. Their numbers are on the disk, and no entry is missing between
+// them, even while another process shows entries.
+func (in Inbox) SeenAfter(number int) ([]Entry, error) {
+	// A listing may miss a name that is added meanwhile and have the next, so the first one only sets the limit.
+	limit := 0
+	if _, err := in.SeenIf(func(e Entry) bool { limit = max(limit, e.Number); return false }); err != nil || limit <= number {
+		return nil, err
+	}
+	if err := in.syncNames(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return in.SeenIf(func(e Entry) bool { return number < e.Number && e.Number <= limit })
+}
+
 // Position is a place among the entries that were shown. The zero value is their start.
 type Position struct {
 	Number   int    // of the first entry after the place

@@ -11,9 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/durable"
-
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
@@ -41,6 +40,8 @@ type Opener struct {
 	Folder   string // for attachments; "" gives each message one in the inbox
 	AllFiles bool   // lifts maxFiles and maxOfStrangers
 	MaxBytes int64  // of an envelope
+	// OnlyFirst saves attachments only when their message is first opened, so that those which were removed stay gone.
+	OnlyFirst bool
 
 	ofStrangers int // files in the hour from countedFrom
 	countedFrom time.Time
@@ -59,8 +60,10 @@ func (o *Opener) OpenIf(e inbox.Entry, wanted func(Letter) bool) (Letter, error)
 	if l.Error != "" || !wanted(l) {
 		return l, nil
 	}
+	// The keys of a sender are looked up only until the message has opened.
+	saves := !o.OnlyFirst || e.IsNew() || len(lookedUp) > 0 || o.Inbox.IsUnopened(e)
 	err := o.keepSenders(e, lookedUp)
-	return l, cmp.Or(o.attach(&l, e, m.Attachments), err)
+	return l, cmp.Or(o.attach(&l, e, m.Attachments, saves), err)
 }
 
 // Peek is like Open, but saves nothing, and lists no attachments.
@@ -202,8 +205,8 @@ func (l *Letter) setContent(m pack.Message) {
 	}
 }
 
-// attach saves the attachments, and returns the first error.
-func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []pack.Attachment) (first error) {
+// attach lists the attachments, and either saves them or looks for their files. It returns the first error.
+func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []pack.Attachment, saves bool) (first error) {
 	if !o.AllFiles {
 		count := min(len(attachments), maxFiles)
 		if l.Contact == "" {
@@ -215,9 +218,14 @@ func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []pack.Attachment)
 		}
 		attachments, l.Omitted = attachments[:count], len(attachments)-count
 	}
-	for _, a := range attachments {
+	for i, a := range attachments {
 		listed := Attachment{Name: a.Filename, MediaType: a.MediaType, Bytes: len(a.Content), Links: a.Links}
 		switch {
+		case a.Content != nil && !saves:
+			listed.Path = inbox.FindAttachment(o.Inbox.FilesOf(e), a.Filename, a.Content, i)
+			if listed.Path == "" {
+				listed.Error = fmt.Sprintf(`"holdmail read %d" saves it`, e.Number)
+			}
 		case a.Content != nil:
 			path, err := inbox.SaveAttachment(cmp.Or(o.Folder, o.Inbox.FilesOf(e)), a.Filename, a.Content)
 			if err != nil {

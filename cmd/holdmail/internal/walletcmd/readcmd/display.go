@@ -38,6 +38,7 @@ type display struct {
 
 	asker            *asker        // the asker of the last pass
 	earlier          []inbox.Entry // the earlier entries that the flags ask for, until they are printed
+	sequence         *sequence     // nil without --after
 	failed           []failure     // the letters that have not opened since the last warning
 	contactsStale    bool          // the contacts may have changed
 	warnedOfReadable bool          // the user was warned of an attachment that other users can read
@@ -54,6 +55,10 @@ func (r Read) newDisplay(ctx context.Context, c collector, earlier []inbox.Entry
 	d.announcements = sent.AnnouncementsOf(c.owner.DID(), string(c.inbox))
 	d.opener.Folder = r.Attachments
 	d.opener.AllFiles = len(r.numbers()) > 0
+	d.opener.OnlyFirst = len(r.numbers()) == 0 && r.After == nil && r.Attachments == "" && !r.JSON
+	if r.After != nil {
+		d.sequence = &sequence{printed: int(*r.After), fresh: map[string]bool{}}
+	}
 	var err error
 	if d.opener.Contacts, err = r.ReadBook(); err != nil {
 		cli.Warn("%s: %v", missingText(d.opener.Contacts), err)
@@ -98,6 +103,9 @@ func (c collector) opener() letter.Opener {
 // showEarlier begins a pass, and prints the earlier messages.
 func (d *display) showEarlier(ctx context.Context) error {
 	d.asker = d.senders.asker(maxMailDelay)
+	if d.sequence != nil {
+		return d.showSequence(ctx)
+	}
 	var late []inbox.Entry
 	for len(d.earlier) > 0 {
 		switch err := d.show(ctx, d.earlier[0]); {
@@ -116,6 +124,9 @@ func (d *display) showEarlier(ctx context.Context) error {
 func (d *display) showAll(ctx context.Context) error {
 	if err := d.showEarlier(ctx); err != nil {
 		return err
+	}
+	if d.sequence != nil {
+		return cmp.Or(d.numberNew(ctx), d.showSequence(ctx))
 	}
 	return d.inbox.ShowNew(ctx, func(e inbox.Entry) error { return d.show(ctx, e) })
 }
@@ -182,13 +193,18 @@ func (d *display) mark(e inbox.Entry, l letter.Letter) {
 
 // open opens one message, and saves its attachments.
 func (d *display) open(e inbox.Entry, senders *asker) letter.Letter {
+	l, err := d.openerWith(senders).Open(e)
+	d.noteUnsaved(e, err)
+	return l
+}
+
+// openerWith returns the opener with the present contacts, and with an asker for its lookups.
+func (d *display) openerWith(senders *asker) *letter.Opener {
 	if d.contactsStale {
 		d.reloadContacts()
 	}
 	d.opener.Lookup = senders.party
-	l, err := d.opener.Open(e)
-	d.noteUnsaved(e, err)
-	return l
+	return &d.opener
 }
 
 // reloadContacts keeps the contacts that it has if their file cannot be read.

@@ -28,18 +28,19 @@ import (
 
 // Read fetches, keeps and prints the messages of an identity.
 type Read struct {
-	Which       []argument  `arg:"" optional:"" name:"name-or-number" help:"With a contact or a DID, print your conversation with that person; other mail stays new. With numbers, print those messages again, and fetch nothing."`
-	All         bool        `help:"Print all earlier messages before the new ones."`
-	Last        int         `placeholder:"COUNT" help:"Print this many of the latest earlier messages before the new ones."`
-	Offline     bool        `help:"Do not use the network; print only what is on this computer."`
-	Follow      bool        `help:"Wait for further messages until Ctrl-C."`
-	Keep        bool        `help:"Leave all messages at the relay. Each is still printed once."`
-	Archive     bool        `help:"Read the copies in your archive at the relay instead of your mailbox, and remove nothing; see \"holdmail policy archive\"."`
-	JSON        bool        `name:"json" help:"Print each message as a line of JSON."`
-	Attachments string      `placeholder:"FOLDER" help:"Folder to save attachments in; the default is one folder per message inside the --mail folder."`
-	LookUp      bool        `help:"Also open messages that need a key from the sender's web server, as those from a did:web do. That server learns your IP address."`
-	Relay       []string    `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
-	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"How much to download from a relay in one request; the default is ${default}. More mail takes several requests."`
+	Which       []argument     `arg:"" optional:"" name:"name-or-number" help:"With a contact or a DID, print your conversation with that person; other mail stays new. With numbers, print those messages again, and fetch nothing."`
+	All         bool           `help:"Print all earlier messages before the new ones."`
+	Last        int            `placeholder:"COUNT" help:"Print this many of the latest earlier messages before the new ones."`
+	After       *wallet.Number `placeholder:"NUMBER" help:"Print all messages with a higher number, shown before or not. A script uses this to go on where it has stopped."`
+	Offline     bool           `help:"Do not use the network; print only what is on this computer."`
+	Follow      bool           `help:"Wait for further messages until Ctrl-C."`
+	Keep        bool           `help:"Leave all messages at the relay. Each is still printed once."`
+	Archive     bool           `help:"Read the copies in your archive at the relay instead of your mailbox, and remove nothing; see \"holdmail policy archive\"."`
+	JSON        bool           `name:"json" help:"Print each message as a line of JSON."`
+	Attachments string         `placeholder:"FOLDER" help:"Folder to save attachments in; the default is one folder per message inside the --mail folder."`
+	LookUp      bool           `help:"Also open messages that need a key from the sender's web server, as those from a did:web do. That server learns your IP address."`
+	Relay       []string       `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
+	MaxAnswer   config.Size    `placeholder:"SIZE" default:"64mb" help:"How much to download from a relay in one request; the default is ${default}. More mail takes several requests."`
 	wallet.CorrespondentFlags
 }
 
@@ -57,6 +58,8 @@ func (r Read) Validate() error {
 		return errors.New("--max-answer: want a number of bytes above 0")
 	case len(r.Which) > max(1, len(r.numbers())):
 		return errors.New("want either numbers or one name: put a name with spaces in quotes")
+	case r.After != nil && (len(r.Which) > 0 || r.All || r.Last > 0):
+		return errors.New("--after cannot be combined with a name, numbers, --all or --last")
 	case r.All && r.Last > 0:
 		return errors.New("want either --all or --last")
 	case len(r.numbers()) > 0 && (r.All || r.Last > 0 || r.Follow):
@@ -177,6 +180,9 @@ func (c collector) readOnce(ctx context.Context, d *display) error {
 
 // earlier returns the earlier messages that the flags ask for.
 func (r Read) earlier(folder inbox.Inbox) ([]inbox.Entry, error) {
+	if r.After != nil { // each pass lists them anew
+		return nil, checkAfter(folder, int(*r.After))
+	}
 	numbers := r.numbers()
 	if !r.All && r.Last == 0 && len(numbers) == 0 {
 		return nil, nil

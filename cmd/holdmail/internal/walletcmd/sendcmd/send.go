@@ -190,8 +190,8 @@ const maxThreadBytes = 1024
 
 // Reply answers a message.
 type Reply struct {
-	Number int     `arg:"" help:"The number that \"holdmail read\" has printed with the message."`
-	Text   *string `arg:"" optional:"" help:"The text, in quotes. Without it, the text is read from standard input. Put -- before a text that begins with a hyphen."`
+	Number wallet.Number `arg:"" help:"The number that \"holdmail read\" has printed with the message."`
+	Text   *string       `arg:"" optional:"" help:"The text, in quotes. Without it, the text is read from standard input. Put -- before a text that begins with a hyphen."`
 	LetterFlags
 }
 

@@ -211,7 +211,10 @@ func (u user) send(t *testing.T, to, text string) (said string) {
 }
 
 func (u user) reply(t *testing.T, number int) (err error) {
-	wallettest.Printed(t, func() error { err = Reply{number, new("yes"), u.LetterFlags}.Run(t.Context()); return nil })
+	wallettest.Printed(t, func() error {
+		err = Reply{wallet.Number(number), new("yes"), u.LetterFlags}.Run(t.Context())
+		return nil
+	})
 	return err
 }
 

@@ -16,21 +16,37 @@ import (
 // maxNumbered is the size limit of an envelope that is named by its number, in bytes. No larger one opens.
 const maxNumbered = 256 << 20
 
-// ParseNumber reads the number of a message as the parser of the command line reads any integer, so that an argument
-// means one message in all commands.
+// Number is the number of a message on the command line.
+type Number int
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (n *Number) UnmarshalText(text []byte) error {
+	number, ok := ParseNumber(string(text))
+	if !ok || number < 0 {
+		return fmt.Errorf("%s is not the number of a message", typed.Quote(string(text)))
+	}
+	*n = Number(number)
+	return nil
+}
+
+// ParseNumber reads the number of a message, for all commands. With leading zeros it is decimal, as in the names of the
+// files. It may also have any other form of an integer on the command line.
 func ParseNumber(text string) (number int, ok bool) {
+	if n, err := strconv.Atoi(text); err == nil {
+		return n, true
+	}
 	n, err := strconv.ParseInt(text, 0, strconv.IntSize)
 	return int(n), err == nil
 }
 
 // Numbered returns the entries with these numbers, each once, or an error if one is missing.
-func Numbered(folder inbox.Inbox, numbers ...int) ([]inbox.Entry, error) {
-	seen, err := folder.SeenIf(func(e inbox.Entry) bool { return slices.Contains(numbers, e.Number) })
+func Numbered(folder inbox.Inbox, numbers ...Number) ([]inbox.Entry, error) {
+	seen, err := folder.SeenIf(func(e inbox.Entry) bool { return slices.Contains(numbers, Number(e.Number)) })
 	if err != nil {
 		return nil, err
 	}
 	for _, number := range numbers {
-		if !slices.ContainsFunc(seen, func(e inbox.Entry) bool { return e.Number == number }) {
+		if !slices.ContainsFunc(seen, func(e inbox.Entry) bool { return Number(e.Number) == number }) {
 			return nil, fmt.Errorf("no message has the number %d in %s: \"holdmail read --all\" prints the numbers, and needs the same --identity and --mail as this command", number, folder)
 		}
 	}
@@ -45,7 +61,7 @@ func OfflineOpener(owner *identity.Identity, folder inbox.Inbox, book contacts.B
 
 // ProvedLetter returns the message that read has printed with a number, or an error if its sender is not proved. It
 // uses no network, and saves nothing.
-func (f CorrespondentFlags) ProvedLetter(number int) (letter.Letter, error) {
+func (f CorrespondentFlags) ProvedLetter(number Number) (letter.Letter, error) {
 	owner, err := OpenAddress(f.Identity)
 	if err != nil {
 		return letter.Letter{}, err

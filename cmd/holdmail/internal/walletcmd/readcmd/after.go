@@ -1,0 +1,72 @@
+package readcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+)
+
+// sequence is the progress of read --after. Such a read first numbers the new messages, and then prints by number. It thus
+// prints only numbers that are on the disk, and a slow script holds up no other command.
+type sequence struct {
+	printed int             // the highest number that needs no printing
+	fresh   map[string]bool // the ids of the entries that this read has numbered, until it prints them
+}
+
+// checkAfter returns an error for a number that no message has had, after which a script would miss the next messages.
+func checkAfter(folder inbox.Inbox, after int) error {
+	highest, err := folder.Highest()
+	if err == nil && after > highest {
+		return fmt.Errorf("--after: no message in %s has had the number %d; the highest is %d", folder, after, highest)
+	}
+	return err
+}
+
+// numberNew gives the new messages their numbers and their marks. One whose sender is slow to look up stays new.
+func (d *display) numberNew(ctx context.Context) error {
+	return d.inbox.ShowNew(ctx, func(e inbox.Entry) error {
+		l := d.openerWith(d.asker).Peek(e)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case errors.Is(l.Cause, errRunning):
+			return inbox.ErrLater
+		case isTemporary(l.Cause):
+			d.mark(e, l)
+		}
+		d.formerOwner(e, l)
+		d.sequence.fresh[e.ID] = true
+		return nil
+	})
+}
+
+// showSequence prints the messages with the next numbers, up to one whose sender is still being looked up.
+func (d *display) showSequence(ctx context.Context) error {
+	entries, err := d.inbox.SeenAfter(d.sequence.printed)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		l := d.open(e, d.asker)
+		if errors.Is(l.Cause, fs.ErrNotExist) && !paths.IsTaken(e.Path) {
+			continue // it was deleted meanwhile
+		}
+		l.New = d.sequence.fresh[e.ID]
+		switch err := d.present(ctx, e, l); {
+		case errors.Is(err, inbox.ErrLater):
+			return nil
+		case err != nil:
+			return err
+		}
+		d.sequence.printed = e.Number
+		delete(d.sequence.fresh, e.ID)
+	}
+	return nil
+}
+
+// isAhead reports whether an entry must wait for its turn. s may be nil.
+func (s *sequence) isAhead(e inbox.Entry) bool { return s != nil && e.Number > s.printed }
