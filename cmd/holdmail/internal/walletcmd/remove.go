@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -46,6 +47,9 @@ func (r Remove) Run(ctx context.Context) error {
 	ids := r.ids()
 	if len(ids) > len(r.IDs) {
 		r.URL = ""
+	}
+	if slices.ContainsFunc(ids, func(id string) bool { _, isNumber := wallet.ParseNumber(id); return isNumber }) {
+		cli.Warn(`remove takes the ids of messages at the relay; for a message that read has printed, run "holdmail delete NUMBER"`)
 	}
 	p, err := r.Open(ctx)
 	if err != nil {

@@ -1,0 +1,90 @@
+package walletcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// Delete removes messages from the mail folder of an identity.
+type Delete struct {
+	Numbers   []wallet.Number `arg:"" optional:"" name:"number" help:"The numbers that \"holdmail read\" has printed with the messages."`
+	OlderThan cli.Age         `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown or not opened stay, and so does the outbox."`
+	wallet.MailFlags
+	wallet.ContactsFlag
+}
+
+func (d Delete) Validate() error {
+	if (len(d.Numbers) > 0) == (d.OlderThan > 0) {
+		return errors.New("want either the numbers of messages, or --older-than")
+	}
+	return nil
+}
+
+// Run prints how many messages and copies it has deleted. It deletes nothing unless it knows all numbers, and uses no network.
+func (d Delete) Run(ctx context.Context) error {
+	folder, err := wallet.CorrespondentFlags{MailFlags: d.MailFlags}.Inbox()
+	if err != nil {
+		return err
+	}
+	if _, err := os.Stat(d.Mail); err != nil && d.Mail != "" {
+		return err
+	}
+	defer wallet.ShareMail(string(folder))()
+	owner, err := wallet.OpenAddress(d.Identity)
+	if err != nil {
+		return err
+	}
+	end := time.Now().Add(-time.Duration(d.OlderThan))
+	entries, err := d.choose(ctx, owner, folder, end)
+	if err != nil {
+		return cli.Interrupted(ctx, err)
+	}
+	messages, err := folder.Delete(ctx, entries)
+	if errors.Is(err, inbox.ErrBusy) {
+		return cli.Temporary(errors.New("nothing is deleted, because a read is still printing: stop it, and delete again"))
+	}
+	copies := 0
+	if err == nil && d.OlderThan > 0 {
+		copies, err = sent.In(string(folder)).DeleteBefore(ctx, end, wallet.SecretsOf(owner))
+	}
+	_, unprinted := fmt.Printf("%d deleted\n", messages+copies)
+	return cli.Interrupted(ctx, cmp.Or(err, unprinted))
+}
+
+// choose returns the entries with the numbers, or else those that have arrived before end and have opened.
+func (d Delete) choose(ctx context.Context, owner *identity.Identity, folder inbox.Inbox, end time.Time) (chosen []inbox.Entry, err error) {
+	if len(d.Numbers) > 0 {
+		return wallet.Numbered(folder, d.Numbers...)
+	}
+	book, _ := d.ReadBook() // a message that needs a contact's keys then stays
+	opener := wallet.OfflineOpener(owner, folder, book)
+	seen, err := folder.Seen()
+	var spared []string
+	for _, e := range seen {
+		switch {
+		case ctx.Err() != nil:
+			return nil, context.Cause(ctx)
+		case !e.Arrived.Before(end):
+		case folder.IsUnopened(e) || opener.Peek(e).Error != "":
+			spared = append(spared, strconv.Itoa(e.Number))
+		default:
+			chosen = append(chosen, e)
+		}
+	}
+	if len(spared) > 0 {
+		cli.Tell("these messages have not opened, and stay unless you delete them by their numbers: %s", strings.Join(spared, " "))
+	}
+	return chosen, err
+}

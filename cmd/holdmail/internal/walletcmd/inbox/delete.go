@@ -1,0 +1,67 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"os"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/owned"
+)
+
+// Delete removes entries that were shown, with their folders in files/, and returns how many are gone. Their numbers are
+// never used again, and a copy does not bring them back. It returns ErrBusy if another process shows entries for long.
+func (in Inbox) Delete(ctx context.Context, entries []Entry) (deleted int, err error) {
+	if len(entries) == 0 {
+		return 0, nil
+	}
+	folder, err := in.lock(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer folder.Close()
+	if err := in.recordDurably(); err != nil {
+		return 0, err
+	}
+	gone := map[string]bool{}
+	for _, e := range entries {
+		if ctx.Err() != nil {
+			break
+		}
+		failed := owned.RemoveAll(in.FilesOf(e)) // the envelope goes last, so that another try finds the number
+		if failed == nil {
+			failed = owned.RemoveAll(e.Path)
+		}
+		if failed == nil {
+			gone[e.ID] = true
+		}
+		err = cmp.Or(err, failed)
+	}
+	return len(gone), cmp.Or(err, context.Cause(ctx), in.syncNames(), in.removeTraces(gone))
+}
+
+// recordDurably returns nil once recordFile is on the disk, with all entries of seen/.
+func (in Inbox) recordDurably() error {
+	_, unrecorded, err := in.history()
+	if err != nil {
+		return err
+	}
+	if err := in.record(unrecorded, func(f *os.File) error { return cmp.Or(f.Sync(), f.Close()) }); err != nil {
+		return err
+	}
+	return paths.SyncFolder(string(in))
+}
+
+// removeTraces removes the late copies, the marks and the senders' keys of the entries with these ids.
+func (in Inbox) removeTraces(ids map[string]bool) (err error) {
+	const idLength = 36
+	for _, folder := range []string{newFolder, unopenedFolder, formerFolder, sendersFolder} {
+		files, _ := os.ReadDir(in.path(folder)) // most inboxes lack some of them
+		for _, f := range files {
+			if name := f.Name(); ids[name[:min(len(name), idLength)]] {
+				err = cmp.Or(err, owned.RemoveAll(in.path(folder, name)))
+			}
+		}
+	}
+	return err
+}
