@@ -130,6 +130,9 @@ func (l contactList) Run() error {
 			return err
 		}
 	}
+	for _, c := range list {
+		l.RemindOfMove(c)
+	}
 	return err
 }
 

@@ -1,5 +1,5 @@
 // Package contacts keeps the names that a user has given to DIDs, in a text file that the user may edit too.
-// It also knows their former DIDs, and reads pasted DIDs and invitation links.
+// It also knows their former DIDs and the new ones that they have announced, and reads pasted DIDs and invitation links.
 //
 // It does not look up DIDs, and does not read messages.
 package contacts

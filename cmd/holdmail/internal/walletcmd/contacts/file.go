@@ -61,14 +61,15 @@ func (l *listBuilder) add(entry string) error {
 }
 
 // Add adds a contact to the file at path. It never gives a name another DID. All other lines stay as they are.
+// For a contact that the file has, it ends the announcement.
 func Add(path string, c Contact) error {
-	return edit(path, func(list List) (change, error) { return list.adding(c) })
+	return edit(path, func(list List) (change, error) { return list.adding(path, c) })
 }
 
 // change returns the new text of a file.
 type change func(text string) string
 
-func (l List) adding(c Contact) (change, error) {
+func (l List) adding(path string, c Contact) (change, error) {
 	old, known := l.Named(c.Name)
 	switch {
 	case known && !isSame(old.DID, c.DID):
@@ -77,7 +78,7 @@ func (l List) adding(c Contact) (change, error) {
 		if c.DID.IsShort() { // only the long form has the keys and the endpoint
 			c.DID = old.DID
 		}
-		return replacing(old, c), nil
+		return replacing(old, c), decline(path, c)
 	}
 	return func(text string) string {
 		if text != "" && !strings.HasSuffix(text, "\n") {
@@ -99,7 +100,7 @@ func Replace(path string, c Contact) error {
 	return edit(path, func(list List) (change, error) {
 		old, known := list.Named(c.Name)
 		if !known || isSame(old.DID, c.DID) {
-			return list.adding(c)
+			return list.adding(path, c)
 		}
 		moves, err := readMoves(formerFile(path))
 		if err != nil {
@@ -167,6 +168,7 @@ func edit(path string, plan func(List) (change, error)) error {
 	if err := save(path, change); err != nil {
 		return err
 	}
+	forgetAnnouncements(path, list)
 	forgetMoves(path) // Lines that belong to no contact have no effect, and the next edit removes them.
 	return nil
 }

@@ -44,7 +44,8 @@ type conversation struct {
 	received []inbox.Entry
 	written  []*ownLetter
 
-	copies int // This many were printed.
+	copies   int  // This many were printed.
+	reminded bool // summarize has looked for an announcement of the partner.
 
 	files      paths.Watch
 	isComplete bool // The last pass of --follow has left nothing for the next.
@@ -401,8 +402,13 @@ func (v *conversation) showWritten(ctx context.Context, isDue func(*ownLetter) b
 	return context.Cause(ctx)
 }
 
-// summarize prepares the notices about the messages that were left out since its last call.
+// summarize prepares the notices about the messages that were left out since its last call. Its first call also reminds
+// of the partner's announcement, unless this read has a notice of it.
 func (v *conversation) summarize() {
+	if !v.reminded && v.rotations.counts[topic{v.partner.Name, announced}] == 0 {
+		v.flags.RemindOfMove(v.partner.Contact)
+	}
+	v.reminded = true
 	if len(v.doubtful) > 0 {
 		v.remarks = append(v.remarks, v.doubts())
 	}

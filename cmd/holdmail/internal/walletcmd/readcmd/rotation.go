@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/pack"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // Anybody can put the header from_prior into a letter.
@@ -65,7 +66,8 @@ type rotations struct {
 	counts  map[topic]int              // The counts begin at countedFrom.
 	ready   []finding
 
-	countedFrom time.Time
+	countedFrom     time.Time
+	warnedOfUnsaved bool
 }
 
 // finding is a line for the user.
@@ -198,11 +200,12 @@ func (r *rotations) party(id did.ID, lookUp bool) (did.Party, error) {
 
 // announce adds the notice of a valid claim. It returns false while the new DID is looked up.
 func (r *rotations) announce(book contacts.Book, c claim, contact contacts.Contact) bool {
+	next := book.Long(c.sender)
+	r.remember(contact, next, c.arrived)
 	about := topic{contact.Name, announced}
 	if r.found[about.keyOf(c)] {
 		return true
 	}
-	next := book.Long(c.sender)
 	party, err := r.party(next, true)
 	if errors.Is(err, errRunning) {
 		return false
@@ -211,10 +214,18 @@ func (r *rotations) announce(book contacts.Book, c claim, contact contacts.Conta
 	if err == nil {
 		place = hostsText(party)
 	}
-	r.add(about, c, fmt.Sprintf("%s announces a new address %s. A thief of the old key could do so too, so confirm it with %[1]s in another way. "+
-		"To change the contact, run: holdmail contact add --replace %[3]s %s%s",
-		contact.Name, place, terminal.ShellWord(contact.Name), terminal.ShellWord(string(next)), r.flags.folderFlags()+flag("contacts", r.flags.Contacts)))
+	r.add(about, c, fmt.Sprintf("%s announces a new address %s. %s%s",
+		contact.Name, place, wallet.MoveAdvice(contact, next), r.flags.folderFlags()+flag("contacts", r.flags.Contacts)))
 	return true
+}
+
+// remember saves a valid claim, so that later commands remind the user of it.
+func (r *rotations) remember(contact contacts.Contact, next did.ID, arrived time.Time) {
+	file, _ := r.flags.ContactsFile() // The contact is from that file.
+	if err := contacts.Announce(file, contact, next, arrived); err != nil && !r.warnedOfUnsaved {
+		r.warnedOfUnsaved = true
+		r.ready = append(r.ready, finding{failed, fmt.Sprintf("later commands cannot remind you of the new address of %s: %v", contact.Name, err)})
+	}
 }
 
 // add keeps a finding for tell, unless its sender has had one on that topic.

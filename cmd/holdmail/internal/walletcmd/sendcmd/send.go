@@ -116,6 +116,7 @@ func (s Send) address(ctx context.Context, to contacts.Contact) (*outgoing, erro
 	if o.book, err = s.ReadBook(); err != nil && len(o.book.List) > 0 { // recipient has reported an error in the contacts
 		cli.Warn("%v", err)
 	}
+	s.RemindOfMove(to)
 	if left, ok := o.book.ByFormer(to.DID); ok {
 		cli.Warn("the message goes to a former DID of %s, and not to the present one", left.Name)
 	}
