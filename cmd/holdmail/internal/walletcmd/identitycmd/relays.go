@@ -1,6 +1,7 @@
 package identitycmd
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -29,7 +30,7 @@ func (r identityRelays) Validate() error {
 // Run prints the list that is in the file at the end.
 func (r identityRelays) Run() error {
 	file, err := wallet.IdentityFile(r.File)
-	if err != nil {
+	if err := cmp.Or(err, wallet.CheckSudo(r.File)); err != nil {
 		return err
 	}
 	if r.None || len(r.URLs) > 0 {

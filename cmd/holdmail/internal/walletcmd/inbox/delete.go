@@ -46,10 +46,14 @@ func (in Inbox) recordDurably() error {
 	if err != nil {
 		return err
 	}
-	if err := in.record(unrecorded, func(f *os.File) error { return cmp.Or(f.Sync(), f.Close()) }); err != nil {
+	if err := in.record(unrecorded); err != nil {
 		return err
 	}
-	return paths.SyncFolder(string(in))
+	f, err := owned.OpenFile(in.path(recordFile), os.O_RDWR)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(f.Sync(), f.Close(), paths.SyncFolder(string(in)))
 }
 
 // removeTraces removes the late copies, the marks and the senders' keys of the entries with these ids.

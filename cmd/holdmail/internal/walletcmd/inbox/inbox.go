@@ -192,7 +192,7 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 			break
 		}
 	}
-	return cmp.Or(err, in.syncMarks(), in.record(moved, (*os.File).Close))
+	return cmp.Or(err, in.syncMarks(), in.record(moved))
 }
 
 // waiting returns the new entries, oldest first and without numbers.

@@ -69,9 +69,9 @@ func (in Inbox) Highest() (int, error) {
 	return r.highest, err
 }
 
-// record adds entries of seen/ to recordFile, and calls finish to close it. It first makes their move durable: one
+// record adds entries of seen/ to recordFile. It first makes their move durable: one
 // that is recorded, and back in new/ after a crash, would be deleted as a copy.
-func (in Inbox) record(entries []Entry, finish func(*os.File) error) error {
+func (in Inbox) record(entries []Entry) error {
 	if err := in.syncNames(); err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (in Inbox) record(entries []Entry, finish func(*os.File) error) error {
 		return err
 	}
 	_, err = f.Write(lines)
-	return cmp.Or(err, finish(f))
+	return cmp.Or(err, f.Close())
 }
 
 // syncNames makes the name of each entry durable, in seen/ or in new/.

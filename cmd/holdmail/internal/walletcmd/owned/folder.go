@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 )
 
@@ -109,7 +109,7 @@ func (f *folder) give(file *os.File, name string) error {
 	if userOf(f.owner) == 0 {
 		return nil
 	}
-	err := durable.GiveAway(file, f.owner)
+	err := giveAway(file, f.owner)
 	if err != nil {
 		file.Close()
 		f.Remove(name)
@@ -124,6 +124,10 @@ func (f *folder) adopt(name string) error {
 		return err
 	}
 	defer file.Close()
+	opened, _ := file.Stat()
+	if named, _ := f.Lstat(name); !os.SameFile(opened, named) {
+		return fmt.Errorf("%s was replaced meanwhile", file.Name())
+	}
 	return f.give(file, name)
 }
 

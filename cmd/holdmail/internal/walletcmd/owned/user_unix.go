@@ -4,7 +4,12 @@ package owned
 
 import (
 	"io/fs"
+	"os"
 	"syscall"
+
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 func userOf(file fs.FileInfo) uint32 { return file.Sys().(*syscall.Stat_t).Uid }
+
+func giveAway(file *os.File, like fs.FileInfo) error { return durable.GiveAway(file, like) }

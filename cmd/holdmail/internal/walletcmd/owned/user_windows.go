@@ -1,6 +1,13 @@
 package owned
 
-import "io/fs"
+import (
+	"errors"
+	"io/fs"
+	"os"
+)
 
-// userOf is never called, because no process on Windows is root.
+// No process on Windows is root, so nothing calls these functions.
+
 func userOf(fs.FileInfo) uint32 { return 0 }
+
+func giveAway(*os.File, fs.FileInfo) error { return errors.ErrUnsupported }

@@ -23,7 +23,7 @@ type Number int
 func (n *Number) UnmarshalText(text []byte) error {
 	number, ok := ParseNumber(string(text))
 	if !ok || number < 0 {
-		return fmt.Errorf("%s is not the number of a message", typed.Quote(string(text)))
+		return fmt.Errorf("want a whole number, not %s", typed.Quote(string(text)))
 	}
 	*n = Number(number)
 	return nil
