@@ -439,3 +439,22 @@ func TestFollowSendsWhatOtherCommandsLeaveInTheOutbox(t *testing.T) {
 	}
 	f.bob.reads(t, "good morning")
 }
+
+func TestAnInterruptedLetterWithAgainWaits(t *testing.T) {
+	t.Parallel()
+	f := newFriends(t)
+	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
+		for _, state := range []doorState{doorBlocked, doorStalls} {
+			f.door.set(state)
+			if said := f.ann.interrupted(t, f.door, signal, toBob("hot", "--again")...); strings.Contains(said, "repeat") {
+				t.Errorf("send advises a repeat: %s", said)
+			}
+			f.door.set(doorOpen)
+			if listed := f.ann.must(t, "outbox"); !strings.Contains(listed, " waiting ") {
+				t.Errorf("after %v, the outbox has\n%swant a letter that waits", signal, listed)
+			}
+			f.ann.must(t, toBob("cool")...)
+			f.bob.reads(t, "hot,cool")
+		}
+	}
+}

@@ -329,3 +329,18 @@ func TestAWalletsMailIsSortedAfterASlowLookup(t *testing.T) {
 		t.Errorf("%d lookups, want 1", n.calls.Load())
 	}
 }
+
+func TestAfterPrintsALateLetterUnderItsOldNumber(t *testing.T) {
+	t.Parallel()
+	n := startShakyNode(t)
+	n.fails(nodeAnswer(http.StatusBadGateway, ""))
+	n.writes(t, "cleo", "late")
+	n.bob.reads(t, "?", "--after", "0")
+	n.writes(t, "", "plain")
+	n.bob.reads(t, "plain", "--after", "1")
+	n.recovers()
+	if l := n.bob.reads(t, "late", "--after", "2")[0]; l.Number != 1 || !l.New {
+		t.Errorf("the letter is %+v, want the number 1, and new", l)
+	}
+	n.bob.reads(t, "", "--after", "2")
+}

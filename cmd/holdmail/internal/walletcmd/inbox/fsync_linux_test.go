@@ -19,3 +19,27 @@ func TestSyncSyncsEachEnvelopeAndThenTheNames(t *testing.T) {
 		},
 	})
 }
+
+func TestNumbersAreOnTheDiskBeforeTheyAreUsed(t *testing.T) {
+	withOne := func(use func(*testing.T, inbox.Inbox) error) func(*testing.T, string) func() error {
+		return func(t *testing.T, folder string) func() error {
+			in := inbox.Inbox(folder)
+			save(t, in, "a")
+			wantNew(t, in, "a", 0)
+			return func() error { return use(t, in) }
+		}
+	}
+	fsynctest.Check(t, fsynctest.Case{
+		Name:    "SeenAfter",
+		Want:    []string{"seen", "new"},
+		Prepare: withOne(func(_ *testing.T, in inbox.Inbox) error { _, err := in.SeenAfter(0); return err }),
+	}, fsynctest.Case{
+		Name: "Delete",
+		Want: []string{"seen", "shown", ".", "seen"},
+		Prepare: withOne(func(t *testing.T, in inbox.Inbox) error {
+			seen, _ := in.Seen()
+			_, err := in.Delete(t.Context(), seen)
+			return err
+		}),
+	})
+}

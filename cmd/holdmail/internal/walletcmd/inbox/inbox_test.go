@@ -1,6 +1,8 @@
 package inbox_test
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 )
 
@@ -118,5 +121,48 @@ func TestADeletedMessageKeepsItsNumberAndStaysAway(t *testing.T) {
 	wantNew(t, in, "b", 0)
 	if seen, err := in.Seen(); err != nil || len(seen) != 1 || seen[0].Number != 2 {
 		t.Errorf("Seen = %v, %v; want only the number 2", seen, err)
+	}
+}
+
+func TestDeleteRecordsWhatAKilledReadHasNot(t *testing.T) {
+	in := inbox.Inbox(t.TempDir())
+	save(t, in, "a")
+	wantNew(t, in, "a", 0)
+	seen, err := in.Seen()
+	if err := cmp.Or(err, os.Remove(filepath.Join(string(in), "shown")), in.MarkUnopened(seen[0], "")); err != nil {
+		t.Fatal(err)
+	}
+	if deleted, err := in.Delete(t.Context(), seen); deleted != 1 || err != nil || in.HasNew() {
+		t.Errorf("Delete = %d, %v; want 1, and no mark", deleted, err)
+	}
+	save(t, in, "a", "b")
+	wantNew(t, in, "b", 1)
+}
+
+func TestDeleteWaitsForARead(t *testing.T) {
+	in := inbox.Inbox(t.TempDir())
+	save(t, in, "a", "b")
+	wantNew(t, in, "a", 2)
+	seen, _ := in.Seen()
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	err := in.ShowNew(t.Context(), func(inbox.Entry) error { _, err := in.Delete(ctx, seen); return err })
+	if !errors.Is(err, context.DeadlineExceeded) || !paths.Exists(seen[0].Path) {
+		t.Errorf("Delete during a read = %v, want that it waits and deletes nothing", err)
+	}
+}
+
+func TestAnEntryWithoutAWholeArrivalHasTheTimeOfItsFile(t *testing.T) {
+	for _, arrival := range []string{"", " 2020-01-02T03:04:05.6"} {
+		in := inbox.Inbox(t.TempDir())
+		save(t, in, "a")
+		wantNew(t, in, "a", 0)
+		seen, err := in.Seen()
+		if err := cmp.Or(err, os.WriteFile(filepath.Join(string(in), "shown"), []byte(filepath.Base(seen[0].Path)+arrival), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if seen, _ = in.Seen(); seen[0].Arrived.UnixMilli() != 1e12 {
+			t.Errorf("with %q, the entry has arrived at %v, want the time of its file", arrival, seen[0].Arrived)
+		}
 	}
 }

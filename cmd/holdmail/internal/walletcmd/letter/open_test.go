@@ -13,7 +13,7 @@ func TestStrangersCannotFillTheDiskWithSmallFiles(t *testing.T) {
 	o := Opener{Folder: t.TempDir()}
 	files := slices.Repeat([]pack.Attachment{{Content: []byte("x")}}, 150)
 	saved := func(l Letter) int {
-		if err := o.attach(&l, inbox.Entry{}, files); err != nil || len(l.Attachments)+l.Omitted != len(files) {
+		if err := o.attach(&l, inbox.Entry{}, files, true); err != nil || len(l.Attachments)+l.Omitted != len(files) {
 			t.Fatalf("%d files are saved and %d omitted: %v", len(l.Attachments), l.Omitted, err)
 		}
 		return len(l.Attachments)

@@ -31,6 +31,13 @@ func TestCommandLinesOfRead(t *testing.T) {
 		{"read ann 1", "either numbers or one name"},
 		{"read Aunt May", "in quotes"},
 		{"read 99999999999999999999", "not the number of a message"},
+		{"read --after 0 --follow --json", ""},
+		{"read --after 0 ann", "--after cannot"},
+		{"read --after 0 1", "--after cannot"},
+		{"read --after 0 --all", "--after cannot"},
+		{"read --after 0 --last 1", "--after cannot"},
+		{"read --after=-1", "want a whole number"},
+		{"read --after=", "want a whole number"},
 		{"read --offline --look-up", "leave out --offline"},
 	} {
 		t.Run(tt.line, func(t *testing.T) {

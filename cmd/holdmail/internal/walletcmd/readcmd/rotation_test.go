@@ -221,3 +221,34 @@ func TestAProvedLetterEndsOurOwnHeader(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLatestAnnouncementIsRememberedUntilTheUserDecides(t *testing.T) {
+	first, latest := newAddress(t, "https://first.example"), newAddress(t, "https://latest.example")
+	for name, decide := range map[string]func(*testing.T, *reader, contacts.Contact){
+		"changed": func(_ *testing.T, r *reader, c contacts.Contact) { r.replace(c.Name, latest.DID()) },
+		"kept":    func(t *testing.T, r *reader, c contacts.Contact) { r.replace(c.Name, c.DID); r.read(t, "--all") },
+		"removed": func(t *testing.T, r *reader, c contacts.Contact) {
+			must(t, contacts.Remove(r.contacts, c.Name))
+			must(t, contacts.Add(r.contacts, c))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newReader(t)
+			ann := r.meet("ann")
+			r.get(first, "a", succeeds(t, ann.DID(), ann, first.DID()))
+			wantCount(t, r.wantTexts(t, "ann", ""), "thief", 1)
+			r.get(latest, "b", succeeds(t, ann.DID(), ann, latest.DID()))
+			r.get(first, "forged", succeeds(t, ann.DID(), first, first.DID()))
+			r.read(t, "")
+			r.read(t, "1")
+			r.meet("cat")
+			said := r.wantTexts(t, "ann", "")
+			wantCount(t, said, "thief", 1)
+			wantCount(t, said, changeCommand+" ann "+string(latest.DID()), 1)
+			wantCount(t, r.wantTexts(t, "cat", ""), "thief", 0)
+			decide(t, r, contacts.Contact{Name: "ann", DID: ann.DID()})
+			_, said = r.read(t, "ann")
+			wantCount(t, said, "thief", 0)
+		})
+	}
+}

@@ -228,7 +228,7 @@ func TestAReplyGoesToTheSenderInTheThread(t *testing.T) {
 		{"fourth", strings.Repeat("x", maxThreadBytes+1), "", "the reply names no thread"},
 	} {
 		u.receive(t, ben, tt.id, tt.thread, true)
-		_, said := wallettest.Printed(t, func() error { return Reply{i + 1, new("yes"), u.LetterFlags}.Run(t.Context()) })
+		_, said := wallettest.Printed(t, func() error { return Reply{wallet.Number(i + 1), new("yes"), u.LetterFlags}.Run(t.Context()) })
 		wallettest.WantSaid(t, said, tt.warning)
 		if got := ben.take(t, 1)[0].Thread; got != tt.want {
 			t.Errorf("the reply to the %s message has the thread %.40q, want %q", tt.id, got, tt.want)
