@@ -35,7 +35,7 @@ docker volume prune --all --force; docker network prune --force; git clean -xdf`
 // wantOwnHints checks that an output has no advice for a machine with the service, and no address of Docker's network.
 func (g guest) wantOwnHints(out string) {
 	g.t.Helper()
-	if found := regexp.MustCompile(`systemctl|journalctl|sudo holdmail|tor --write|setup --backups|//172\.|chown.*/data`).FindAllString(out, -1); found != nil {
+	if found := regexp.MustCompile(`systemctl|journalctl|sudo holdmail|tor --write|setup --backups|//172\.|sudo chown.*/data`).FindAllString(out, -1); found != nil {
 		g.t.Errorf("a container prints %q", found)
 	}
 }
@@ -83,7 +83,7 @@ func keepsItsVolume(g guest) {
 	g.run("export DOCKER_BUILDKIT=0\n"+g.docs(dockerPage, "Upgrade")[0], "Step 1/")
 	g.wantVersion()
 	g.run(readMail+"; relay status | grep '^messages  *0 of'", "| old")
-	g.run(g.docs(dockerPage, "Go back to that copy")[0] + "\nrelay status | grep '^messages  *1 of'")
+	g.wantOwnHints(g.run(g.docs(dockerPage, "Go back to that copy")[0] + "\nrelay status | grep '^messages  *1 of'"))
 }
 
 func movesAndRestoresItsData(g guest) {

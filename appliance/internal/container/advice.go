@@ -31,6 +31,8 @@ var phrases = []string{
 	"install it (sudo apt install tor)", "use the compose file with Tor (docs/docker.md)",
 	", or holdmail serve for a relay of your own", "",
 	", or holdmail serve)", ")",
+	"see holdmail setup --backups", "see docs/docker.md",
+	"before holdmail tor --write creates", "before Tor creates",
 	"sudo holdmail ", "holdmail ",
 }
 

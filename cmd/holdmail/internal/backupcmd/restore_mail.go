@@ -129,7 +129,7 @@ func printNotBack(c config.Config) {
 		"the certificates and the ACME account",
 		"the key of the onion address. " + state(c.OnionName != "", "The settings here name "+c.OnionName+".", "If there was one, put it in place before holdmail tor --write creates a new one."),
 	})
-	fmt.Println("A whole backup contains them all: see holdmail setup --backups.")
+	fmt.Println(terminal.Advice("A whole backup contains them all: see holdmail setup --backups."))
 }
 
 // access says for whom a relay keeps mail.
