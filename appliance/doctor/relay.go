@@ -2,8 +2,10 @@ package doctor
 
 import (
 	"net/http"
+	"net/netip"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/internal/container"
 	"github.com/holdmail/holdmail/appliance/internal/kinds"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -131,6 +133,9 @@ func (f *findings) version(s status.Snapshot) {
 
 // addresses checks that there is an address for senders. Address tests it.
 func (f *findings) addresses(s status.Snapshot) {
+	if at, _ := netip.ParseAddrPort(s.Address); at.Addr().IsLoopback() && container.IsIsolated() {
+		f.hint("unless its proxy shares the container's network, unset ARCHON_BIND_ADDRESS", "the relay listens on the container's own loopback, which a published port does not reach")
+	}
 	if s.Endpoint == "" {
 		f.wrong(kinds.NoAddress, s.EndpointAdvice(), "the relay does not know its own address, so it cannot tell wallets where mail should be sent")
 	}

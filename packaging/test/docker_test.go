@@ -59,6 +59,7 @@ func startsFromAClone(g guest) {
 	g.in("/holdmail").run(g.docs(dockerPage, "Start the relay")[0], "PASS")
 	g.wantVersion()
 	g.wantOwnHints(g.run("relay status; fails relay doctor; fails relay tor --write; docker compose logs", "no Tor on this machine: use the compose file"))
+	g.run(`fails relay setup --data /mail; relay setup --home "$(/mnt/holdmail pair)"`, "cannot set this up", "with HTTPS or Tor")
 	g.wantPage(g.run(g.docs(dockerPage, "Open the status page")[0]))
 
 	setup, restart, _ := strings.Cut(g.docs(dockerPage, "Set it up")[0], "\n")
@@ -83,15 +84,17 @@ func keepsItsVolume(g guest) {
 	g.run("export DOCKER_BUILDKIT=0\n"+g.docs(dockerPage, "Upgrade")[0], "Step 1/")
 	g.wantVersion()
 	g.run(readMail+"; relay status | grep '^messages  *0 of'", "| old")
-	g.wantOwnHints(g.run(g.docs(dockerPage, "Go back to that copy")[0] + "\nrelay status | grep '^messages  *1 of'"))
+	g.wantOwnHints(g.run("docker compose stop; docker compose run --rm -T holdmail restore - <mail.db"))
+	g.run(g.docs(dockerPage, "Go back after an upgrade")[0]+"\ndocker compose exec holdmail /holdmail status", "7f3a7dca", " 1 of ")
+	g.run("docker compose build")
 }
 
 func movesAndRestoresItsData(g guest) {
 	backup := g.docs(dockerPage, "Back up")
-	g.run("up; send saved; relay config set HOLDMAIL_PUBLIC_URL=https://mail.example.org")
+	g.run("up; send saved; relay config set HOLDMAIL_PUBLIC_URL=https://mail.example.org ARCHON_BIND_ADDRESS=127.0.0.1")
 	g.override(backup[0])
 	g.run(backup[1])
-	g.wantOwnHints(g.run("docker compose down --volumes\n"+g.docs(dockerPage, "Restore")[0]+"\nrelay status", "https://mail.example.org/didcomm"))
+	g.wantOwnHints(g.run("docker compose down --volumes\n"+g.docs(dockerPage, "Restore")[0]+"\nrelay status", "https://mail.example.org/didcomm", "the setting ARCHON_BIND_ADDRESS"))
 
 	folder := g.docs(dockerPage, "Keep the data in a folder")
 	g.run(folder[0])
@@ -117,6 +120,7 @@ func seesItsClients(g guest) {
 	g.override("services: {holdmail: {environment: {HOLDMAIL_PAGE_HOST_PORT: ''}}}")
 	g.run("up; relay page; fails curl -s 127.0.0.1:4238", "set HOLDMAIL_PAGE_HOST_PORT")
 	g.run("relay config set ARCHON_BIND_ADDRESS=127.0.0.1", "a published port does not reach")
+	g.run("docker compose restart; soon relay health; fails relay doctor", "unset ARCHON_BIND_ADDRESS")
 }
 
 func runsBesideTor(g guest) {
@@ -126,12 +130,20 @@ func runsBesideTor(g guest) {
 	const printName = "docker compose exec -T tor cat /var/lib/tor/holdmail/hostname"
 	name := strings.TrimSpace(g.run(printName))
 	for _, change := range []string{"true", "docker compose restart tor", "docker kill holdmail-tor-holdmail-1", "docker compose down"} {
-		// curl sees the socket as Tor does, and has its user.
+		// curl sees the socket as Tor does, has Tor's user, and begins with Tor's line for a circuit.
 		g.wantOwnHints(g.run(change+`; up; cd "/proc/$(docker inspect --format '{{.State.Pid}}' holdmail-tor-tor-1)/root"
-setpriv --reuid 65532 --regid 65532 --clear-groups curl -fsS --haproxy-protocol --unix-socket run/holdmail/onion.sock http://`+name+`/api/v1/didcomm-endpoint
+setpriv --reuid 65532 --regid 65532 --clear-groups curl -fsS -X "$(printf 'PROXY TCP6 fc00:dead:beef:4dad::0:1 ::1 1 80\r\nGET')" \
+ --unix-socket run/holdmail/onion.sock http://`+name+`/api/v1/didcomm-endpoint
 cd -; relay status; fails curl -s 127.0.0.1:4236; test "$(`+printName+`)" = `+name, `"http://`+name+`/didcomm"`))
 	}
-	g.run(examples[1]+"\ndocker compose down --volumes; up\n"+examples[2]+"\nup; "+printName, name)
+	keep := g.docs(dockerPage, "Keep an onion address")
+	g.run(examples[1]+"\ndocker compose down --volumes; up\n"+keep[1]+"\nup; "+printName, name)
+	// A backup with the key, as a service makes it.
+	g.run(`age-keygen -o key; relay config set HOLDMAIL_ONION_NAME=`+name+`; docker compose stop
+docker compose run --rm -T --volume holdmail-tor_key:/key holdmail backup --whole --service-dir /key/holdmail --recipient "$(age-keygen -y key)" - >backup
+docker compose down --volumes; age -d -i key backup | docker compose run --rm -T holdmail restore -; up
+`+keep[0]+"\n"+keep[1]+`
+up; test "$(`+printName+`)" = `+name, "copy it into Tor's container")
 	g.run("fails relay doctor", "the SOCKS port of Tor can be reached at tor:9050")
 }
 
@@ -174,7 +186,8 @@ func replacesArchonsRelay(g guest) {
 }
 
 func runsSeveralRelays(g guest) {
-	g.run("docker compose build; caddy stop")
+	g.override(g.docs(dockerPage, "Serve HTTPS without a proxy")[0])
+	g.run("caddy stop; up; far curl -fsS http://mail.example.org:443/health; docker compose down")
 	g = g.in("/holdmail/packaging/docker/several")
 	g.override("services: {caddy: {volumes: ['/mnt:/mnt:ro']}}")
 	g.run("sed -i '1a tls /mnt/mail.crt /mnt/mail.key' Caddyfile; up; soon far /mnt/holdmail selftest https://mail.example.org/didcomm", "PASS")

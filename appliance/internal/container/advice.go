@@ -1,6 +1,8 @@
 package container
 
 import (
+	"fmt"
+	"os"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
@@ -33,6 +35,10 @@ var phrases = []string{
 	", or holdmail serve)", ")",
 	"see holdmail setup --backups", "see docs/docker.md",
 	"before holdmail tor --write creates", "before Tor creates",
+	", or the key of holdmail setup --backups", "",
+	"the key that holdmail setup --backups showed on the old machine", "the key for which the backup was made",
+	"add it with holdmail setup --backups --recipient", "name it with holdmail backup --recipient",
+	"give that folder to Tor as the HiddenServiceDir, as holdmail tor explains", "copy it into Tor's container, and keep HOLDMAIL_ONION_NAME (docs/docker.md)",
 	"sudo holdmail ", "holdmail ",
 }
 
@@ -40,6 +46,7 @@ var (
 	unitCommand = lazy.Regexp(`(?:sudo )?systemctl (start|stop|restart) holdmail(?:-pull)?`)
 	torCommand  = lazy.Regexp(`sudo systemctl (?:restart|enable --now) tor`)
 	logCommand  = lazy.Regexp(`sudo journalctl -u [\w@-]+`)
+	denied      = lazy.Regexp(`(/[^:]*): permission denied(?:: run this as root \(sudo\))?$`)
 )
 
 func reword(text string) string {
@@ -50,15 +57,21 @@ func reword(text string) string {
 	text = strings.NewReplacer(append(pairs, phrases...)...).Replace(text)
 	text = unitCommand().ReplaceAllString(text, "docker $1 CONTAINER")
 	text = torCommand().ReplaceAllString(text, "docker restart CONTAINER")
+	text = denied().ReplaceAllString(text, "${1}: permission denied: "+GiveMount("it", os.Geteuid()))
 	return logCommand().ReplaceAllString(text, "docker logs CONTAINER")
 }
 
-var loopback = lazy.Regexp(`(127\.0\.0\.1|localhost|\[::1\]):\d.*(refused|no program listens)|no program listens at (127\.0\.0\.1|localhost)`)
+// GiveMount says how the container's user gets a mounted path. Only the host knows the source of a mount.
+func GiveMount(path string, user int) string {
+	return fmt.Sprintf("find the SOURCE of the mount that has %s, and name its owner in user: of the compose file, or run on the host: sudo chown -R %d SOURCE", path, user)
+}
+
+var loopback = lazy.Regexp(`(dial tcp|listens at) (127\.0\.0\.1|localhost|\[::1\]):`)
 
 // AboutLoopback returns more advice for a problem in which a container has called its own loopback in vain, or else "".
 func AboutLoopback(problem string) string {
 	if !IsIsolated() || !loopback().MatchString(problem) {
 		return ""
 	}
-	return "; in a container, localhost and 127.0.0.1 are the container itself, so name the other service or the host's address"
+	return "; in a container, localhost and 127.0.0.1 are the container itself (docs/docker.md)"
 }

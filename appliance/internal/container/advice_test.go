@@ -1,6 +1,9 @@
 package container
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 func TestAdviceNamesWhatWorksInAContainer(t *testing.T) {
 	for text, want := range map[string]string{
@@ -9,6 +12,8 @@ func TestAdviceNamesWhatWorksInAContainer(t *testing.T) {
 		"move it with sudo holdmail setup --data FOLDER, which sets HOLDMAIL_DATA":          "move it with a bind mount (docs/docker.md)",
 		"stop the relay first (systemctl stop holdmail)":                                    "stop the relay first (docker stop CONTAINER)",
 		"start Tor (sudo systemctl restart tor); see sudo journalctl -u tor@default":        "start Tor (docker restart CONTAINER); see docker logs CONTAINER",
+		"open /backups: permission denied: run this as root (sudo)":                         "open /backups: permission denied: " + GiveMount("it", os.Geteuid()),
+		"open /data/holdmail.env: permission denied":                                        "open /data/holdmail.env: permission denied: " + GiveMount("it", os.Geteuid()),
 		"then run sudo holdmail doctor --dismiss":                                           "then run holdmail doctor --dismiss",
 		"its operator must run: sudo holdmail mailbox allow DID":                            "its operator must run: sudo holdmail mailbox allow DID",
 	} {

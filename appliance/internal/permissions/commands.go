@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/container"
 	"github.com/holdmail/holdmail/appliance/internal/lazy"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
@@ -29,7 +30,7 @@ func IsSharedFolder(path string) bool { return sharedFolder().MatchString(filepa
 func (a access) folderAdvice() string {
 	folder := filepath.Clean(a.config.DataFolder)
 	if a.inContainer {
-		return "the container's user must own the data folder; " + a.onHost(folder, "chown -R")
+		return "the container's user must own the data folder; " + container.GiveMount(folder, a.user)
 	}
 	if IsSharedFolder(folder) || !a.service && isBelow(folder, stateFolder) {
 		return "the relay needs a data folder that nothing else uses: set HOLDMAIL_DATA"
@@ -46,11 +47,6 @@ func (a access) folderAdvice() string {
 		steps = append(steps, restartCommand)
 	}
 	return "the relay's user must own this file and the data folder, and be able to reach them; run: " + commands(steps...)
-}
-
-// onHost says how a container's user gets a mounted path. Only the host knows the source of a mount.
-func (a access) onHost(path, chown string) string {
-	return fmt.Sprintf("find the SOURCE that is mounted at %s, and name its owner in user: of the compose file, or run on the host: sudo %s %d SOURCE", path, chown, a.user)
 }
 
 // giveFolder returns commands that follow no link in the folder. The folder itself may be one.
@@ -112,7 +108,7 @@ func (a access) filesAdvice(failed string) string {
 	all := strings.Join(slices.Compact(words), " ")
 	switch {
 	case a.inContainer:
-		return "the container's user must be able to read this file; " + a.onHost(failed, "chown")
+		return "the container's user must be able to read this file; " + container.GiveMount(failed, a.user)
 	case !a.service:
 		return "the relay's user must be able to read this file; run: " +
 			commands(append(slices.Compact(open), fmt.Sprint("sudo chown ", a.user, " ", all), "sudo chmod u+r "+all)...)

@@ -271,6 +271,6 @@ func (w *wholeBackup) printMissing() {
 		fmt.Fprintf(os.Stderr, "  %s (%s)\n", terminal.Text(m.What), terminal.Text(m.Why))
 	}
 	if w.keys == nil {
-		fmt.Fprintln(os.Stderr, "The backup is not encrypted. To save secrets, use --recipient, or the key of holdmail setup --backups.")
+		fmt.Fprintln(os.Stderr, terminal.Advice("The backup is not encrypted. To save secrets, use --recipient, or the key of holdmail setup --backups."))
 	}
 }

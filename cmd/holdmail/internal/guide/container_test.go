@@ -16,6 +16,7 @@ func TestAContainerIsOfferedWhatWorksThere(t *testing.T) {
 		{"a network outside Docker's pool", "10.21.0.0/16", proxy, byProxy + "10.21.0.0/16", "port 4236 of this container"},
 		{"the host's network", "", proxy, byProxy + "127.0.0.1,::1 ARCHON_BIND_ADDRESS=127.0.0.1", "port 4236 of this machine"},
 		{"another published port", "172.18.0.0/16", "4|pi.local|x|8080||||", "config set HOLDMAIL_PUBLIC_URL=http://pi.local:8080", "cron job on the host"},
+		{"HTTPS needs its port", "172.18.0.0/16", "2|mail.example.org||||", "doctor", "publish port 443"},
 		{"Tor is refused, and an unchanged relay is tested", "172.18.0.0/16", "1||||", "doctor", "answer 2, 3 or 4"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -52,8 +52,8 @@ func (d *dialogue) finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.heading("The address for your friends")
 	if address := s.anyAddress(); address.URL != "" {
+		d.heading("The address for your friends")
 		d.showCode("The relay, for those who get their mail here:", address.URL)
 	}
 	if s.isAddressed() {

@@ -64,6 +64,12 @@ func (d *dialogue) byDomain(ctx context.Context, s state) error {
 	if domain == "" {
 		return err
 	}
+	if s.inContainer { // nothing tests the change, or takes it back
+		d.say("Without a certificate, the relay answers nobody. docs/docker.md shows how to publish port 443, and how to turn HTTPS off again.")
+		if yes, err := d.confirm(ctx, "Does port 443 of that domain lead to this container?", false); !yes {
+			return err
+		}
+	}
 	if !s.HTTPS.AcceptTerms {
 		if yes, err := d.confirm(ctx, "Do you accept the terms of Let's Encrypt, https://letsencrypt.org/repository/?", false); !yes {
 			d.say("Without your consent, Let's Encrypt issues no certificate, so the address stays as it is.")

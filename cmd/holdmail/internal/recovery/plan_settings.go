@@ -3,6 +3,7 @@ package recovery
 import (
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -108,6 +109,8 @@ func (p *planner) objection(name, value string) string {
 		return ""
 	case name == "HOLDMAIL_CONTROL_GROUP" || name == "HOLDMAIL_ONION_GROUP":
 		return "groups differ between machines"
+	case name == "ARCHON_BIND_ADDRESS" && config.ContainerNetworks() != nil && !net.ParseIP(value).IsUnspecified():
+		return "a container has other addresses; docs/docker.md shows the ports and the trusted proxies for a proxy on the host"
 	case isSocket(name, value) && !p.mayListenAt(value):
 		return "its socket is outside the relay's folders"
 	}

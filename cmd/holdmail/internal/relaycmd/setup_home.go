@@ -43,6 +43,8 @@ func AddHome(ctx context.Context, relay installed.Relay, code string) error {
 	running, _ := relaycli.AskRelay(ctx, relay.WithoutCallerEnv().Sockets(), control.Status) // the settings name an address too
 	address := terminal.Text(strings.TrimSuffix(cmp.Or(relaycli.ForSenders(after, running).URL, after.LocalURL()), after.BasePath))
 	switch {
+	case after.Endpoint() == "" && config.ContainerNetworks() != nil:
+		fmt.Println("a home computer on another machine needs an address of the relay with HTTPS or Tor: see docs/docker.md")
 	case setup.IsConch():
 		fmt.Println("give Conch this address of the relay:", address)
 	case home.CheckRelay(address) != nil:

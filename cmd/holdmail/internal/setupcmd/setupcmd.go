@@ -3,6 +3,7 @@
 package setupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -58,6 +59,8 @@ func (s Setup) change(ctx context.Context) error {
 		return s.ServeHTTPS(ctx, s.Installation(), s.HTTPS)
 	case s.HTTPSFlags != relaycmd.HTTPSFlags{}:
 		return errors.New("--accept-terms, --email and --port can only be used with --https")
+	case installed.InContainer() && cmp.Or(s.Backups, s.Data, s.Pull) != "":
+		return errors.New("a container cannot set this up itself: docs/docker.md shows how the host makes backups, moves the mail, and runs holdmail pull")
 	case s.Backups != "":
 		return s.SetUpBackups(ctx, s.ServiceSettings, s.Backups)
 	case s.Close != nil:
