@@ -60,7 +60,7 @@ func TestRootLeavesAWalletToItsOwner(t *testing.T) {
 	f.bob.reads(t, "waits")
 	f.bob.at(t, f.relay.URL, "--replace").must(t, "identity", "announce", "ann")
 	for _, line := range []string{
-		"read", "read 1 --attachments saved/here", "reply 1 thanks", "contact add --replace bob 2", "delete 1",
+		"fetch --keep --out fetched", "read", "fetch --out fetched", "read 1 --attachments saved/here", "reply 1 thanks", "contact add --replace bob 2", "delete 1",
 		"identity relays " + f.relay.URL, "identity new --replace --relay " + f.relay.URL, "identity announce bob",
 	} {
 		f.ann.must(t, strings.Fields(line)...)

@@ -59,7 +59,7 @@ func (f Fetch) Run(ctx context.Context) error {
 		}
 		return f.run(ctx, relays, pickups, printedLines{pickup.Lines{Out: os.Stdout}}, history)
 	}
-	folder, err := pickup.OpenFolder(f.Out, &savedPaths{})
+	folder, err := f.openOut()
 	if err != nil {
 		return cli.CallError(err)
 	}

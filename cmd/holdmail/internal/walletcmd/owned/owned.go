@@ -1,5 +1,5 @@
 // Package owned creates and removes the private files of a wallet, as package durable does. What root creates in another
-// user's folder belongs to that user, and a link there leads root only to that user's folders.
+// user's folder belongs to that user, and a link there leads root only where that user can write.
 //
 // It never changes the user of the process, and does not know what the files contain.
 package owned
@@ -72,10 +72,10 @@ func Mkdir(path string) error {
 		f.takeOwnerOf(stem)
 		f.takeOwnerOf(stem + ".json")
 	}
-	if err := f.Mkdir(name, 0o700); err != nil {
+	if err := f.adopt(name, func() error { return f.Mkdir(name, 0o700) }); err != nil {
 		return &fs.PathError{Op: "mkdir", Path: path, Err: errors.Unwrap(err)}
 	}
-	return f.adopt(name)
+	return nil
 }
 
 // MakeFolder is like durable.MakeFolder.
@@ -101,8 +101,8 @@ func MakeFolder(path string) error {
 	return f.Close()
 }
 
-// Create calls create, which must make a new file at path. If the file is to replace another in its folder, replaced is
-// the path of that one, whose owner it gets.
+// Create calls create, which must leave a file at path, and may be called again after a failure. If a new file is to
+// replace another in its folder, replaced is the path of that one, whose owner it gets.
 func Create(path, replaced string, create func(path string) error) error {
 	if os.Geteuid() != 0 || !paths.Exists(filepath.Dir(path)) {
 		return create(path)
@@ -112,11 +112,10 @@ func Create(path, replaced string, create func(path string) error) error {
 		return err
 	}
 	defer f.Close()
-	f.takeOwnerOf(filepath.Base(replaced))
-	if err := create(path); err != nil {
-		return err
+	if replaced != "" {
+		f.takeOwnerOf(filepath.Base(replaced))
 	}
-	return f.adopt(filepath.Base(path))
+	return f.adopt(filepath.Base(path), func() error { return create(path) })
 }
 
 // change calls foreign if root is at work in another user's folder, and otherwise usual.

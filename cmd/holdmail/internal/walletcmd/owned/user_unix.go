@@ -12,4 +12,6 @@ import (
 
 func userOf(file fs.FileInfo) uint32 { return file.Sys().(*syscall.Stat_t).Uid }
 
+func groupOf(file fs.FileInfo) uint32 { return file.Sys().(*syscall.Stat_t).Gid }
+
 func giveAway(file *os.File, like fs.FileInfo) error { return durable.GiveAway(file, like) }

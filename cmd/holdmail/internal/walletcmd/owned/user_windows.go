@@ -10,4 +10,6 @@ import (
 
 func userOf(fs.FileInfo) uint32 { return 0 }
 
+func groupOf(fs.FileInfo) uint32 { return 0 }
+
 func giveAway(*os.File, fs.FileInfo) error { return errors.ErrUnsupported }
