@@ -252,3 +252,16 @@ func TestTheLatestAnnouncementIsRememberedUntilTheUserDecides(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAnotherAddressRenewsADeclinedAnnouncement(t *testing.T) {
+	r := newReader(t)
+	ann, declined, other := r.meet("ann"), newAddress(t, "https://declined.example"), newAddress(t, "https://other.example")
+	r.get(declined, "a", succeeds(t, ann.DID(), ann, declined.DID()))
+	r.read(t, "")
+	r.replace("ann", ann.DID())
+	for reminders, next := range []*identity.Identity{declined, other} {
+		r.get(next, "b", succeeds(t, ann.DID(), ann, next.DID()))
+		r.read(t, "")
+		wantCount(t, r.wantTexts(t, "ann", ""), "thief", reminders)
+	}
+}
