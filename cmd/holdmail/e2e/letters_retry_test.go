@@ -186,7 +186,7 @@ func TestALetterIsNotTriedForEver(t *testing.T) {
 		}
 	}
 	age := func(t *testing.T, n *shakyNode) {
-		marks, _ := filepath.Glob(n.bob.path("identity.mail/unopened/*-*"))
+		marks, _ := filepath.Glob(n.bob.path("identity.mail/unopened/*-????????????"))
 		if len(marks) != 1 || os.Chtimes(marks[0], time.Time{}, time.Now().AddDate(0, 0, -31)) != nil {
 			t.Fatalf("the marks are %q, want one", marks)
 		}

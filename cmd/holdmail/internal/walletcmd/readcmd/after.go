@@ -37,7 +37,10 @@ func (d *display) numberNew(ctx context.Context) error {
 			return inbox.ErrLater
 		case isTemporary(l.Cause):
 			d.mark(e, l)
+		case l.Error == "":
+			d.inbox.MarkUnopened(e, "") // if this read ends before it prints the letter, a plain read does
 		}
+		d.noteError(e, l)
 		d.formerOwner(e, l)
 		d.sequence.fresh[e.ID] = true
 		return nil
@@ -68,5 +71,8 @@ func (d *display) showSequence(ctx context.Context) error {
 	return nil
 }
 
-// isAhead reports whether an entry must wait for its turn. s may be nil.
-func (s *sequence) isAhead(e inbox.Entry) bool { return s != nil && e.Number > s.printed }
+// skipsRetry reports whether read --after leaves a marked entry alone. A higher number waits for its turn, and one that
+// only lacks its printing waits for a plain read.
+func (d *display) skipsRetry(u inbox.Unopened) bool {
+	return d.sequence != nil && (u.Number > d.sequence.printed || u.Sender == "" && !d.inbox.IsUnopened(errorMark(u.Entry)))
+}

@@ -57,3 +57,17 @@ func TestAfterFollowsWhatAnotherReadShows(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatAfterHasNotPrintedStaysNew(t *testing.T) {
+	r := newReader(t)
+	r.get(nil, "a")
+	r.get(nil, "b")
+	wallettest.Printed(t, func() error {
+		os.Stdout.Close()
+		wallettest.WantError(t, r.command(t, "--offline --after 0").print(t.Context()), "closed")
+		return nil
+	})
+	r.wantTexts(t, "--after 1", "b")
+	r.wantTexts(t, "", "a")
+	r.wantTexts(t, "", "")
+}

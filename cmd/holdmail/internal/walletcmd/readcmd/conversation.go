@@ -356,6 +356,7 @@ func (v *conversation) showReceived(ctx context.Context, end time.Time) error {
 // showEntry prints an entry after the copies that precede it, if it is from the partner. Otherwise it saves nothing, and
 // returns inbox.ErrLater for a new entry.
 func (v *conversation) showEntry(ctx context.Context, e inbox.Entry) error {
+	v.opener.OnlyFirst = v.savesOnlyFirst(e)
 	l, err := v.opener.OpenIf(e, v.partner.wrote)
 	v.noteUnsaved(e, err)
 	switch {

@@ -55,7 +55,6 @@ func (r Read) newDisplay(ctx context.Context, c collector, earlier []inbox.Entry
 	d.announcements = sent.AnnouncementsOf(c.owner.DID(), string(c.inbox))
 	d.opener.Folder = r.Attachments
 	d.opener.AllFiles = len(r.numbers()) > 0
-	d.opener.OnlyFirst = len(r.numbers()) == 0 && r.After == nil && r.Attachments == "" && !r.JSON
 	if r.After != nil {
 		d.sequence = &sequence{printed: int(*r.After), fresh: map[string]bool{}}
 	}
@@ -193,9 +192,29 @@ func (d *display) mark(e inbox.Entry, l letter.Letter) {
 
 // open opens one message, and saves its attachments.
 func (d *display) open(e inbox.Entry, senders *asker) letter.Letter {
+	d.opener.OnlyFirst = d.savesOnlyFirst(e)
 	l, err := d.openerWith(senders).Open(e)
 	d.noteUnsaved(e, err)
 	return l
+}
+
+// errorMark stands for an entry that was listed with an error, and has not opened since. Its mark causes no retry.
+func errorMark(e inbox.Entry) inbox.Entry { return inbox.Entry{ID: e.ID + ".error"} }
+
+// noteError sets or removes the errorMark of an entry. After a failure, read NUMBER still saves the attachments.
+func (d *display) noteError(e inbox.Entry, l letter.Letter) {
+	switch {
+	case l.Error == "" && !e.IsNew():
+		d.inbox.Unmark(errorMark(e))
+	case l.Error != "" && (e.IsNew() || d.inbox.IsUnopened(e)):
+		d.inbox.MarkUnopened(errorMark(e), "")
+	}
+}
+
+// savesOnlyFirst returns Opener.OnlyFirst for an entry.
+func (d *display) savesOnlyFirst(e inbox.Entry) bool {
+	r := d.flags
+	return len(r.numbers()) == 0 && r.After == nil && r.Attachments == "" && !r.JSON && !d.inbox.IsUnopened(errorMark(e))
 }
 
 // openerWith returns the opener with the present contacts, and with an asker for its lookups.
@@ -270,6 +289,7 @@ func (d *display) formerOwner(e inbox.Entry, l letter.Letter) (contacts.Contact,
 }
 
 func (d *display) print(e inbox.Entry, l letter.Letter) error {
+	d.noteError(e, l)
 	c, afterChange := d.formerOwner(e, l)
 	l.AfterChange = afterChange && l.Former != ""
 	for _, a := range l.Attachments {

@@ -58,3 +58,20 @@ func TestAConversationKeepsItsOrderInACopyOfTheFolder(t *testing.T) {
 	must(t, os.CopyFS("copy", os.DirFS(r.mail())))
 	r.wantTexts(t, "ann --mail copy", "a b c")
 }
+
+func TestAMessageThatNoReadRetriesSavesItsAttachmentsOnce(t *testing.T) {
+	for first, later := range map[string]string{"": "--all", "--after 0": "ann"} {
+		r := newReader(t)
+		r.get(r.meet("ann"), "late", withNamesakes)
+		r.wantTexts(t, first+" --max-answer 100", "")
+		r.wantTexts(t, "", "")
+		files := filepath.Join(r.mail(), "files")
+		for _, want := range []bool{true, false} {
+			r.wantTexts(t, later, "late")
+			if got := paths.Exists(filepath.Join(files, "1", "a.txt")); got != want {
+				t.Errorf("after read %s, saved = %v, want %v", later, got, want)
+			}
+			must(t, os.RemoveAll(files))
+		}
+	}
+}

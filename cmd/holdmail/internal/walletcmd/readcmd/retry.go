@@ -76,7 +76,7 @@ func (r *round) show(ctx context.Context) error {
 	r.letters = nil
 	// The envelope of a letter is read only when there is news of its sender.
 	due := slices.DeleteFunc(letters, func(u inbox.Unopened) bool {
-		if r.display.sequence.isAhead(u.Entry) {
+		if r.display.skipsRetry(u) {
 			return true
 		}
 		if u.Sender == "" {
