@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -50,6 +51,9 @@ func TestTheBotOfTheDocsMissesNothingUnderKills(t *testing.T) {
 	if err := cmp.Or(os.Symlink(tested, filepath.Join(p.home, "holdmail")), os.WriteFile(filepath.Join(p.home, "handle"), handler, 0o700)); err != nil {
 		t.Fatal(err)
 	}
+	deep := pack.Basic("", p.DID, "", time.Now())
+	deep.Body = []byte(strings.Repeat(`{"a":`, 300) + "1" + strings.Repeat("}", 300)) // more than jq 1.6 parses
+	p.gets(t, r, deep, pack.Secret{})
 	var missing []string
 	random := rand.New(rand.NewPCG(seed(), 0))
 	for round := range 50 {
