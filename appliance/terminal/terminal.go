@@ -91,5 +91,5 @@ func (w asciiWriter) Write(p []byte) (int, error) {
 }
 
 // Advice returns a text with advice for the place where the program runs. In its container, that has Docker's commands
-// instead of those of sudo and systemd. It escapes nothing.
+// instead of those of sudo and systemd. The caller escapes the result.
 func Advice(text string) string { return container.Advice(text) }

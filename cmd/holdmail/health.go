@@ -17,7 +17,7 @@ import (
 // health is also the check of the image, which may run pull instead of a relay.
 type health struct{ cli.Health }
 
-// Run reports on pull in a container that has no relay.
+// Run reports on pull in a container without a relay.
 func (h health) Run(ctx context.Context) error {
 	ofRelay := h.Health.Run(ctx)
 	if !h.Fetch || h.URL != "" || !errors.Is(ofRelay, syscall.ECONNREFUSED) || !installed.InContainer() {

@@ -29,10 +29,8 @@ var recipes = [][2]string{
 var phrases = []string{
 	"must run: sudo ", "must run: sudo ", // the operator of another relay
 	", or let cron run holdmail backup --whole", "",
-	"Run: sudo apt install tor && sudo holdmail tor --write", "Use the compose file with Tor (docs/docker.md)",
 	"install it (sudo apt install tor)", "use the compose file with Tor (docs/docker.md)",
 	", or holdmail serve for a relay of your own", "",
-	", or holdmail serve)", ")",
 	"see holdmail setup --backups", "see docs/docker.md",
 	"before holdmail tor --write creates", "before Tor creates",
 	", or the key of holdmail setup --backups", "",
@@ -46,7 +44,7 @@ var (
 	unitCommand = lazy.Regexp(`(?:sudo )?systemctl (start|stop|restart) holdmail(?:-pull)?`)
 	torCommand  = lazy.Regexp(`sudo systemctl (?:restart|enable --now) tor`)
 	logCommand  = lazy.Regexp(`sudo journalctl -u [\w@-]+`)
-	denied      = lazy.Regexp(`(/[^:]*): permission denied(?:: run this as root \(sudo\))?$`)
+	denied      = lazy.Regexp(`(/[^:]*): permission denied(: run this as root \(sudo\))?$`)
 )
 
 func reword(text string) string {
@@ -57,13 +55,23 @@ func reword(text string) string {
 	text = strings.NewReplacer(append(pairs, phrases...)...).Replace(text)
 	text = unitCommand().ReplaceAllString(text, "docker $1 CONTAINER")
 	text = torCommand().ReplaceAllString(text, "docker restart CONTAINER")
-	text = denied().ReplaceAllString(text, "${1}: permission denied: "+GiveMount("it", os.Geteuid()))
+	if found := denied().FindStringSubmatch(text); found != nil {
+		text = strings.TrimSuffix(text, found[2]) + ": " + aboutDenied(found[1])
+	}
 	return logCommand().ReplaceAllString(text, "docker logs CONTAINER")
+}
+
+// aboutDenied advises chown only for the data folder. Other programs of the host may need another mount, such as certificates.
+func aboutDenied(path string) string {
+	if strings.HasPrefix(path+"/", "/data/") {
+		return GiveMount("/data", os.Geteuid())
+	}
+	return fmt.Sprintf("on the host, let user %d use what is mounted there (docs/docker.md)", os.Geteuid())
 }
 
 // GiveMount says how the container's user gets a mounted path. Only the host knows the source of a mount.
 func GiveMount(path string, user int) string {
-	return fmt.Sprintf("find the SOURCE of the mount that has %s, and name its owner in user: of the compose file, or run on the host: sudo chown -R %d SOURCE", path, user)
+	return fmt.Sprintf("find the path SOURCE that %s has on the host, and name its owner in user: of the compose file, or run there: sudo chown -R %d SOURCE", path, user)
 }
 
 var loopback = lazy.Regexp(`(dial tcp|listens at) (127\.0\.0\.1|localhost|\[::1\]):`)

@@ -32,7 +32,7 @@ func (d Delete) Validate() error {
 	return nil
 }
 
-// Run prints how many messages and copies it has deleted. It deletes nothing unless it knows all numbers, and uses no network.
+// Run prints how many messages and copies it has deleted. It checks all numbers first, and works offline.
 func (d Delete) Run(ctx context.Context) error {
 	folder, err := wallet.CorrespondentFlags{MailFlags: d.MailFlags}.Inbox()
 	if err != nil {

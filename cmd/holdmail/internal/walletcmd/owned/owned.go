@@ -102,7 +102,7 @@ func MakeFolder(path string) error {
 }
 
 // Create calls create, which must leave a file at path, and may be called again after a failure. If a new file is to
-// replace another in its folder, replaced is the path of that one, whose owner it gets.
+// replace another in its folder, replaced is the path of that one, and both get the same owner.
 func Create(path, replaced string, create func(path string) error) error {
 	if os.Geteuid() != 0 || !paths.Exists(filepath.Dir(path)) {
 		return create(path)

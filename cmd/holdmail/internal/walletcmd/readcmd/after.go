@@ -26,7 +26,7 @@ func checkAfter(folder inbox.Inbox, after int) error {
 	return err
 }
 
-// numberNew gives the new messages their numbers and their marks. One whose sender is slow to look up stays new.
+// numberNew gives the new messages their numbers and their marks. A message stays new while its sender is looked up.
 func (d *display) numberNew(ctx context.Context) error {
 	return d.inbox.ShowNew(ctx, func(e inbox.Entry) error {
 		l := d.openerWith(d.asker).Peek(e)
@@ -47,7 +47,7 @@ func (d *display) numberNew(ctx context.Context) error {
 	})
 }
 
-// showSequence prints the messages with the next numbers, up to one whose sender is still being looked up.
+// showSequence prints the messages with the next numbers, up to one that waits for the lookup of its sender.
 func (d *display) showSequence(ctx context.Context) error {
 	entries, err := d.inbox.SeenAfter(d.sequence.printed)
 	if err != nil {
