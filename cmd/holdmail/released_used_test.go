@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -174,6 +175,35 @@ func TestReleasedRelayStillReportsItsLostStore(t *testing.T) {
 		h.serve(t, "HOME="+h.path)
 		wantValues(t, "status", h.run(t, "status", "--json"), jsonValues(t, []byte(`{"store":{`+lost+`}}`)))
 	})
+}
+
+// The release has last run on a stale copy. Its report ends when the mail would have expired, so the test moves that time.
+func TestReleasedRecordTellsCopiesOfAFileApart(t *testing.T) {
+	for _, tt := range []struct {
+		name, file string
+		left       time.Duration // of the release's report
+		want       int
+	}{
+		{"the report goes on", "data/holdmail.db", time.Hour, 1},
+		{"the report has ended", "data/holdmail.db", -time.Hour, 0},
+		{"the original is back", "original.db", time.Hour, 0},
+		{"an earlier copy is behind", "stale.db", -time.Hour, 1},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			forReleasesWith(t, "behind.tar.gz", func(t *testing.T, h releasedHome) {
+				oldNew := []string{"/home/ann", h.path}
+				for _, written := range regexp.MustCompile(`"mailUntil":"[^"]+"`).FindAll(releasedFile(t, h.release, "behind.tar.gz"), -1) {
+					oldNew = append(oldNew, string(written), `"mailUntil":"`+time.Now().Add(tt.left).Format(time.RFC3339)+`"`)
+				}
+				h.unpack(t, "behind.tar.gz", oldNew...)
+				must(t, os.Rename(filepath.Join(h.path, tt.file), h.path+"/data/holdmail.db"))
+				h.serve(t, "HOME="+h.path)
+				if status := h.run(t, "status", "--json"); bytes.Count(status, []byte(`"problem":"it is another copy`)) != tt.want {
+					t.Errorf("status:\n%s\nwant %d reports of another copy", status, tt.want)
+				}
+			})
+		})
+	}
 }
 
 func TestReleasedNotificationURLIsRestored(t *testing.T) {

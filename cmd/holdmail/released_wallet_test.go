@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -16,6 +17,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/proxytest"
 )
 
 func TestReleasedPhraseGivesTheSameIdentity(t *testing.T) {
@@ -61,8 +66,8 @@ func withoutTimes(rows []string) (rest []string) {
 
 func TestReleasedWaitingLettersAreSentUnchanged(t *testing.T) {
 	forReleasesWith(t, "wallet.tar.gz", func(t *testing.T, h releasedHome) {
-		send, posted := h.openWallet(t, "")
-		want := h.envelopes(t, "waiting")
+		send, posted := h.openWallet(t, "wallet.tar.gz", "")
+		want := h.envelopes(t, "wallet.tar.gz", "waiting")
 		if len(want) != 2 {
 			t.Fatalf("%d letters wait; want 2", len(want))
 		}
@@ -76,8 +81,8 @@ func TestReleasedWaitingLettersAreSentUnchanged(t *testing.T) {
 
 func TestReleasedLettersAreNotDoubledByARepeat(t *testing.T) {
 	forReleasesWith(t, "wallet.tar.gz", func(t *testing.T, h releasedHome) {
-		send, posted := h.openWallet(t, "")
-		want := slices.Concat(h.envelopes(t, "waiting"), h.envelopes(t, "started"))
+		send, posted := h.openWallet(t, "wallet.tar.gz", "")
+		want := slices.Concat(h.envelopes(t, "wallet.tar.gz", "waiting"), h.envelopes(t, "wallet.tar.gz", "started"))
 		send("May", "Sent later")
 		send("Joe", "Interrupted")
 		slices.Sort(want)
@@ -95,7 +100,7 @@ func TestReleasedDraftIsSentOnceItsRecipientIsFound(t *testing.T) {
 		must(t, json.Unmarshal(untar(t, releasedFile(t, h.release, "wallet.tar.gz"))[".config/holdmail/may.json"].contents, &may))
 		var key struct{ X string }
 		must(t, json.Unmarshal(may["agreementKeyJwk"], &key))
-		send, posted := h.openWallet(t, `{"didDocument":{"id":"`+did+`","keyAgreement":["`+did+`#key-1"],
+		send, posted := h.openWallet(t, "wallet.tar.gz", `{"didDocument":{"id":"`+did+`","keyAgreement":["`+did+`#key-1"],
 			"verificationMethod":[{"id":"`+did+`#key-1","controller":"`+did+`","type":"JsonWebKey2020",
 				"publicKeyJwk":{"kty":"OKP","crv":"X25519","x":"`+key.X+`"}}],
 			"service":[{"id":"`+did+`#didcomm","type":"DIDCommMessaging","serviceEndpoint":"`+releasedOnion+`/didcomm"}]}}`)
@@ -146,7 +151,7 @@ func TestReleasedLetterPausesAndIsThenSentUnchanged(t *testing.T) {
 
 // openWallet unpacks the outbox, with another proxy in the place of Tor's. Behind that are a relay that accepts each envelope,
 // and a Gatekeeper with one answer, which fails if that is "". posted returns the sorted envelopes that the relay has got.
-func (h releasedHome) openWallet(t testing.TB, resolved string) (send func(to, text string), posted func() []string) {
+func (h releasedHome) openWallet(t testing.TB, archive, resolved string) (send func(to, text string), posted func() []string) {
 	t.Helper()
 	envelopes := make(chan string, 16)
 	proxy := startSocksProxy(t, func(w http.ResponseWriter, r *http.Request) {
@@ -161,15 +166,15 @@ func (h releasedHome) openWallet(t testing.TB, resolved string) (send func(to, t
 			io.WriteString(w, resolved)
 		}
 	})
-	h.unpack(t, "wallet.tar.gz", `"socks":"127.0.0.1:9050"`, `"socks":"`+proxy+`"`)
+	h.unpack(t, archive, `"socks":"127.0.0.1:9050"`, `"socks":"`+proxy+`"`)
 	send = func(to, text string) { h.run(t, "send", to, text, "--socks", proxy) }
 	return send, func() []string { return drain(envelopes) }
 }
 
 // envelopes returns those of the release's letters in a state, except drafts.
-func (h releasedHome) envelopes(t testing.TB, state string) (all []string) {
+func (h releasedHome) envelopes(t testing.TB, archive, state string) (all []string) {
 	t.Helper()
-	for name, f := range untar(t, releasedFile(t, h.release, "wallet.tar.gz")) {
+	for name, f := range untar(t, releasedFile(t, h.release, archive)) {
 		head, envelope, _ := strings.Cut(string(f.contents), "\n")
 		if filepath.Base(filepath.Dir(name)) == "outbox" && strings.Contains(head, `"state":"`+state+`"`) && !strings.Contains(head, `"draft":true`) {
 			all = append(all, envelope)
@@ -241,5 +246,109 @@ func TestReleasedUnopenedMessageIsTriedAgain(t *testing.T) {
 		defer node.Close()
 		shown := h.run(t, "read", "--json", "--relay", h.serve(t, "ARCHON_DIDCOMM_DB=memory"), "--gatekeeper", node.URL)
 		wantValues(t, "read", shown, jsonValues(t, []byte(`{"number":3,"text":"Opens later"}`)))
+	})
+}
+
+func TestReleasedPhraseGivesTheSameIdentityWithAFallback(t *testing.T) {
+	forReleasesWith(t, "fallback.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "fallback.tar.gz")
+		phrase, relays := h.recordedLines(t, "fallback.json", "phrase")[0], h.recordedLines(t, "fallback.json", "relays")
+		if got := h.run(t, "identity", "show", "--phrase"); string(got) != phrase+"\n" {
+			t.Errorf("phrase = %q; want %q", got, phrase)
+		}
+		must(t, os.Remove(h.config("identity.json")))
+		h.env = []string{"ARCHON_DIDCOMM_TOR_PROXY=" + startSocksProxy(t, http.NotFound)} // import looks for the relays
+		h.run(t, "identity", "import", "--relay", relays[0], "--fallback", relays[1], "--key", h.write(t, "phrase.txt", []byte(phrase)))
+		if got, want := h.run(t, "identity", "show"), h.recordedLines(t, "fallback.json", "did")[0]; string(got) != want+"\n" {
+			t.Errorf("DID = %s; want %s", got, want)
+		}
+	})
+}
+
+func TestReleasedIdentityGetsMailAtItsFallback(t *testing.T) {
+	forReleasesWith(t, "fallback.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "fallback.tar.gz")
+		fallback := proxytest.To(h.serve(t, "ARCHON_DIDCOMM_DB=memory", "HOLDMAIL_PUBLIC_URL="+releasedOnion))
+		h.env = []string{"ARCHON_DIDCOMM_TOR_PROXY=" + startSocksProxy(t, func(w http.ResponseWriter, r *http.Request) {
+			if "http://"+r.Host != releasedOnion {
+				http.NotFound(w, r)
+				return
+			}
+			fallback.ServeHTTP(w, r)
+		})}
+		h.run(t, "send", h.recordedLines(t, "fallback.json", "did")[0], "By the other way")
+		if shown, warnings, _ := h.try(t, "read"); !bytes.Contains(shown, []byte("By the other way")) { // the first relay fails
+			t.Errorf("read:\n%s%s\nwant the message from the fallback", shown, warnings)
+		}
+	})
+}
+
+func TestReleasedInterruptedLetterOfAgainIsSentUnchanged(t *testing.T) {
+	forReleasesWith(t, "again.tar.gz", func(t *testing.T, h releasedHome) {
+		send, posted := h.openWallet(t, "again.tar.gz", "")
+		want := h.envelopes(t, "again.tar.gz", "started")
+		send("May", "A new letter")
+		if got := posted(); len(got) != 2 || len(want) != 1 || !slices.Contains(got, want[0]) {
+			t.Errorf("send has posted %q; want its own letter and the interrupted one, %q", got, want)
+		}
+	})
+}
+
+func TestReleasedSupersededLetterIsNoRepeat(t *testing.T) {
+	forReleasesWith(t, "again.tar.gz", func(t *testing.T, h releasedHome) {
+		send, posted := h.openWallet(t, "again.tar.gz", "")
+		send("May", "Alarm")
+		if got := posted(); len(got) != 2 {
+			t.Errorf("send has posted %q; want its own letter and the interrupted one", got)
+		}
+	})
+}
+
+// write_marks in testdata/released/write.sh says what is in marks.tar.gz.
+
+func TestReleasedContactsKeepTheirAnnouncements(t *testing.T) {
+	forReleasesWith(t, "marks.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "marks.tar.gz")
+		bob, may := h.recordedLines(t, "marks.json", "bob")[0], h.recordedLines(t, "marks.json", "may")[0]
+		list, err := contacts.Read(h.config("contacts"))
+		must(t, err)
+		must(t, contacts.Announce(h.config("contacts"), list[1], did.ID(may), time.Now().AddDate(50, 0, 0))) // as a later message does
+		_, warnings, err := h.try(t, "contact", "list")
+		if err != nil || !bytes.Contains(warnings, []byte(bob)) || bytes.Contains(warnings, []byte(may)) {
+			t.Errorf("contact list: %v\n%s\nwant the new address of bob, and not the declined one of may", err, warnings)
+		}
+	})
+}
+
+// The files have the present time, as after a copy.
+func TestReleasedMessageKeepsItsTimeOfArrival(t *testing.T) {
+	forReleasesWith(t, "marks.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "marks.tar.gz")
+		h.wantRecorded(t, "marks.json", "first", h.run(t, "read", "1", "--offline", "--json"))
+	})
+}
+
+func TestReleasedUnprintedMessageIsShownAndADeletedNumberIsNotReused(t *testing.T) {
+	forReleasesWith(t, "marks.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "marks.tar.gz")
+		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory")
+		h.run(t, "send", strings.TrimSpace(string(h.run(t, "identity", "show"))), "The next one", "--via", relay)
+		got := map[any]any{}
+		for _, value := range jsonValues(t, h.run(t, "read", "--json", "--relay", relay)) {
+			l := value.(map[string]any)
+			got[l["text"]] = l["number"]
+		}
+		if want := map[any]any{"Not printed": 4.0, "The next one": 6.0}; !maps.Equal(got, want) {
+			t.Errorf("read prints %v; want %v", got, want)
+		}
+	})
+}
+
+// Only the mark of the error says that the attachment was never saved.
+func TestReleasedMessageThatOpensLateGetsItsAttachment(t *testing.T) {
+	forReleasesWith(t, "marks.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "marks.tar.gz")
+		h.run(t, "read", "--all", "--offline")
+		wantFile(t, h.config("identity.mail/files/3/menu.txt"), "Soup of the day\n")
 	})
 }

@@ -3,9 +3,10 @@
 #
 #     sudo bash write.sh PROGRAM FOLDER [home] [redis] [database] [whole] [wallet] [used] [results] [moved] [sentinels] [nightly]
 #                                       [paused] [failed] [lost] [hidden] [copies] [filters]
+#                                       [fallback] [again] [marks] [options] [runs] [behind]
 #
-# The parts from wallet on need release 9e60005 or later, those from paused on 3b302049, those from lost on e30bfcc2, and
-# those from copies on 7f3a7dca.
+# The parts from wallet on need release 9e60005 or later, those from paused on 3b302049, those from lost on e30bfcc2,
+# those from copies on 7f3a7dca, and those from fallback on 2f4cfdff.
 # The part nightly needs the recovery key of whole.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
@@ -385,17 +386,18 @@ lines() { jq -R . "$@"; }
 
 # write_wallet leaves a letter in each state.
 write_wallet() {
-	local may sender send=(holdmail send --socks 127.0.0.1:9050 --retry 0)
+	local may eve sender send=(holdmail send --socks 127.0.0.1:9050 --retry 0)
 	new_home
 	may=$(holdmail identity new --relay $friend --file may.json)
 	holdmail contact add May "$may"
 	holdmail contact add Joe "$(holdmail identity new --relay $friend --file joe.json)"
-	echo "$may" >owners
+	eve=$(holdmail identity new --relay $friend --file eve.json)
+	printf '%s\n' "$may" "$eve" >owners
 	"${send[@]}" May 'Sent later' || [ $? -eq 75 ]
 	"${send[@]}" Joe 'Refused later' || [ $? -eq 75 ]
 	start_proxy
 	ARCHON_DIDCOMM_DB=memory HOLDMAIL_MAILBOXES=~/owners start
-	"${send[@]}" May 'Sent at once'
+	"${send[@]}" "$eve" 'Sent at once' # a letter to May would supersede her first one
 	stop "$relay"
 	kill -STOP "$proxy"
 	"${send[@]}" Joe 'Interrupted' &
@@ -631,6 +633,138 @@ write_filters() {
 	holdmail hook drop 4
 	record filters.json log holdmail hook log --json
 	pack filters.tar.gz .config/holdmail/hooks{,-secrets} .local/state/holdmail/pull-ledger.db
+}
+
+# write_fallback leaves an identity with two relays.
+write_fallback() {
+	new_home
+	rm "$config/identity.json"
+	holdmail identity new --relay http://zgr7q2voizpq4vsrhbsfcdzzs5lb7iwj5bpkehocferqt46nmarjosid.onion --fallback $friend
+	record fallback.json did lines <(holdmail identity show)
+	record fallback.json phrase lines <(holdmail identity show --phrase)
+	record fallback.json relays lines <(holdmail identity relays)
+	pack fallback.tar.gz .config/holdmail/identity*
+}
+
+# write_again leaves a delivered letter that a newer one has followed, and an interrupted letter of --again.
+write_again() {
+	local sender send=(holdmail send --socks 127.0.0.1:9050 --retry 0 May)
+	new_home
+	holdmail contact add May "$(holdmail identity new --relay $friend --file may.json)"
+	"${send[@]}" Alarm || [ $? -eq 75 ]
+	start_proxy
+	ARCHON_DIDCOMM_DB=memory start
+	"${send[@]}" Clear
+	grep -rq '"superseded":true' "$config/identity.mail/outbox"
+	stop "$relay"
+	kill -STOP "$proxy"
+	"${send[@]}" Interrupted --again &
+	sender=$!
+	await grep '"state":"started"' -r --exclude '*.*' "$config/identity.mail/outbox"
+	kill -9 $sender "$proxy"
+	wait $sender "$proxy" || true
+	pack again.tar.gz .config/holdmail/{contacts,identity.mail}
+}
+
+# write_marks leaves an open announcement of bob and a declined one of may. Of the later messages, 3 was too large to open, 4 is
+# numbered but not printed, and 5 is deleted.
+write_marks() {
+	local ann name
+	new_home
+	ann=$(holdmail identity show)
+	ARCHON_DIDCOMM_DB=memory HOLDMAIL_PUBLIC_URL=$public start
+	for name in bob may; do
+		XDG_CONFIG_HOME=~/$name holdmail identity new --relay $public >$name.did
+		holdmail contact add $name "$(<$name.did)"
+		XDG_CONFIG_HOME=~/$name holdmail contact add ann "$ann"
+		record marks.json $name lines <(XDG_CONFIG_HOME=~/$name holdmail identity new --relay $public --replace)
+		XDG_CONFIG_HOME=~/$name holdmail identity announce ann
+	done
+	holdmail read
+	holdmail contact add may "$(<may.did)"
+	record marks.json first holdmail read 1 --offline --json
+	echo 'Soup of the day' >menu.txt
+	holdmail send --anonymous "$ann" 'Opens later' --attach menu.txt
+	holdmail fetch --out "$config/identity.mail/new"
+	holdmail read --offline --max-answer 100
+	holdmail send --anonymous "$ann" 'Not printed'
+	holdmail send --anonymous "$ann" 'Delete this'
+	holdmail read --after 3 >/dev/full || true
+	holdmail delete 5
+	stop "$relay"
+	pack marks.tar.gz .config/holdmail/{contacts*,identity.mail}
+}
+
+# write_options leaves hooks with a folder, variables, patterns, a greatest age and tokens.
+write_options() {
+	new_home
+	mkdir app
+	cat >app/deploy <<-'END'
+		#!/bin/sh
+		echo "$TAG, $ROOM" >>deployed
+	END
+	chmod +x app/deploy
+	echo first-token | holdmail hook new app --to app/deploy --dir app --verify token:X-Deploy-Token --max-age 1h \
+		--env 'TAG=tag {ref}' --env 'ROOM={?room}' --match 'ref=v*' --unless 'message=*[skip ci]*'
+	echo second-token | holdmail hook new door --to /bin/cat --verify token
+	pack options.tar.gz .config/holdmail/hooks{,-secrets} app
+}
+
+# write_runs leaves three state folders, each named after its hook:
+#
+#     shop     an event has failed under a restricted service, and its sender's retry is withheld
+#     restart  the script has killed pull twice
+#     garage   two events with a greatest age have failed, and their replay was killed before it reached the second
+write_runs() {
+	local name time body='{"id":"evt_1","object":"event"}' pull=(holdmail pull --relay "$url" --once)
+	new_home
+	printf '#!/bin/sh\necho step one\nexit 1\n' >fail
+	printf '#!/bin/sh\nsleep 1\nkill -9 %s\n' "\$PPID" >halt
+	chmod +x fail halt
+	echo whsec_shop | holdmail hook new shop --verify stripe
+	holdmail hook new restart
+	holdmail hook new garage --max-age 1h
+	CONCH_RELAY_SETUP=$(holdmail pair --show) ARCHON_DIDCOMM_DB=memory start
+	"${pull[@]}" --exec ~/fail
+
+	for time in $((EPOCHSECONDS - 1)) $EPOCHSECONDS; do
+		call "$(hook shop)" -d "$body" \
+			-H "Stripe-Signature: t=$time,v1=$(printf %s "$time.$body" | openssl dgst -sha256 -hmac whsec_shop -r | cut -d ' ' -f 1)"
+	done
+	NOTIFY_SOCKET=~/no-systemd setpriv --no-new-privs "${pull[@]}" --state ~/shop --exec ~/fail || true
+
+	call "$(hook garage)" -d open
+	call "$(hook garage)" -d close
+	sleep 5
+	"${pull[@]}" --state ~/garage --exec ~/fail --try-for 0 || true
+	HOLDMAIL_PULL_RELAY=$url HOLDMAIL_PULL_EXEC=~/halt holdmail hook replay --failed --state ~/garage || [ $? -eq 137 ]
+
+	call "$(hook restart)" -d now
+	for _ in 1 2; do "${pull[@]}" --state ~/restart --exec ~/halt || [ $? -eq 137 ]; done
+	stop "$relay"
+	pack runs.tar.gz --exclude '*.sock' .config/holdmail/hooks{,-secrets} shop restart garage
+	for name in shop restart garage; do record runs.json $name holdmail hook log --json --state ~/$name; done
+}
+
+# write_behind saves the records of a service that has started on a stale copy of its file. That copy was stale.db, and
+# original.db has one more message.
+write_behind() {
+	new_home
+	mkdir -p "$state-records" # as systemd does
+	export HOLDMAIL_DATA=~/data
+	start
+	deposit first "$(holdmail identity show)"
+	stop "$relay"
+	cp data/holdmail.db stale.db
+	start
+	deposit second "$(holdmail identity show)"
+	stop "$relay"
+	mv data/holdmail.db original.db
+	cp stale.db data/holdmail.db
+	start
+	await prints leftBehind holdmail status --json
+	stop "$relay"
+	pack behind.tar.gz .local data original.db stale.db
 }
 
 python3 -c 'import ctypes; exit(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512)) != 5)' ||

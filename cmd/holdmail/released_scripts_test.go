@@ -1,0 +1,142 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pairing"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
+
+func TestReleasedOptionsOfHooksTakeEffect(t *testing.T) {
+	forReleasesWith(t, "options.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "options.tar.gz", "/home/ann", h.path)
+		must(t, os.Chmod(h.path+"/app/deploy", 0o700))
+		text := releasedFile(t, "", h.config("hooks"))
+		wantSameHooks(t, text)
+		hooks, err := pull.ParseHooks(bytes.NewReader(text))
+		if err != nil || len(hooks) != 2 || hooks[0].MaxAge != time.Hour {
+			t.Fatalf("hooks = %+v, %v; want two, the first with a greatest age of an hour", hooks, err)
+		}
+		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory")
+		once := []string{"pull", "--relay", relay, "--once", "--any-computer"}
+		h.run(t, once...)
+		var want []any
+		for _, tt := range []struct {
+			hook                       pull.Hook
+			header, token, body, state string
+		}{
+			{hooks[0], "X-Deploy-Token", "first-token", `{"ref":"v1"}`, "accepted"},
+			{hooks[0], "X-Deploy-Token", "first-token", `{"ref":"main"}`, "skipped"},
+			{hooks[0], "X-Deploy-Token", "first-token", `{"ref":"v2","message":"Typo [skip ci]"}`, "skipped"},
+			{hooks[0], "X-Deploy-Token", "second-token", `{"ref":"v3"}`, "aside"},
+			{hooks[1], "Authorization", "Bearer second-token", "open", "accepted"},
+			{hooks[1], "Authorization", "Bearer first-token", "close", "aside"},
+		} {
+			request(t, "POST", relay+"/hooks/"+tt.hook.ID+"?room=hall", tt.body, http.Header{tt.header: {tt.token}})
+			h.run(t, once...)
+			want = append(want, map[string]any{"targets": []any{map[string]any{"state": tt.state}}})
+		}
+		wantValues(t, "log", h.run(t, "hook", "log", "--json"), want)
+		wantFile(t, h.path+"/app/deployed", "tag v1, hall\n")
+	})
+}
+
+// write_runs in testdata/released/write.sh says what has happened in the state folders of runs.tar.gz.
+
+func TestReleasedRunsAreListed(t *testing.T) {
+	forReleasesWith(t, "runs.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "runs.tar.gz")
+		for _, state := range []string{"shop", "restart", "garage"} {
+			h.wantRecorded(t, "runs.json", state, h.run(t, "hook", "log", "--json", "--state", state))
+		}
+	})
+}
+
+func TestReleasedWithheldRetryRunsIfTheFirstTryIsRefused(t *testing.T) {
+	forReleasesWith(t, "runs.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "runs.tar.gz")
+		log := h.logAfterScript(t, "shop", "[ -e refused ] || { : >refused; exit 65; }")
+		wantValues(t, "log", log, jsonValues(t, []byte(`{"targets":[{"state":"refused"}]} {"targets":[{"state":"accepted"}]}`)))
+	})
+}
+
+func TestReleasedRunsThatWereCutShortCount(t *testing.T) {
+	forReleasesWith(t, "runs.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "runs.tar.gz")
+		h.logAfterScript(t, "restart", "kill -9 $PPID")
+		wantValues(t, "log", h.logAfterScript(t, "restart", "exit 0"), jsonValues(t, []byte(`{"targets":[{"state":"aside","tries":3}]}`)))
+	})
+}
+
+// An event that had not failed before its replay would be skipped.
+func TestReleasedReplayThatGetsTooOldStaysAFailure(t *testing.T) {
+	forReleasesWith(t, "runs.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "runs.tar.gz", "max-age=1h", "max-age=1s")
+		wantValues(t, "log", h.logAfterScript(t, "garage", "exit 0"), jsonValues(t, []byte(`
+			{"targets":[{"state":"aside","tries":1}]} {"targets":[{"state":"aside","tries":0}]}`)))
+	})
+}
+
+// No command prints these fields, and their effect depends on the date.
+func TestReleasedJournalKeepsAgesAndEvents(t *testing.T) {
+	forReleasesWith(t, "runs.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "runs.tar.gz")
+		if e := h.oldestDelivery(t, "garage"); e.Age < 5*time.Second || e.Fetched.Add(-e.Age).Sub(e.Received).Abs() > 2*time.Second {
+			t.Errorf("age = %v at %v; want five seconds or more, since %v", e.Age, e.Fetched, e.Received)
+		}
+		if e := h.oldestDelivery(t, "shop"); !slices.Contains(e.Digests, e.Event) {
+			t.Errorf("event = %x; want one of %x", e.Event, e.Digests)
+		}
+	})
+}
+
+func TestReleasedStatusOfPullTellsDoctorOfItsRestrictions(t *testing.T) {
+	forReleasesWith(t, "runs.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "runs.tar.gz")
+		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory")
+		report, stderr, _ := h.try(t, "doctor", "home", "--relay", relay, "--state", "shop", "--exec", "/bin/false", "--any-computer") // it finds problems
+		if !bytes.Contains(report, []byte("NoNewPrivileges")) {
+			t.Errorf("doctor:\n%s%s\nwant the restrictions of the service", report, stderr)
+		}
+	})
+}
+
+// logAfterScript gives the deliveries that wait in a state folder to a script, and returns the log. With --offline, pull
+// removes no old delivery.
+func (h releasedHome) logAfterScript(t testing.TB, state, script string) []byte {
+	t.Helper()
+	path := h.write(t, "script", []byte("#!/bin/sh\ncd \"${0%/*}\"\n"+script+"\n"))
+	must(t, os.Chmod(path, 0o700))
+	relay := httptest.NewServer(http.NotFoundHandler())
+	defer relay.Close()
+	_, stderr, err := h.try(t, "pull", "--relay", relay.URL, "--once", "--offline", "--any-computer", "--state", state, "--exec", path)
+	t.Logf("pull: %v\n%s", err, stderr) // the script may kill it
+	return h.run(t, "hook", "log", "--json", "--state", state)
+}
+
+func (h releasedHome) oldestDelivery(t testing.TB, state string) journal.Entry {
+	t.Helper()
+	key, err := pairing.Open(h.config("relay.json"))
+	must(t, err)
+	j, err := journal.Open(h.path+"/"+state+"/pull-ledger.db", key, journal.Limits{LedgerBytes: 1 << 20, LogBytes: 1 << 20, LogAge: journal.Keep})
+	must(t, err)
+	defer j.Close()
+	var all []journal.Entry
+	for e, err := range j.Oldest() {
+		must(t, err)
+		all = append(all, e)
+	}
+	if len(all) == 0 {
+		t.Fatalf("the journal in %s is empty; want deliveries", state)
+	}
+	return all[0]
+}
