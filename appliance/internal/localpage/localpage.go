@@ -1,4 +1,4 @@
-// Package localpage serves a page to its owner's browser on this machine, and gives all such pages one look.
+// Package localpage serves a page to its owner's browser on this machine, and gives all of holdmail's pages one look.
 //
 // Every user of the machine can connect to a port on loopback, and so can web pages in a browser here. Therefore each
 // call of a page needs the secret of a session, and a link starts a session once. The document itself is the same for
@@ -9,9 +9,7 @@
 package localpage
 
 import (
-	"crypto/sha256"
-	_ "embed" // for the shared parts of the documents
-	"encoding/base64"
+	_ "embed" // for the shared script
 	"encoding/json"
 	"net"
 	"net/http"
@@ -19,14 +17,8 @@ import (
 	"strings"
 )
 
-var (
-	//go:embed icon.html
-	icon string
-	//go:embed shared.css
-	sharedStyle string
-	//go:embed shared.js
-	sharedScript string
-)
+//go:embed shared.js
+var sharedScript string
 
 // Page is a document with its links and sessions. It is safe for concurrent use.
 type Page struct {
@@ -64,7 +56,7 @@ func link(host, secret string) string { return "http://" + host + "/#" + secret 
 // Handler returns what answers the browser. The keys of calls are patterns of http.ServeMux. Only the requests of a
 // session reach them.
 func (p *Page) Handler(calls map[string]http.HandlerFunc) http.Handler {
-	document := strings.NewReplacer("<style>\n", icon+"<style>\n"+sharedStyle, "<script>\n", "<script>\n"+sharedScript).Replace(p.own)
+	document := strings.Replace(Styled(p.own), "<script>\n", "<script>\n"+sharedScript, 1)
 	all := http.NewServeMux()
 	all.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -78,32 +70,17 @@ func (p *Page) Handler(calls map[string]http.HandlerFunc) http.Handler {
 }
 
 // protect refuses requests for another host, which come from a page whose domain leads to this machine
-// (DNS rebinding). It tells the browser to load nothing from elsewhere, and to show the page in no frame.
+// (DNS rebinding). All other responses get the headers of Isolate.
 func protect(document string, next http.Handler) http.Handler {
-	policy := "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'" +
-		"; script-src " + hashOf(document, "script") + "; style-src " + hashOf(document, "style")
+	policy := PolicyOf(document)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !isLocal(r.Host) {
 			http.Error(w, "open this page at 127.0.0.1", http.StatusMisdirectedRequest)
 			return
 		}
-		h := w.Header()
-		h.Set("Content-Security-Policy", policy)
-		h.Set("Cross-Origin-Opener-Policy", "same-origin")
-		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		h.Set("Referrer-Policy", "no-referrer")
-		h.Set("X-Content-Type-Options", "nosniff")
-		h.Set("Cache-Control", "no-store")
+		Isolate(w.Header(), policy)
 		next.ServeHTTP(w, r)
 	})
-}
-
-// hashOf returns the hash by which a policy allows the only element with this name.
-func hashOf(document, element string) string {
-	_, rest, _ := strings.Cut(document, "<"+element+">")
-	text, _, _ := strings.Cut(rest, "</"+element+">")
-	hash := sha256.Sum256([]byte(text))
-	return "'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'"
 }
 
 // isLocal reports whether host is this machine. The port may belong to a tunnel.
