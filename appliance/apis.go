@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/api/didcomm"
 	"github.com/holdmail/holdmail/appliance/api/node"
 	"github.com/holdmail/holdmail/appliance/auth"
+	"github.com/holdmail/holdmail/appliance/internal/invitation"
 	"github.com/holdmail/holdmail/appliance/internal/relay/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/relay/natloop"
 	"github.com/holdmail/holdmail/appliance/internal/relay/onionprivacy"
@@ -29,12 +30,12 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 	router := func(tables []api.Table) http.Handler {
 		return api.Router(c.BasePath, a.requestLog, budgets.Charge, tables...)
 	}
-	mail, hooks := a.apis(budgets), a.hooks(budgets)
-	own := router(append(mail(c.Endpoint()), hooks(hookURL(c))))
+	mail, hooks, form := a.apis(budgets), a.hooks(budgets), a.form()
+	own := router(append(mail(c.Endpoint(), form), hooks(hookURL(c))))
 	named := onionprivacy.Domains{Main: own, Further: map[string]http.Handler{}}
 	for _, endpoint := range c.FurtherEndpoints() {
 		u, _ := url.Parse(endpoint) // the settings are valid
-		named.Further[u.Hostname()] = router(append(mail(endpoint), hooks(strings.TrimSuffix(endpoint, c.BasePath))))
+		named.Further[u.Hostname()] = router(append(mail(endpoint, form), hooks(strings.TrimSuffix(endpoint, c.BasePath))))
 	}
 	if !addresses.OnionIsPrivate(c) {
 		return named
@@ -43,7 +44,7 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 	sides := onionprivacy.Sides{
 		OwnNetwork:   named,
 		Tor:          own,
-		Internet:     router(append(onionprivacy.ForInternet(mail("")), unnamedHooks)),
+		Internet:     router(append(onionprivacy.ForInternet(mail("", nil)), unnamedHooks)), // a form would show whose relay this is
 		OnionName:    c.OnionName,
 		ClientHeader: c.ForwardingHeader,
 	}
@@ -51,14 +52,14 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 		ownDID, _ := services.NameOf(c.Endpoint())
 		onionDID, _ := services.NameOf(onion)
 		names := map[string]string{string(ownDID): string(onionDID), hookURL(c): "http://" + c.OnionName}
-		sides.Tor = router(append(onionprivacy.ForTor(mail(onion), names), unnamedHooks))
+		sides.Tor = router(append(onionprivacy.ForTor(mail(onion, form), names), unnamedHooks))
 	}
 	return sides
 }
 
 // apis returns a function that returns the calls of the relay, apart from those for webhooks. In them the relay names
 // itself by endpoint, which may be "". The calls for all endpoints share their state and their budgets.
-func (a *Appliance) apis(budgets *admission.Admission) func(endpoint string) []api.Table {
+func (a *Appliance) apis(budgets *admission.Admission) func(endpoint string, form api.Handler) []api.Table {
 	mail := a.newMailbox(budgets)
 	deliveries := newOutbound(a.config, mail, a.forwarding)
 	var node api.Table
@@ -66,9 +67,17 @@ func (a *Appliance) apis(budgets *admission.Admission) func(endpoint string) []a
 		node = a.node(budgets)
 	}
 	payloads := a.payloads(budgets)
-	return func(endpoint string) []api.Table {
-		return []api.Table{a.didcomm(mail, deliveries, endpoint), {Routes: nameRoutes(endpoint)}, {Routes: a.gatekeeperRoutes()}, node, payloads(endpoint)}
+	return func(endpoint string, form api.Handler) []api.Table {
+		return []api.Table{a.didcomm(mail, deliveries, endpoint, form), {Routes: nameRoutes(endpoint)}, {Routes: a.gatekeeperRoutes()}, node, payloads(endpoint)}
 	}
+}
+
+// form returns the handler that offers a form to the visitors of an invitation link, or nil if the form is off.
+func (a *Appliance) form() api.Handler {
+	if a.config.NoForm {
+		return nil
+	}
+	return invitation.Form{Owners: a.owners, UploadLimit: a.config.UploadLimit}.Serve
 }
 
 func (a *Appliance) newMailbox(budgets *admission.Admission) *mailbox.Service {
@@ -96,7 +105,7 @@ func (a *Appliance) newMailbox(budgets *admission.Admission) *mailbox.Service {
 	return mail
 }
 
-func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service, endpoint string) api.Table {
+func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service, endpoint string, form api.Handler) api.Table {
 	verifier := &auth.Verifier{Challenges: a.stores.Challenges, Resolver: a.resolvers, Audience: endpoint}
 	calls := &didcomm.API{
 		Mailbox:         mail,
@@ -109,6 +118,7 @@ func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service,
 		RelayLimits:     a.limitsFor,
 		UploadLimit:     a.config.UploadLimit,
 		Endpoint:        endpoint,
+		Invitation:      form,
 		Instance:        a.instance.Name(),
 		ChallengeLimits: admission.Quota(a.config.Caps.Challenges).Limits,
 		WaitLimits:      admission.Quota(a.waiters.Max()).Limits,

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/ingress/source"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/policy/simple"
@@ -55,7 +56,7 @@ func TestTheInternetReachesOnlyHealthAndWebhooksOfAPrivateOnion(t *testing.T) {
 	proxied := []string{"X-Forwarded-For", "203.0.113.9"}
 	r, _, a := onionRelay(t, func(c *config.Config) { c.PublicURL = "http://" + testOnion })
 	answered := map[string]bool{"GET /": true, "GET /health": true, "GET /api/v1/capabilities": true}
-	for _, table := range a.apis(newAdmission(a.config, nil))("") {
+	for _, table := range a.apis(newAdmission(a.config, nil))("", nil) {
 		for _, route := range table.Routes {
 			if route.Method == http.MethodHead {
 				continue
@@ -71,6 +72,27 @@ func TestTheInternetReachesOnlyHealthAndWebhooksOfAPrivateOnion(t *testing.T) {
 	}
 	if got := r.ask("GET", "/relay/v1/status", "", proxied...); !strings.Contains(got, `"depth":1`) || strings.Contains(got, testOnion) {
 		t.Errorf("status = %s, want one delivery, and no onion name", got)
+	}
+}
+
+func TestTheInternetGetsOnePageForAllLinksOfAPrivateOnion(t *testing.T) {
+	owner, err := identity.NewAddress(onionEndpoint)
+	if err != nil {
+		t.Fatal(err)
+	}
+	link := "/didcomm?_oob=" + base64.RawURLEncoding.EncodeToString([]byte(`{"from":"`+owner.DID()+`"}`))
+	pages := map[string]bool{}
+	for _, off := range []bool{false, true} {
+		own, tor, _ := onionRelay(t, func(c *config.Config) { c.Mailboxes.Owners, c.NoForm = []did.ID{owner.DID()}, off })
+		if hasForm := strings.Contains(tor.ask("GET", link, "", "Accept", "text/html"), "<form"); hasForm == off {
+			t.Errorf("with NoForm %t, Tor gets a form: %t", off, hasForm)
+		}
+		for _, path := range []string{link, "/didcomm?_oob=damaged"} {
+			pages[own.ask("GET", path, "", "Accept", "text/html", "X-Forwarded-For", "203.0.113.9")] = true
+		}
+	}
+	if len(pages) != 1 {
+		t.Errorf("the Internet gets %d different pages, want one", len(pages))
 	}
 }
 

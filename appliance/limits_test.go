@@ -28,7 +28,7 @@ func TestEveryCallHasAClassWithABudget(t *testing.T) {
 	limiter := ratelimit.New(ratelimit.Options{Budgets: admissionOptions(c).Budgets, MaxSources: 1})
 	calls := 0
 	budgets := newAdmission(c, nil)
-	for _, table := range append(a.apis(budgets)(""), a.hooks(budgets)("")) {
+	for _, table := range append(a.apis(budgets)("", nil), a.hooks(budgets)("")) {
 		for _, route := range table.Routes {
 			calls++
 			want := ratelimit.Read

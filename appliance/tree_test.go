@@ -42,7 +42,7 @@ var parts = []part{{
 	mayImport: "apis subjects engines clients settings storage foundations",
 }, {
 	name:      "apis",
-	packages:  below("appliance/", "api/... admission ingress/... internal/relay/onionprivacy internal/problems metrics page"),
+	packages:  below("appliance/", "api/... admission ingress/... internal/relay/onionprivacy internal/invitation internal/problems metrics page"),
 	mayImport: "subjects clients storage foundations",
 }, {
 	name: "subjects",

@@ -16,7 +16,7 @@ jobs:
       matrix:
         command:
           - sh .ci/test -timeout 10m # names a test that hangs, before the job ends
-          - bash .ci/run lint
+          - bash .ci/run lint javascript
           - go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
     runs-on: ubuntu-24.04 # has the shellcheck of Debian 12; a later one may have other rules
     timeout-minutes: 30

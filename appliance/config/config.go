@@ -74,6 +74,7 @@ type Config struct {
 
 	Mailboxes      Mailboxes
 	OwnerTTL       time.Duration // lifetime of mail for an owner on the list; 0 is MessageTTL
+	NoForm         bool          // invitation links open no form in a browser
 	NotifyInterval time.Duration // minimum time between two notifications for a mailbox
 	MaxNotifyURLs  int           // how many URLs clients may set; 0 allows none
 

@@ -142,7 +142,7 @@ func otherValue(t *testing.T, name string) (value string, others []string) {
 		"HOLDMAIL_FORWARDING_HEADER": "forwarded", "HOLDMAIL_PROXY_PROTOCOL": "on", "HOLDMAIL_LISTEN_UNIX": "/run/mail.sock",
 		"HOLDMAIL_LISTEN_UNIX_MODE": "0600", "HOLDMAIL_LISTEN_UNIX_SOURCE": "headers",
 		"HOLDMAIL_ONION_NAME": torProject, "HOLDMAIL_ONION_LISTEN": "/run/onion.sock", "HOLDMAIL_ONION_MODE": "0600",
-		"HOLDMAIL_ONION_GROUP": "debian-tor", "HOLDMAIL_ONION_CIRCUITS": "off", "HOLDMAIL_HIDE_IP": "off",
+		"HOLDMAIL_ONION_GROUP": "debian-tor", "HOLDMAIL_ONION_CIRCUITS": "off", "HOLDMAIL_HIDE_IP": "off", "HOLDMAIL_FORM": "off",
 		"HOLDMAIL_RESOLVERS": "web, key", "HOLDMAIL_WEB_PORTS": "443, 8443", "HOLDMAIL_WEB_PRIVATE": "on",
 		"ARCHON_DIDCOMM_TOR_PROXY": "localhost:9050", "HOLDMAIL_DELIVER_PRIVATE": "on",
 		"HOLDMAIL_CONTROL": "/run/mail/control.sock", "HOLDMAIL_CONTROL_GROUP": "adm", "HOLDMAIL_PAGE": "/run/mail/page.sock", "HOLDMAIL_METRICS": "[::1]:4239",

@@ -158,6 +158,8 @@ func groups(c *Config) []group {
 				"the DIDs for which the relay keeps mail, or a file that lists them; open means everybody, and the relay notices when the file changes"},
 			{"HOLDMAIL_OWNER_TTL", "owner-ttl", "", plain, duration(&c.OwnerTTL, time.Second, century),
 				"how long the relay keeps a message for an owner on the list; the default is ARCHON_DIDCOMM_MESSAGE_TTL_MS"},
+			{"HOLDMAIL_FORM", "form", "on", plain, offOn(&c.NoForm),
+				"whether the invitation link of an owner on the list opens a form, in which anybody with a browser can write to that owner"},
 		}},
 		{"Notifications", "The relay can call a URL, such as a topic of ntfy, when mail arrives for an owner. These settings limit those calls.", "notify.md", []setting{
 			{"HOLDMAIL_NOTIFY_INTERVAL", "notify-interval", "60s", plain, duration(&c.NotifyInterval, time.Second, 24*time.Hour),

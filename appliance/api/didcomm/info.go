@@ -2,7 +2,6 @@ package didcomm
 
 import (
 	"context"
-	_ "embed" // the invitation page is embedded
 	"errors"
 	"io"
 	"net/http"
@@ -10,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/internal/invitation"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -107,12 +107,6 @@ In Archon's wallet, enter it under More, DIDComm, Endpoint, and choose Publish. 
 operator of this mailbox which Node URL to enter under Settings.
 `
 
-// invitationPage says what to do with an invitation link. A stranger may have made the link, so the page shows no part of
-// it. The page refers to no other URL, so it also works below the path of a proxy, and at an onion address.
-//
-//go:embed invitation.html
-var invitationPage string
-
 // describe answers a GET of the endpoint. Invitation links lead here too, because they begin with the endpoint.
 func (a *API) describe(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Add("Vary", "Accept")
@@ -120,12 +114,12 @@ func (a *API) describe(w http.ResponseWriter, r *http.Request) error {
 	text := description
 	switch {
 	case !isFromBrowser(r):
-	case strings.Contains("&"+r.URL.RawQuery, "&_oob="): // package url would drop a damaged value
-		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Header().Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
-		text = invitationPage
-	default:
+	case !invitation.IsLink(r.URL):
 		text += usage
+	case a.Invitation != nil:
+		return a.Invitation(w, r)
+	default:
+		return invitation.ServeFixed(w)
 	}
 	_, err := io.WriteString(w, text)
 	return err

@@ -5,10 +5,17 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/invitation"
 )
 
 func TestTheEndpointExplainsItselfToABrowser(t *testing.T) {
 	const browser = "text/html,application/xhtml+xml,*/*;q=0.8"
+	fixed := httptest.NewRecorder()
+	if err := invitation.ServeFixed(fixed); err != nil {
+		t.Fatal(err)
+	}
+	invitationPage := fixed.Body.String()
 	for _, tt := range []struct{ name, query, accept, want, mediaType string }{
 		{"an invitation", "_oob=e30", browser, invitationPage, "text/html"},
 		{"after a tracker's parameter", "ref=chat&_oob=e30", browser, invitationPage, "text/html"},

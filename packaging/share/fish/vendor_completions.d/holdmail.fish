@@ -90,6 +90,7 @@ complete -c holdmail -n '__holdmail_has serve' -l max-deliveries -x -d 'maximum 
 complete -c holdmail -n '__holdmail_has serve' -l route-timeout -x -d 'how long a delivery policy waits for an unreachable relay that has no standby, before it continues without that relay'
 complete -c holdmail -n '__holdmail_has serve' -l mailboxes -x -d 'the DIDs for which the relay keeps mail, or a file that lists them'
 complete -c holdmail -n '__holdmail_has serve' -l owner-ttl -x -d 'how long the relay keeps a message for an owner on the list'
+complete -c holdmail -n '__holdmail_has serve' -l form -x -d 'whether the invitation link of an owner on the list opens a form, in which anybody with a browser can write to that owner'
 complete -c holdmail -n '__holdmail_has serve' -l notify-interval -x -d 'minimum time between notifications for a mailbox, so that mail cannot flood a phone'
 complete -c holdmail -n '__holdmail_has serve' -l max-notify-urls -x -d 'how many URLs clients may set for notifications, so that they cannot fill the memory'
 complete -c holdmail -n '__holdmail_has serve' -l alert-url -x -d 'URL to which the relay posts its problems, such as a topic of ntfy'

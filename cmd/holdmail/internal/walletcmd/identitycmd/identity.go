@@ -123,7 +123,7 @@ func saveIdentity(i *identity.Identity, path string) error {
 type identityShow struct {
 	File   string `placeholder:"FILE" help:"Identity file; the default is ${folder}identity.json."`
 	Kid    bool   `help:"Print the key id that senders write into an envelope, instead of the DID."`
-	Link   bool   `help:"Print an invitation link instead of the DID. Wallet apps on phones need such a link."`
+	Link   bool   `help:"Print an invitation link instead of the DID. Wallet apps accept it, and in a browser it opens a form for writing to you. For the form, the DID must contain your key and the relay's URL, and the relay must not have HOLDMAIL_FORM=off. Except at localhost, the relay also needs HTTPS or an onion address, and your DID on its list of owners; * does not count."`
 	QR     bool   `name:"qr" help:"Also print the result as a QR code."`
 	Phrase bool   `help:"Print the twelve words from which the identity can be recovered, instead of the DID. Keep them secret."`
 }

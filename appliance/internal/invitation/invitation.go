@@ -1,0 +1,102 @@
+// Package invitation serves the page that a browser gets for an invitation link, and decides which links get a form.
+//
+// The form's script encrypts a message and deposits it as any sender does. The package never sees a message, and keeps
+// no state. It does not know the page's URL either, because proxies change the peer, the host and the path of a request.
+package invitation
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// parameter matches the invitation in a query, without the punctuation that a chat may have added to the link. Package
+// url would drop a damaged value.
+var parameter = lazy.Regexp(`(?:^|&)_oob=((?:[\w+/-]|%2[BbFf])*)`)
+
+// IsLink reports whether u is meant as an invitation link. The invitation may be damaged.
+func IsLink(u *url.URL) bool { return parameter().MatchString(u.RawQuery) }
+
+// Owners is the part of the list of owners that a Form needs.
+type Owners interface {
+	// Names reports whether id has a line of its own.
+	Names(id did.ID) bool
+}
+
+// Form offers a form for the addresses on the list of owners, and for endpoints on loopback. If every address got one, a
+// stranger could collect passwords at the owner's domain.
+type Form struct {
+	Owners      Owners // nil without a list
+	UploadLimit int64  // of an envelope, in bytes
+}
+
+// offer tells the script whom it may write to. The script does not parse the link, so it cannot find another address
+// there than the one that was checked.
+type offer struct {
+	To          did.ID   `json:"to"`
+	KeyID       string   `json:"kid"`
+	Key         []byte   `json:"key"`       // the public X25519 key
+	Endpoints   []string `json:"endpoints"` // the script shows the form only at one of these URLs
+	UploadLimit int64    `json:"uploadLimit"`
+}
+
+// Serve answers a request for an invitation link with the form, or with the reason why the link has none.
+func (f Form) Serve(w http.ResponseWriter, r *http.Request) error {
+	party, err := inviterOf(r.URL)
+	if err != nil {
+		return serveReason(w, damaged)
+	}
+	i := slices.IndexFunc(party.Agreement, func(k did.AgreementKey) bool { return k.Curve == did.X25519 && k.Key != nil })
+	if i < 0 {
+		return serveReason(w, needsWallet)
+	}
+	endpoints := f.allowedEndpoints(party)
+	if len(endpoints) == 0 {
+		return ServeFixed(w)
+	}
+	key := party.Agreement[i]
+	return serveForm(w, offer{To: party.ID, KeyID: key.ID, Key: key.Key.Bytes(), Endpoints: endpoints, UploadLimit: f.UploadLimit})
+}
+
+// allowedEndpoints leaves out the endpoints of mediators, which need a second envelope around the first.
+func (f Form) allowedEndpoints(party did.Party) (endpoints []string) {
+	isListed := f.Owners != nil && f.Owners.Names(party.ID)
+	for _, route := range party.Routes {
+		if len(route.RoutingKeys) == 0 && (isListed || status.KindOf(route.URI) == status.ThisMachine) {
+			endpoints = append(endpoints, route.URI)
+		}
+	}
+	return endpoints
+}
+
+// inviterOf returns the keys and endpoints in a link. They are empty if a wallet would have to look them up.
+func inviterOf(link *url.URL) (did.Party, error) {
+	found := parameter().FindStringSubmatch(link.RawQuery)
+	if found == nil {
+		return did.Party{}, errors.New("the link has no invitation")
+	}
+	encoded, _ := url.PathUnescape(found[1]) // the pattern matches only valid escapes
+	text, err := base64.RawURLEncoding.DecodeString(strings.NewReplacer("+", "-", "/", "_").Replace(encoded))
+	if err != nil {
+		return did.Party{}, err
+	}
+	var message struct {
+		From did.ID `json:"from"`
+	}
+	if err := json.Unmarshal(text, &message); err != nil {
+		return did.Party{}, err
+	}
+	party, err := message.From.Party()
+	if errors.Is(err, did.ErrElsewhere) {
+		return did.Party{}, nil
+	}
+	return party, err
+}

@@ -1,0 +1,75 @@
+package invitation
+
+import (
+	_ "embed" // for the parts of the page
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+
+	"github.com/holdmail/holdmail/appliance/internal/localpage"
+)
+
+// The page refers to no other URL, so it also works below the path of a proxy, and at an onion address.
+var (
+	//go:embed page.html
+	pageHTML string
+	//go:embed form.html
+	formHTML string
+	//go:embed script/envelope.js
+	envelopeJS string
+	//go:embed script/deposit.js
+	depositJS string
+	//go:embed script/photos.js
+	photosJS string
+	//go:embed script/form.js
+	formJS string
+)
+
+var (
+	withoutForm = sync.OnceValue(func() string {
+		return strings.NewReplacer("{{form}}", "", "{{script}}", "").Replace(localpage.Styled(pageHTML))
+	})
+	withForm = sync.OnceValue(func() string {
+		// The attribute keeps Cloudflare's Rocket Loader from replacing the element.
+		script := `<script data-cfasync="false">` + envelopeJS + depositJS + photosJS + formJS + "</script>"
+		return strings.NewReplacer("{{form}}", formHTML, "{{script}}", script).Replace(localpage.Styled(pageHTML))
+	})
+	policy = sync.OnceValue(func() string { return localpage.PolicyOf(withForm()) })
+)
+
+// reason tells a visitor why the page shows no form. A stranger may have made the link, so no reason quotes it.
+type reason string
+
+const (
+	damaged     reason = "This link is cut off or damaged. Copy all of it into the address bar, or ask for it again."
+	needsWallet reason = "To write to this address, you need an app that is called a wallet. The steps are below."
+	notOffered  reason = "This server offers no form for this link. Tell the person who gave it to you, or use a wallet app."
+	// needsScript stays visible unless the script runs. A noscript element would stay hidden if a proxy's policy blocks the script.
+	needsScript reason = "The form needs JavaScript, because your browser encrypts the message. If no form appears, allow JavaScript " +
+		"for this page, or update your browser. If that does not help, tell the person who gave you the link."
+)
+
+// ServeFixed serves the page without a form. It is the same for all links and all settings.
+func ServeFixed(w http.ResponseWriter) error { return serveReason(w, notOffered) }
+
+func serveReason(w http.ResponseWriter, why reason) error { return serve(w, withoutForm(), why, nil) }
+
+func serveForm(w http.ResponseWriter, o offer) error {
+	offerJSON, err := json.Marshal(o)
+	if err != nil {
+		return fmt.Errorf("encoding the offer of a form: %w", err)
+	}
+	return serve(w, withForm(), needsScript, offerJSON)
+}
+
+func serve(w http.ResponseWriter, document string, why reason, offerJSON []byte) error {
+	h := w.Header()
+	localpage.Isolate(h, policy())
+	h.Set("Cache-Control", "no-store, no-transform") // a script that a proxy has minified does not match its hash
+	h.Set("Content-Type", "text/html; charset=utf-8")
+	_, err := strings.NewReplacer("{{reason}}", string(why), "{{offer}}", base64.StdEncoding.EncodeToString(offerJSON)).WriteString(w, document)
+	return err
+}

@@ -1,0 +1,97 @@
+// Encrypts a basic message without a sender (DIDComm Messaging v2.1, "anoncrypt").
+/* exported seal, fromBase64, toBase64URL */
+'use strict';
+
+/**
+ * @typedef {object} Recipient
+ * @property {string} to the DID
+ * @property {string} kid the id of its key
+ * @property {string} key that X25519 key, in base64
+ *
+ * @typedef {object} Content
+ * @property {{content: string}} body
+ * @property {{id: string, filename: string, media_type: string, data: {base64: string}}[]} attachments
+ */
+
+const ENVELOPE_TYPE = 'application/didcomm-encrypted+json';
+const KEY_AGREEMENT = 'ECDH-ES+A256KW';
+const TAG_BYTES = 16;
+
+/**
+ * Returns the envelope of a new message, as a JWE in JSON.
+ * @param {Content} content
+ * @param {Recipient} recipient
+ */
+async function seal(content, { to, kid, key }) {
+  const { subtle } = crypto;
+  const message = {
+    id: crypto.randomUUID(),
+    typ: 'application/didcomm-plain+json',
+    type: 'https://didcomm.org/basicmessage/2.0/message',
+    to: [to],
+    created_time: Math.floor(Date.now() / 1000),
+    ...content,
+  };
+  const ephemeral = /** @type {CryptoKeyPair} */ (await subtle.generateKey('X25519', false, ['deriveBits']));
+  const epk = { kty: 'OKP', crv: 'X25519', x: toBase64URL(await subtle.exportKey('raw', ephemeral.publicKey)) };
+  const apv = new Uint8Array(await subtle.digest('SHA-256', utf8(kid)));
+  const header = toBase64URL(utf8(JSON.stringify({ typ: ENVELOPE_TYPE, alg: KEY_AGREEMENT, enc: 'A256GCM', epk, apv: toBase64URL(apv) })));
+
+  const contentKey = await subtle.generateKey({ name: 'AES-GCM', length: 256 }, true, ['encrypt']);
+  const wrappedKey = await subtle.wrapKey('raw', contentKey, await deriveWrappingKey(ephemeral.privateKey, key, apv), 'AES-KW');
+  const iv = crypto.getRandomValues(new Uint8Array(12));
+  const encrypted = await subtle.encrypt({ name: 'AES-GCM', iv, additionalData: utf8(header) }, contentKey, utf8(JSON.stringify(message)));
+  return JSON.stringify({
+    protected: header,
+    recipients: [{ header: { kid }, encrypted_key: toBase64URL(wrappedKey) }],
+    iv: toBase64URL(iv),
+    ciphertext: toBase64URL(encrypted.slice(0, -TAG_BYTES)),
+    tag: toBase64URL(encrypted.slice(-TAG_BYTES)),
+  });
+}
+
+/**
+ * Agrees on a secret, and applies one round of the Concat KDF with an empty apu (RFC 7518, 4.6.2).
+ * @param {CryptoKey} privateKey
+ * @param {string} recipientKey in base64
+ * @param {Uint8Array} apv
+ */
+async function deriveWrappingKey(privateKey, recipientKey, apv) {
+  const { subtle } = crypto;
+  const publicKey = await subtle.importKey('raw', fromBase64(recipientKey), 'X25519', true, []);
+  const secret = new Uint8Array(await subtle.deriveBits({ name: 'X25519', public: publicKey }, privateKey, 256));
+  const fields = [utf8(KEY_AGREEMENT), [], apv].flatMap((field) => [...uint32(field.length), ...field]);
+  const derived = await subtle.digest('SHA-256', new Uint8Array([...uint32(1), ...secret, ...fields, ...uint32(256)]));
+  return subtle.importKey('raw', derived, 'AES-KW', false, ['wrapKey']);
+}
+
+/** @param {number} n */
+function uint32(n) {
+  return [24, 16, 8, 0].map((shift) => (n >>> shift) & 0xff);
+}
+
+/** @param {string} text */
+function utf8(text) {
+  return new TextEncoder().encode(text);
+}
+
+/** @param {string} text */
+function fromBase64(text) {
+  return Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
+}
+
+/** @param {ArrayBuffer | Uint8Array} buffer */
+function toBase64(buffer) {
+  const bytes = new Uint8Array(buffer);
+  const chunk = 8192; // a call takes only a limited number of arguments
+  let binary = '';
+  for (let i = 0; i < bytes.length; i += chunk) {
+    binary += String.fromCharCode(...bytes.subarray(i, i + chunk));
+  }
+  return btoa(binary);
+}
+
+/** @param {ArrayBuffer | Uint8Array} buffer */
+function toBase64URL(buffer) {
+  return toBase64(buffer).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+}

@@ -1,0 +1,72 @@
+// Drives one tab of a browser:
+//
+//   node main.mjs PATH-OF-CHROMIUM-OR-FIREFOX [PREFERENCE-TO-TURN-ON...]
+//
+// Each line of standard input is a list with the name of a task and its arguments. It gets one line of standard
+// output, with {"value"} or {"error"}. The browser closes at the end of the input.
+
+import { createInterface } from 'node:readline';
+import axe from 'axe-core';
+import puppeteer from 'puppeteer-core';
+
+const [executablePath, ...preferences] = process.argv.slice(2);
+const isFirefox = executablePath.includes('firefox');
+const timeout = 180_000;
+const browser = await puppeteer.launch({
+  executablePath,
+  browser: isFirefox ? 'firefox' : 'chrome',
+  acceptInsecureCerts: true,
+  timeout,
+  pipe: !isFirefox,
+  args: isFirefox ? [] : [
+    '--disable-gpu', '--disable-component-update', '--no-proxy-server', '--host-resolver-rules=MAP mail.test 127.0.0.1',
+    ...process.getuid?.() === 0 ? ['--no-sandbox'] : [],
+  ],
+  extraPrefsFirefox: {
+    'network.dns.localDomains': 'mail.test', 'network.proxy.type': 0, 'network.manage-offline-status': false,
+    ...Object.fromEntries(preferences.map((name) => [name, true])),
+  },
+});
+let page = await browser.newPage();
+
+/** @type {string[]} */
+const exceptions = [];
+
+/** @type {Record<string, (...args: string[]) => Promise<unknown>>} */
+const tasks = {
+  // open replaces the tab, because a page with a draft asks before it is left.
+  async open(url) {
+    await page.close();
+    page = await browser.newPage();
+    page.setDefaultTimeout(timeout);
+    page.on('pageerror', (error) => exceptions.push(String(error)));
+    await page.goto(url);
+  },
+  click: (selector) => page.click(selector),
+  type: (text) => page.keyboard.type(text),
+  press: (key) => page.keyboard.press(/** @type {import('puppeteer-core').KeyInput} */ (key)),
+  choose: async (...paths) => (await page.waitForSelector('input[type=file]'))?.uploadFile(...paths),
+  evaluate: async (expression) => String(await page.evaluate(expression)),
+  exceptions: async () => exceptions.filter((text) => !text.includes('Content-Security-Policy')).join('\n'), // Firefox adds blocked scripts
+  screenshot: (path) => page.screenshot({ path, fullPage: true }),
+
+  // audit returns the rules of accessibility that the page breaks.
+  async audit() {
+    await page.evaluate(axe.source);
+    return page.evaluate('axe.run().then((r) => r.violations.map((v) => `${v.id}: ${v.nodes.map((n) => n.html)}`).join())');
+  },
+
+  // The remaining tasks need Chromium.
+  throttle: (bytesPerSecond) => page.emulateNetworkConditions({ upload: Number(bytesPerSecond), download: -1, latency: 0 }),
+  async resize(width, scheme) {
+    await page.setViewport({ width: Number(width), height: 600, deviceScaleFactor: 1.5 });
+    await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: scheme }]);
+  },
+};
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [name, ...args] = JSON.parse(line);
+  const answer = await tasks[name](...args).then((value) => ({ value: typeof value === 'string' ? value : '' }), (error) => ({ error: String(error) }));
+  process.stdout.write(`${JSON.stringify(answer)}\n`);
+}
+await browser.close();
