@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
+	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
@@ -84,12 +87,13 @@ func (d *dialogue) finish(ctx context.Context) error {
 // programURL is the page that says how to get the program on each system.
 const programURL = "https://github.com/holdmail/holdmail/blob/main/docs/desktops.md"
 
-// showInvitation prints three commands with which a friend gets an address here, and writes a first message.
+// showInvitation prints the link to the form, and three commands with which a friend gets an address here, and writes a first message.
 func (d *dialogue) showInvitation(s state) {
 	address := s.anyAddress()
 	if address.URL == "" {
 		return
 	}
+	d.showLink(s)
 	d.heading("Three lines for a friend")
 	d.say("They work on Linux and macOS, and in PowerShell on Windows. To get the program, see %s", programURL)
 	if address.Kind == status.Onion || transport.IsAtHome(address.URL) {
@@ -106,6 +110,48 @@ func (d *dialogue) showInvitation(s state) {
 	name := terminal.ShellWord(cmp.Or(s.userName, "owner"))
 	d.say("    holdmail contact add %s %s", name, s.identity.id)
 	d.say(`    holdmail send %s "Hello"`, name)
+}
+
+// showLink prints the link with which a browser writes to the user, or each thing that its form lacks.
+func (d *dialogue) showLink(s state) {
+	d.heading("A link for a friend with only a browser")
+	if missing := d.missingForForm(s); len(missing) > 0 {
+		for _, need := range missing {
+			d.say("It needs %s", need)
+		}
+		d.say("Then this prints the link: %s", d.machine.Line(command{args: []string{"identity", "show", "--link"}, asUser: true}))
+		return
+	}
+	endpoint, browser := s.endpointInDID(), "a browser"
+	if status.KindOf(endpoint) == status.Onion {
+		browser = "Tor Browser"
+	}
+	d.say("In %s, it opens a form for writing to you:\n\n    %s", browser, contacts.Invitation(endpoint, s.identity.id))
+}
+
+// missingForForm returns the conditions of the form that do not hold, each with its remedy.
+func (d *dialogue) missingForForm(s state) (missing []string) {
+	need := func(what string, args ...string) {
+		missing = append(missing, what+": "+d.machine.Line(command{args: args}))
+	}
+	endpoint := cmp.Or(s.endpointInDID(), s.anyAddress().URL)
+	kind := status.KindOf(endpoint)
+	isSecure := strings.HasPrefix(endpoint, "https:") || kind == status.Onion || kind == status.ThisMachine
+	switch {
+	case s.address() == "" || !isSecure:
+		need("HTTPS or an onion address for the relay", "setup")
+	case !s.isAddressed():
+		need("an identity that has this relay's address, and is on the list of owners", "setup")
+	case s.list.Names(s.identity.id), kind == status.ThisMachine && !s.closed:
+	case s.closed:
+		need("your DID on the list of owners", "mailbox", "allow", string(s.identity.id))
+	default:
+		need("your DID on the list of owners, where * keeps the relay open", "mailbox", "allow", owners.Everyone, string(s.identity.id))
+	}
+	if s.NoForm {
+		need("the form, which is turned off", "config", "set", "HOLDMAIL_FORM=on")
+	}
+	return missing
 }
 
 func (d *dialogue) showCode(title, text string) {

@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"cmp"
 	"os"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/owners"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -67,6 +69,40 @@ func TestAFriendIsNotToldToWriteToAnOwnerWhoIsNotOnTheList(t *testing.T) {
 		(&dialogue{out: &out, machine: f}).showInvitation(s)
 		if got := strings.Contains(out.String(), "holdmail send ann"); got != want {
 			t.Errorf("with %s on the list:\n%s", listed, &out)
+		}
+	}
+}
+
+func TestAFriendGetsTheLinkOrTheOwnerLearnsWhatItLacks(t *testing.T) {
+	const domain, lan, local = "https://mail.example.org", "http://192.168.7.2:4236", "http://localhost:4236"
+	for _, tt := range []struct {
+		name, relay, inDID  string
+		closed, listed, off bool
+		want                string
+	}{
+		{name: "a listed owner", relay: domain, closed: true, listed: true, want: "    LINK\n"},
+		{name: "a listed owner of an open relay", relay: domain, listed: true, want: "    LINK\n"},
+		{name: "loopback", relay: local, want: "    LINK\n"},
+		{name: "an onion address", relay: "http://" + onionName, listed: true, want: "In Tor Browser, it opens a form for writing to you:\n\n    LINK\n"},
+		{name: "an open relay", relay: domain, want: "sudo holdmail mailbox allow * ME\n"},
+		{name: "a closed relay", relay: domain, closed: true, want: "sudo holdmail mailbox allow ME\n"},
+		{name: "a closed relay on loopback", relay: local, closed: true, want: "sudo holdmail mailbox allow ME\n"},
+		{name: "plain HTTP", relay: lan, listed: true, want: "It needs HTTPS"},
+		{name: "another relay's address", relay: domain, inDID: local, listed: true, want: "It needs an identity"},
+		{name: "turned off", relay: domain, listed: true, off: true, want: "sudo holdmail config set HOLDMAIL_FORM=on\n"},
+	} {
+		var out strings.Builder
+		endpoint := cmp.Or(tt.inDID, tt.relay) + "/didcomm"
+		me, f := wallettest.NewAddress(t, endpoint).DID(), newFake(t, "HOLDMAIL_PUBLIC_URL="+tt.relay)
+		s, _ := f.State(t.Context())
+		s.identity.id, s.closed, s.NoForm = me, tt.closed, tt.off
+		if tt.listed {
+			s.list = owners.New([]did.ID{me})
+		}
+		(&dialogue{out: &out, machine: f}).showInvitation(s)
+		got := strings.NewReplacer(contacts.Invitation(endpoint, me), "LINK", string(me), "ME").Replace(out.String())
+		if !strings.Contains(got, tt.want) || strings.Contains(got, "LINK") != strings.Contains(tt.want, "LINK") {
+			t.Errorf("%s: got\n%s\nwant %q", tt.name, got, tt.want)
 		}
 	}
 }

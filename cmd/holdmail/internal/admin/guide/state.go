@@ -59,8 +59,16 @@ func (s state) address() string {
 func (s state) anyAddress() status.Address { return relaycli.ForSenders(s.Config, s.running) }
 
 // isAddressed reports whether the user's DID contains the relay's address, or another of its domains.
-func (s state) isAddressed() bool {
-	return slices.ContainsFunc(append(s.FurtherEndpoints(), s.address()), func(own string) bool { return wallet.IsListed(wallet.EndpointsIn(s.identity.id), own) })
+func (s state) isAddressed() bool { return s.endpointInDID() != "" }
+
+// endpointInDID returns this relay's endpoint as the user's DID spells it, or "".
+func (s state) endpointInDID() string {
+	for _, endpoint := range wallet.EndpointsIn(s.identity.id) {
+		if wallet.IsListed(append(s.FurtherEndpoints(), s.address()), endpoint) {
+			return endpoint
+		}
+	}
+	return ""
 }
 
 // isSet reports whether the owner has given a setting a value.
