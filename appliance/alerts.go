@@ -16,7 +16,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
 	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/internal/relay/addresses"
@@ -125,7 +124,7 @@ func (f failedStart) run(ctx context.Context, cause error, start func() error) e
 	}
 	o := f.options()
 	o.Check = func(context.Context, time.Time, bool) alert.Result {
-		return alert.Result{Problems: []alert.Problem{cannotStart(cause)}, Partial: true}
+		return alert.Result{Problems: []alert.Problem{cannotStart(cause, f.config.Installation)}, Partial: true}
 	}
 	w := alert.New(o)
 	for cause != nil {
@@ -195,10 +194,10 @@ func failedStartFile(c config.Config) string {
 	return filepath.Join(c.StateFolder, "failed-start.json")
 }
 
-func cannotStart(cause error) alert.Problem {
+func cannotStart(cause error, how status.Installation) alert.Problem {
 	p := status.Problem{
 		Kind: string(problemkind.CannotStart), Subject: rootOf(cause),
-		Text: "the relay cannot start: " + cause.Error(), Remedy: container.Advice("run sudo holdmail doctor on its machine"),
+		Text: "the relay cannot start: " + cause.Error(), Remedy: "run " + how.Command("doctor") + " on its machine",
 	}
 	if errors.Is(cause, config.ErrInvalid) { // the error may quote a secret
 		p.Subject = "settings"

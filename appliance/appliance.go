@@ -179,7 +179,9 @@ func (a *Appliance) open() (err error) {
 	a.figures = status.InTurn(a.snapshot)
 	a.problems = a.newProblems()
 	a.alerts = a.newAlerts()
-	a.page = page.New(page.Options{Listen: c.Page, HostPort: c.PageHostPort, Group: c.ControlGroup, Status: a.problems.Status, Log: a.log})
+	a.page = page.New(page.Options{
+		Listen: c.Page, HostPort: c.PageHostPort, Group: c.ControlGroup, Installation: c.Installation, Status: a.problems.Status, Log: a.log,
+	})
 	a.metrics = a.openMetrics()
 	a.control = a.openControl()
 	return nil

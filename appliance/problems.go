@@ -15,7 +15,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
 	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/internal/relay/addresses"
@@ -164,7 +163,7 @@ func (a *Appliance) saveDismissals() {
 // risksOf returns the places of a relay that may not outlast a reboot or its container.
 func risksOf(c config.Config) (all []durable.Risk) {
 	if c.Engine == "bolt" {
-		if r, found := durable.RiskAt(c.DataFolder, "the mail", container.Advice("move the mail to a disk with sudo holdmail setup --data FOLDER, which sets HOLDMAIL_DATA")); found {
+		if r, found := durable.RiskAt(c.DataFolder, "the mail", "move the mail to a disk with "+c.Installation.SetUp("setup --data FOLDER, which sets HOLDMAIL_DATA")); found {
 			all = append(all, r)
 		}
 	}

@@ -76,6 +76,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 	return status.Snapshot{
 		Time:          a.clock.Now(),
 		Version:       c.Version,
+		Installation:  c.Installation,
 		Instance:      a.instance.Name(),
 		Dismissed:     a.dismissals.All(),
 		UptimeSeconds: int64(time.Since(a.counters.started).Seconds()),

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 const (
@@ -37,6 +38,8 @@ type Client struct {
 	// HTTP makes the calls. New sets a client that uses the proxies of the environment,
 	// does not follow redirects and has no timeout.
 	HTTP *http.Client
+	// Installation is how the relay is installed, if the caller knows that. It words the commands in errors.
+	Installation status.Installation
 	// MaxAnswer is the size limit of an answer, in bytes. New sets 64 MiB.
 	MaxAnswer int64
 	// MaxMessages is how many messages to accept in one answer. New sets 10,000, which is

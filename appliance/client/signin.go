@@ -44,7 +44,7 @@ func (c *Client) explainSignIn(ctx context.Context, id did.ID, err error) error 
 	case !ok:
 		return err
 	case refused.Status == http.StatusForbidden && refused.Message == posting.NotServed:
-		return signInError{answer: err, remedy: "its operator must run: sudo holdmail mailbox allow " + string(id)}
+		return signInError{answer: err, remedy: "its operator must run: " + c.Installation.Command("mailbox allow "+string(id))}
 	case refused.Status == http.StatusServiceUnavailable && refused.Message == posting.Unresolved:
 		return c.explainUnresolved(ctx, id, err)
 	case refused.Status == http.StatusUnauthorized && refused.Message == "signature verification failed" && id.Method() == "cid":
@@ -62,7 +62,7 @@ func (c *Client) explainUnresolved(ctx context.Context, id did.ID, err error) er
 		}
 		return signInError{answer: err, remedy: remedy}
 	}
-	const setNode = "its operator must run: sudo holdmail config set HOLDMAIL_NODE_URL=URL"
+	setNode := "its operator must run: " + c.Installation.Command("config set HOLDMAIL_NODE_URL=URL")
 	switch c.askNode(ctx, id) {
 	case nodeMissing:
 		return signInError{answer: err, remedy: "the relay has no Archon node to look up your DID; " + setNode, lasting: true}
@@ -71,7 +71,7 @@ func (c *Client) explainUnresolved(ctx context.Context, id did.ID, err error) er
 	case nodeDown:
 		return signInError{answer: err, remedy: nodeIsDown}
 	case nodeUntold:
-		return signInError{answer: err, remedy: `the relay's node is down, or is not set: its operator can tell with "sudo holdmail doctor"`}
+		return signInError{answer: err, remedy: `the relay's node is down, or is not set: its operator can tell with "` + c.Installation.Command("doctor") + `"`}
 	}
 	return err // the node is back, or the relay was busy
 }

@@ -24,6 +24,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 	"github.com/holdmail/holdmail/storage"
@@ -46,7 +47,8 @@ const DatabaseName = "holdmail.db"
 // Config has the values of all settings. Load checks that each is valid and that they fit
 // together.
 type Config struct {
-	Version string // the program's version; not a setting
+	Version      string              // the program's version; not a setting
+	Installation status.Installation // decides which commands the relay advises; not a setting
 	// Settings and File say how the values were given, for the operator. Load leaves them empty.
 	Settings []Setting
 	File     string // path of the settings file

@@ -71,6 +71,9 @@ func ControlSocket(environ []string) string {
 // It returns nil if the program has the user's own network.
 func ContainerNetworks() []netip.Prefix { return slices.Clone(container.Networks()) }
 
+// InImage reports whether the program runs from its place in holdmail's container image.
+func InImage() bool { return container.Inside() }
+
 // tolerant returns the values of the valid settings.
 func tolerant(flags Flags, env, places map[string]string) (c Config) {
 	c.parse(flags, env, places)

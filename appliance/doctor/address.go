@@ -83,7 +83,7 @@ func (f *findings) address(ctx context.Context, s status.Snapshot, a status.Addr
 	reached := false
 	switch {
 	case a.Kind == status.Onion && (s.Tor == nil || s.Tor.Proxy == ""):
-		f.untested(a, "the relay has no Tor proxy", "set ARCHON_DIDCOMM_TOR_PROXY to the SOCKS port of Tor, or run sudo holdmail tor --test")
+		f.untested(a, "the relay has no Tor proxy", "set ARCHON_DIDCOMM_TOR_PROXY to the SOCKS port of Tor, or run "+s.Installation.Command("tor --test"))
 	case a.Kind == status.Onion && s.Tor.ProxyProblem != "":
 		f.untested(a, "the Tor proxy does not answer", "run holdmail doctor again when Tor works")
 	default:
@@ -126,7 +126,7 @@ func (f *findings) unreached(s status.Snapshot, a status.Address, err error) {
 	own := certificateFor(s, a)
 	switch {
 	case a.Kind == status.UnixSocket && errors.Is(err, fs.ErrPermission):
-		f.untested(a, "this user may not open it", "run sudo holdmail doctor")
+		f.untested(a, "this user may not open it", "run "+s.Installation.Command("doctor"))
 	case statusOf(err) == http.StatusTooManyRequests: // strangers can cause that
 		f.untested(a, "the server there is busy (429)", "run holdmail doctor again later")
 	case c.ofCertificate && own != nil && (own.Expires == nil || own.Expires.Before(s.Time)): // Relay reports that
@@ -144,7 +144,7 @@ func (f *findings) fails(s status.Snapshot, a status.Address, c cause) {
 		return
 	}
 	if c.unconnected {
-		c.do += "; if it works from elsewhere, sudo holdmail doctor --dismiss turns this check into a hint"
+		c.do += "; if it works from elsewhere, " + s.Installation.Command("doctor --dismiss") + " turns this check into a hint"
 	}
 	f.wrong(problemkind.AddressUnreachable, c.do+endingAdvice(s, hostOf(a)), format, a.URL, a.Kind, c.why).about(a.URL).Optional = c.unconnected
 }
@@ -163,7 +163,7 @@ func routeOf(s status.Snapshot, a status.Address) route {
 	switch {
 	case a.Kind == status.Onion:
 		r.setting = "HOLDMAIL_ONION_NAME"
-		r.relay = "the relay (sudo holdmail tor --write)"
+		r.relay = "the relay (" + s.Installation.SetUp("tor --write") + ")"
 	case a.Kind == status.UnixSocket:
 		r.setting = "HOLDMAIL_LISTEN_UNIX"
 	case a.URL == s.Endpoint:
@@ -183,7 +183,7 @@ func connectionAdvice(s status.Snapshot, a status.Address) string {
 	do := "check that this address leads to the relay, which listens at " + s.Address
 	switch {
 	case a.Kind == status.Onion:
-		return "run sudo holdmail tor --test, which checks Tor and the onion service; after Tor starts, the address may take a few minutes to work"
+		return "run " + s.Installation.Command("tor --test") + ", which checks Tor and the onion service; after Tor starts, the address may take a few minutes to work"
 	case a.Kind == status.UnixSocket:
 		return "restart the relay, which creates the socket again"
 	case a.URL == s.Endpoint && (isHTTPS(a.URL) && len(s.Certificates) == 0 || s.AddressOf(status.UnixSocket) != ""):
@@ -221,7 +221,7 @@ func (f *findings) wayToHooks(ctx context.Context, s status.Snapshot, a status.A
 // callHooks posts to the hook that has the name of the relay's instance, which stores nothing. a is the endpoint.
 func (f *findings) callHooks(ctx context.Context, s status.Snapshot, a, hooks status.Address) {
 	fails := func(c cause, exception string) {
-		do := c.do + "; if " + exception + ", sudo holdmail doctor --dismiss turns this check into a hint"
+		do := c.do + "; if " + exception + ", " + s.Installation.Command("doctor --dismiss") + " turns this check into a hint"
 		f.wrong(problemkind.AddressUnreachable, do, "webhooks do not reach the relay at %s: %s", hooks.URL, c.why).about(hooks.URL).Optional = true
 	}
 	switch self, err := askByPath(ctx, clientFor(s, a, ""), hooks.URL+s.Instance, "hooks"); {

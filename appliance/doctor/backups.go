@@ -30,13 +30,13 @@ func (f *findings) backup(s status.Snapshot) {
 	f.nightlyBackup(s)
 	for _, r := range s.BackupResults {
 		if r.Kind != status.NightlyBackup {
-			f.otherBackup(r, s.Time)
+			f.otherBackup(r, s.Time, s.Installation)
 		}
 	}
 	f.lastBackup(s, slices.ContainsFunc(Dismissed(s.Dismissed).Apply((*f)[before:]), Finding.Wrong))
 	if s.UnsavedOnion != "" {
-		f.wrong(problemkind.OnionUnsaved, "run sudo holdmail setup --backups FOLDER, or holdmail backup --whole with --recipient; --service-dir names the folder of the key"+
-			"; if Tor runs in another container or machine, back the key up there, and run sudo holdmail doctor --dismiss",
+		f.wrong(problemkind.OnionUnsaved, "run "+s.Installation.SetUp("setup --backups FOLDER")+", or holdmail backup --whole with --recipient; --service-dir names the folder of the key"+
+			"; if Tor runs in another container or machine, back the key up there, and run "+s.Installation.Command("doctor --dismiss"),
 			"the key of the onion address %s is in no backup, so the address would be lost with the disk", s.UnsavedOnion).Optional = true
 	}
 }
@@ -93,14 +93,14 @@ func (f *findings) nightlyBackup(s status.Snapshot) {
 }
 
 // otherBackup checks a kind of backup that cron or the operator makes.
-func (f *findings) otherBackup(r status.BackupResult, now time.Time) {
+func (f *findings) otherBackup(r status.BackupResult, now time.Time, how status.Installation) {
 	switch age, day := now.Sub(r.Succeeded), r.Succeeded.Format(time.DateOnly); {
 	case !r.Failed.IsZero():
-		f.wrong(problemkind.BackupFailed, "correct that, and run the same holdmail backup command again; if that backup is not needed, run sudo holdmail doctor --dismiss",
+		f.wrong(problemkind.BackupFailed, "correct that, and run the same holdmail backup command again; if that backup is not needed, run "+how.Command("doctor --dismiss"),
 			backupFailed, r.Kind, r.Cause).about(string(r.Kind)).lastAt(r.Failed)
 	case r.Succeeded.IsZero():
 	case age > dailyStopped && r.Succeeded.Sub(r.DailySince) >= dailySpan:
-		f.wrong(problemkind.DailyStopped, "find out why cron, or whatever started them, does not; if you have ended them, run sudo holdmail doctor --dismiss",
+		f.wrong(problemkind.DailyStopped, "find out why cron, or whatever started them, does not; if you have ended them, run "+how.Command("doctor --dismiss"),
 			"%s backups were made every day, but none since %s", r.Kind, day).about(string(r.Kind)).lastAt(r.Succeeded)
 	case age >= 0 && age <= backupsStopped:
 		f.ok("the last %s backup has succeeded, on %s", r.Kind, day)
@@ -112,11 +112,15 @@ func (f *findings) lastBackup(s status.Snapshot, otherProblem bool) {
 	switch b := s.Backup; {
 	case b == nil && otherProblem:
 	case b == nil:
-		f.hint(firstBackupAdvice(s.Store), "this relay has no backup")
+		f.hint(firstBackupAdvice(s.Store, s.Installation), "this relay has no backup")
 	case b.Time.Sub(s.Time) > time.Hour:
-		f.wrong(problemkind.BackupInFuture, "run sudo holdmail backup --whole", "the last backup is from %s, which is in the future: the clock was or is wrong, so it is unknown whether backups still run", b.Time.Format(time.DateOnly))
+		f.wrong(problemkind.BackupInFuture, "run "+s.Installation.Command("backup --whole"), "the last backup is from %s, which is in the future: the clock was or is wrong, so it is unknown whether backups still run", b.Time.Format(time.DateOnly))
 	case s.Time.Sub(b.Time) > backupsStopped:
-		f.wrong(problemkind.BackupOld, "run sudo holdmail backup --whole FOLDER; sudo holdmail setup --backups FOLDER makes one every night", "the last backup is from %s", b.Time.Format(time.DateOnly))
+		once := s.Installation.Command("backup --whole FOLDER")
+		if s.Installation == status.Container { // the folder must be mounted
+			once = "the command for a whole backup (docs/docker.md)"
+		}
+		f.wrong(problemkind.BackupOld, "run "+once+"; "+s.Installation.SetUp("setup --backups FOLDER")+" makes one every night", "the last backup is from %s", b.Time.Format(time.DateOnly))
 	case otherProblem:
 	case s.Store.Server != "":
 		f.ok("the last backup is from %s; it lacks the mail, which is in Redis", b.Time.Format(time.DateOnly))
@@ -125,8 +129,15 @@ func (f *findings) lastBackup(s status.Snapshot, otherProblem bool) {
 	}
 }
 
-func firstBackupAdvice(store status.Store) string {
-	const advice = "run sudo holdmail setup --backups FOLDER, or let cron run holdmail backup --whole"
+func firstBackupAdvice(store status.Store, how status.Installation) string {
+	advice := "run " + how.SetUp("setup --backups FOLDER")
+	switch how {
+	case status.Container: // the image has no cron
+	case status.ByHand:
+		advice += " with holdmail backup --whole FOLDER"
+	default:
+		advice += ", or let cron run holdmail backup --whole"
+	}
 	switch {
 	case store.Server != "":
 		return advice + "; that saves settings and keys, so back up the Redis server as well"

@@ -16,7 +16,7 @@ const minute = "2006-01-02 15:04 MST"
 func (f *findings) certificates(s status.Snapshot) {
 	for _, c := range s.Certificates {
 		domain := cmp.Or(c.Domain, "this relay")
-		do := renewalAdvice(c) + endingAdvice(s, c.Domain)
+		do := renewalAdvice(c, s.Installation) + endingAdvice(s, c.Domain)
 		why := lastFailure(c)
 		switch {
 		case c.Expires == nil:
@@ -47,7 +47,7 @@ func endingAdvice(s status.Snapshot, host string) string {
 	if len(others) == 0 || len(others) == len(s.Certificates) || host == hostOf(status.Address{URL: s.Endpoint}) {
 		return ""
 	}
-	return "; if nobody needs this name any more, end it with sudo holdmail config set HOLDMAIL_ACME_DOMAIN=" + strings.Join(others, ",")
+	return "; if nobody needs this name any more, end it with " + s.Installation.Command("config set HOLDMAIL_ACME_DOMAIN="+strings.Join(others, ","))
 }
 
 // lastFailure returns the end of a sentence about a certificate, or "" if nothing has failed.
@@ -62,8 +62,8 @@ func lastFailure(c status.Certificate) string {
 		c.NextTry.Local().Format(minute), c.LastFailure.Local().Format(minute), c.Failure)
 }
 
-func renewalAdvice(c status.Certificate) string {
-	const retry = "; then sudo holdmail status --renew retries at once"
+func renewalAdvice(c status.Certificate, how status.Installation) string {
+	retry := "; then " + how.Command("status --renew") + " retries at once"
 	reach := "check that the domain points to this machine and that port 443 is forwarded to the relay"
 	if status.KindOf("https://"+c.Domain) != status.Domain {
 		reach = "check that the ACME server can reach this machine by that name at port 443; a public one needs a public domain in HOLDMAIL_ACME_DOMAIN"

@@ -81,14 +81,14 @@ func (f *findings) passed(kind problemkind.Kind, subject, format string, values 
 
 // hint adds advice that changes no exit code and raises no alert. The result is valid until the next finding is added.
 func (f *findings) hint(advice, format string, values ...any) *Finding {
-	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Hint: container.Advice(advice)})
+	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Hint: advice})
 	return &(*f)[len(*f)-1]
 }
 
 // wrong adds a problem. The result is valid until the next finding is added.
 func (f *findings) wrong(kind problemkind.Kind, do, format string, values ...any) *Finding {
 	text := fmt.Sprintf(format, values...)
-	*f = append(*f, Finding{Text: text, Do: container.Advice(do) + container.AboutLoopback(text)})
+	*f = append(*f, Finding{Text: text, Do: do + container.AboutLoopback(text)})
 	return (*f)[len(*f)-1].of(kind)
 }
 
@@ -108,7 +108,7 @@ func (f *Finding) about(subject string) *Finding {
 
 // plainly gives a finding the advice that a terminal shows.
 func (f *Finding) plainly(advice string) *Finding {
-	f.Plain = container.Advice(advice) + container.AboutLoopback(f.Text)
+	f.Plain = advice + container.AboutLoopback(f.Text)
 	return f
 }
 

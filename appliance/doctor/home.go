@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -35,6 +36,8 @@ type HomeComputer struct {
 	Files   HomeFiles
 	Restart string // command that restarts the service of holdmail pull
 	Pairing error  // why holdmail pull may not use the key on this computer, or nil
+	// Installation is how the relay is installed, if it is on this machine.
+	Installation status.Installation
 	// MaxAge is the greatest age of a delivery in the settings. 0 means a week.
 	MaxAge time.Duration
 	// Secrets returns an error if a hook that names its sender has no good secrets. It may be nil.
@@ -176,10 +179,10 @@ func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus,
 	address := "HOLDMAIL_PULL_RELAY in " + h.Files.Settings
 	switch {
 	case errors.Is(err, pull.ErrToken), errors.Is(err, pull.ErrOtherKey), errors.Is(err, pull.ErrNoWebhooks):
-		f.wrong(problemkind.HomeSetup, "at the relay, run sudo holdmail setup --home with the code that holdmail pair --show prints here for "+h.Files.Key+
+		f.wrong(problemkind.HomeSetup, "at the relay, run "+h.Installation.Command("setup --home")+" with the code that holdmail pair --show prints here for "+h.Files.Key+
 			", which sets CONCH_RELAY_SETUP; or correct "+address, "%v", err).about("setup code").
 			plainly("tell the relay about this computer: holdmail pair --show prints the setup code for " + h.Files.Key +
-				". Run sudo holdmail setup --home CODE at the relay, or set CONCH_RELAY_SETUP=CODE if the relay is in a container. If you meant another relay, correct " + address)
+				". Run " + h.Installation.Command("setup --home CODE") + " at the relay, or set CONCH_RELAY_SETUP=CODE if the relay is in a container. If you meant another relay, correct " + address)
 	case err != nil:
 		f.wrong(problemkind.HomeSetup, callAdvice(err, address)+ifNoRoute(err, noRouteAdvice), "%v", err).about("relay")
 	default:

@@ -9,7 +9,7 @@ import (
 )
 
 // notifications reports a failing URL as a problem only if the operator has set it, because anybody can set one that fails.
-func (f *findings) notifications(all []status.Notifications, t *status.Tor) {
+func (f *findings) notifications(all []status.Notifications, t *status.Tor, how status.Installation) {
 	for _, n := range all {
 		held := ""
 		if n.HeldUntil != nil {
@@ -23,11 +23,11 @@ func (f *findings) notifications(all []status.Notifications, t *status.Tor) {
 			}
 			f.wrong(problemkind.CallNeedsTor, setTorProxy+"; "+direct, "notifications to the URLs of %s cannot be sent: they must go through Tor, and the relay has no Tor proxy", n.Of).about(n.Of)
 		case n.Failing > 0 && n.Of == status.ListedURLs:
-			advice := notificationAdvice(n.Reason)
+			advice := notificationAdvice(n.Reason, how)
 			if t != nil && t.HidesIP {
 				advice += "; " + outgoing.AllowDirect
 			}
-			f.wrong(problemkind.NotificationsFail, advice+doctorNames, "notifications fail for %d of the owners on the list: %s%s", n.Failing, n.Reason, held)
+			f.wrong(problemkind.NotificationsFail, advice+doctorNames(how), "notifications fail for %d of the owners on the list: %s%s", n.Failing, n.Reason, held)
 		case n.Failing > 0:
 			f.hint("wallets have set these URLs, so only their owners can correct them", "%s; the last failure: %s%s", n.Summary(), n.Reason, held)
 		case n.Sent == 0 && n.Of == status.ListedURLs:
@@ -41,21 +41,21 @@ func (f *findings) notifications(all []status.Notifications, t *status.Tor) {
 	}
 }
 
-func notificationAdvice(reason string) string {
+func notificationAdvice(reason string, how status.Installation) string {
 	if strings.HasSuffix(reason, " 429") {
 		return "the service limits the number of notifications, and the relay retries automatically; raise HOLDMAIL_NOTIFY_INTERVAL, or use an account or a server of your own"
 	}
-	return "check that the service runs, or correct the URL and its token with sudo holdmail mailbox allow DID --notify URL; the next mail tests it"
+	return "check that the service runs, or correct the URL and its token with " + how.Command("mailbox allow DID --notify URL") + "; the next mail tests it"
 }
 
 const setTorProxy = "set ARCHON_DIDCOMM_TOR_PROXY, usually to 127.0.0.1:9050"
 
 // alerts checks the calls to the operator's URLs by their last results.
-func (f *findings) alerts(a *status.Alerts) {
+func (f *findings) alerts(a *status.Alerts, how status.Installation) {
 	if a == nil {
 		return
 	}
-	f.calls(a.Posts, "alert", "HOLDMAIL_ALERT_URL", "check that the service runs, or set and test another URL with sudo holdmail setup --alerts URL")
+	f.calls(a.Posts, "alert", "HOLDMAIL_ALERT_URL", "check that the service runs, or set and test another URL with "+how.Command("setup --alerts URL"))
 	f.calls(a.Heartbeat, "heartbeat", "HOLDMAIL_HEARTBEAT_URL", "check that the service runs, or correct HOLDMAIL_HEARTBEAT_URL")
 }
 

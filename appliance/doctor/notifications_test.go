@@ -18,7 +18,7 @@ func TestNotificationsAreOKOnlyIfTheyArrive(t *testing.T) {
 		{status.Notifications{Of: status.ClientURLs, Sent: 1, Failed: 1, Failing: 1}, "hint"},
 	} {
 		var f findings
-		f.notifications([]status.Notifications{tt.n}, nil)
+		f.notifications([]status.Notifications{tt.n}, nil, "")
 		got := ""
 		switch {
 		case len(f) == 0:

@@ -14,25 +14,25 @@ import (
 func Relay(s status.Snapshot) []Finding {
 	var f findings
 	s.Store = withCause(s.Store)
-	f.risks(s.Risks)
+	f.risks(s.Risks, s.Installation)
 	f.clock(s)
-	f.lostStore(s.Store)
-	f.space(s.Store)
-	f.copyOnWrite(s.Store)
+	f.lostStore(s.Store, s.Installation)
+	f.space(s.Store, s.Installation)
+	f.copyOnWrite(s.Store, s.Installation)
 	f.failover(s.Store)
-	f.leftBehind(s.LeftBehind)
+	f.leftBehind(s.LeftBehind, s.Installation)
 	f.access(s)
 	f.addresses(s)
-	f.closedWay(s.Tor)
+	f.closedWay(s.Tor, s.Installation)
 	f.certificates(s)
-	f.tor(s.Tor)
+	f.tor(s.Tor, s.Installation)
 	f.hiding(s.Tor)
 	f.priceOfHiding(s.Refusals)
 	f.archon(s)
 	f.webhooks(s)
 	f.losses(s)
-	f.notifications(s.Notifications, s.Tor)
-	f.alerts(s.Alerts)
+	f.notifications(s.Notifications, s.Tor, s.Installation)
+	f.alerts(s.Alerts, s.Installation)
 	f.copies(s)
 	f.deadLetters(s)
 	f.internalErrors(s.Refusals)
@@ -41,10 +41,10 @@ func Relay(s status.Snapshot) []Finding {
 	return Dismissed(s.Dismissed).Apply(f)
 }
 
-func (f *findings) risks(all []durable.Risk) {
+func (f *findings) risks(all []durable.Risk, how status.Installation) {
 	for _, r := range all {
 		if r.Memory {
-			f.wrong(problemkind.LostAtReboot, r.Remedy+"; if that is intended, run sudo holdmail doctor --dismiss", "%s", r.Text).about(r.Path).Optional = true
+			f.wrong(problemkind.LostAtReboot, r.Remedy+"; if that is intended, run "+how.Command("doctor --dismiss"), "%s", r.Text).about(r.Path).Optional = true
 		} else {
 			f.hint(r.Remedy, "%s", r.Text)
 		}
@@ -60,7 +60,7 @@ func (f *findings) clock(s status.Snapshot) {
 	if s.AddressOf(status.Onion) != "" || s.Tor != nil && s.Tor.Proxy != "" {
 		also = ", and Tor may not start"
 	}
-	f.wrong(problemkind.Clock, "run sudo timedatectl set-ntp true, and check that this machine can reach a time server; if the clock is right without one, run sudo holdmail doctor --dismiss",
+	f.wrong(problemkind.Clock, "run sudo timedatectl set-ntp true, and check that this machine can reach a time server; if the clock is right without one, run "+s.Installation.Command("doctor --dismiss"),
 		"the clock is not synchronised, so dates may be wrong%s", also).Optional = true
 }
 
@@ -68,7 +68,7 @@ func (f *findings) access(s status.Snapshot) {
 	switch a := s.Access; {
 	case a == nil:
 	case a.Nobody() && s.Webhooks == nil: // a relay for webhooks alone needs no owners
-		f.wrong(problemkind.NoOwners, "add an owner with sudo holdmail mailbox allow DID", "the relay is %s", a.Summary())
+		f.wrong(problemkind.NoOwners, "add an owner with "+s.Installation.Command("mailbox allow DID"), "the relay is %s", a.Summary())
 	default:
 		f.ok("the relay is %s", a.Summary())
 	}
@@ -128,7 +128,7 @@ func (f *findings) version(s status.Snapshot) {
 		f.ok("the relay runs the installed version, %s", s.Version)
 		return
 	}
-	f.wrong(problemkind.NewVersion, "restart the relay: sudo systemctl restart holdmail", "another version is installed in %s, and the relay still runs %s", s.Replaced, s.Version)
+	f.wrong(problemkind.NewVersion, "restart the relay: "+s.Installation.Service("restart"), "another version is installed in %s, and the relay still runs %s", s.Replaced, s.Version)
 }
 
 // addresses checks that there is an address for senders. Address tests it.

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // troubleshooting explains the errors of a relay that does not start.
@@ -21,6 +22,8 @@ type StoppedRelay struct {
 	Address string // where it would listen
 	Folder  string // its data folder; "" if the settings name none
 	Failure string // last error of its service; "" if that did not fail
+
+	Installation status.Installation // decides which commands are advised
 }
 
 // Stopped checks why a relay is not running.
@@ -40,9 +43,23 @@ func Stopped(r StoppedRelay) []Finding {
 	} else if r.Failure != "" {
 		f.wrong(problemkind.CannotStart, "look for this message in "+troubleshooting, "the service cannot start: %s", r.Failure)
 	}
-	f.wrong(problemkind.NotRunning, "run sudo systemctl start holdmail, or holdmail serve for a relay of your own; sudo journalctl -u holdmail shows why the service stopped",
-		"no relay is running on this machine")
+	f.wrong(problemkind.NotRunning, startAdvice(r.Installation), "no relay is running on this machine")
 	return f
+}
+
+func startAdvice(how status.Installation) string {
+	start, log := "run "+how.Service("start"), "sudo journalctl -u holdmail"
+	switch how {
+	case status.ByHand:
+		return start
+	case status.UserService:
+		log = "journalctl --user-unit holdmail"
+	case status.Container:
+		log = "docker logs CONTAINER"
+	case "":
+		start += ", or holdmail serve for a relay of your own"
+	}
+	return start + "; " + log + " shows why the service stopped"
 }
 
 // UnfinishedRestore is the name of a drop-in that the service has from the first change of a restore to the last.

@@ -5,13 +5,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
-func (f *findings) space(s status.Store) {
+func (f *findings) space(s status.Store, how status.Installation) {
 	before := len(*f)
 	const raise = "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES if the disk has space, or keep mail for fewer people: see HOLDMAIL_MAILBOXES"
 	const raiseCount = "raise HOLDMAIL_MAX_MESSAGES, or keep mail for fewer people: see HOLDMAIL_MAILBOXES"
@@ -29,7 +28,7 @@ func (f *findings) space(s status.Store) {
 		if s.Problem == "" {
 			when = " once the free space in that file is used up"
 		}
-		f.wrong(problemkind.DiskFull, "delete files that you do not need, or move the mail to a larger disk with sudo holdmail setup --data FOLDER, which sets HOLDMAIL_DATA",
+		f.wrong(problemkind.DiskFull, "delete files that you do not need, or move the mail to a larger disk with "+how.SetUp("setup --data FOLDER, which sets HOLDMAIL_DATA"),
 			"the disk with %s is full, so new mail is refused%s", s.File, when)
 	case s.Full == problemkind.FullByMemory:
 		f.wrong(problemkind.StoreFull, "raise maxmemory of the Redis server, or have the owners fetch and remove their mail, which still works", "new mail is refused: %s", s.Problem)
@@ -91,13 +90,13 @@ func percent(used, max int64) int64 { return int64(100 * float64(used) / float64
 // is left under that name.
 const rewrite = `n=$0.new-1; install -m 600 /dev/null "$n"; chattr +C "$n"; cp -p --reflink=never "$0" "$n"; sync "$n"; mv "$n" "$0"; sync -f "$0"`
 
-func (f *findings) copyOnWrite(s status.Store) {
+func (f *findings) copyOnWrite(s status.Store, how status.Installation) {
 	if s.Disk == nil || !s.Disk.CopyOnWrite {
 		return
 	}
 	file := terminal.ShellWord(s.File)
 	where := ""
-	if container.Inside() {
+	if how == status.Container {
 		file, where = "FILE", " on the host with the path that the file has there"
 	}
 	// flock refuses while a relay has the file open.
@@ -120,7 +119,7 @@ func (f *findings) failover(s status.Store) {
 }
 
 // leftBehind reports the stores that a change of the settings has led the relay away from, or that others have replaced.
-func (f *findings) leftBehind(all []status.LeftBehind) {
+func (f *findings) leftBehind(all []status.LeftBehind, how status.Installation) {
 	for _, l := range all {
 		subject := "mail in "
 		if l.Problem != "" { // dismissing this problem must not hide mail that is found later
@@ -129,21 +128,21 @@ func (f *findings) leftBehind(all []status.LeftBehind) {
 		if l.Replaced { // one place may have had several stores
 			subject = l.Since.UTC().Format(time.RFC3339Nano) + " "
 		}
-		f.wrong(problemkind.LeftBehind, l.Remedy+". If you do not need that mail, run sudo holdmail doctor --dismiss", "%s", l.Summary()).about(subject + l.Store).lastAt(l.Since)
+		f.wrong(problemkind.LeftBehind, l.Remedy+". If you do not need that mail, run "+how.Command("doctor --dismiss"), "%s", l.Summary()).about(subject + l.Store).lastAt(l.Since)
 	}
 }
 
 // lostStore reports a new store in the place of the one that the relay had.
-func (f *findings) lostStore(s status.Store) {
+func (f *findings) lostStore(s status.Store, how status.Installation) {
 	if s.Lost == nil {
 		return
 	}
 	place := s.File
-	do := "if its disk is missing, stop the relay and mount the disk; otherwise restore the last backup with sudo holdmail restore"
+	do := "if its disk is missing, stop the relay and mount the disk; otherwise restore the last backup with " + how.Command("restore")
 	if s.Server != "" {
 		place = s.Server
 		do = "make Redis keep its data, as docs/redis.md says, and restore its last backup"
 	}
-	f.wrong(problemkind.StoreLost, do+". Have the owners ask their senders to send again what is missing"+thenDismiss,
+	f.wrong(problemkind.StoreLost, do+". Have the owners ask their senders to send again what is missing"+thenDismiss(how),
 		"the store in %s is a new one since %s: the mail, webhook deliveries and policies of the one before are lost", place, s.Lost.Local().Format(minute)).lastAt(*s.Lost)
 }

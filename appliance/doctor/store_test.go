@@ -12,7 +12,7 @@ import (
 func TestAFullDiskIsOneProblemBeforeAndAfterTheFileFills(t *testing.T) {
 	var f findings
 	for _, problem := range []string{"", "the disk is full"} {
-		f.space(status.Store{File: "/data/holdmail.db", Disk: &status.Disk{FloorBytes: 32}, Problem: problem})
+		f.space(status.Store{File: "/data/holdmail.db", Disk: &status.Disk{FloorBytes: 32}, Problem: problem}, "")
 	}
 	if len(f) != 2 || f[0].Key != f[1].Key || !strings.HasSuffix(f[0].Text, "used up") || !strings.HasSuffix(f[1].Text, "is refused") {
 		t.Fatalf("got %+v, want a warning and a refusal with one key", f)
@@ -25,7 +25,7 @@ func TestAFullDiskIsOneProblemBeforeAndAfterTheFileFills(t *testing.T) {
 // A quota, or less free space than the file needs to grow, shows only in the refusal.
 func TestADiskThatSendersFindFullIsFull(t *testing.T) {
 	var f findings
-	f.space(status.Store{File: "/data/holdmail.db", Disk: &status.Disk{FreeBytes: 1 << 30, FloorBytes: 32}, Problem: "no room", Full: "disk"})
+	f.space(status.Store{File: "/data/holdmail.db", Disk: &status.Disk{FreeBytes: 1 << 30, FloorBytes: 32}, Problem: "no room", Full: "disk"}, "")
 	if len(f) != 1 || f[0].Kind != "disk-full" {
 		t.Errorf("got %+v, want a full disk", f)
 	}
@@ -60,7 +60,7 @@ func TestAStoreIsFullOrFailingAsItsRelaySays(t *testing.T) {
 func TestMailLeftBehindStaysDismissedWhileItsCountChanges(t *testing.T) {
 	check := func(l status.LeftBehind) (f findings) {
 		l.Store, l.Since = "/srv/mail", time.Unix(1000, 0)
-		f.leftBehind([]status.LeftBehind{l})
+		f.leftBehind([]status.LeftBehind{l}, "")
 		return f
 	}
 	if rest := Dismiss(check(status.LeftBehind{Messages: 3})).Apply(check(status.LeftBehind{Messages: 2})); len(rest) != 0 {

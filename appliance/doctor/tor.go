@@ -10,24 +10,29 @@ import (
 
 // closedWay reports a relay that refuses the Internet, although its settings look as if mail should come from there. It
 // goes by the settings alone, because any stranger can cause a refusal.
-func (f *findings) closedWay(t *status.Tor) {
+func (f *findings) closedWay(t *status.Tor, how status.Installation) {
 	if t == nil || t.ClosedWay == "" {
 		return
 	}
 	f.wrong(problemkind.InternetRefused, "to take that mail, set HOLDMAIL_PUBLIC_URL to the relay's address on the Internet, which ends the hiding of its IP address; "+
-		"if only Tor and your own network should reach it, run sudo holdmail doctor --dismiss",
+		"if only Tor and your own network should reach it, run "+how.Command("doctor --dismiss"),
 		"the relay refuses mail from the Internet, although it has %s: without a public URL, it hides behind its onion address", t.ClosedWay).
 		about(t.ClosedWay).Optional = true
 }
 
-func (f *findings) tor(t *status.Tor) {
+func (f *findings) tor(t *status.Tor, how status.Installation) {
+	restart := "sudo systemctl restart tor"
+	if how == status.Container {
+		restart = how.Service("restart")
+	}
+	do := "start Tor (" + restart + "), or correct ARCHON_DIDCOMM_TOR_PROXY"
 	switch {
 	case t == nil || t.Proxy == "":
 	case t.ProxyProblem != "" && t.HidesIP:
-		f.wrong(problemkind.Tor, "start Tor (sudo systemctl restart tor), or correct ARCHON_DIDCOMM_TOR_PROXY; "+outgoing.AllowDirect,
+		f.wrong(problemkind.Tor, do+"; "+outgoing.AllowDirect,
 			"the relay can call nothing outside its own network, because Tor cannot be reached: %s", t.ProxyProblem)
 	case t.ProxyProblem != "":
-		f.wrong(problemkind.Tor, "start Tor (sudo systemctl restart tor), or correct ARCHON_DIDCOMM_TOR_PROXY",
+		f.wrong(problemkind.Tor, do,
 			"mail for onion services cannot be delivered, because Tor cannot be reached: %s", t.ProxyProblem)
 	default:
 		f.ok("the SOCKS port of Tor can be reached at %s", t.Proxy)

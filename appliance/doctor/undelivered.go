@@ -12,11 +12,17 @@ const (
 	lostFor = 90 * 24 * time.Hour
 	hintFor = 7 * 24 * time.Hour
 
-	thenDismiss = "; then run sudo holdmail doctor --dismiss"
-	// doctorNames ends a remedy. The command adds the DIDs, which no other view may show.
-	doctorNames = "; sudo holdmail doctor names the owner"
 	fetchAtHome = "run holdmail doctor on the home computer, to find out why it does not fetch them"
 )
+
+func thenDismiss(how status.Installation) string {
+	return "; then run " + how.Command("doctor --dismiss")
+}
+
+// doctorNames ends a remedy. The command adds the DIDs, which no other view may show.
+func doctorNames(how status.Installation) string {
+	return "; " + how.Command("doctor") + " names the owner"
+}
 
 // losses reports what is about to expire, and what is lost. Anybody can send junk that expires or fills a mailbox of its
 // own, so only the losses of listed owners and of hooks are problems.
@@ -33,30 +39,30 @@ func (f *findings) losses(s status.Snapshot) {
 	}
 	at := func(loss status.Loss) string { return loss.Last.Local().Format(minute) }
 	if e := l.ExpiringMail; e.Count > 0 {
-		f.wrong(problemkind.MailExpiring, "have the owners fetch their mail, with their wallets or with holdmail read"+doctorNames,
+		f.wrong(problemkind.MailExpiring, "have the owners fetch their mail, with their wallets or with holdmail read"+doctorNames(s.Installation),
 			"messages for owners on the list that are about to expire: %d, the first %s", e.Count, e.In())
 	}
 	if e := l.ExpiringWebhooks; e.Count > 0 {
 		f.wrong(problemkind.WebhooksExpiring, fetchAtHome, "webhook deliveries that are about to expire: %d, the first %s", e.Count, e.In())
 	}
 	if full := l.Full; full.Count > 0 {
-		f.wrong(problemkind.MailboxFull, "have the owner fetch and remove the mail, or raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES"+doctorNames,
+		f.wrong(problemkind.MailboxFull, "have the owner fetch and remove the mail, or raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES"+doctorNames(s.Installation),
 			"the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).lastAt(full.Last)
 	}
 	if lost := l.NoRoom; recent(lost, lostFor) {
-		f.wrong(problemkind.MailRefused, "make room, and have the owners ask their senders to send again what is missing"+thenDismiss+doctorNames,
+		f.wrong(problemkind.MailRefused, "make room, and have the owners ask their senders to send again what is missing"+thenDismiss(s.Installation)+doctorNames(s.Installation),
 			"deposits for owners on the list that were refused for lack of room: %d, the last at %s", lost.Count, at(lost)).counting(lost.Count).lastAt(lost.Last)
 	}
 	if lost := l.Listed.Expired; recent(lost, lostFor) {
-		f.wrong(problemkind.MailExpired, "have the owners fetch their mail more often, or raise HOLDMAIL_OWNER_TTL; holdmail read tells each what it has lost"+thenDismiss+doctorNames,
+		f.wrong(problemkind.MailExpired, "have the owners fetch their mail more often, or raise HOLDMAIL_OWNER_TTL; holdmail read tells each what it has lost"+thenDismiss(s.Installation)+doctorNames(s.Installation),
 			"messages for owners on the list that expired before they were fetched: %d, the last at %s", lost.Count, at(lost)).counting(lost.Count).lastAt(lost.Last)
 	}
 	if lost := l.Webhooks.Expired; recent(lost, lostFor) {
-		f.wrong(problemkind.WebhooksExpired, "keep holdmail pull running, or raise HOLDMAIL_HOOK_TTL; holdmail doctor on the home computer names the hooks"+thenDismiss,
+		f.wrong(problemkind.WebhooksExpired, "keep holdmail pull running, or raise HOLDMAIL_HOOK_TTL; holdmail doctor on the home computer names the hooks"+thenDismiss(s.Installation),
 			"webhook deliveries that expired before they were fetched: %d, the last at %s", lost.Count, at(lost)).counting(lost.Count).lastAt(lost.Last)
 	}
 	if lost := l.Webhooks.Refused; recent(lost, lostFor) {
-		f.wrong(problemkind.WebhooksRefused, "run holdmail doctor on the home computer, which names the hooks, and ask their senders to resend them"+thenDismiss,
+		f.wrong(problemkind.WebhooksRefused, "run holdmail doctor on the home computer, which names the hooks, and ask their senders to resend them"+thenDismiss(s.Installation),
 			"webhook deliveries that were refused for lack of room: %d, the last at %s", lost.Count, at(lost)).counting(lost.Count).lastAt(lost.Last)
 	}
 
@@ -127,10 +133,10 @@ func (f *findings) copies(s status.Snapshot) {
 		case t.Unlisted && isOpen(s):
 			f.hint(notListed, failing, t.Name, t.Waiting, t.Failed, t.Reason)
 		case t.Waiting > 0 || failed == 0:
-			f.wrong(problemkind.CopiesWaiting, check+"; the next copy tests it"+doctorNames, failing, t.Name, t.Waiting, t.Failed, t.Reason).about(t.Name)
+			f.wrong(problemkind.CopiesWaiting, check+"; the next copy tests it"+doctorNames(s.Installation), failing, t.Name, t.Waiting, t.Failed, t.Reason).about(t.Name)
 		}
 		if failed > 0 && t.LastFailure != nil {
-			f.wrong(problemkind.CopiesFailed, check+thenDismiss+doctorNames, "copies for %s that have failed: %d; the last failure: %s", t.Name, failed, t.Reason).
+			f.wrong(problemkind.CopiesFailed, check+thenDismiss(s.Installation)+doctorNames(s.Installation), "copies for %s that have failed: %d; the last failure: %s", t.Name, failed, t.Reason).
 				about(t.Name).counting(failed).lastAt(*t.LastFailure)
 		}
 	}
@@ -145,7 +151,7 @@ func (f *findings) deadLetters(s status.Snapshot) {
 			f.hint(notListed, found, d.Count, d.Reason)
 			continue
 		}
-		f.wrong(problemkind.DeadLetters, "correct the address of the other relay in the delivery policy; the messages stay here until their owner fetches them"+doctorNames,
+		f.wrong(problemkind.DeadLetters, "correct the address of the other relay in the delivery policy; the messages stay here until their owner fetches them"+doctorNames(s.Installation),
 			found, d.Count, d.Reason).about(d.Reason).counting(d.Count)
 	}
 }

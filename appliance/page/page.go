@@ -17,6 +17,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
@@ -37,6 +38,8 @@ type Options struct {
 	// HostPort is the port on the loopback of a container's host that leads to the port in Listen. It counts only in a
 	// container with a network of its own, on which the page then listens.
 	HostPort uint16
+	// Installation decides which command the page names for a new link.
+	Installation status.Installation
 }
 
 // Server serves the page.
@@ -58,7 +61,8 @@ func New(o Options) *Server {
 		o.HostPort = 0
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	return &Server{options: o, page: localpage.New(document, "holdmail page"), ctx: ctx, stop: stop}
+	own := strings.Replace(document, "{{command}}", o.Installation.Command("page"), 1)
+	return &Server{options: o, page: localpage.New(own, "holdmail page"), ctx: ctx, stop: stop}
 }
 
 // Link returns a URL that opens the page once, within ten minutes. The first call starts to listen. If

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
@@ -121,7 +120,7 @@ func (s Snapshot) EndpointAdvice() string {
 	case s.AddressOf(UnixSocket) != "":
 		return "set HOLDMAIL_PUBLIC_URL to the address of the proxy in front of the relay"
 	}
-	return container.Advice("set HOLDMAIL_PUBLIC_URL to the address that others can reach, or run sudo holdmail tor --write for an address without a domain")
+	return "set HOLDMAIL_PUBLIC_URL to the address that others can reach, or run " + s.Installation.SetUp("tor --write") + " for an address without a domain"
 }
 
 // Tor is the way to the relay through Tor, and its way out to other onion services.

@@ -23,6 +23,8 @@ type Snapshot struct {
 	Time          time.Time `json:"time"` // the time on the relay's machine
 	Version       string    `json:"version"`
 	UptimeSeconds int64     `json:"uptimeSeconds"`
+	// Installation decides which commands the advice about this relay names.
+	Installation Installation `json:"installation,omitempty"`
 	// Instance is a random name of this run, by which GET /health tells the relay from others. An older relay has none.
 	Instance string `json:"instance,omitempty"`
 	// Replaced is the path of the relay's program if another one has been installed there since the

@@ -15,8 +15,6 @@ import (
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
-
-	"github.com/holdmail/holdmail/appliance/internal/base/container"
 )
 
 // maxLine is the length limit of a Line, in bytes.
@@ -90,6 +88,7 @@ func (w asciiWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Advice returns a text with advice for the place where the program runs. In its container, that has Docker's commands
-// instead of those of sudo and systemd. The caller escapes the result.
-func Advice(text string) string { return container.Advice(text) }
+// Advice returns text unchanged.
+//
+// Deprecated: Use the methods of status.Installation, which word a command for the place where it is read.
+func Advice(text string) string { return text }

@@ -71,13 +71,13 @@ const dialTimeout = 5 * time.Second // on this machine
 func CheckSocks(address string) error {
 	c, err := outgoing.Dialer{Timeout: dialTimeout}.DialContext(context.Background(), "tcp", address)
 	if err != nil {
-		return fmt.Errorf("no program listens at %s, Tor's SOCKS port: start Tor (sudo systemctl enable --now tor), or set its port with --socks", address)
+		return fmt.Errorf("no program listens at %s, Tor's SOCKS port", address)
 	}
 	return c.Close()
 }
 
 // CheckTarget returns nil if the relay listens at the target of the onion service, a
-// socket's path or host:port, and Tor may connect to it.
+// socket's path or host:port, and Tor may connect to it. If nothing listens there, the error wraps a *net.OpError.
 func CheckTarget(target string, tor User) error {
 	network := "tcp"
 	if filepath.IsAbs(target) {
@@ -88,7 +88,7 @@ func CheckTarget(target string, tor User) error {
 	case errors.Is(err, fs.ErrPermission):
 		return tor.mayConnect(target) // the socket exists, but this process may not use it
 	case err != nil:
-		return fmt.Errorf("the relay does not listen at %s, the target of the onion service: start it (sudo systemctl restart holdmail)", target)
+		return fmt.Errorf("the relay does not listen at %s, the target of the onion service (%w)", target, err)
 	}
 	c.Close()
 	if network == "unix" {

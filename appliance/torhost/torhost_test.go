@@ -106,10 +106,10 @@ func TestCheckTargetAndSocks(t *testing.T) {
 		}
 	}
 	l.Close()
-	if err := torhost.CheckTarget(socket, me(t)); err == nil || !strings.Contains(err.Error(), "systemctl restart holdmail") {
+	if err := torhost.CheckTarget(socket, me(t)); !errors.As(err, new(*net.OpError)) {
 		t.Errorf("Entrance of none = %v", err)
 	}
-	if err := torhost.CheckSocks("127.0.0.1:1"); err == nil || !strings.Contains(err.Error(), "--socks") {
+	if err := torhost.CheckSocks("127.0.0.1:1"); err == nil || !strings.Contains(err.Error(), "no program listens at 127.0.0.1:1") {
 		t.Errorf("Socks of none = %v", err)
 	}
 }

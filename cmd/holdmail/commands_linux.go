@@ -16,12 +16,15 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/torcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
-const whereToStart = `To set up a relay, step by step:  sudo holdmail setup
+func whereToStart() string {
+	return `To set up a relay, step by step:  ` + installed.How().SetUp("setup") + `
 To send and read mail:            holdmail identity new --relay URL
 To receive webhooks at home:      holdmail pair --relay URL
 `
+}
 
 // commands is the command line.
 type commands struct {

@@ -17,10 +17,12 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
 )
 
-const whereToStart = `To send and read mail:        holdmail identity new --relay URL
+func whereToStart() string {
+	return `To send and read mail:        holdmail identity new --relay URL
 To receive webhooks at home:  holdmail pair --relay URL
 The relay itself runs on Linux.
 `
+}
 
 // commands is the command line.
 type commands struct {

@@ -10,7 +10,7 @@ import (
 // printHelp prints kong's help. The help of the whole program begins with where to start.
 func printHelp(options kong.HelpOptions, command *kong.Context) error {
 	if command.Selected() == nil {
-		if _, err := fmt.Fprint(command.Stdout, whereToStart, "\n"); err != nil {
+		if _, err := fmt.Fprint(command.Stdout, whereToStart(), "\n"); err != nil {
 			return err
 		}
 	}

@@ -2,67 +2,15 @@ package container
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 )
 
-// Advice returns a text with advice. In a container, it replaces the commands that work only on a machine with the service.
-func Advice(text string) string {
-	if !Inside() {
-		return text
-	}
-	return reword(text)
-}
-
-// recipes has the commands that cannot work in a container, and what replaces each.
-var recipes = [][2]string{
-	{"sudo holdmail tor --write", "the compose file with Tor (docs/docker.md)"},
-	{"sudo holdmail setup --backups FOLDER", "a cron job on the host (docs/docker.md)"},
-	{"sudo holdmail backup --whole FOLDER", "the command for a whole backup (docs/docker.md)"},
-	{"sudo holdmail setup --data FOLDER, which sets HOLDMAIL_DATA", "a bind mount (docs/docker.md)"},
-	{"sudo holdmail setup --data FOLDER", "a bind mount (docs/docker.md)"},
-}
-
-// phrases has pairs for strings.NewReplacer.
-var phrases = []string{
-	"must run: sudo ", "must run: sudo ", // the operator of another relay
-	", or let cron run holdmail backup --whole", "",
-	"install it (sudo apt install tor)", "use the compose file with Tor (docs/docker.md)",
-	", or holdmail serve for a relay of your own", "",
-	"see holdmail setup --backups", "see docs/docker.md",
-	"before holdmail tor --write creates", "before Tor creates",
-	", or the key of holdmail setup --backups", "",
-	"the key that holdmail setup --backups showed on the old machine", "the key for which the backup was made",
-	"add it with holdmail setup --backups --recipient", "name it with holdmail backup --recipient",
-	"give that folder to Tor as the HiddenServiceDir, as holdmail tor explains", "copy it into Tor's container, and keep HOLDMAIL_ONION_NAME (docs/docker.md)",
-	"sudo holdmail ", "holdmail ",
-}
-
-var (
-	unitCommand = lazy.Regexp(`(?:sudo )?systemctl (start|stop|restart) holdmail(?:-pull)?`)
-	torCommand  = lazy.Regexp(`sudo systemctl (?:restart|enable --now) tor`)
-	logCommand  = lazy.Regexp(`sudo journalctl -u [\w@-]+`)
-	denied      = lazy.Regexp(`(/[^:]*): permission denied(: run this as root \(sudo\))?$`)
-)
-
-func reword(text string) string {
-	var pairs []string
-	for _, r := range recipes {
-		pairs = append(pairs, "run "+r[0], "use "+r[1], "run: "+r[0], "use "+r[1], r[0], r[1])
-	}
-	text = strings.NewReplacer(append(pairs, phrases...)...).Replace(text)
-	text = unitCommand().ReplaceAllString(text, "docker $1 CONTAINER")
-	text = torCommand().ReplaceAllString(text, "docker restart CONTAINER")
-	if found := denied().FindStringSubmatch(text); found != nil {
-		text = strings.TrimSuffix(text, found[2]) + ": " + aboutDenied(found[1])
-	}
-	return logCommand().ReplaceAllString(text, "docker logs CONTAINER")
-}
-
-// aboutDenied advises chown only for the data folder. Other programs of the host may need another mount, such as certificates.
-func aboutDenied(path string) string {
+// AboutDenied advises chown only for the data folder. Other programs of the host may need another mount, such as certificates.
+func AboutDenied(path string) string {
 	if strings.HasPrefix(path+"/", "/data/") {
 		return GiveMount("/data", os.Geteuid())
 	}
@@ -71,7 +19,22 @@ func aboutDenied(path string) string {
 
 // GiveMount says how the container's user gets a mounted path. Only the host knows the source of a mount.
 func GiveMount(path string, user int) string {
-	return fmt.Sprintf("find the path SOURCE that %s has on the host, and name its owner in user: of the compose file, or run there: sudo chown -R %d SOURCE", path, user)
+	how := "name its owner in user: of the compose file, or run there: sudo"
+	if isRootlessPodman(os.DirFS("/")) {
+		how = "run there: podman unshare"
+	}
+	return fmt.Sprintf("find the path SOURCE that %s has on the host, and %s chown -R %d SOURCE", path, how, user)
+}
+
+// singleID matches the line of a uid_map that maps only the user who runs the engine. An engine with root in an
+// unprivileged LXC guest has shifted ids too, but in one range.
+var singleID = lazy.Regexp(`(?m) 1$`)
+
+// isRootlessPodman reports whether Podman runs the container without root. Its users then have other ids on the host.
+func isRootlessPodman(root fs.FS) bool {
+	_, err := fs.Stat(root, "run/.containerenv")
+	ids, _ := fs.ReadFile(root, "proc/self/uid_map") // a kernel without that file shifts no ids
+	return (err == nil || os.Getenv("container") == "podman") && singleID().Match(ids)
 }
 
 var loopback = lazy.Regexp(`(dial tcp|listens at) (127\.0\.0\.1|localhost|\[::1\]):`)

@@ -35,12 +35,12 @@ func moveCommand(c config.Config) func(from, to string) string {
 }
 
 func migrateCommand(c config.Config, from, to, flags string) string {
-	command := "holdmail migrate --from " + terminal.ShellWord(from) + " --to " + terminal.ShellWord(to) + flags
+	args := "migrate --from " + terminal.ShellWord(from) + " --to " + terminal.ShellWord(to) + flags
 	if c.File != "" {
-		command += " --env-file " + terminal.ShellWord(c.File)
+		args += " --env-file " + terminal.ShellWord(c.File)
 	}
 	if filepath.Dir(c.File) == "/etc/holdmail" {
-		command = "sudo " + command
+		return c.Installation.Command(args)
 	}
-	return command
+	return "holdmail " + args
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/systemd"
@@ -45,7 +46,7 @@ func ownAccess(c config.Config) access {
 	}
 	return access{
 		config: c, variables: variables, user: os.Geteuid(), service: systemd.Managed() && c.StateFolder == stateFolder,
-		inContainer: container.Inside(), mounts: ownMounts, permits: unix.Access,
+		inContainer: container.Inside() || c.Installation == status.Container, mounts: ownMounts, permits: unix.Access,
 	}
 }
 

@@ -107,7 +107,7 @@ func printFindings(all []doctor.Finding) error {
 
 // advice returns what to do about a finding, for standard output.
 func advice(f doctor.Finding) string {
-	return terminal.Text(terminal.Advice(cli.Wording(cmp.Or(f.Do, f.Hint), cmp.Or(f.Plain, f.Do, f.Hint))))
+	return terminal.Text(cli.Wording(cmp.Or(f.Do, f.Hint), cmp.Or(f.Plain, f.Do, f.Hint)))
 }
 
 // printDismissed prints the problems that a dismissal has cleared, and returns their number.

@@ -5,6 +5,7 @@
 package homecmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,12 +15,14 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
 
@@ -79,16 +82,19 @@ func (p Pair) Run() error {
 }
 
 func (p Pair) printNextSteps(path string, k seal.Key) {
+	relay := cmp.Or(p.Relay, p.Setting(settings.RelayVariable))
+	how, code := installed.HowAt(relay), k.Setup().Code()
 	fmt.Fprintf(os.Stderr, `
 This computer's %s is in %s. Back that file up.
 The setup code lets a relay encrypt webhooks for this key. It is not a secret.
 
 Give the code to the relay. On the relay's machine, run:
-    sudo holdmail setup --home %s
-Only if you start the relay by hand, add this flag to holdmail serve instead:
-    --relay-setup %[3]s
-
-`, k, path, k.Setup().Code())
+    %s
+`, k, path, how.Command("setup --home "+code))
+	if how == "" || how == status.ByHand {
+		fmt.Fprintf(os.Stderr, "Only if you start the relay by hand, add this flag to holdmail serve instead:\n    --relay-setup %s\n", code)
+	}
+	fmt.Fprintln(os.Stderr)
 	program, start, target := cli.ProgramName(), "pull", "3000"
 	if config.ContainerNetworks() != nil {
 		target = "http://app:3000" // a port alone is on the container's own loopback
@@ -96,7 +102,7 @@ Only if you start the relay by hand, add this flag to holdmail serve instead:
 	if service.IsAvailable() {
 		start = "setup --pull"
 	}
-	if p.Relay == "" && p.Setting(settings.RelayVariable) == "" {
+	if relay == "" {
 		fmt.Fprintf(os.Stderr, "Tell this computer where the relay is, with its URL in place of the example:\n    %s pair --relay https://relay.example\n", program)
 	}
 	fmt.Fprintf(os.Stderr, `Create a webhook URL on this computer. --to names your program: the port of a web server, or a script such as %s

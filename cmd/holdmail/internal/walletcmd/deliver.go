@@ -49,7 +49,7 @@ func (d Deliver) Run(ctx context.Context) error {
 	}
 	ids, err := relay.Deliver(cli.ShowTransfers(ctx), sender, d.Endpoint, envelope)
 	if transport.IsNotKept(err) { // the relay that delivers is the recipient's too
-		return withAllowAdvice(err, envelope)
+		return withAllowAdvice(err, relay, envelope)
 	}
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, file.explain(err)))

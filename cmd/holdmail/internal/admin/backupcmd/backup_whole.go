@@ -56,7 +56,7 @@ func (f wholeFlags) given() bool {
 func (b Backup) asNightly() (Backup, error) {
 	n, err := recovery.ReadNightly()
 	if errors.Is(err, fs.ErrNotExist) || err == nil && n.Folder == "" {
-		return b, errors.New("nightly backups are not set up: run sudo holdmail setup --backups FOLDER")
+		return b, errors.New("nightly backups are not set up: run " + installed.How().SetUp("setup --backups FOLDER"))
 	}
 	if err != nil {
 		return b, err
@@ -138,7 +138,7 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 // tells the owner.
 func (b Backup) rotateWithoutKey(w *wholeBackup, dataFolder, series string, first int) error {
 	lost := fmt.Errorf("earlier backups contain the key of %s, so none is removed: put the key back (see docs/tor.md), "+
-		"or give the address up with sudo holdmail config set HOLDMAIL_ONION_NAME=<new name>", w.lostOnion)
+		"or give the address up with %s", w.lostOnion, installed.How().Command("config set HOLDMAIL_ONION_NAME=<new name>"))
 	if w.lacks != nil {
 		return lost
 	}
@@ -271,6 +271,14 @@ func (w *wholeBackup) printMissing() {
 		fmt.Fprintf(os.Stderr, "  %s (%s)\n", terminal.Text(m.What), terminal.Text(m.Why))
 	}
 	if w.keys == nil {
-		fmt.Fprintln(os.Stderr, terminal.Advice("The backup is not encrypted. To save secrets, use --recipient, or the key of holdmail setup --backups."))
+		fmt.Fprintln(os.Stderr, "The backup is not encrypted. To save secrets, use --recipient"+forService(", or the key of holdmail setup --backups", "")+".")
 	}
+}
+
+// forService returns advice that needs the machine's service, or the alternative if the relay is known to be installed otherwise.
+func forService(advice, otherwise string) string {
+	if how := installed.How(); how != "" && how != status.SystemService {
+		return otherwise
+	}
+	return advice
 }

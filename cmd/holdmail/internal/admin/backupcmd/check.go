@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/filelock"
@@ -199,7 +200,7 @@ func (s Salvage) Run(ctx context.Context) error {
 func explainSalvage(err error) error {
 	switch {
 	case errors.Is(err, bolt.ErrInUse):
-		return fmt.Errorf("%w: stop the relay first (systemctl stop holdmail)", err)
+		return fmt.Errorf("%w: stop the relay first (%s)", err, installed.How().Service("stop"))
 	case errors.Is(err, bolt.ErrAddressSpace):
 		return fmt.Errorf("%w: salvage this file on a 64-bit machine", err)
 	}

@@ -156,7 +156,7 @@ func explainMigration(err error) error {
 	case errors.Is(err, records.ErrInUse):
 		return fmt.Errorf("the mail is copied, but OpenPayload is not: %w, and two directories cannot be merged", err)
 	case errors.Is(err, bolt.ErrInUse):
-		return fmt.Errorf("%w: stop the relay that uses it (systemctl stop holdmail). The source relay can keep running if you name its socket with --socket", err)
+		return fmt.Errorf("%w: stop the relay that uses it (%s). The source relay can keep running if you name its socket with --socket", err, installed.How().Service("stop"))
 	}
 	return err
 }

@@ -109,7 +109,7 @@ func (s source) isStream() bool {
 func (s source) advice(err error) (text string) {
 	wrongKey := errors.Is(err, wholebackup.ErrWrongKey)
 	if wrongKey { // age cannot tell a wrong key from a damaged header
-		text = ". Use the key that holdmail setup --backups showed on the old machine. If you did, the start of the file is damaged"
+		text = ". Use the recovery key that you wrote down when you set up the backups. If you did, the start of the file is damaged"
 	}
 	if s.older != "" && (wrongKey || errors.Is(err, wholebackup.ErrDamaged)) {
 		text += ". The backup before it is " + s.older

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
@@ -28,7 +29,7 @@ func (r Restore) restoreMail(ctx context.Context, from source) (err error) {
 	had := hasOwnMail(c)
 	prepared, err := from.prepareDatabase(ctx, c)
 	if errors.Is(err, bolt.ErrInUse) {
-		return fmt.Errorf("%w: stop the relay first (systemctl stop holdmail)", err)
+		return fmt.Errorf("%w: stop the relay first (%s)", err, installed.How().Service("stop"))
 	}
 	if err != nil {
 		return cli.Interrupted(ctx, err)
@@ -127,9 +128,9 @@ func printNotBack(c config.Config) {
 		"the setup codes of home computers. " + state(c.Webhook.On(), "The settings here have some.", "Without them, webhooks get 404."),
 		"the notification URLs",
 		"the certificates and the ACME account",
-		"the key of the onion address. " + state(c.OnionName != "", "The settings here name "+c.OnionName+".", "If there was one, put it in place before holdmail tor --write creates a new one."),
+		"the key of the onion address. " + state(c.OnionName != "", "The settings here name "+c.OnionName+".", "If there was one, put it in place before "+forService("holdmail tor --write", "Tor")+" creates a new one."),
 	})
-	fmt.Println(terminal.Advice("A whole backup contains them all: see holdmail setup --backups."))
+	fmt.Println("A whole backup contains them all: see " + forService("holdmail setup --backups", "docs/backup.md") + ".")
 }
 
 // access says for whom a relay keeps mail.

@@ -68,7 +68,7 @@ func (s *restoration) allowStart(ctx context.Context) error {
 // start starts the restored relay, and tests it.
 func (s *restoration) start(ctx context.Context) error {
 	if !s.relay.managed {
-		if installed.InContainer() && s.relay.SettingsFile == installed.FileForServe() {
+		if installed.How() == status.Container && s.relay.SettingsFile == installed.FileForServe() {
 			fmt.Printf("restored. Start the container, which reads %s.\n\n", s.relay.SettingsFile)
 		} else {
 			how := cli.Wording("its settings, without which it is open to everybody", "this command, because it is open to everybody without its settings")
@@ -189,13 +189,16 @@ func (s *restoration) connectTor(ctx context.Context) error {
 	name := s.Config.OnionName
 	folder, _ := s.onionFolder(ctx)
 	switch {
-	case len(s.Onion) == 0 && name != "" && installed.InContainer():
+	case len(s.Onion) == 0 && name != "" && installed.How() == status.Container:
 		s.note("the key of the onion address %s, which belongs in Tor's container: see docs/docker.md", name)
 		return nil
 	case len(s.Onion) == 0:
 		if name != "" && !slices.ContainsFunc(s.relay.OnionFolders, func(f string) bool { return recovery.OnionName(f) == name }) {
 			s.note("the onion address %s: put its key in %s before you run holdmail tor --write, or that command says how to take it out of another backup", name, folder)
 		}
+		return nil
+	case installed.How() == status.Container:
+		s.note("the onion address %s is not served yet. Its key is in %s: copy it into Tor's container, and keep HOLDMAIL_ONION_NAME (docs/docker.md)", name, folder)
 		return nil
 	case !s.relay.System:
 		s.note("the onion address %s is not served yet. Its key is in %s: give that folder to Tor as the HiddenServiceDir, as holdmail tor explains", name, folder)

@@ -116,7 +116,7 @@ func printList(title string, lines []string) {
 		fmt.Println(title)
 	}
 	for _, line := range lines {
-		fmt.Println("  -", terminal.Text(terminal.Advice(line)))
+		fmt.Println("  -", terminal.Text(line))
 	}
 }
 

@@ -60,14 +60,14 @@ func (p *planner) domains() {
 	newer := slices.DeleteFunc(slices.Clone(present.HTTPS.Domains), func(d string) bool { return slices.Contains(restored, d) })
 	switch {
 	case len(newer) > 0 && len(restored) == 0:
-		p.note("HTTPS for %[1]s, which the backup lacks: to go on serving it, run sudo holdmail setup --https %[1]s --accept-terms", strings.Join(newer, ","))
+		p.note("HTTPS for %[1]s, which the backup lacks: to go on serving it, run "+installed.How().Command("setup --https")+" %[1]s --accept-terms", strings.Join(newer, ","))
 	case len(newer) > 0:
 		all := slices.Concat(restored, newer)
 		if slices.Contains(present.HTTPS.Domains, restored[0]) && slices.Contains(newer, present.HTTPS.Domains[0]) {
 			all = slices.Concat(newer, restored) // the relay has moved to another name since the backup
 		}
 		p.set(variable, strings.Join(all, ","))
-		p.Moved = append(p.Moved, fmt.Sprintf("the relay goes on serving %s, which the backup lacks; to end that, run sudo holdmail config set %s=%s",
+		p.Moved = append(p.Moved, fmt.Sprintf("the relay goes on serving %s, which the backup lacks; to end that, run "+installed.How().Command("config set")+" %s=%s",
 			strings.Join(newer, ","), variable, strings.Join(restored, ",")))
 	case len(present.HTTPS.Domains) == 0 && present.PublicURL != "" && strings.TrimRight(p.old["HOLDMAIL_PUBLIC_URL"], "/") != present.PublicURL:
 		p.note("the public URL %s, which the backup lacks: if it was given out, set HOLDMAIL_PUBLIC_URL again", present.PublicURL)

@@ -47,9 +47,9 @@ func AskRelay[T any](ctx context.Context, sockets []string, call func(ctx contex
 	if len(sockets) == 0 {
 		return answer, errors.New("the relay has no control socket, because HOLDMAIL_CONTROL is off")
 	}
-	start := "start it (systemctl start holdmail, or holdmail serve)"
-	if installed.InContainer() {
-		start = "start its container"
+	start := "systemctl start holdmail, or holdmail serve"
+	if how := installed.How(); how != "" {
+		start = how.Service("start")
 	}
-	return answer, fmt.Errorf("%w at %s: %s, or name another relay's socket with --socket", ErrNoRelay, strings.Join(sockets, " or "), start)
+	return answer, fmt.Errorf("%w at %s: start it (%s), or name another relay's socket with --socket", ErrNoRelay, strings.Join(sockets, " or "), start)
 }

@@ -225,7 +225,7 @@ func checkMailStays(ctx context.Context, relay installed.Relay, before, after co
 	do := "copy it with holdmail migrate first"
 	switch {
 	case bothBolt && relay.Kind == installed.OfSystem:
-		do = "move it with sudo holdmail setup --data FOLDER"
+		do = "move it with " + relay.How().SetUp("setup --data FOLDER")
 	case bothBolt:
 		do = "stop the relay, move its files, and then set each setting that names the old folder"
 	}

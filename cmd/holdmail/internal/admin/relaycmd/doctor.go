@@ -79,10 +79,11 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 	}
 	c := loaded.Config
 	stopped := doctor.StoppedRelay{
-		File:    relay.File,
-		Invalid: invalid,
-		Address: net.JoinHostPort(c.BindAddress, strconv.Itoa(int(c.Port))),
-		Failure: relay.Failure(ctx),
+		File:         relay.File,
+		Invalid:      invalid,
+		Address:      net.JoinHostPort(c.BindAddress, strconv.Itoa(int(c.Port))),
+		Failure:      relay.Failure(ctx),
+		Installation: d.Candidates().How(),
 	}
 	if installed.ParseVariables(loaded.Environ).Has("HOLDMAIL_DATA") {
 		stopped.Folder = c.DataFolder

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
@@ -21,7 +22,7 @@ func settingsOfRunning(ctx context.Context, s relaycli.RelaySocket, socket strin
 	running, _ := control.InForce(ctx, socket) // an older relay does not report its settings
 	relay, found := s.Candidates().Running(socket, running)
 	if !found {
-		if own, err := cli.DefaultFile("", "holdmail.env"); err == nil && !installed.InContainer() {
+		if own, err := cli.DefaultFile("", "holdmail.env"); err == nil && relay.How() != status.Container {
 			relay.File = own
 		}
 		return relay, nil
@@ -52,7 +53,7 @@ func checkSettings(ctx context.Context, relay installed.Relay, running control.S
 }
 
 func unreadableSettings(file string) doctor.Finding {
-	return doctor.Finding{Text: file + " is not checked, because only root can read it", Hint: "run sudo holdmail doctor"}
+	return doctor.Finding{Text: file + " is not checked, because only root can read it", Hint: "run " + installed.How().Command("doctor")}
 }
 
 // mailAtRestart returns the mail that a restart would leave behind. It must come before the advice to restart.

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/owners"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
@@ -52,7 +53,9 @@ func (f listFlags) path() (string, error) {
 	case c.Mailboxes.File != "":
 		return c.Mailboxes.File, nil
 	case !c.Mailboxes.Closed():
-		return "", errNoList
+		how := cmp.Or(f.Installation().How(), status.ByHand) // with sudo if this command has it
+		return "", fmt.Errorf("%w: to start a list and stay open, first run %s; to keep mail only for those on the list, first run %s",
+			errNoList, how.Command("mailbox allow '*'"), how.Command("setup --close DID"))
 	case slices.ContainsFunc(c.Settings, func(s config.Setting) bool { return s.Name == "HOLDMAIL_MAILBOXES" && s.From == config.FromEnvironment }):
 		return "", errors.New("the owners are listed in the environment variable HOLDMAIL_MAILBOXES, and not in a file: change that variable, with commas between the DIDs, and restart the relay")
 	}
@@ -60,8 +63,7 @@ func (f listFlags) path() (string, error) {
 }
 
 var (
-	errNoList = errors.New("the relay keeps mail for everybody, and has no list of owners (HOLDMAIL_MAILBOXES does not name a file): " +
-		"to start a list and stay open, first run holdmail mailbox allow '*'; to keep mail only for those on the list, first run holdmail setup --close DID")
+	errNoList         = errors.New("the relay keeps mail for everybody, and has no list of owners (HOLDMAIL_MAILBOXES does not name a file)")
 	errListInSettings = errors.New("the owners are listed in the setting HOLDMAIL_MAILBOXES, and not in a file: holdmail config shows them, and holdmail mailbox allow DID moves them to a file")
 )
 

@@ -23,7 +23,7 @@ func (t *table) aside(text string) string {
 	if !t.atTerminal {
 		return ""
 	}
-	return " (" + terminal.Advice(text) + ")"
+	return " (" + text + ")"
 }
 
 // row adds a line. The value may contain text from the network.
@@ -89,7 +89,7 @@ func statusText(s status.Snapshot, installed string, atTerminal bool) string {
 	t.row("resolvers", "%s", strings.Join(s.Resolvers, ", "))
 	t.archon("gatekeeper", s.Gatekeeper, s.Time)
 	t.archon("node", s.Node, s.Time)
-	t.tor(s.Tor)
+	t.tor(s.Tor, s.Installation)
 	for _, c := range s.Certificates {
 		t.certificate(c, s.Time)
 	}
@@ -197,14 +197,14 @@ func (t *table) archon(name string, g *status.Gatekeeper, now time.Time) {
 	}
 }
 
-func (t *table) tor(s *status.Tor) {
+func (t *table) tor(s *status.Tor, how status.Installation) {
 	if s == nil {
 		return
 	}
 	switch {
 	case s.Listen == "":
 	case s.Name == "":
-		t.row("tor", "no onion name, listening at %s%s", s.Listen, t.aside("optional: sudo holdmail tor --write sets Tor up"))
+		t.row("tor", "no onion name, listening at %s%s", s.Listen, t.aside("optional: "+how.SetUp("tor --write")+" sets Tor up"))
 	default:
 		t.row("tor", "%s, listening at %s", s.Name, s.Listen)
 	}

@@ -2,6 +2,7 @@
 package servecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,10 +12,12 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/systemd"
@@ -65,7 +68,8 @@ func newLog(c config.Config) *slog.Logger {
 func (s Serve) start(ctx context.Context, version cli.Version) (*appliance.Appliance, config.Config, error) {
 	loaded, err := s.load()
 	c := loaded.Config
-	warnings := append(loaded.Problems, loaded.Warnings...)
+	c.Installation = s.installation()
+	warnings := slices.Concat(loaded.Problems, loaded.Warnings, s.missedSettings(c))
 	if err != nil {
 		return nil, c, err
 	}
@@ -92,6 +96,25 @@ func (s Serve) start(ctx context.Context, version cli.Version) (*appliance.Appli
 	return relay, c, nil
 }
 
+func (s Serve) installation() status.Installation {
+	isUnit := os.Getenv("SYSTEMD_EXEC_PID") == strconv.Itoa(os.Getpid()) // also without Type=notify
+	return installed.HowServed(s.EnvFile, isUnit || systemd.Managed() || s.AfterStop)
+}
+
+// missedSettings returns a warning for each set of settings that the owner may expect this relay to have.
+func (s Serve) missedSettings(c config.Config) (warnings []string) {
+	for _, file := range installed.UnreadFiles(c.File) {
+		warnings = append(warnings, fmt.Sprintf("the settings in %s are not in force, because the relay reads %s; %s chooses the file",
+			file, cmp.Or(c.File, "no file"), config.FileVariable))
+	}
+	how := installed.How()
+	if c.Installation == status.ByHand && s.EnvFile == "" && (how == status.SystemService || how == status.UserService) {
+		warnings = append(warnings, "this relay is not the installed service: it lacks the service's settings, and its mail unless both use one store; "+
+			"to run the service, stop this relay and run "+how.Service("start"))
+	}
+	return warnings
+}
+
 // afterStop posts an alert if systemd has not got as far as running the relay. A relay that has run speaks for itself.
 func (s Serve) afterStop(ctx context.Context) error {
 	if os.Getenv("SERVICE_RESULT") != "exit-code" || os.Getenv("EXIT_CODE") != "" {
@@ -99,6 +122,7 @@ func (s Serve) afterStop(ctx context.Context) error {
 	}
 	loaded, _ := s.load() // the valid settings are enough
 	c := loaded.Config
+	c.Installation = s.installation()
 	return appliance.AlertFailedStart(ctx, c, newLog(c), fmt.Errorf("the disk with %s is not mounted, or cannot be written", c.DataFolder), nil)
 }
 

@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/localtor"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
@@ -45,8 +46,8 @@ func (s Setup) Validate() error {
 // Run prints the lines for the torrc and the address. The flags decide what else it
 // does.
 func (s Setup) Run(ctx context.Context) error {
-	if s.Write && installed.InContainer() && !localtor.IsInstalled() {
-		return errNoTor
+	if s.Write && s.Candidates().How() == status.Container && !localtor.IsInstalled() {
+		return errors.New("there is no Tor on this machine: use " + status.Container.SetUp("tor --write"))
 	}
 	// A Tor with another torrc can serve a user's relay.
 	if err := s.Candidates().CheckTakenOver(); err != nil && s.Write && s.Torrc == SystemTorrc {
@@ -109,7 +110,7 @@ func (s Setup) show(site *Site) error {
 	case site.relay.OnionName != "" && (err == nil || errors.Is(err, torhost.ErrNoName)):
 		name = site.relay.OnionName
 	case errors.Is(err, torhost.ErrNoName):
-		return fmt.Errorf("%w; to set everything up, run: sudo holdmail tor --write", err)
+		return fmt.Errorf("%w; to set everything up, run: %s", err, site.writeCommand())
 	case err != nil:
 		return err
 	}

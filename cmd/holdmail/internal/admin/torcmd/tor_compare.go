@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/localtor"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
 
@@ -128,9 +129,9 @@ func (s *Site) keyIsGone() []doctor.Finding {
 	if paths.Exists(s.dir) {
 		back = "sudo mv -T " + dir + " " + terminal.ShellWord(freePath(s.dir+".replaced-")) + " && " + back
 	}
-	giveUp := "move that folder away, if it exists, and run " + write + ", which prints a new name for sudo holdmail config set " + nameSetting + "=<new name>"
+	giveUp := "move that folder away, if it exists, and run " + write + ", which prints a new name for " + installed.How().Command("config set ") + nameSetting + "=<new name>"
 	if name := nameIn(s.dir); name != "" && name != s.relay.OnionName {
-		giveUp = "run sudo holdmail config set " + nameSetting + "=" + name
+		giveUp = "run " + installed.How().Command("config set ") + nameSetting + "=" + name
 	}
 	return problem(kindKeyLost, "take only the key out of a whole backup from before the loss, because holdmail restore would also replace newer mail: "+back+
 		" (age is in the package age); or, to give up the old address, which your friends' DIDs may contain, "+giveUp,
@@ -192,7 +193,7 @@ func (s *Site) singleHop() []doctor.Finding {
 	if !s.meansToHide {
 		return []doctor.Finding{{Text: fmt.Sprintf(text, s.tor.Torrc)}}
 	}
-	return problem(kindSingleHop, "serve the relay from a Tor without that mode, as docs/tor.md explains; if that is intended, run sudo holdmail doctor --dismiss", text, s.tor.Torrc)
+	return problem(kindSingleHop, "serve the relay from a Tor without that mode, as docs/tor.md explains; if that is intended, run "+installed.How().Command("doctor --dismiss"), text, s.tor.Torrc)
 }
 
 // otherProxy reports a proxy that is not a port of this Tor. That is a problem only if nothing answers there.
@@ -214,12 +215,15 @@ func (s *Site) otherProxy() []doctor.Finding {
 
 // writeCommand returns the command that sets this site up.
 func (s *Site) writeCommand() string {
-	command := "sudo holdmail tor --write"
+	command := "tor --write"
 	if !s.tor.IsDefault() {
 		command += " --torrc " + terminal.ShellWord(s.tor.Torrc)
 	}
 	if !sameFolder(s.dir, cmp.Or(s.blockDir, s.DefaultFolder())) {
 		command += " --service-dir " + terminal.ShellWord(s.dir)
 	}
-	return command
+	if how := installed.How(); how == status.Container || how == status.UserService && s.tor.IsDefault() {
+		return how.SetUp(command)
+	}
+	return installed.How().Command(command)
 }

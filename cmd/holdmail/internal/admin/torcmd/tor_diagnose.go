@@ -3,11 +3,15 @@ package torcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"os/exec"
 
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/torhost"
 	"github.com/holdmail/holdmail/appliance/torrc"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -22,9 +26,33 @@ func (s Setup) explainTimeout(ctx context.Context, site *Site, err error) error 
 		return fmt.Errorf("this machine's clock is wrong, so Tor does not start: set it (timedatectl), then restart Tor (sudo systemctl restart tor); %w", err)
 	case !(clock.System{}).Synced():
 		return fmt.Errorf("timed out after %d seconds: %w; this machine's clock is not synchronised, and Tor does not start if it is wrong: see timedatectl", s.Wait, err)
+	case installed.How() == status.Container:
+		return fmt.Errorf("timed out after %d seconds: %w; see Tor's log (docker logs CONTAINER), and try restarting its container", s.Wait, err)
 	default:
 		return fmt.Errorf("timed out after %d seconds: %w; see Tor's log (sudo journalctl -u %s), and try restarting Tor (sudo systemctl restart tor)", s.Wait, err, site.unitName())
 	}
+}
+
+// checkSocks is torhost.CheckSocks with a remedy.
+func checkSocks(address string) error {
+	err := torhost.CheckSocks(address)
+	if err == nil {
+		return nil
+	}
+	start := "sudo systemctl enable --now tor"
+	if how := installed.How(); how == status.Container {
+		start = how.Service("restart")
+	}
+	return fmt.Errorf("%w: start Tor (%s), or set its port with --socks", err, start)
+}
+
+// checkTarget is torhost.CheckTarget with a remedy.
+func (s Setup) checkTarget(target string, tor torhost.User) error {
+	err := torhost.CheckTarget(target, tor)
+	if _, unreached := errors.AsType[*net.OpError](err); unreached {
+		return fmt.Errorf("%w: start it (%s)", err, s.Candidates().How().Service("restart"))
+	}
+	return err
 }
 
 // log returns the last lines of Tor's log, or "" if it cannot be read.

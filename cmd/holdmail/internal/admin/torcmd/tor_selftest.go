@@ -37,7 +37,7 @@ func (s Setup) selftest(ctx context.Context, site *Site) (err error) {
 // call tests the relay at its onion address, through Tor.
 func (s Setup) call(ctx context.Context, site *Site) error {
 	c, socks := site.relay, s.socks(site)
-	if err := errors.Join(torhost.CheckTarget(c.Onion.Listen, site.owner()), torhost.CheckSocks(socks)); err != nil {
+	if err := errors.Join(s.checkTarget(c.Onion.Listen, site.owner()), checkSocks(socks)); err != nil {
 		return err
 	}
 	name := cmp.Or(c.OnionName, nameIn(site.dir))

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/torrc"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/localtor"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
 
@@ -64,7 +65,7 @@ func (s *Site) checkKey() error {
 	if dir := s.folderOfName(); dir != "" && name != given {
 		giveUp := "move that folder away first"
 		if name != "" {
-			giveUp = "run sudo holdmail config set " + nameSetting + "=" + name + " first"
+			giveUp = "run " + installed.How().Command("config set ") + nameSetting + "=" + name + " first"
 		}
 		return fmt.Errorf("the key of the relay's address %s is in %s, not in %s: leave out --service-dir; or, to give up that address, %s", given, dir, s.dir, giveUp)
 	}
@@ -223,7 +224,7 @@ func (s Setup) awaitName(ctx context.Context, site *Site) (name string, err erro
 	case failed:
 		return "", site.stopped()
 	case timeout != nil && (err != nil || ctx.Err() != nil):
-		return "", s.explainTimeout(ctx, site, errors.Join(err, torhost.CheckSocks(s.socks(site))))
+		return "", s.explainTimeout(ctx, site, errors.Join(err, checkSocks(s.socks(site))))
 	}
 	return name, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
 // askTimeout is how long the relay may take to name its public URL, without Tor.
@@ -22,7 +23,7 @@ func ForSenders(ctx context.Context, s settings.Settings, relay string) string {
 	if relay == "" || isPublic(relay) {
 		return relay
 	}
-	advice := "to give the relay a public address, run sudo holdmail setup on its machine"
+	advice := "to give the relay a public address, run " + installed.HowAt(relay).SetUp("setup") + " on its machine"
 	if !s.Typed(settings.RelayVariable) {
 		public, err := askPublicURL(ctx, s, relay)
 		if err != nil {

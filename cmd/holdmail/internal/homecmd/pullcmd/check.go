@@ -23,6 +23,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
 
@@ -108,14 +109,15 @@ func withSearchPath(file settings.Settings, read func() (*doctor.PullStatus, err
 func toCheck(f home.Flags, computer home.Computer, target string) doctor.HomeComputer {
 	files := doctor.HomeFiles{Key: computer.KeyFile, Hooks: computer.Hooks, Status: filepath.Join(computer.State, settings.StatusName)}
 	return doctor.HomeComputer{
-		Key:     computer.Key,
-		Relay:   computer.Relay,
-		Hooks:   func() ([]pull.Hook, error) { return hookfile.Read(computer.Hooks) },
-		Target:  target,
-		Files:   files,
-		Restart: service.RestartCommand(),
-		MaxAge:  time.Duration(f.MaxAge),
-		Secrets: func(h pull.Hook) error { return hookfile.CheckSecrets(computer.Hooks, h) },
+		Key:          computer.Key,
+		Relay:        computer.Relay,
+		Hooks:        func() ([]pull.Hook, error) { return hookfile.Read(computer.Hooks) },
+		Target:       target,
+		Files:        files,
+		Installation: installed.HowAt(f.Relay),
+		Restart:      service.RestartCommand(),
+		MaxAge:       time.Duration(f.MaxAge),
+		Secrets:      func(h pull.Hook) error { return hookfile.CheckSecrets(computer.Hooks, h) },
 	}
 }
 

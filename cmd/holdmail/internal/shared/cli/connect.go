@@ -102,6 +102,7 @@ func Connect(address string, d outgoing.Dialer) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	relay.Installation = installed.HowAt(address)
 	if d.NeedsTor(HostOf(address)) {
 		relay.IdleTimeout = torIdleTimeout
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 )
 
@@ -66,6 +65,6 @@ func Interrupted(ctx context.Context, err error) error {
 
 // Fail prints err and returns the exit code. It escapes the text, which may come from the network.
 func Fail(err error) int {
-	fmt.Fprintln(os.Stderr, "holdmail:", displayname.Text(terminal.Advice(err.Error())))
+	fmt.Fprintln(os.Stderr, "holdmail:", displayname.Text(withMountAdvice(err).Error()))
 	return ExitCode(err)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
@@ -42,10 +43,23 @@ func PrintWritten(path string, changed bool) {
 	}
 }
 
-// AsRoot adds the advice to use root to err, if permission was denied.
+// AsRoot adds the advice to use root to err, if permission was denied. A container gets advice about its mounts instead.
 func AsRoot(err error) error {
-	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w: run this as root (sudo)", err)
+	if !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	path := ""
+	if denied, ok := errors.AsType[*fs.PathError](err); ok {
+		path = denied.Path
+	}
+	return fmt.Errorf("%w: %s", err, installed.How().Permit(path))
+}
+
+// withMountAdvice adds a remedy to a container's error about permissions, unless one follows it already.
+func withMountAdvice(err error) error {
+	denied, ok := errors.AsType[*fs.PathError](err)
+	if ok && strings.HasSuffix(err.Error(), denied.Err.Error()) && installed.How() == status.Container {
+		return AsRoot(err)
 	}
 	return err
 }

@@ -5,7 +5,6 @@ import (
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 )
 
@@ -22,7 +21,7 @@ func Tell(format string, args ...any) {
 func WarnEach(texts []string) error {
 	defer HideTransfers()()
 	for _, text := range texts {
-		if _, err := fmt.Fprintln(os.Stderr, "holdmail: warning:", displayname.Text(terminal.Advice(text))); err != nil {
+		if _, err := fmt.Fprintln(os.Stderr, "holdmail: warning:", displayname.Text(text)); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,10 @@
 
 package installed
 
-import "github.com/holdmail/holdmail/appliance/config"
+import (
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/status"
+)
 
 // Listening returns the settings of the environment that say where a relay listens, such as one in a container.
 func Listening() (config.Config, error) { return CallerVariables().address().partialConfig(), nil }
@@ -22,3 +25,9 @@ func InVolume(usual, _ string) string { return usual }
 
 // InContainer returns false, because the image is for Linux.
 func InContainer() bool { return false }
+
+// How returns "", because the relay runs only on Linux.
+func How() status.Installation { return "" }
+
+// HowAt returns "", because the relay runs only on Linux.
+func HowAt(string) status.Installation { return "" }

@@ -27,9 +27,13 @@ func Client(c config.Config) (*client.Client, error) {
 // ClientAndAddress is like Client, and also returns the URL that the client really calls.
 func ClientAndAddress(c config.Config) (relay *client.Client, called string, err error) {
 	relay, err = client.New(c.LocalURL())
+	if err != nil {
+		return nil, c.LocalURL(), err
+	}
+	relay.Installation = HowAt("http://localhost")
 	port := LocalPort(c)
-	if err != nil || !c.HTTPS.On() || c.ProxyProtocol || !strings.HasPrefix(c.LocalURL(), "https:") || !isOpenHere(port) {
-		return relay, c.LocalURL(), err
+	if !c.HTTPS.On() || c.ProxyProtocol || !strings.HasPrefix(c.LocalURL(), "https:") || !isOpenHere(port) {
+		return relay, c.LocalURL(), nil
 	}
 	relay.HTTP.Transport = TransportTo(port)
 	return relay, "https://" + port, nil

@@ -108,7 +108,7 @@ func FileForServe() string {
 }
 
 // SettingsFile returns the settings file of the installation that the environment means. It need not exist.
-func SettingsFile() string { return Find(os.Getenv(config.FileVariable), Stores{}).Installation().File }
+func SettingsFile() string { return ofEnvironment().Installation().File }
 
 // Stopped returns the settings of the relay whose store a command opens itself. That is the installation if
 // --env-file names it, or if it is the user's own and the environment names no store. Otherwise only root falls back to

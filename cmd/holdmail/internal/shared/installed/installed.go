@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
 
@@ -83,7 +84,7 @@ func (r Relay) load(file config.File, isEmpty func(config.Config) (bool, error))
 			file.Entries[i].Value = filepath.Join(file.StartFolder(), e.Value)
 		}
 	}
-	if InContainer() { // the relay has the environment of this command
+	if r.How() == status.Container { // the relay has the environment of this command
 		inFile = nil
 	}
 	return config.Sources{Environ: r.environment.Without(inFile...).Environ(), File: file, IsEmpty: isEmpty}.Load()

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -61,16 +62,38 @@ func SudoHome() (string, bool) {
 	return Path(caller.HomeDir), true
 }
 
+// ownFile returns the settings file of the user's relay, or "". A container that would read no other file uses the one in
+// its data folder, whichever HOME and mounts it has.
 func ownFile() string {
+	file := usualFile()
+	if !hasMountedSettings() {
+		file = InVolume(file, settingsName)
+	}
+	inVolume := filepath.Join(volume(), settingsName)
+	if hasVolume() && paths.Exists(inVolume) && !paths.Exists(file) && !(isRoot() && paths.Exists(SystemFile())) {
+		return inVolume
+	}
+	return file
+}
+
+func usualFile() string {
 	folder, err := os.UserConfigDir()
 	if err != nil {
 		return ""
 	}
-	usual := filepath.Join(folder, "holdmail", settingsName)
-	if hasMountedSettings() {
-		return usual
+	return filepath.Join(folder, "holdmail", settingsName)
+}
+
+// UnreadFiles returns the settings files that a container has besides the one in force, which may be "".
+func UnreadFiles(inForce string) []string {
+	if !hasVolume() {
+		return nil
 	}
-	return InVolume(usual, settingsName)
+	all := []string{SystemFile(), usualFile(), filepath.Join(volume(), settingsName)}
+	for _, formerHome := range []string{Path("/"), volume()} {
+		all = append(all, RelayOfUser(formerHome, Stores{}).File)
+	}
+	return slices.DeleteFunc(distinct(all), func(file string) bool { return !paths.Exists(file) || paths.Same(file, inForce) })
 }
 
 // geteuid is a variable so that tests can be root or another user.
@@ -82,6 +105,14 @@ func isRoot() bool { return geteuid() == 0 }
 // Docker gives it /, and with a data folder that outlasts the container.
 func InContainer() bool {
 	return os.Getenv("HOME") == Path("/") && filepath.IsAbs(volume()) && !SystemdRuns()
+}
+
+// hasVolume is like InContainer, but also holds for a container with a home folder, which keeps its keys there.
+func hasVolume() bool {
+	if !filepath.IsAbs(volume()) || SystemdRuns() {
+		return false
+	}
+	return InContainer() || config.InImage() || paths.Exists(Path("/.dockerenv")) || paths.Exists(Path("/run/.containerenv"))
 }
 
 func volume() string { return config.Unquoted("HOLDMAIL_DATA", os.Getenv("HOLDMAIL_DATA")) }
@@ -112,7 +143,7 @@ func hasMountedSettings() bool {
 
 // giveToVolume gives a file that root has written in a container's data folder to the owner of that folder, who runs the relay.
 func giveToVolume(file string) {
-	if !InContainer() || !isRoot() || !paths.Same(filepath.Dir(file), volume()) {
+	if !hasVolume() || !isRoot() || !paths.Same(filepath.Dir(file), volume()) {
 		return
 	}
 	if folder, err := os.Stat(volume()); err == nil {

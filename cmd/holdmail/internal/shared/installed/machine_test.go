@@ -97,7 +97,12 @@ func TestAContainerKeepsItsFilesInTheVolumeUnlessItHasThemElsewhere(t *testing.T
 		{"a list of owners in /etc", "user", "", "/etc/holdmail/owners", inVolume, keyInVolume},
 		{"root with a folder in /etc", "root", "", "/etc/holdmail/owners", DefaultFile, keyInVolume},
 		{"root with settings in /etc", "root", "", DefaultFile + " " + inVolume, DefaultFile, keyInVolume},
-		{"a user with settings in /etc", "user", "", DefaultFile + " " + inVolume, DefaultFile, keyInVolume},
+		{"a user with settings in /etc, which serve does not read", "user", "", DefaultFile + " " + inVolume, inVolume, keyInVolume},
+		{"a user with settings only in /etc", "user", "", DefaultFile, DefaultFile, keyInVolume},
+		{"a later home folder", "user", "HOME=/ann", "/.dockerenv " + inVolume, inVolume, "/ann" + mountedKey},
+		{"root with a home folder", "root", "HOME=/root", "/run/.containerenv " + inVolume, inVolume, "/root" + mountedKey},
+		{"settings in a home folder", "user", "HOME=/ann", "/.dockerenv /ann" + mounted + " " + inVolume, "/ann" + mounted, "/ann" + mountedKey},
+		{"no container", "user", "HOME=/ann", inVolume, "/ann" + mounted, "/ann" + mountedKey},
 		{"an empty mount", "user", "", "/.config/any", mounted, mountedKey},
 		{"a mount with files", "user", "", mounted + " " + mountedKey + " " + inVolume + " " + keyInVolume, mounted, mountedKey},
 		{"a later mount", "user", "", "/.config/any " + inVolume + " " + keyInVolume, inVolume, keyInVolume},
@@ -123,5 +128,21 @@ func TestAContainerKeepsItsFilesInTheVolumeUnlessItHasThemElsewhere(t *testing.T
 				t.Errorf("the key is in %s, want %s", got, tt.key)
 			}
 		})
+	}
+}
+
+func TestOnlyAContainerHasUnreadFiles(t *testing.T) {
+	newTestMachine(t, "user")
+	t.Setenv("HOME", Root+"/ann")
+	t.Setenv("HOLDMAIL_DATA", Root+"/data")
+	for _, folder := range []string{"/etc/holdmail", "/data", "/ann/.config/holdmail"} {
+		put(t, folder+"/holdmail.env", "")
+	}
+	if got := UnreadFiles(FileForServe()); got != nil {
+		t.Errorf("outside a container: got %q, want none", got)
+	}
+	put(t, "/.dockerenv", "")
+	if got, want := UnreadFiles(FileForServe()), []string{SystemFile(), Root + "/data/holdmail.env"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
 
@@ -49,16 +50,16 @@ func (r Relay) HasService() bool {
 // RestartCommand returns how the operator restarts the relay.
 func (r Relay) RestartCommand() string {
 	switch {
-	case InContainer() && (r.Kind != Other || r.File == os.Getenv(config.FileVariable)):
+	case r.How() == status.Container && (r.Kind != Other || r.File == os.Getenv(config.FileVariable)):
 		return "restart the container"
 	case r.Kind == Other:
 		return "restart the relay with --env-file " + r.File
-	case !r.HasService():
-		return "restart holdmail serve"
-	case r.Kind == OfUser:
-		return "run systemctl --user restart holdmail"
+	case r.HasService():
+		return "run " + r.How().Service("restart")
+	case SystemRelay(r.stores).HasService():
+		return "restart the relay that you have started by hand; the machine's service has other settings, which need sudo"
 	}
-	return "run sudo systemctl restart holdmail"
+	return "restart holdmail serve"
 }
 
 // MayChange returns an error that says who must run the command, if this user cannot change the service.
@@ -69,7 +70,7 @@ func (r Relay) MayChange() error {
 	if all := Find("", r.stores).installations(); all[0].Kind == OfSystem && len(all) > 1 && !paths.Exists(r.File) {
 		return errors.New("the relay was installed for one user: run this without sudo, or first " + TakeoverStep)
 	}
-	if !isRoot() && InContainer() {
+	if !isRoot() && r.How() == status.Container {
 		return fmt.Errorf("%s is mounted into the container: edit it outside, and let %s name it", r.File, config.FileVariable)
 	}
 	if !isRoot() {
@@ -93,15 +94,15 @@ const stateFolderFailed = "238"
 
 // reason returns why the service has failed: the relay's own words, or else what systemd knows, or "".
 func (r Relay) reason(state Properties) string {
-	status := state.Value("ExecMainStatus")
+	exit := state.Value("ExecMainStatus")
 	switch folder := StateFolder(); {
 	case state.Value("StatusText") != "":
 		return state.Value("StatusText")
-	case status == stateFolderFailed && r.Kind == OfSystem && paths.MountPoint(folder) == folder:
+	case exit == stateFolderFailed && r.Kind == OfSystem && paths.MountPoint(folder) == folder:
 		return "a disk is mounted at " + folder + ", where systemd must put a link. Mount it elsewhere, such as at /mnt/mail, also in /etc/fstab, " +
 			"and the relay starts. Then run: sudo holdmail setup --data /mnt/mail"
-	case status != "" && status != "0":
-		return fmt.Sprintf("systemd reports %s %s", state.Value("Result"), status)
+	case exit != "" && exit != "0":
+		return fmt.Sprintf("systemd reports %s %s", state.Value("Result"), exit)
 	}
 	return ""
 }

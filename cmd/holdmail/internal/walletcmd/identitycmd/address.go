@@ -10,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -52,7 +53,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	}
 	for _, s := range surveys {
 		if s.Refuses(ctx, created) {
-			cli.Warn("%s keeps mail only for a list of owners; its operator must run: sudo holdmail mailbox allow %s", s.Endpoint, created.DID())
+			cli.Warn("%s keeps mail only for a list of owners; %s", s.Endpoint, transport.AllowAdvice(installed.HowAt(s.Endpoint), string(created.DID())))
 		}
 	}
 	return n.finish(created)

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
 // maxReason is how many bytes of a failed look-up's answer are searched for its reason.
@@ -74,7 +75,7 @@ func (n node) missingText(id did.ID, err error, answer *lookupAnswer) string {
 	if n.isRelay {
 		relay = "your relay at " + n.url
 	}
-	const setNode = `its operator can set one with "sudo holdmail config set HOLDMAIL_NODE_URL=URL", or you can name one with --gatekeeper URL`
+	setNode := `its operator can set one with "` + installed.HowAt(n.url).Command("config set HOLDMAIL_NODE_URL=URL") + `", or you can name one with --gatekeeper URL`
 	switch {
 	case id.Method() != "cid":
 		return fmt.Sprintf("holdmail does not look up a did:%s itself, and no node answers at %s: name one that knows this method with --gatekeeper URL", id.Method(), n.url)
