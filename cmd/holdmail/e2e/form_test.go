@@ -169,7 +169,7 @@ func checkFormReceipt(t *testing.T, b *tab) {
 		{503, `{"error":"the disk does not answer"}`, unknown, "Try again later"},
 		{200, "<h1>Log in</h1>", unknown, "log in"},
 		{200, `{"ids":["1"]}`, unknown, "No confirmation"},
-		{202, "", unknown, "No confirmation"},
+		{202, "", unknown, "may also be off"},
 		{202, `{"ids":[]}`, unknown, "No confirmation"},
 		{429, `{"error":"mailbox full"}`, "An earlier attempt may have arrived", "read their mail"},
 	}
@@ -207,7 +207,7 @@ func checkFormLostReceipt(t *testing.T, b *tab) {
 	<-stored
 	b.sees(t, "textarea:disabled", "once")
 	b.do(t, "click", "#send")
-	b.click(t, "#stop", "may have arrived")
+	b.click(t, "#stop", "may have arrived", "You have stopped")
 	s.ann.reads(t, "once")
 
 	s.relay.kill(t)
@@ -291,7 +291,7 @@ func checkFormAbsence(t *testing.T, b *tab) {
 	s := newFormSite(t)
 	domain := strings.Replace(s.url, "127.0.0.1", "mail.test", 1) + "/didcomm"
 	for _, elsewhere := range []string{domain, s.url + "/", s.relay.URL + "/didcomm"} {
-		wantNoForm(contacts.Invitation(elsewhere, s.ann.DID), "does not get its mail at this page")
+		wantNoForm(contacts.Invitation(elsewhere, s.ann.DID), "does not name this page")
 	}
 
 	s.next(func(w http.ResponseWriter, r *http.Request) {

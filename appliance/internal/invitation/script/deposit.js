@@ -35,7 +35,7 @@ function deposit(envelope, onProgress, signal) {
     });
     request.addEventListener('loadend', () => {
       clearTimeout(timer);
-      resolve(outcomeOf(request.status, request.response ?? {}));
+      resolve(signal.aborted ? { result: 'unknown', advice: 'You have stopped before the mailbox confirmed it.' } : outcomeOf(request.status, request.response ?? {}));
     });
     request.open('POST', location.origin + location.pathname);
     request.responseType = 'json';
@@ -57,10 +57,9 @@ function outcomeOf(status, { ids, error }) {
   if (status >= 400 && status < 500) {
     return { result: 'refused', advice: adviceForRefusal(status, error) };
   }
-  if (status >= 500) { // a disk that hangs may still store the envelope
-    return { result: 'unknown', advice: 'The server has a problem. Try again later, and if that fails, tell the person who gave you the link.' };
-  }
-  return { result: 'unknown', advice: 'No confirmation came from the mailbox. Check your connection, log in to your network if it asks, and try again.' };
+  // After a 503, a disk that hangs may still store the envelope.
+  const cause = status >= 500 ? 'The server has a problem.' : 'No confirmation came. Check your connection, and log in to your network if it asks. The server may also be off.';
+  return { result: 'unknown', advice: `${cause} Try again later, and if that fails, tell the person who gave you the link.` };
 }
 
 /**
@@ -69,7 +68,7 @@ function outcomeOf(status, { ids, error }) {
  */
 function adviceForRefusal(status, error) {
   if (error === 'mailbox full') { // this lasts until the owner reads, whatever Retry-After says
-    return 'The mailbox is full. Ask the person to read their mail, and then try again. A smaller message may still fit.';
+    return 'The mailbox is full. Ask the person to read their mail, and then try again.';
   }
   switch (status) {
     case 408:

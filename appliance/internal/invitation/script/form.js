@@ -83,7 +83,7 @@ async function start() {
 /** Returns why the form cannot be used here, or ''. */
 async function findObstacle() {
   if (!offer.endpoints.some(isThisPage)) {
-    return 'The address in this link does not get its mail at this page. Ask the person who gave it to you for a new link.';
+    return 'The address in this link does not name this page. Ask the person who gave it to you for a new link.';
   }
   if (!isSecureContext) {
     return 'Your browser cannot encrypt here, because the link does not use HTTPS. Tell the person who gave it to you. An onion link needs Tor Browser.';
@@ -144,9 +144,9 @@ function largePhotos() {
 }
 
 async function shrinkPhotos() {
-  showStatus('', 'Making the photos smaller…');
   const photos = largePhotos();
-  for (const photo of photos) {
+  for (const [i, photo] of photos.entries()) {
+    showStatus('', `Making photo ${i + 1} of ${photos.length} smaller…`);
     try {
       const copy = await shrink(photo.original, PHOTO_BYTES);
       photo.preview = `data:image/jpeg;base64,${toBase64(await copy.arrayBuffer())}`;
@@ -160,7 +160,7 @@ async function shrinkPhotos() {
   if (unchanged.length > 0) {
     showStatus('bad', 'This browser cannot make every photo smaller', `Left unchanged: ${unchanged.join(', ')}`);
   } else {
-    showStatus('', 'The photos are smaller now', 'Check them before you send. Your originals have not changed.');
+    showStatus('', 'The photos are smaller now', 'Check them before you send; you can zoom in. Your originals have not changed.');
   }
 }
 
@@ -201,7 +201,7 @@ async function send() {
     showStatus('good', 'Sent', advice);
   } else if (sealed.mayHaveArrived) {
     const which = result === 'refused' ? 'An earlier attempt may have arrived, but this one did not' : 'Your message may have arrived';
-    showStatus('bad', which, `${advice} If you keep this page open and change nothing, it will not arrive twice.`);
+    showStatus('bad', which, `${advice} From this page, the same message will not arrive twice. A changed one counts as new.`);
   } else {
     showStatus('bad', FAILED, `${advice} Your draft stays while this page is open.`);
   }
@@ -209,8 +209,8 @@ async function send() {
 
 /** Returns the last envelope if the draft is unchanged, and otherwise a new one. */
 async function sealDraft() {
-  const remedy = largePhotos().length > 0 ? 'Make the photos smaller' : 'Remove something';
-  const tooLarge = new DraftError(`It is too large: the limit for one message is ${LIMIT}. ${remedy}, and try again.`);
+  const remedy = largePhotos().length > 0 ? 'Make the photos smaller' : 'Choose smaller files';
+  const tooLarge = new DraftError(`It is too large: the limit for one message is ${LIMIT}. ${remedy}, or send some of them in another message.`);
   if (draftBytes() > MAX_BYTES) throw tooLarge;
   if (attachments.length > MAX_FILES) throw new DraftError(`One message can have ${MAX_FILES} files. Remove some, and try again.`);
 
@@ -232,7 +232,7 @@ async function readAttachment({ file }, index) {
     encodedFiles.set(file, base64);
     return { id: String(index + 1), filename: file.name, media_type: file.type || 'application/octet-stream', data: { base64 } };
   } catch {
-    throw new DraftError(`The file ${file.name} cannot be read. It may have been moved or changed. Remove it here, and add it again.`);
+    throw new DraftError(`The file ${file.name} cannot be read. It may be a folder, or have been moved or changed. Remove it here, and choose again.`);
   }
 }
 
