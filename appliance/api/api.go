@@ -16,6 +16,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 	"github.com/rs/cors"
 
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/ratelimit"
 )
 
@@ -74,7 +75,7 @@ func Router(base string, log *Log, charge Charger, tables ...Table) http.Handler
 	other := func(h Handler) http.Handler {
 		return Handle(Route{Path: "other", Handler: charge(ratelimit.Read, h)}, nil, log)
 	}
-	router.NotFound = other(Refuse(http.StatusNotFound, "no such call"))
+	router.NotFound = other(Refuse(http.StatusNotFound, verdict.NoSuchCall))
 	router.MethodNotAllowed = other(Refuse(http.StatusMethodNotAllowed, "this call has another method"))
 	router.GlobalOPTIONS = other(options)
 	return router

@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 )
@@ -49,7 +50,7 @@ func Body(r *http.Request, limit int64) ([]byte, error) {
 	}
 	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
 	if !utf8.Valid(body) {
-		return nil, &Error{Status: http.StatusBadRequest, Message: "body is not UTF-8"}
+		return nil, &Error{Status: http.StatusBadRequest, Message: verdict.NotUTF8}
 	}
 	return body, nil
 }
@@ -128,7 +129,7 @@ func (in *wireReader) responseTo(err error, limit int64) *Error {
 	if e, ok := errors.AsType[*Error](in.err); ok { // the body is over a budget
 		return e
 	}
-	e := &Error{Status: http.StatusBadRequest, Message: "body ended early", Close: true, Cause: err}
+	e := &Error{Status: http.StatusBadRequest, Message: verdict.CutOff, Close: true, Cause: err}
 	timeout, ok := errors.AsType[net.Error](in.err)
 	switch {
 	case errors.Is(err, membudget.ErrBusy), errors.Is(err, membudget.ErrPreempted):
@@ -148,7 +149,7 @@ const MemoryRetryAfter = 10 * time.Second
 func tooLarge(limit int64) *Error {
 	return &Error{
 		Status:  http.StatusRequestEntityTooLarge,
-		Message: fmt.Sprintf("body is over the limit of %d bytes", limit),
+		Message: fmt.Sprintf(verdict.OverLimit+"%d bytes", limit),
 		Close:   true,
 	}
 }
@@ -278,7 +279,7 @@ func decompressorFor(h http.Header) (decompressor, error) {
 	}
 	return nil, &Error{
 		Status:  http.StatusUnsupportedMediaType,
-		Message: "content encoding is not one of gzip, deflate, identity",
+		Message: verdict.BadEncoding + "gzip, deflate, identity",
 		Close:   true,
 	}
 }

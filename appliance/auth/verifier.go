@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/ratelimit/quota"
@@ -30,7 +31,7 @@ var (
 	ErrAudience = errors.New("proof is meant for another relay")
 	// ErrSignature means that the signature does not prove control of the DID. This
 	// includes a DID that does not exist or lacks a usable signing key.
-	ErrSignature = errors.New("signature verification failed")
+	ErrSignature = errors.New(verdict.BadSignature)
 )
 
 // Challenges is the part of a storage engine that stores challenges.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/posting"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 )
 
 // nodeQuestionTimeout is how long the question about a relay's node may delay an error, without a proxy.
@@ -47,7 +48,7 @@ func (c *Client) explainSignIn(ctx context.Context, id did.ID, err error) error 
 		return signInError{answer: err, remedy: "its operator must run: " + c.Installation.Command("mailbox allow "+string(id))}
 	case refused.Status == http.StatusServiceUnavailable && refused.Message == posting.Unresolved:
 		return c.explainUnresolved(ctx, id, err)
-	case refused.Status == http.StatusUnauthorized && refused.Message == "signature verification failed" && id.Method() == "cid":
+	case refused.Status == http.StatusUnauthorized && refused.Message == verdict.BadSignature && id.Method() == "cid":
 		return signInError{answer: err, remedy: signatureRemedy(c.askNode(ctx, id))}
 	}
 	return err
@@ -146,7 +147,7 @@ func (c *Client) lookUp(ctx context.Context, id did.ID) nodeState {
 	err = c.call(ctx, request{method: http.MethodGet, url: u.Scheme + "://" + u.Host + "/api/v1/did/" + string(id)}, &answer)
 	refused, isRefused := errors.AsType[*Error](err)
 	switch {
-	case isRefused && refused.Message == "no such call":
+	case isRefused && refused.Message == verdict.NoSuchCall:
 		return nodeNotPassedOn
 	case isRefused && refused.Status >= http.StatusInternalServerError, answer.Resolution.Error == "internalError":
 		return nodeDown

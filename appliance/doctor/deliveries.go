@@ -159,7 +159,7 @@ func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
 	case exists:
 		do += "; then run holdmail hook replay --failed --hook " + key.hook
 	default:
-		do = fmt.Sprintf("the hook was removed: run holdmail hook replay %d --to TARGET if you still want this delivery", found.entry.Number)
+		do = fmt.Sprintf("the hook was removed: run holdmail hook replay %d"+toTarget+" if you still want this delivery", found.entry.Number)
 	}
 	do += fmt.Sprintf(", or give the last one up with holdmail hook drop %d", found.entry.Number)
 	text := fmt.Sprintf("hook %s: %s: %d; the last, %s", key.hook, what, found.count, deliveryText(found.entry, found.target))
@@ -258,7 +258,7 @@ func resultText(t journal.Target) string {
 		text = fmt.Sprint(t.Status, " ", cmp.Or(t.Error, t.Answer, http.StatusText(t.Status)))
 	}
 	if timedOut(t) > 0 {
-		text, _, _ = strings.Cut(text, ";") // the remedy has the rest
+		text, _, _ = strings.Cut(text, timelimit.BeforeRemedy) // the remedy has the rest
 	}
 	if stderr := strings.TrimSpace(t.Stderr); stderr != "" {
 		text += fmt.Sprintf("; its standard error ends with: %.200s", stderr[strings.LastIndex(stderr, "\n")+1:])

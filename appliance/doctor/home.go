@@ -145,7 +145,7 @@ func (f *findings) hooks(h HomeComputer) {
 		f.wrong(problemkind.HomeSetup, "correct "+h.Files.Hooks, "%v", err).about("hooks")
 	case len(hooks) == 0:
 		f.wrong(problemkind.NoHooks, "create a hook with holdmail hook new NAME", "this computer has no hooks in %s", h.Files.Hooks).
-			plainly("create a hook with holdmail hook new NAME --to TARGET")
+			plainly("create a hook with holdmail hook new NAME" + toTarget)
 	default:
 		f.ok("hooks: %d", len(hooks))
 	}

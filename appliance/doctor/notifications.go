@@ -3,6 +3,7 @@ package doctor
 import (
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -42,7 +43,7 @@ func (f *findings) notifications(all []status.Notifications, t *status.Tor, how 
 }
 
 func notificationAdvice(reason string, how status.Installation) string {
-	if strings.HasSuffix(reason, " 429") {
+	if strings.HasSuffix(reason, phrase.Answered+"429") {
 		return "the service limits the number of notifications, and the relay retries automatically; raise HOLDMAIL_NOTIFY_INTERVAL, or use an account or a server of your own"
 	}
 	return "check that the service runs, or correct the URL and its token with " + how.Command("mailbox allow DID --notify URL") + "; the next mail tests it"

@@ -72,10 +72,12 @@ func hookNames(hooks []pull.Hook) string {
 	return "the hooks " + strings.Join(names, ", ")
 }
 
+const toTarget = " --to TARGET"
+
 // explainTarget makes a terminal say what the word TARGET stands for, in each advice that has it.
 func (f findings) explainTarget() {
 	for i, p := range f {
-		if advice := cmp.Or(p.Plain, p.Do, p.Hint); strings.Contains(advice, "--to TARGET") {
+		if advice := cmp.Or(p.Plain, p.Do, p.Hint); strings.Contains(advice, toTarget) {
 			f[i].Plain = advice + "; TARGET is a script, a port or a URL"
 		}
 	}
@@ -85,7 +87,7 @@ func (f findings) explainTarget() {
 func (h HomeComputer) setTarget(hooks []pull.Hook) string {
 	var commands, ways []string
 	for _, hook := range hooks[:min(len(hooks), maxNamed)] {
-		commands = append(commands, "holdmail hook set "+hook.Name+strings.Repeat(" --to TARGET", max(1, len(hook.To))))
+		commands = append(commands, "holdmail hook set "+hook.Name+strings.Repeat(toTarget, max(1, len(hook.To))))
 	}
 	if len(hooks) > 0 {
 		ways = append(ways, "run "+strings.Join(commands, " and ")+", which sets to= in "+h.Files.Hooks)

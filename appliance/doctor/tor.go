@@ -3,6 +3,7 @@ package doctor
 import (
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -72,11 +73,11 @@ func (f *findings) hiding(t *status.Tor) {
 // stranger can cause them.
 func (f *findings) priceOfHiding(all []status.Refusal) {
 	for _, r := range all {
-		if !strings.Contains(r.Reason, "HOLDMAIL_HIDE_IP=off") {
+		if !strings.Contains(r.Reason, phrase.ShowIP) {
 			continue
 		}
 		reason, do := r.Reason, "that matters only if they are yours or your friends'"
-		if cause, _, isCall := strings.Cut(reason, "; HOLDMAIL_HIDE_IP=off at this relay calls it"); isCall {
+		if cause, _, isCall := strings.Cut(reason, phrase.CallDirectly); isCall {
 			reason = cause
 			do += "; " + outgoing.AllowDirect + "; in your own network, a delivery also needs HOLDMAIL_DELIVER_PRIVATE, and a did:web HOLDMAIL_WEB_PRIVATE"
 		}

@@ -9,15 +9,16 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/onion"
 )
 
 // The texts of these errors are the same as in the reference relay, because clients compare them.
 var (
 	// ErrEndpoint means that an endpoint is not valid. It may be wrapped with the reason.
-	ErrEndpoint = errors.New("invalid endpoint URL")
+	ErrEndpoint = errors.New(verdict.BadEndpoint)
 	// ErrNotHTTPS is the reason if the endpoint would need https.
-	ErrNotHTTPS = errors.New("clearnet endpoint must use https")
+	ErrNotHTTPS = errors.New(verdict.NotHTTPS)
 )
 
 // maxEndpoint is the length limit of an endpoint, in bytes.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
@@ -46,24 +47,27 @@ func exitFailure(err error) error {
 	case !ok:
 		return err
 	case f.Party == Proxy:
-		f.Message = strings.Replace(f.Message, "the proxy for onion services", "the Tor proxy", 1)
+		f.Message = strings.Replace(f.Message, onionProxy, "the Tor proxy", 1)
 	case f.Party == Onion:
 		f.Party, f.Message = Host, "Tor gets no connection to the endpoint's host"
 	case f.Status != http.StatusForbidden || f.ByRelay:
 		return err
 	}
-	f.Message += "; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor"
+	f.Message += phrase.CallDirectly
 	return err
 }
+
+// onionProxy names the proxy in the text of a Failure.
+const onionProxy = "the proxy for onion services"
 
 // proxyFailure explains an error of a connection through the proxy.
 func proxyFailure(err error) *Failure {
 	if step, ok := errors.AsType[*net.OpError](err); ok {
 		err = step.Err // the outer error contains the onion name, which must not be logged
 		if step.Op == "proxyconnect" && timedOut(err) {
-			return failed(Proxy, "the proxy for onion services did not answer in time", err)
+			return failed(Proxy, onionProxy+" did not answer in time", err)
 		} else if step.Op == "proxyconnect" {
-			return failed(Proxy, "the proxy for onion services cannot be reached", err)
+			return failed(Proxy, onionProxy+" cannot be reached", err)
 		}
 	}
 	if code, ok := replyCode(err); ok {
@@ -74,11 +78,11 @@ func proxyFailure(err error) *Failure {
 	case timedOut(err):
 		return failed(Onion, "the onion service was not reached in time", err)
 	case strings.Contains(err.Error(), "authentication"):
-		return failed(Proxy, "the proxy for onion services refused: it wants another authentication", err)
+		return failed(Proxy, onionProxy+" refused: it wants another authentication", err)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return failed(Proxy, "the proxy for onion services hung up before it answered", err)
+		return failed(Proxy, onionProxy+" hung up before it answered", err)
 	}
-	return failed(Proxy, "the proxy for onion services does not speak SOCKS5 as it should", err)
+	return failed(Proxy, onionProxy+" does not speak SOCKS5 as it should", err)
 }
 
 // replyCode returns the SOCKS reply code in an error of the library. The library gives
@@ -106,7 +110,7 @@ func replyCode(err error) (code byte, ok bool) {
 // explainReply explains a SOCKS reply code. Codes up to 8 are from RFC 1928. The
 // others are from Tor's proposal 304, for a SocksPort with the flag ExtendedErrors.
 func explainReply(code byte) (Party, string) {
-	const service, refused = "the onion service cannot be reached", "the proxy for onion services refused"
+	const service, refused = OnionUnreachable, onionProxy + " refused"
 	switch code {
 	case 0x01:
 		return Onion, service + ": the proxy does not say why"

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -19,7 +20,7 @@ const recordBytes = 512
 
 // ErrNoOwner means that all recipients of an envelope are DIDs without a valid signing key, so that
 // it could never be fetched.
-var ErrNoOwner = errors.New("nobody can prove control of the recipient's DID: it has no valid signing key")
+var ErrNoOwner = errors.New(verdict.NoOwner + ": it has no valid signing key")
 
 // Deposit stores a packed envelope, which must be valid UTF-8, in the mailbox of each DID
 // that it is addressed to. It returns one id per mailbox, in the order in which the DIDs
@@ -283,7 +284,7 @@ func (s *Service) depositOrdinary(ctx context.Context, packed []byte, labels Lab
 }
 
 // ErrNotKept means that all recipients of an envelope are missing on this relay's list of owners.
-var ErrNotKept = errors.New("this relay keeps mail only for the owners on its list, and no recipient of this envelope is one of them")
+var ErrNotKept = errors.New(verdict.NotKept + ", and no recipient of this envelope is one of them")
 
 // Owners is the list of owners for whom this relay keeps mail.
 type Owners interface {

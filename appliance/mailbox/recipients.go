@@ -14,12 +14,13 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 )
 
 // ErrNotEnvelope means that a body is not an encrypted envelope. It is wrapped with a
 // sentence that gives the reason without quoting the body.
-var ErrNotEnvelope = errors.New("not a DIDComm encrypted envelope")
+var ErrNotEnvelope = errors.New(verdict.NotEnvelope)
 
 func notEnvelope(reason string) error { return fmt.Errorf("%w: %s", ErrNotEnvelope, reason) }
 

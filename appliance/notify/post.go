@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/retryafter"
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 )
 
 const (
@@ -45,7 +46,7 @@ type message struct {
 // statusError is the status of an answer that is no success.
 type statusError int
 
-func (e statusError) Error() string { return fmt.Sprintf("the URL answered %d", int(e)) }
+func (e statusError) Error() string { return fmt.Sprintf(phrase.Answered+"%d", int(e)) }
 
 // post posts a text to a URL. It reads at most 1 KiB of the answer. After an error, wait is above zero if the host
 // takes no call for so long.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
@@ -182,7 +183,7 @@ func parseResponse(status int, body []byte) ([]byte, error) {
 	switch {
 	case r.Resolution.Error == "internalError":
 		return nil, fmt.Errorf("%w: the Gatekeeper reports an internal error", ErrUnreachable)
-	case r.Error == "no such call":
+	case r.Error == verdict.NoSuchCall:
 		return nil, noNode{fmt.Errorf("%w: a relay answers in the place of the Gatekeeper (%d)", ErrUnreachable, status)}
 	case r.Resolution.Error != "", status != http.StatusOK && r.Error != "":
 		return nil, fmt.Errorf("%w: according to the Gatekeeper (%d)", ErrNotFound, status)

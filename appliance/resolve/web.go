@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 )
 
 const (
@@ -69,7 +70,7 @@ func (w *Web) Resolve(ctx context.Context, id did.ID) (did.Document, error) {
 // withRemedy names the setting if a host may be unreachable only through Tor.
 func (w *Web) withRemedy(err error) error {
 	if w.onlyTor && errors.Is(err, ErrUnreachable) {
-		return fmt.Errorf("%w; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor", err)
+		return fmt.Errorf("%w"+phrase.CallDirectly, err)
 	}
 	return err
 }

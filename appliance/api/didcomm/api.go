@@ -23,6 +23,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/ingress/source"
 	"github.com/holdmail/holdmail/appliance/internal/posting"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/notify/subscription"
 	"github.com/holdmail/holdmail/appliance/outbound"
@@ -197,7 +198,7 @@ func (a *API) Rules() []api.Rule {
 		{Is: mailbox.ErrNotEnvelope, Answer: api.Error{Status: http.StatusBadRequest}},
 		{Is: mailbox.ErrNoOwner, Answer: api.Error{Status: http.StatusBadRequest, Message: mailbox.ErrNoOwner.Error()}},
 		{Is: mailbox.ErrNotKept, Answer: api.Error{Status: http.StatusForbidden, Message: mailbox.ErrNotKept.Error()}},
-		{Is: did.ErrNotDID, Answer: api.Error{Status: http.StatusBadRequest, Message: "did is not a bare DID"}},
+		{Is: did.ErrNotDID, Answer: api.Error{Status: http.StatusBadRequest, Message: verdict.NotBareDID}},
 		{Is: auth.ErrChallenge, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrChallenge.Error()}},
 		{Is: auth.ErrAudience, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrAudience.Error()}},
 		{Is: auth.ErrSignature, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrSignature.Error()}},

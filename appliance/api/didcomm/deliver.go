@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/internal/posting"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 )
 
 // deliver sends an envelope to another relay, for any client that controls a DID. It
@@ -75,7 +76,7 @@ func failedDelivery(endpoint string, f *egress.Failure) *api.Error {
 func (s signedRequest) delivery() (endpoint string, packed []byte, err error) {
 	endpoint, ok := api.String(s.endpoint)
 	if !ok || s.message.Kind() != jsontext.KindString {
-		return "", nil, badRequest("endpoint and message are required")
+		return "", nil, badRequest(verdict.NoEndpoint)
 	}
 	packed, err = unquoteInPlace(s.message)
 	return endpoint, packed, err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/internal/posting"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -110,7 +111,7 @@ func isPacked(contentType string) bool {
 func unquoteInPlace(message jsontext.Value) ([]byte, error) {
 	packed, err := jsontext.AppendUnquote(message[:0], message)
 	if err != nil {
-		return nil, badRequest("message is not Unicode text")
+		return nil, badRequest(verdict.NotUnicode)
 	}
 	return packed, nil
 }

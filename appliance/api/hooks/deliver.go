@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookheader"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
@@ -236,5 +237,5 @@ func (a *API) probe(w http.ResponseWriter, r *http.Request) error {
 
 // notFound is the answer for a hook that is not registered.
 func notFound(r *http.Request) error {
-	return &api.Error{Status: http.StatusNotFound, Message: "no such call", Close: api.HasBody(r)}
+	return &api.Error{Status: http.StatusNotFound, Message: verdict.NoSuchCall, Close: api.HasBody(r)}
 }

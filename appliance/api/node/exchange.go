@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/client/idle"
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
@@ -130,7 +131,7 @@ func (a *API) explain(ctx context.Context, upload *api.Upload, failure error) er
 	}
 	message := "the node cannot be reached"
 	if a.Way.OnlyTor {
-		message += " through Tor; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor"
+		message += " through Tor" + phrase.CallDirectly
 	}
 	return &api.Error{Status: http.StatusBadGateway, Message: message, Cause: loggable(failure)}
 }

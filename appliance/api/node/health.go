@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 )
 
 const (
@@ -141,7 +142,7 @@ func isLookUp(status int, text []byte) bool {
 	case http.StatusOK:
 		return isResult
 	case http.StatusBadRequest, http.StatusNotFound, http.StatusGone:
-		return isResult || said.Error != "" && said.Error != "no such call"
+		return isResult || said.Error != "" && said.Error != verdict.NoSuchCall
 	}
 	return false
 }

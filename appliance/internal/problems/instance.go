@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/internal/verdict"
 )
 
 const (
@@ -88,7 +89,7 @@ func (i *Instance) answer(w http.ResponseWriter, r *http.Request) bool {
 	case echo == "" && r.Method == http.MethodPost && isAt("/hooks") && len(i.setupCodes) > 0:
 		echo = "hooks"
 	default:
-		_ = api.JSON(w, http.StatusNotFound, map[string]string{"error": "no such call"}) // fails if the client has gone
+		_ = api.JSON(w, http.StatusNotFound, map[string]string{"error": verdict.NoSuchCall}) // fails if the client has gone
 		return true
 	}
 	_ = api.JSON(w, http.StatusOK, struct {

@@ -15,6 +15,19 @@ const (
 	NotServed = "this relay does this only for the owners on its list"
 	// OverLimit begins the text of a 413. The limit follows, in bytes.
 	OverLimit = "body is over the limit of "
+
+	NotEnvelope  = "not a DIDComm encrypted envelope"
+	NoOwner      = "nobody can prove control of the recipient's DID"
+	NotUTF8      = "body is not UTF-8"
+	CutOff       = "body ended early"
+	BadEncoding  = "content encoding is not one of "
+	NotUnicode   = "message is not Unicode text"
+	NotBareDID   = "did is not a bare DID"
+	NoEndpoint   = "endpoint and message are required"
+	BadEndpoint  = "invalid endpoint URL"
+	NotHTTPS     = "clearnet endpoint must use https"
+	BadSignature = "signature verification failed"
+	NoSuchCall   = "no such call"
 )
 
 // IsByRelay reports whether an answer with an error status is the word of a relay, and not of a proxy in front of one.
@@ -59,15 +72,15 @@ func (r refusal) beginsWith(texts ...string) bool {
 // isAboutEnvelope knows only one text of the reference relay, because that relay also answers 400 while its Redis is down.
 func (r refusal) isAboutEnvelope() bool {
 	return slices.Contains([]string{"policy_rejected", "persona_not_active", "invalid_tag", "invalid_ttl"}, r.Code) ||
-		r.beginsWith(NotKept, "not a DIDComm encrypted envelope", "nobody can prove control of the recipient's DID", "Error: Not a DIDComm encrypted message")
+		r.beginsWith(NotKept, NotEnvelope, NoOwner, "Error: Not a DIDComm encrypted message")
 }
 
 // isAboutCall reports whether a relay refuses the size or the encoding of a request, or a delivery that it was asked for.
 func (r refusal) isAboutCall() bool {
 	return r.Code == "envelope_too_large" || r.beginsWith(
-		OverLimit, "body is not UTF-8", "message is not Unicode text", "content encoding is not one of ",
-		NotServed, "did is not a bare DID", "endpoint and message are required",
-		"invalid endpoint URL", "clearnet endpoint must use https", "endpoint is no address to deliver to",
+		OverLimit, NotUTF8, NotUnicode, BadEncoding,
+		NotServed, NotBareDID, NoEndpoint,
+		BadEndpoint, NotHTTPS, "endpoint is no address to deliver to",
 	)
 }
 
@@ -76,7 +89,7 @@ func (r refusal) isCoded() bool { return r.Success != nil && !*r.Success && r.Co
 
 // isOpenPayloads reports whether r has a code with which OpenPayload refuses envelopes.
 func (r refusal) isOpenPayloads() bool {
-	const cutOff = `"body ended early"` // the way has failed, and not the envelope
+	const cutOff = `"` + CutOff + `"` // the way has failed, and not the envelope
 	if !r.isCoded() || string(r.Message) == cutOff {
 		return false
 	}

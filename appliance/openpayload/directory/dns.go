@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 	"github.com/holdmail/holdmail/appliance/openpayload"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -184,7 +185,7 @@ func HiddenDNS() *DNS { return &DNS{} }
 func (n *DNS) available() error {
 	if n != nil && n.lookup == nil {
 		return openpayload.NotFound.Errorf("this relay calls the Internet only through Tor, which cannot look up TXT records: " +
-			"its operator can enter the persona with holdmail openpayload persona add, or set HOLDMAIL_HIDE_IP=off")
+			"its operator can enter the persona with holdmail openpayload persona add, or set " + phrase.ShowIP)
 	}
 	if n == nil {
 		return openpayload.NotFound.Errorf("this directory has only named personas: choose a name without a dot")

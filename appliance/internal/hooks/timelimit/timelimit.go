@@ -54,9 +54,12 @@ func IsOver(ctx context.Context) bool { return context.Cause(ctx) == errOver }
 // exceeded begins the text of each Error. Journals have stored it.
 const exceeded = "the program did not "
 
+// BeforeRemedy ends the cause in the text of an Error. Journals have stored it.
+const BeforeRemedy = ";"
+
 // Error returns the error for the program of a hook that did not do something within a limit. verb is such as "end".
 func Error(verb string, limit time.Duration, hook string) error {
-	return fmt.Errorf("%s%s within %v; to allow more, %s", exceeded, verb, limit, Remedy(hook, limit))
+	return fmt.Errorf("%s%s within %v%s to allow more, %s", exceeded, verb, limit, BeforeRemedy, Remedy(hook, limit))
 }
 
 // IsError reports whether the text of a stored error is about a limit. The releases up to e30bfcc2 have stored the

@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 	"github.com/holdmail/holdmail/ratelimit"
 )
 
 // notForInternet is the answer to a refused call. Its status is 503, so that senders keep their mail and the relay logs
 // a warning.
-const notForInternet = "this relay has no public address: to use it from the Internet, its owner must set HOLDMAIL_PUBLIC_URL, or HOLDMAIL_HIDE_IP=off"
+const notForInternet = "this relay has no public address: to use it from the Internet, its owner must set HOLDMAIL_PUBLIC_URL, or " + phrase.ShowIP
 
 // ForInternet returns tables that refuse all calls, except those that only say that a relay runs.
 //

@@ -28,6 +28,9 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
 
+// notInBackup heads the list of what a backup lacks. setup --backups looks for it in the log of the unit.
+const notInBackup = "Not in the backup:"
+
 // Backup saves a copy of the mail of the relay on this machine.
 type Backup struct {
 	File string `arg:"" optional:"" default:"." help:"New file, folder, or - for standard output. In a folder, the backup gets the next number. The default is the current folder."`
@@ -227,7 +230,7 @@ func printMissing(dataFolder, envFile string) {
 		add("identities and keys", folder)
 	}
 	if len(lines) > 0 {
-		fmt.Fprintf(os.Stderr, "Not in the backup:\n%s\nholdmail backup --whole saves the relay's files as well.\n", strings.Join(lines, "\n"))
+		fmt.Fprintf(os.Stderr, notInBackup+"\n%s\nholdmail backup --whole saves the relay's files as well.\n", strings.Join(lines, "\n"))
 	}
 }
 

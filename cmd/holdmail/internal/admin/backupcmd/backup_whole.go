@@ -265,7 +265,7 @@ func (u untilDone) Write(p []byte) (int, error) { return len(p), u.ctx.Err() }
 func (w *wholeBackup) printMissing() {
 	fmt.Fprintln(os.Stderr, identityAdvice) // this precedes the list, because firstBackup repeats all that follows its title
 	if len(w.Manifest.Missing) > 0 {
-		fmt.Fprintln(os.Stderr, "Not in the backup:")
+		fmt.Fprintln(os.Stderr, notInBackup)
 	}
 	for _, m := range w.Manifest.Missing {
 		fmt.Fprintf(os.Stderr, "  %s (%s)\n", terminal.Text(m.What), terminal.Text(m.Why))

@@ -220,8 +220,8 @@ func firstBackup(ctx context.Context, n recovery.Nightly, keys []wholebackup.Rec
 	if err != nil || len(after) == 0 || slices.Contains(before, after[0]) || !strings.HasSuffix(after[0].Path, ".age") {
 		return errors.Join(err, fmt.Errorf("the unit wrote no whole backup to %s: check systemctl cat %s for a drop-in that overrides its command", n.Folder, backupUnit))
 	}
-	if _, missing, ok := strings.Cut(said, "Not in the backup:"); ok {
-		fmt.Println("Not in the backup:" + missing)
+	if _, missing, ok := strings.Cut(said, notInBackup); ok {
+		fmt.Println(notInBackup + missing)
 	}
 	if keys == nil {
 		fmt.Printf("%s is verified: its content was checked before it was encrypted, and it was read back from the disk.\n", after[0].Path)

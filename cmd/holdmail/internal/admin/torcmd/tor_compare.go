@@ -80,7 +80,7 @@ func (s *Site) complete(found []doctor.Finding) []doctor.Finding {
 			found[i].Text = "the relay hides its IP address: it calls the Internet only through Tor"
 		case f.Kind == kindUnsaved: // a backup here can have the key
 			found[i].Optional = false
-			found[i].Do, _, _ = strings.Cut(f.Do, "; if Tor runs")
+			found[i].Do = "run " + installed.How().SetUp("setup --backups FOLDER") + ", or holdmail backup --whole with --recipient; --service-dir names the folder of the key"
 		}
 	}
 	// A cause comes before what it causes, such as an address that does not answer.

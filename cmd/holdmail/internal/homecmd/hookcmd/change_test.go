@@ -79,7 +79,7 @@ func TestARefusedChangeLeavesTheFileAndTheSecret(t *testing.T) {
 	for args, want := range map[string]string{
 		"set a": "want an option", "set b --order latest": "has no hook", "remove b": "has no hook", "set a --order newest": "strict or latest",
 		"set a --unset colour": "unknown option", "set a --unset on --on ping": "leave out --unset", "set a --unset verify": "--on needs --verify",
-		"set a --verify twilio --secret-file second": "names no type", "secret a --verify twilio --secret-file second": "names no type",
+		"set a --verify twilio --secret-file second": "--on cannot be used with twilio, which names no type", "secret a --verify twilio --secret-file second": "names no type",
 		"set a --verify gitlab --secret-file missing": "missing", "set a --if ref": "--if: want a field", "set a --timeout 10": "--timeout",
 		"set a --unset on,verify --secret-file second": "needs --verify", "new c --on push": "--on needs --verify",
 		"new a --verify github --secret-file second": "already has", "secret a --relay https://relay..example --secret-file second": "--relay: want a URL",

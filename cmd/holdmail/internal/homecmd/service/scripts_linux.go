@@ -2,7 +2,6 @@ package service
 
 import (
 	"fmt"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -50,7 +49,7 @@ func Restricted() string {
 		return ""
 	}
 	setup := "holdmail setup --pull"
-	if strings.HasPrefix(RestartCommand(), "sudo ") {
+	if RestartCommand() == restartSystemUnit {
 		setup = "sudo " + setup + " " + Caller()
 	}
 	return "the service keeps scripts from using sudo or much memory (NoNewPrivileges, MemoryMax, LimitDATA): " + setup +

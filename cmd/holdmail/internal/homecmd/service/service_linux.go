@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
@@ -23,16 +24,19 @@ const pullUnitName = "holdmail-pull"
 // pullUnit returns the unit that runs holdmail pull as a service of the machine.
 func pullUnit() installed.Unit { return installed.SystemUnit(pullUnitName) }
 
+// restartSystemUnit is the result of RestartCommand if pull is a service of the machine.
+const restartSystemUnit = "sudo systemctl restart holdmail-pull"
+
 // RestartCommand returns the command that restarts the service of holdmail pull, or that sets one up.
 func RestartCommand() string {
 	system, _ := durable.TextFile{Path: pullUnit().File()}.Read() // a unit that cannot be read counts as missing
 	folder, _ := os.UserConfigDir()
 	ownIsEnabled := paths.IsTaken(filepath.Join(folder, "systemd/user/default.target.wants", pullUnitName+".service"))
 	switch {
-	case installed.InContainer():
-		return "docker restart CONTAINER"
+	case installed.How() == status.Container:
+		return status.Container.Service("restart")
 	case system != "" && !ownIsEnabled && (os.Geteuid() == 0 || unitUser(system) == Caller()):
-		return "sudo systemctl restart holdmail-pull"
+		return restartSystemUnit
 	case installed.SystemdRuns() && !ownIsEnabled:
 		return cli.ProgramName() + " setup --pull"
 	}

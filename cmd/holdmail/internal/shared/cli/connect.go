@@ -144,7 +144,7 @@ func (p plainErrors) explain(err error, host string) error {
 	case closed && toOnion:
 		return reworded{fmt.Errorf("an onion address %w, and %v: %s", ErrNoTor, step.Err, startTor), err}
 	case failed && toOnion:
-		return reworded{errors.New(strings.Replace(reason, "the onion service cannot be reached", "Tor does not find the service", 1)), err}
+		return reworded{errors.New(strings.Replace(reason, egress.OnionUnreachable, "Tor does not find the service", 1)), err}
 	case closed && p.rule.Always:
 		return reworded{fmt.Errorf("no SOCKS proxy listens at %s", p.rule.TorProxy), err}
 	case failed && p.rule.Always:

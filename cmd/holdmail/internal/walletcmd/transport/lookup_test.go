@@ -53,7 +53,7 @@ func TestAFailedLookupSaysWhatToDo(t *testing.T) {
 		{"Archon's relay", cid, "", 404, "<pre>Cannot GET /api/v1/did/x</pre>", "has no Archon node", false, true},
 		{"a proxy's page", cid, "", 404, "not found", "does not pass on /api/v1/did", true, true},
 		{"the node is down", cid, "", 502, `{"error":"gone\u001b"}`, `is down or unreachable (502: gone\x1b)`, false, true},
-		{"the node wants money", cid, "", 402, "", "gives no usable answer", false, true},
+		{"the node wants money", cid, "", 402, "", "gives no usable answer (it answered 402)", false, true},
 		{"an unknown DID", cid, "", 200, unknown, "does not know it; check the DID", false, false},
 		{"an unknown DID below a path", cid, "/mail", 200, unknown, "does not know it; check the DID", false, false},
 		{"another method without a node", "did:foo:ann", "", 404, noCall, "does not look up a did:foo itself", false, false},
