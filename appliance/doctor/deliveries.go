@@ -246,9 +246,12 @@ func (h HomeComputer) unlikeShell(t journal.Target) (remedies string) {
 	return remedies
 }
 
+// QuotedEvent is the format in which a finding gives the number of an event whose content or result it quotes.
+const QuotedEvent = "id %v of "
+
 // deliveryText names a delivery, and its last result at a target.
 func deliveryText(e journal.Entry, t journal.Target) string {
-	return fmt.Sprintf("id %d of %s: %s", e.Number, e.Received.Local().Format(time.DateTime), resultText(t))
+	return fmt.Sprintf(QuotedEvent+"%s: %s", e.Number, e.Received.Local().Format(time.DateTime), resultText(t))
 }
 
 // resultText returns the last result at a target. Programs and senders choose these words.

@@ -72,7 +72,7 @@ func (f *findings) filters(ctx context.Context, h HomeComputer) {
 			}
 			if last, reason, passes := sample(ctx, h, log, hook, skipped[hash]); !passes && reason != "" {
 				f.hint(fmt.Sprintf("if it should have run, see holdmail hook show --body %d, correct the filter with holdmail hook set %s, and run holdmail hook replay %[1]d", last.Number, hook.Name),
-					"hook %s: its filter has skipped events, and passed none; the last, id %d of %s: %s", hook.Name, last.Number, last.Received.Local().Format(time.DateTime), reason)
+					"hook %s: its filter has skipped events, and passed none; the last, "+QuotedEvent+"%s: %s", hook.Name, last.Number, last.Received.Local().Format(time.DateTime), reason)
 			}
 		}
 		return nil

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/runnable"
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -151,7 +152,7 @@ func (f *findings) target(ctx context.Context, h HomeComputer, p *program) {
 		if step, ok := errors.AsType[*net.OpError](err); ok && step.Op == "proxyconnect" {
 			do = "start Tor"
 		} else if outgoing.IsRefused(err) {
-			do, what = "start the program that receives deliveries", "no program listens at"
+			do, what = "start the program that receives deliveries", "no program "+phrase.ListensAt
 		}
 		do += ", or " + h.setTarget(p.hooks) + ifNoRoute(err, noRouteAdvice)
 		f.wrong(problemkind.TargetUnreachable, do, "%s %s: %v; it is the target of %s", what, u.Host, err, hookNames(p.hooks)).about(u.Host)

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"os"
 	"strings"
+
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 )
 
 // proxies returns the SOCKS proxies to try for a host, in order. One that the user has named is the only one.
@@ -75,7 +77,7 @@ type closedError struct {
 	cause     error
 }
 
-func (e closedError) Error() string { return "nothing listens at " + e.addresses }
+func (e closedError) Error() string { return "nothing " + phrase.ListensAt + " " + e.addresses }
 
 func (e closedError) Unwrap() error { return e.cause }
 

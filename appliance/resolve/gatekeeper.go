@@ -17,6 +17,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
+// GatekeeperName is what the errors of a look-up call the server, for a caller that has a better name for it.
+const GatekeeperName = "the Gatekeeper"
+
 const (
 	maxResponse       = 1 << 20 // bytes
 	maxConnections    = 16      // connections to one host; further requests wait for a free one
@@ -81,7 +84,7 @@ func (g *Gatekeeper) document(ctx context.Context, id did.ID) ([]byte, error) {
 	defer cancel()
 	status, body, err := g.request(ctx, id)
 	if err != nil {
-		return nil, unreachable("the Gatekeeper", err)
+		return nil, unreachable(GatekeeperName, err)
 	}
 	return parseResponse(status, body)
 }
@@ -158,7 +161,7 @@ type response struct {
 }
 
 // errOtherDID means that a Gatekeeper did not answer with the document that it was asked for.
-var errOtherDID = fmt.Errorf("%w: the Gatekeeper's document belongs to another DID", ErrNotFound)
+var errOtherDID = fmt.Errorf("%w: %s's document belongs to another DID", ErrNotFound, GatekeeperName)
 
 // noNode is the error of a relay that has no node, and so knows nothing about any DID.
 type noNode struct{ error }
@@ -174,21 +177,21 @@ func parseResponse(status int, body []byte) ([]byte, error) {
 	switch status {
 	case http.StatusOK, http.StatusBadRequest, http.StatusNotFound, http.StatusGone:
 	default:
-		return nil, fmt.Errorf("%w: the Gatekeeper answered %d", ErrUnreachable, status)
+		return nil, fmt.Errorf("%w: %s answered %d", ErrUnreachable, GatekeeperName, status)
 	}
 	var r response
 	if err := json.Unmarshal(body, &r); err != nil {
-		return nil, fmt.Errorf("%w: the Gatekeeper's answer (%d) is not the JSON of a Gatekeeper", ErrUnreachable, status)
+		return nil, fmt.Errorf("%w: %s's answer (%d) is not the JSON of a Gatekeeper", ErrUnreachable, GatekeeperName, status)
 	}
 	switch {
 	case r.Resolution.Error == "internalError":
-		return nil, fmt.Errorf("%w: the Gatekeeper reports an internal error", ErrUnreachable)
+		return nil, fmt.Errorf("%w: %s reports an internal error", ErrUnreachable, GatekeeperName)
 	case r.Error == verdict.NoSuchCall:
-		return nil, noNode{fmt.Errorf("%w: a relay answers in the place of the Gatekeeper (%d)", ErrUnreachable, status)}
+		return nil, noNode{fmt.Errorf("%w: a relay answers in the place of %s (%d)", ErrUnreachable, GatekeeperName, status)}
 	case r.Resolution.Error != "", status != http.StatusOK && r.Error != "":
-		return nil, fmt.Errorf("%w: according to the Gatekeeper (%d)", ErrNotFound, status)
+		return nil, fmt.Errorf("%w: according to %s (%d)", ErrNotFound, GatekeeperName, status)
 	case status != http.StatusOK, r.Document == nil, string(r.Document) == "null":
-		return nil, fmt.Errorf("%w: the Gatekeeper's answer (%d) has no didDocument", ErrUnreachable, status)
+		return nil, fmt.Errorf("%w: %s's answer (%d) has no didDocument", ErrUnreachable, GatekeeperName, status)
 	}
 	return r.Document, nil
 }

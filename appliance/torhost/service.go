@@ -19,6 +19,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
@@ -71,7 +72,7 @@ const dialTimeout = 5 * time.Second // on this machine
 func CheckSocks(address string) error {
 	c, err := outgoing.Dialer{Timeout: dialTimeout}.DialContext(context.Background(), "tcp", address)
 	if err != nil {
-		return fmt.Errorf("no program listens at %s, Tor's SOCKS port", address)
+		return fmt.Errorf("no program "+phrase.ListensAt+" %s, Tor's SOCKS port", address)
 	}
 	return c.Close()
 }

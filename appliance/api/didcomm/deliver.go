@@ -67,7 +67,7 @@ func failedDelivery(endpoint string, f *egress.Failure) *api.Error {
 	}
 	e.Body = struct {
 		Error string `json:"error"`
-	}{fmt.Sprintf("delivery to %s failed: %s", to.Authority(), reason)}
+	}{fmt.Sprintf(verdict.DeliveryFailed, to.Authority(), reason)}
 	return e
 }
 

@@ -15,6 +15,8 @@ const (
 	NotServed = "this relay does this only for the owners on its list"
 	// OverLimit begins the text of a 413. The limit follows, in bytes.
 	OverLimit = "body is over the limit of "
+	// DeliveryFailed is the format of the text of a 502, with the other relay and the reason.
+	DeliveryFailed = "delivery to %s failed: %s"
 
 	NotEnvelope  = "not a DIDComm encrypted envelope"
 	NoOwner      = "nobody can prove control of the recipient's DID"

@@ -26,7 +26,7 @@ func (h Hook) checkFilter() error {
 	case err != nil:
 		return errors.New("on= needs verify=, which names the sender")
 	case !sender.HasTypes():
-		return fmt.Errorf("on= cannot be used with %s, which names no type of event", sender.Name)
+		return fmt.Errorf("--on cannot be used with %s, which names no type of event; in the hooks file, that option is on=", sender.Name)
 	}
 	return nil
 }

@@ -10,4 +10,6 @@ const (
 	CallDirectly = "; " + ShowIP + " at this relay calls it without Tor"
 	// Answered begins the reason of a refused notification. The HTTP status follows.
 	Answered = "the URL answered "
+	// ListensAt precedes an address that has refused a connection.
+	ListensAt = "listens at"
 )

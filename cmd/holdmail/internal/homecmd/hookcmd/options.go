@@ -1,6 +1,7 @@
 package hookcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -98,7 +99,7 @@ func checkLine(h pull.Hook) error {
 	}
 	read, err := pull.ParseHooks(strings.NewReader(h.Line()))
 	if err != nil {
-		return errors.New(strings.Replace(strings.TrimPrefix(err.Error(), "line 1: "), "on= ", "--on ", 1))
+		return cmp.Or(errors.Unwrap(err), err) // without the number of the line
 	}
 	if len(read) != 1 || read[0].Line() != h.Line() {
 		return errors.New("an option has a character that the hooks file cannot keep")

@@ -3,6 +3,7 @@ package pagecmd
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"strings"
 	"sync"
@@ -90,7 +91,7 @@ func (s *server) findings(ctx context.Context) (found []doctor.Finding) {
 }
 
 // namedEvent matches the event whose result a finding quotes, which may have the credentials of that event.
-var namedEvent = lazy.Regexp(`\bid (\d+) of `)
+var namedEvent = lazy.Regexp(fmt.Sprintf(`\b`+doctor.QuotedEvent, `(\d+)`))
 
 // useLog calls use with the log, unless it is empty. It writes nothing.
 func (s *server) useLog(ctx context.Context, use func(doctor.Deliveries) error) error {

@@ -16,7 +16,7 @@ import (
 // IsUnlisted reports whether a closed relay has refused a call because the DID is not on its list.
 func IsUnlisted(err error) bool {
 	refused, ok := errors.AsType[*client.Error](err)
-	return ok && refused.Status == http.StatusForbidden && strings.Contains(refused.Message, "only for the owners on its list")
+	return ok && refused.Status == http.StatusForbidden && (strings.Contains(refused.Message, client.NotServed) || strings.Contains(refused.Message, client.NotKept))
 }
 
 // AskIfListed returns an error for IsUnlisted, from a relay that is called by another name than its own. Such a relay
@@ -29,7 +29,7 @@ func AskIfListed(ctx context.Context, relay *client.Client, owner *identity.Iden
 // IsNotKept reports whether a closed relay has refused an envelope because no recipient is on its list.
 func IsNotKept(err error) bool {
 	refused, ok := errors.AsType[*client.Error](err)
-	return ok && IsUnlisted(err) && strings.Contains(refused.Message, "keeps mail only")
+	return ok && IsUnlisted(err) && strings.Contains(refused.Message, client.NotKept)
 }
 
 // isOwn reports whether an endpoint is a relay of the sender, or the relay of this machine. The relay that delivers passes on the words

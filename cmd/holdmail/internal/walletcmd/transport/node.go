@@ -131,5 +131,6 @@ func (a *lookupAnswer) reason(err error) string {
 		return fmt.Sprintf("%d: %s", a.status, terminal.Line(body.Error))
 	}
 	cause := strings.TrimPrefix(err.Error(), resolve.ErrUnreachable.Error()+": ")
-	return strings.NewReplacer("the Gatekeeper: ", "", "the Gatekeeper's", "its", "the Gatekeeper", "it").Replace(cause)
+	const name = resolve.GatekeeperName
+	return strings.NewReplacer(name+": ", "", name+"'s", "its", name, "it").Replace(cause)
 }

@@ -19,7 +19,7 @@ import (
 const DeliverTimeout = 150 * time.Second
 
 // passedOn matches the error with which a relay passes on the status that it has got, whoever has answered.
-var passedOn = lazy.Regexp(`^delivery to \S+ failed: (\d{3})$`)
+var passedOn = lazy.Regexp(fmt.Sprintf("^"+client.DeliveryFailed+"$", `\S+`, `(\d{3})`))
 
 const errViaWithoutTor forbidden = "torsocks has asked for Tor, and a relay in your network would deliver without it"
 
