@@ -22,6 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/localpull"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
@@ -84,11 +85,31 @@ func (f HTTPSFlags) ServeHTTPS(ctx context.Context, relay installed.Relay, domai
 	}
 	fmt.Printf("the address is %s; port %d speaks only HTTPS now\n", after.Endpoint(), after.Port)
 	n.print()
-	if after.Port != before.Port && len(after.Webhook.Setups) > 0 {
+	if after.Port == before.Port {
+		return nil
+	}
+	leftBehind := len(after.Webhook.Setups) // each home computer may be a user of this machine
+	if movePull(ctx, before, after) {
+		leftBehind--
+	}
+	if leftBehind > 0 {
 		cli.Warn("port %d is closed now; if holdmail pull runs on this machine, run holdmail pair --relay %s as its user, and restart it",
 			before.Port, strings.TrimSuffix(after.Endpoint(), after.BasePath))
 	}
 	return nil
+}
+
+// movePull reports whether the caller's pull has followed the relay from its old port.
+func movePull(ctx context.Context, before, after config.Config) bool {
+	pull, callsRelay := localpull.Find(before)
+	if !callsRelay {
+		return false
+	}
+	err := pull.Follow(ctx, after)
+	if err != nil {
+		cli.Warn("%v", err)
+	}
+	return err == nil
 }
 
 // splitDomains returns the different domains in a value of HOLDMAIL_ACME_DOMAIN.
