@@ -117,8 +117,9 @@ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key
 echo '{"pebble":{"listenAddress":"127.0.0.1:14000","certificate":"ca","privateKey":"key","tlsPort":443,"httpPort":80}}' >config
 systemd-run --quiet --same-dir -E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_WFE_NONCEREJECT=0 /root/pebble -config config`
 
-func TestCommonSetUpsNeedNoEditor(t *testing.T) {
-	t.Parallel()
+// bootWithPebble boots a Debian whose relay orders its certificates from Pebble.
+func bootWithPebble(t *testing.T) box {
+	t.Helper()
 	b := boot(t, "bookworm", "openssl")
 	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../../cmd/holdmail/e2e/acme", "-o", b.path("root/pebble"), "github.com/letsencrypt/pebble/v2/cmd/pebble")
 	if out, err := build.CombinedOutput(); err != nil {
@@ -128,6 +129,12 @@ func TestCommonSetUpsNeedNoEditor(t *testing.T) {
 	b.run(t, pebble)
 	b.await(t, recovery, "curl -fs --cacert /etc/pebble/ca https://127.0.0.1:14000/dir")
 	b.run(t, "holdmail config set HOLDMAIL_ACME_DIRECTORY=https://127.0.0.1:14000/dir HOLDMAIL_ACME_CA=/etc/pebble/ca")
+	return b
+}
+
+func TestCommonSetUpsNeedNoEditor(t *testing.T) {
+	t.Parallel()
+	b := bootWithPebble(t)
 
 	// Nothing leads port 443 to the relay, so it returns to plain HTTP. Then something does.
 	b.fails(t, "holdmail setup --https mail.example.org --accept-terms", "the old settings are back")

@@ -70,7 +70,7 @@ func (d *dialogue) finish(ctx context.Context) error {
 		return nil
 	}
 	d.heading("Is everything all right?")
-	err = d.step(ctx, "doctor")
+	err = d.runDoctor(ctx)
 	if errors.Is(err, errLeft) {
 		return err
 	}
@@ -82,6 +82,15 @@ func (d *dialogue) finish(ctx context.Context) error {
 		return errors.New("the set-up is saved, but doctor has found a problem: see above")
 	}
 	return nil
+}
+
+// runDoctor checks the relay, and the user's pull if it calls this relay. Under sudo, doctor does not see a user's service.
+func (d *dialogue) runDoctor(ctx context.Context) error {
+	err := d.step(ctx, "doctor")
+	if !d.pulledHere || errors.Is(err, errLeft) {
+		return err
+	}
+	return errors.Join(err, d.call(ctx, command{args: []string{"doctor", "home"}, asUser: true}))
 }
 
 // programURL is the page that says how to get the program on each system.

@@ -54,6 +54,7 @@ type dialogue struct {
 	newKey      bool // it has created the recovery key of the backups
 	changed     bool // it has run a command for the relay
 	refused     bool // the last test of the public URL has failed
+	pulledHere  bool // the user's holdmail pull has called the relay's port, which may have changed since
 }
 
 // Run leads through the set-up on the terminal. It returns an error if the user leaves early, or a last test finds a problem.
@@ -94,6 +95,7 @@ func (d *dialogue) repeat(ctx context.Context, topic func(context.Context, state
 		if err != nil {
 			return err
 		}
+		d.pulledHere = d.pulledHere || s.pullsHere
 		if err := topic(ctx, s); !errors.Is(err, errFailed) {
 			return err
 		}

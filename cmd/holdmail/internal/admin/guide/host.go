@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/localpull"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
@@ -73,6 +74,7 @@ func (h host) State(ctx context.Context) (s state, err error) {
 		}
 		s.closed = !s.list.Keeps("did:example:stranger")
 	}
+	_, s.pullsHere = localpull.Find(s.Config)
 	s.userName = h.user.name
 	s.identity, s.identityErr = h.user.identity()
 	s.earlier = h.user.earlierIdentities()

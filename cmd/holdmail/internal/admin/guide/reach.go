@@ -31,7 +31,8 @@ func (d *dialogue) reach(ctx context.Context, s state) error {
 		ways["1"] = d.byTor
 		d.say("  1  Tor: needs no domain and no open port; your friends need Tor too")
 		d.say("     If this is its only address, the relay also calls others only through Tor, which keeps your IP address private.")
-		d.say("  2  a domain of yours, with HTTPS: your router must forward port 443 to this machine")
+		d.say("  2  a domain of yours, with HTTPS: your router must forward port 443 to port %d of this machine", s.Port)
+		d.say("     On a server with its own public address, the machine's service moves to port 443 instead.")
 	}
 	d.say("  3  a proxy or tunnel that has HTTPS already: nginx, Caddy, Traefik, Cloudflare Tunnel, Tailscale Funnel")
 	d.say("  4  only this network: for trying it out, or for mail within your home")

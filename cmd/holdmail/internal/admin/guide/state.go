@@ -25,6 +25,7 @@ type state struct {
 	identity    savedIdentity   // of the user; empty if there is none
 	identityErr error           // why the user's identity file cannot be read
 	earlier     []savedIdentity // that identity new --replace has set aside
+	pullsHere   bool            // the user's holdmail pull calls the relay's port
 
 	inContainer       bool           // a change is in force only after the user has restarted the container
 	containerNetworks []netip.Prefix // nil if the relay has the user's own network
