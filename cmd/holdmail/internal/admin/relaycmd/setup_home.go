@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
@@ -51,6 +52,9 @@ func AddHome(ctx context.Context, relay installed.Relay, code string) error {
 		fmt.Println("a home computer on another machine cannot use " + address + ": first run sudo holdmail setup --https DOMAIN, or sudo holdmail tor --write")
 	default:
 		fmt.Printf("at home, if you have not yet: holdmail pair --relay %s\nthen: holdmail hook new NAME, and holdmail setup --pull\n", address)
+	}
+	if !relay.HasService() {
+		fmt.Print(cli.Wording("", "the relay accepts these webhooks only after its next start: "+relay.RestartCommand()+"\n"))
 	}
 	return nil
 }
