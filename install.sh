@@ -581,6 +581,33 @@ install_pull() {
 	say "4. start the service that fetches webhooks:   $bin/holdmail setup --pull"
 }
 
+# each_user lets root call a function for each user. $own and $unit are where that user's program and pull service would be.
+each_user() { # each_user FUNCTION
+	[ "$(id -u)" -eq 0 ] && [ -z "$prefix" ] || return 0
+	while IFS=: read -r user _ uid gid _ home _; do
+		own=$home/.local/bin/holdmail unit=$home/.config/systemd/user/holdmail-pull.service
+		"$1"
+	done <<-END
+		$(getent passwd 2>/dev/null)
+	END
+}
+
+# as_user runs a command with the rights of the user whom each_user has reached.
+as_user() { setpriv --reuid "$uid" --regid "$gid" --clear-groups env -i XDG_RUNTIME_DIR="/run/user/$uid" "$@"; }
+
+# upgrade_copy turns the copy that give_program_back has made into a link again, for the user behind sudo. It names other
+# copies, because they hide the installed program.
+upgrade_copy() {
+	[ -f "$own" ] && [ "$(readlink -f "$own")" != "$(readlink -f "$bin/holdmail")" ] || return 0
+	if [ -L "$own" ] || [ ! -e "$home/.config/holdmail/holdmail.env.taken-over" ] || [ -e "$home/.config/systemd/user/holdmail.service" ]; then
+		cmp -s "$own" "$files/holdmail" || say "not upgraded: $own, which $user has installed separately"
+	elif [ "$user" = "${SUDO_USER:-}" ] && change as_user ln -sf "$bin/holdmail" "$own"; then
+		[ $dry = yes ] || say "upgraded $own, which is a link to $bin/holdmail again"
+	else
+		say "not upgraded: $own; to upgrade it, run sudo sh install.sh as $user"
+	fi
+}
+
 # restart_pull restarts the services of holdmail pull that run the binary that was replaced.
 restart_pull() {
 	[ -z "$prefix" ] || return 0
@@ -651,14 +678,20 @@ remove_other_pulls() {
 			die "a service of the machine runs $bin/holdmail, so nothing was removed: as root, run systemctl disable --now holdmail-pull and rm $unit"
 		return
 	fi
-	getent passwd | while IFS=: read -r _ _ uid gid _ home _; do
-		unit=$home/.config/systemd/user/holdmail-pull.service
-		grep -qs -D skip "^ExecStart=$bin/holdmail " "$unit" || continue
-		say "removing the service of holdmail pull: $unit"
-		change setpriv --reuid "$uid" --regid "$gid" --clear-groups env -i XDG_RUNTIME_DIR="/run/user/$uid" sh -c \
-			"systemctl --user stop holdmail-pull 2>/dev/null; rm -f \"\$@\"" sh "$unit" "$unit.d/00-scripts.conf" "${unit%/*}/default.target.wants/holdmail-pull.service" ||
-			say "cannot remove $unit"
-	done
+	each_user remove_users_pull
+}
+
+# remove_users_pull keeps the service of a user who gets the program back, and lets it run that copy.
+remove_users_pull() {
+	grep -qs -D skip "^ExecStart=$bin/holdmail " "$unit" || return 0
+	if [ "$(readlink "$own")" = "$bin/holdmail" ] && change as_user sed -i "s,^ExecStart=$bin/,ExecStart=%h/.local/bin/," "$unit"; then
+		change as_user systemctl --user daemon-reload 2>/dev/null || true # fails without a login session
+		return
+	fi
+	say "removing the service of holdmail pull: $unit"
+	change as_user sh -c \
+		"systemctl --user stop holdmail-pull 2>/dev/null; rm -f \"\$@\"" sh "$unit" "$unit.d/00-scripts.conf" "${unit%/*}/default.target.wants/holdmail-pull.service" ||
+		say "cannot remove $unit"
 }
 
 # resume_backups turns the nightly backups on if they were on when holdmail was uninstalled. The package uses the same mark.
@@ -679,7 +712,7 @@ uninstall() {
 	done
 	[ ! -e "$units/holdmail-backup.timer" ] || change manager disable --quiet --now holdmail-backup.timer
 	[ "$(id -u)" -ne 0 ] || [ $purge = no ] || purge_tor
-	[ "$(id -u)" -ne 0 ] || give_program_back
+	each_user give_program_back
 	change rm -rf "$bin/holdmail" "$units/holdmail.service" "$units/holdmail.unfinished" "$units/holdmail-pull.service" \
 		"$units/holdmail-backup.service" "$units/holdmail-backup.timer" \
 		"$units/holdmail.service.d/retries.conf" "$units/holdmail.service.d/operator.conf" "$units/holdmail-pull.service.d/00-scripts.conf"
@@ -702,12 +735,16 @@ uninstall() {
 	fi
 }
 
-# give_program_back replaces the link that a takeover has left in the home folder of the user behind
-# sudo by a copy, which that user's holdmail pull and wallet still need.
+# give_program_back replaces the link that a takeover has left in a user's home folder by a copy, which that user's
+# holdmail pull and wallet still need. It names what the user keeps.
 give_program_back() {
-	own=$(home_of "${SUDO_USER:-root}")/.local/bin/holdmail
-	[ "$(readlink "$own")" = "$bin/holdmail" ] && [ -e "$own" ] || return 0
-	change setpriv --reuid "${SUDO_USER:-root}" --regid "$(id -g "${SUDO_USER:-root}")" --clear-groups cp --remove-destination "$bin/holdmail" "$own" || true
+	[ -f "$own" ] && [ "$uid" != 0 ] || return 0
+	if [ "$(readlink "$own")" = "$bin/holdmail" ]; then
+		change as_user cp --remove-destination "$bin/holdmail" "$own" || return 0
+	fi
+	what="the program $own"
+	! grep -qs -D skip '^ExecStart=.*/\.local/bin/holdmail' "$unit" || what="$what, and the service of holdmail pull, $unit"
+	say "kept for $user: $what; to remove that too, run sh install.sh --uninstall as $user, without sudo"
 }
 
 remove_help() {
@@ -752,24 +789,35 @@ report_backups() {
 	[ ! -d /var/lib/holdmail-backups ] || change rmdir /var/lib/holdmail-backups 2>/dev/null || true # has backups
 }
 
+# delete removes a file or a folder, and says so if it existed.
+delete() { # delete WHAT PATH
+	[ -e "$2" ] || [ -L "$2" ] || return 0
+	change rm -rf "$2"
+	[ $dry = yes ] || say "deleted: $1 in $2"
+}
+
 # purge removes the data folder only if it is the default one. Another may have other files.
 purge() {
 	change rm -rf "$(default_folder)-records"
 	if [ "$data" = "$(default_folder)" ]; then
-		change rm -rf "$data"
+		delete mail "$data"
 	else
 		say "kept: $data, because it may contain other files; remove the mail there yourself"
 	fi
 	if [ "$(id -u)" -eq 0 ]; then
 		report_backups
 		drop_ins=$units/holdmail.service.d
-		change rm -rf "$settings" /var/lib/holdmail /var/lib/private/holdmail /var/lib/private/holdmail.incomplete /var/lib/private/holdmail-records \
+		[ "$data" = /var/lib/holdmail ] || delete "the former data folder" /var/lib/holdmail
+		delete settings "$settings"
+		change rm -rf /var/lib/private/holdmail /var/lib/private/holdmail.incomplete /var/lib/private/holdmail-records \
 			"$drop_ins/data.conf" "$drop_ins/ports.conf" "$drop_ins/restored.conf" "$drop_ins/restore-is-unfinished.conf" "$drop_ins/takeover.conf" \
 			"$drop_ins/tor.conf" "$drop_ins"/*.conf.replaced* "$units/holdmail-backup.service.d/whole.conf" \
 			/var/lib/holdmail-backup.result /var/lib/systemd/timers/stamp-holdmail-backup.timer
 		change rmdir "$drop_ins" "$units/holdmail-backup.service.d" 2>/dev/null || true # missing, or with files of others
 	else
-		change rm -f "$settings/holdmail.env" "$settings/holdmail.env.taken-over" "$settings/pull.env"
+		for name in holdmail.env holdmail.env.taken-over pull.env; do
+			delete settings "$settings/$name"
+		done
 		[ ! -d "$settings" ] || change rmdir "$settings" 2>/dev/null || say "kept: $settings, because it may have keys that cannot be recreated, such as your identity"
 	fi
 }
@@ -877,6 +925,7 @@ main() {
 	*:"$bin":*) ;;
 	*) say "to use the command holdmail in this shell, run:  export PATH=\"\$PATH:$bin\"" ;;
 	esac
+	each_user upgrade_copy
 	change sync # until then a power cut could undo the installation
 	restart_pull
 	[ $foreground = no ] || run_in_foreground
