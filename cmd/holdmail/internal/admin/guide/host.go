@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/owners"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/localpull"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/recovery"
@@ -45,7 +46,7 @@ func findHost(settings relaycli.ServiceSettings) (h host, err error) {
 	if h.relay.Kind == installed.OfUser && installed.SystemdRuns() && paths.Exists(installed.SystemFile()) {
 		return h, errors.New("run this as root (sudo), to set up the machine's relay") // the user's own files stay after a takeover
 	}
-	if !paths.Exists(h.relay.File) && !h.relay.HasService() && !installed.InContainer() {
+	if !paths.Exists(h.relay.File) && !h.relay.HasService() && h.relay.How() != status.Container {
 		return h, fmt.Errorf("no relay is installed, because %s is missing: run sudo sh install.sh first; for a home computer, see holdmail setup --help", h.relay.File)
 	}
 	if settings.EnvFile != installed.DefaultFile {
@@ -78,7 +79,7 @@ func (h host) State(ctx context.Context) (s state, err error) {
 	s.userName = h.user.name
 	s.identity, s.identityErr = h.user.identity()
 	s.earlier = h.user.earlierIdentities()
-	s.inContainer, s.containerNetworks = installed.InContainer(), config.ContainerNetworks()
+	s.inContainer, s.containerNetworks = h.relay.How() == status.Container, config.ContainerNetworks()
 	s.hasTimer = h.relay.Kind == installed.OfSystem && h.relay.HasService()
 	s.nightly, _ = recovery.ReadNightly() // setup --backups reports a damaged file
 	s.freeBytes = -1                      // unknown

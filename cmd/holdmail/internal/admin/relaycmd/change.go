@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
@@ -70,7 +71,7 @@ func applyChange(ctx context.Context, relay installed.Relay, c installed.Change)
 		fmt.Println("the relay runs with the new settings")
 		return after.Config, nil
 	}
-	if installed.InContainer() {
+	if relay.How() == status.Container {
 		warnInContainer(ctx, relay, c.Set, after.Config)
 	}
 	fmt.Println("no service has this file, so the change is neither in force nor tested:", relay.RestartCommand())
@@ -92,7 +93,7 @@ func checkInForce(ctx context.Context, relay installed.Relay, set map[string]str
 // checkContainerAllows refuses a new value that the environment of a container would override.
 func checkContainerAllows(set installed.Variables) error {
 	for _, name := range set.Names() {
-		if outside := config.Unquoted(name, os.Getenv(name)); installed.InContainer() && outside != "" && set[name] != "" && outside != set[name] {
+		if outside := config.Unquoted(name, os.Getenv(name)); installed.How() == status.Container && outside != "" && set[name] != "" && outside != set[name] {
 			return fmt.Errorf("the environment of the container sets %s, which overrides the settings file: change it there; nothing was changed", name)
 		}
 	}

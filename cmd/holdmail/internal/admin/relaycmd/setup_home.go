@@ -49,7 +49,7 @@ func AddHome(ctx context.Context, relay installed.Relay, code string) error {
 	case setup.IsConch():
 		fmt.Println("give Conch this address of the relay:", address)
 	case home.CheckRelay(address) != nil:
-		fmt.Println("a home computer on another machine cannot use " + address + ": first run sudo holdmail setup --https DOMAIN, or sudo holdmail tor --write")
+		fmt.Println("a home computer on another machine cannot use " + address + ": first run " + relay.How().Command("setup --https DOMAIN") + ", or " + relay.How().SetUp("tor --write"))
 	default:
 		fmt.Printf("at home, if you have not yet: holdmail pair --relay %s\nthen: holdmail hook new NAME, and holdmail setup --pull\n", address)
 	}

@@ -170,7 +170,7 @@ func (n names) test(ctx context.Context, relay installed.Relay, c config.Config,
 		return awaitCertificates(ctx, socket, required, since)
 	})
 	if err != nil && len(s.Certificates) > 0 && firstMissing(s, n.asked) < 0 {
-		err = fmt.Errorf("%w\nthe address %s works now, and would end: lead its domain to this relay, or give it up with %s", err, n.adopted, unsetPublicURL)
+		err = fmt.Errorf("%w\nthe address %s works now, and would end: lead its domain to this relay, or give it up with %s", err, n.adopted, unsetPublicURL())
 	}
 	if err != nil {
 		return fmt.Errorf("%w\nthe ACME server connects to port 443 of the domain, which must be forwarded to port %d of this machine", err, c.Port)
@@ -219,7 +219,7 @@ func firstMissing(s status.Snapshot, domains []string) int {
 	})
 }
 
-const unsetPublicURL = "sudo holdmail config unset HOLDMAIL_PUBLIC_URL"
+func unsetPublicURL() string { return installed.How().Command("config unset HOLDMAIL_PUBLIC_URL") }
 
 // names says what setup --https does with the addresses of a relay. DIDs and the URLs of hooks contain them, so only the
 // owner ends one.
@@ -244,7 +244,7 @@ func planNames(before config.Config, asked []string, port uint16) names {
 	n.planPublicURL(before, port)
 	if before.OnionName != "" && before.Onion.Listen == "" && before.UnixSocket == "" && !before.HTTPS.On() {
 		n.ending = append(n.ending, ending{config.Config{OnionName: before.OnionName, BasePath: before.BasePath}.Endpoint(),
-			"Tor speaks plain HTTP to the port", "give Tor a listener of its own with sudo holdmail tor --write"})
+			"Tor speaks plain HTTP to the port", "give Tor a listener of its own with " + installed.How().SetUp("tor --write")})
 	}
 	return n
 }
@@ -259,12 +259,12 @@ func (n *names) planPublicURL(before config.Config, port uint16) {
 	usualPort := cmp.Or(u.Port(), "443") == "443"
 	certified := slices.Contains(before.HTTPS.Domains, host)
 	end := func(why string) {
-		n.ending = append(n.ending, ending{before.Endpoint(), why, "give it up with " + unsetPublicURL})
+		n.ending = append(n.ending, ending{before.Endpoint(), why, "give it up with " + unsetPublicURL()})
 	}
 	switch {
 	case host == before.OnionName, cli.IsThisMachine(host) && u.Scheme == "http": // they work without this setting
 	case onion.Valid(host) && before.OnionName == "":
-		n.ending = append(n.ending, ending{before.Endpoint(), "the domain becomes the public URL", "keep it with sudo holdmail config set HOLDMAIL_ONION_NAME=" + host})
+		n.ending = append(n.ending, ending{before.Endpoint(), "the domain becomes the public URL", "keep it with " + installed.How().Command("config set") + " HOLDMAIL_ONION_NAME=" + host})
 	case u.Scheme != "https":
 		end("the port will speak only HTTPS")
 	case ownPort && !usualPort && port != before.Port:
@@ -326,6 +326,6 @@ func (n names) print() {
 	}
 	for _, name := range n.kept {
 		rest := slices.DeleteFunc(n.all(), func(d string) bool { return d == name })
-		fmt.Printf("the relay goes on serving %s, since DIDs and hooks may contain it; to end that, run sudo holdmail config set HOLDMAIL_ACME_DOMAIN=%s\n", name, strings.Join(rest, ","))
+		fmt.Printf("the relay goes on serving %s, since DIDs and hooks may contain it; to end that, run "+installed.How().Command("config set")+" HOLDMAIL_ACME_DOMAIN=%s\n", name, strings.Join(rest, ","))
 	}
 }

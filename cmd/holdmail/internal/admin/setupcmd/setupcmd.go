@@ -12,6 +12,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/backupcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/datacmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/guide"
@@ -60,7 +61,7 @@ func (s Setup) change(ctx context.Context) error {
 		return s.ServeHTTPS(ctx, s.Installation(), s.HTTPS)
 	case s.HTTPSFlags != relaycmd.HTTPSFlags{}:
 		return errors.New("--accept-terms, --email and --port can only be used with --https")
-	case installed.InContainer() && cmp.Or(s.Backups, s.Data, s.Pull) != "":
+	case s.Installation().How() == status.Container && cmp.Or(s.Backups, s.Data, s.Pull) != "":
 		return errors.New("a container cannot set this up itself: docs/docker.md shows how the host makes backups, moves the mail, and runs holdmail pull")
 	case s.Backups != "":
 		return s.SetUpBackups(ctx, s.ServiceSettings, s.Backups)
