@@ -12,6 +12,7 @@ import (
 // asContainer runs the program as the image does: alone in its root folder, as its user, and with its variables. Ann's
 // holdmail stands for docker exec, and the script docker for the engine.
 const asContainer = `sudo mkdir -p /srv/image/proc /srv/image/dev /srv/image/data; sudo cp holdmail /srv/image; sudo chown 65532 /srv/image/data
+sudo install -D -m 644 /etc/hosts /srv/image/etc/hosts
 sudo mount --bind /srv/image /srv/image; sudo mount --rbind /proc /srv/image/proc; sudo mount --rbind /dev /srv/image/dev
 install -D /dev/stdin ~/.local/bin/holdmail <<'END'
 #!/bin/sh

@@ -49,7 +49,7 @@ func (d Deliver) Run(ctx context.Context) error {
 	}
 	ids, err := relay.Deliver(cli.ShowTransfers(ctx), sender, d.Endpoint, envelope)
 	if transport.IsNotKept(err) { // the relay that delivers is the recipient's too
-		return withAllowAdvice(err, relay, envelope)
+		return withAllowAdvice(ctx, err, d.Via, envelope)
 	}
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, file.explain(err)))

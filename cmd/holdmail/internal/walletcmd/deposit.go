@@ -71,7 +71,7 @@ func (d Deposit) Run(ctx context.Context) error {
 	ids, err := relay.DepositFrom(cli.ShowTransfers(ctx), envelope, envelope.size, client.Labels{Tag: d.Tag, TTL: time.Duration(d.TTL)})
 	if transport.IsNotKept(err) && d.isOwn(ctx, owner) {
 		sent, _ := io.ReadAll(io.NewSectionReader(envelope.start, 0, pipeBytes)) // without it, the advice names no DID
-		return withAllowAdvice(err, relay, sent)
+		return withAllowAdvice(ctx, err, d.URL, sent)
 	}
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, envelope.explain(err)))
@@ -86,6 +86,6 @@ func (d Deposit) isOwn(ctx context.Context, owner *identity.Identity) bool {
 }
 
 // withAllowAdvice completes the error of the user's own relay, which keeps no mail for the recipient of an envelope.
-func withAllowAdvice(err error, relay *client.Client, envelope []byte) error {
-	return fmt.Errorf("%w; %s", err, transport.AllowAdvice(relay.Installation, transport.RecipientOf(envelope)))
+func withAllowAdvice(ctx context.Context, err error, relay string, envelope []byte) error {
+	return fmt.Errorf("%w; %s", err, transport.NewNetwork("").AllowAdvice(ctx, relay, transport.RecipientOf(envelope)))
 }

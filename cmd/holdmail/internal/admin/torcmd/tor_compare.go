@@ -222,8 +222,12 @@ func (s *Site) writeCommand() string {
 	if !sameFolder(s.dir, cmp.Or(s.blockDir, s.DefaultFolder())) {
 		command += " --service-dir " + terminal.ShellWord(s.dir)
 	}
-	if how := installed.How(); how == status.Container || how == status.UserService && s.tor.IsDefault() {
+	switch how := installed.How(); {
+	case how != status.Container && !s.tor.IsDefault():
+		return how.Command(command)
+	case how == status.ByHand: // only root may change the machine's Tor
+		return status.SystemService.Command(command)
+	default:
 		return how.SetUp(command)
 	}
-	return installed.How().Command(command)
 }

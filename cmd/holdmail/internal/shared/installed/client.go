@@ -30,7 +30,7 @@ func ClientAndAddress(c config.Config) (relay *client.Client, called string, err
 	if err != nil {
 		return nil, c.LocalURL(), err
 	}
-	relay.Installation = HowAt("http://localhost")
+	relay.Installation = HowAt("")
 	port := LocalPort(c)
 	if !c.HTTPS.On() || c.ProxyProtocol || !strings.HasPrefix(c.LocalURL(), "https:") || !isOpenHere(port) {
 		return relay, c.LocalURL(), nil

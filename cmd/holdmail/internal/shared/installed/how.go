@@ -49,9 +49,9 @@ func ofEnvironment() Candidates { return Find(os.Getenv(config.FileVariable), St
 func How() status.Installation { return ofEnvironment().How() }
 
 // HowAt is like How for the relay at a URL, and returns "" for another machine. A tunnel or a container's host may be
-// behind loopback, so that counts as this machine only if a relay is installed or runs here.
+// behind loopback, so that counts as this machine only if a relay is installed or runs here. An empty URL stands for loopback.
 func HowAt(url string) status.Installation {
-	if status.KindOf(url) != status.ThisMachine {
+	if url != "" && status.KindOf(url) != status.ThisMachine {
 		return ""
 	}
 	c := ofEnvironment()

@@ -10,7 +10,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -53,7 +52,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	}
 	for _, s := range surveys {
 		if s.Refuses(ctx, created) {
-			cli.Warn("%s keeps mail only for a list of owners; %s", s.Endpoint, transport.AllowAdvice(installed.HowAt(s.Endpoint), string(created.DID())))
+			cli.Warn("%s keeps mail only for a list of owners; %s", s.Endpoint, transport.NewNetwork(n.Socks).AllowAdvice(ctx, s.Endpoint, string(created.DID())))
 		}
 	}
 	return n.finish(created)

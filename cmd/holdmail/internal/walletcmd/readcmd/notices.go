@@ -16,7 +16,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/policycmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -48,7 +47,7 @@ func (c collector) notices(ctx context.Context, address string) (notices []strin
 	record, err := c.policyAt(ctx, address)
 	if transport.IsUnlisted(err) {
 		notices = append(notices, fmt.Sprintf("%s keeps mail only for a list of owners, and refuses yours; %s",
-			relayName(address), transport.AllowAdvice(installed.HowAt(cmp.Or(address, "http://localhost")), string(c.owner.DID()))))
+			relayName(address), transport.NewNetwork("").AllowAdvice(ctx, address, string(c.owner.DID()))))
 	}
 	if err == nil && !c.source.fixedRelays {
 		for _, target := range c.unread(ctx, record.Policy) {

@@ -6,9 +6,7 @@ import (
 	"net/http"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
 // remedied is the error of package client for a relay that refuses the sender's DID.
@@ -35,7 +33,7 @@ func (c call) explain(v client.Verdict) error {
 	case hasRemedy:
 		return fmt.Errorf("%s refused the message (%s): %s", c.relay(), quote(answer), signIn.Remedy())
 	case c.unlisted != "":
-		return fmt.Errorf("your relay at %s refused the message (%s); %s", terminal.Line(c.endpoint), quote(answer), AllowAdvice(installed.HowAt(c.endpoint), c.unlisted))
+		return fmt.Errorf("your relay at %s refused the message (%s); %s", terminal.Line(c.endpoint), quote(answer), c.unlisted)
 	case IsUntrusted(c.err):
 		return fmt.Errorf("%s is not trusted: %w", c.relay(), c.err)
 	case !answered:
@@ -79,9 +77,4 @@ func quote(answer *client.Error) string {
 		return fmt.Sprint(answer.Status, " ", http.StatusText(answer.Status))
 	}
 	return fmt.Sprintf("%d: %s", answer.Status, terminal.Line(answer.Message))
-}
-
-// AllowAdvice says how a DID gets on a relay's list of owners.
-func AllowAdvice(how status.Installation, owner string) string {
-	return "its operator must run: " + how.Command("mailbox allow "+owner)
 }

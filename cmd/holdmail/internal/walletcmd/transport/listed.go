@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
 // IsUnlisted reports whether a closed relay has refused a call because the DID is not on its list.
@@ -30,6 +31,14 @@ func AskIfListed(ctx context.Context, relay *client.Client, owner *identity.Iden
 func IsNotKept(err error) bool {
 	refused, ok := errors.AsType[*client.Error](err)
 	return ok && IsUnlisted(err) && strings.Contains(refused.Message, client.NotKept)
+}
+
+// AllowAdvice says how a DID gets on the list of owners of the relay at an address. "" is the relay of this machine.
+func (n Network) AllowAdvice(ctx context.Context, address, owner string) string {
+	if address != "" && n.IsHere(ctx, address) {
+		address = ""
+	}
+	return "its operator must run: " + installed.HowAt(address).Command("mailbox allow "+owner)
 }
 
 // isOwn reports whether an endpoint is a relay of the sender, or the relay of this machine. The relay that delivers passes on the words

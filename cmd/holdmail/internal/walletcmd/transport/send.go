@@ -36,7 +36,7 @@ type Sender struct {
 func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) error {
 	c := s.try(ctx, endpoint, envelope)
 	if IsNotKept(c.err) && s.isOwn(ctx, endpoint) {
-		c.unlisted = RecipientOf(envelope)
+		c.unlisted = s.AllowAdvice(ctx, endpoint, RecipientOf(envelope))
 	}
 	if c.err != nil && !errors.As(c.err, new(*client.Error)) && s.Via == "" && s.SuccessorOf(endpoint) != "" {
 		return fmt.Errorf("%w; %s", c.result(), earlierDomainAdvice)

@@ -40,7 +40,7 @@ type call struct {
 	passedOn bool   // the sender's relay has got the answer in err
 	// exitAdvice is the advice for a call through an exit of Tor that the user has not chosen with --socks, or "".
 	exitAdvice string
-	unlisted   string // the recipient, if the sender's own relay keeps no mail for it
+	unlisted   string // the remedy, if the sender's own relay keeps no mail for the recipient
 	size       messageSize
 	err        error
 }
