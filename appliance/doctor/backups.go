@@ -133,6 +133,8 @@ func firstBackupAdvice(store status.Store, how status.Installation) string {
 	advice := "run " + how.SetUp("setup --backups FOLDER")
 	switch how {
 	case status.Container: // the image has no cron
+	case status.UserService:
+		advice += "; or keep your service, and let cron run holdmail backup --whole"
 	case status.ByHand:
 		advice += " with holdmail backup --whole FOLDER"
 	default:

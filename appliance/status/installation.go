@@ -23,11 +23,16 @@ const (
 
 // Command returns the command that runs holdmail with args for this relay.
 func (i Installation) Command(args string) string {
-	viaSudo := os.Geteuid() == 0 && os.Getenv("SUDO_USER") != ""
-	if i == UserService || i == Container || i == ByHand && !viaSudo {
+	if i == UserService || i == Container || i == ByHand && !isRootBySudo() {
 		return "holdmail " + args
 	}
 	return "sudo holdmail " + args
+}
+
+// isRootBySudo reports whether this process is root's, and sudo finds its program.
+func isRootBySudo() bool {
+	program, _ := os.Executable() // "" after an error
+	return os.Geteuid() == 0 && (os.Getenv("SUDO_USER") != "" || strings.HasPrefix(program, "/usr/"))
 }
 
 // Service returns how to start, stop or restart the relay. verb is one of these three words.
@@ -40,8 +45,8 @@ func (i Installation) Service(verb string) string {
 	case ByHand:
 		return map[string]string{
 			"start":   i.Command("serve") + ", with your usual flags",
-			"stop":    "Ctrl-C in its terminal",
-			"restart": "Ctrl-C in its terminal, then the same command again",
+			"stop":    "Ctrl-C or kill",
+			"restart": "Ctrl-C or kill, then the same command again",
 		}[verb]
 	}
 	return "sudo systemctl " + verb + " holdmail"

@@ -64,7 +64,7 @@ var (
 func (o operator) follow(hint string) bool {
 	o.t.Helper()
 	o.t.Log(hint)
-	hint, _, _ = strings.Cut(hint, "or let cron run") // that is not for a terminal
+	hint, _, _ = strings.Cut(hint, "let cron run") // that is not for a terminal
 	commands, pages := advisedCommand.FindAllString(hint, -1), advisedPage.FindAllString(hint, -1)
 	if len(commands)+len(pages) == 0 {
 		o.t.Fatalf("the hint %q has no advice", hint)
@@ -121,6 +121,14 @@ tar -xzf $DIST/holdmail-linux-amd64.tar.gz -C /home/ann; chown -R ann: /home/ann
 			o.awaitRelay()
 			if got := o.hint(tt.holdmail+" status --json", `"installation": *"\w+`); !strings.HasSuffix(got, tt.name) {
 				t.Errorf("the relay reports %q", got)
+			}
+
+			if tt.name == "container" {
+				for _, command := range []string{"holdmail backup /etc/mail.db", "holdmail config set --env-file /etc/relay.env HOLDMAIL_FORM=off"} {
+					if got := o.hint(command, `permission denied.*`); strings.Count(got, "let user 65532") != 1 || strings.Contains(got, "sudo") {
+						t.Errorf("%s says %q, want the advice for a mount once", command, got)
+					}
+				}
 			}
 
 			afterPairing := o.hint("holdmail pair --relay http://localhost:4236", `.*setup --home.*`)

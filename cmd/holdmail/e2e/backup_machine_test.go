@@ -46,7 +46,7 @@ last backup  none: see holdmail backup --help
 holdmail: only root and the user of the relay can do this
 = root
 /run/backups/holdmail-0001.db
-holdmail: /run/state/holdmail.db: already in use by another process: stop the relay first (Ctrl-C in its terminal)
+holdmail: /run/state/holdmail.db: already in use by another process: stop the relay first (Ctrl-C or kill)
 restored
 65534:65534 600
 `

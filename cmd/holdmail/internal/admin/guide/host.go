@@ -46,10 +46,10 @@ func findHost(settings relaycli.ServiceSettings) (h host, err error) {
 	if h.relay.Kind == installed.OfUser && installed.SystemdRuns() && paths.Exists(installed.SystemFile()) {
 		return h, errors.New("run this as root (sudo), to set up the machine's relay") // the user's own files stay after a takeover
 	}
-	if !paths.Exists(h.relay.File) && !h.relay.HasService() && h.relay.How() != status.Container {
+	if !paths.Exists(h.relay.File) && !h.relay.HasService() && h.relay.How() != status.Container && installed.HowAt("") != status.ByHand {
 		return h, fmt.Errorf("no relay is installed, because %s is missing: run sudo sh install.sh first; for a home computer, see holdmail setup --help", h.relay.File)
 	}
-	if settings.EnvFile != installed.DefaultFile {
+	if settings.EnvFile != "" {
 		h.flags = []string{"--env-file", settings.EnvFile}
 	}
 	if h.user, err = findCaller(); err != nil {

@@ -53,7 +53,11 @@ func checkSettings(ctx context.Context, relay installed.Relay, running control.S
 }
 
 func unreadableSettings(file string) doctor.Finding {
-	return doctor.Finding{Text: file + " is not checked, because only root can read it", Hint: "run " + installed.How().Command("doctor")}
+	hint := "run sudo holdmail doctor"
+	if how := installed.How(); how == status.Container {
+		hint = how.Permit(file)
+	}
+	return doctor.Finding{Text: file + " is not checked, because only root can read it", Hint: hint}
 }
 
 // mailAtRestart returns the mail that a restart would leave behind. It must come before the advice to restart.

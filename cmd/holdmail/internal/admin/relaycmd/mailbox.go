@@ -53,7 +53,7 @@ func (f listFlags) path() (string, error) {
 	case c.Mailboxes.File != "":
 		return c.Mailboxes.File, nil
 	case !c.Mailboxes.Closed():
-		how := cmp.Or(f.Installation().How(), status.ByHand) // with sudo if this command has it
+		how := cmp.Or(f.Candidates().How(), status.ByHand) // with sudo if this command has it
 		return "", fmt.Errorf("%w: to start a list and stay open, first run %s; to keep mail only for those on the list, first run %s",
 			errNoList, how.Command("mailbox allow '*'"), how.Command("setup --close DID"))
 	case slices.ContainsFunc(c.Settings, func(s config.Setting) bool { return s.Name == "HOLDMAIL_MAILBOXES" && s.From == config.FromEnvironment }):

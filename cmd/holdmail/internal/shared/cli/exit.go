@@ -65,6 +65,6 @@ func Interrupted(ctx context.Context, err error) error {
 
 // Fail prints err and returns the exit code. It escapes the text, which may come from the network.
 func Fail(err error) int {
-	fmt.Fprintln(os.Stderr, "holdmail:", displayname.Text(withMountAdvice(err).Error()))
+	fmt.Fprintln(os.Stderr, "holdmail:", displayname.Text(err.Error()+mountAdvice(err.Error(), err)))
 	return ExitCode(err)
 }

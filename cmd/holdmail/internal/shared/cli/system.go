@@ -55,13 +55,13 @@ func AsRoot(err error) error {
 	return fmt.Errorf("%w: %s", err, installed.How().Permit(path))
 }
 
-// withMountAdvice adds a remedy to a container's error about permissions, unless one follows it already.
-func withMountAdvice(err error) error {
+// mountAdvice returns the remedy for a text that ends with a container's error about permissions, and otherwise "".
+func mountAdvice(text string, err error) string {
 	denied, ok := errors.AsType[*fs.PathError](err)
-	if ok && strings.HasSuffix(err.Error(), denied.Err.Error()) && installed.How() == status.Container {
-		return AsRoot(err)
+	if ok && errors.Is(denied, fs.ErrPermission) && strings.HasSuffix(text, denied.Err.Error()) && installed.How() == status.Container {
+		return ": " + status.Container.Permit(denied.Path)
 	}
-	return err
+	return ""
 }
 
 // DefaultFile returns path. If path is "", it returns the file with that name in the

@@ -9,7 +9,15 @@ import (
 )
 
 // Warn prints a warning about a mistake that does not stop the command. It escapes the text, which may come from the network.
-func Warn(format string, args ...any) { WarnEach([]string{fmt.Sprintf(format, args...)}) }
+func Warn(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	for _, arg := range args {
+		if err, ok := arg.(error); ok {
+			text += mountAdvice(text, err)
+		}
+	}
+	WarnEach([]string{text})
+}
 
 // Tell prints news that is no warning on standard error, and escapes it like Warn.
 func Tell(format string, args ...any) {

@@ -17,7 +17,8 @@ import (
 // at least one is an installation.
 type Candidates []Relay
 
-// Find returns the candidates of a command that was given a settings file, or "". DefaultFile counts as "".
+// Find returns the candidates of a command that was given a settings file, or "". DefaultFile counts as "", except in a
+// container that has this file.
 //
 // A file in an unusual place comes first, and excludes the other installations. Otherwise root prefers the machine's
 // installation and other users prefer their own, unless only the other one exists.
@@ -33,6 +34,8 @@ func Find(file string, s Stores) Candidates {
 		return Candidates{{Other, path, system.environment, s}, byHand}
 	case named && path != own.File:
 		return Candidates{{Other, path, own.environment, s}, byHand}
+	case !named && file != "" && hasVolume() && paths.Exists(system.File):
+		return Candidates{byHand, system}
 	case named, prefersOwn(own, system):
 		return Candidates{byHand, own, system}
 	}

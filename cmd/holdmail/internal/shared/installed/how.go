@@ -49,16 +49,18 @@ func ofEnvironment() Candidates { return Find(os.Getenv(config.FileVariable), St
 func How() status.Installation { return ofEnvironment().How() }
 
 // HowAt is like How for the relay at a URL, and returns "" for another machine. A tunnel or a container's host may be
-// behind loopback, so that counts as this machine only if a relay is installed or runs here. An empty URL stands for loopback.
+// behind loopback, so that counts as this machine only if a service exists, or this user runs a relay.
+// An empty URL stands for loopback.
 func HowAt(url string) status.Installation {
 	if url != "" && status.KindOf(url) != status.ThisMachine {
 		return ""
 	}
 	c := ofEnvironment()
-	if r := c.advised(); r.isPresent() {
+	r := c.advised()
+	if r.HasService() {
 		return r.How()
 	}
-	if slices.ContainsFunc(c.byHand().Sockets(), paths.Exists) {
+	if slices.ContainsFunc(c.byHand().Sockets(), paths.Exists) || r.Kind == OfUser && slices.ContainsFunc(r.Sockets(), paths.Exists) {
 		return HowServed("", false)
 	}
 	return ""

@@ -26,7 +26,7 @@ func TestHowARelayIsInstalled(t *testing.T) {
 		{"a unit with another name", "/ann", systemd + DefaultFile, "", "", "", "hand"},
 		{"no relay", "/ann", systemd, "", "", "", "hand"},
 		{"no relay and no systemd", "/ann", "", "hand", "", "", "hand"},
-		{"settings without a service", "/ann", systemd + ownFile, "hand", "hand", "", "hand"},
+		{"settings without a service", "/ann", systemd + ownFile, "hand", "", "", "hand"},
 		{"a running relay without settings", "/ann", "/data/control.sock", "hand", "hand", "", "hand"},
 		{"a relay's container", "/", "/data/control.sock", "container", "container", "container", "container"},
 		{"a container of pull", "/", "", "container", "", "container", "container"},

@@ -99,6 +99,7 @@ func TestAContainerKeepsItsFilesInTheVolumeUnlessItHasThemElsewhere(t *testing.T
 		{"root with settings in /etc", "root", "", DefaultFile + " " + inVolume, DefaultFile, keyInVolume},
 		{"a user with settings in /etc, which serve does not read", "user", "", DefaultFile + " " + inVolume, inVolume, keyInVolume},
 		{"a user with settings only in /etc", "user", "", DefaultFile, DefaultFile, keyInVolume},
+		{"a user who names the settings in /etc", "user", "HOLDMAIL_ENV_FILE=" + DefaultFile, DefaultFile + " " + inVolume, DefaultFile, keyInVolume},
 		{"a later home folder", "user", "HOME=/ann", "/.dockerenv " + inVolume, inVolume, "/ann" + mountedKey},
 		{"root with a home folder", "root", "HOME=/root", "/run/.containerenv " + inVolume, inVolume, "/root" + mountedKey},
 		{"settings in a home folder", "user", "HOME=/ann", "/.dockerenv /ann" + mounted + " " + inVolume, "/ann" + mounted, "/ann" + mountedKey},
