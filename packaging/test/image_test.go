@@ -49,7 +49,15 @@ start
 holdmail status | grep '^access *closed'
 holdmail fetch
 holdmail hook list | grep '^door '
-holdmail backup --whole --unencrypted - | tar -t | grep -x files/owners`, t.TempDir())
+holdmail backup --whole --unencrypted - | tar -t | grep -x files/owners
+
+# Settings that are mounted and named are in the backup of a stopped relay too.
+kill $!
+wait $!
+trap - EXIT
+install -D -m 644 "$files/data/holdmail.env" "$files/etc/holdmail/holdmail.env"
+: >"$files/data/holdmail.env"
+holdmail backup --env-file /etc/holdmail/holdmail.env --whole --unencrypted - | tar -xO holdmail.env | grep ^HOLDMAIL_MAILBOXES=`, t.TempDir())
 	run.Dir = "../.."
 	if out, err := run.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)

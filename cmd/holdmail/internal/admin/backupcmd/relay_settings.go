@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/torcmd"
@@ -37,6 +38,8 @@ func findWhole(ctx context.Context, s relaycli.ServiceSettings, socket string) (
 	loaded, _ := r.service.Load() // Edit reports a file that cannot be read
 	if isInstalled {
 		r.managed, r.SettingsFile = r.service.HasService(), r.service.File
+	}
+	if isMounted := s.EnvFile != "" && service.How() == status.Container; isInstalled || isMounted { // a restore writes no mounted file
 		if r.Settings, err = r.service.Edit(resolvedPaths(r.service.File, loaded)); err != nil {
 			return r, cli.AsRoot(err)
 		}
