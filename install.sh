@@ -595,17 +595,16 @@ each_user() { # each_user FUNCTION
 # as_user runs a command with the rights of the user whom each_user has reached.
 as_user() { setpriv --reuid "$uid" --regid "$gid" --clear-groups env -i XDG_RUNTIME_DIR="/run/user/$uid" "$@"; }
 
-# upgrade_copy turns the copy that give_program_back has made into a link again, for the user behind sudo. It names other
-# copies, because they hide the installed program.
-upgrade_copy() {
-	[ -f "$own" ] && [ "$(readlink -f "$own")" != "$(readlink -f "$bin/holdmail")" ] || return 0
-	if [ -L "$own" ] || [ ! -e "$home/.config/holdmail/holdmail.env.taken-over" ] || [ -e "$home/.config/systemd/user/holdmail.service" ]; then
-		cmp -s "$own" "$files/holdmail" || say "not upgraded: $own, which $user has installed separately"
-	elif [ "$user" = "${SUDO_USER:-}" ] && change as_user ln -sf "$bin/holdmail" "$own"; then
-		[ $dry = yes ] || say "upgraded $own, which is a link to $bin/holdmail again"
-	else
-		say "not upgraded: $own; to upgrade it, run sudo sh install.sh as $user"
-	fi
+# has_own_program leaves out the separate installations of users other than the one behind sudo.
+has_own_program() {
+	[ -f "$own" ] && { [ "$user" = "${SUDO_USER:-root}" ] || [ -L "$own" ] || [ -e "$home/.config/holdmail/holdmail.env.taken-over" ]; }
+}
+
+# name_copy names a user's other version, which hides the installed one. It may be a wrapper or a chosen build, so it stays.
+name_copy() {
+	has_own_program && [ "$(readlink -f "$own")" != "$(readlink -f "$bin/holdmail")" ] || return 0
+	say "not upgraded: $own; to use the installed program there, run as $user:  ln -sf $bin/holdmail $own"
+	[ ! -e "$unit" ] || say "and then:  systemctl --user try-restart holdmail-pull"
 }
 
 # restart_pull restarts the services of holdmail pull that run the binary that was replaced.
@@ -738,10 +737,11 @@ uninstall() {
 # give_program_back replaces the link that a takeover has left in a user's home folder by a copy, which that user's
 # holdmail pull and wallet still need. It names what the user keeps.
 give_program_back() {
-	[ -f "$own" ] && [ "$uid" != 0 ] || return 0
+	has_own_program || return 0
 	if [ "$(readlink "$own")" = "$bin/holdmail" ]; then
 		change as_user cp --remove-destination "$bin/holdmail" "$own" || return 0
 	fi
+	[ "$uid" != 0 ] || return 0
 	what="the program $own"
 	! grep -qs -D skip '^ExecStart=.*/\.local/bin/holdmail' "$unit" || what="$what, and the service of holdmail pull, $unit"
 	say "kept for $user: $what; to remove that too, run sh install.sh --uninstall as $user, without sudo"
@@ -925,7 +925,7 @@ main() {
 	*:"$bin":*) ;;
 	*) say "to use the command holdmail in this shell, run:  export PATH=\"\$PATH:$bin\"" ;;
 	esac
-	each_user upgrade_copy
+	[ $takeover = yes ] || each_user name_copy
 	change sync # until then a power cut could undo the installation
 	restart_pull
 	[ $foreground = no ] || run_in_foreground

@@ -19,7 +19,8 @@ func TestTheInstallerNamesWhatItKeepsAndDeletes(t *testing.T) {
 	)
 	annSees(t, b, "sudo sh install.sh; sudo sh install.sh --uninstall; systemctl --user is-active holdmail-pull",
 		"kept for ann: the program "+own+", and the service of holdmail pull")
-	annSees(t, b, newer+"sudo sh install.sh; cmp holdmail /proc/$(systemctl --user show --value -p MainPID holdmail-pull)/exe; "+hookWorks, "\nupgraded "+own)
+	annSees(t, b, newer+`sudo sh install.sh | tee ~/said; test ! -L `+own+`; sed -n '/^not upgraded/,+1s/.*:  //p' ~/said | sh -e
+`+hookWorks+"; cmp holdmail /proc/$(systemctl --user show --value -p MainPID holdmail-pull)/exe", "\nnot upgraded: "+own)
 
 	// Root itself leaves no broken link either. A service that is set up after a takeover names the machine's program.
 	annSees(t, b, "systemctl --user disable --now holdmail-pull; rm ~/.config/systemd/user/holdmail-pull.service; systemctl --user daemon-reload; holdmail setup --pull")
