@@ -44,6 +44,7 @@ func TestTheCallersPullFollowsTheRelayToAnotherPort(t *testing.T) {
 		{"started by hand", "sudo systemctl stop holdmail-pull; holdmail pull >/dev/null 2>&1 & " + hookWorks, "8003", "kill $!; wait", "8003", true},
 		{"a folder that ann may not write", "chmod 500 ~/.config/holdmail", "8004", "chmod 700 ~/.config/holdmail", "8003", true},
 		{"another relay", ":", "8005", ":", "8003", true},
+		{"a key that the relay lacks", "rm ~/.config/holdmail/relay.json; holdmail pair --relay http://localhost:8005", "8006", ":", "8006", true},
 	} {
 		out := annSees(t, b, tt.prepare+"; "+move+tt.port+saved+"; "+tt.check, "=http://localhost:"+tt.wantPort+"\n")
 		if strings.Contains(out, "is closed now") != tt.warns {

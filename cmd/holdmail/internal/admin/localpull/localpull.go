@@ -14,12 +14,14 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
@@ -85,35 +87,41 @@ func (p Pull) newURL(relay config.Config) string {
 }
 
 // Follow saves the URL of a relay that has moved, restarts pull if it is running, and says so on standard error. After an
-// error, pull may still call the old port.
+// error, a paired pull may still call the old port.
 func (p Pull) Follow(ctx context.Context, relay config.Config) error {
 	address := p.newURL(relay)
-	if err := p.save(ctx, address); err != nil {
+	code, err := p.save(ctx, address)
+	if err != nil {
 		return fmt.Errorf("saving the relay's URL for holdmail pull: %w", err)
 	}
 	fmt.Fprintf(os.Stderr, "holdmail pull of %s calls %s from its next start\n", p.account.Username, address)
 	if err := p.restart(ctx); err != nil {
 		return fmt.Errorf("restarting holdmail pull: %w", err)
 	}
+	if !slices.ContainsFunc(relay.Webhook.Setups, func(s seal.Setup) bool { return strings.Contains(code, s.Code()) }) {
+		return fmt.Errorf("holdmail pull of %s is not one of this relay's home computers", p.account.Username)
+	}
 	return nil
 }
 
-func (p Pull) save(ctx context.Context, address string) error {
+// save returns the output of holdmail pair, which has the setup code.
+func (p Pull) save(ctx context.Context, address string) (string, error) {
 	program, errProgram := os.Executable()
 	uid, errUser := strconv.ParseUint(p.account.Uid, 10, 32)
 	gid, errGroup := strconv.ParseUint(p.account.Gid, 10, 32)
 	if err := errors.Join(errProgram, errUser, errGroup); err != nil {
-		return err
+		return "", err
 	}
 	pair := exec.CommandContext(ctx, program, "pair", "--show", "--relay", address) // with --show, it creates no key
 	if p.isOfAnotherUser() {
 		pair.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
 		pair.Dir, pair.Env = "/", []string{"HOME=" + p.inHome("")}
 	}
-	if out, err := pair.CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out)))
+	out, err := pair.CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out)))
 	}
-	return nil
+	return string(out), nil
 }
 
 // restart leaves a stopped service stopped, and the machine's service alone if it runs for another user.
