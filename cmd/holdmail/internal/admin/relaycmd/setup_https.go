@@ -219,6 +219,13 @@ func firstMissing(s status.Snapshot, domains []string) int {
 	})
 }
 
+func torListenerStep() string {
+	if how := installed.How(); how != status.ByHand {
+		return how.SetUp("tor --write")
+	}
+	return "HOLDMAIL_ONION_LISTEN and holdmail tor --write (docs/tor.md)"
+}
+
 func unsetPublicURL() string { return installed.How().Command("config unset HOLDMAIL_PUBLIC_URL") }
 
 // names says what setup --https does with the addresses of a relay. DIDs and the URLs of hooks contain them, so only the
@@ -244,7 +251,7 @@ func planNames(before config.Config, asked []string, port uint16) names {
 	n.planPublicURL(before, port)
 	if before.OnionName != "" && before.Onion.Listen == "" && before.UnixSocket == "" && !before.HTTPS.On() {
 		n.ending = append(n.ending, ending{config.Config{OnionName: before.OnionName, BasePath: before.BasePath}.Endpoint(),
-			"Tor speaks plain HTTP to the port", "give Tor a listener of its own with " + installed.How().SetUp("tor --write")})
+			"Tor speaks plain HTTP to the port", "give Tor a listener of its own with " + torListenerStep()})
 	}
 	return n
 }
