@@ -123,14 +123,6 @@ tar -xzf $DIST/holdmail-linux-amd64.tar.gz -C /home/ann; chown -R ann: /home/ann
 				t.Errorf("the relay reports %q", got)
 			}
 
-			if tt.name == "container" {
-				for _, command := range []string{"holdmail backup /etc/mail.db", "holdmail config set --env-file /etc/relay.env HOLDMAIL_FORM=off"} {
-					if got := o.hint(command, `permission denied.*`); strings.Count(got, "let user 65532") != 1 || strings.Contains(got, "sudo") {
-						t.Errorf("%s says %q, want the advice for a mount once", command, got)
-					}
-				}
-			}
-
 			afterPairing := o.hint("holdmail pair --relay http://localhost:4236", `.*setup --home.*`)
 			o.mend("holdmail doctor home", `.*setup --home.*`)
 			o.follow(afterPairing)
@@ -167,6 +159,14 @@ tar -xzf $DIST/holdmail-linux-amd64.tar.gz -C /home/ann; chown -R ann: /home/ann
 					o.b.run(t, "systemctl stop tor@default") // doctor would wait for the onion address
 					o.wantGone(doctor, patterns[i])
 					o.b.run(t, "systemctl start tor@default")
+				}
+			}
+
+			if tt.name == "container" {
+				for _, command := range []string{"holdmail backup /etc/mail.db", "holdmail config set --env-file /etc/relay.env HOLDMAIL_FORM=off"} {
+					if got := o.hint(command, `permission denied.*`); strings.Count(got, "let user 65532") != 1 || strings.Contains(got, "sudo") {
+						t.Errorf("%s says %q, want the advice for a mount once", command, got)
+					}
 				}
 			}
 		})
