@@ -5,17 +5,23 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
 // Deliveries is the log of a home computer. history.Log and history.Client have these methods.
@@ -44,35 +50,39 @@ func (f *findings) newOptions(ctx context.Context, h HomeComputer) {
 	}
 }
 
-// filters adds a hint for each hook that has skipped real events, and passed none. That is no problem, because a healthy hook
-// for tags can pass nothing for a week.
+// strayQuotes matches a filter that begins with a quote, or has a value in quotes.
+var strayQuotes = lazy.Regexp(`^['"„\p{Pi}\p{Pf}]|[=,]['"„\p{Pi}\p{Pf}].*['"\p{Pi}\p{Pf}](,|$)`)
+
+// quotes adds a hint for each filter with quotes that neither a shell nor the hooks file has removed.
+func (f *findings) quotes(hook pull.Hook) {
+	for _, text := range slices.Concat([]string{strings.Join(hook.On, ",")}, hook.If, hook.Match, hook.Unless) {
+		if strayQuotes().MatchString(text) {
+			f.hint("unless events have these quotes, remove them with holdmail hook set "+hook.Name+`; the hooks file takes only double quotes around a whole option's value, as in if="name=Ann Lee"`,
+				"hook %s: quotes have become part of its filter %s", hook.Name, terminal.Line(text))
+		}
+	}
+}
+
+// filters reports the hooks whose filters pass no real event.
 func (f *findings) filters(ctx context.Context, h HomeComputer) {
 	hooks, _ := h.Hooks() // an error is reported already
 	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool { return filterOf(hook).IsEmpty() })
+	for _, hook := range hooks {
+		f.quotes(hook)
+	}
 	if h.Log == nil || len(hooks) == 0 {
 		return
 	}
+	before := len(*f)
 	err := h.Log(ctx, func(log Deliveries) error {
-		skipped, others := map[string][]uint64{}, map[string][]uint64{} // the keys are hashes of hooks
-		for e, err := range log.List(ctx, history.Selection{}) {
-			switch {
-			case err != nil:
-				return err
-			case e.Trial != "", e.Unverified, e.IsVisit(), slices.ContainsFunc(e.Targets, isRefusedForPath):
-			case slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State == journal.Skipped }):
-				skipped[e.HookHash] = append(skipped[e.HookHash], e.Number)
-			default:
-				others[e.HookHash] = append(others[e.HookHash], e.Number)
-			}
-		}
+		*f = (*f)[:before]
 		for _, hook := range hooks {
-			hash := hookhash.Text(hook.ID)
-			if _, _, passes := sample(ctx, h, log, hook, others[hash]); passes {
-				continue
+			s, err := sampleOf(ctx, h.Key, log, hook)
+			if err != nil {
+				return err
 			}
-			if last, reason, passes := sample(ctx, h, log, hook, skipped[hash]); !passes && reason != "" {
-				f.hint(fmt.Sprintf("if it should have run, see holdmail hook show --body %d, correct the filter with holdmail hook set %s, and run holdmail hook replay %[1]d", last.Number, hook.Name),
-					"hook %s: its filter has skipped events, and passed none; the last, "+QuotedEvent+"%s: %s", hook.Name, last.Number, last.Received.Local().Format(time.DateTime), reason)
+			if !s.passes {
+				f.closedFilter(s)
 			}
 		}
 		return nil
@@ -82,31 +92,125 @@ func (f *findings) filters(ctx context.Context, h HomeComputer) {
 	}
 }
 
+// closedFilter reports a filter that has passed nothing. Only a field that pushes lack is a problem, because a healthy hook can
+// wait a week for its tag or its label.
+func (f *findings) closedFilter(s *sample) {
+	name, isWrong := s.hook.Name, false
+	for _, field := range slices.Sorted(maps.Keys(s.fields)) {
+		if s.fields[field] == eventfilter.Plain {
+			continue
+		}
+		was := "missing"
+		if s.fields[field] == eventfilter.Nested {
+			was = "an object, a list or missing"
+		}
+		do := fmt.Sprintf("compare it with holdmail hook show --body %d, run holdmail hook set %s with the right --if for each condition, and then holdmail hook replay %[1]d if it should have run; "+
+			"if only other events have the field, clear this with holdmail doctor --dismiss", s.lastPush.Number, name)
+		f.wrong(problemkind.FieldMissing, do, "hook %s: the field %s of --if was %s in each of the last pushes, so no event passes the filter; the last, "+QuotedEvent+"%s",
+			name, field, was, s.lastPush.Number, s.lastPush.Received.Local().Format(time.DateTime)).about(name + " " + field).lastAt(s.lastPush.Received)
+		isWrong = true
+	}
+	if isWrong || s.reason == nil {
+		return
+	}
+	none := "none"
+	if s.listed == maxListed {
+		none = fmt.Sprint("none of the last ", maxListed)
+	}
+	f.hint(fmt.Sprintf("if it should have run, see holdmail hook show --body %d, correct the filter with holdmail hook set %s, and run holdmail hook replay %[1]d", s.lastSkipped.Number, name),
+		"hook %s: its filter has skipped events, and passed %s; the last, "+QuotedEvent+"%s: %v", name, none, s.lastSkipped.Number, s.lastSkipped.Received.Local().Format(time.DateTime), s.reason)
+}
+
 func filterOf(h pull.Hook) eventfilter.Filter {
 	return eventfilter.Filter{On: h.On, If: h.If, Match: h.Match, Unless: h.Unless}
 }
 
-// maxSamples is how many events sample opens.
-const maxSamples = 10
+const (
+	maxListed = 1000 // how many events of a hook a sample is taken from
+	maxOpened = 10   // how many of each class it opens
+)
 
-// sample reports whether one of the last events with these numbers passes the filter, which may have changed since they came.
-// Otherwise it returns the last one and its reason, which is "" if all are pings and challenges.
-func sample(ctx context.Context, h HomeComputer, log Deliveries, hook pull.Hook, numbers []uint64) (last journal.Entry, reason string, passes bool) {
-	sender, _ := signature.Of(hook.Verify) // without a sender, events have no types
-	for _, number := range numbers[max(0, len(numbers)-maxSamples):] {
+// sample is what the last real events of a hook show about its filter, which may have changed since they came.
+type sample struct {
+	hook   pull.Hook
+	listed int
+	passes bool // one of them passes, and the rest is incomplete
+
+	lastSkipped journal.Entry
+	reason      error // why that one does not pass; nil if none was skipped
+
+	lastPush journal.Entry
+	fields   map[string]eventfilter.Kind // has the most that a push has had for each field of --if, if --on names pushes
+}
+
+func sampleOf(ctx context.Context, key seal.Key, log Deliveries, hook pull.Hook) (*sample, error) {
+	type class struct{ skipped, push bool }
+	s, opened := &sample{hook: hook, fields: map[string]eventfilter.Kind{}}, map[class]int{}
+	open := func(number uint64) {
 		r, err := log.Request(ctx, strconv.FormatUint(number, 10))
 		if err != nil {
-			continue // it has just left the log
+			return // it has just left the log
 		}
-		d, err := pull.Open(h.Key, r.Entry, r.Sealed)
-		if err != nil || sender.IsChallenge(d.Request) || signature.IsPing(d.Request) {
+		if d, err := pull.Open(key, r.Entry, r.Sealed); err == nil {
+			s.add(r.Entry, d.Request)
+		}
+	}
+	var skipped []uint64 // these come last, because one of the others usually passes
+	hash := hookhash.Text(hook.ID)
+	for e, err := range log.List(ctx, history.Selection{Hook: hook.Name, HookHash: hash, Newest: maxListed}) {
+		if err != nil {
+			return nil, err
+		}
+		s.listed++
+		c := class{slices.ContainsFunc(e.Targets, isSkipped), signature.IsPush(e.Type)}
+		if opened[c] == maxOpened || e.HookHash != hash || e.Trial != "" || e.Unverified || e.IsVisit() || slices.ContainsFunc(e.Targets, isRefusedForPath) {
 			continue
 		}
-		skip := filterOf(hook).Check(sender.Types(d.Request), d.Request.Body)
-		if skip == nil {
-			return r.Entry, "", true
+		opened[c]++
+		if c.skipped {
+			skipped = append(skipped, e.Number)
+			continue
 		}
-		last, reason = r.Entry, skip.Error()
+		open(e.Number)
+		if s.passes {
+			return s, nil
+		}
 	}
-	return last, reason, false
+	for _, number := range skipped {
+		open(number)
+	}
+	return s, nil
+}
+
+func isSkipped(t journal.Target) bool { return t.State == journal.Skipped }
+
+// add takes in an event, unless it is a ping or a challenge.
+func (s *sample) add(e journal.Entry, r webhook.Request) {
+	sender, _ := signature.Of(s.hook.Verify) // without a sender, events have no types
+	if sender.IsChallenge(r) || signature.IsPing(r) {
+		return
+	}
+	types := sender.Types(r)
+	reason := filterOf(s.hook).Check(types, r.Body)
+	s.passes = s.passes || reason == nil
+	if e.Number > s.lastSkipped.Number && slices.ContainsFunc(e.Targets, isSkipped) {
+		s.lastSkipped, s.reason = e, reason
+	}
+	wantsPush := func(on string) bool {
+		return signature.IsPush(strings.TrimSuffix(on, "*")) && eventfilter.HasType([]string{on}, types)
+	}
+	document := eventfilter.DocumentOf(r.Body)
+	if len(document) == 0 || !slices.ContainsFunc(s.hook.On, wantsPush) {
+		return
+	}
+	if e.Number > s.lastPush.Number {
+		s.lastPush = e
+	}
+	for _, text := range s.hook.If {
+		c, _ := eventfilter.ParseCondition(text) // the hook has passed that
+		// The push of a tag has no commits, and one that deletes a branch has no head_commit.
+		if _, kind := document.Find(c.Path); kind != eventfilter.Missing || !document.IsEmptyAbove(c.Path) {
+			s.fields[c.Field()] = max(s.fields[c.Field()], kind)
+		}
+	}
 }

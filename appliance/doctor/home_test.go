@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -50,6 +51,7 @@ type home struct {
 	secrets     error
 	failed      []journal.Entry
 	log         fakeLog
+	alerts      bool // run the checks for alerts
 }
 
 func newHome(t testing.TB) *home {
@@ -107,7 +109,11 @@ func (h *home) check(t testing.TB) []doctor.Finding {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return doctor.Home(t.Context(), doctor.HomeComputer{
+	check := doctor.Home
+	if h.alerts {
+		check = func(ctx context.Context, c doctor.HomeComputer) []doctor.Finding { return doctor.HomeAlerts(c)(ctx) }
+	}
+	return check(t.Context(), doctor.HomeComputer{
 		Key: h.key, Relay: relay, Target: cmp.Or(h.program, program.URL+"/{hook}"), Files: h.files, Restart: "systemctl --user restart holdmail-pull",
 		Hooks:   func() ([]pull.Hook, error) { return h.hooks, h.hooksErr },
 		Pull:    func() (*doctor.PullStatus, error) { return h.pull, h.pullErr },
@@ -289,9 +295,14 @@ type fakeLog struct {
 	opened   int
 }
 
-func (l *fakeLog) List(context.Context, history.Selection) iter.Seq2[journal.Entry, error] {
+func (l *fakeLog) List(_ context.Context, s history.Selection) iter.Seq2[journal.Entry, error] {
 	return func(yield func(journal.Entry, error) bool) {
-		for _, r := range l.requests {
+		all := slices.Clone(l.requests)
+		if s.Newest > 0 {
+			slices.Reverse(all)
+			all = all[:min(len(all), s.Newest)]
+		}
+		for _, r := range all {
 			if !yield(r.Entry, nil) {
 				return
 			}
@@ -398,6 +409,56 @@ func TestOneEventThatHasPassedSparesTheHint(t *testing.T) {
 	h.wantFilterHint(t, "")
 	if h.log.opened != 1 {
 		t.Errorf("%d events were opened, want only the accepted one", h.log.opened)
+	}
+}
+
+func TestAFieldThatPushesLackIsAProblem(t *testing.T) {
+	for options, field := range map[string]string{
+		"on=push if=branch=main":                 "branch",
+		"on=PUSH,release if=ref=b if=branch=b":   "branch",
+		"on=push if=repository=site":             "repository",
+		"on=push if=repository.title=site":       "repository.title",
+		"on=push if=ref=stable":                  "",
+		"on=push if=forced=true":                 "",
+		"on=push if=commits.0.author.name=Ann":   "",
+		"on=push if=head_commit.author.name=Ann": "",
+		"on=push match=branch=*":                 "",
+		"on=issues if=label.name=bug":            "",
+		"if=action=published":                    "",
+	} {
+		t.Run(options, func(t *testing.T) {
+			h := homeWith(t, "site site-id verify=github "+options)
+			h.addEvent(t, "push", `{"ref":"words","forced":false,"commits":[],"head_commit":null}`, nil)
+			h.addEvent(t, "push", `{"ref":"words","repository":{"name":"site"},"commits":[],"head_commit":null}`, nil)
+			h.addEvent(t, "push", `{"branch":"main"}`, func(e *journal.Entry) { e.Trial = "token" })
+			for range 20 {
+				h.addEvent(t, "issues", `{}`, nil)
+			}
+			for _, h.alerts = range []bool{false, true} {
+				found := h.check(t)
+				if h.alerts && strings.Contains(fmt.Sprint(found), "its filter has skipped") {
+					t.Errorf("the alerts have a hint that quotes the sender: %v", found)
+				}
+				if field == "" {
+					wantNone(t, found)
+				} else if got := wrong(found); len(got) != 1 || got[0].Kind != "hook-field-missing" || got[0].Subject != "site "+field || !strings.Contains(got[0].Do, "--body 2,") {
+					t.Errorf("got %+v, want a problem about %s", got, field)
+				}
+			}
+		})
+	}
+}
+
+func TestQuotesInAFilterGetAHint(t *testing.T) {
+	for option, want := range map[string]bool{
+		`if='ref=main'`: true, `if=ref="main"`: true, `match=ref=a,'v*'`: true, `unless=“deleted=true”`: true, `on='push,release'`: true,
+		`if="ref=main"`: false, `if=name=O'Neil,D'Arcy`: false, `unless="message=Revert ""*"""`: false,
+	} {
+		found := homeWith(t, "site site-id verify=github "+option).check(t)
+		wantNone(t, found)
+		if got := strings.Contains(fmt.Sprint(found), "quotes have become"); got != want {
+			t.Errorf("%s: a hint: %v, want %v", option, got, want)
+		}
 	}
 }
 

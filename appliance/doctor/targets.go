@@ -155,6 +155,9 @@ func (f *findings) target(ctx context.Context, h HomeComputer, p *program) {
 			do, what = "start the program that receives deliveries", "no program "+phrase.ListensAt
 		}
 		do += ", or " + h.setTarget(p.hooks) + ifNoRoute(err, noRouteAdvice)
+		if other := net.JoinHostPort("::1", port); u.Hostname() == "127.0.0.1" && listens(ctx, other) {
+			do += fmt.Sprintf(`; a program listens at %s, so if you mean that one, let the target begin with "%s://%[1]s"`, other, u.Scheme)
+		}
 		f.wrong(problemkind.TargetUnreachable, do, "%s %s: %v; it is the target of %s", what, u.Host, err, hookNames(p.hooks)).about(u.Host)
 		return
 	}
@@ -164,6 +167,12 @@ func (f *findings) target(ctx context.Context, h HomeComputer, p *program) {
 		return
 	}
 	f.ok("a program listens at %s", u.Host)
+}
+
+// listens reports whether a program listens at an address of this computer.
+func listens(ctx context.Context, address string) bool {
+	conn, err := outgoing.Dialer{Timeout: dialTimeout}.DialContext(ctx, "tcp", address)
+	return err == nil && conn.Close() == nil
 }
 
 // exampleURL returns the URL to which the requests of some hook go.

@@ -123,6 +123,9 @@ func (a *homeAlerts) check(ctx context.Context) []Finding {
 		}
 	}
 	f, seen := checkHome(ctx, h)
+	var filters findings
+	filters.filters(ctx, h)
+	f = append(f, slices.DeleteFunc(filters, func(p Finding) bool { return !p.Wrong() })...) // the hints quote senders
 	unsettled := a.slept() || isNetworkError(seen.relay) && !a.hasNetwork()
 	echoes := a.echoes(seen)
 	for i := range f {

@@ -92,6 +92,9 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 		Path: withQuery(path, request), Size: int64(len(request.Body)), Sealed: s.Sealed, Trial: trialOf(p.Key, hook, request),
 	}}
 	d.waited, _ = s.waited()
+	if d.waited <= time.Since(p.began) { // relays that share Redis also call a delivery live that came before this run
+		d.answerBy = time.Now().Add(hook.deadlineFor(request) - d.waited)
+	}
 	if hook.MaxAge > 0 {
 		p.noteAge(&d.entry, s)
 	}
@@ -118,7 +121,8 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 		d.entry.Verified = hook.Verify
 		id.former = append(id.former, unchecked.proofs()...) // the same request may have come before the hook had verify=
 	}
-	d.entry.Digests, d.entry.Event = id.digests, id.retried
+	d.entry.Digests = id.digests
+	id.setEvent(&d.entry)
 	for _, to := range hook.targets() {
 		t, err := p.initialTarget(to, id)
 		if err != nil {
@@ -165,6 +169,12 @@ func (p *Pull) settleAtOnce(d *pending, live bool, status int) {
 	})
 }
 
+// The reasons for the state Repeat. The program may not have had the earlier delivery, and its body may be another.
+const (
+	withheldCopy  = "withheld: it is a copy of an earlier request, with the same id or signature"
+	withheldRetry = "withheld: it has the same id as an earlier event"
+)
+
 // initialTarget returns the state in which a new delivery begins at a target.
 func (p *Pull) initialTarget(to string, id identity) (journal.Target, error) {
 	t := journal.Target{To: to, State: journal.Waiting, Alike: id.neverResent}
@@ -175,8 +185,10 @@ func (p *Pull) initialTarget(to string, id identity) (journal.Target, error) {
 		case slices.Contains(id.own, digest):
 		case had && id.firstIsAmbiguous && i == 0:
 			t.Marked, t.Alike = true, true
+		case had && id.provesRepeat && i == 0:
+			return journal.Target{To: to, State: journal.Repeat, Error: withheldCopy}, nil
 		case had && (id.provesRepeat || slices.Contains(id.event, digest)):
-			return journal.Target{To: to, State: journal.Repeat, Error: "withheld: the program has had this request"}, nil
+			return journal.Target{To: to, State: journal.Repeat, Error: withheldRetry}, nil
 		case had:
 			t.Marked, t.Known = true, true
 		}
@@ -215,7 +227,7 @@ func (p *Pull) begin(d *pending, live bool) {
 				p.acknowledge(d.entry.ID, nil)
 			}
 			if isRepeat {
-				p.Log.Info("delivery withheld: its program has had this request", "id", d.entry.ID, "hook", d.entry.Hook)
+				p.Log.Info("delivery "+first.Error, "id", d.entry.ID, "hook", d.entry.Hook)
 				p.reportResult(d)
 			}
 		})

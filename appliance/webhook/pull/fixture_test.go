@@ -296,7 +296,7 @@ func (h *home) newPull(handler pull.Handler) (*pull.Pull, *journal.Journal) {
 		h.Fatal(err)
 	}
 	p := pull.New(r, h.key, handler, j, slog.New(slog.DiscardHandler))
-	p.Hooks = func() ([]pull.Hook, error) { return h.hooks, nil }
+	p.Hooks = h.readHooks
 	p.Now = func() time.Time { return h.now }
 	p.Report = func(s pull.Status) {
 		h.reporting.Lock()
@@ -306,6 +306,8 @@ func (h *home) newPull(handler pull.Handler) (*pull.Pull, *journal.Journal) {
 	p.ShortPauses()
 	return p, j
 }
+
+func (h *home) readHooks() ([]pull.Hook, error) { return h.hooks, nil }
 
 func inspectStatus(h *home) pull.Status {
 	h.reporting.Lock()

@@ -54,7 +54,7 @@ type Delivery struct {
 	// Stderr gets what a program writes to its standard error, unless it is nil. The log keeps the end of it. It is safe for
 	// concurrent use.
 	Stderr io.Writer
-	// Stdout is like Stderr for its standard output. The log keeps the end of that only after a failure.
+	// Stdout is like Stderr for its standard output. The log keeps nothing of an accepted answer that comes in time for its sender.
 	Stdout io.Writer
 }
 

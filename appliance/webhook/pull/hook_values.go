@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
+	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
@@ -30,6 +31,15 @@ const maxTargets = 8
 func (h Hook) deadline() time.Duration {
 	sender, _ := signature.Of(h.Verify) // the zero Sender has no limit
 	return cmp.Or(h.Deadline, sender.Deadline)
+}
+
+// deadlineFor returns how long the relay lets the sender of a request wait.
+func (h Hook) deadlineFor(r webhook.Request) time.Duration {
+	headers := http.Header{}
+	for _, header := range r.Headers {
+		headers.Add(header[0], header[1])
+	}
+	return cmp.Or(h.deadline(), signature.DeadlineOf(headers), MaxDeadline)
 }
 
 func parseSender(text string) (string, error) {
@@ -58,6 +68,30 @@ func addVariable(variables []string, text string) ([]string, error) {
 		err = fmt.Errorf("the hook sets %s already", v.Name)
 	}
 	return append(variables, text), err
+}
+
+// Variables returns NAME=value for each element of Env, with the fields of a request.
+func (h Hook) Variables(r webhook.Request) (all []string, err error) {
+	if len(h.Env) == 0 {
+		return nil, nil
+	}
+	if sender, _ := signature.Of(h.Verify); sender.IsChallenge(r) {
+		r = webhook.Request{} // no filter has checked its fields
+	}
+	document := eventfilter.DocumentOf(r.Body)
+	query, _ := url.ParseQuery(strings.ReplaceAll(r.Query(), ";", "%3B")) // it has the parameters that are well formed
+	for _, text := range h.Env {
+		v, err := eventfilter.ParseVariable(text)
+		if err != nil {
+			return nil, err
+		}
+		value, err := v.Value(document, query)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, v.Name+"="+value)
+	}
+	return all, nil
 }
 
 func parseFolder(path string) (string, error) {

@@ -34,7 +34,7 @@ type identity struct {
 	// former are digests under which the ledger may have the request from an earlier release, or from before its hook
 	// named a sender.
 	former [][sha256.Size]byte
-	// retried is the one of digests that all tries of the event have, or zero.
+	// retried is the one of digests that all tries of the event have, if the sender signs each anew, or else zero.
 	retried [sha256.Size]byte
 	// own are digests that this very delivery has put into the ledger before.
 	own [][sha256.Size]byte
@@ -79,6 +79,18 @@ func (id *identity) addEventID(digest [sha256.Size]byte) {
 	id.event = [][sha256.Size]byte{digest}
 	if !slices.Contains(id.digests, digest) {
 		id.digests = append(id.digests[:min(len(id.digests), journal.MaxDigests-1)], digest)
+	}
+}
+
+// setEvent gives an entry the digest that proves other deliveries to be tries of its event, if there is one.
+func (id identity) setEvent(e *journal.Entry) {
+	e.Event, e.Verbatim = id.retried, false
+	switch {
+	case id.retried != [sha256.Size]byte{}:
+	case len(id.event) > 0:
+		e.Event, e.Verbatim = id.event[0], true
+	case id.provesRepeat && !id.firstIsAmbiguous:
+		e.Event, e.Verbatim = id.digests[0], true
 	}
 }
 
@@ -132,7 +144,7 @@ func identifySigned(h Hook, path string, r webhook.Request, proof signature.Proo
 		for _, s := range []string{"event", string(signed[:]), proof.ID, withQuery(path, r)} {
 			writeWithLength(d, s)
 		}
-		id.digests = append(id.digests, [sha256.Size]byte(d.Sum(nil)))
+		id.addEventID([sha256.Size]byte(d.Sum(nil)))
 	}
 	return id
 }

@@ -40,7 +40,7 @@ func (h *latestHook) sequence(path string) *sequence {
 // supersedesOlder reports whether an event supersedes older ones: it is genuine, new to its targets, passes the filter, and has gone
 // to a target of its hook or will.
 func (d *pending) supersedesOlder() bool {
-	isRepeat := func(t journal.Target) bool { return t.State == journal.Repeat }
+	isRepeat := func(t journal.Target) bool { return t.State == journal.Repeat && !t.Marked } // it was one when it came
 	goes := func(t journal.Target) bool { return !t.Extra && (t.State == journal.Waiting || t.Tries > 0) }
 	e := &d.entry
 	return e.Trial == "" && !e.Unverified && d.filtered.skip == nil && !d.filtered.challenge &&

@@ -62,7 +62,7 @@ func (h *home) start(adjust func(*pull.Pull)) (log *history.Log, stop func()) {
 		adjust(p)
 	}
 	cancel, wait := h.runPull(p, j)
-	return &history.Log{Journal: j, Change: p.Again}, func() {
+	return &history.Log{Journal: j, Change: p.Again, Hooks: p.Hooks}, func() {
 		cancel()
 		if err := wait(); err != nil {
 			h.Error(err)

@@ -19,6 +19,7 @@ type pending struct {
 	path      string           // the path of the request below the hook
 	orderPath string           // deliveries of one hook keep their order if this is equal
 	live      bool             // its sender waits for an answer
+	answerBy  time.Time        // when the relay stops waiting for that answer
 	changed   bool             // it has changed since it was saved
 	at        map[string]*attempt
 	filtered  filterResult
@@ -64,6 +65,7 @@ type attempt struct {
 	running bool          // the handler has it
 	paused  bool          // it waits for its next try in a queue with a strict order
 	failed  time.Duration // the value of eventLoop.awake at the last try, if that has failed in this run; otherwise 0
+	hurry   func()        // ends the pause before the next try, as far as the target allows; nil if there is none to end
 }
 
 // isRunning reports whether a handler has the delivery.

@@ -68,7 +68,8 @@ type Pull struct {
 	Now func() time.Time
 
 	eventLoop
-	base    string // URL of the relay
+	base    string    // URL of the relay
+	began   time.Time // when Run was called
 	pauses  pauses
 	polls   polls
 	acks    acknowledgements
@@ -139,6 +140,7 @@ func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.L
 func (p *Pull) Run(ctx context.Context) error {
 	ctx, p.stop = context.WithCancel(ctx)
 	defer p.end()
+	p.began = time.Now()
 	p.status.LastTurnedAway = p.Previous.LastTurnedAway
 	p.status.LastExpired = p.Previous.LastExpired
 	p.polls.readings.add(p.Previous.Updated)

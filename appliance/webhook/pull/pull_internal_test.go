@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -24,6 +25,23 @@ func TestManagersWaitLongerThanAStopTakes(t *testing.T) {
 		}
 		if got, err := time.ParseDuration(string(found[1]) + "s"); got < needed {
 			t.Errorf("%s waits for %v (%v), want at least %v", file, got, err, needed)
+		}
+	}
+}
+
+func TestTheDeadlineOfARequestIsThatOfTheRelay(t *testing.T) {
+	gitea := webhook.Request{Headers: [][2]string{{"x-gitea-delivery", "1"}}}
+	for _, tt := range []struct {
+		hook    Hook
+		request webhook.Request
+		want    time.Duration
+	}{
+		{Hook{Verify: "github"}, webhook.Request{}, MaxDeadline},
+		{Hook{Verify: "github"}, gitea, 4 * time.Second},
+		{Hook{Deadline: 7 * time.Second}, gitea, 7 * time.Second},
+	} {
+		if got := tt.hook.deadlineFor(tt.request); got != tt.want {
+			t.Errorf("%q with %v: %v, want %v", tt.hook.Line(), tt.request.Headers, got, tt.want)
 		}
 	}
 }

@@ -214,7 +214,8 @@ func (p *Pull) startHandler(ctx context.Context, q *targetQueue, d *pending) {
 		d.attempt(q.to).queued = false
 		return
 	}
-	d.attempt(q.to).running = true
+	a := d.attempt(q.to)
+	a.running, a.hurry = true, nil
 	q.busy = append(q.busy, d)
 	p.handling.last = q
 	size := d.entry.Size
@@ -236,7 +237,6 @@ func (p *Pull) startHandler(ctx context.Context, q *targetQueue, d *pending) {
 		return func() {
 			p.handling.deliveries--
 			p.handling.bytes -= size
-			a := d.attempt(q.to)
 			a.queued, a.running = false, false
 			p.endRun(d, q.to)
 			p.settle(ctx, q, d, r)

@@ -159,6 +159,8 @@ func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<-
 		if hook, served := p.hooks.served[d.entry.HookHash]; served {
 			d.retarget(hook.targets())
 		}
+		p.yieldToUnsaved(d)
+		p.unsavedDigests[d] = true // another try may be verified before the commit
 		if p.pending[d.entry.ID] == nil {
 			p.addPending(d)
 		}

@@ -51,10 +51,11 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 	if isRedirect(r.answer.Status) {
 		t.Error = redirectText(r.answer)
 	}
-	t.State, t.Answer, t.Stdout = p.stateAfter(r), "", ""
+	t.State, t.Answer, t.Stdout = p.stateAfter(r), "", r.stdout
 	if t.State != journal.Accepted {
 		t.Answer = string(r.answer.Body[:min(len(r.answer.Body), maxKeptAnswerBytes)])
-		t.Stdout = r.stdout
+	} else if d.answers(q.to) && time.Now().Before(d.answerBy) {
+		t.Stdout = "" // the sender gets it
 	}
 	if dropped != nil && t.State != journal.Accepted {
 		t.State = journal.Dropped
@@ -118,8 +119,8 @@ func (p *Pull) postpone(q *targetQueue, d *pending, t *journal.Target, answer we
 		t.State = journal.SetAside
 		return
 	}
-	pause := min(p.pauses.retry.after(t.Tries), p.TryFor-t.Failing)
-	pause = max(pause, min(retryAfter(answer, p.Now()), p.TryFor))
+	asked := min(retryAfter(answer, p.Now()), p.TryFor)
+	pause := max(min(p.pauses.retry.after(t.Tries), p.TryFor-t.Failing), asked)
 	if end := p.expiry(&d.entry, t); !end.IsZero() { // it must not hold up others once it is too old
 		pause = min(pause, end.Sub(p.Now())+time.Millisecond)
 	}
@@ -128,13 +129,17 @@ func (p *Pull) postpone(q *targetQueue, d *pending, t *journal.Target, answer we
 		p.enqueue(d, q.to)
 		a.paused = a.queued
 	}
-	if !p.Once {
-		p.after(pause, func() {
-			if a.failed == now { // otherwise a replay has tried it since
-				p.enqueue(d, q.to)
-			}
-		})
+	if p.Once {
+		return
 	}
+	resume := func() {
+		if a.failed == now { // otherwise it was tried since
+			p.enqueue(d, q.to)
+		}
+	}
+	p.after(pause, resume)
+	earliest := time.Now().Add(asked)
+	a.hurry = func() { p.after(time.Until(earliest), resume) }
 }
 
 // logResult logs what went wrong, and shows it in the status.

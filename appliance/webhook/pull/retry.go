@@ -9,19 +9,47 @@ import (
 // A sender's retry is withheld while an earlier try of its event waits, and the sender then sends no more. The program may
 // yet refuse the earlier one, as for the age of its signature. The latest retry then takes its place.
 
-// noteRetry names a new delivery in the earlier try for which it is withheld, if that still waits.
+// noteRetry tells the earlier try of a new delivery that is withheld for it, if that try still waits.
 func (p *Pull) noteRetry(retry *pending) {
 	for _, withheld := range retry.entry.Targets {
-		if withheld.State != journal.Repeat || retry.entry.Event == [32]byte{} {
-			continue
-		}
-		if isCopy, _ := p.isKnownTo(retry.entry.Digests[0], withheld.To); isCopy { // initialTarget has just read it
+		if withheld.State != journal.Repeat {
 			continue
 		}
 		for _, d := range p.pending {
-			if t := d.target(withheld.To); t != nil && d.entry.Event == retry.entry.Event {
-				t.Retry = retry.entry.ID
+			if !d.waitsWithEventOf(retry, withheld.To) {
+				continue
+			}
+			if withheld.Error != withheldCopy && !retry.entry.Verbatim { // equal bytes would fare no better
+				d.target(withheld.To).Retry = retry.entry.ID
 				p.save(d, func() {})
+			}
+			p.endPause(d, withheld.To)
+		}
+	}
+}
+
+// waitsWithEventOf reports whether d is a try of the same event as another delivery, and waits for a target.
+func (d *pending) waitsWithEventOf(other *pending, to string) bool {
+	return d.entry.Event == other.entry.Event && d.entry.Event != [32]byte{} && d.target(to) != nil
+}
+
+// endPause ends the backoff of a delivery, and that of a target which could not be reached.
+func (p *Pull) endPause(d *pending, to string) {
+	if a := d.attempt(to); a.hurry != nil {
+		a.hurry()
+		a.hurry = nil
+	}
+	if !p.Once {
+		p.retryNow(p.queueOf(d, to))
+	}
+}
+
+// yieldToUnsaved withholds a replayed delivery if a retry has gone to its target unsaved, so that the replay could not see it.
+func (p *Pull) yieldToUnsaved(d *pending) {
+	for retry := range p.unsavedNew {
+		for i, t := range d.entry.Targets {
+			if t.State == journal.Waiting && !t.Chosen && !d.attempt(t.To).running && retry.waitsWithEventOf(d, t.To) {
+				d.entry.Targets[i].State, d.entry.Targets[i].Error = journal.Repeat, "withheld: another try of this event is running"
 			}
 		}
 	}

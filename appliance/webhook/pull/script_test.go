@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -94,21 +95,31 @@ func TestAWebServerIsRunningWithoutASavedStart(t *testing.T) {
 	}
 }
 
-func TestTheEndOfStandardOutputIsKeptOnlyAfterAFailure(t *testing.T) {
-	h := newSite(t, "")
-	h.push("v1")
+func TestTheEndOfStandardOutputIsKeptUnlessTheSenderGetsIt(t *testing.T) {
 	end := strings.Repeat("e", 4096)
-	for _, tt := range []struct {
-		status int
-		want   string
-	}{{500, end}, {200, ""}} {
+	for name, tt := range map[string]struct {
+		options string
+		live    bool
+		status  int
+		want    string
+	}{
+		"in time":            {"", true, 200, ""},
+		"a failure":          {"", true, 500, end},
+		"no sender waits":    {"", false, 200, end},
+		"after the deadline": {"deadline=1ms", true, 200, end},
+	} {
+		h := newSite(t, tt.options)
 		h.handler.answer = func(d pull.Delivery) (webhook.Response, error) {
+			time.Sleep(2 * time.Millisecond)
 			io.WriteString(d.Stdout, "start"+end)
 			return webhook.Response{Status: tt.status}, nil
 		}
+		d := h.seal("v1", h.now, gitHubEvent("v1", "push", "main"))
+		d.Live = tt.live
+		h.relay.add(d)
 		h.mustPullOnce()
 		if got := h.entry(1).Targets[0].Stdout; got != tt.want {
-			t.Errorf("after %d, the log has %d bytes, %.10q; want %d", tt.status, len(got), got, len(tt.want))
+			t.Errorf("%s: the log has %d bytes, %.10q; want %d", name, len(got), got, len(tt.want))
 		}
 	}
 }

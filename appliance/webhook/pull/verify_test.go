@@ -47,7 +47,7 @@ func (h *home) replay(s history.Selection, to string) {
 	if err != nil {
 		h.Fatal(err)
 	}
-	_, err = (&history.Log{Journal: j, Change: history.ChangeClosed(j)}).Again(h.Context(), s, to)
+	_, err = (&history.Log{Journal: j, Change: history.ChangeClosed(j), Hooks: h.readHooks}).Again(h.Context(), s, to)
 	if errClose := j.Close(); err != nil || errClose != nil {
 		h.Fatal(err, errClose)
 	}

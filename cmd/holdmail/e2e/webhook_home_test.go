@@ -46,6 +46,8 @@ func TestHookTestShowsWhatBecameOfItsEvent(t *testing.T) {
 	want(true, `event 2 (ping): skipped: its type is "ping"`, "--type", "ping")
 	want(false, "exit status 2\nits standard error:\n    no room\n")
 	h.wantDoctor(t, "hook site: the program fails", "no room", "hook drop 3")
+	h.run(t, "hook", "set", "site", "--if", "state=good", "--env", "A={state}", "--env", "B=git/{repo}", "--env", "C={{", "--env", "D={?q}")
+	want(true, "invents state=good for --if; a real event may have other fields\nholdmail: these variables of --env get only empty values from this event: B=git/{repo} D={?q}\n")
 }
 
 func TestNewHookWorksAtOnceWhilePullRuns(t *testing.T) {

@@ -53,6 +53,18 @@ func (d Document) Find(path []string) (value string, kind Kind) {
 	return f.value, f.kind
 }
 
+// IsEmptyAbove reports whether a path leads through null, or beyond the end of a list. Other documents of the same form may
+// then have its field.
+func (d Document) IsEmptyAbove(path []string) bool {
+	for i := len(path) - 1; i > 0; i-- {
+		if value, kind := d.Find(path[:i]); kind != Missing {
+			_, err := strconv.Atoi(path[i])
+			return value == "null" || kind == Nested && err == nil
+		}
+	}
+	return false
+}
+
 // search is like Find for a path that may have anyName. It reads the document once, and prefers a value that is wanted.
 func (d Document) search(path []string, wanted func(string) bool) found {
 	in := jsontext.NewDecoder(bytes.NewBuffer(d), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))

@@ -68,6 +68,11 @@ func IsPing(r webhook.Request) bool {
 	})
 }
 
+// IsPush reports whether a type of event is some forge's name for a push. Unlike other events, all pushes have the same fields.
+func IsPush(name string) bool {
+	return slices.Contains([]string{"push", "push hook", "tag_push", "tag push hook", "repo:push", "repo:refs_changed"}, strings.ToLower(name))
+}
+
 // IsChallenge reports whether a request is the sender's check of a new URL, which the program must answer. The zero
 // Sender knows the checks of the senders that are not in the table, too.
 func (s Sender) IsChallenge(r webhook.Request) bool {

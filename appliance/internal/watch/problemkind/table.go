@@ -127,6 +127,7 @@ var (
 	MaxAgeShort   = declare(Row{Name: "max-age-short", Key: "f4236980bf301d47", Source: Relay, Alert: Condition})
 	Forgotten     = declare(Row{Name: "deliveries-forgotten", Key: "b63adc833e292dcc", Source: Machine, Alert: Condition})
 	LogUnreadable = declare(Row{Name: "log-unreadable", Key: "83716991b5307ef9", Source: Machine, Alert: Condition})
+	FieldMissing  = declare(Row{Name: "hook-field-missing", Key: "2eba60df7d627c39", Source: Machine, Alert: Condition})
 	HookFailed    = declare(Row{Name: "hook-failed", Key: "f684c73cba75b2ba", Source: Machine, Alert: Loss})
 	HookExpiring  = declare(Row{Name: "hook-expiring", Key: "6a8bd57dd80a8d34", Source: Relay, Alert: Condition})
 	HookExpired   = declare(Row{Name: "hook-expired", Key: "e5ad6d223e0d8d15", Source: Relay, Alert: Loss,

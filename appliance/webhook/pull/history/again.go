@@ -18,9 +18,13 @@ const maxChanges = 10_000
 //
 // What was withheld as a repeat, skipped, superseded or dropped is handed over only if the selection has its id. Without
 // ids, the filter and the order of a hook apply as they do to a new event.
+// Only one try of each event waits again then, and the other failed ones become repeats.
 func (l *Log) Again(ctx context.Context, s Selection, to string) (numbers []uint64, err error) {
-	return l.changeAll(ctx, s, func(t journal.Target) bool { return len(s.IDs) > 0 || s.Failed || !isWithheld(t) && !t.Extra },
-		func(e *journal.Entry) { again(e, s, to) })
+	r := newReplay(s, to, l.Hooks)
+	if err := r.read(ctx, l); err != nil {
+		return nil, err
+	}
+	return l.changeAll(ctx, r.choose(), r.apply)
 }
 
 // Drop ends the tries of deliveries, and makes them no failures. It returns the numbers of those that waited or had failed.
@@ -30,7 +34,15 @@ func (l *Log) Drop(ctx context.Context, ids []string) (numbers []uint64, err err
 		return nil, nil
 	}
 	isOpen := func(t journal.Target) bool { return t.State == journal.Waiting || hasFailed(t) }
-	return l.changeAll(ctx, Selection{IDs: ids}, isOpen, func(e *journal.Entry) {
+	for e, err := range l.findAll(ids) {
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(e.Targets, isOpen) {
+			numbers = append(numbers, e.Number)
+		}
+	}
+	return l.changeAll(ctx, numbers, func(e *journal.Entry) {
 		for i, t := range e.Targets {
 			if isOpen(t) {
 				e.Targets[i].State, e.Targets[i].NextTry = journal.Dropped, time.Time{}
@@ -39,16 +51,8 @@ func (l *Log) Drop(ctx context.Context, ids []string) (numbers []uint64, err err
 	})
 }
 
-// changeAll changes the deliveries of a selection that have a target for which wanted is true.
-func (l *Log) changeAll(ctx context.Context, s Selection, wanted func(journal.Target) bool, change func(*journal.Entry)) (numbers []uint64, err error) {
-	for e, err := range l.List(ctx, s) {
-		if err != nil {
-			return nil, err
-		}
-		if slices.ContainsFunc(e.Targets, wanted) {
-			numbers = append(numbers, e.Number)
-		}
-	}
+// changeAll changes each of the deliveries once, the oldest first, and returns their numbers.
+func (l *Log) changeAll(ctx context.Context, numbers []uint64, change func(*journal.Entry)) ([]uint64, error) {
 	slices.Sort(numbers)
 	numbers = slices.Compact(numbers)
 	for some := range slices.Chunk(numbers, maxChanges) {
@@ -73,10 +77,11 @@ func isWithheld(t journal.Target) bool {
 	return t.State != journal.Waiting && t.State != journal.Accepted && !hasFailed(t)
 }
 
-// again makes a delivery wait again.
-func again(e *journal.Entry, s Selection, to string) {
-	byID := len(s.IDs) > 0
-	if to != "" && !slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.To == to }) {
+// apply makes a delivery wait again, except where another try of its event is preferred.
+func (r *replay) apply(e *journal.Entry) {
+	s, to, byID := r.Selection, r.to, len(r.IDs) > 0
+	runs := r.runs[e.Number]
+	if runs && to != "" && !slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.To == to }) {
 		e.Targets = append(e.Targets, journal.Target{To: to, Extra: true})
 	}
 	for i, t := range e.Targets {
@@ -90,11 +95,18 @@ func again(e *journal.Entry, s Selection, to string) {
 		default:
 			isMeant = !t.Extra && (!waits || isFailing(t)) && (byID || !isWithheld(t))
 		}
-		if !isMeant {
+		other, yields := r.preferred[place{e.Number, t.To}]
+		yields = yields && (to == "" || !runs)
+		if isMeant && yields && hasFailed(t) {
+			e.Targets[i].State, e.Targets[i].Marked = journal.Repeat, true
+			e.Targets[i].Error = fmt.Sprintf("withheld: delivery %d is another try of the same event", other)
+		}
+		if !isMeant || yields || !runs {
 			e.Targets[i].Chosen = t.Chosen || byID && waits && to == ""
 			continue
 		}
 		next := t.Again()
+		next.Known = next.Known || slices.ContainsFunc(r.events[r.eventOf(e, t)], func(other try) bool { return other.known })
 		next.Chosen = byID || t.Chosen && (waits || t.Extra)
 		if t.State == journal.Accepted && !byID { // if it is withheld now, the log can still say that
 			next.LastTry = t.LastTry

@@ -17,6 +17,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -30,11 +31,17 @@ type Selection struct {
 	// or earlier ignores both.
 	Newest int    `json:"newest,omitempty"`
 	Before uint64 `json:"before,omitempty"`
+	// HookHash takes the place of Hook, and with Newest is much faster. A pull of 2f4cfdff or earlier ignores it.
+	HookHash string `json:"hookHash,omitempty"`
 }
 
 // has reports whether a delivery is meant, except for IDs and Newest.
 func (s Selection) has(e journal.Entry) bool {
-	return (s.Hook == "" || s.Hook == e.Hook) && (!s.Failed || e.Failed() || e.Failing()) && !e.Received.Before(s.Since) &&
+	isOfHook := s.Hook == "" || s.Hook == e.Hook
+	if s.HookHash != "" {
+		isOfHook = s.HookHash == e.HookHash
+	}
+	return isOfHook && (!s.Failed || e.Failed() || e.Failing()) && !e.Received.Before(s.Since) &&
 		(s.Before == 0 || e.Number < s.Before)
 }
 
@@ -51,6 +58,9 @@ type Log struct {
 	Change func(ctx context.Context, numbers []uint64, change func(*journal.Entry)) error
 	// Reload has pull read and register its hooks. pull.Pull has such a method. It is nil if pull does not run.
 	Reload func(ctx context.Context) error
+	// Hooks returns the hooks as they are now, so that Again knows their orders and targets. If it is nil or fails, Again
+	// chooses as for the order "strict".
+	Hooks func() ([]pull.Hook, error)
 
 	followers followers
 }
@@ -62,10 +72,15 @@ type entries = iter.Seq2[journal.Entry, error]
 func (l *Log) List(_ context.Context, s Selection) entries {
 	return func(yield func(journal.Entry, error) bool) {
 		all := l.Journal.Oldest()
-		if len(s.IDs) > 0 {
+		switch {
+		case len(s.IDs) > 0:
 			all = l.findAll(s.IDs)
-		} else if s.Newest > 0 {
+		case s.Newest > 0 && s.HookHash != "":
+			all = l.Journal.NewestOf(s.HookHash)
+		case s.Newest > 0:
 			all = l.Journal.Search(s.Before, s.Hook, s.Failed)
+		case s.Failed:
+			all = l.Journal.Troubled()
 		}
 		count := 0
 		for e, err := range all {

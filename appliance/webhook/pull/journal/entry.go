@@ -23,7 +23,7 @@ const (
 	Accepted State = "accepted" // the target has accepted it
 	Refused  State = "refused"  // the target has refused it for good
 	SetAside State = "aside"    // the target has failed for too long or redirected it, its signature is wrong, or its hook is gone
-	Repeat   State = "repeat"   // it is withheld, because the target has had an equal request
+	Repeat   State = "repeat"   // it is withheld, because another try of its event counts
 
 	Skipped    State = "skipped"    // it is withheld, because it does not pass the filter of its hook, or is too old for it
 	Superseded State = "superseded" // a newer event has replaced it, since its hook wants only the latest
@@ -48,9 +48,11 @@ type Entry struct {
 	Size     int64     `json:"size"`   // the size of the body in bytes
 	// Digests identify the request: the ledger remembers for each of them which targets had it.
 	Digests [][32]byte `json:"digests,omitempty"`
-	// Event is the one of Digests that all tries of a sender have in common, if it signs each anew.
-	Event   [32]byte `json:"event,omitzero"`
-	Targets []Target `json:"targets"` // the first answers the sender
+	// Event is the one of Digests that proves deliveries to be tries of one event, or zero. Verbatim means that the sender does
+	// not sign each try anew, so that a retry looks like a copy.
+	Event    [32]byte `json:"event,omitzero"`
+	Verbatim bool     `json:"verbatim,omitempty"`
+	Targets  []Target `json:"targets"` // the first answers the sender
 	// Verified names the sender whose signature the request has, if that was checked. Unverified means that the
 	// request has failed that check.
 	Verified   string `json:"verified,omitempty"`
@@ -83,7 +85,7 @@ type Target struct {
 	NextTry time.Time     `json:"nextTry,omitzero"`  // the time is approximate
 	Took    time.Duration `json:"took,omitempty"`    // how long the last try took
 	Failing time.Duration `json:"failing,omitempty"` // the time since the first failed try, without the time in which pull did not run
-	Marked  bool          `json:"marked,omitempty"`  // it is handed over as a repeat
+	Marked  bool          `json:"marked,omitempty"`  // it is handed over as a repeat; with the state Repeat, a replay has preferred another try
 	Extra   bool          `json:"extra,omitempty"`   // the hook lacks this target, and the owner chose it for this delivery
 	// Known means that the target had this request or an equal one before. It stays known if the
 	// target refuses it this time.
@@ -98,7 +100,7 @@ type Target struct {
 	Superseded int `json:"superseded,omitempty"`
 	// Stderr is the end of what the program wrote to its standard error in the last try.
 	Stderr string `json:"stderr,omitempty"`
-	// Stdout is the same for its standard output, unless the target accepted the delivery.
+	// Stdout is the same for its standard output, unless that was an accepted answer in time for its sender.
 	Stdout string `json:"stdout,omitempty"`
 	// Running is the time that Journal.SetRunning has got. It is not saved.
 	Running time.Time `json:"running,omitzero"`
@@ -124,7 +126,7 @@ func (t Target) killed() Target {
 
 // Again returns the target with the delivery waiting for it once more, marked as a repeat.
 func (t Target) Again() Target {
-	known := t.Known || t.State == Accepted || t.State == Repeat || t.State == Superseded
+	known := t.Known || t.State == Accepted || t.State == Repeat && !t.Marked || t.State == Superseded
 	return Target{To: t.To, State: Waiting, Marked: true, Known: known, Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded, Started: t.Started, Retry: t.Retry}
 }
 
@@ -150,11 +152,16 @@ func (e *Entry) targetsOf(digest [32]byte) []Target {
 	targets := slices.Clone(e.Targets)
 	for i, t := range targets {
 		targets[i].Known = t.Known || t.Alike && digest == e.Digests[0]
-		if t.State == Dropped && digest == e.Event { // the owner has given up only this try
+		if t.State == Dropped && digest == e.Event && !e.Verbatim { // the owner has given up only this try
 			targets[i].State = Refused
 		}
 	}
 	return targets
+}
+
+// withholdsRepeats reports whether the ledger keeps equal requests from the target.
+func (t Target) withholdsRepeats() bool {
+	return t.Known || t.State == Waiting || t.State == Accepted || t.State == Superseded || t.State == Dropped
 }
 
 // latestDate returns the time until which a replay of the delivery may be dated.

@@ -35,3 +35,18 @@ func (j *Journal) StoreFacts(t testing.TB, number uint64, text string) {
 		t.Fatal(err)
 	}
 }
+
+// WrittenBytes returns the size of the pages that all commits have written.
+func (j *Journal) WrittenBytes() int64 {
+	stats := j.db.Stats()
+	return stats.TxStats.GetPageAlloc()
+}
+
+// RequestStats describes the tree of requests.
+func (j *Journal) RequestStats() (stats bbolt.BucketStats, err error) {
+	err = j.view(func(tx *bbolt.Tx) error {
+		stats = tx.Bucket(requestTree).Stats()
+		return nil
+	})
+	return stats, err
+}

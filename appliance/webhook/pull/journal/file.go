@@ -24,7 +24,7 @@ import (
 //	holdmail-ledger   schema; since, in Unix milliseconds
 //	entries           the ledger, which the type ledger describes
 //	log               number -> the record of a delivery
-//	requests          number -> the sealed request
+//	requests          number -> the sealed request; see spacers
 const schemaVersion = 2
 
 var (

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -101,8 +102,8 @@ func (j *Journal) Had(digest [32]byte, to string) (had bool, err error) {
 }
 
 // record writes an entry of the log into the ledger. Its age counts from at, or from the
-// date of the delivery if that is later, unless anybody may have sent it.
-func (l *ledger) record(tree boltfile.Tree, e *Entry, at time.Time) error {
+// date of the delivery if that is later, unless anybody may have sent it. before is the entry as it was last recorded, or empty.
+func (l *ledger) record(tree boltfile.Tree, e, before *Entry, at time.Time) error {
 	if date := e.latestDate(); date.After(at) && !e.Unverified {
 		at = date
 	}
@@ -115,7 +116,7 @@ func (l *ledger) record(tree boltfile.Tree, e *Entry, at time.Time) error {
 		return nil
 	}
 	for _, digest := range e.Digests {
-		if err := l.recordDigest(tree, digestKey(digest), e.targetsOf(digest), at); err != nil {
+		if err := l.recordDigest(tree, digestKey(digest), e.targetsOf(digest), before.targetsOf(digest), at); err != nil {
 			return err
 		}
 	}
@@ -143,12 +144,16 @@ func isRecorded(tree boltfile.Tree, e *Entry) bool {
 	return !lacksID(tree, e)
 }
 
-func (l *ledger) recordDigest(tree boltfile.Tree, key []byte, targets []Target, at time.Time) error {
+func (l *ledger) recordDigest(tree boltfile.Tree, key []byte, targets, before []Target, at time.Time) error {
 	old := tree.Get(key)
 	m := marksOf(old)
 	if old == nil || len(m) > 0 { // otherwise it is of version 1, and every target had the request
 		for _, t := range targets {
-			m = m.update(t)
+			// The tries of an event share their marks. One that had failed already must not clear the mark of another.
+			hadFailed := slices.ContainsFunc(before, func(b Target) bool { return b.To == t.To && !b.withholdsRepeats() })
+			if !hadFailed || t.withholdsRepeats() || m.index(t.To) < 0 {
+				m = m.update(t)
+			}
 		}
 		if !m.any() {
 			return l.remove(tree, key)
@@ -220,7 +225,7 @@ func (m marks) update(t Target) marks {
 		i, m = len(m), append(m, mark(t.To)...)
 	}
 	m[i+markSize-1] = 0
-	if t.Known || t.State == Waiting || t.State == Accepted || t.State == Superseded || t.State == Dropped {
+	if t.withholdsRepeats() {
 		m[i+markSize-1] = 1
 	}
 	return m

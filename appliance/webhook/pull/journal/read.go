@@ -2,6 +2,7 @@ package journal
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -54,10 +55,20 @@ func (j *Journal) Oldest() iter.Seq2[Entry, error] { return j.list(direction{}) 
 func (j *Journal) Newest() iter.Seq2[Entry, error] { return j.list(direction{backwards: true}) }
 
 // Waiting is like Oldest for the deliveries that wait for a target.
-func (j *Journal) Waiting() iter.Seq2[Entry, error] { return j.list(direction{onlyWaiting: true}) }
+func (j *Journal) Waiting() iter.Seq2[Entry, error] {
+	return j.list(direction{only: func(h head) bool { return h.waits }})
+}
+
+// Troubled is like Oldest for the deliveries that wait or have failed.
+func (j *Journal) Troubled() iter.Seq2[Entry, error] { return j.list(direction{only: head.isTroubled}) }
+
+func (h head) isTroubled() bool { return h.waits || h.failed }
 
 // direction says which entries to read in which order.
-type direction struct{ backwards, onlyWaiting bool }
+type direction struct {
+	backwards bool
+	only      func(head) bool // nil means all
+}
 
 func (j *Journal) list(d direction) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
@@ -87,9 +98,10 @@ func (j *Journal) page(d direction, last []byte) (page []Entry, _ []byte, err er
 	err = j.view(func(tx *bbolt.Tx) error {
 		c := boltfile.TreeOf(tx, logTree).Cursor()
 		key, record := d.start(c, last)
-		for ; key != nil && len(page) < pageEntries; key, record = d.next(c) {
-			last, record = bytes.Clone(key), recent.latest(key, record)
-			if d.onlyWaiting && !parseHead(record).waits {
+		for left := maxWindow; key != nil && len(page) < pageEntries && left > 0; key, record = d.next(c) {
+			left--
+			last, record = append(last[:0], key...), recent.latest(key, record)
+			if d.only != nil && !d.only(parseHead(record)) {
 				continue
 			}
 			e, err := j.unpack(key, record)
@@ -160,15 +172,24 @@ func (j *Journal) giveWay(resumed time.Time) time.Time {
 // that is "". If troubled is set, it yields only those that wait or have failed. It decodes no others, and none ahead of
 // its caller.
 func (j *Journal) Search(before uint64, hook string, troubled bool) iter.Seq2[Entry, error] {
+	var member []byte
+	if hook != "" {
+		name, _ := json.Marshal(hook) // cannot fail for a string
+		member = append([]byte(`"hook":`), name...)
+	}
+	return j.search(before, member, func(h head) bool { return !troubled || h.isTroubled() })
+}
+
+// NewestOf is like Newest for the deliveries of one hook, whatever its name was. Unlike Search, it decrypts no others, except
+// those of a hook whose short name is equal by chance, which it yields too.
+func (j *Journal) NewestOf(hookHash string) iter.Seq2[Entry, error] {
+	hook := hookNumber(hookHash)
+	return j.search(0, nil, func(h head) bool { return h.hook == hook })
+}
+
+func (j *Journal) search(before uint64, member []byte, only func(head) bool) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		s := search{journal: j, before: before, window: firstWindow, onlyOpen: troubled, resumed: time.Now()}
-		if before == 0 {
-			s.before = math.MaxUint64
-		}
-		if hook != "" {
-			name, _ := json.Marshal(hook) // cannot fail for a string
-			s.member = append([]byte(`"hook":`), name...)
-		}
+		s := search{journal: j, before: cmp.Or(before, math.MaxUint64), window: firstWindow, only: only, member: member, resumed: time.Now()}
 		for s.before > 1 {
 			found, err := s.next()
 			if err != nil {
@@ -187,13 +208,13 @@ func (j *Journal) Search(before uint64, hook string, troubled bool) iter.Seq2[En
 
 // search is a Search in progress.
 type search struct {
-	journal  *Journal
-	before   uint64 // the lowest number that has been read
-	window   uint64
-	onlyOpen bool
-	member   []byte    // the name of the hook as the JSON of an entry has it, or nil
-	text     []byte    // a buffer for that JSON
-	resumed  time.Time // the end of the last pause
+	journal *Journal
+	before  uint64 // the lowest number that has been read
+	window  uint64
+	only    func(head) bool
+	member  []byte    // the name of the hook as the JSON of an entry has it, or nil
+	text    []byte    // a buffer for that JSON
+	resumed time.Time // the end of the last pause
 }
 
 type candidate struct{ key, record []byte }
@@ -223,7 +244,7 @@ func (s *search) next() (found []candidate, err error) {
 
 // wants finds the hook without decoding the JSON. No text of a sender can look like the member, because its quotes are escaped.
 func (s *search) wants(key, record []byte) bool {
-	if h := parseHead(record); len(record) < headSize || s.onlyOpen && !h.waits && !h.failed {
+	if len(record) < headSize || !s.only(parseHead(record)) {
 		return false
 	}
 	if s.member == nil {

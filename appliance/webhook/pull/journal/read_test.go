@@ -86,3 +86,18 @@ func TestAReaderSeesTheResultsThatAKillHasLeft(t *testing.T) {
 		t.Errorf("%q wait, want b", got)
 	}
 }
+
+func TestTroubledAndNewestOfDecodeNoOtherRecords(t *testing.T) {
+	f := newFixture(t)
+	f.limits.LogBytes = 16 << 20
+	f.restart()
+	first, last := delivery("first", journal.Refused), delivery("last", journal.Waiting)
+	first.HookHash, last.HookHash, last.Hook = "site", "site", "renamed"
+	check(t, f.Save(start(), &first))
+	f.saveAll(journal.Accepted, numbers(2100)...)
+	check(t, f.Save(start(), &last))
+	f.StoreFacts(t, 2, "no JSON")
+	if got := ids(t, f.Troubled()) + ", " + ids(t, f.NewestOf("site")); got != "first last, last first" {
+		t.Errorf("got %q, want the first and the last in both orders", got)
+	}
+}

@@ -123,7 +123,7 @@ func (j *Journal) moveRecent(t trees) error {
 		if err != nil {
 			continue // it belongs to another pairing key
 		}
-		if err := j.ledger.record(t.ledger, &e, r.Saved); err != nil {
+		if err := j.ledger.record(t.ledger, &e, &e, r.Saved); err != nil {
 			return err
 		}
 	}

@@ -54,14 +54,18 @@ func (j *Journal) save(t trees, e *Entry, now time.Time) (number uint64, err err
 		if number, err = t.log.NextSequence(); err != nil {
 			return 0, err
 		}
-		if err := t.requests.Put(numberKey(number), e.Sealed); err != nil {
+		if err := putRequest(t.requests, number, e.Sealed); err != nil {
 			return 0, err
 		}
 	}
 	key := numberKey(number)
 	h := headOf(e, e.sizeInLog(t.requests.Get(key)))
+	var before Entry
 	if old := t.log.Get(key); old != nil {
 		j.log.subtract(parseHead(old))
+		if e.Event != [32]byte{} && (e.Failed() || e.has(Skipped) || e.has(Dropped)) { // only these can clear a mark
+			before, _ = j.unpack(key, old) // e was read from it
+		}
 	} else if e.Number != 0 {
 		return number, nil // it was removed from the log meanwhile
 	}
@@ -73,7 +77,7 @@ func (j *Journal) save(t trees, e *Entry, now time.Time) (number uint64, err err
 	if err := t.log.Put(key, record); err != nil {
 		return 0, err
 	}
-	return number, j.ledger.record(t.ledger, e, now)
+	return number, j.ledger.record(t.ledger, e, &before, now)
 }
 
 // numberKey returns the key of a delivery in the log.
@@ -219,7 +223,7 @@ func (j *Journal) remove(t trees, keys [][]byte) error {
 		if err := t.log.Delete(key); err != nil {
 			return err
 		}
-		if err := t.requests.Delete(key); err != nil {
+		if err := deleteRequest(t.requests, key); err != nil {
 			return err
 		}
 	}

@@ -3,14 +3,11 @@ package program
 import (
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookheader"
-	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
@@ -119,26 +116,8 @@ func hookEnvironment(h pull.Hook, r webhook.Request) (all []string, err error) {
 	if h.Dir != "" {
 		all = append(all, "PWD="+h.Dir)
 	}
-	if len(h.Env) == 0 {
-		return all, nil
-	}
-	if sender, _ := signature.Of(h.Verify); sender.IsChallenge(r) {
-		r = webhook.Request{} // no filter has checked its fields
-	}
-	document := eventfilter.DocumentOf(r.Body)
-	query, _ := url.ParseQuery(strings.ReplaceAll(r.Query(), ";", "%3B")) // it has the parameters that are well formed
-	for _, text := range h.Env {
-		v, err := eventfilter.ParseVariable(text)
-		if err != nil {
-			return nil, err
-		}
-		value, err := v.Value(document, query)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, v.Name+"="+value)
-	}
-	return all, nil
+	own, err := h.Variables(r)
+	return append(all, own...), err
 }
 
 // ownEnvironment returns the variables of holdmail pull that a program inherits: those that are not

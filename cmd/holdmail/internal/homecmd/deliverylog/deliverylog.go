@@ -24,6 +24,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
@@ -91,8 +92,17 @@ func (f Flags) useFile(path string, do func(Log) error) error {
 	if err != nil {
 		return err
 	}
-	err = do(&history.Log{Journal: j, Change: history.ChangeClosed(j)})
+	err = do(&history.Log{Journal: j, Change: history.ChangeClosed(j), Hooks: f.readHooks})
 	return errors.Join(err, j.Close())
+}
+
+// readHooks reads the hooks file that the settings name.
+func (f Flags) readHooks() ([]pull.Hook, error) {
+	path, err := f.HooksFile(f.Setting("HOLDMAIL_PULL_HOOKS"))
+	if err != nil {
+		return nil, err
+	}
+	return hookfile.Read(path)
 }
 
 // AnswerTimeout is how long pull may take to begin an answer before it counts as stuck. It is a variable for tests.

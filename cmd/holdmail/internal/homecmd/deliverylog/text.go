@@ -147,7 +147,7 @@ type loggedTarget struct {
 	NextTry      time.Time     `json:"nextTry,omitzero"`
 	Stderr       string        `json:"stderr,omitempty"`     // the end of it
 	Superseded   int           `json:"superseded,omitempty"` // counts the older events that this one has replaced
-	Stdout       string        `json:"stdout,omitempty"`     // the end of it, after a failure
+	Stdout       string        `json:"stdout,omitempty"`     // the end of it, after a failure or if no sender has got it
 	RunningSince time.Time     `json:"runningSince,omitzero"`
 }
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/appliance/seal"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -69,6 +70,12 @@ func (c hookTest) Run(ctx context.Context) error {
 	}
 	if err := t.find(ctx, answer); err != nil {
 		return err
+	}
+	if body == nil && len(hook.If) > 0 {
+		cli.Tell("this test invents %s for --if; a real event may have other fields", terminal.Line(strings.Join(hook.If, " ")))
+	}
+	if empty := t.emptyVariables(ctx, computer.Key); len(empty) > 0 {
+		cli.Tell("these variables of --env get only empty values from this event: %s", terminal.Line(strings.Join(empty, " ")))
 	}
 	if err := t.await(ctx); err != nil {
 		return cli.Temporary(fmt.Errorf("the event %d has no result yet: %w; %s", t.event.Number, err, t.howToDrop()))
@@ -200,6 +207,27 @@ func (t *trial) find(ctx context.Context, answer webhook.Response) error {
 		return fmt.Errorf("the relay has refused the event with %d: %.300s; see %s doctor home", answer.Status, oneLine(string(answer.Body)), cli.ProgramName())
 	}
 	return cli.Temporary(fmt.Errorf("the relay has accepted the event, but pull has not fetched it, and may still run it; see %s doctor home", cli.ProgramName()))
+}
+
+// emptyVariables returns the elements of the hook's Env that name fields, and get nothing from the event. The result of the
+// event reports all errors.
+func (t *trial) emptyVariables(ctx context.Context, key seal.Key) (empty []string) {
+	if len(t.hook.Env) == 0 {
+		return nil
+	}
+	r, _ := t.log.Request(ctx, strconv.FormatUint(t.event.Number, 10))
+	d, err := pull.Open(key, r.Entry, r.Sealed)
+	if err != nil {
+		return nil
+	}
+	values, _ := t.hook.Variables(d.Request)
+	bare, _ := t.hook.Variables(webhook.Request{})
+	for i, value := range values {
+		if text := t.hook.Env[i]; value == bare[i] && value != strings.ReplaceAll(text, "{{", "{") {
+			empty = append(empty, text)
+		}
+	}
+	return empty
 }
 
 // await waits until each target has tried the event, or it is held up. Each earlier event may take as long as this one.

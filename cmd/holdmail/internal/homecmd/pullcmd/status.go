@@ -49,9 +49,10 @@ type statusFile struct {
 	Replay bool `json:"replay,omitempty"`
 }
 
-// news returns s without the parts that change while nothing happens.
+// news returns s without the parts that change while all goes well.
 func (s statusFile) news() statusFile {
 	s.Updated, s.Polled, s.AlertFailed, s.TimeOff = time.Time{}, time.Time{}, time.Time{}, ""
+	s.Delivered, s.LedgerBytes = time.Time{}, 100*s.LedgerBytes/max(s.LedgerMax, 1)
 	if s.AlertError != "" {
 		s.AlertError = "failed" // its text may name another port on each try
 	}
@@ -360,7 +361,7 @@ func summarize(s pull.Status, last string) string {
 func (c Pull) show(ctx context.Context, p *pull.Pull, computer home.Computer, report *statusReport, log *slog.Logger) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var g sync.WaitGroup
-	deliveries := &history.Log{Journal: p.Journal, Change: p.Again, Reload: p.Reload}
+	deliveries := &history.Log{Journal: p.Journal, Change: p.Again, Reload: p.Reload, Hooks: p.Hooks}
 	p.Report = report.update
 	p.Tried = func(e journal.Entry) {
 		report.tried(e)

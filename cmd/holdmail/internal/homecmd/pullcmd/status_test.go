@@ -50,6 +50,10 @@ func savedBy(t testing.TB, r *statusReport) doctor.PullStatus {
 func TestAnIdlePullWritesRarelyAndNeverLooksStuck(t *testing.T) {
 	for name, round := range map[string]func(*statusReport, int){
 		"polls are renewed": func(r *statusReport, _ int) { pollAfter(r, 25*time.Second) },
+		"events are accepted": func(r *statusReport, i int) {
+			time.Sleep(40 * time.Second)
+			r.update(pull.Status{Updated: time.Now(), Delivered: time.Now(), LedgerBytes: int64(130 * i), LedgerMax: 32 << 20})
+		},
 		"alerts fail": func(r *statusReport, i int) {
 			pollAfter(r, 25*time.Second)
 			r.posted(fmt.Errorf("read udp 127.0.0.1:%d: timeout", 40000+i))

@@ -1,0 +1,179 @@
+package history
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
+
+// replay chooses among the tries of each event, by the table in docs/dev/home.md.
+type replay struct {
+	Selection
+	to    string
+	hooks map[string]pull.Hook // the keys are hashes of hooks; nil if the hooks are unknown
+
+	events    map[event][]try  // the oldest try comes first
+	runs      map[uint64]bool  // has the deliveries that wait again for some target
+	preferred map[place]uint64 // has, for each try that is passed over, the number of the one that counts
+}
+
+// event names an event at one target.
+type event struct {
+	digest [32]byte
+	strict bool
+	to     string
+}
+
+// place names a delivery at one target.
+type place struct {
+	number uint64
+	to     string
+}
+
+// try is what a replay needs to know of a place.
+type try struct {
+	place
+	selected, waits, accepted, failed bool
+	known                             bool // the target has had the event, whatever becomes of another try
+}
+
+func newReplay(s Selection, to string, read func() ([]pull.Hook, error)) *replay {
+	r := &replay{Selection: s, to: to, events: map[event][]try{}, runs: map[uint64]bool{}, preferred: map[place]uint64{}}
+	if read == nil {
+		return r
+	}
+	if hooks, err := read(); err == nil {
+		r.hooks = map[string]pull.Hook{}
+		for _, hook := range hooks {
+			r.hooks[hookhash.Text(hook.ID)] = hook
+		}
+	}
+	return r
+}
+
+// read reads the selected deliveries, and the rest of the log if their other tries matter.
+func (r *replay) read(ctx context.Context, l *Log) error {
+	listed, byID := map[uint64]bool{}, len(r.IDs) > 0
+	digests := map[[32]byte]bool{}
+	for e, err := range l.List(ctx, r.Selection) {
+		if err != nil {
+			return err
+		}
+		hasEvent := e.Event != [32]byte{}
+		listed[e.Number] = !byID
+		if byID || !hasEvent && slices.ContainsFunc(e.Targets, r.selects) {
+			r.runs[e.Number] = true
+		}
+		if hasEvent && (!byID || l.mayHaveAcceptedTry(e)) {
+			digests[e.Event] = true
+		}
+	}
+	if len(digests) == 0 {
+		return nil
+	}
+	for e, err := range l.Journal.Oldest() {
+		if err != nil {
+			return err
+		}
+		if digests[e.Event] {
+			r.add(&e, listed[e.Number])
+		}
+	}
+	return nil
+}
+
+// mayHaveAcceptedTry reports whether the ledger knows an event at a target for another reason than this try.
+func (l *Log) mayHaveAcceptedTry(e journal.Entry) bool {
+	return slices.ContainsFunc(e.Targets, func(t journal.Target) bool {
+		had, err := l.Journal.Had(e.Event, t.To)
+		return (had || err != nil) && t.State != journal.Waiting && !t.Again().Known
+	})
+}
+
+// selects reports whether a replay without ids wants a target of a delivery that it has listed.
+func (r *replay) selects(t journal.Target) bool {
+	if r.Failed {
+		return hasFailed(t) || isFailing(t)
+	}
+	return !t.Extra && !isWithheld(t)
+}
+
+func (r *replay) add(e *journal.Entry, isListed bool) {
+	for _, t := range e.Targets {
+		key, accepted := r.eventOf(e, t), t.State == journal.Accepted
+		r.events[key] = append(r.events[key], try{
+			place: place{e.Number, t.To}, selected: isListed && r.selects(t),
+			waits: t.State == journal.Waiting, accepted: accepted, failed: hasFailed(t), known: accepted || t.Known,
+		})
+	}
+}
+
+// eventOf returns the event of a try. A target that the hook no longer has counts as the one that pull would put in its place.
+func (r *replay) eventOf(e *journal.Entry, t journal.Target) event {
+	hook, exists := r.hooks[e.HookHash]
+	key := event{e.Event, r.hooks == nil || hook.Order == "strict", t.To}
+	if len(hook.To) == 0 {
+		hook.To = []string{""}
+	}
+	i := slices.IndexFunc(hook.To, func(to string) bool {
+		return !slices.ContainsFunc(e.Targets, func(own journal.Target) bool { return own.To == to })
+	})
+	if exists && !t.Extra && !slices.Contains(hook.To, t.To) && i >= 0 {
+		key.to = hook.To[i]
+	}
+	return key
+}
+
+// choose decides which tries run, and returns the numbers of all deliveries that change.
+func (r *replay) choose() (numbers []uint64) {
+	chosen := map[event][]uint64{}
+	for key, tries := range r.events {
+		best, found := r.best(tries, key.strict)
+		if !found {
+			continue
+		}
+		if r.to != "" { // the targets may differ in their best tries, and this program gets only one
+			key.to = r.to
+		}
+		if best.selected {
+			chosen[key] = append(chosen[key], best.number)
+		}
+		for _, t := range tries {
+			if t.number == best.number {
+				continue
+			}
+			r.preferred[t.place] = best.number
+			if t.failed && (r.to == "" || r.to == t.to) {
+				numbers = append(numbers, t.number)
+			}
+		}
+	}
+	for key, candidates := range chosen {
+		if key.strict {
+			r.runs[slices.Min(candidates)] = true
+		} else {
+			r.runs[slices.Max(candidates)] = true
+		}
+	}
+	return slices.AppendSeq(numbers, maps.Keys(r.runs))
+}
+
+// best returns the try that counts for an event, unless none of its tries is selected.
+func (r *replay) best(tries []try, strict bool) (best try, found bool) {
+	for _, t := range tries {
+		if t.selected && (!found || !strict) {
+			best, found = t, true
+		}
+	}
+	if i := slices.IndexFunc(tries, func(t try) bool { return t.waits }); i >= 0 {
+		return tries[i], found
+	}
+	if i := slices.IndexFunc(tries, func(t try) bool { return t.accepted }); i >= 0 && r.Failed {
+		return tries[i], found
+	}
+	return best, found
+}

@@ -1,0 +1,159 @@
+package pull_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+)
+
+// tryOf returns the next try of the event e1.
+func (h *home) tryOf(sender string, n int) delivery {
+	d := h.seal(fmt.Sprint("d", n), h.now, eventOf(sender, "e1", h.now.Add(time.Duration(n)*time.Second)))
+	d.Live = true
+	return d
+}
+
+// receiveTries has pull fetch tries of one event, which get these statuses.
+func (h *home) receiveTries(sender string, statuses ...int) {
+	for _, status := range statuses {
+		d := h.tryOf(sender, len(h.relay.ackedIDs())+1)
+		h.answerWith(status, d.ID)
+		h.relay.add(d)
+		h.mustPullOnce()
+	}
+	h.fail()
+}
+
+func TestARetryEndsTheBackoff(t *testing.T) {
+	for _, hook := range []string{"stripe", "stripe verify=stripe order=strict", "github", "github verify=github order=latest"} {
+		for _, failure := range []error{errors.New("broken"), pull.ErrUnreachable} {
+			h := newHome(t)
+			sender, options, _ := strings.Cut(hook, " ")
+			h.setOptions(options)
+			h.handler.answer = func(pull.Delivery) (webhook.Response, error) { return webhook.Response{}, failure }
+			h.relay.add(h.tryOf(sender, 1))
+			log, stop := h.start(func(p *pull.Pull) { p.SetProbePause(time.Hour) })
+			h.awaitFailing(log, 1)
+			h.fail()
+			h.relay.add(h.tryOf(sender, 2))
+			h.awaitRuns(2)
+			stop()
+			h.expectStates("d1 accepted, d2 repeat")
+			if reason := h.entry(2).Targets[0].Error; !strings.Contains(reason, "the same id") {
+				t.Errorf("%s: the reason is %q, want the id", hook, reason)
+			}
+		}
+	}
+}
+
+func TestARetryDoesNotEndRetryAfter(t *testing.T) {
+	h := newSite(t, "")
+	h.handler.answer = func(pull.Delivery) (webhook.Response, error) {
+		return webhook.Response{Status: 429, Headers: [][2]string{{"Retry-After", "600"}}}, nil
+	}
+	h.relay.add(h.tryOf("github", 1))
+	log, stop := h.start(nil)
+	h.awaitFailing(log, 1)
+	h.relay.add(h.tryOf("github", 2))
+	h.awaitAcks(2)
+	h.push("other")
+	h.awaitFailing(log, 3)
+	stop()
+	h.expectRuns("d1 other")
+}
+
+func TestAReplayRunsOneTryForEachSender(t *testing.T) {
+	for _, sender := range []string{"stripe", "slack", "standard", "svix", "gitlab", "gitlab signing", "github", "bitbucket", "shopify", "twilio"} {
+		t.Run(sender, func(t *testing.T) {
+			h := newHomeFor(t, strings.Fields(sender)[0])
+			h.receiveTries(sender, 400, 400)
+			h.replay(history.Selection{Failed: true}, "")
+			h.expectStates("d1 repeat, d2 accepted")
+		})
+	}
+}
+
+func TestAReplayKnowsTheTryThatACorrectedTargetHasAccepted(t *testing.T) {
+	h := newSite(t, "to=http://wrong")
+	h.receiveTries("github", 400)
+	h.hooks[0].To = []string{"http://right"}
+	h.receiveTries("github", 200)
+	h.replay(history.Selection{Failed: true}, "")
+	h.expectStates("d1 repeat, d2 accepted")
+}
+
+func TestAReplayToAnotherProgramRunsOneTryAndLeavesTheFailures(t *testing.T) {
+	h := newSite(t, "")
+	h.receiveTries("github", 400, 400)
+	h.replay(history.Selection{Failed: true}, "http://other")
+	h.expectStates("d1 refused, d2 refused, d2 accepted")
+}
+
+func TestAReplayGivesWayToARetryThatIsNotSavedYet(t *testing.T) {
+	h, finish := newSite(t, ""), make(chan struct{})
+	h.receiveTries("github", 400)
+	h.handler.answer = func(pull.Delivery) (webhook.Response, error) {
+		<-finish
+		return webhook.Response{Status: 200}, nil
+	}
+	h.relay.add(h.tryOf("github", 2))
+	log, stop := h.start(nil)
+	h.awaitRuns(2)
+	if _, err := log.Again(t.Context(), history.Selection{Failed: true}, ""); err != nil {
+		t.Error(err)
+	}
+	close(finish)
+	stop()
+	h.expectStates("d1 repeat, d2 accepted")
+}
+
+func TestAReplayRunsOneTryIfAnotherHadAWrongSecret(t *testing.T) {
+	h := newSite(t, "")
+	h.hooks[0].Secrets = []string{"mistyped"}
+	h.receiveTries("github", 200)
+	h.hooks[0].Secrets = []string{senderSecret}
+	h.receiveTries("github", 400)
+	log, stop := h.start(nil)
+	if _, err := log.Again(t.Context(), history.Selection{Failed: true}, ""); err != nil {
+		t.Fatal(err)
+	}
+	h.awaitRuns(2)
+	stop()
+	h.expectStates("d1 repeat, d2 accepted")
+}
+
+func TestADropLetsNoRetryRunThatWasWithheld(t *testing.T) {
+	for _, tt := range []struct {
+		sender   string
+		statuses []int
+		want     string
+	}{
+		{"github", []int{400}, "d1 dropped, d2 repeat"},
+		{"stripe", []int{400, 200}, "d1 dropped, d2 accepted, d3 repeat"},
+	} {
+		h := newHomeFor(t, tt.sender)
+		h.receiveTries(tt.sender, tt.statuses...)
+		log, stop := h.start(nil)
+		if _, err := log.Drop(t.Context(), []string{"1"}); err != nil {
+			t.Fatal(err)
+		}
+		stop()
+		h.receiveTries(tt.sender, 200)
+		h.expectStates(tt.want)
+	}
+}
+
+func TestAFailedReplayOfAnotherTryLeavesAnEventAccepted(t *testing.T) {
+	h := newHomeFor(t, "stripe")
+	h.receiveTries("stripe", 400, 200)
+	h.answerWith(400, "d1")
+	h.replay(history.Selection{IDs: []string{"d1"}}, "")
+	h.receiveTries("stripe", 200)
+	h.expectStates("d1 refused, d2 accepted, d3 repeat")
+}

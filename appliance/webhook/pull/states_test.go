@@ -1,0 +1,248 @@
+package pull_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
+
+// stateTable has the next states in docs/dev/home.md, by row and column.
+type stateTable map[journal.State]map[string][]journal.State
+
+func readStateTable(t *testing.T) stateTable {
+	text, err := os.ReadFile("../../../docs/dev/home.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows, quoted := regexp.MustCompile(`(?m)^\| .*`).FindAllString(string(text), -1), regexp.MustCompile("`(\\w+)`")
+	table, columns := stateTable{}, strings.Split(rows[0], "|")
+	for _, row := range rows[1:] {
+		cells, next := strings.Split(row, "|"), map[string][]journal.State{}
+		for i, cell := range cells {
+			for _, state := range quoted.FindAllStringSubmatch(cell, -1) {
+				column := strings.TrimSpace(columns[i])
+				next[column] = append(next[column], journal.State(state[1]))
+			}
+		}
+		table[journal.State(strings.TrimSpace(cells[1]))] = next
+	}
+	return table
+}
+
+// story is a history of two events at two targets. The id of a delivery begins with the letter of its event.
+type story struct {
+	*home
+	table  stateTable
+	random *rand.Rand
+	sender string // "" sends no ids
+
+	before, log []journal.Entry    // before and after the last step
+	accepted    [2]map[string]bool // has the events that each target has ever accepted
+}
+
+func TestRandomHistoriesFollowTheTable(t *testing.T) {
+	seed, _ := strconv.ParseUint(os.Getenv("RAPID_SEED"), 10, 64)
+	table, seeds := readStateTable(t), rand.New(rand.NewPCG(seed, 0))
+	for _, hook := range []string{"stripe", "stripe verify=stripe", "github", "github verify=github", ""} {
+		for _, order := range []string{"", " order=strict", " order=latest"} {
+			random := rand.New(rand.NewPCG(seeds.Uint64(), 0))
+			t.Run(hook+order, func(t *testing.T) {
+				t.Parallel()
+				sender, options, _ := strings.Cut(hook+order, " ")
+				for range 2 {
+					s := story{home: newHome(t), table: table, random: random, sender: sender, accepted: [2]map[string]bool{{}, {}}}
+					s.setOptions(options + " to=http://a to=http://b")
+					steps := []func(){s.send, s.send, s.send, s.send, s.result, s.result, s.result, s.drop, s.replayAll, s.replayByID, s.age}
+					s.send()
+					for range 25 {
+						steps[random.IntN(len(steps))]()
+					}
+				}
+			})
+		}
+	}
+}
+
+func (s *story) event(e journal.Entry) string {
+	if s.sender == "" {
+		return e.ID
+	}
+	return e.ID[:1]
+}
+
+// tries returns the indexes of the tries of an event that have one of the states at a target.
+func (s *story) tries(log []journal.Entry, of journal.Entry, target int, states ...journal.State) (found []int) {
+	for i, e := range log {
+		if s.event(e) == s.event(of) && slices.Contains(states, e.Targets[target].State) {
+			found = append(found, i)
+		}
+	}
+	return found
+}
+
+// step does something, and checks each delivery against a column of the table. only is the number of the one delivery that may
+// change, or 0.
+func (s *story) step(column string, only uint64, do func(*pull.Pull, *history.Log) error) {
+	p, j := s.newPull(s.handler)
+	defer j.Close()
+	if err := do(p, &history.Log{Journal: j, Change: history.ChangeClosed(j), Hooks: p.Hooks}); err != nil {
+		s.Fatal(err)
+	}
+	s.before, s.log = s.log, nil
+	var states []string
+	for e, err := range j.Oldest() {
+		if err != nil {
+			s.Fatal(err)
+		}
+		s.log, states = append(s.log, e), append(states, fmt.Sprintf("%s:%s/%s", e.ID, e.Targets[0].State, e.Targets[1].State))
+	}
+	s.Log(column, states)
+	for i, e := range s.before {
+		for at, was := range e.Targets {
+			got, from := s.log[i].Targets[at].State, was.State
+			if s.takesOver(e, at) {
+				from = journal.Waiting
+			}
+			want := s.table[from][column]
+			if want == nil || only != 0 && only != e.Number {
+				want = []journal.State{from}
+			}
+			if s.hooks[0].Order == "latest" {
+				want = slices.Concat(want, s.table[from]["newer event"])
+			}
+			if column == "age" && was.Chosen {
+				want = []journal.State{from, journal.Superseded}
+			}
+			if !slices.Contains(want, got) {
+				s.Fatalf("%s is %s at %s, want one of %v", e.ID, got, was.To, want)
+			}
+			s.accepted[at][s.event(e)] = s.accepted[at][s.event(e)] || got == journal.Accepted
+			if len(s.tries(s.log, e, at, journal.Waiting)) > 1 {
+				s.Fatalf("%s waits more than once for %s", s.event(e), was.To)
+			}
+		}
+	}
+}
+
+// takesOver reports whether a withheld retry has just taken the place of a try that has failed.
+func (s *story) takesOver(retry journal.Entry, at int) bool {
+	return retry.Targets[at].State == journal.Repeat && slices.ContainsFunc(s.tries(s.log, retry, at, journal.Refused, journal.SetAside, journal.Superseded), func(i int) bool {
+		return s.before[i].Targets[at].Retry == retry.ID && s.log[i].Targets[at].Retry == ""
+	})
+}
+
+// runWith starts pull, and tries what waits. The targets answer with these statuses.
+func (s *story) runWith(column string, statuses ...int) {
+	s.step(column, 0, func(p *pull.Pull, _ *history.Log) error {
+		p.Once = true
+		p.Targets = func(to string) (pull.Handler, error) {
+			answer := webhook.Response{Status: statuses[slices.Index(s.hooks[0].To, to)]}
+			return &handler{answer: func(pull.Delivery) (webhook.Response, error) { return answer, nil }}, nil
+		}
+		return p.Run(s.Context())
+	})
+}
+
+func (s *story) restart() { s.runWith("restart", 500, 500) }
+
+func (s *story) send() {
+	s.now = s.now.Add(time.Second)
+	event, request := []string{"a", "a", "b"}[s.random.IntN(3)], post("ring")
+	if s.sender != "" {
+		request = eventOf(s.sender, event, s.now)
+	}
+	s.relay.add(s.seal(fmt.Sprint(event, len(s.log)+1), s.now, request))
+	s.restart()
+	retry := s.log[len(s.before)]
+	for at, t := range retry.Targets {
+		var want []journal.State
+		for _, e := range s.before {
+			if earlier := e.Targets[at]; s.event(e) == s.event(retry) {
+				want = append(want, s.table[earlier.State]["sender's retry"]...)
+				if earlier.Known { // it was withheld before its replay
+					want = append(want, journal.Repeat)
+				}
+			}
+		}
+		if s.accepted[at][s.event(retry)] || s.tries(s.before, retry, at, journal.Waiting) != nil {
+			want = []journal.State{journal.Repeat}
+		} else if want == nil {
+			want = []journal.State{journal.Waiting}
+		}
+		if !slices.Contains(want, t.State) {
+			s.Fatalf("%s is %s at %s, want one of %v", retry.ID, t.State, t.To, want)
+		}
+	}
+}
+
+func (s *story) result() {
+	status := func() int { return []int{200, 400, 400, 400, 301, 500}[s.random.IntN(6)] }
+	s.runWith("result", status(), status())
+}
+
+func (s *story) age() {
+	s.now, s.hooks[0].MaxAge = s.now.Add(time.Hour), time.Minute
+	s.runWith("age", 500, 500)
+	s.hooks[0].MaxAge = 0
+}
+
+func (s *story) drop() {
+	e := s.log[s.random.IntN(len(s.log))]
+	s.step("drop", e.Number, func(_ *pull.Pull, log *history.Log) error {
+		_, err := log.Drop(s.Context(), []string{e.ID})
+		return err
+	})
+	s.restart()
+}
+
+func (s *story) again(column string, only uint64, selection history.Selection) {
+	s.step(column, only, func(_ *pull.Pull, log *history.Log) error {
+		_, err := log.Again(s.Context(), selection, "")
+		return err
+	})
+}
+
+func (s *story) replayByID() {
+	e := s.log[s.random.IntN(len(s.log))]
+	if s.tries(s.log, e, 0, journal.Waiting) == nil && s.tries(s.log, e, 1, journal.Waiting) == nil { // otherwise the owner wants two runs
+		s.again("replay by id", e.Number, history.Selection{IDs: []string{e.ID}})
+		s.restart()
+	}
+}
+
+func (s *story) replayAll() {
+	failed, selected := s.random.IntN(3) > 0, []journal.State{journal.Refused, journal.SetAside}
+	if failed {
+		s.again("replay --failed", 0, history.Selection{Failed: true})
+	} else {
+		s.again("replay --since", 0, history.Selection{Since: s.log[0].Received})
+		selected = append(selected, journal.Accepted)
+	}
+	for _, e := range s.log {
+		for at, t := range e.Targets {
+			want, candidates := s.tries(s.before, e, at, journal.Waiting), s.tries(s.before, e, at, selected...)
+			switch {
+			case want != nil, candidates == nil, failed && s.tries(s.before, e, at, journal.Accepted) != nil:
+			case s.hooks[0].Order == "strict":
+				want = candidates[:1]
+			default:
+				want = candidates[len(candidates)-1:]
+			}
+			if got := s.tries(s.log, e, at, journal.Waiting); !slices.Equal(got, want) {
+				s.Fatalf("the tries %v of %s wait for %s, want %v", got, s.event(e), t.To, want)
+			}
+		}
+	}
+	s.restart()
+}
