@@ -157,3 +157,57 @@ func TestAFailedReplayOfAnotherTryLeavesAnEventAccepted(t *testing.T) {
 	h.receiveTries("stripe", 200)
 	h.expectStates("d1 refused, d2 accepted, d3 repeat")
 }
+
+// refuseAt has pull fetch a try of GitHub that only one target refuses.
+func (h *home) refuseAt(refusing string) {
+	h.relay.add(h.tryOf("github", len(h.relay.ackedIDs())+1))
+	p, j := h.newPull(nil)
+	defer j.Close()
+	p.Once, p.Targets = true, func(to string) (pull.Handler, error) {
+		if to != refusing {
+			return &handler{}, nil
+		}
+		return &handler{answer: func(pull.Delivery) (webhook.Response, error) { return webhook.Response{Status: 400}, nil }}, nil
+	}
+	if err := p.Run(h.Context()); err != nil {
+		h.Fatal(err)
+	}
+}
+
+func TestOneTargetDoesNotSettleAnotherAfterBothHaveMoved(t *testing.T) {
+	h := newSite(t, "to=http://a to=http://b")
+	h.refuseAt("http://b")
+	h.hooks[0].To = []string{"http://c"}
+	h.replay(history.Selection{Failed: true}, "")
+	h.expectRuns("d1")
+}
+
+func TestAStrictReplayPassesOverATryThatWouldReachAnAddedTarget(t *testing.T) {
+	h := newSite(t, "order=strict to=http://old")
+	h.refuseAt("http://old")
+	h.hooks[0].To = []string{"http://a", "http://b"}
+	h.refuseAt("http://a")
+	h.replay(history.Selection{Failed: true}, "")
+	h.expectRuns("d2")
+}
+
+func TestAStrictReplayPassesOverATryThatIsTooOld(t *testing.T) {
+	h := newSite(t, "order=strict")
+	h.now = time.Now().Truncate(time.Second).Add(-2 * time.Hour)
+	h.receiveTries("github", 400)
+	h.now = h.now.Add(2 * time.Hour)
+	h.receiveTries("github", 400)
+	h.hooks[0].MaxAge = time.Hour
+	h.replay(history.Selection{Failed: true}, "")
+	h.expectStates("d1 repeat, d2 accepted")
+}
+
+func TestAFailedRerunOfAnAcceptedEventIsReplayed(t *testing.T) {
+	h := newSite(t, "order=strict")
+	h.receiveTries("github", 400, 200)
+	h.answerWith(400, "d1")
+	h.replay(history.Selection{Since: h.now}, "")
+	h.fail()
+	h.replay(history.Selection{Failed: true}, "")
+	h.expectStates("d1 accepted, d2 accepted")
+}

@@ -232,12 +232,14 @@ func (s *story) replayAll() {
 	for _, e := range s.log {
 		for at, t := range e.Targets {
 			want, candidates := s.tries(s.before, e, at, journal.Waiting), s.tries(s.before, e, at, selected...)
-			switch {
-			case want != nil, candidates == nil, failed && s.tries(s.before, e, at, journal.Accepted) != nil:
-			case s.hooks[0].Order == "strict":
-				want = candidates[:1]
-			default:
-				want = candidates[len(candidates)-1:]
+			if s.hooks[0].Order != "strict" {
+				slices.Reverse(candidates)
+			}
+			if want == nil && candidates != nil {
+				best := s.before[candidates[0]].Targets[at]
+				if isRerun := best.Known && !best.Chosen; !failed || isRerun || s.tries(s.before, e, at, journal.Accepted) == nil {
+					want = candidates[:1]
+				}
 			}
 			if got := s.tries(s.log, e, at, journal.Waiting); !slices.Equal(got, want) {
 				s.Fatalf("the tries %v of %s wait for %s, want %v", got, s.event(e), t.To, want)

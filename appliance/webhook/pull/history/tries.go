@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -39,6 +40,8 @@ type try struct {
 	place
 	selected, waits, accepted, failed bool
 	known                             bool // the target has had the event, whatever becomes of another try
+	rerun                             bool // a replay without ids has chosen it although the event was accepted, and it has failed
+	unfit                             bool // it is too old, or would also go to targets that the hook has got since
 }
 
 func newReplay(s Selection, to string, read func() ([]pull.Hook, error)) *replay {
@@ -103,29 +106,45 @@ func (r *replay) selects(t journal.Target) bool {
 }
 
 func (r *replay) add(e *journal.Entry, isListed bool) {
+	maxAge := r.hooks[e.HookHash].MaxAge
+	removed, added := r.changedTargets(e)
 	for _, t := range e.Targets {
 		key, accepted := r.eventOf(e, t), t.State == journal.Accepted
 		r.events[key] = append(r.events[key], try{
 			place: place{e.Number, t.To}, selected: isListed && r.selects(t),
-			waits: t.State == journal.Waiting, accepted: accepted, failed: hasFailed(t), known: accepted || t.Known,
+			waits: t.State == journal.Waiting, accepted: accepted, failed: hasFailed(t),
+			known: accepted || t.Known,
+			rerun: hasFailed(t) && t.Known && !t.Chosen,
+			unfit: maxAge > 0 && time.Since(e.Received) > maxAge || key.to != t.To && len(added) > len(removed),
 		})
 	}
 }
 
-// eventOf returns the event of a try. A target that the hook no longer has counts as the one that pull would put in its place.
+// eventOf returns the event of a try. A target that the hook no longer has counts as the one that has taken its place.
 func (r *replay) eventOf(e *journal.Entry, t journal.Target) event {
-	hook, exists := r.hooks[e.HookHash]
-	key := event{e.Event, r.hooks == nil || hook.Order == "strict", t.To}
-	if len(hook.To) == 0 {
-		hook.To = []string{""}
-	}
-	i := slices.IndexFunc(hook.To, func(to string) bool {
-		return !slices.ContainsFunc(e.Targets, func(own journal.Target) bool { return own.To == to })
-	})
-	if exists && !t.Extra && !slices.Contains(hook.To, t.To) && i >= 0 {
-		key.to = hook.To[i]
+	key := event{e.Event, r.hooks == nil || r.hooks[e.HookHash].Order == "strict", t.To}
+	removed, added := r.changedTargets(e)
+	if i := slices.Index(removed, t.To); i >= 0 && i < len(added) {
+		key.to = added[i]
 	}
 	return key
+}
+
+// changedTargets compares the targets of a delivery with those that its hook has now.
+func (r *replay) changedTargets(e *journal.Entry) (removed, added []string) {
+	hook, exists := r.hooks[e.HookHash]
+	added = slices.Clone(hook.To)
+	if exists && len(added) == 0 {
+		added = []string{""}
+	}
+	for _, t := range e.Targets {
+		if i := slices.Index(added, t.To); i >= 0 {
+			added = slices.Delete(added, i, i+1)
+		} else if !t.Extra {
+			removed = append(removed, t.To)
+		}
+	}
+	return removed, added
 }
 
 // choose decides which tries run, and returns the numbers of all deliveries that change.
@@ -165,14 +184,14 @@ func (r *replay) choose() (numbers []uint64) {
 // best returns the try that counts for an event, unless none of its tries is selected.
 func (r *replay) best(tries []try, strict bool) (best try, found bool) {
 	for _, t := range tries {
-		if t.selected && (!found || !strict) {
+		if t.selected && (!found || !strict || best.unfit) {
 			best, found = t, true
 		}
 	}
 	if i := slices.IndexFunc(tries, func(t try) bool { return t.waits }); i >= 0 {
 		return tries[i], found
 	}
-	if i := slices.IndexFunc(tries, func(t try) bool { return t.accepted }); i >= 0 && r.Failed {
+	if i := slices.IndexFunc(tries, func(t try) bool { return t.accepted }); i >= 0 && r.Failed && !best.rerun {
 		return tries[i], found
 	}
 	return best, found

@@ -3,6 +3,7 @@ package journal_test
 import (
 	"bytes"
 	"errors"
+	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -99,5 +100,22 @@ func TestTroubledAndNewestOfDecodeNoOtherRecords(t *testing.T) {
 	f.StoreFacts(t, 2, "no JSON")
 	if got := ids(t, f.Troubled()) + ", " + ids(t, f.NewestOf("site")); got != "first last, last first" {
 		t.Errorf("got %q, want the first and the last in both orders", got)
+	}
+}
+
+// doctor looks for the events of each filtered hook, also if the log has none.
+func BenchmarkAQuietHookInALargeLog(b *testing.B) {
+	f := newFixture(b)
+	f.limits.LogBytes = 256 << 20
+	f.restart()
+	for some := range slices.Chunk(numbers(100_000), 1000) {
+		f.saveAll(journal.Accepted, some...)
+	}
+	for name, entries := range map[string]iter.Seq2[journal.Entry, error]{"by name": f.Search(0, "quiet", false), "by hash": f.NewestOf("quiet")} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				ids(b, entries)
+			}
+		})
 	}
 }

@@ -160,8 +160,8 @@ func since(d config.Duration) time.Time {
 type hookReplay struct {
 	deliverylog.Flags
 	IDs    []string        `arg:"" optional:"" name:"id" help:"Numbers of deliveries in the column ID of hook log. The values of their header Holdmail-Delivery-Id work too."`
-	Failed bool            `help:"Replay all deliveries that have failed. To replay one that is skipped, superseded or dropped, name its id instead."`
-	Since  config.Duration `placeholder:"2h" help:"Replay all deliveries that the relay received within this period; with --failed, only the failed ones."`
+	Failed bool            `help:"Replay each event that has failed, once even if it was sent several times. To replay one that is skipped, superseded or dropped, name its id instead."`
+	Since  config.Duration `placeholder:"2h" help:"Replay each event that the relay received within this period; with --failed, only the failed ones."`
 	Hook   string          `placeholder:"NAME" help:"With --failed or --since, replay only deliveries of this hook."`
 	To     string          `placeholder:"PROGRAM" help:"Send the deliveries to this script, port or URL instead of the hook's program."`
 }

@@ -131,11 +131,14 @@ func At(all []journal.Entry, to string) []journal.Entry {
 	return all
 }
 
-// Withheld counts the deliveries that have ended without going to a program, and without a failure.
+// Withheld counts the deliveries that have ended without going to a program, and without a failure. It leaves out those for
+// which the replay has preferred another try.
 func Withheld(all []journal.Entry) (n int) {
 	for _, e := range all {
-		accepted := slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.State == journal.Accepted })
-		if !accepted && !e.Waits() && !e.Failed() {
+		done := slices.ContainsFunc(e.Targets, func(t journal.Target) bool {
+			return t.State == journal.Accepted || t.State == journal.Repeat && t.Marked
+		})
+		if !done && !e.Waits() && !e.Failed() {
 			n++
 		}
 	}
