@@ -73,15 +73,13 @@ func (f *findings) filters(ctx context.Context, h HomeComputer) {
 	if h.Log == nil || len(hooks) == 0 {
 		return
 	}
-	before := len(*f)
 	err := h.Log(ctx, func(log Deliveries) error {
-		*f = (*f)[:before]
+		events, err := realEvents(ctx, log, hooks)
+		if err != nil {
+			return err
+		}
 		for _, hook := range hooks {
-			s, err := sampleOf(ctx, h.Key, log, hook)
-			if err != nil {
-				return err
-			}
-			if !s.passes {
+			if s := sampleOf(ctx, h.Key, log, hook, events); !s.passes {
 				f.closedFilter(s)
 			}
 		}
@@ -113,27 +111,45 @@ func (f *findings) closedFilter(s *sample) {
 	if isWrong || s.reason == nil {
 		return
 	}
-	none := "none"
-	if s.listed == maxListed {
-		none = fmt.Sprint("none of the last ", maxListed)
-	}
 	f.hint(fmt.Sprintf("if it should have run, see holdmail hook show --body %d, correct the filter with holdmail hook set %s, and run holdmail hook replay %[1]d", s.lastSkipped.Number, name),
-		"hook %s: its filter has skipped events, and passed %s; the last, "+QuotedEvent+"%s: %v", name, none, s.lastSkipped.Number, s.lastSkipped.Received.Local().Format(time.DateTime), s.reason)
+		"hook %s: its filter has skipped events, and passed none; the last, "+QuotedEvent+"%s: %v", name, s.lastSkipped.Number, s.lastSkipped.Received.Local().Format(time.DateTime), s.reason)
 }
 
 func filterOf(h pull.Hook) eventfilter.Filter {
 	return eventfilter.Filter{On: h.On, If: h.If, Match: h.Match, Unless: h.Unless}
 }
 
-const (
-	maxListed = 1000 // how many events of a hook a sample is taken from
-	maxOpened = 10   // how many of each class it opens
-)
+// class names the events of a hook that are sampled together.
+type class struct {
+	hookHash      string
+	skipped, push bool
+}
+
+// realEvents returns the numbers of some events of the hooks, without tests and stray requests.
+func realEvents(ctx context.Context, log Deliveries, hooks []pull.Hook) (map[class][]uint64, error) {
+	var selection history.Selection
+	for _, hook := range hooks {
+		selection.Samples = append(selection.Samples, hookhash.Text(hook.ID))
+	}
+	events := map[class][]uint64{}
+	for e, err := range log.List(ctx, selection) {
+		if err != nil {
+			return nil, err
+		}
+		if e.Trial == "" && !e.Unverified && !e.IsVisit() && !slices.ContainsFunc(e.Targets, isRefusedForPath) {
+			c := class{e.HookHash, slices.ContainsFunc(e.Targets, isSkipped), signature.IsPush(e.Type)}
+			events[c] = append(events[c], e.Number)
+		}
+	}
+	return events, nil
+}
+
+// maxSamples is how many events of a class are opened.
+const maxSamples = 10
 
 // sample is what the last real events of a hook show about its filter, which may have changed since they came.
 type sample struct {
 	hook   pull.Hook
-	listed int
 	passes bool // one of them passes, and the rest is incomplete
 
 	lastSkipped journal.Entry
@@ -143,43 +159,25 @@ type sample struct {
 	fields   map[string]eventfilter.Kind // has the most that a push has had for each field of --if, if --on names pushes
 }
 
-func sampleOf(ctx context.Context, key seal.Key, log Deliveries, hook pull.Hook) (*sample, error) {
-	type class struct{ skipped, push bool }
-	s, opened := &sample{hook: hook, fields: map[string]eventfilter.Kind{}}, map[class]int{}
-	open := func(number uint64) {
-		r, err := log.Request(ctx, strconv.FormatUint(number, 10))
-		if err != nil {
-			return // it has just left the log
-		}
-		if d, err := pull.Open(key, r.Entry, r.Sealed); err == nil {
-			s.add(r.Entry, d.Request)
-		}
-	}
-	var skipped []uint64 // these come last, because one of the others usually passes
-	hash := hookhash.Text(hook.ID)
-	for e, err := range log.List(ctx, history.Selection{Hook: hook.Name, HookHash: hash, Newest: maxListed}) {
-		if err != nil {
-			return nil, err
-		}
-		s.listed++
-		c := class{slices.ContainsFunc(e.Targets, isSkipped), signature.IsPush(e.Type)}
-		if opened[c] == maxOpened || e.HookHash != hash || e.Trial != "" || e.Unverified || e.IsVisit() || slices.ContainsFunc(e.Targets, isRefusedForPath) {
-			continue
-		}
-		opened[c]++
-		if c.skipped {
-			skipped = append(skipped, e.Number)
-			continue
-		}
-		open(e.Number)
-		if s.passes {
-			return s, nil
+// sampleOf opens the last events until one passes. The skipped ones come last.
+func sampleOf(ctx context.Context, key seal.Key, log Deliveries, hook pull.Hook, events map[class][]uint64) *sample {
+	s, hash := &sample{hook: hook, fields: map[string]eventfilter.Kind{}}, hookhash.Text(hook.ID)
+	for _, c := range []class{{hash, false, true}, {hash, false, false}, {hash, true, true}, {hash, true, false}} {
+		numbers := slices.Sorted(slices.Values(events[c]))
+		for _, number := range numbers[max(0, len(numbers)-maxSamples):] {
+			r, err := log.Request(ctx, strconv.FormatUint(number, 10))
+			if err != nil {
+				continue // it has just left the log
+			}
+			if d, err := pull.Open(key, r.Entry, r.Sealed); err == nil {
+				s.add(r.Entry, d.Request)
+			}
+			if s.passes {
+				return s
+			}
 		}
 	}
-	for _, number := range skipped {
-		open(number)
-	}
-	return s, nil
+	return s
 }
 
 func isSkipped(t journal.Target) bool { return t.State == journal.Skipped }
@@ -192,7 +190,7 @@ func (s *sample) add(e journal.Entry, r webhook.Request) {
 	}
 	types := sender.Types(r)
 	reason := filterOf(s.hook).Check(types, r.Body)
-	s.passes = s.passes || reason == nil
+	s.passes = reason == nil
 	if e.Number > s.lastSkipped.Number && slices.ContainsFunc(e.Targets, isSkipped) {
 		s.lastSkipped, s.reason = e, reason
 	}

@@ -298,9 +298,8 @@ type fakeLog struct {
 func (l *fakeLog) List(_ context.Context, s history.Selection) iter.Seq2[journal.Entry, error] {
 	return func(yield func(journal.Entry, error) bool) {
 		all := slices.Clone(l.requests)
-		if s.Newest > 0 {
+		if s.Samples != nil {
 			slices.Reverse(all)
-			all = all[:min(len(all), s.Newest)]
 		}
 		for _, r := range all {
 			if !yield(r.Entry, nil) {

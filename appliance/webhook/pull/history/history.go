@@ -31,17 +31,13 @@ type Selection struct {
 	// or earlier ignores both.
 	Newest int    `json:"newest,omitempty"`
 	Before uint64 `json:"before,omitempty"`
-	// HookHash takes the place of Hook, and with Newest is much faster. A pull of 2f4cfdff or earlier ignores it.
-	HookHash string `json:"hookHash,omitempty"`
+	// Samples has hashes of hooks, and makes List yield only their journal.Journal.Samples. A pull of 2f4cfdff or earlier ignores it.
+	Samples []string `json:"samples,omitempty"`
 }
 
-// has reports whether a delivery is meant, except for IDs and Newest.
+// has reports whether a delivery is meant, except for IDs, Newest and Samples.
 func (s Selection) has(e journal.Entry) bool {
-	isOfHook := s.Hook == "" || s.Hook == e.Hook
-	if s.HookHash != "" {
-		isOfHook = s.HookHash == e.HookHash
-	}
-	return isOfHook && (!s.Failed || e.Failed() || e.Failing()) && !e.Received.Before(s.Since) &&
+	return (s.Hook == "" || s.Hook == e.Hook) && (!s.Failed || e.Failed() || e.Failing()) && !e.Received.Before(s.Since) &&
 		(s.Before == 0 || e.Number < s.Before)
 }
 
@@ -75,8 +71,8 @@ func (l *Log) List(_ context.Context, s Selection) entries {
 		switch {
 		case len(s.IDs) > 0:
 			all = l.findAll(s.IDs)
-		case s.Newest > 0 && s.HookHash != "":
-			all = l.Journal.NewestOf(s.HookHash)
+		case len(s.Samples) > 0:
+			all = l.Journal.Samples(s.Samples)
 		case s.Newest > 0:
 			all = l.Journal.Search(s.Before, s.Hook, s.Failed)
 		case s.Failed:

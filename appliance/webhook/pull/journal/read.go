@@ -2,13 +2,8 @@ package journal
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"iter"
-	"math"
-	"slices"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -145,13 +140,6 @@ func (d direction) next(c *boltfile.Cursor) (key, record []byte) {
 	return c.Next()
 }
 
-// A search reads windows of numbers, each in one transaction and forwards, which is several times faster than backwards.
-// The first is small, because most searches end there.
-const (
-	firstWindow = 64
-	maxWindow   = 2048
-)
-
 // A long list or search of a journal from OpenReadOnly pauses, so that a process that waits in Open gets the file. bbolt tries the
 // lock every 50 milliseconds.
 const (
@@ -166,91 +154,4 @@ func (j *Journal) giveWay(resumed time.Time) time.Time {
 	}
 	time.Sleep(searchPause)
 	return time.Now()
-}
-
-// Search is like Newest for the deliveries with a number below before, unless that is 0, and of the hook with a name, unless
-// that is "". If troubled is set, it yields only those that wait or have failed. It decodes no others, and none ahead of
-// its caller.
-func (j *Journal) Search(before uint64, hook string, troubled bool) iter.Seq2[Entry, error] {
-	var member []byte
-	if hook != "" {
-		name, _ := json.Marshal(hook) // cannot fail for a string
-		member = append([]byte(`"hook":`), name...)
-	}
-	return j.search(before, member, func(h head) bool { return !troubled || h.isTroubled() })
-}
-
-// NewestOf is like Newest for the deliveries of one hook, whatever its name was. Unlike Search, it decrypts no others, except
-// those of a hook whose short name is equal by chance, which it yields too.
-func (j *Journal) NewestOf(hookHash string) iter.Seq2[Entry, error] {
-	hook := hookNumber(hookHash)
-	return j.search(0, nil, func(h head) bool { return h.hook == hook })
-}
-
-func (j *Journal) search(before uint64, member []byte, only func(head) bool) iter.Seq2[Entry, error] {
-	return func(yield func(Entry, error) bool) {
-		s := search{journal: j, before: cmp.Or(before, math.MaxUint64), window: firstWindow, only: only, member: member, resumed: time.Now()}
-		for s.before > 1 {
-			found, err := s.next()
-			if err != nil {
-				yield(Entry{}, err)
-				return
-			}
-			for _, f := range slices.Backward(found) {
-				e, err := j.unpack(f.key, f.record)
-				if !errors.Is(err, errRecord) && (!yield(e, err) || err != nil) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// search is a Search in progress.
-type search struct {
-	journal *Journal
-	before  uint64 // the lowest number that has been read
-	window  uint64
-	only    func(head) bool
-	member  []byte    // the name of the hook as the JSON of an entry has it, or nil
-	text    []byte    // a buffer for that JSON
-	resumed time.Time // the end of the last pause
-}
-
-type candidate struct{ key, record []byte }
-
-// next returns the records of the next window that are wanted, the oldest first.
-func (s *search) next() (found []candidate, err error) {
-	s.resumed = s.journal.giveWay(s.resumed)
-	recent := s.journal.recentResults()
-	err = s.journal.view(func(tx *bbolt.Tx) error {
-		c := boltfile.TreeOf(tx, logTree).Cursor()
-		top, _ := direction{backwards: true}.start(c, numberKey(s.before))
-		if len(top) != 8 {
-			s.before = 0
-			return nil
-		}
-		end := binary.BigEndian.Uint64(top) + 1
-		s.before, s.window = end-min(end, s.window), min(2*s.window, maxWindow)
-		for key, record := c.Seek(numberKey(s.before)); key != nil && bytes.Compare(key, top) <= 0; key, record = c.Next() {
-			if record = recent.latest(key, record); s.wants(key, record) {
-				found = append(found, candidate{bytes.Clone(key), bytes.Clone(record)})
-			}
-		}
-		return nil
-	})
-	return found, err
-}
-
-// wants finds the hook without decoding the JSON. No text of a sender can look like the member, because its quotes are escaped.
-func (s *search) wants(key, record []byte) bool {
-	if len(record) < headSize || !s.only(parseHead(record)) {
-		return false
-	}
-	if s.member == nil {
-		return true
-	}
-	text, err := s.journal.cipher.Open(s.text[:0], nil, record[headSize:], key)
-	s.text = text
-	return err == nil && bytes.Contains(text, s.member)
 }

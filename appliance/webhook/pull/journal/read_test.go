@@ -3,6 +3,7 @@ package journal_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"iter"
 	"os"
 	"slices"
@@ -88,7 +89,7 @@ func TestAReaderSeesTheResultsThatAKillHasLeft(t *testing.T) {
 	}
 }
 
-func TestTroubledAndNewestOfDecodeNoOtherRecords(t *testing.T) {
+func TestTroubledAndSamplesDecodeNoOtherRecords(t *testing.T) {
 	f := newFixture(t)
 	f.limits.LogBytes = 16 << 20
 	f.restart()
@@ -98,20 +99,44 @@ func TestTroubledAndNewestOfDecodeNoOtherRecords(t *testing.T) {
 	f.saveAll(journal.Accepted, numbers(2100)...)
 	check(t, f.Save(start(), &last))
 	f.StoreFacts(t, 2, "no JSON")
-	if got := ids(t, f.Troubled()) + ", " + ids(t, f.NewestOf("site")); got != "first last, last first" {
+	if got := ids(t, f.Troubled()) + ", " + ids(t, f.Samples([]string{"site"})); got != "first last, last first" {
 		t.Errorf("got %q, want the first and the last in both orders", got)
 	}
 }
 
-// doctor looks for the events of each filtered hook, also if the log has none.
-func BenchmarkAQuietHookInALargeLog(b *testing.B) {
+func TestNoOtherKindHidesADeliveryFromTheSamples(t *testing.T) {
+	for name, change := range map[string]func(*journal.Entry){
+		"hook":    func(e *journal.Entry) { e.HookHash = "other" },
+		"method":  func(e *journal.Entry) { e.Method = "GET" },
+		"type":    func(e *journal.Entry) { e.Type = "issues" },
+		"test":    func(e *journal.Entry) { e.Trial = "token" },
+		"skipped": func(e *journal.Entry) { e.Targets[0].State = journal.Skipped },
+		"failure": func(e *journal.Entry) { e.Targets[0].State, e.Type = journal.SetAside, e.ID },
+	} {
+		f := newFixture(t)
+		f.save("first", journal.Accepted)
+		for i := range 12 {
+			e := delivery(fmt.Sprint(i), journal.Accepted)
+			change(&e)
+			check(t, f.Save(start(), &e))
+		}
+		if got, want := ids(t, f.Samples([]string{"", "other"})), "11 10 9 8 7 6 5 4 3 2 first"; got != want {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}
+
+// The checks of doctor read the troubled deliveries and the samples.
+func BenchmarkReadingALargeLog(b *testing.B) {
 	f := newFixture(b)
 	f.limits.LogBytes = 256 << 20
 	f.restart()
 	for some := range slices.Chunk(numbers(100_000), 1000) {
 		f.saveAll(journal.Accepted, some...)
 	}
-	for name, entries := range map[string]iter.Seq2[journal.Entry, error]{"by name": f.Search(0, "quiet", false), "by hash": f.NewestOf("quiet")} {
+	for name, entries := range map[string]iter.Seq2[journal.Entry, error]{
+		"all": f.Oldest(), "troubled": f.Troubled(), "a quiet hook": f.Samples([]string{"quiet"}), "a busy hook": f.Samples([]string{""}),
+	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				ids(b, entries)

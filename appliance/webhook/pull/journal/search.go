@@ -1,0 +1,149 @@
+package journal
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"iter"
+	"math"
+	"slices"
+	"time"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+)
+
+// A search reads windows of numbers, each in one transaction and forwards, which is several times faster than backwards.
+// The first is small, because most searches end there.
+const (
+	firstWindow = 64
+	maxWindow   = 2048
+)
+
+// Search is like Newest for the deliveries with a number below before, unless that is 0, and of the hook with a name, unless
+// that is "". If troubled is set, it yields only those that wait or have failed. It decodes no others, and none ahead of
+// its caller.
+func (j *Journal) Search(before uint64, hook string, troubled bool) iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		s := search{journal: j, before: cmp.Or(before, math.MaxUint64), only: func(h head) bool { return !troubled || h.isTroubled() }}
+		if hook != "" {
+			name, _ := json.Marshal(hook) // cannot fail for a string
+			s.member = append([]byte(`"hook":`), name...)
+		}
+		s.run(func(candidate) bool { return true }, yield)
+	}
+}
+
+// maxSamples is how many deliveries of one kind Samples yields.
+const maxSamples = 10
+
+// Samples yields the newest ten deliveries of each kind that some hooks have, the newest first, and decodes no others. Kinds
+// differ in the method, the type of event, and in being a test, a failure or skipped. It may also yield some of other hooks.
+func (j *Journal) Samples(hookHashes []string) iter.Seq2[Entry, error] {
+	hooks := map[uint32]bool{}
+	for _, hash := range hookHashes {
+		hooks[hookNumber(hash)] = true
+	}
+	return func(yield func(Entry, error) bool) {
+		s, counts := search{journal: j, before: math.MaxUint64, only: func(h head) bool { return hooks[h.hook] }}, map[kind]int{}
+		s.run(func(c candidate) bool {
+			k := kindOf(parseHead(c.record), s.decrypt(c.key, c.record))
+			counts[k]++
+			return counts[k] <= maxSamples
+		}, yield)
+	}
+}
+
+type kind struct {
+	hook                   uint32
+	method, eventType      string
+	trial, failed, skipped bool
+}
+
+// kindOf reads the JSON of an entry as wants does. It ignores the type of a failure, which a stranger may have chosen.
+func kindOf(h head, text []byte) kind {
+	value := func(start string) string {
+		_, rest, _ := bytes.Cut(text, []byte(start))
+		value, _, _ := bytes.Cut(rest, []byte(`"`))
+		return string(value)
+	}
+	k := kind{hook: h.hook, method: value(`method":"`), trial: value(`trial":"`) != "", failed: h.failed, skipped: value(`withheld":"`) == string(Skipped)}
+	if !h.failed {
+		k.eventType = value(`type":"`)
+	}
+	return k
+}
+
+// run yields the entries that the search wants, and that keep then accepts.
+func (s *search) run(keep func(candidate) bool, yield func(Entry, error) bool) {
+	s.window, s.resumed = firstWindow, time.Now()
+	for s.before > 1 {
+		found, err := s.next()
+		if err != nil {
+			yield(Entry{}, err)
+			return
+		}
+		for _, f := range slices.Backward(found) {
+			if !keep(f) {
+				continue
+			}
+			e, err := s.journal.unpack(f.key, f.record)
+			if !errors.Is(err, errRecord) && (!yield(e, err) || err != nil) {
+				return
+			}
+		}
+	}
+}
+
+// search is a Search in progress.
+type search struct {
+	journal *Journal
+	before  uint64 // the lowest number that has been read
+	window  uint64
+	only    func(head) bool
+	member  []byte    // the name of the hook as the JSON of an entry has it, or nil
+	text    []byte    // a buffer for that JSON
+	resumed time.Time // the end of the last pause
+}
+
+type candidate struct{ key, record []byte }
+
+// next returns the records of the next window that are wanted, the oldest first.
+func (s *search) next() (found []candidate, err error) {
+	s.resumed = s.journal.giveWay(s.resumed)
+	recent := s.journal.recentResults()
+	err = s.journal.view(func(tx *bbolt.Tx) error {
+		c := boltfile.TreeOf(tx, logTree).Cursor()
+		top, _ := direction{backwards: true}.start(c, numberKey(s.before))
+		if len(top) != 8 {
+			s.before = 0
+			return nil
+		}
+		end := binary.BigEndian.Uint64(top) + 1
+		s.before, s.window = end-min(end, s.window), min(2*s.window, maxWindow)
+		for key, record := c.Seek(numberKey(s.before)); key != nil && bytes.Compare(key, top) <= 0; key, record = c.Next() {
+			if record = recent.latest(key, record); s.wants(key, record) {
+				found = append(found, candidate{bytes.Clone(key), bytes.Clone(record)})
+			}
+		}
+		return nil
+	})
+	return found, err
+}
+
+// wants finds the hook without decoding the JSON. No text of a sender can look like the member, because its quotes are escaped.
+func (s *search) wants(key, record []byte) bool {
+	if len(record) < headSize || !s.only(parseHead(record)) {
+		return false
+	}
+	return s.member == nil || bytes.Contains(s.decrypt(key, record), s.member)
+}
+
+// decrypt returns the JSON in a record until the next call, or nil if the record has another key.
+func (s *search) decrypt(key, record []byte) []byte {
+	s.text, _ = s.journal.cipher.Open(s.text[:0], nil, record[headSize:], key)
+	return s.text
+}
