@@ -139,9 +139,9 @@ func (f Fetch) run(ctx context.Context, relays []string, pickups []pickup.Pickup
 	if len(relays) == 0 {
 		return wallet.ExplainFetch(cli.Interrupted(ctx, pickups[0].Run(ctx)), again)
 	}
-	errs := pickup.RunAll(ctx, pickups, wallet.RelayTimeout)
+	errs := wallet.RunPickups(ctx, pickups...)
 	for i, err := range errs {
 		errs[i] = wallet.ExplainFetch(err, again)
 	}
-	return cli.Interrupted(ctx, wallet.JoinErrors(relays, errs, "fetch"))
+	return cli.Interrupted(ctx, wallet.JoinErrors(relays, errs, "fetch", len(f.Relay) > 0))
 }

@@ -88,7 +88,7 @@ func (r Read) printConversation(ctx context.Context, owner *identity.Identity, f
 	if err == nil && v.shown == 0 && v.copies == 0 && !r.JSON {
 		cli.Tell("no messages from or to %s", p)
 	}
-	return cmp.Or(err, unfetched, v.unsaved)
+	return v.withUnsaved(cmp.Or(err, unfetched))
 }
 
 // showOnce makes passes until the senders of all new entries are looked up.

@@ -126,7 +126,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	case err != nil || ctx.Err() != nil:
 		return cmp.Or(context.Cause(ctx), err)
 	case len(addresses) > 1:
-		return wallet.JoinErrors(addresses, errs, "read")
+		return wallet.JoinErrors(addresses, errs, "read", c.source.fixedRelays)
 	case errs[0] != nil:
 		return fmt.Errorf("fetching from %s: %w", relayName(addresses[0]), errs[0])
 	}
@@ -184,7 +184,7 @@ func (c collector) fetchAnswers(ctx context.Context, relay client.Client, s *sor
 		relay.After = s.after
 		removed := s.removed
 		p := pickup.Pickup{Relay: &relay, Owner: c.owner, Store: s, Wait: wait}
-		err := pickup.RunAll(ctx, []pickup.Pickup{p}, wallet.RelayTimeout)[0]
+		err := wallet.RunPickups(ctx, p)[0]
 		switch {
 		case errors.Is(err, client.ErrTooMany):
 			room -= usualAnswerBytes

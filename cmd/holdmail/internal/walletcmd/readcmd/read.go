@@ -134,6 +134,14 @@ func (r Read) print(ctx context.Context) error {
 	if err == nil && r.Archive && c.cursors.isEmpty() {
 		cli.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
 	}
+	return d.withUnsaved(err)
+}
+
+// withUnsaved returns the error of a read. An attachment that cannot be saved decides its exit code, whatever a relay does.
+func (d *display) withUnsaved(err error) error {
+	if err != nil && d.unsaved != nil {
+		return fmt.Errorf("%v; %w", err, d.unsaved)
+	}
 	return cmp.Or(err, d.unsaved)
 }
 

@@ -22,8 +22,8 @@ const (
 	// MaxRelays limits the relays of one fetch. Each may fill its share of --max-answer with
 	// one message, and the share of eight relays fits a message of 5 MiB.
 	MaxRelays = 8
-	// RelayTimeout is how long one of several relays may take to deliver its mail.
-	RelayTimeout = 15 * time.Minute
+	// relayTimeout is how long one of several relays may take to deliver its mail.
+	relayTimeout = 15 * time.Minute
 )
 
 // CheckRelays returns an error if relays cannot be a list of relays.
@@ -111,8 +111,9 @@ func CheckName(ctx context.Context, owner *identity.Identity, socks, address str
 }
 
 // JoinErrors combines the errors of several relays, and returns nil if none failed. The result is
-// temporary if all errors are. verb names the command.
-func JoinErrors(relays []string, errs []error, verb string) error {
+// temporary if all errors are. Unless the user has named the relays for this command, it also is if one relay was read
+// and only the others are at fault. verb names the command.
+func JoinErrors(relays []string, errs []error, verb string, named bool) error {
 	var failed []string
 	later, needsSetting := true, false
 	for i, err := range errs {
@@ -129,9 +130,9 @@ func JoinErrors(relays []string, errs []error, verb string) error {
 	switch {
 	case len(failed) == 0:
 		return nil
-	case !later:
+	case !later && (named || !onlyOthersFailed(errs)):
 		return fmt.Errorf("%d of %d relays failed: %s", len(failed), len(relays), strings.Join(failed, "; "))
-	case needsSetting:
+	case !later || needsSetting:
 		return cli.Temporary(fmt.Errorf("%d of %d relays failed: %s", len(failed), len(relays), strings.Join(failed, "; ")))
 	default:
 		return cli.Temporary(fmt.Errorf("%d of %d relays failed, %s again later: %s", len(failed), len(relays), verb, strings.Join(failed, "; ")))

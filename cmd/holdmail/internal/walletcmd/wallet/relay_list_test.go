@@ -62,7 +62,7 @@ func TestErrorsOfSeveralRelays(t *testing.T) {
 		{"one has another name", []error{client.ErrAudience, nil}, "set HOLDMAIL_PUBLIC_URL at that relay", false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			err := JoinErrors([]string{"a", "b"}, tt.errs, "read")
+			err := JoinErrors([]string{"a", "b"}, tt.errs, "read", false)
 			wallettest.WantError(t, err, tt.want)
 			wallettest.WantTemporary(t, err, tt.temporary)
 		})
