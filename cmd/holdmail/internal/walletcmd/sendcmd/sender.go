@@ -8,6 +8,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -154,7 +155,20 @@ func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte
 			t.err = route.err
 		}
 	}
+	t.err = withOtherReasons(t.err, last)
 	return t
+}
+
+// withOtherReasons adds to the failure of one route the words of the other failures, without their verdicts. A proxy that
+// is down is one reason for all routes.
+func withOtherReasons(err error, routes []try) error {
+	for _, route := range routes {
+		sameOutage := cli.ProxyOutage(err) != nil && cli.ProxyOutage(route.err) != nil
+		if !sameOutage && !strings.Contains(err.Error(), route.err.Error()) {
+			err = fmt.Errorf("%w; %v", err, route.err)
+		}
+	}
+	return err
 }
 
 // routeSender returns a function that sends an envelope on the route with an index. Its tries of one route in a row have
