@@ -100,10 +100,12 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	for i, address := range addresses {
 		running.Go(func() {
 			finishNotices := c.startNotices(ctx, address)
+			start := time.Now()
 			relay, err := c.connectEager(ctx, address)
 			if err == nil {
 				err = c.fetch(ctx, c.withLosses(relay, address), c.inbox.Store(), 0)
 			}
+			c.read.silences.Note(address, err, time.Since(start))
 			sortAgain := err == nil && !c.unsorted.isEmpty()
 			done <- struct{}{} // the mail is shown while slower questions go on
 			if sortAgain && c.senders.wait(ctx) {

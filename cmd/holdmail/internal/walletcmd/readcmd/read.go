@@ -23,6 +23,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -42,6 +43,8 @@ type Read struct {
 	Relay       []string       `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
 	MaxAnswer   config.Size    `placeholder:"SIZE" default:"64mb" help:"How much to download from a relay in one request; the default is ${default}. More mail takes several requests."`
 	wallet.CorrespondentFlags
+
+	silences *transport.Silences // tells the outbox which fetches have timed out; may be nil
 }
 
 // Help is shown below the summary of the command.
@@ -85,6 +88,7 @@ func (r Read) Run(ctx context.Context) error {
 		running.Go(func() { p.Follow(ctx) })
 		return r.print(ctx)
 	}
+	r.silences = p.Silences
 	err := r.print(ctx)
 	p.RetryAll(ctx, r.Offline || len(r.numbers()) > 0)
 	return err

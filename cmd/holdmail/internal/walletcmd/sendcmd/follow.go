@@ -1,6 +1,7 @@
 package sendcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -28,6 +30,8 @@ type schedule struct {
 	pause    time.Duration
 	running  bool
 	warnedOf int // how many letters the last warning has named
+	// round is shared by the queues that have become due together. It is nil unless the queue is due or running.
+	round *transport.Silences
 
 	letters int  // the length of the queue at the last update
 	isDown  bool // the last try has not reached its proxy
@@ -36,6 +40,7 @@ type schedule struct {
 
 // failed plans the next try, and reports whether the sender needs to hear of this one.
 func (s *schedule) failed(d delay, now time.Time) (isNews bool) {
+	s.round = nil
 	s.pause = min(max(2*s.pause, outboxInterval), maxRetryPause)
 	s.due = now.Round(0).Add(max(s.pause, min(d.asked, maxAskedPause)))
 	isNews = len(d.left) > s.warnedOf
@@ -85,11 +90,19 @@ func (p Retrier) Follow(ctx context.Context) {
 		plans = plansFor(queues, plans)
 		// The queue that is overdue for longest goes first, so that slow ones cannot keep all turns.
 		slices.SortStableFunc(queues, func(a, b queue) int { return plans[a[0].queueName()].due.Compare(plans[b[0].queueName()].due) })
+		round := new(transport.Silences)
 		for _, q := range queues {
-			if plan := plans[q[0].queueName()]; busy < maxQueues && plan.isDue(time.Now()) {
+			plan := plans[q[0].queueName()]
+			if !plan.isDue(time.Now()) {
+				continue
+			}
+			plan.round = cmp.Or(plan.round, round)
+			if busy < maxQueues {
 				plan.running = true
 				busy++
-				running.Go(func() { results <- result{plan, delayOf(p.tryQueue(ctx, q))} })
+				turn := p
+				turn.Silences = plan.round
+				running.Go(func() { results <- result{plan, delayOf(turn.tryQueue(ctx, q))} })
 			}
 		}
 		if busy == 0 {

@@ -89,7 +89,7 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 		var left queue
 		var t try
 		if left, t.err = o.sendOlder(ctx, p, isOlder); t.err == nil {
-			t = o.try(ctx)
+			t = o.try(ctx, p.Silences)
 		}
 		if t.err == nil && o.earlier.State == "" {
 			p.supersede(isOlder)
@@ -236,7 +236,7 @@ func (o *outgoing) save() {
 	}
 }
 
-func (o *outgoing) try(ctx context.Context) try {
+func (o *outgoing) try(ctx context.Context, silences *transport.Silences) try {
 	switch {
 	case o.earlier.State == outbox.Sent:
 		return try{}
@@ -245,7 +245,7 @@ func (o *outgoing) try(ctx context.Context) try {
 	}
 	o.letter.NoFallback = true
 	o.OnFallback = func() { o.letter.NoFallback = false }
-	t := o.deliver(ctx, o.party, o.envelope)
+	t := o.deliver(ctx, o.party, o.envelope, silences)
 	t.delay += o.lookupTime
 	return t
 }

@@ -33,8 +33,9 @@ type answer struct {
 type standIn struct {
 	*httptest.Server
 	answer  atomic.Value
-	limit   atomic.Int64 // if it is not 0, larger bodies get proxyLimit
-	refused atomic.Int64 // if it is not 0, the letter of penPals with this size gets unexplained
+	next    atomic.Pointer[answer] // if it is not nil, it becomes the answer after one post
+	limit   atomic.Int64           // if it is not 0, larger bodies get proxyLimit
+	refused atomic.Int64           // if it is not 0, the letter of penPals with this size gets unexplained
 
 	mu     sync.Mutex // guards posted
 	posted []int64    // the sizes of the bodies
@@ -58,6 +59,9 @@ func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.posted = append(s.posted, size)
 	s.mu.Unlock()
 	a := s.answer.Load().(answer)
+	if next := s.next.Swap(nil); next != nil {
+		s.answer.Store(*next)
+	}
 	if limit := s.limit.Load(); limit > 0 && size > limit {
 		a = proxyLimit
 	}

@@ -22,6 +22,9 @@ import (
 
 // Retrier looks after the outbox of an identity, and after the outboxes that --replace has set aside with their identities.
 type Retrier struct {
+	// Silences has the relays that have timed out in this command, or in this round of Follow.
+	Silences *transport.Silences
+
 	identityFile string // the file may not exist
 	mail         string // the folder of --mail, or ""
 	socks        string // the --socks of the present command
@@ -39,7 +42,7 @@ type Retrier struct {
 // NewRetrier returns the Retrier for the outbox that the flags name.
 func NewRetrier(f wallet.CorrespondentFlags) Retrier {
 	file, _ := wallet.IdentityFile(f.Identity) // without a home folder there is no outbox
-	return Retrier{identityFile: file, mail: f.Mail, socks: f.Socks}
+	return Retrier{Silences: new(transport.Silences), identityFile: file, mail: f.Mail, socks: f.Socks}
 }
 
 // entry is a letter in an outbox.
@@ -383,7 +386,7 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l *outbox.Let
 	case !hasKeys(party, l.Keys):
 		t.err = errNewKeys
 	default:
-		t = c.deliver(ctx, party, envelope)
+		t = c.deliver(ctx, party, envelope, p.Silences)
 	}
 	t.delay = time.Since(start) // this includes the lookups
 	return envelope, t

@@ -130,8 +130,9 @@ func hasKeys(to did.Party, keys [][]byte) bool {
 
 // deliver tries the recipient's routes in their order, and again in each round of --retry, until one takes the envelope.
 // Otherwise the try has the failure with the highest retryRank, so that one route's refusal ends no letter that another
-// route may still take.
-func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte) (t try) {
+// route may still take. The routes to silent relays come last.
+func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte, silences *transport.Silences) (t try) {
+	to.Routes = silences.Order(to.Routes)
 	c.Unwrapped = len(envelope)
 	sendOn := c.routeSender(to, envelope)
 	last := make([]try, len(to.Routes))
@@ -141,6 +142,7 @@ func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte
 			start := time.Now()
 			err := sendOn(ctx, i)
 			last[i] = try{err: err, delay: time.Since(start)}
+			silences.Note(to.Routes[i].URI, err, last[i].delay)
 			return err
 		})
 	}

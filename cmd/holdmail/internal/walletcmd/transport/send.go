@@ -49,15 +49,18 @@ type way struct {
 	try  func() error
 	err  error         // of its last try
 	wait time.Duration // what is left of the pause that err asks for
+	took time.Duration // by its last try
 }
+
+func (w *way) isSilent() bool { return timedOut(w.err, w.took) }
 
 func (w *way) hasEnded() bool {
 	return cli.ExitCode(w.err) != cli.ExitLater || errors.Is(w.err, cli.ErrNoTor)
 }
 
 // Retry calls the tries in their order until one succeeds, and otherwise returns the last error. Further rounds have those
-// whose error is temporary, each after the pause that it asks for. The first round always runs, no other begins after
-// s.Until, and none is cut short.
+// whose error is temporary, each after the pause that it asks for, and those that have timed out last. The first round
+// always runs, no other begins after s.Until, and none is cut short.
 func (s Sender) Retry(ctx context.Context, tries ...func() error) (err error) {
 	var ways []*way
 	for _, try := range tries {
@@ -70,13 +73,14 @@ func (s Sender) Retry(ctx context.Context, tries ...func() error) (err error) {
 			if w.wait > 0 {
 				continue
 			}
+			start := time.Now()
 			err = w.try()
 			if err == nil || ctx.Err() != nil {
 				return cli.Interrupted(ctx, err)
 			}
-			w.err, w.wait = err, FailureIn(err).Wait
+			w.err, w.wait, w.took = err, FailureIn(err).Wait, time.Since(start)
 		}
-		ways = slices.DeleteFunc(ways, (*way).hasEnded)
+		ways = silentLast(slices.DeleteFunc(ways, (*way).hasEnded), (*way).isSilent)
 		if len(ways) == 0 {
 			return err
 		}

@@ -20,6 +20,7 @@ type Failure struct {
 	// Doubtful means that the answer looks like a refusal for good, and is no relay's word. It may be an agent's about
 	// this envelope alone, so it says nothing about another.
 	Doubtful bool
+	status   int // of the answer; 0 without one
 }
 
 // Unwrap returns the error with the text.
@@ -58,7 +59,7 @@ func (c call) result() error {
 	}
 	f := Failure{TooLarge: isTooLarge(c.err)}
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
-		f.Verdict = answer.Verdict()
+		f.Verdict, f.status = answer.Verdict(), answer.Status
 		f.Doubtful = f.Verdict == client.NoWord && (&client.Error{Status: answer.Status, ByRelay: true}).Verdict().Ends()
 		if !f.TooLarge { // smaller letters would wait too
 			f.Wait = answer.RetryAfter

@@ -1,0 +1,70 @@
+package transport
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+)
+
+// minSilence is the length from which a failed call counts as a time-out. Tor, proxies and relays that deliver each have
+// their own words for one, and a host without power in the own network is "unreachable" after three seconds.
+const minSilence = 2 * time.Second
+
+// timedOut reports whether a call has waited for a relay in vain. A slow upload that the relay refuses has not.
+func timedOut(err error, took time.Duration) bool {
+	if err == nil || cli.ExitCode(err) != cli.ExitLater {
+		return false
+	}
+	status := FailureIn(err).status
+	if answer, ok := errors.AsType[*client.Error](err); ok { // the call was no try of a letter
+		status = answer.Status
+	}
+	return status == http.StatusGatewayTimeout || took >= minSilence && (status == 0 || status == http.StatusRequestTimeout || status >= 500)
+}
+
+// Silences remembers the relays that have timed out. The zero value is ready, and safe for concurrent use. A nil one
+// remembers nothing.
+type Silences struct {
+	mu     sync.Mutex // guards relays
+	relays []string
+}
+
+// Note records the end of a call to a relay. After a time-out, the relay is silent until a call succeeds.
+func (s *Silences) Note(relay string, err error, took time.Duration) {
+	if s == nil || err != nil && !timedOut(err, took) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.relays = slices.DeleteFunc(s.relays, isRelay(relay))
+	if err != nil {
+		s.relays = append(s.relays, relay)
+	}
+}
+
+// Order returns the routes with those to silent relays last.
+func (s *Silences) Order(routes []did.Route) []did.Route {
+	if s == nil {
+		return routes
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return silentLast(routes, func(r did.Route) bool { return slices.ContainsFunc(s.relays, isRelay(r.URI)) })
+}
+
+// isRelay returns a test for a relay, which may also be the DID of a mediator.
+func isRelay(relay string) func(string) bool {
+	return func(other string) bool { return other == relay || SameRelay(other, relay) }
+}
+
+// silentLast returns a copy of ways with the silent ones at the end. Both parts keep their order.
+func silentLast[Way any](ways []Way, isSilent func(Way) bool) []Way {
+	silent := slices.DeleteFunc(slices.Clone(ways), func(w Way) bool { return !isSilent(w) })
+	return append(slices.DeleteFunc(slices.Clone(ways), isSilent), silent...)
+}
