@@ -28,7 +28,7 @@ type clientCommands struct {
 	Read     readcmd.Read           `cmd:"" group:"owner" help:"Fetch and print your new messages, or print a conversation. The messages stay on this computer."`
 	Reply    sendcmd.Reply          `cmd:"" group:"owner" help:"Answer a message by its number."`
 	Delete   walletcmd.Delete       `cmd:"" group:"owner" help:"Delete messages and their attachments from this computer."`
-	Outbox   sendcmd.Outbox         `cmd:"" group:"owner" help:"List or cancel the messages that \"holdmail send\" has not delivered yet."`
+	Outbox   sendcmd.Outbox         `cmd:"" group:"owner" help:"List, send or cancel the messages that \"holdmail send\" has not delivered yet."`
 	Contact  walletcmd.Contacts     `cmd:"" group:"owner" help:"Save your friends' addresses (DIDs) under their names."`
 	Deposit  walletcmd.Deposit      `cmd:"" group:"owner" help:"For scripts: hand a relay an envelope, which is a message that is already encrypted."`
 	Deliver  walletcmd.Deliver      `cmd:"" group:"owner" help:"For scripts: ask a relay to pass an envelope on to another relay."`

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -18,10 +19,18 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// Outbox lists and cancels the letters that send has not delivered.
+// Outbox lists, sends and cancels the letters that send has not delivered.
 type Outbox struct {
 	Cancel []string `placeholder:"ID" help:"Cancel the message with this id. Repeat the flag for several, or give \"all\" to cancel every message that has not been sent."`
+	Send   bool     `help:"Try the waiting messages, and fetch no mail. This prints nothing if none waits, and exits with 75 while one still does."`
 	wallet.MailFlags
+}
+
+func (o Outbox) Validate() error {
+	if o.Send && len(o.Cancel) > 0 {
+		return errors.New("want either --send or --cancel")
+	}
+	return nil
 }
 
 // Help is shown below the summary of the command.
@@ -30,11 +39,10 @@ func (Outbox) Help() string {
 "holdmail read" tries it again, and "holdmail read --follow" keeps trying. Nothing is sent while no command runs.`
 }
 
-// Run lists or cancels the letters. It uses no network.
+// Run lists, sends or cancels the letters. Only --send uses the network.
 func (o Outbox) Run(ctx context.Context) error {
 	wallet.WarnOfSudo(cmp.Or(o.Identity, o.Mail))
-	file, err := wallet.IdentityFile(o.Identity)
-	if err != nil {
+	if _, err := wallet.IdentityFile(o.Identity); err != nil {
 		return err
 	}
 	for _, named := range []string{o.Identity, o.Mail} {
@@ -42,16 +50,33 @@ func (o Outbox) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	entries := Retrier{identityFile: file, mail: o.Mail}.entries()
+	p := NewRetrier(wallet.CorrespondentFlags{MailFlags: o.MailFlags})
+	entries := p.entries()
 	for _, e := range entries {
 		if e.ID == "" {
 			return e.err
 		}
 	}
+	if o.Send {
+		return cli.Interrupted(ctx, p.sendWaiting(ctx))
+	}
 	if len(o.Cancel) > 0 {
 		return o.cancel(ctx, entries)
 	}
 	return listLetters(slices.DeleteFunc(entries, func(e entry) bool { return e.err == nil && e.IsForgotten() }))
+}
+
+// sendWaiting tries the waiting letters, and returns a temporary error if one still waits. It leaves the warning of an
+// interrupted letter to send and read, so that a timer does not repeat it for a week.
+func (p Retrier) sendWaiting(ctx context.Context) error {
+	debug.SetGCPercent(wallet.FrugalGC)
+	p.onlySends = true
+	p.retry(cli.ShowTransfers(ctx), func(l outbox.Letter) bool { return l.Unattended().State != outbox.Started })
+	waits := func(e entry) bool { return e.State == outbox.Waiting || e.Again && isInterrupted(e) }
+	if slices.ContainsFunc(p.entries(), waits) {
+		return cli.Temporary(errors.New("mail still waits in the outbox"))
+	}
+	return nil
 }
 
 func listLetters(entries []entry) error {

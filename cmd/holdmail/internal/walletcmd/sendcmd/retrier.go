@@ -33,6 +33,8 @@ type Retrier struct {
 	until time.Time
 	// follows means that the tries run beside read --follow, and hold up no command.
 	follows bool
+	// onlySends means that the command has no other work to hold up, so only large letters keep their pauses.
+	onlySends bool
 	// outage, if it is not nil, collects the letters of several calls for one warning.
 	outage *outage
 
@@ -305,6 +307,9 @@ func (p Retrier) isLate() bool { return !p.until.IsZero() && time.Now().After(p.
 
 // takeTurn tries a letter if it is due. It returns the entry with an error in why if the letter waits on.
 func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
+	if p.onlySends && e.Size < largeLetterBytes {
+		e.NextTry = time.Time{}
+	}
 	if e.cause = cmp.Or(ctx.Err(), p.heldBack(e.Letter), heldByTorsocks(e.Letter), checkPause(e.Letter, time.Now())); e.cause != nil {
 		return e
 	}
