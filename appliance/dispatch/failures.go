@@ -93,7 +93,7 @@ func newFailureLog(o Options) *failureLog {
 func (s service) name() string {
 	switch {
 	case s == archiveHere:
-		return "the archive here"
+		return "the archive here" // read --archive looks for this name
 	case s.here():
 		return "the mailbox here"
 	}

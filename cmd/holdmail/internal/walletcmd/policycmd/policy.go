@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -148,7 +149,17 @@ func (a account) set(ctx context.Context, r client.PolicyRecord) error {
 	if err := a.relay.SetPolicy(ctx, a.owner, a.persona, r); err != nil {
 		return policyError(cli.Interrupted(ctx, nameTarget(err, r.Policy)))
 	}
+	defer a.nameOtherRelays()
 	return a.print(ctx, r)
+}
+
+// nameOtherRelays names the relays in the owner's DID that a change has not reached.
+func (a account) nameOtherRelays() {
+	for _, other := range wallet.EndpointsIn(a.owner.DID()) {
+		if !wallet.IsListed([]string{a.address, a.relay.Audience}, other) {
+			cli.Tell("your address names another relay, which keeps its own policy; to change that one, use --relay %s", terminal.ShellWord(other))
+		}
+	}
 }
 
 // nameTarget returns err. If it says that a target of p cannot be used, it names the relay that the target

@@ -40,14 +40,17 @@ func (q *lossQueue) warn() {
 
 // withLosses returns a copy of relay whose fetches also ask for the owner's losses, and warn of new ones.
 func (c collector) withLosses(relay *client.Client, address string) *client.Client {
-	return relay.WithLosses(func(l status.Losses) { c.losses.add(func() { c.warnOfNewLosses(address, l) }) })
+	return relay.WithLosses(func(l status.Losses) { c.losses.add(func() { c.warnOfNewLosses(address, l, false) }) })
 }
 
 // warnOfNewLosses prints the losses at a relay that no read has printed. It saves them once they are written, so a failure
-// repeats a warning and never drops one.
-func (c collector) warnOfNewLosses(address string, counted status.Losses) {
+// repeats a warning and never drops one. With ofArchive, the refusals are the copies that the archive has skipped.
+func (c collector) warnOfNewLosses(address string, counted status.Losses, ofArchive bool) {
 	mailbox := string(c.owner.DID()) + " " + strings.TrimSuffix(strings.TrimRight(address, "/"), "/didcomm")
-	if !c.source.known.hasLosses(mailbox, counted) && c.reportLosses(address, mailbox, counted) {
+	if ofArchive {
+		mailbox += " archive"
+	}
+	if !c.source.known.hasLosses(mailbox, counted) && c.reportLosses(address, mailbox, counted, ofArchive) {
 		c.source.known.keepLosses(mailbox, counted)
 	}
 }
@@ -69,7 +72,7 @@ func (k *knownFiles) keepLosses(mailbox string, counted status.Losses) {
 }
 
 // reportLosses prints and saves the new losses of a mailbox, and reports whether both have worked.
-func (c collector) reportLosses(address, mailbox string, counted status.Losses) bool {
+func (c collector) reportLosses(address, mailbox string, counted status.Losses, ofArchive bool) bool {
 	before := c.inbox.ShownLosses(mailbox)
 	var shown status.Losses
 	var expired, refused wallet.LossCount
@@ -79,7 +82,11 @@ func (c collector) reportLosses(address, mailbox string, counted status.Losses) 
 	if c.isOld {
 		place += " for an old address of yours"
 	}
-	unwritten := cli.WarnEach(wallet.LossTexts(place, expired, refused))
+	texts := wallet.LossTexts(place, expired, refused)
+	if ofArchive {
+		texts = wallet.SkippedTexts(place, refused)
+	}
+	unwritten := cli.WarnEach(texts)
 	if unwritten != nil || shown == before { // both have their times in UTC
 		return unwritten == nil
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -44,7 +45,10 @@ func (c collector) notices(ctx context.Context, address string) (notices []strin
 	var asking sync.WaitGroup
 	asking.Go(func() { old, errOld = c.waitingForOld(ctx, address) })
 	asking.Go(func() { left = c.leftHere(ctx, address) })
-	record, err := c.policyAt(ctx, address)
+	record, isKnown, err := c.policyAt(ctx, address)
+	if c.read.Archive && !client.Temporary(err) {
+		notices = c.archiveNotices(ctx, address, isKnown && !keepsArchive(record.Policy, address))
+	}
 	if transport.IsUnlisted(err) {
 		notices = append(notices, fmt.Sprintf("%s keeps mail only for a list of owners, and refuses yours; %s",
 			relayName(address), transport.NewNetwork("").AllowAdvice(ctx, address, string(c.owner.DID()))))
@@ -83,29 +87,41 @@ func (c collector) startNotices(ctx context.Context, address string) (finish fun
 	}
 }
 
-// policyAt returns the owner's policy at a relay. If the relay is closed to the owner, the error is a 403.
-func (c collector) policyAt(ctx context.Context, address string) (client.PolicyRecord, error) {
+// policyAt returns the owner's policy at a relay, if the relay tells it. If the relay is closed to the owner, the error is a 403.
+func (c collector) policyAt(ctx context.Context, address string) (record client.PolicyRecord, isKnown bool, err error) {
 	relay, err := c.connect(ctx, address)
 	if err != nil {
-		return client.PolicyRecord{}, err
+		return record, false, err
 	}
 	defer relay.HTTP.CloseIdleConnections()
 	if !c.read.Follow { // nobody waits for its questions
 		relay = relay.Eager()
 	}
-	record, err := relay.Policy(ctx, c.owner.DID(), "", c.owner) // only a closed relay wants the proof
-	if errors.Is(err, client.ErrAudience) && (address == "" || c.IsHere(ctx, address)) {
-		name, errName := relay.Endpoint(ctx)
-		if errName != nil {
-			return record, errName
-		}
-		relay.Audience = cmp.Or(name, policy.Here)
-		record, err = relay.Policy(ctx, c.owner.DID(), "", c.owner)
+	err = c.askByName(ctx, relay, address, func() (err error) {
+		record, err = relay.Policy(ctx, c.owner.DID(), "", c.owner) // only a closed relay wants the proof
+		return err
+	})
+	if errors.Is(err, client.ErrAudience) {
+		return record, false, transport.AskIfListed(ctx, relay, c.owner)
 	}
-	if !errors.Is(err, client.ErrAudience) {
-		return record, err
+	refused, ok := errors.AsType[*client.Error](err)
+	return record, err == nil || ok && refused.Status == http.StatusNotFound, err // an older relay has no policies
+}
+
+// askByName makes a call whose proof must name the relay. The relay of this machine may have any name, or none. So
+// may an archive on loopback, as for the command policy, which has set it up.
+func (c collector) askByName(ctx context.Context, relay *client.Client, address string, call func() error) error {
+	err := call()
+	isOwn := address == "" || c.read.Archive && cli.IsThisMachine(cli.HostOf(address))
+	if !errors.Is(err, client.ErrAudience) || !isOwn && !c.IsHere(ctx, address) {
+		return err
 	}
-	return record, transport.AskIfListed(ctx, relay, c.owner)
+	name, err := relay.Endpoint(ctx)
+	if err != nil {
+		return err
+	}
+	relay.Audience = cmp.Or(name, policy.Here)
+	return call()
 }
 
 // unread returns the places where a policy may leave mail, and that are none of the owner's relays by any name.
