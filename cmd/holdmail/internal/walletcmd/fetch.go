@@ -133,7 +133,7 @@ func (f Fetch) run(ctx context.Context, relays []string, pickups []pickup.Pickup
 	for i := range pickups {
 		pickups[i].Store = store
 	}
-	if f.Out == "" && !f.Keep && (cli.IsTerminal(os.Stdout) || isPseudoTerminal(pipeName(os.Stdout))) {
+	if f.Out == "" && !f.Keep && wallet.IsTerminal(os.Stdout) {
 		defer f.saveForRead(pickups)()
 	}
 	if len(relays) == 0 {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -95,10 +94,4 @@ func (c *copier) Sync() error {
 		return errNext
 	}
 	return fmt.Errorf("mail stays at the relay, because it cannot be saved, and a terminal keeps nothing; --out names another folder: %w", err)
-}
-
-// isPseudoTerminal reports whether a pipe with this name is a terminal of Cygwin or MSYS2, such as that of Git Bash.
-func isPseudoTerminal(pipe string) bool {
-	parts := strings.Split(pipe, "-")
-	return len(parts) >= 5 && (parts[0] == `\msys` || parts[0] == `\cygwin`) && strings.HasPrefix(parts[2], "pty") && parts[4] == "master"
 }

@@ -1,6 +1,6 @@
 //go:build !windows
 
-package walletcmd
+package wallet
 
 import "os"
 

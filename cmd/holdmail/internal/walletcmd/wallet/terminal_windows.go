@@ -1,4 +1,4 @@
-package walletcmd
+package wallet
 
 import (
 	"os"
