@@ -3,10 +3,13 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
 )
 
 const day = 24 * time.Hour
@@ -17,12 +20,29 @@ type Age time.Duration
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (a *Age) UnmarshalText(text []byte) error {
 	if err := (*config.Duration)(a).UnmarshalText(text); err != nil {
-		return err
+		return withDays(err, string(text))
 	}
 	if *a <= 0 {
 		return errors.New("want a number above 0 with the unit s, m, h or d, such as 12h or 7d")
 	}
 	return nil
+}
+
+// calendarAge matches a number of months or, with the second group, of years.
+var calendarAge = lazy.Regexp(`^\s*(\d{1,3}(?:\.\d+)?)\s*(?:M|(?i:mos?|mons?|mths?|months?|(y|yrs?|years?)))(?:\PL|$)`)
+
+// withDays adds to the error for an age in months or years how many days those have.
+func withDays(err error, text string) error {
+	found := calendarAge().FindStringSubmatch(text)
+	if found == nil {
+		return err
+	}
+	count, _ := strconv.ParseFloat(found[1], 64) // the pattern has checked it
+	days := 30 * count
+	if found[2] != "" {
+		days = 365 * count
+	}
+	return fmt.Errorf("%w; for %s, write %.0fd", err, strings.TrimRight(found[0], " 0123456789"), days)
 }
 
 // String returns the age in the largest unit that fits, rounded down.

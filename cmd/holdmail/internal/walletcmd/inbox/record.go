@@ -69,6 +69,15 @@ func (in Inbox) Highest() (int, error) {
 	return r.highest, err
 }
 
+// LastShown returns when a new entry was last shown, or the zero time.
+func (in Inbox) LastShown() time.Time {
+	stat, err := os.Stat(in.path(recordFile))
+	if err != nil {
+		return time.Time{}
+	}
+	return stat.ModTime()
+}
+
 // record adds entries of seen/ to recordFile. It first makes their move durable: one
 // that is recorded, and back in new/ after a crash, would be deleted as a copy.
 func (in Inbox) record(entries []Entry) error {
@@ -83,7 +92,9 @@ func (in Inbox) record(entries []Entry) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(lines)
+	if len(lines) > 0 { // on Windows, even an empty write may change LastShown
+		_, err = f.Write(lines)
+	}
 	return cmp.Or(err, f.Close())
 }
 

@@ -206,6 +206,10 @@ func (r Reply) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	action := fmt.Sprintf("writes to %s, the sender of message %d", cmp.Or(to.Name, string(to.DID)), r.Number)
+	if err := r.GuardNumbers(ctx, action, r.Number); err != nil {
+		return err
+	}
 	r.noteHeard(to)
 	thread := cmp.Or(l.Thread, l.ID)
 	if len(thread) > maxThreadBytes {
