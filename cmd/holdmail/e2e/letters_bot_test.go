@@ -29,7 +29,13 @@ func startBot(t *testing.T, p *penPal) (kill func()) {
 	if found == nil {
 		t.Fatalf("the docs have no bot: %v", err)
 	}
-	bot, said := exec.Command("sh", "-c", "sleep() { command sleep 0.2; }\n"+string(found[1])), &output{}
+	return startScript(t, p, string(found[1]))
+}
+
+// startScript is like startBot for any script. It shortens each sleep.
+func startScript(t *testing.T, p *penPal, script string) (kill func()) {
+	t.Helper()
+	bot, said := exec.Command("sh", "-c", "sleep() { command sleep 0.2; }\n"+script), &output{}
 	bot.Dir, bot.Env = p.home, append(p.command().Env, "PATH="+p.home+":"+os.Getenv("PATH"))
 	bot.Stderr, bot.SysProcAttr = said, &syscall.SysProcAttr{Setpgid: true}
 	if err := bot.Start(); err != nil {
