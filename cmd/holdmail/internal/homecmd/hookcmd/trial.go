@@ -16,12 +16,12 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/operator"
-	"github.com/holdmail/holdmail/appliance/seal"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
