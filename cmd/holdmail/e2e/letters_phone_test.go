@@ -26,9 +26,14 @@ func TestThePhoneOfTheDocsGetsOnlyTheTextsOfContacts(t *testing.T) {
 		t.Fatal(err)
 	}
 	posted := make(chan string, 100)
-	var isUp atomic.Bool
+	var calls atomic.Int32
 	ntfy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !isUp.Swap(true) || r.URL.Path != "/mail" || r.Header.Get("Authorization") != "Bearer tk_yourtoken" {
+		call := calls.Add(1)
+		if call == 1 {
+			http.Redirect(w, r, "/mail", http.StatusFound)
+			return
+		}
+		if call == 2 || r.URL.Path != "/mail" || r.Header.Get("Authorization") != "Bearer tk_yourtoken" {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
@@ -72,10 +77,11 @@ func TestThePhoneOfTheDocsGetsOnlyTheTextsOfContacts(t *testing.T) {
 	})
 	kill()
 
+	ann.gets(t, r, from(nas, ""), nas.secret(t))
 	ann.gets(t, r, from(nas, "after a restart"), nas.secret(t))
 	defer startScript(t, ann, bot)()
 	wantPost("the nas: after a restart")
-	if got := len(ann.read(t)); got != 6 {
-		t.Errorf("%d messages are new for the owner, want 6", got)
+	if got := len(ann.read(t)); got != 7 {
+		t.Errorf("%d messages are new for the owner, want 7", got)
 	}
 }

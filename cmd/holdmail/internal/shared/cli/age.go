@@ -29,7 +29,7 @@ func (a *Age) UnmarshalText(text []byte) error {
 }
 
 // calendarAge matches a number of months or, with the second group, of years.
-var calendarAge = lazy.Regexp(`^\s*(\d{1,3}(?:\.\d+)?)\s*(?:M|(?i:mos?|mons?|mths?|months?|(y|yrs?|years?)))(?:\PL|$)`)
+var calendarAge = lazy.Regexp(`^\s*(\d{1,3}(?:\.\d+)?)\s*(?:M|(?i:mos?|mons?|mths?|months?|(y|yrs?|years?)))\s*$`)
 
 // withDays adds to the error for an age in months or years how many days those have.
 func withDays(err error, text string) error {
@@ -42,7 +42,7 @@ func withDays(err error, text string) error {
 	if found[2] != "" {
 		days = 365 * count
 	}
-	return fmt.Errorf("%w; for %s, write %.0fd", err, strings.TrimRight(found[0], " 0123456789"), days)
+	return fmt.Errorf("%w; for %s, write %.0fd", err, strings.TrimSpace(text), days)
 }
 
 // String returns the age in the largest unit that fits, rounded down.

@@ -9,7 +9,7 @@ import (
 func TestTheErrorForMonthsAndYearsGivesTheDays(t *testing.T) {
 	for text, want := range map[string]string{
 		"6mo": "6mo, write 180d", "3M": "3M, write 90d", "1.5 Months": "1.5 Months, write 45d", "2 years": "2 years, write 730d",
-		"1y6mo": "1y, write 365d", "6MB": "", "soon": "",
+		"1y6mo": "", "6MB": "", "soon": "",
 	} {
 		err := new(Age).UnmarshalText([]byte(text))
 		if _, got, _ := strings.Cut(fmt.Sprint(err), "; for "); err == nil || got != want {

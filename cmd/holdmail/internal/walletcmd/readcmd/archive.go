@@ -34,12 +34,17 @@ func (c collector) archiveNotices(ctx context.Context, address string, isOff boo
 	switch {
 	case isOff && wallet.IsListed(wallet.EndpointsIn(c.owner.DID()), address):
 		return []string{fmt.Sprintf("%s keeps no archive for you, so --archive misses the mail that arrives there; run: holdmail policy archive%s",
-			address, flag("relay", address)+flag("identity", c.read.Identity)+flag("socks", c.read.Socks))}
+			address, c.flagsFor(address))}
 	case !isOff && errors.Is(err, client.ErrAudience):
 		return []string{relayName(address) + " is not asked whether your archive lacks mail, because it does not call itself by that URL: " +
 			"use its public URL, or have its operator set HOLDMAIL_PUBLIC_URL"}
 	}
 	return nil
+}
+
+// flagsFor returns the flags with which another command calls a relay as this one does.
+func (c collector) flagsFor(address string) string {
+	return flag("relay", address) + flag("identity", c.read.Identity) + flag("socks", c.read.Socks)
 }
 
 // askForSkipped asks a relay how many copies its archive has skipped, and warns of those that no read has reported.

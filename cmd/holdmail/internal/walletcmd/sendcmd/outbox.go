@@ -71,10 +71,17 @@ func (o Outbox) Run(ctx context.Context) error {
 func (p Retrier) sendWaiting(ctx context.Context) error {
 	debug.SetGCPercent(wallet.FrugalGC)
 	p.onlySends = true
+	wasOpen := map[string]bool{}
+	for _, e := range p.entries() {
+		wasOpen[e.ID] = e.IsOpen()
+	}
 	p.retry(cli.ShowTransfers(ctx), func(l outbox.Letter) bool { return l.Unattended().State != outbox.Started })
 	waits := func(e entry) bool { return e.State == outbox.Waiting || e.Again && isInterrupted(e) }
-	if slices.ContainsFunc(p.entries(), waits) {
+	switch left := p.entries(); {
+	case slices.ContainsFunc(left, waits):
 		return cli.Temporary(errors.New("mail still waits in the outbox"))
+	case slices.ContainsFunc(left, func(e entry) bool { return wasOpen[e.ID] && e.State == outbox.GivenUp }):
+		return errors.New(`mail was given up; "holdmail outbox" lists it`)
 	}
 	return nil
 }

@@ -62,6 +62,18 @@ func TestWhichLettersOutboxSends(t *testing.T) {
 	}
 }
 
+func TestOutboxFailsOnceForALetterThatItGivesUp(t *testing.T) {
+	to, _ := answering(t, http.StatusServiceUnavailable, "")
+	l, f := waitingFor(to), wallet.MailFlags{Mail: t.TempDir()}
+	l.Since = time.Now().Add(-outbox.TTL - time.Hour)
+	putLetter(t, Retrier{mail: f.Mail}, l)
+	var err error
+	wallettest.Printed(t, func() error { err = Outbox{Send: true, MailFlags: f}.Run(t.Context()); return nil })
+	wallettest.WantError(t, err, "given up")
+	wallettest.WantTemporary(t, err, false)
+	wallettest.WantSaid(t, sendOutbox(t, f, false), "")
+}
+
 func TestOutboxEitherSendsOrCancels(t *testing.T) {
 	_, err := wallettest.Parse[Outbox](t, "--send --cancel all")
 	wallettest.WantError(t, err, "either --send or --cancel")

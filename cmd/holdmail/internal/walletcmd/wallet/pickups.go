@@ -52,8 +52,10 @@ func (s *watchedStore) note(err error) error {
 	return err
 }
 
-// onlyOthersFailed reports whether a relay was read, at least in part, and each lasting error is another relay's.
+// onlyOthersFailed reports whether a relay was read, at least in part, or the first is only down for now, and each lasting
+// error is another relay's.
 func onlyOthersFailed(errs []error) bool {
 	rest := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return errors.As(err, new(relayFailure)) })
-	return len(rest) > 0 && !slices.ContainsFunc(rest, func(err error) bool { return err != nil && cli.ExitCode(err) != cli.ExitLater })
+	works := len(rest) > 0 || cli.ExitCode(errs[0]) == cli.ExitLater
+	return works && !slices.ContainsFunc(rest, func(err error) bool { return err != nil && cli.ExitCode(err) != cli.ExitLater })
 }

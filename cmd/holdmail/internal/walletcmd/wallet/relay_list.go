@@ -111,8 +111,8 @@ func CheckName(ctx context.Context, owner *identity.Identity, socks, address str
 }
 
 // JoinErrors combines the errors of several relays, and returns nil if none failed. The result is
-// temporary if all errors are. Unless the user has named the relays for this command, it also is if one relay was read
-// and only the others are at fault. verb names the command.
+// temporary if all errors are. Unless the user has named the relays for this command, it also is if
+// onlyOthersFailed. verb names the command.
 func JoinErrors(relays []string, errs []error, verb string, named bool) error {
 	var failed []string
 	later, needsSetting := true, false
