@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/outgoing"
-	"github.com/holdmail/holdmail/appliance/status"
 )
 
 const (
@@ -38,8 +37,8 @@ type Client struct {
 	// HTTP makes the calls. New sets a client that uses the proxies of the environment,
 	// does not follow redirects and has no timeout.
 	HTTP *http.Client
-	// Installation is how the relay is installed, if the caller knows that. It words the commands in errors.
-	Installation status.Installation
+	// Installation, unless it is nil, words the commands for the operator in errors. A status.Installation does that.
+	Installation interface{ Command(args string) string }
 	// MaxAnswer is the size limit of an answer, in bytes. New sets 64 MiB.
 	MaxAnswer int64
 	// MaxMessages is how many messages to accept in one answer. New sets 10,000, which is

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/internal/verdict"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // Texts in the Message of an Error, which are the same in all releases.
@@ -55,7 +56,7 @@ func (c *Client) explainSignIn(ctx context.Context, id did.ID, err error) error 
 	case !ok:
 		return err
 	case refused.Status == http.StatusForbidden && refused.Message == posting.NotServed:
-		return signInError{answer: err, remedy: "its operator must run: " + c.Installation.Command("mailbox allow "+string(id))}
+		return signInError{answer: err, remedy: "its operator must run: " + c.command("mailbox allow "+string(id))}
 	case refused.Status == http.StatusServiceUnavailable && refused.Message == posting.Unresolved:
 		return c.explainUnresolved(ctx, id, err)
 	case refused.Status == http.StatusUnauthorized && refused.Message == verdict.BadSignature && id.Method() == "cid":
@@ -73,7 +74,7 @@ func (c *Client) explainUnresolved(ctx context.Context, id did.ID, err error) er
 		}
 		return signInError{answer: err, remedy: remedy}
 	}
-	setNode := "its operator must run: " + c.Installation.Command("config set HOLDMAIL_NODE_URL=URL")
+	setNode := "its operator must run: " + c.command("config set HOLDMAIL_NODE_URL=URL")
 	switch c.askNode(ctx, id) {
 	case nodeMissing:
 		return signInError{answer: err, remedy: "the relay has no Archon node to look up your DID; " + setNode, lasting: true}
@@ -82,7 +83,7 @@ func (c *Client) explainUnresolved(ctx context.Context, id did.ID, err error) er
 	case nodeDown:
 		return signInError{answer: err, remedy: nodeIsDown}
 	case nodeUntold:
-		return signInError{answer: err, remedy: `the relay's node is down, or is not set: its operator can tell with "` + c.Installation.Command("doctor") + `"`}
+		return signInError{answer: err, remedy: `the relay's node is down, or is not set: its operator can tell with "` + c.command("doctor") + `"`}
 	}
 	return err // the node is back, or the relay was busy
 }
@@ -167,4 +168,12 @@ func (c *Client) lookUp(ctx context.Context, id did.ID) nodeState {
 		return nodeHasDID
 	}
 	return nodeUntold
+}
+
+// command returns a command of holdmail as the relay's operator must type it.
+func (c *Client) command(args string) string {
+	if c.Installation == nil {
+		return status.Installation("").Command(args)
+	}
+	return c.Installation.Command(args)
 }

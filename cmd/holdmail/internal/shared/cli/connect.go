@@ -102,7 +102,7 @@ func Connect(address string, d outgoing.Dialer) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	relay.Installation = installed.HowAt(address)
+	relay.Installation = installed.AdviceAt(address)
 	if d.NeedsTor(HostOf(address)) {
 		relay.IdleTimeout = torIdleTimeout
 	}

@@ -30,7 +30,7 @@ func ClientAndAddress(c config.Config) (relay *client.Client, called string, err
 	if err != nil {
 		return nil, c.LocalURL(), err
 	}
-	relay.Installation = HowAt("")
+	relay.Installation = AdviceAt("")
 	port := LocalPort(c)
 	if !c.HTTPS.On() || c.ProxyProtocol || !strings.HasPrefix(c.LocalURL(), "https:") || !isOpenHere(port) {
 		return relay, c.LocalURL(), nil
@@ -71,3 +71,9 @@ func LocalPort(c config.Config) string {
 	c.HTTPS = config.HTTPS{} // with HTTPS, LocalURL may return the public name
 	return strings.TrimPrefix(c.LocalURL(), "http://")
 }
+
+// AdviceAt is the URL of a relay. It puts off HowAt, which would cost each call, until an error needs advice.
+type AdviceAt string
+
+// Command is that of the relay's installation.
+func (url AdviceAt) Command(args string) string { return HowAt(string(url)).Command(args) }
