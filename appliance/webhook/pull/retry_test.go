@@ -211,3 +211,17 @@ func TestAFailedRerunOfAnAcceptedEventIsReplayed(t *testing.T) {
 	h.replay(history.Selection{Failed: true}, "")
 	h.expectStates("d1 accepted, d2 accepted")
 }
+
+func TestAFreshTryFollowsTheStaleOneThatAStrictReplayHasChosen(t *testing.T) {
+	for status, want := range map[int]string{200: "d1 accepted, d2 repeat", 400: "d1 refused, d2 accepted"} {
+		h := newHome(t)
+		h.setOptions("order=strict")
+		h.now = time.Now().Truncate(time.Second).Add(-time.Hour)
+		h.receiveTries("stripe", 400)
+		h.now = h.now.Add(time.Hour)
+		h.receiveTries("stripe", 400)
+		h.answerWith(status, "d1")
+		h.replay(history.Selection{Failed: true}, "")
+		h.expectStates(want)
+	}
+}

@@ -107,6 +107,7 @@ func (r *replay) apply(e *journal.Entry) {
 		}
 		next := t.Again()
 		next.Known = next.Known || slices.ContainsFunc(r.events[r.eventOf(e, t)], func(other try) bool { return other.known })
+		next.Retry = cmp.Or(next.Retry, r.freshTry(e, t))
 		next.Chosen = byID || t.Chosen && (waits || t.Extra)
 		if t.State == journal.Accepted && !byID { // if it is withheld now, the log can still say that
 			next.LastTry = t.LastTry

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -38,6 +39,8 @@ type place struct {
 // try is what a replay needs to know of a place.
 type try struct {
 	place
+	id                                string
+	stale                             bool // pull does not renew its signature, which is too old for most programs
 	selected, waits, accepted, failed bool
 	known                             bool // the target has had the event, whatever becomes of another try
 	rerun                             bool // a replay without ids has chosen it although the event was accepted, and it has failed
@@ -113,11 +116,26 @@ func (r *replay) add(e *journal.Entry, isListed bool) {
 		r.events[key] = append(r.events[key], try{
 			place: place{e.Number, t.To}, selected: isListed && r.selects(t),
 			waits: t.State == journal.Waiting, accepted: accepted, failed: hasFailed(t),
+			id: e.ID, stale: isStale(e),
 			known: accepted || t.Known,
 			rerun: hasFailed(t) && t.Known && !t.Chosen,
 			unfit: maxAge > 0 && time.Since(e.Received) > maxAge || key.to != t.To && len(added) > len(removed),
 		})
 	}
+}
+
+func isStale(e *journal.Entry) bool {
+	return e.Verified == "" && !e.Verbatim && time.Since(e.Received) > signature.Tolerance
+}
+
+// freshTry returns the id of a try that is passed over for a stale one, and takes its place if that is refused. It may return "".
+func (r *replay) freshTry(e *journal.Entry, t journal.Target) (id string) {
+	for _, other := range r.events[r.eventOf(e, t)] {
+		if isStale(e) && !other.stale && other.failed && other.number > e.Number && r.preferred[other.place] == e.Number {
+			id = other.id
+		}
+	}
+	return id
 }
 
 // eventOf returns the event of a try. A target that the hook no longer has counts as the one that has taken its place.
