@@ -153,6 +153,9 @@ func (a *Appliance) newRecent() *mailbox.Recent {
 		recent.Stored = func(text []byte) { peers.Tell(topic, text) }
 		peers.Hear(topic, recent.Hear)
 	}
+	if server := a.stores.Server; server != nil {
+		recent.LostBefore = server.LostBefore
+	}
 	return recent
 }
 

@@ -95,6 +95,7 @@ type Migration struct {
 	Progress     func(doing string, done storage.Totals)
 	Counted      func(storage.Tally) // is passed on to migration.Migration
 	Skipped      func(error)         // is passed on to migration.Migration
+	AtRisk       func(durable.Risk)  // if not nil, is called before copying for each way in which a Redis target can lose mail
 }
 
 // Mail is where a relay keeps its mail.
@@ -125,6 +126,11 @@ func Migrate(ctx context.Context, c config.Config, m Migration) (r MigrationResu
 		return r, fmt.Errorf("opening the target: %w", err)
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
+	if m.AtRisk != nil {
+		for _, risk := range to.Risks {
+			m.AtRisk(risk)
+		}
+	}
 	run := migration.Migration{
 		From: from.Store, To: to.Store, Recipients: engine.PossibleMailboxes, NeedsNames: m.To.Redis != "",
 		Progress: m.Progress, Counted: m.Counted, Skipped: m.Skipped,

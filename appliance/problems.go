@@ -15,7 +15,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
+	"github.com/holdmail/holdmail/appliance/internal/base/mounts"
 	"github.com/holdmail/holdmail/appliance/internal/problems"
 	"github.com/holdmail/holdmail/appliance/internal/relay/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
@@ -160,11 +162,17 @@ func (a *Appliance) saveDismissals() {
 	}
 }
 
+const nameVolume = "first copy the data out of this container, then mount the copy or a named volume there: see Name the volume in docs/docker.md"
+
 // risksOf returns the places of a relay that may not outlast a reboot or its container.
 func risksOf(c config.Config) (all []durable.Risk) {
 	if c.Engine == "bolt" {
 		if r, found := durable.RiskAt(c.DataFolder, "the mail", "move the mail to a disk with "+c.Installation.SetUp("setup --data FOLDER, which sets HOLDMAIL_DATA")); found {
 			all = append(all, r)
+		}
+		if container.IsUnnamedVolume(mounts.Of(mounts.Table(), engine.DataFile(c)).Source) {
+			text := c.DataFolder + " is in a volume without a name, so a new container lacks the mail, as after docker compose down"
+			all = append(all, durable.Risk{Path: c.DataFolder, Text: text, Remedy: nameVolume})
 		}
 	}
 	// Settings and keys may belong in the image of a container, so only memory is a risk for them.

@@ -164,7 +164,7 @@ func (a *Appliance) logStart() {
 	a.stores.LogPlace(c, a.log)
 	for _, r := range risksOf(c) {
 		level := slog.LevelInfo
-		if r.Memory {
+		if r.Memory || r.Remedy == nameVolume { // an overlay may well be permanent
 			level = slog.LevelWarn
 		}
 		a.log.Log(context.Background(), level, r.Text+": "+r.Remedy)

@@ -95,6 +95,8 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		History:       a.counters.traffic.History(),
 		Refusals:      a.counters.refusals.LastHour(),
 
+		UntrustedProxies: a.sources.UntrustedProxies(),
+
 		Store:       stored.store,
 		Losses:      stored.losses,
 		Webhooks:    stored.webhooks,
@@ -104,7 +106,7 @@ func (a *Appliance) snapshot(ctx context.Context) status.Snapshot {
 		LeftBehind:  former,
 
 		Replaced:      files.replaced,
-		Risks:         files.risks,
+		Risks:         slices.Concat(files.risks, stored.risks),
 		Certificates:  files.certificates,
 		Backup:        files.backup,
 		BackupResults: files.backupResults,
@@ -219,6 +221,7 @@ type storeFigures struct {
 	webhooks    *status.Webhooks
 	openPayload *status.OpenPayload
 	routes      status.Routes
+	risks       []durable.Risk
 }
 
 // readStore waits for the store only until it is known that its disk does not answer.
@@ -226,6 +229,9 @@ func (a *Appliance) readStore(ctx context.Context) storeFigures {
 	figures, answered := hang.Unless(a.stores.Stalled(), func() (f storeFigures) {
 		f.losses = a.lossStatus(ctx) // this comes first, because it removes expired mail
 		f.store = a.storeStatus(ctx)
+		if server := a.stores.Server; server != nil {
+			f.risks = server.Risks()
+		}
 		f.webhooks = a.webhookStatus(func(c homeComputer) (queue.Status, error) { return c.queue.Status(ctx) })
 		f.openPayload = a.openPayload.status(ctx)
 		f.routes, _ = a.dispatch.Report(ctx) // the status of the store says what is wrong

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -19,7 +20,7 @@ func Relay(s status.Snapshot) []Finding {
 	f.lostStore(s.Store, s.Installation)
 	f.space(s.Store, s.Installation)
 	f.copyOnWrite(s.Store, s.Installation)
-	f.failover(s.Store)
+	f.failover(s.Store, s.Risks)
 	f.leftBehind(s.LeftBehind, s.Installation)
 	f.access(s)
 	f.addresses(s)
@@ -135,6 +136,9 @@ func (f *findings) version(s status.Snapshot) {
 func (f *findings) addresses(s status.Snapshot) {
 	if at, _ := netip.ParseAddrPort(s.Address); at.Addr().IsLoopback() && container.IsIsolated() {
 		f.hint("unless its proxy shares the container's network, unset ARCHON_BIND_ADDRESS", "the relay listens on the container's own loopback, which a published port does not reach")
+	}
+	for _, peer := range s.UntrustedProxies {
+		f.hint(phrase.TrustProxy(peer), "%s sends forwarding headers, but is not a trusted proxy, so all its clients share one budget", peer)
 	}
 	if s.Endpoint == "" {
 		f.wrong(problemkind.NoAddress, s.EndpointAdvice(), "the relay does not know its own address, so it cannot tell wallets where mail should be sent")

@@ -2,9 +2,11 @@ package doctor
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -104,12 +106,12 @@ func (f *findings) copyOnWrite(s status.Store, how status.Installation) {
 		"%s is on btrfs with copy-on-write, so mail cannot be removed while that disk is full", s.File)
 }
 
-// failover reports what Redis promises, and the faults with which it still works.
-func (f *findings) failover(s status.Store) {
+// failover reports what Redis promises unless one of the risks has its URL, and the faults with which it still works.
+func (f *findings) failover(s status.Store, risks []durable.Risk) {
 	if s.Redis == nil {
 		return
 	}
-	if s.Problem == "" {
+	if s.Problem == "" && !slices.ContainsFunc(risks, func(r durable.Risk) bool { return strings.Contains(r.Path, "://") }) {
 		f.ok("durability: %s", s.Durability)
 	}
 	for _, warning := range s.Redis.Warnings {

@@ -175,6 +175,12 @@ func Remove(path string) error { return remove(path) }
 // an access list instead, which is set when the file is created, and is not checked later.
 func Perm(file fs.FileInfo) fs.FileMode { return perm(file) }
 
+// IsExposed reports whether other users have access to a file with a secret. In a container, the groups of this process
+// do not count, because Kubernetes opens all files of a volume to the pod's fsGroup at each start.
+func IsExposed(file fs.FileInfo) bool {
+	return perm(file)&0o007 != 0 || perm(file)&0o070 != 0 && !hasContainerGroup(file)
+}
+
 // IsFull reports whether a write has failed because the disk or the user's quota is full.
 func IsFull(err error) bool { return isAny(err, fullErrors...) }
 

@@ -65,6 +65,8 @@ func isFolder(path string) bool {
 
 func perm(fs.FileInfo) fs.FileMode { return 0o600 }
 
+func hasContainerGroup(fs.FileInfo) bool { return false }
+
 // SetMode does nothing on Windows.
 func SetMode(*os.File, fs.FileMode) error { return nil }
 

@@ -2,10 +2,10 @@ package durable
 
 // Risk says why what is written at a path may not last, although it was synced.
 type Risk struct {
-	Path   string `json:"path"`
+	Path   string `json:"path"` // for Redis, its URL without secrets
 	Text   string `json:"text"`
 	Remedy string `json:"remedy"`
-	// Memory means that a reboot loses it. Otherwise the path is in an overlay, which may be a container's own layer.
+	// Memory means that a reboot loses it. Otherwise it takes more, such as a new container or a crash of Redis.
 	Memory bool `json:"memory"`
 }
 

@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 )
 
 var fullErrors = []error{unix.ENOSPC, unix.EDQUOT}
@@ -25,6 +27,11 @@ func rename(from, to string) error { return os.Rename(from, to) }
 func remove(path string) error { return os.Remove(path) }
 
 func perm(file fs.FileInfo) fs.FileMode { return file.Mode().Perm() }
+
+func hasContainerGroup(file fs.FileInfo) bool {
+	_, gid := ownerOf(file)
+	return container.HasGroup(gid)
+}
 
 // SyncNames syncs the entries of a folder: the files that were created, renamed or
 // removed in it. It fails on a disk that cannot do that, as a live database must.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,15 +30,18 @@ const (
 // same ids again, and nothing is stored a second time. This also holds after a recipient has removed
 // its message: otherwise a sender could find out when the message was read.
 //
-// Recent forgets everything at a restart, and the oldest messages when it is full. A repeated
-// envelope is then stored again, which does no harm. It is safe for concurrent use. A nil Recent
-// remembers nothing.
+// Recent forgets everything at a restart, what the store may have lost, and the oldest messages when it is
+// full. A repeated envelope is then stored again, which does no harm. It is safe for concurrent use. A nil
+// Recent remembers nothing.
 //
 // Relays that share a store tell each other what they have stored. An envelope that is repeated at another relay
 // is stored again if the message has not arrived there yet.
 type Recent struct {
 	// Stored, if not nil, is called with a text for Hear of the other relays. It must not block.
 	Stored func(text []byte)
+	// LostBefore, if not nil, is called for a repeat, and returns the time before which stored messages may be lost. Its
+	// error refuses the repeat.
+	LostBefore func(context.Context) (time.Time, error)
 
 	now         func() time.Time
 	shortestTTL time.Duration
@@ -160,12 +165,9 @@ func (m *Recent) depositUnknown(ctx context.Context, envelope []byte, c copies, 
 // depositKeys is deposit with the key of each of the copies.
 func (m *Recent) depositKeys(ctx context.Context, keys []recentKey, all []copies, store storeFunc) ([]string, error) {
 	own := &attempt{answered: make(chan struct{}), ended: make(chan struct{})}
-	ids, other := m.claim(keys, all, own)
-	for other != nil {
-		if err := other.await(ctx); err != nil {
-			return nil, err
-		}
-		ids, other = m.claim(keys, all, own)
+	ids, err := m.claimInTurn(ctx, keys, all, own)
+	if err != nil {
+		return nil, err
 	}
 	var missing []copies
 	for i, id := range ids {
@@ -177,9 +179,9 @@ func (m *Recent) depositKeys(ctx context.Context, keys []recentKey, all []copies
 		return ids, nil
 	}
 	defer close(own.answered) // no other deposit may wait for ever, even after a panic
-	result, err := storage.FollowThrough(ctx, func(ctx context.Context) ([]string, error) {
+	result, err := storage.FollowThrough(ctx, func(ctx context.Context) (_ []string, err error) {
 		defer close(own.ended)
-		defer func() { m.tellPeers(m.finish(keys, ids, own)) }()
+		defer func() { m.tellPeers(m.finish(keys, ids, own, err)) }()
 		stored, err := store(ctx, missing)
 		for i := range ids {
 			if ids[i] == "" && len(stored) > 0 {
@@ -195,9 +197,36 @@ func (m *Recent) depositKeys(ctx context.Context, keys []recentKey, all []copies
 	return result, err
 }
 
+// claimInTurn is like claim, but waits for the other attempts.
+func (m *Recent) claimInTurn(ctx context.Context, keys []recentKey, all []copies, own *attempt) ([]string, error) {
+	for {
+		var lost time.Time
+		if m.LostBefore != nil && slices.ContainsFunc(keys, m.isFinished) {
+			var err error
+			if lost, err = m.LostBefore(ctx); err != nil {
+				return nil, err
+			}
+		}
+		ids, other := m.claim(keys, all, own, lost)
+		if other == nil {
+			return ids, nil
+		}
+		if err := other.await(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (m *Recent) isFinished(key recentKey) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	known, ok := m.messages.Peek(key)
+	return ok && known.storing == nil
+}
+
 // claim returns the id of each message, or "" for those that the attempt own must store. If another attempt is storing
-// one of the messages, claim claims none and returns that attempt.
-func (m *Recent) claim(keys []recentKey, all []copies, own *attempt) (ids []string, other *attempt) {
+// one of the messages, claim claims none and returns that attempt. Messages that were stored before lost do not count.
+func (m *Recent) claim(keys []recentKey, all []copies, own *attempt, lost time.Time) (ids []string, other *attempt) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.now()
@@ -210,7 +239,9 @@ func (m *Recent) claim(keys []recentKey, all []copies, own *attempt) (ids []stri
 		if known.storing != nil {
 			return nil, known.storing
 		}
-		ids[i] = known.id
+		if !known.at.Add(known.delay).Before(lost) {
+			ids[i] = known.id
+		}
 	}
 	for i, key := range keys {
 		if ids[i] == "" {
@@ -221,8 +252,8 @@ func (m *Recent) claim(keys []recentKey, all []copies, own *attempt) (ids []stri
 }
 
 // finish enters the ids of the messages that a deposit has stored, and returns these messages. It forgets those
-// without an id.
-func (m *Recent) finish(keys []recentKey, ids []string, own *attempt) (stored []remoteMessage) {
+// without an id. err is the error of the deposit.
+func (m *Recent) finish(keys []recentKey, ids []string, own *attempt, err error) (stored []remoteMessage) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i, key := range keys {
@@ -230,6 +261,9 @@ func (m *Recent) finish(keys []recentKey, ids []string, own *attempt) (stored []
 		case !ok || claimed.storing != own:
 		case ids[i] == "":
 			m.messages.Remove(key)
+		case m.LostBefore != nil && errors.Is(err, storage.ErrUnavailable):
+			// The outage may have lost this copy, so it counts as stored at the start of the deposit.
+			m.messages.Add(key, recentMessage{id: ids[i], at: claimed.at, ttl: claimed.ttl})
 		default:
 			m.messages.Add(key, recentMessage{id: ids[i], at: claimed.at, ttl: claimed.ttl, delay: m.now().Sub(claimed.at)})
 			stored = append(stored, remoteMessage{key[:], ids[i], claimed.ttl})

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdmail/holdmail/storage"
 )
 
 // numberingStore gives each message the next number as its id, and records the mailboxes.
@@ -155,5 +157,31 @@ func TestAnEnvelopeThatIsRepeatedAtAnotherRelayGetsTheFirstIDs(t *testing.T) {
 		for _, text := range []string{"", "x", `[{"key":"AAAA","id":"1"}]`, `[{"key":null}]`} {
 			a.Hear([]byte(text)) // must not panic
 		}
+	})
+}
+
+func TestDepositsThatEndedBeforeALossAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, s := NewRecent(time.Hour), &numberingStore{delay: time.Second}
+		lost, down := time.Now().Add(1500*time.Millisecond), storage.ErrUnavailable
+		m.LostBefore = func(context.Context) (time.Time, error) { return lost, down }
+		want := func(envelope string, wantErr error, wantIDs ...string) {
+			t.Helper()
+			if got, err := m.deposit(t.Context(), []byte(envelope), plain("ann"), s.store); err != wantErr || !slices.Equal(got, wantIDs) {
+				t.Errorf("%s: deposit = %v, %v; want %v, %v", envelope, got, err, wantIDs, wantErr)
+			}
+		}
+		go m.deposit(t.Context(), []byte("cut short"), plain("ann", "bob"), func(context.Context, []copies) ([]string, error) {
+			time.Sleep(2 * time.Second)
+			return []string{"lost", ""}, storage.ErrUnavailable
+		})
+		want("before", nil, "1")
+		want("during", nil, "2")
+		want("before", storage.ErrUnavailable)
+		down = nil
+		want("before", nil, "3")
+		want("before", nil, "3")
+		want("during", nil, "2")
+		want("cut short", nil, "4")
 	})
 }

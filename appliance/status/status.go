@@ -38,6 +38,8 @@ type Snapshot struct {
 	Endpoint  string    `json:"endpoint,omitempty"` // URL for DID documents
 	Addresses []Address `json:"addresses"`          // those that accept senders, the endpoint first
 	Access    *Access   `json:"access,omitempty"`   // nil if the relay is too old to report it
+	// UntrustedProxies has the first few peers on private addresses whose forwarding headers were ignored.
+	UntrustedProxies []string `json:"untrustedProxies,omitempty"`
 
 	Store       Store        `json:"store"`
 	Webhooks    *Webhooks    `json:"webhooks,omitempty"`
@@ -55,7 +57,7 @@ type Snapshot struct {
 	Dismissed map[string]time.Time `json:"dismissed,omitempty"`
 
 	LeftBehind []LeftBehind `json:"leftBehind,omitempty"`
-	// Risks has the places of the relay that may not outlast a reboot or its container.
+	// Risks has the places of the relay that may not outlast a reboot, its container or a failure of Redis.
 	Risks []durable.Risk `json:"risks,omitempty"`
 
 	ClockSynced   bool            `json:"clockSynced"`

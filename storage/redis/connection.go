@@ -274,6 +274,7 @@ func (s *Store) prepare(c redis.Conn) error {
 	}
 	if created := r.number(2); created != 0 {
 		s.createdMillis.Store(created)
+		s.recordEmpty()
 	}
 	return s.restoreClock(c, r.text(0), r.number(1) == 1)
 }

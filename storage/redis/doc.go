@@ -21,7 +21,8 @@
 //
 // # The other files
 //
-//   - Connecting: address.go for the URL, connection.go, server.go for the server's configuration, warnings.go.
+//   - Connecting: address.go for the URL, connection.go, server.go for the server's configuration, risks.go for what
+//     it can lose, warnings.go.
 //   - Calls: scan.go for those that go through all keys, late.go for a write that gets no answer.
 //   - Mail: body.go for its JSON, notes.go, figures.go.
 //   - Time and expiry: clock.go.

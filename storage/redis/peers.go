@@ -26,6 +26,8 @@ type Peers struct {
 	queue  chan []byte
 	queued atomic.Int64 // the size of the messages in queue
 	topics map[string]func(text []byte)
+
+	restarts int64 // Store.restarts at the last subscription; only Run uses it
 }
 
 const (
@@ -146,6 +148,7 @@ func (p *Peers) exchange(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.dropOutdated()
 	subscription := redis.PubSubConn{Conn: c}
 	if err := p.join(ctx, subscription, channel); err != nil {
 		return errors.Join(err, c.Close())
@@ -172,6 +175,16 @@ func (p *Peers) join(ctx context.Context, subscription redis.PubSubConn, channel
 	}
 	p.store.warnings.set(channelDenied, nil)
 	return nil
+}
+
+// dropOutdated empties the queue after a restart or a failover, because its messages may announce writes that are lost.
+func (p *Peers) dropOutdated() {
+	if now := p.Restarts(); now != p.restarts {
+		p.restarts = now
+		for _, message := range drain(p.queue) {
+			p.queued.Add(-int64(len(message)))
+		}
+	}
 }
 
 // receive passes messages on until the connection ends.

@@ -284,3 +284,21 @@ func TestBudgetsWithoutAServer(t *testing.T) {
 	s.Start(t)
 	spend(true)
 }
+
+func TestPeersAnnounceNothingFromBeforeARestart(t *testing.T) {
+	t.Parallel()
+	s := redistest.New(t)
+	s.Start(t)
+	a := peers(t, s)
+	a.Tell("outdated", nil)
+	s.Kill(t)
+	s.Start(t)
+	b, c, heard := peers(t, s), peers(t, s), make(chan string, 10_000)
+	b.Hear("outdated", func([]byte) { t.Error("a write that may be lost is announced") })
+	b.Hear("topic", func(text []byte) { heard <- string(text) })
+	run(t, b)
+	run(t, c)
+	tellUntilHeard(t, c, "b listens", heard)
+	run(t, a)
+	tellUntilHeard(t, a, "new", heard)
+}

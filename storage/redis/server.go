@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -19,6 +20,8 @@ type server struct {
 	runID      string // differs after each restart and each failover
 	evicts     string // the maxmemory-policy if it would delete mail, or ""
 	durability string
+	appendOnly bool          // it writes each change to a file
+	syncsAll   bool          // it also syncs that file before it answers
 	replicas   []string      // the addresses of its live replicas
 	time       time.Time     // the time on its clock; zero if it is unknown
 	clockLag   time.Duration // how far its clock is behind the relay's
@@ -47,8 +50,11 @@ func inspect(c redis.Conn) (server, error) {
 		return server{}, fmt.Errorf("%w: it is a cluster, which would spread the keys of one mailbox over several machines", errUnsuitable)
 	case info["role"] != "master":
 		return server{}, errReplica
+	case info["loading"] == "1": // until that ends, INFO shows no appendonly
+		return server{}, errors.New("this Redis server is still loading its data")
 	}
 	s := server{runID: info["run_id"] + " " + info["master_replid"], durability: durability(c, info), replicas: liveReplicas(info)}
+	s.appendOnly, s.syncsAll = info["aof_enabled"] == "1", s.durability == losesNothing
 	if micros, err := strconv.ParseInt(info["server_time_usec"], 10, 64); err == nil {
 		s.time = time.UnixMicro(micros)
 	}
@@ -76,12 +82,14 @@ func readInfo(c redis.Conn, sections ...string) (map[string]string, error) {
 	return info, err
 }
 
+const losesNothing = "a crash of Redis loses nothing"
+
 // durability says in words what a crash of the server loses.
 func durability(c redis.Conn, info map[string]string) string {
 	if info["aof_enabled"] == "1" {
 		switch setting(c, "appendfsync") {
 		case "always":
-			return "a crash of Redis loses nothing"
+			return losesNothing
 		case "everysec":
 			return "a crash of Redis can lose the mail of the last second or two"
 		case "no":
@@ -134,12 +142,14 @@ func (s *Store) inspect(c redis.Conn) (server, error) {
 	if !now.time.IsZero() {
 		now.clockLag = s.opts.Clock.Now().Sub(now.time)
 	}
-	before := s.server.Swap(&now)
-	if before != nil && before.runID != now.runID {
-		s.restarts.Add(1)
-	}
+	before := s.replaceServer(&now)
 	if before == nil || before.durability != now.durability {
 		s.log.Info("Redis keeps the mail", "address", s.address.Shown, "durability", now.durability)
+	}
+	for _, r := range s.risksOf(&now) {
+		if !slices.Contains(s.risksOf(before), r) {
+			s.log.Warn(r.Text+": "+r.Remedy, "address", s.address.Shown)
+		}
 	}
 	if now.evicts != "" && (before == nil || before.evicts != now.evicts) {
 		s.log.Error("Redis deletes mail when its memory is full: set maxmemory-policy to noeviction", "address", s.address.Shown, "maxmemory-policy", now.evicts)

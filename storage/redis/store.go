@@ -78,6 +78,7 @@ type Store struct {
 	unsuitable    atomic.Bool // the log has called the server unsuitable since the last call that succeeded
 	server        atomic.Pointer[server]
 	restarts      atomic.Int64 // how often the runID of server has changed
+	lastLoss      lastLoss
 	location      atomic.Pointer[location]
 	opened        time.Time
 	inspectedAt   atomic.Int64 // when server was read, in nanoseconds since opened

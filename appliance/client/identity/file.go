@@ -75,7 +75,7 @@ func read(path string) ([]byte, error) {
 	if !stat.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not an identity file", path)
 	}
-	if durable.Perm(stat)&0o077 != 0 {
+	if durable.IsExposed(stat) {
 		return nil, fmt.Errorf("%s: %w", path, ErrExposed)
 	}
 	text, err := durable.ReadJSON(f, maxFile)

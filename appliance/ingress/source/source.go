@@ -12,8 +12,10 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 
+	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
 	"github.com/holdmail/holdmail/appliance/ipaddr"
 )
 
@@ -137,8 +139,10 @@ type Rules struct {
 	IPv6Bits int            // length of the IPv6 prefix that identifies one client
 	Log      *slog.Logger
 
-	warnUntrusted   sync.Once
 	warnOtherHeader sync.Once
+
+	mu        sync.Mutex // guards untrusted
+	untrusted []string
 }
 
 // Identify returns the source of r, which arrived on l.
@@ -150,7 +154,7 @@ func (rules *Rules) Identify(r *http.Request, l Listener) Source {
 		s.Key, s.Network = rules.prefixes(s.Addr)
 	}
 	if !s.Known() {
-		rules.warnOfUntrustedProxy(r, l, s)
+		rules.warnOfUntrustedProxy(r, l)
 	}
 	return s
 }
@@ -203,14 +207,34 @@ func (rules *Rules) prefixes(a netip.Addr) (key, network netip.Prefix) {
 	return key, network
 }
 
-// warnOfUntrustedProxy tells the operator once that a peer on a private address seems to be a
+// maxUntrusted is how many untrusted proxies are reported.
+const maxUntrusted = 4
+
+// warnOfUntrustedProxy tells the operator once for each peer on a private address that it seems to be a
 // proxy. All clients behind an untrusted proxy share one budget.
-func (rules *Rules) warnOfUntrustedProxy(r *http.Request, l Listener, s Source) {
-	if l.Trust != TrustProxies || len(rules.Proxies) > 0 || !hasForwardingHeader(r.Header) {
+func (rules *Rules) warnOfUntrustedProxy(r *http.Request, l Listener) {
+	if l.Trust != TrustProxies || !hasForwardingHeader(r.Header) && len(rules.Header.of(r.Header).lines) == 0 {
 		return
 	}
-	rules.warnUntrusted.Do(func() {
-		rules.Log.Warn("a peer on a private address sends forwarding headers, but no proxy is trusted: if it is a proxy, all its clients share one budget until HOLDMAIL_TRUSTED_PROXIES names it (on a Unix socket, HOLDMAIL_LISTEN_UNIX_SOURCE)",
-			"peer", s.String())
-	})
+	from, name := peer(r.RemoteAddr), phrase.SocketPeer
+	if rules.trusts(from, l) {
+		return
+	}
+	if from.IsValid() {
+		name = from.String()
+	}
+	rules.mu.Lock()
+	defer rules.mu.Unlock()
+	if len(rules.untrusted) < maxUntrusted && !slices.Contains(rules.untrusted, name) {
+		rules.untrusted = append(rules.untrusted, name)
+		rules.Log.Warn("a peer on a private address sends forwarding headers, but is not a trusted proxy, so all its clients share one budget: "+
+			phrase.TrustProxy(name), "peer", name)
+	}
+}
+
+// UntrustedProxies returns the first few peers on private addresses whose forwarding headers were ignored.
+func (rules *Rules) UntrustedProxies() []string {
+	rules.mu.Lock()
+	defer rules.mu.Unlock()
+	return slices.Clone(rules.untrusted)
 }

@@ -3,11 +3,13 @@ package source_test
 import (
 	"bytes"
 	"crypto/tls"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -273,7 +275,8 @@ func TestOneWarningForAnUntrustedProxy(t *testing.T) {
 		{"Unix socket", "@", "Forwarded", nil, 1},
 		{"no such header", "192.168.1.1:1", "X-Real-Ip", nil, 0},
 		{"public peer", "203.0.113.9:1", "X-Forwarded-For", nil, 0},
-		{"a proxy is trusted", "192.168.1.1:1", "X-Forwarded-For", []string{"10.0.0.0/8"}, 0},
+		{"another proxy is trusted", "192.168.1.1:1", "X-Forwarded-For", []string{"10.0.0.0/8"}, 1},
+		{"a trusted proxy names another", "10.0.0.1:1", "X-Forwarded-For", []string{"10.0.0.0/8", "203.0.113.0/24"}, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var out bytes.Buffer
@@ -286,6 +289,17 @@ func TestOneWarningForAnUntrustedProxy(t *testing.T) {
 				t.Errorf("%d warnings, want %d:\n%s", got, tt.want, &out)
 			}
 		})
+	}
+}
+
+func TestOnlyAFewUntrustedProxiesAreReported(t *testing.T) {
+	r := rules()
+	r.Header = "x-real-ip"
+	for n := range 100 {
+		r.Identify(request(fmt.Sprintf("10.89.0.%d:%d", n/2, n+1), "X-Real-Ip", "203.0.113.9"), tcp())
+	}
+	if got, want := r.UntrustedProxies(), []string{"10.89.0.0", "10.89.0.1", "10.89.0.2", "10.89.0.3"}; !slices.Equal(got, want) {
+		t.Errorf("UntrustedProxies = %q, want %q", got, want)
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// examples returns the examples in a section of a page of docs, without their indentation.
+// examples returns the examples in a section or subsection of a page of docs, without their indentation.
 func examples(t testing.TB, name, section string) string {
 	t.Helper()
 	page, err := os.ReadFile("../../../docs/" + name)
@@ -14,6 +14,10 @@ func examples(t testing.TB, name, section string) string {
 		t.Fatal(err)
 	}
 	_, text, ok := strings.Cut(string(page), "\n## "+section+"\n")
+	if !ok {
+		_, text, ok = strings.Cut(string(page), "\n### "+section+"\n")
+		text, _, _ = strings.Cut(text, "\n### ")
+	}
 	if !ok {
 		t.Fatalf("docs/%s has no section %q", name, section)
 	}

@@ -24,6 +24,7 @@ type Side struct {
 	migration.Store
 	Remover migration.Remover // nil for a file
 	Figures Reporter
+	Risks   []durable.Risk // the ways in which a Redis server can lose mail
 	io.Closer
 }
 
@@ -43,7 +44,7 @@ func OpenSide(c config.Config, file, redisURL string) (Side, error) {
 			return Side{}, errors.New(err.Error()) // storage.ErrUnavailable would mean that it may work later
 		}
 		store := migration.Store{Mail: s.Transfer(), Hooks: s.Hooks(), Table: table.Table{Rows: s.Rows()}}
-		return Side{Store: store, Remover: s.Transfer(), Figures: s, Closer: s}, nil
+		return Side{Store: store, Remover: s.Transfer(), Figures: s, Risks: s.Risks(), Closer: s}, nil
 	}
 	if err := durable.MakeFolder(filepath.Dir(file)); err != nil {
 		return Side{}, err

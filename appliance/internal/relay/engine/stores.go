@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/dispatch"
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 	"github.com/holdmail/holdmail/storage"
@@ -88,6 +89,10 @@ type Reporter interface {
 type Server interface {
 	// Durability says in words what a crash of the server or a failover loses.
 	Durability() string
+	// Risks returns the ways in which its set-up can lose mail.
+	Risks() []durable.Risk
+	// LostBefore returns the time before which writes may have been undone by a restart or a failover.
+	LostBefore(context.Context) (time.Time, error)
 	// Replicas returns how many replicas must have a write now.
 	Replicas() int
 	// Confirm returns nil once they have all that was stored before.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
+	"github.com/holdmail/holdmail/appliance/internal/base/mounts"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -46,7 +47,7 @@ func ownAccess(c config.Config) access {
 	}
 	return access{
 		config: c, variables: variables, user: os.Geteuid(), service: systemd.Managed() && c.StateFolder == stateFolder,
-		inContainer: container.Inside() || c.Installation == status.Container, mounts: ownMounts, permits: unix.Access,
+		inContainer: container.Inside() || c.Installation == status.Container, mounts: mounts.Table, permits: unix.Access,
 	}
 }
 

@@ -13,3 +13,14 @@ const (
 	// ListensAt precedes an address that has refused a connection.
 	ListensAt = "listens at"
 )
+
+// SocketPeer stands for the address of a peer that has none.
+const SocketPeer = "a peer on the Unix socket"
+
+// TrustProxy is the advice about a peer whose forwarding headers are ignored.
+func TrustProxy(peer string) string {
+	if peer == SocketPeer {
+		return "if this is your proxy, set HOLDMAIL_LISTEN_UNIX_SOURCE=headers"
+	}
+	return "if this is your proxy, and no client arrives from that address without it, add " + peer + " to HOLDMAIL_TRUSTED_PROXIES"
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
@@ -101,6 +102,7 @@ func (m Migrate) copy(ctx context.Context, c config.Config, from, to place) (r m
 		Progress: func(doing string, done storage.Totals) {
 			show.Line("%s: %d messages, %s", doing, done.Messages, status.Size(done.Bytes))
 		},
+		AtRisk:  func(risk durable.Risk) { cli.Warn("%s: %s: %s", to, risk.Text, risk.Remedy) },
 		Counted: func(kind storage.Tally) { r.counts = append(r.counts, kind) },
 		Skipped: func(why error) { r.skipped = append(r.skipped, fmt.Errorf("not copied: %w", why)) },
 	})

@@ -109,6 +109,7 @@ func (s *restoration) printContent() {
 	fmt.Printf("It has %s.\n", terminal.Text(s.backup.Summary()))
 	fmt.Println("data folder:", terminal.Text(s.Config.DataFolder))
 	printList("Changed for this machine:", s.Moved)
+	printList("The backup changes how the relay connects:", s.relay.networkChanges(s.Config))
 }
 
 func printList(title string, lines []string) {

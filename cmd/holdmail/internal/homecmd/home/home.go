@@ -169,5 +169,6 @@ func OpenKey(path string) (seal.Key, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return k, fmt.Errorf("%w: holdmail pair creates it", err)
 	}
+	cli.WarnOfGroup(path)
 	return k, err
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
 )
 
@@ -47,9 +48,10 @@ func CheckSecrets(hooksPath string, h pull.Hook) error {
 		return err
 	}
 	path := SecretsFile(hooksPath, h)
-	if file, err := os.Stat(path); err == nil && durable.Perm(file)&0o077 != 0 {
+	if file, err := os.Stat(path); err == nil && durable.IsExposed(file) {
 		return fmt.Errorf("other users can read %s", path)
 	}
+	cli.WarnOfGroup(path)
 	return nil
 }
 

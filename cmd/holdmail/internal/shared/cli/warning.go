@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"os"
+	"sync"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
@@ -45,6 +46,20 @@ func WarnIfReadable(path string) bool {
 	}
 	Warn("%s is readable by other users (mode %04o): restrict it with chmod or, if its disk lacks file permissions, %s", path, file.Mode().Perm(), withoutPermissions)
 	return true
+}
+
+// warnedOfGroup has the paths that WarnOfGroup has named.
+var warnedOfGroup sync.Map
+
+// WarnOfGroup warns once if a secret is used although its group has access, which durable.IsExposed allows in a container.
+func WarnOfGroup(path string) {
+	file, err := os.Stat(path)
+	if err != nil || durable.Perm(file)&0o070 == 0 || durable.IsExposed(file) {
+		return
+	}
+	if _, warned := warnedOfGroup.LoadOrStore(path, true); !warned {
+		Warn("%s is open to a group of this container (mode %04o), as with fsGroup in Kubernetes: make sure that nobody else has that group", path, file.Mode().Perm())
+	}
 }
 
 // WarnIfInMemory warns if a reboot loses what a command has written at a path. what names that, such as "the settings".

@@ -29,6 +29,7 @@ func OpenIdentity(path string) (*identity.Identity, error) {
 		err = fmt.Errorf("%w: holdmail identity import recovers an identity, and holdmail identity new creates it", err)
 	}
 	if err == nil {
+		cli.WarnOfGroup(file)
 		warnOfTypos(file, opened)
 	}
 	return opened, err
