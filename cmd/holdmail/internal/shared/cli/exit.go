@@ -27,6 +27,12 @@ type temporary struct{ error }
 // Temporary marks err as temporary, so that the exit code is ExitLater.
 func Temporary(err error) error { return temporary{err} }
 
+// IsTemporary reports whether err, or an error that it wraps, is marked as temporary. It returns false for nil.
+func IsTemporary(err error) bool {
+	_, ok := errors.AsType[temporary](err)
+	return ok
+}
+
 // Unwrap lets errors.Is and errors.As see the marked error.
 func (t temporary) Unwrap() error { return t.error }
 
@@ -46,7 +52,7 @@ type refusal interface {
 
 // ExitCode returns the exit code for err, which must not be nil.
 func ExitCode(err error) int {
-	if _, ok := errors.AsType[temporary](err); ok {
+	if IsTemporary(err) {
 		return ExitLater
 	}
 	if _, refused := errors.AsType[refusal](err); refused || errors.Is(err, config.ErrInvalid) {

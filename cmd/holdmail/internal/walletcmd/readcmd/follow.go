@@ -169,7 +169,7 @@ func report(relay string, before, err error) {
 	switch {
 	case err == nil && before != nil:
 		cli.Tell("fetching from %s works again", relay)
-	case err != nil && (before == nil || cli.ExitCode(err) != cli.ExitLater && before.Error() != err.Error()):
+	case err != nil && (before == nil || !cli.IsTemporary(err) && before.Error() != err.Error()):
 		cli.Warn("fetching from %s failed, retrying: %v", relay, err)
 	}
 }

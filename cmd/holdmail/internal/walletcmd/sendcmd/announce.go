@@ -270,7 +270,7 @@ func (m move) tellEach(ctx context.Context, recipients []contacts.Contact, told 
 			cli.Warn("%s: %v", c.Name, err)
 		}
 		failed = append(failed, c.Name)
-		mayPass = mayPass && cli.ExitCode(err) == cli.ExitLater
+		mayPass = mayPass && cli.IsTemporary(err)
 	}
 	p.retry(ctx, func(l outbox.Letter) bool {
 		_, isRecipient := contacts.List(recipients).Of(l.To)

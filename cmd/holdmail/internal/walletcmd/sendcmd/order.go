@@ -63,7 +63,7 @@ func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.
 		left = p.tryQueue(ctx, older)
 		p.until = o.Until // from now on, each try is a retry
 		// After an error that fails a first send, such as a proxy's size limit, the letter needs an answer of its own.
-		delayed := slices.DeleteFunc(slices.Clone(left), func(e entry) bool { return cli.ExitCode(e.cause) != cli.ExitLater })
+		delayed := slices.DeleteFunc(slices.Clone(left), func(e entry) bool { return !cli.IsTemporary(e.cause) })
 		blocker, found := delayed.blockerOf(own)
 		if !found {
 			return nil

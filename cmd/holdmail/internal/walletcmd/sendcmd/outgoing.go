@@ -293,7 +293,7 @@ func (o *outgoing) concludeRepeat(t try) error {
 		finish(o.slot, entry{Letter: o.earlier, box: o.at.box}, o.letter)
 		return fmt.Errorf("%w; the message is given up", t.err)
 	}
-	keepsOptions := t.otherOptions && (o.noOutbox || cli.ExitCode(t.err) != cli.ExitLater)
+	keepsOptions := t.otherOptions && (o.noOutbox || !cli.IsTemporary(t.err))
 	if !t.interrupted && !keepsOptions && o.envelope != nil {
 		o.save() // after a failure, the letter waits as it did
 	}

@@ -123,7 +123,7 @@ func (s Send) address(ctx context.Context, to contacts.Contact) (*outgoing, erro
 	start := time.Now()
 	o.party, o.errLookup = c.forLookup(ctx, NewRetrier(s.CorrespondentFlags), to.DID).party(to.DID)
 	o.lookupTime = time.Since(start)
-	if o.errLookup != nil && (ctx.Err() != nil || cli.ExitCode(o.errLookup) != cli.ExitLater) {
+	if o.errLookup != nil && (ctx.Err() != nil || !cli.IsTemporary(o.errLookup)) {
 		return nil, cli.Interrupted(ctx, o.errLookup)
 	}
 	o.mail, err = s.Inbox()

@@ -197,7 +197,7 @@ func retryRank(err error) int {
 	switch {
 	case failure.Verdict == client.RefusedForNow:
 		return 4
-	case cli.ExitCode(err) == cli.ExitLater:
+	case cli.IsTemporary(err):
 		return 3
 	case wasCalled && failure.Verdict != client.RefusedForGood:
 		return 2

@@ -48,7 +48,7 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 		return ended(l, outbox.Sent, "", now)
 	case t.interrupted:
 		return l
-	case l.State == outbox.Started && cli.ExitCode(t.err) != cli.ExitLater,
+	case l.State == outbox.Started && !cli.IsTemporary(t.err),
 		failure.Verdict == client.RefusedForGood && !t.otherOptions,
 		errors.Is(t.err, errNewKeys):
 		return ended(l, outbox.GivenUp, t.err.Error(), now)

@@ -55,7 +55,7 @@ type way struct {
 func (w *way) isSilent() bool { return timedOut(w.err, w.took) }
 
 func (w *way) hasEnded() bool {
-	return cli.ExitCode(w.err) != cli.ExitLater || errors.Is(w.err, cli.ErrNoTor)
+	return !cli.IsTemporary(w.err) || errors.Is(w.err, cli.ErrNoTor)
 }
 
 // Retry calls the tries in their order until one succeeds, and otherwise returns the last error. Further rounds have those

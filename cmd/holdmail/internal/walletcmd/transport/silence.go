@@ -18,7 +18,7 @@ const minSilence = 2 * time.Second
 
 // timedOut reports whether a call has waited for a relay in vain. A slow upload that the relay refuses has not.
 func timedOut(err error, took time.Duration) bool {
-	if err == nil || cli.ExitCode(err) != cli.ExitLater {
+	if !cli.IsTemporary(err) {
 		return false
 	}
 	status := FailureIn(err).status

@@ -56,6 +56,6 @@ func (s *watchedStore) note(err error) error {
 // error is another relay's.
 func onlyOthersFailed(errs []error) bool {
 	rest := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return errors.As(err, new(relayFailure)) })
-	works := len(rest) > 0 || cli.ExitCode(errs[0]) == cli.ExitLater
-	return works && !slices.ContainsFunc(rest, func(err error) bool { return err != nil && cli.ExitCode(err) != cli.ExitLater })
+	works := len(rest) > 0 || cli.IsTemporary(errs[0])
+	return works && !slices.ContainsFunc(rest, func(err error) bool { return err != nil && !cli.IsTemporary(err) })
 }

@@ -120,7 +120,7 @@ func JoinErrors(relays []string, errs []error, verb string, named bool) error {
 		if err == nil {
 			continue
 		}
-		later = later && cli.ExitCode(err) == cli.ExitLater
+		later = later && cli.IsTemporary(err)
 		needsSetting = needsSetting || errors.Is(err, errors.ErrUnsupported)
 		if errors.Is(err, client.ErrAudience) {
 			err = fmt.Errorf("%w; set HOLDMAIL_PUBLIC_URL at that relay, or fetch from it alone", err)

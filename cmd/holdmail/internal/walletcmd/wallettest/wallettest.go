@@ -141,7 +141,7 @@ func Printed(t *testing.T, run func() error) (stdout, stderr string) {
 // WantTemporary fails the test unless err has the exit code for "retry later" exactly if want is true.
 func WantTemporary(t *testing.T, err error, want bool) {
 	t.Helper()
-	got := err != nil && cli.ExitCode(err) == cli.ExitLater
+	got := cli.IsTemporary(err)
 	if got != want {
 		t.Errorf("%v: temporary = %v, want %v", err, got, want)
 	}
