@@ -86,7 +86,7 @@ func (s *Slot) Unlock() {
 }
 
 // UnlockUntilNextTry is like Unlock. It leaves the lock file of a letter that is unchanged, so that a try in
-// vain writes nothing to the disk. IsBusy removes that file.
+// vain writes nothing to the disk. RemoveLeftovers removes that file.
 func (s *Slot) UnlockUntilNextTry() {
 	if _, err := os.Lstat(s.box.path(s.id)); s.isChanged || err != nil {
 		s.Unlock()
@@ -143,7 +143,12 @@ func (s *Slot) Remove() error {
 	return paths.SyncFolder(string(s.box))
 }
 
-// IsBusy reports whether a command is at work on a letter. If none is, it removes what a killed command has left.
+// RemoveLeftovers removes the stale lock file of a letter, and any partial file that a killed command has left with it.
+// It does nothing while a command holds the lock.
+func (o Outbox) RemoveLeftovers(id string) { o.IsBusy(id) }
+
+// IsBusy reports whether a command holds the lock of a letter. It finds out by taking and releasing the lock, which also
+// removes any leftovers.
 func (o Outbox) IsBusy(id string) bool {
 	if _, err := os.Lstat(o.path(id + lockSuffix)); errors.Is(err, fs.ErrNotExist) {
 		return false // a new lock file would be a write to the disk

@@ -156,7 +156,7 @@ func (e entry) isUnread() bool {
 // removeLocks removes the lock files that the tries have left.
 func (w *watchedLetters) removeLocks() {
 	for _, e := range w.entries {
-		e.box.IsBusy(e.ID)
+		e.box.RemoveLeftovers(e.ID)
 	}
 }
 

@@ -97,7 +97,7 @@ func (p Retrier) entries() (entries []entry) {
 		for _, id := range ids {
 			l, err := box.Letter(id)
 			if errors.Is(err, fs.ErrNotExist) {
-				box.IsBusy(id) // removes what a killed command has left
+				box.RemoveLeftovers(id)
 				continue
 			}
 			l.ID = id
