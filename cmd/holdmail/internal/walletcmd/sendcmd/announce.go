@@ -22,7 +22,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// announcementText is for wallets that ignore from_prior. It has the new and the old DID.
+// announcementText is the body for wallets that ignore from_prior. Its arguments are the new and the old DID.
 const announcementText = `I have a new address:
 %s
 
@@ -53,11 +53,11 @@ type move struct {
 	Announce
 	self   *identity.Identity
 	old    wallet.OldIdentity
-	asides []wallet.OldIdentity // all identities that may be the old one, the latest first
+	asides []wallet.OldIdentity // the replaced identities from which old is chosen, newest first
 	book   contacts.Book
 }
 
-// Run prints a line for each contact once their relay has the letter. It sends nothing unless it knows all names.
+// Run prints a line for each contact once their relay has the letter. It sends nothing if a name is not a contact.
 func (a Announce) Run(ctx context.Context) error {
 	a.Identity = cmp.Or(a.Identity, a.File)
 	m, err := a.open()
@@ -163,7 +163,7 @@ func withContact(list contacts.List, c contacts.Contact) contacts.List {
 }
 
 // knownContacts returns the contacts who appear in the mail of the old identity, and lists the others. All identities
-// share the contacts, and a contact of another one must not learn of these two.
+// share the contacts, and the contacts of an unrelated identity must not learn the old or the new DID.
 func (m move) knownContacts(ctx context.Context) (chosen []contacts.Contact, err error) {
 	if crossesTor(m.old.Identity, m.self) {
 		return nil, errors.New("--all is refused, because one of the two addresses is an onion and the other is public: " +
@@ -195,8 +195,8 @@ func (m move) mailOf(old wallet.OldIdentity) correspondence {
 	return correspondence{owner: old.Identity, book: m.book, folders: old.Folders(m.Mail)}
 }
 
-// sign returns a new header. It needs the network only for an old DID that does not contain its keys. It then asks the
-// node of the present relay first, because the old relay may be gone.
+// sign returns a from_prior header signed by the old identity. It needs the network only to resolve an old DID that does
+// not embed its keys. It then asks the current relay's node first, because the old relay may be gone.
 func (m move) sign(ctx context.Context) (string, error) {
 	network := wallet.NetworkOf(m.self, m.Socks).OfOnion(wallet.HasOnlyOnion(m.old.Identity))
 	directory := transport.Directory{Network: network, Gatekeeper: m.Gatekeeper, Own: wallet.RelaysOf(m.self), Private: m.Private}
@@ -213,13 +213,13 @@ func (m move) sign(ctx context.Context) (string, error) {
 	return didcrypt.SignRotation(prior, m.old, m.self.DID(), time.Now())
 }
 
-// warnOfOtherMoves warns of the recipients who may have saved another of the user's addresses than the old one. Their
-// wallets would ignore the header, or warn of it.
+// warnOfOtherMoves warns about recipients who may know the user by a third address, earlier or later than m.old. Their
+// wallets would ignore the header, or warn about it.
 func (m move) warnOfOtherMoves(ctx context.Context, recipients []contacts.Contact) {
 	mail := m.mailOf(m.old)
 	for _, c := range recipients {
 		for _, folder := range mail.folders {
-			header, _ := mail.header(ctx, folder, c) // this is only advice
+			header, _ := mail.header(ctx, folder, c) // an error costs only a warning
 			earlier, err := didcrypt.ParseRotation(header)
 			if i := m.indexOf(earlier.Prior); err == nil && i >= 0 {
 				cli.Warn("%s has not written since your last announcement, and may still have the address before it; to sign with that too, run: %s",
@@ -228,7 +228,7 @@ func (m move) warnOfOtherMoves(ctx context.Context, recipients []contacts.Contac
 		}
 	}
 	for _, later := range m.asides[:max(0, m.indexOf(m.old.DID()))] {
-		writers, _ := m.mailOf(later).writers(ctx, recipients) // this is only advice
+		writers, _ := m.mailOf(later).writers(ctx, recipients) // an error costs only a warning
 		for _, c := range recipients {
 			if writers[c.DID] {
 				cli.Warn("%s has written to a later address of yours, and may distrust what an earlier one signs; to sign with the later one too, run: %s",
@@ -254,7 +254,7 @@ func (m move) tellEach(ctx context.Context, recipients []contacts.Contact, told 
 	p, tell := NewRetrier(m.CorrespondentFlags).withOutage()
 	defer tell()
 	var failed []string
-	var proxyDown error // the last failure to reach a proxy, which stands for all of them
+	var proxyDown error // the last failure to reach a proxy; reported once for all recipients
 	mayPass := true
 	for _, c := range recipients {
 		err := context.Cause(ctx)
@@ -289,7 +289,7 @@ func (m move) tellEach(ctx context.Context, recipients []contacts.Contact, told 
 	return err
 }
 
-// tell sends one letter. Later letters to the contact carry the header, also if this one fails.
+// tell sends one letter. Later letters to the contact carry the header, even if this one fails.
 func (m move) tell(ctx context.Context, p Retrier, c contacts.Contact, told sent.Announcements, header string) error {
 	if err := told.Tell(c.DID, header); err != nil {
 		return err

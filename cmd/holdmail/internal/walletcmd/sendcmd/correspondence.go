@@ -37,8 +37,8 @@ func (c correspondence) didsOf(contact contacts.Contact) []did.ID {
 	return ids
 }
 
-// correspondents returns the present DIDs of those candidates who have written to the owner, or whom the owner has
-// written to under its own name.
+// correspondents returns the present DIDs of those candidates who have written to the owner, or whom the owner has written
+// to other than anonymously.
 func (c correspondence) correspondents(ctx context.Context, candidates []contacts.Contact) (map[did.ID]bool, error) {
 	found, err := c.writers(ctx, candidates)
 	if err != nil {
@@ -59,7 +59,8 @@ func (c correspondence) correspondents(ctx context.Context, candidates []contact
 				addressed[e.To.Canonical()] = true
 			}
 		}
-		// An older release has kept no copies. A letter that has ended does not say whether it was anonymous.
+		// Older releases kept no copies, so check the outbox too. Finished letters are ignored, because they do not record whether
+		// they were anonymous.
 		for _, e := range (Retrier{mail: folder}).entries() {
 			if e.State == outbox.Waiting && !e.Options.Anonymous && e.Identity == c.owner.DID() {
 				addressed[e.To.Canonical()] = true
@@ -85,14 +86,15 @@ func (c correspondence) writers(ctx context.Context, candidates []contacts.Conta
 	return found, nil
 }
 
-// search adds the writers in one folder to found. It looks at the new messages, and at the others from first on. It
-// returns where a later search for the other candidates can begin, and how many messages that spares beyond first.
+// search adds to found the candidates who sent a message in folder. It scans the unread messages, and the seen ones from
+// position first. It returns the position at which a later search for the remaining candidates can resume, and the number
+// of messages between first and that position.
 func (c correspondence) search(ctx context.Context, folder string, first inbox.Position, candidates []contacts.Contact,
 	found map[did.ID]bool) (next inbox.Position, passed int, err error) {
 	if c.owner.AgreementKey() == nil {
 		return first, 0, nil
 	}
-	wanted := map[did.ID][]did.ID{} // the present DIDs for each canonical one that has not been found
+	wanted := map[did.ID][]did.ID{} // maps each canonical DID that is still sought to the contacts' current DIDs
 	for _, contact := range candidates {
 		for _, id := range c.didsOf(contact) {
 			if !found[contact.DID] {
@@ -106,7 +108,7 @@ func (c correspondence) search(ctx context.Context, folder string, first inbox.P
 	if err := cmp.Or(err, seenErr); err != nil {
 		return first, 0, fmt.Errorf("reading the mail in %s: %w", folder, err)
 	}
-	isSettled := true // all senders so far are known for good
+	isSettled := true // no message so far needs to be checked again later
 	for _, e := range slices.Concat(waiting, seen) {
 		if ctx.Err() != nil || len(wanted) == 0 {
 			return next, passed, context.Cause(ctx)
@@ -143,10 +145,10 @@ func provedSender(opener *letter.Opener, e inbox.Entry, wanted map[did.ID][]did.
 	return "", isUnreadable
 }
 
-// minSearchedMessages is how many messages a search must have passed before it saves its position, since writes wear a disk.
+// minSearchedMessages is how many messages a search must have scanned before it saves its position, since writes wear a disk.
 const minSearchedMessages = 50
 
-// hasWritten reports whether a contact is the proved sender of a message. It goes on where its last search has ended.
+// hasWritten reports whether a contact is the proved sender of a message. It resumes where the last search stopped.
 func (c correspondence) hasWritten(ctx context.Context, contact contacts.Contact) (bool, error) {
 	ids, found := c.didsOf(contact), map[did.ID]bool{}
 	for _, folder := range c.folders {
@@ -162,9 +164,9 @@ func (c correspondence) hasWritten(ctx context.Context, contact contacts.Contact
 	return false, nil
 }
 
-// header returns the from_prior for a letter to a contact, or "" if the contact was not told of the owner's address or
-// has written to it. It looks into the mail itself, because read does not note a letter that came before the
-// announcement or from a later DID of the contact. The header is valid with an error too.
+// header returns the from_prior for a letter to a contact. It returns "" if the owner's address was never announced to the
+// contact, or if the contact has already written to it. It searches the mail, because read does not record a letter that
+// came before the announcement or from a later DID of the contact. The result is usable even with an error.
 func (c correspondence) header(ctx context.Context, folder string, to contacts.Contact) (string, error) {
 	announcements := sent.AnnouncementsOf(c.owner.DID(), folder)
 	header, told, err := announcements.Header(c.didsOf(to)...)
@@ -178,9 +180,10 @@ func (c correspondence) header(ctx context.Context, folder string, to contacts.C
 	return header, err
 }
 
-// noteHeard records that the recipient of a reply has written, so that addHeader need not search the mail. After a failure it does.
+// noteHeard records that the recipient of a reply has written, so that addHeader need not search the mail. Errors are
+// ignored, because addHeader then falls back to the search.
 func (r Reply) noteHeard(to contacts.Contact) {
-	file, _ := wallet.IdentityFile(r.Identity) // the reply has used all of these
+	file, _ := wallet.IdentityFile(r.Identity) // these three calls have already succeeded for this reply
 	mail, _ := r.Inbox()
 	book, _ := r.ReadBook()
 	if self, err := identity.Open(file); err == nil {
@@ -190,7 +193,7 @@ func (r Reply) noteHeard(to contacts.Contact) {
 	}
 }
 
-// addHeader gives the letter the from_prior that its recipient is due. A failure stops no letter.
+// addHeader adds a from_prior header if the recipient still needs to learn the sender's new address. A failure is only a warning.
 func (o *outgoing) addHeader(ctx context.Context) {
 	if o.options.Anonymous || o.draft.fromPrior != "" {
 		return

@@ -32,13 +32,13 @@ var errDraftSize = errors.New("the message is too large: text and files are limi
 type draft struct {
 	id          string
 	thread      string // it may be ""
-	fromPrior   string // it may be "", and does not count in recognizing a repeat
-	salt        string // unless it is "", the draft repeats no other
+	fromPrior   string // optional; not part of the digest that detects a repeat
+	salt        string // random with --again, so that the digest matches no earlier letter
 	text        string
 	attachments []didcrypt.Attachment
 }
 
-// message returns the draft as a message that was written at a time. from is "" for an anonymous one.
+// message returns the draft as a message with the creation time written. from is "" for an anonymous one.
 func (d draft) message(from, to did.ID, written time.Time) didcrypt.Message {
 	m := didcrypt.Basic(from, to, d.text, written)
 	m.ID, m.Thread, m.FromPrior, m.Attachments = cmp.Or(d.id, m.ID), d.thread, d.fromPrior, d.attachments
@@ -118,8 +118,8 @@ func readText(ctx context.Context, maxBytes int) (string, error) {
 	return text, nil
 }
 
-// isWideOrBinary reports whether bytes are no text, although they may be valid UTF-8. In UTF-16, a line end has a zero
-// byte, and every other byte of a text in Greek, Cyrillic, Hebrew or Arabic is a control character.
+// isWideOrBinary reports whether the input is UTF-16 or binary, although it may be valid UTF-8. In UTF-16, a line end has
+// a zero byte, and every other byte of a text in Greek, Cyrillic, Hebrew or Arabic is a control character.
 func isWideOrBinary(saved []byte) bool {
 	controls := 0
 	for _, b := range saved {
@@ -156,7 +156,7 @@ func readUpTo(ctx context.Context, f *os.File, maxBytes int) ([]byte, error) {
 	return content, err
 }
 
-// digest is the same only for the same draft between the same parties, with the same keys of the recipient.
+// digest hashes the draft, both parties and the recipient's keys. Equal digests identify a repeat.
 func (d draft) digest(from did.ID, to did.Party) [sha256.Size]byte {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %x", from, to.ID, sha256.Sum256([]byte(d.text)))
@@ -168,7 +168,7 @@ func (d draft) digest(from did.ID, to did.Party) [sha256.Size]byte {
 	for _, a := range d.attachments {
 		fmt.Fprintf(h, " %q %x", a.Filename, sha256.Sum256(a.Content))
 	}
-	if d.thread != "" { // other letters have the digests that earlier releases gave them
+	if d.thread != "" { // without a thread, the digest must stay as earlier releases computed it
 		fmt.Fprintf(h, " in %q", d.thread)
 	}
 	io.WriteString(h, d.salt)

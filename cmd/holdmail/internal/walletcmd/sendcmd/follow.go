@@ -17,28 +17,29 @@ import (
 )
 
 const (
-	// outboxInterval is the time between two looks into the outbox, and the first pause of a queue.
+	// outboxInterval is how often Follow checks the outbox. It is also a queue's initial backoff.
 	outboxInterval = 2 * time.Second
-	// The pause of a queue doubles up to maxRetryPause. A relay may ask for more, up to maxAskedPause.
+	// A queue's backoff doubles up to maxRetryPause. A relay's Retry-After can extend it, up to maxAskedPause.
 	maxRetryPause = 5 * time.Minute
 	maxAskedPause = time.Hour
 )
 
 // schedule says when a queue is tried next.
 type schedule struct {
-	due      time.Time // it follows the wall clock, which also runs while the computer sleeps
+	due      time.Time // wall-clock time, so that system sleep counts
 	pause    time.Duration
 	running  bool
 	warnedOf int // how many letters the last warning has named
-	// round is shared by the queues that have become due together. It is nil unless the queue is due or running.
+	// round records relay timeouts, and is shared by the queues that became due together. It is nil unless the queue is due or
+	// running.
 	round *transport.Silences
 
 	letters int  // the length of the queue at the last update
-	isDown  bool // the last try has not reached its proxy
-	isOpen  bool // the last try has left only letters that need not hold up a new one
+	isDown  bool // the last attempt could not reach its proxy
+	isOpen  bool // no letter left by the last attempt suggests that a new one would fail
 }
 
-// failed plans the next try, and reports whether the sender needs to hear of this one.
+// failed schedules the next attempt. It reports whether more letters wait than after the last one, which calls for a new warning.
 func (s *schedule) failed(d delay, now time.Time) (isNews bool) {
 	s.round = nil
 	s.pause = min(max(2*s.pause, outboxInterval), maxRetryPause)
@@ -50,7 +51,7 @@ func (s *schedule) failed(d delay, now time.Time) (isNews bool) {
 	return isNews
 }
 
-// update ends the pause for a new letter, unless the last try shows that it would fail too.
+// update resets the backoff when the queue gains a letter, unless the last attempt suggests that it would fail too.
 func (s *schedule) update(q queue) {
 	if s.running {
 		return
@@ -61,14 +62,15 @@ func (s *schedule) update(q queue) {
 	s.letters = len(q)
 }
 
-// isDue is also true if the clock was set back.
+// isDue reports whether the queue is idle and its backoff has ended. A due time too far ahead means that the clock was set
+// back, and counts as due.
 func (s *schedule) isDue(now time.Time) bool {
 	left := s.due.Sub(now)
 	return !s.running && (left <= 0 || left > maxAskedPause)
 }
 
-// Follow tries the letters that wait, also those that other commands add, until ctx ends. It names each of them once,
-// and warns once of all that wait for a proxy.
+// Follow retries waiting letters until ctx ends, including letters that other commands add. It warns once about each, and
+// combines all that wait for a proxy into one warning.
 func (p Retrier) Follow(ctx context.Context) {
 	type result struct {
 		plan *schedule
@@ -88,7 +90,7 @@ func (p Retrier) Follow(ctx context.Context) {
 		cli.WarnEach(slices.DeleteFunc(slices.Clone(warnings), func(warning string) bool { return slices.Contains(told, warning) }))
 		told = warnings
 		plans = plansFor(queues, plans)
-		// The queue that is overdue for longest goes first, so that slow ones cannot keep all turns.
+		// The most overdue queue goes first, so that slow queues cannot starve the others.
 		slices.SortStableFunc(queues, func(a, b queue) int { return plans[a[0].queueName()].due.Compare(plans[b[0].queueName()].due) })
 		round := new(transport.Silences)
 		for _, q := range queues {
@@ -126,7 +128,7 @@ func (p Retrier) Follow(ctx context.Context) {
 	}
 }
 
-// watchedLetters has the letters of all outboxes, and reads them again only after a change.
+// watchedLetters caches the letters of all outboxes, and reads them again only after a change.
 type watchedLetters struct {
 	retrier Retrier
 	files   paths.Watch
@@ -147,13 +149,13 @@ func (w *watchedLetters) current() []entry {
 	return w.entries
 }
 
-// isUnread reports whether the system has failed to read a letter, which may work later without a change of its file.
+// isUnread reports whether reading the letter failed with an I/O error, which may clear without any change to the file.
 func (e entry) isUnread() bool {
 	_, failed := errors.AsType[*fs.PathError](e.err)
 	return failed
 }
 
-// removeLocks removes the lock files that the tries have left.
+// removeLocks removes the lock files that the attempts have left.
 func (w *watchedLetters) removeLocks() {
 	for _, e := range w.entries {
 		e.box.RemoveLeftovers(e.ID)

@@ -12,8 +12,8 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 )
 
-// goesBefore reports whether a letter goes before a newer one. A much smaller one may overtake it, because a full mailbox
-// may still have room for that. Any smaller one overtakes a letter that was refused for its size.
+// goesBefore reports whether e must be sent before newer. A letter less than half as large may overtake e, because a full
+// mailbox may still have room for it. If e was refused as too large, any smaller letter may.
 func (e entry) goesBefore(newer entry) bool {
 	if e.TooLarge {
 		return newer.Size >= e.Size
@@ -21,13 +21,15 @@ func (e entry) goesBefore(newer entry) bool {
 	return newer.Size >= e.Size/2
 }
 
-// delaysAll reports whether the letters that are left show more than a refusal of themselves.
+// delaysAll reports whether an unsent letter waits for a reason that may affect any letter to this recipient. A size limit
+// or a doubtful refusal may concern one letter only.
 func (left queue) delaysAll() bool {
 	return slices.ContainsFunc(left, func(e entry) bool { return !e.TooLarge && !e.doubtful })
 }
 
-// blockerOf returns the first of the letters that are left after their turn for which a newer one must wait. A failed
-// try says nothing about other options, but a letter that pauses has not been tried. A doubtful refusal holds up nothing.
+// blockerOf returns the first unsent letter that newer must wait behind. A letter that just failed blocks only letters
+// with the same options, since other options may work. A letter in backoff was not attempted, so it blocks regardless of
+// options. A doubtful refusal blocks nothing.
 func (left queue) blockerOf(newer entry) (entry, bool) {
 	for _, e := range left {
 		pauses := checkPause(e.Letter, time.Now()) != nil
@@ -38,7 +40,8 @@ func (left queue) blockerOf(newer entry) (entry, bool) {
 	return entry{}, false
 }
 
-// endPauses makes all letters due if one of them goes before the letter of a send. That send would upload as much itself.
+// endPauses clears the backoff of all letters in q if one of them must go before newer, the letter being sent now. A
+// backoff would save little, because this send is about to upload a similar amount anyway.
 func (q queue) endPauses(newer entry) {
 	if slices.ContainsFunc(q, func(e entry) bool { return e.goesBefore(newer) }) {
 		for i := range q {
@@ -47,8 +50,8 @@ func (q queue) endPauses(newer entry) {
 	}
 }
 
-// sendOlder tries the chosen letters, which are for the recipient of o, and returns those that are left. While one of
-// them holds up o, it retries as for o itself, and in the end returns a temporary error.
+// sendOlder sends the chosen letters, which are for o's recipient, and returns the unsent ones. While one of them blocks
+// o, it retries within o's --retry limit. It returns a temporary error if o is still blocked then.
 func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.Letter) bool) (left queue, err error) {
 	p, tell := p.withOutage()
 	defer tell()
@@ -61,14 +64,14 @@ func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.
 		older := slices.Concat(queues...)
 		older.endPauses(own)
 		left = p.tryQueue(ctx, older)
-		p.until = o.Until // from now on, each try is a retry
-		// After an error that fails a first send, such as a proxy's size limit, the letter needs an answer of its own.
+		p.until = o.Until // only the first round is exempt from the deadline
+		// Only temporary errors block o. After any other, such as a proxy's size limit, o gets its own attempt.
 		delayed := slices.DeleteFunc(slices.Clone(left), func(e entry) bool { return !cli.IsTemporary(e.cause) })
 		blocker, found := delayed.blockerOf(own)
 		if !found {
 			return nil
 		}
-		o.letter.NoFallback = blocker.NoFallback // it has had no try of its own to decide that
+		o.letter.NoFallback = blocker.NoFallback // inherited, since o has had no attempt of its own
 		return blocker.cause
 	})
 	if ctx.Err() != nil {
@@ -79,21 +82,22 @@ func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.
 	if slices.ContainsFunc(left, func(e entry) bool { return e.doubtful }) {
 		o.keepOrder(p, chosen, own)
 	}
-	if err != nil { // the result drops the verdict, which is about the other letter
+	if err != nil { // do not wrap err: its verdict applies to the older letter
 		why := cmp.Or(cli.ProxyOutage(err), errors.New(err.Error()))
 		return left, cli.Temporary(fmt.Errorf("an older letter to this recipient goes first: %w", why))
 	}
 	return left, nil
 }
 
-// keepOrder makes each retry of o begin with the chosen letters, so that they go first if a proxy stops refusing all.
+// keepOrder wraps o.Pause to attempt the chosen letters before each retry of o. If a proxy was refusing everything and
+// recovers, the older letters still go first.
 func (o *outgoing) keepOrder(p Retrier, chosen func(outbox.Letter) bool, own entry) {
 	pause := o.Pause
 	o.Pause = func(ctx context.Context, d time.Duration, why error) error {
 		if err := pause(ctx, d, why); err != nil {
 			return err
 		}
-		queues, _ := p.pruneAndQueue(chosen) // the sender has had the warnings
+		queues, _ := p.pruneAndQueue(chosen) // sendOlder has printed the warnings
 		older := slices.Concat(queues...)
 		older.endPauses(own)
 		p.tryQueue(ctx, older)

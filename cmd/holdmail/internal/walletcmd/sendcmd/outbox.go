@@ -120,7 +120,7 @@ func listLetters(entries []entry) error {
 	return table.Flush()
 }
 
-// cancel removes no letter unless it knows all ids.
+// cancel cancels the letters that --cancel names. If an id is unknown, it cancels none.
 func (o Outbox) cancel(ctx context.Context, entries []entry) error {
 	names := func(name string, e entry) bool {
 		return name == "all" && e.State != outbox.Sent || len(name) >= shortIDLength && strings.HasPrefix(e.ID, name)

@@ -27,8 +27,8 @@ const (
 	sendAsNew     = "to send the same text as a new message, run the command again; a send or reply with --again is never a repeat"
 )
 
-// outgoing is the letter of one send. Its envelope is in the outbox before the first try, so that a repeat of the
-// command sends the same bytes, however the first has ended. The recipient drops an envelope that it has seen.
+// outgoing is the letter that this command sends. Its envelope is saved before the first attempt, so that a repeat of the
+// command sends the same bytes, even after a crash. The recipient drops duplicate envelopes.
 type outgoing struct {
 	letterSender
 	draft      draft
@@ -44,20 +44,20 @@ type outgoing struct {
 	// leavesOthers means that the caller tries the letters to other recipients.
 	leavesOthers bool
 
-	at        entry        // has only the outbox and the id
+	at        entry        // the letter's location; only box and ID are set
 	slot      *outbox.Slot // nil if the outbox cannot be used
 	errSave   error        // why the envelope is not on the disk, or nil
 	letter    outbox.Letter
 	envelope  []byte
-	isPacked  bool          // this command has made the envelope, so that it has the id of the draft
+	isPacked  bool          // this command built the envelope, so its message id is draft.id
 	hasCopied bool          // this command has saved the copy
 	earlier   outbox.Letter // the letter that this one repeats, or the zero value
 
 	startedCopy *sent.Unfinished // the copy from startCopy until keepCopy, or nil
 }
 
-// send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and newer ones
-// last. Letters to others go meanwhile, so that neither waits for the other's relay.
+// send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and newer ones last.
+// Letters to others are retried concurrently, so that neither waits for the other's relay.
 func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	box, id := o.locate(p)
 	o.at = entry{Letter: outbox.Letter{ID: id}, box: box}
@@ -103,7 +103,7 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	if o.slot != nil {
 		o.slot.Unlock()
 	}
-	// The other letters need the memory.
+	// Free this letter's memory before loading others.
 	o.draft = draft{}
 	o.envelope = nil
 	if newerMayGo {
@@ -112,7 +112,8 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	return err
 }
 
-// locate returns where the letter belongs. A repeat belongs to the first try, also if its identity was replaced since.
+// locate returns the outbox and id for the letter. A repeat uses the original letter's, even if the identity has been
+// replaced since.
 func (o *outgoing) locate(p Retrier) (outbox.Outbox, string) {
 	idFrom := func(from did.ID) string { return outbox.ID(o.draft.digest(from, did.Party{ID: o.to.DID})) }
 	own := outbox.In(string(o.mail))
@@ -128,7 +129,7 @@ func (o *outgoing) locate(p Retrier) (outbox.Outbox, string) {
 	return own, idFrom(o.from())
 }
 
-// prepare takes the envelope of an earlier try, or else packs and saves a new one.
+// prepare reuses the envelope of the letter that this one repeats, or else encrypts and saves a new one.
 func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	earlier := o.loadEarlier()
 	o.keepSender(ctx, p)
@@ -138,7 +139,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	if o.Identity != nil {
 		o.letter.Identity = o.Identity.DID()
 	}
-	if o.earlier.State == outbox.Waiting { // its sender relies on the outbox, and on its place there
+	if o.earlier.State == outbox.Waiting { // a repeat stays queued, and keeps its position
 		o.letter.State = outbox.Waiting
 		o.letter.Since = o.earlier.Since
 		o.letter.TooLarge = o.earlier.TooLarge
@@ -169,7 +170,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	return nil
 }
 
-// loadEarlier looks for the try that this one repeats, and returns its envelope.
+// loadEarlier loads the letter that this one repeats into o.earlier, and returns its envelope. It returns nil for a new letter.
 func (o *outgoing) loadEarlier() []byte {
 	var last outbox.Letter
 	if o.slot != nil {
@@ -200,7 +201,7 @@ func (o *outgoing) loadUnsent() []byte {
 	return unsent.Envelope()
 }
 
-// keepSender makes a repeat with the identity of the first try and its relays, if that identity was replaced since.
+// keepSender switches a repeat to the identity and relays of the original letter, if that identity has been replaced since.
 func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
 	if !o.earlier.IsOpen() || o.Identity != nil && o.Identity.DID() == o.earlier.Identity {
 		return
@@ -250,7 +251,7 @@ func (o *outgoing) try(ctx context.Context, silences *transport.Silences) try {
 	return t
 }
 
-// conclude leaves the outbox as the try has settled the letter, and returns the error of the command.
+// conclude settles the letter after attempt t, updates the outbox, and returns the command's error.
 func (o *outgoing) conclude(ctx context.Context, t try) error {
 	hasWaited := o.earlier.State == outbox.Waiting
 	t.bySend, t.interrupted, t.otherOptions = true, ctx.Err() != nil, hasWaited && !hasSameOptions(o.earlier, o.letter)
@@ -282,12 +283,12 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 		o.endFirstTry(sent.NotSent)
 		return notKept(t.err, o.errSave)
 	}
-	o.unsent().Forget() // there is rarely one, and it expires by itself
+	o.unsent().Forget() // the file rarely exists, and expires if this fails
 	return fmt.Errorf("%w; %s", t.err, waitsInOutbox)
 }
 
-// concludeRepeat is conclude for a failed repeat of a letter that waits. The letter takes over other options only if a first
-// send with them would have left it in the outbox.
+// concludeRepeat is conclude for a failed repeat of a waiting letter. The repeat's options replace the saved ones only if
+// a first send with them would have been queued.
 func (o *outgoing) concludeRepeat(t try) error {
 	if o.letter.State == outbox.GivenUp {
 		finish(o.slot, entry{Letter: o.earlier, box: o.at.box}, o.letter)
@@ -295,12 +296,13 @@ func (o *outgoing) concludeRepeat(t try) error {
 	}
 	keepsOptions := t.otherOptions && (o.noOutbox || !cli.IsTemporary(t.err))
 	if !t.interrupted && !keepsOptions && o.envelope != nil {
-		o.save() // after a failure, the letter waits as it did
+		o.save() // if saving fails, the previously saved letter still waits
 	}
 	return fmt.Errorf("%w; the message still waits in the outbox, as it did before", t.err)
 }
 
-// confirm says that the letter has arrived, and only then forgets it: a closed terminal leaves it for a repeat.
+// confirm prints that the letter was sent, and only then removes it from the outbox. If printing fails, a repeat of the
+// command still finds the envelope.
 func (o *outgoing) confirm() error {
 	defer cli.HideTransfers()()
 	o.at.copy().End(sent.Sent) // Close reports a failure
@@ -322,7 +324,7 @@ func (o *outgoing) confirm() error {
 
 // forget removes the letter from the outbox, and reports whether it is gone.
 func (o *outgoing) forget() bool {
-	o.unsent().Forget() // there is rarely one, and it expires by itself
+	o.unsent().Forget() // the file rarely exists, and expires if this fails
 	if o.slot == nil {
 		return true
 	}
@@ -333,12 +335,12 @@ func (o *outgoing) forget() bool {
 	return err == nil
 }
 
-// notKept adds to the error of a try that nothing will try again.
+// notKept adds to err that the letter could not be queued, and why, so the user must send it again.
 func notKept(err, why error) error {
 	return fmt.Errorf("%w; send it again %s, because it cannot wait in the outbox: %v", err, whenAgain(err), why)
 }
 
-// whenAgain says when a try that has failed with err may succeed.
+// whenAgain says when an attempt that has failed with err may succeed.
 func whenAgain(err error) string {
 	if transport.LacksNode(err) {
 		return "once there is a node"
@@ -366,8 +368,8 @@ func awaitSlot(ctx context.Context, box outbox.Outbox, id string) (*outbox.Slot,
 // copy returns the place for the sender's copy of a letter.
 func (e entry) copy() sent.Slot { return sent.Beside(e.box).Slot(e.ID) }
 
-// dueCopy returns the sender's copy of the letter. It reports false if none is wanted, or if a try that this one repeats
-// has saved it.
+// dueCopy returns the sender's copy of the letter. It reports false if none is wanted, or if the send that this one
+// repeats already saved it.
 func (o *outgoing) dueCopy() (c sent.Copy, isDue bool) {
 	if o.noCopy || o.noOutbox || o.options.Anonymous || o.earlier.State == outbox.Sent {
 		return c, false
@@ -384,14 +386,14 @@ func (o *outgoing) dueCopy() (c sent.Copy, isDue bool) {
 	return c, true
 }
 
-// startCopy writes the copy before the letter is saved, so that both share the writes of one sync. keepCopy must follow.
+// startCopy writes the copy before the letter is saved, so that one sync flushes both. keepCopy must follow.
 func (o *outgoing) startCopy() {
 	if c, isDue := o.dueCopy(); isDue {
 		o.startedCopy = o.at.copy().Start(c, o.Identity, o.to.DID)
 	}
 }
 
-// keepCopy saves the copy that is due. A failure stops no letter.
+// keepCopy saves the sender's copy, if one is needed. A failure is only a warning.
 func (o *outgoing) keepCopy() {
 	var err error
 	if o.startedCopy != nil {
@@ -431,14 +433,14 @@ func warnOfNoCopy(why error) {
 	cli.Warn("no copy of this message is kept, so \"holdmail read NAME\" will lack it: %v", why)
 }
 
-// endFirstTry records that the letter has failed, unless the outbox still has it from an earlier try.
+// endFirstTry records the failure in the sender's copy, unless the letter is still open in the outbox.
 func (o *outgoing) endFirstTry(state sent.State) {
 	if l, err := o.at.box.Letter(o.at.ID); err != nil || !l.IsOpen() {
 		warnOfState(o.at.copy().End(state))
 	}
 }
 
-// removeLetter removes a letter from the outbox, and leaves its last state with its copy.
+// removeLetter removes a letter from the outbox, and records its final state in the sender's copy.
 func removeLetter(slot *outbox.Slot, e entry, state sent.State) error {
 	if err := slot.Remove(); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 )
 
 // expandPatterns does for the values of --attach what the shells of Windows leave to each program. It replaces a leading ~
-// by the home folder, and a path with * or ? by the files that it matches, in the order of their names. No file of Windows
-// has one of the two in its name. Brackets stay as they are, because a name may have them.
+// by the home folder, and a path with * or ? by the files that it matches, in the order of their names. Windows file names
+// cannot contain either character. Brackets stay as they are, because a name may have them.
 func expandPatterns(typed []string) (files []string, err error) {
 	for _, path := range typed {
 		if rest, ok := strings.CutPrefix(path, "~"); ok && rest != "" && os.IsPathSeparator(rest[0]) {

@@ -20,7 +20,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// Retrier looks after the outbox of an identity, and after the outboxes that --replace has set aside with their identities.
+// Retrier retries the letters in an identity's outbox, and in the outboxes of the identities that --replace has set aside.
 type Retrier struct {
 	// Silences has the relays that have timed out in this command, or in this round of Follow.
 	Silences *transport.Silences
@@ -29,16 +29,17 @@ type Retrier struct {
 	mail         string // the folder of --mail, or ""
 	socks        string // the --socks of the present command
 	offline      bool
-	// until, if it is not zero, is the time after which a try does not begin if it has had to wait for a failed one.
+	// until, is the --retry deadline, or zero for none. After it, letters that are queued behind a failed letter or behind
+	// other queues are not attempted.
 	until time.Time
-	// follows means that the tries run beside read --follow, and hold up no command.
+	// follows means that attempts run in the background of read --follow, and block no command.
 	follows bool
-	// onlySends means that the command has no other work to hold up, so only large letters keep their pauses.
+	// onlySends is set by outbox --send. A slow attempt delays no other work there, so only large letters keep their backoff.
 	onlySends bool
 	// outage, if it is not nil, collects the letters of several calls for one warning.
 	outage *outage
 
-	asides *wallet.KnownAsides // is nil unless the command runs for long
+	asides *wallet.KnownAsides // caches the replaced identities; nil outside Follow
 }
 
 // NewRetrier returns the Retrier for the outbox that the flags name.
@@ -51,13 +52,13 @@ func NewRetrier(f wallet.CorrespondentFlags) Retrier {
 type entry struct {
 	outbox.Letter
 	box   outbox.Outbox
-	err   error // why the letter cannot be read; without an ID, why the outbox cannot
+	err   error // the error from reading the letter, or from reading the outbox if ID is empty
 	cause error // why the letter still waits after its turn
-	// doubtful means that its turn has ended with a refusal that may be about this letter alone.
+	// doubtful means that the last attempt got a refusal that may concern this letter only. See transport.Failure.Doubtful.
 	doubtful bool
 	// warning is set by pruneAndQueue for a letter that its sender must deal with. It holds until the letter changes.
 	warning string
-	// isFollowed means that the letter is tried for as long as the command runs.
+	// isFollowed means that Follow retries the letter, so its lock file is kept between attempts.
 	isFollowed bool
 }
 
@@ -145,14 +146,14 @@ var (
 // queue is the letters that wait for one recipient, oldest first.
 type queue []entry
 
-// delay is what is left of a queue after a try.
+// delay describes the letters of a queue that still wait after an attempt.
 type delay struct {
 	left  queue
 	cause error
-	asked time.Duration // the pause that the relay wants
+	asked time.Duration // the relay's Retry-After
 }
 
-// delayOf omits the letters that wait only for another command, which tells what becomes of them.
+// delayOf summarizes the unsent letters. It omits letters that another command has locked, because that command reports on them.
 func delayOf(left queue) (d delay) {
 	for _, e := range left {
 		if !errors.Is(e.cause, outbox.ErrBusy) {
@@ -172,13 +173,13 @@ func (d delay) warn() {
 
 func (e entry) queueName() string { return string(e.To.Canonical()) }
 
-// RetryAll tries all letters again, and tells what became of them. With offline it only names those that wait.
+// RetryAll retries all waiting letters and prints the outcomes. With offline it only warns that they wait.
 func (p Retrier) RetryAll(ctx context.Context, offline bool) {
 	p.offline = offline
 	p.retry(ctx, func(outbox.Letter) bool { return true })
 }
 
-// retry tries the chosen letters again, and tells what became of them. It never fails.
+// retry retries the chosen letters and prints the outcomes. Failures are only warnings.
 func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	if ctx.Err() != nil {
 		return
@@ -257,8 +258,8 @@ func isInterrupted(e entry) bool {
 	return err == nil && l.State == outbox.Started
 }
 
-// withSlot calls f with the slot of an entry and its content, unless another command has changed the entry. While another command is
-// at work on it, the error is outbox.ErrBusy, marked as temporary.
+// withSlot locks e's slot and calls f with its content. It returns nil without calling f if another command has changed or
+// removed the letter. If the slot is locked, the error is outbox.ErrBusy, marked as temporary.
 func withSlot(e entry, f func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error) error {
 	slot, err := e.box.Lock(e.ID)
 	if errors.Is(err, outbox.ErrBusy) {
@@ -285,7 +286,7 @@ func withSlot(e entry, f func(slot *outbox.Slot, saved outbox.Letter, envelope [
 }
 
 // tryQueue tries the letters in their order, and returns those that still wait. A letter that another one blocks is not
-// tried, so a relay that is off costs few tries.
+// tried, so a relay that is off costs few attempts.
 func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 	for _, e := range q {
 		if blocker, found := left.blockerOf(e); found {
@@ -305,7 +306,7 @@ func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 
 func (p Retrier) isLate() bool { return !p.until.IsZero() && time.Now().After(p.until) }
 
-// takeTurn tries a letter if it is due. It returns the entry with an error in why if the letter waits on.
+// takeTurn attempts to send a letter if it is due. If the letter must keep waiting, the returned entry's cause says why.
 func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 	if p.onlySends && e.Size < largeLetterBytes {
 		e.NextTry = time.Time{}
@@ -342,7 +343,8 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 	return e
 }
 
-// heldBack returns an error if a try would reveal more than the first one has, or more than the present command allows.
+// heldBack returns an error if this command must not send l: it is offline, or the attempt would bypass a proxy that
+// either this command or the original send asked for.
 func (p Retrier) heldBack(l outbox.Letter) error {
 	switch {
 	case p.offline:
@@ -357,7 +359,7 @@ func (p Retrier) heldBack(l outbox.Letter) error {
 	return nil
 }
 
-// isForNeighbour reports whether no call for a letter leaves the sender's network.
+// isForNeighbour reports whether sending l, including any lookups, stays on the local network.
 func isForNeighbour(l outbox.Letter) bool {
 	needsLookup := func(r did.Route) bool { return len(r.RoutingKeys) > 0 || strings.HasPrefix(r.URI, "did:") }
 	if party, err := l.To.Party(); err != nil || slices.ContainsFunc(party.Routes, needsLookup) {
@@ -370,7 +372,7 @@ func isForNeighbour(l outbox.Letter) bool {
 	return len(called) > 0 && !slices.ContainsFunc(called, func(address string) bool { return !transport.IsDirect(address) })
 }
 
-// tryLetter tries once, and returns the envelope that the slot has afterwards. It updates l if it encrypts a draft.
+// tryLetter makes one attempt, and returns the envelope now stored in the slot. It updates l if it encrypts a draft.
 func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l *outbox.Letter, envelope []byte) ([]byte, try) {
 	start := time.Now()
 	c := newLetterSender(ctx, l.Options, p.sender(l.Identity))
@@ -397,8 +399,8 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l *outbox.Let
 	return envelope, t
 }
 
-// finishDraft encrypts a sealed draft for its recipient, saves it, and updates l. It returns the envelope that the slot has
-// afterwards, also with an error.
+// finishDraft encrypts a sealed draft for its recipient, saves it, and updates l. It returns the envelope now stored in
+// the slot, even on error.
 func (c letterSender) finishDraft(slot *outbox.Slot, l *outbox.Letter, sealed []byte, to did.Party) ([]byte, error) {
 	envelope, err := c.reseal(sealed, to)
 	if err != nil {
@@ -413,18 +415,18 @@ func (c letterSender) finishDraft(slot *outbox.Slot, l *outbox.Letter, sealed []
 	return envelope, nil
 }
 
-// giveUp drops the envelope only once the sender is told, so that a failure can repeat the news but not lose it.
+// giveUp warns the user, and only then drops the envelope. A failure in between can repeat the warning, but cannot lose it.
 func giveUp(slot *outbox.Slot, e entry, givenUp outbox.Letter) {
 	if cli.WarnEach([]string{fmt.Sprintf("%s is given up, and may not have arrived: %s", e, givenUp.Reason)}) == nil {
 		finish(slot, e, givenUp)
 	}
 }
 
-// finish replaces an entry with the record of its end.
+// finish saves the final state of a letter, and drops its envelope.
 func finish(slot *outbox.Slot, e entry, end outbox.Letter) {
 	warnOfState(e.copy().End(sent.StateOf(end)))
 	err := slot.Save(end, nil)
-	if err != nil && end.State == outbox.GivenUp { // the sender has been told, and a removal needs no room
+	if err != nil && end.State == outbox.GivenUp { // the user has been warned, and removing works on a full disk
 		err = removeLetter(slot, e, sent.GivenUp)
 	}
 	if err != nil {
@@ -432,7 +434,7 @@ func finish(slot *outbox.Slot, e entry, end outbox.Letter) {
 	}
 }
 
-// supersede makes the text of each chosen letter that the outbox has delivered count as a new message.
+// supersede marks the chosen letters in state Sent as superseded, so that sending the same text again makes a new message.
 func (p Retrier) supersede(chosen func(outbox.Letter) bool) {
 	for _, e := range p.entries() {
 		if e.State != outbox.Sent || !e.IsRepeatable() || !chosen(e.Letter) {
@@ -443,7 +445,7 @@ func (p Retrier) supersede(chosen func(outbox.Letter) bool) {
 			if slot.Save(l, nil) == nil {
 				return nil
 			}
-			return removeLetter(slot, e, sent.Sent) // a removal needs no room
+			return removeLetter(slot, e, sent.Sent) // removing works on a full disk
 		})
 		if err != nil && !errors.Is(err, outbox.ErrBusy) {
 			cli.Warn("the text of %s still counts as a repeat, unless you add --again: %v", e, err)

@@ -1,6 +1,8 @@
 // Package sendcmd has the commands send, reply, identity announce and outbox, and tries the letters that wait in the outbox again.
 //
-// It fetches no mail.
+// A letter is a message with its delivery state. A repeat is a send of the same content to the same recipient while the
+// outbox still knows the first. docs/dev/wallet.md follows a send from its arguments to its exit code, and lists a
+// letter's states. The package fetches no mail.
 package sendcmd
 
 import (
@@ -106,14 +108,15 @@ func (s Send) write(ctx context.Context, to contacts.Contact, thread string) err
 	return o.send(ctx, NewRetrier(s.CorrespondentFlags))
 }
 
-// address returns a letter to a recipient, without its draft. It returns an error if the recipient can get no letter.
+// address resolves the recipient, and returns a letter without its draft. A temporary lookup failure is not returned, but
+// kept in errLookup, so that the letter can be queued.
 func (s Send) address(ctx context.Context, to contacts.Contact) (*outgoing, error) {
 	c, err := s.letterSender(ctx, to)
 	if err != nil {
 		return nil, err
 	}
 	o := &outgoing{letterSender: c, to: to, noOutbox: s.NoOutbox, noCopy: s.NoCopy}
-	if o.book, err = s.ReadBook(); err != nil && len(o.book.List) > 0 { // recipient has reported an error in the contacts
+	if o.book, err = s.ReadBook(); err != nil && len(o.book.List) > 0 { // an unreadable contact list was already reported by Send.recipient
 		cli.Warn("%v", err)
 	}
 	s.RemindOfMove(to)
@@ -130,8 +133,8 @@ func (s Send) address(ctx context.Context, to contacts.Contact) (*outgoing, erro
 	return o, err
 }
 
-// warnOfLoopback warns if the sender's own relay may have taken a message for a friend who has made an address with
-// localhost on another machine.
+// warnOfLoopback warns if the recipient's DID names a relay on localhost. The recipient may have meant another machine, in
+// which case the message went to the sender's own relay by mistake.
 func warnOfLoopback(sender transport.Sender, to did.ID) {
 	isHere := func(address string) bool { return cli.IsThisMachine(cli.HostOf(address)) }
 	theirs := wallet.EndpointsIn(to)
@@ -176,7 +179,7 @@ func (s Send) self() (*identity.Identity, error) {
 	return self, err
 }
 
-// pause waits before a retry, and tells a person why.
+// pause waits before a retry, and prints the reason if standard error is a terminal.
 func pause(ctx context.Context, d time.Duration, why error) error {
 	if cli.IsTerminal(os.Stderr) {
 		show := cli.HideTransfers()
@@ -226,7 +229,8 @@ func (r Reply) Run(ctx context.Context) error {
 	return s.write(ctx, to, thread)
 }
 
-// recipient returns the contact with a DID, or one without a name. It refuses a former DID, which a thief may have.
+// recipient returns the contact for sender, or an unnamed one for a stranger. It refuses a contact's former DID, whose key
+// may have been stolen.
 func (r Reply) recipient(sender did.ID) (contacts.Contact, error) {
 	book, err := r.ReadBook()
 	if err != nil {
@@ -285,7 +289,7 @@ func (s Send) warnOfText(to contacts.Contact) {
 		return
 	}
 	text := *s.Text
-	list, _ := s.ReadContacts() // recipient has reported the error
+	list, _ := s.ReadContacts() // Send.recipient has reported the error
 	whole, isSplit := s.splitName(list)
 	other, isContact := list.Named(text)
 	switch {
@@ -333,7 +337,7 @@ func (s Send) attachAlso(file string) string {
 	return flags.String() + "--attach " + terminal.ShellWord(file)
 }
 
-// fileFlags returns the flags with which another command uses the same files, and reveals no more.
+// fileFlags returns the flags that make a suggested command use the same files and proxy as this one.
 func fileFlags(f wallet.CorrespondentFlags) (flags string) {
 	for _, flag := range [][2]string{{"identity", f.Identity}, {"mail", f.Mail}, {"contacts", f.Contacts}, {"socks", f.Socks}} {
 		if flag[1] != "" {

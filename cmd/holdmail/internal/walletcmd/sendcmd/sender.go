@@ -24,7 +24,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// letterSender packs letters and takes them to their recipients with one set of options, at the first try and at all later ones.
+// letterSender encrypts and delivers letters with one set of options. Both first attempts and retries use it.
 type letterSender struct {
 	transport.Sender
 	options outbox.Options
@@ -45,8 +45,8 @@ func newLetterSender(ctx context.Context, options outbox.Options, self *identity
 	return letterSender{Sender: sender, options: options, lookup: func(id did.ID) (did.Party, error) { return directory.Party(ctx, id) }}
 }
 
-// fallbackOf returns the relay that delivers if this machine has no Tor. A sender with only an onion address then reaches
-// a relay only in the own network.
+// fallbackOf returns the sender's relay that delivers if this machine has no Tor. Without Tor, an onion-only sender can
+// reach only a relay on the local network, so such a relay is preferred.
 func fallbackOf(options outbox.Options) string {
 	near := slices.IndexFunc(options.Own, func(address string) bool { return status.KindOf(address).IsNear() })
 	if options.OnlyOnion && near >= 0 {
@@ -55,7 +55,7 @@ func fallbackOf(options outbox.Options) string {
 	return options.Own[0]
 }
 
-// hasSameOptions reports whether two letters have the same sender and options, so that a try of either shows how the
+// hasSameOptions reports whether two letters have the same sender and options, so that an attempt of either shows how the
 // other would fare.
 func hasSameOptions(a, b outbox.Letter) bool {
 	return a.Identity == b.Identity && reflect.DeepEqual(a.Options, b.Options)
@@ -80,7 +80,7 @@ func (c letterSender) from() did.ID {
 	return c.Identity.DID()
 }
 
-// encrypt packs a draft that was written at a time: as authcrypt, or as anoncrypt for an anonymous letter.
+// encrypt packs a draft with the creation time written: as authcrypt, or as anoncrypt for an anonymous letter.
 func (c letterSender) encrypt(d draft, written time.Time, to did.Party) ([]byte, error) {
 	m := d.message(c.from(), to.ID, written)
 	if c.options.Anonymous {
@@ -128,9 +128,9 @@ func hasKeys(to did.Party, keys [][]byte) bool {
 	return true
 }
 
-// deliver tries the recipient's routes in their order, and again in each round of --retry, until one takes the envelope.
-// Otherwise the try has the failure with the highest retryRank, so that one route's refusal ends no letter that another
-// route may still take. The routes to silent relays come last.
+// deliver attempts the recipient's routes in order, in each round of --retry, until one accepts the envelope. Relays that
+// have timed out come last. If all fail, the result has the error with the highest retryRank, so that one route's refusal
+// does not end a letter that another may still accept.
 func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte, silences *transport.Silences) (t try) {
 	to.Routes = silences.Order(to.Routes)
 	c.Unwrapped = len(envelope)
@@ -161,8 +161,8 @@ func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte
 	return t
 }
 
-// withOtherReasons adds to the failure of one route the words of the other failures, without their verdicts. A proxy that
-// is down is one reason for all routes.
+// withOtherReasons appends the error texts of the other routes to err. It does not wrap them, so only err decides the
+// verdict. A proxy outage is mentioned once.
 func withOtherReasons(err error, routes []try) error {
 	for _, route := range routes {
 		sameOutage := cli.ProxyOutage(err) != nil && cli.ProxyOutage(route.err) != nil
@@ -173,8 +173,8 @@ func withOtherReasons(err error, routes []try) error {
 	return err
 }
 
-// routeSender returns a function that sends an envelope on the route with an index. Its tries of one route in a row have
-// the same bytes. It keeps only the last forward for a mediator, because a stranger's DID may name many.
+// routeSender returns a function that sends envelope on to.Routes[route]. Consecutive attempts on one route send the same
+// bytes. Only the last route's wrapped envelope is cached, because an untrusted DID may name many mediators.
 func (c letterSender) routeSender(to did.Party, envelope []byte) func(ctx context.Context, route int) error {
 	var endpoint string
 	var wrapped []byte
@@ -207,7 +207,7 @@ func retryRank(err error) int {
 	return 0
 }
 
-// lookupError marks the error of a lookup as temporary if it is.
+// lookupError marks the error of a lookup as temporary if a later lookup may succeed.
 func lookupError(err error) error {
 	if transport.MayWorkLater(err) {
 		return cli.Temporary(err)
@@ -215,8 +215,8 @@ func lookupError(err error) error {
 	return err
 }
 
-// withTorsocks returns the options of a try in this command. Under torsocks they name its Tor, unless --socks has named
-// a proxy. A new letter keeps the result, and one that waits keeps its own options.
+// withTorsocks returns options with the Tor proxy of torsocks, if this command runs under torsocks and --socks named no
+// proxy. The result is saved with a new letter; a retry leaves a waiting letter's saved options unchanged.
 func withTorsocks(options outbox.Options) outbox.Options {
 	if proxy, _, _ := connections.UnderTorsocks(); proxy != "" && (options.Socks == "" || options.Torsocks) {
 		options.Socks, options.Torsocks = proxy, true
@@ -233,7 +233,8 @@ func networkOf(options outbox.Options) transport.Network {
 	return network
 }
 
-// heldByTorsocks returns an error if a letter that waits cannot take the Tor of torsocks in place of its own options.
+// heldByTorsocks returns an error if torsocks would force the final attempt of an expired letter through Tor, which its
+// relay may refuse.
 func heldByTorsocks(l outbox.Letter) error {
 	if l.IsExpired() && withTorsocks(l.Options).Torsocks != l.Options.Torsocks {
 		return errors.New("its next try is the last, and its relay may refuse Tor, so only a command without torsocks tries it")
@@ -241,8 +242,8 @@ func heldByTorsocks(l outbox.Letter) error {
 	return nil
 }
 
-// forLookup returns what looks up the recipient of a new letter. The letter may turn out to repeat one that was written
-// under torsocks, so the lookup takes Tor while such a letter to this recipient is open.
+// forLookup returns the letterSender that looks up the recipient of a new letter. The letter may turn out to repeat one
+// that was written under torsocks, so the lookup takes Tor while such a letter to this recipient is open.
 func (c letterSender) forLookup(ctx context.Context, p Retrier, to did.ID) letterSender {
 	if _, err := to.Party(); err == nil || c.options.Socks != "" {
 		return c
@@ -255,13 +256,14 @@ func (c letterSender) forLookup(ctx context.Context, p Retrier, to did.ID) lette
 	return c
 }
 
-// withTorOf returns options with the Tor of earlier ones.
+// withTorOf returns options with the torsocks proxy from earlier.
 func withTorOf(earlier, options outbox.Options) outbox.Options {
 	options.Socks, options.Torsocks = earlier.Socks, true
 	return options
 }
 
-// keepTor makes a repeat go through Tor if the letter was written under torsocks, which is easy to forget.
+// keepTor makes a repeat go through Tor if the letter was written under torsocks, because the user may forget to type
+// torsocks again.
 func (o *outgoing) keepTor(ctx context.Context, p Retrier) {
 	if !o.earlier.IsOpen() || !o.earlier.Options.Torsocks || o.options.Socks != "" {
 		return

@@ -12,13 +12,14 @@ import (
 )
 
 const (
-	// largeLetterBytes is the size from which an upload is worth avoiding.
+	// largeLetterBytes is the size from which a temporary refusal triggers a backoff, to avoid repeated uploads.
 	largeLetterBytes = 64 << 10
-	// The pause of a large letter is half of the time that it has waited, between these limits.
-	minUploadPause = time.Minute // it applies unless the relay names another pause
+	// A large letter's backoff is half its age, clamped to these limits.
+	minUploadPause = time.Minute // the relay's Retry-After replaces this minimum
 	maxUploadPause = 4 * time.Hour
 
-	// longSilence is the length from which a failed try is worth avoiding. The pause is then between the two limits.
+	// longSilence is how long a failed attempt must block a command to trigger a backoff. That backoff is half the letter's
+	// age, clamped to the two limits below.
 	longSilence     = 20 * time.Second
 	minSilencePause = 5 * time.Minute
 	maxSilencePause = time.Hour
@@ -26,21 +27,21 @@ const (
 
 var errNewKeys = errors.New("the recipient has changed their keys, and could not open it")
 
-// try is what one try of a letter has shown, at all routes together.
+// try is the outcome of one attempt to deliver a letter, over all its routes.
 type try struct {
 	err      error // nil if the letter has arrived
 	tooLarge bool  // a route has refused its size
-	doubtful bool  // a route has refused it without a relay's word
-	// delay is how long the try has held up a command, without the pauses and earlier tries of --retry.
+	doubtful bool  // a route's refusal may not have come from a relay
+	// delay is how long the attempt blocked the command, excluding the backoffs and earlier rounds of --retry.
 	delay time.Duration
 
 	interrupted  bool
-	bySend       bool // its sender is present, and has asked for this try
-	otherOptions bool // it has repeated a waiting letter with other options
+	bySend       bool // made by the letter's own send command, not by the Retrier
+	otherOptions bool // a repeat of a waiting letter, with different options
 }
 
-// settle returns a letter as a try leaves it: sent, given up, or waiting with its pause. An interrupted try changes nothing.
-// It decides for the first try and for all later ones. The caller saves the result, and tells the sender.
+// settle returns l in its state after attempt t: sent, given up, or waiting with any backoff. An interrupted attempt
+// changes nothing. First attempts and retries both use it. The caller saves the result and tells the user.
 func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	failure := transport.FailureIn(t.err)
 	switch {
@@ -72,13 +73,14 @@ func ended(l outbox.Letter, state outbox.State, reason string, now time.Time) ou
 	return outbox.Letter{ID: l.ID, State: state, Since: now, Identity: l.Identity, To: l.To, Name: l.Name, Reason: reason}
 }
 
-// mayBeLast reports whether an error may end a letter whose time is over. A certificate that is not valid now does not: a
-// wrong clock causes both.
+// mayBeLast reports whether err may end an expired letter. A missing identity does not. Neither does an out-of-date
+// certificate, because a wrong clock would explain both that error and the letter's expiry.
 func mayBeLast(err error) bool {
 	return !transport.IsOutOfDate(err) && !errors.Is(err, errNoSender)
 }
 
-// pauseAfter returns how long other commands leave a letter alone after a failure, or 0. The size is in bytes.
+// pauseAfter returns the backoff after a failure, or 0. size is in bytes, held is how long the attempt blocked the
+// command, and waited is the letter's age.
 func pauseAfter(f transport.Failure, size int64, held, waited time.Duration) (pause time.Duration) {
 	// A relay reads all of an envelope before it finds the mailbox full.
 	if f.Verdict == client.RefusedForNow && size >= largeLetterBytes {
@@ -95,7 +97,8 @@ func pauseAfter(f transport.Failure, size int64, held, waited time.Duration) (pa
 	return pause
 }
 
-// checkPause returns an error until the next try of a letter is due. It also is if the clock was set back.
+// checkPause returns an error while l is in backoff. It ignores the backoff if l has expired, or if NextTry is so far
+// ahead that the clock must have been set back.
 func checkPause(l outbox.Letter, now time.Time) error {
 	if left := l.NextTry.Sub(now); left <= 0 || left > maxUploadPause || l.IsExpired() {
 		return nil

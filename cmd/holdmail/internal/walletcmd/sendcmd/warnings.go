@@ -50,7 +50,7 @@ func (p Retrier) damageText(e entry) string {
 	return fmt.Sprintf("a message in the outbox is not sent, because %v; to remove it, run: %s", e.err, p.cancelCommand(e))
 }
 
-// withCancelAdvice completes the error of a letter that waits, although it may never be taken.
+// withCancelAdvice adds the cancel command to the error of a waiting letter that may never be accepted.
 func (p Retrier) withCancelAdvice(err error, e entry) error {
 	return fmt.Errorf("%w; to end its tries, run: %s", err, p.cancelCommand(e))
 }
@@ -74,12 +74,12 @@ func (p Retrier) CancelCommand(ids ...string) string {
 type outage struct {
 	mu      sync.Mutex // guards the rest
 	waiting []delay
-	late    []delay // letters that have missed their turn, perhaps because of the outage
+	late    []delay // letters skipped at the --retry deadline, perhaps because of the outage
 	warned  bool
 }
 
-// withOutage returns a Retrier that collects an outage, and the function that warns of it. If p has one already, that is
-// left to the caller that has made it.
+// withOutage returns a Retrier that collects proxy failures, and a function that prints one warning for them. If p already
+// collects them, the function does nothing, and the outer caller warns.
 func (p Retrier) withOutage() (_ Retrier, tell func()) {
 	if p.outage != nil {
 		return p, func() {}
@@ -88,10 +88,10 @@ func (p Retrier) withOutage() (_ Retrier, tell func()) {
 	return p, p.outage.warn
 }
 
-// waitsForProxy reports whether the last try of a letter has not reached its proxy.
+// waitsForProxy reports whether the last attempt of a letter has not reached its proxy.
 func (e entry) waitsForProxy() bool { return cli.ProxyOutage(e.cause) != nil }
 
-// report warns of what is left of a queue. It keeps the letters that may wait for a proxy until warn is called.
+// report warns about a queue's unsent letters. Letters that may be waiting for a proxy are collected for warn instead.
 func (o *outage) report(left queue) {
 	isKept := func(e entry) bool { return e.waitsForProxy() || errors.Is(e.cause, errLate) }
 	kept := delayOf(slices.DeleteFunc(slices.Clone(left), func(e entry) bool { return !isKept(e) }))
@@ -128,7 +128,7 @@ func (o *outage) warn() {
 	}
 }
 
-// end makes the next outage a new one.
+// end marks the outage as over, so that the next one gets its own warning.
 func (o *outage) end() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
