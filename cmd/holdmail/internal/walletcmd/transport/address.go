@@ -20,7 +20,7 @@ import (
 const (
 	// usualPath is the default base path of a relay.
 	usualPath = "/didcomm"
-	// surveyTimeout is how long a relay may take to answer the questions before an address is made.
+	// surveyTimeout limits the requests that check a relay before a DID is created for it.
 	surveyTimeout = 30 * time.Second
 )
 
@@ -66,11 +66,11 @@ func ParseRelay(typed string) (egress.Endpoint, error) {
 	return e, err
 }
 
-// Survey is what a relay says before an address with it is made.
+// Survey is the result of querying a relay before a DID is created for it.
 type Survey struct {
 	Endpoint string // to put into the DID
 	Name     string // the endpoint that the relay publishes; may be ""
-	Err      error  // why the relay gave no answer
+	Err      error  // why the relay gave no response
 
 	relay *client.Client
 }
@@ -101,7 +101,7 @@ func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
 	if s.Err != nil {
 		return Survey{Endpoint: candidates[0].String(), Err: cli.Interrupted(ctx, s.Err)}
 	}
-	// The relay of this machine is asked at its root, so only its name tells its base path.
+	// This machine's relay is queried at its root, so its base path must come from the endpoint that it publishes.
 	if named, err := egress.ParseEndpoint(s.Name); err == nil && usual && named.Authority() == at.Authority() && named.Scheme == at.Scheme {
 		s.Endpoint = named.String()
 	}
@@ -125,8 +125,8 @@ func (n Network) OtherScheme(ctx context.Context, at egress.Endpoint) string {
 	return ""
 }
 
-// Refuses reports whether the relay keeps mail only for a list of owners, and an identity is not among them. Only a call
-// with a proof tells: a list may also have a line for everybody.
+// Refuses reports whether the relay keeps mail only for a list of owners, and an identity is not among them. Only an
+// authenticated request can tell, because the list may have an entry that allows everybody.
 func (s Survey) Refuses(ctx context.Context, owner *identity.Identity) bool {
 	if s.relay == nil {
 		return false

@@ -9,7 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
-// remedied is the error of package client for a relay that refuses the sender's DID.
+// remedied is the error with advice that package client returns when a relay refuses the sender's DID.
 type remedied interface {
 	error
 	Remedy() string
@@ -52,7 +52,7 @@ func (c call) explain(v client.Verdict) error {
 	return fmt.Errorf("%s has not taken the message: the answer (%s) may be from a proxy in front of it, or from a login page", c.relay(), quote(answer))
 }
 
-// explainDelay is explain for an answer that invites a later try.
+// explainDelay is explain for a response that indicates a temporary failure.
 func (c call) explainDelay(answer *client.Error) error {
 	deliveryFailed := c.via != "" && answer.Status == http.StatusBadGateway
 	switch {
@@ -60,7 +60,7 @@ func (c call) explainDelay(answer *client.Error) error {
 		return fmt.Errorf("%s cannot be reached by your relay: %s", c.theirs(), terminal.Line(answer.Message))
 	case deliveryFailed:
 		return fmt.Errorf("%s gives no reason (%s): it is down, or its delivery has failed and a tunnel has replaced its answer", c.relay(), quote(answer))
-	case answer.Limit == "space": // its Retry-After only keeps programs from trying too often
+	case answer.Limit == "space": // its Retry-After only throttles clients, so it is not shown
 		return fmt.Errorf("%s has no room for the message until the recipient reads the mail that waits (429: mailbox full); "+
 			"a smaller one may fit, and its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES", c.relay())
 	case c.passedOn && !answer.ByRelay && answer.Status == http.StatusTooManyRequests: // an older relay names no limit
@@ -71,7 +71,7 @@ func (c call) explainDelay(answer *client.Error) error {
 	return fmt.Errorf("%s cannot take the message now (%s)", c.relay(), quote(answer))
 }
 
-// quote returns the status of an answer and its reason.
+// quote returns the status of a response and its reason.
 func quote(answer *client.Error) string {
 	if answer.Message == "" {
 		return fmt.Sprint(answer.Status, " ", http.StatusText(answer.Status))

@@ -19,7 +19,7 @@ import (
 
 const dialTimeout = 15 * time.Second
 
-// forbidden means that an address from a document is one that the sender does not call.
+// forbidden is the error for an address that the sender refuses to connect to.
 type forbidden string
 
 func (f forbidden) Error() string { return string(f) }
@@ -30,9 +30,9 @@ const (
 	errPlainHTTP forbidden = "it is on the Internet and does not use https"
 )
 
-// hasNeighbours reports whether a relay may be in the sender's network without Private. A sender whose own relay is
-// there, or who has none, expects that. A sender behind a proxy does not show itself to its neighbours. Under torsocks,
-// a DID cannot cause a lookup, which the name server may pass on to the Internet.
+// hasNeighbours reports whether address may be on the local network without --private. That is allowed if the sender's own
+// relay is local, or if the sender has none, but never with --socks. Under torsocks the address must also need no DNS
+// query, which could leak to the Internet.
 func (s Sender) hasNeighbours(address string) bool {
 	if s.rule().Torsocks && !IsDirect(address) {
 		return false
@@ -40,7 +40,7 @@ func (s Sender) hasNeighbours(address string) bool {
 	return s.socks == "" && (len(s.Own) == 0 || IsAtHome(s.Own[0]))
 }
 
-// IsAtHome reports whether only its own network can send to the relay at an address, as far as the address tells.
+// IsAtHome reports whether a relay is reachable only from its local network, judging by its address.
 func IsAtHome(address string) bool {
 	e, err := egress.ParseEndpoint(address)
 	return err == nil && (status.KindOf(address).IsNear() || e.Scheme == "http" && !e.Onion())
@@ -64,7 +64,7 @@ func (n Network) Foreign(address string, private bool) (*client.Client, error) {
 	case to.Onion():
 		return n.remote(address)
 	case viaProxy, d.TakesTor(context.Background(), net.JoinHostPort(to.Host, strconv.Itoa(int(to.Port)))):
-		if to.Deliverable() != nil { // only the proxy knows the address
+		if to.Deliverable() != nil { // the proxy resolves the name, so only the URL can be checked here
 			return nil, errPlainHTTP
 		}
 		if viaProxy {
@@ -74,16 +74,16 @@ func (n Network) Foreign(address string, private bool) (*client.Client, error) {
 		if !private {
 			return nil, errPrivate
 		}
-		d.Allow = func(context.Context, netip.AddrPort) error { return nil } // a neighbour may have any address
+		d.Allow = func(context.Context, netip.AddrPort) error { return nil } // an mDNS host may have any address
 	case d.OnlyTor && !IsDirect(address) && !private && len(n.settings.DeliverPrivate) == 0:
-		return nil, errPrivate // without a lookup, which the name server may pass on to the Internet
+		return nil, errPrivate // refuse before a DNS query can leak the name to the Internet
 	}
 	return cli.Connect(address, d)
 }
 
 // allow returns nil if to may be called at the address a.
 func (n Network) allow(to egress.Endpoint, a netip.Addr, onInternet, private bool) error {
-	// Behind a placeholder only the VPN knows the address, so the rule is the same as behind a proxy.
+	// Only the VPN knows the real address behind a placeholder, so treat the host as remote, as with a proxy.
 	elsewhere := onInternet || isPlaceholder(a) && !IsDirect(to.String())
 	switch {
 	case elsewhere && to.Deliverable() != nil:
@@ -104,5 +104,5 @@ func isHome(a netip.Addr) bool {
 	return a.IsLoopback() || a.IsPrivate() || ipaddr.Public(a) || netip.MustParsePrefix("100.64.0.0/10").Contains(a) || isPlaceholder(a)
 }
 
-// isPlaceholder reports whether a is in the block from which the DNS of some VPN clients answers for every name.
+// isPlaceholder reports whether a is in the range of fake addresses that some VPN clients return for every DNS query.
 func isPlaceholder(a netip.Addr) bool { return netip.MustParsePrefix("198.18.0.0/15").Contains(a) }

@@ -20,8 +20,9 @@ func IsUnlisted(err error) bool {
 	return ok && refused.Status == http.StatusForbidden && (strings.Contains(refused.Message, client.NotServed) || strings.Contains(refused.Message, client.NotKept))
 }
 
-// AskIfListed returns an error for IsUnlisted, from a relay that is called by another name than its own. Such a relay
-// shows no policy. It checks the list for a delivery too, and one without an endpoint goes nowhere.
+// AskIfListed checks whether owner is on a relay's list; pass its error to IsUnlisted. It is for a relay reached under a
+// name other than its own, which refuses policy requests. It requests a delivery without an endpoint, which triggers the
+// list check and sends nothing.
 func AskIfListed(ctx context.Context, relay *client.Client, owner *identity.Identity) error {
 	_, err := relay.Deliver(ctx, owner, "", nil)
 	return err
@@ -41,8 +42,8 @@ func (n Network) AllowAdvice(ctx context.Context, address, owner string) string 
 	return "its operator must run: " + installed.HowAt(address).Command("mailbox allow "+owner)
 }
 
-// isOwn reports whether an endpoint is a relay of the sender, or the relay of this machine. The relay that delivers passes on the words
-// of a refusal only if they are its own.
+// isOwn reports whether an endpoint is a relay of the sender, or the relay of this machine. With Via it returns true,
+// because that relay includes the text of a refusal only if it refused the envelope itself.
 func (s Sender) isOwn(ctx context.Context, endpoint string) bool {
 	isSame := func(own string) bool { return SameRelay(own, endpoint) }
 	return s.Via != "" || slices.ContainsFunc(s.Own, isSame) || s.IsHere(ctx, endpoint)
@@ -58,7 +59,7 @@ func RecipientOf(envelope []byte) string {
 		recipient
 		Recipients []recipient
 	}
-	_ = json.Unmarshal(envelope, &jwe) // the members that fit are enough
+	_ = json.Unmarshal(envelope, &jwe) // a partial decode is enough
 	for _, r := range append(jwe.Recipients, jwe.recipient) {
 		if id, err := did.OfKeyID(r.Header.Kid); err == nil {
 			return string(id)

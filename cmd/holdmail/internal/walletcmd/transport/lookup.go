@@ -58,8 +58,9 @@ func (d Directory) Party(ctx context.Context, id did.ID) (did.Party, error) {
 	return party, missingNode{reworded{text: text}}
 }
 
-// decisive returns the error that says whether a lookup may work later. That is the first, unless it is nil or from a
-// relay without a node: the second node is only a guess. If nothing answers there, the missing node stays the reason.
+// decisive chooses which of two lookup errors decides whether to retry. The second node is only a guess, so the first
+// error wins, unless it is nil or says that the relay has no node. If the second node is then unreachable, the message
+// still blames the missing node.
 func decisive(first, second error) error {
 	switch {
 	case first == nil:
@@ -91,7 +92,7 @@ func (d Directory) nodes() (nodes []node) {
 	return nodes
 }
 
-// askNode looks up id at one place. A relay answers look-ups at its root, which a proxy may have moved below a path.
+// askNode looks up id at one place. A relay answers lookups at its root, which a proxy may have moved below a path.
 func (d Directory) askNode(ctx context.Context, n node, id did.ID) (did.Party, error) {
 	belowPath := strings.TrimSuffix(strings.TrimRight(n.url, "/"), usualPath)
 	if u, err := url.Parse(n.url); err == nil && n.isRelay {
@@ -185,5 +186,5 @@ func (d Directory) Get(ctx context.Context, from egress.Endpoint, mediaTypes str
 // MayWorkLater reports whether another call of Party may succeed after err.
 func MayWorkLater(err error) bool {
 	_, isForbidden := errors.AsType[forbidden](err)
-	return errors.Is(err, resolve.ErrUnreachable) && !isForbidden && !errors.Is(err, errors.ErrUnsupported) // no relay gets a node by waiting
+	return errors.Is(err, resolve.ErrUnreachable) && !isForbidden && !errors.Is(err, errors.ErrUnsupported) // a retry cannot fix a relay without a node
 }

@@ -20,7 +20,7 @@ import (
 const (
 	// usualPort is the default port of a relay.
 	usualPort = 4236
-	// usualHTTPS is where "setup --https" may move a relay without being asked to.
+	// usualHTTPS is the address to which "setup --https" may move a relay by default.
 	usualHTTPS = "127.0.0.1:443"
 )
 
@@ -31,7 +31,7 @@ func IsPlainLoopback(address string) bool {
 }
 
 // loopbackTransport calls an http address on this machine. If that fails because the relay has changed to HTTPS, it
-// repeats the request there, and stays there.
+// repeats the request over HTTPS, and uses HTTPS from then on.
 type loopbackTransport struct {
 	plain   *http.Client
 	network Network
@@ -86,8 +86,8 @@ func (t *loopbackTransport) CloseIdleConnections() {
 // afterHTTPS returns a client for a relay that had an address such as http://localhost:4236 before it got a certificate,
 // and otherwise nil. A DID cannot change, so that address must keep working.
 //
-// It asks the port, because only root may read the settings of the machine's service. It tries another port only in
-// place of the usual one, and only while that is closed: any other port may belong to a second relay that is down.
+// It probes the port, because only root may read the service's settings. It tries a different port only if address has the
+// default port and that is closed: any other closed port may belong to a second relay that is down.
 func (n Network) afterHTTPS(ctx context.Context, address string) *client.Client {
 	at, _ := egress.ParseEndpoint(address) // it is a plain loopback address
 	plain, err := client.New(at.String())
@@ -135,7 +135,7 @@ func overTLS(ctx context.Context, port, path string) *client.Client {
 	return relay
 }
 
-// wasHere reports whether an address may be the one that the relay of this machine has without a certificate.
+// wasHere reports whether address may be the plain HTTP address that this machine's relay had before it got a certificate.
 func wasHere(address string, local config.Config) bool {
 	e, err := egress.ParseEndpoint(address)
 	usual := e.Path == "" || e.Path == usualPath || e.Path == local.BasePath

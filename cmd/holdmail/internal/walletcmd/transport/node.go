@@ -15,13 +15,13 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
-// maxReason is how many bytes of a failed look-up's answer are searched for its reason.
+// maxReason is how many bytes of a failed lookup's response are searched for its reason.
 const maxReason = 1 << 10
 
 // node is a place at which DIDs are looked up.
 type node struct {
 	url     string
-	isRelay bool // it is the user's relay, which passes look-ups on
+	isRelay bool // it is the user's relay, which passes lookups on
 }
 
 // reworded is an error with another text.
@@ -32,20 +32,20 @@ type reworded struct {
 
 func (e reworded) Error() string { return e.text }
 
-// Unwrap returns the error that decides whether a later try may work.
+// Unwrap returns the error that decides whether a later attempt may work.
 func (e reworded) Unwrap() error { return e.cause }
 
-// missingNode is the error of a look-up at a place without a node.
+// missingNode is the error of a lookup at a place without a node.
 type missingNode struct{ reworded }
 
-// LacksNode reports whether a look-up has failed because no node is set up. A letter may wait all the same, if a node
-// that is stopped would give the same answer.
+// LacksNode reports whether a lookup has failed because no node is set up. The error may still be temporary, if a stopped
+// node would look the same.
 func LacksNode(err error) bool {
 	_, ok := errors.AsType[missingNode](err)
 	return ok
 }
 
-// explain returns the error of a look-up of id as a sentence that says what to do.
+// explain returns the error of a lookup of id as a sentence that says what to do.
 func (n node) explain(id did.ID, err error, answer *lookupAnswer) error {
 	const another = "--gatekeeper names another node"
 	name := "the node at " + n.url
@@ -89,7 +89,7 @@ func (n node) missingText(id did.ID, err error, answer *lookupAnswer) string {
 	return fmt.Sprintf("no Archon node answers at %s (404): check that URL, or name another with --gatekeeper URL", n.url)
 }
 
-// lookupAnswer is an http.RoundTripper for one look-up. It keeps what package resolve leaves out of its errors.
+// lookupAnswer is an http.RoundTripper for one lookup. It keeps what package resolve leaves out of its errors.
 type lookupAnswer struct {
 	next   http.RoundTripper
 	status int    // 0 if nothing has answered
@@ -119,12 +119,12 @@ func (a *lookupAnswer) CloseIdleConnections() {
 	(&http.Client{Transport: a.next}).CloseIdleConnections()
 }
 
-// isOfReference reports whether the answer is the page of Archon's own relay for a call that it does not have.
+// isOfReference reports whether the response is the 404 page of Archon's reference relay.
 func (a *lookupAnswer) isOfReference() bool {
 	return bytes.Contains(a.start, []byte("Cannot GET /api/v1/did/"))
 }
 
-// reason returns the server's own words for a failure, or else the cause in err.
+// reason returns the server's error message, or else the cause in err.
 func (a *lookupAnswer) reason(err error) string {
 	var body struct{ Error string }
 	if json.Unmarshal(a.start, &body) == nil && body.Error != "" {

@@ -50,8 +50,8 @@ func (s Sender) post(ctx context.Context, uri string, envelope []byte) error {
 	return relay.PostTo(ctx, written, envelope)
 }
 
-// parseURI returns the endpoint of a URI, and the URL to post to. That keeps the slashes at the end of the path and
-// the query, which an egress.Endpoint cannot have.
+// parseURI returns the endpoint of a URI, and the URL to post to. The URL keeps trailing slashes and the query, which an
+// egress.Endpoint cannot have.
 func parseURI(uri string) (to egress.Endpoint, written string, err error) {
 	uri, _, _ = strings.Cut(uri, "#")
 	base, _, _ := strings.Cut(uri, "?")
@@ -77,7 +77,7 @@ func followWithinOrigin(next *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// foreign returns a client for the relay of somebody else, which is to be called at the URL written.
+// foreign returns a client for another person's relay. written is the full URL from the DID document.
 func (s Sender) foreign(to egress.Endpoint, written string) (*client.Client, error) {
 	if s.Private || !s.hasNeighbours(to.String()) || !isUsual(written, "") {
 		return s.Foreign(to.String(), s.Private)
@@ -94,8 +94,8 @@ func (s Sender) foreign(to egress.Endpoint, written string) (*client.Client, err
 	return relay, nil
 }
 
-// isUsual reports whether a URL has no query, and a relay's usual path followed by suffix. Only such a URL may be a
-// neighbour's, so that a DID cannot aim at a function of a router or another program.
+// isUsual reports whether a URL has no query, and a relay's usual path followed by suffix. Only such a URL may be on the
+// local network, so that a DID cannot direct requests at a router or another local service.
 func isUsual(address, suffix string) bool {
 	to, err := egress.ParseEndpoint(address)
 	return err == nil && (to.Path == suffix || to.Path == usualPath+suffix)
@@ -105,7 +105,7 @@ func isUsual(address, suffix string) bool {
 // The two clients share no connection.
 type neighbourTransport struct {
 	usual *http.Client
-	other *http.Client // nil refuses
+	other *http.Client // for all other URLs; if nil, they are refused
 }
 
 // RoundTrip implements http.RoundTripper.

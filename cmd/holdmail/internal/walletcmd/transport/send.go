@@ -16,23 +16,24 @@ import (
 // Sender posts envelopes to endpoints from DID documents.
 type Sender struct {
 	Network
-	Identity *identity.Identity // proves itself to Via and Fallback; may be nil without them
+	Identity *identity.Identity // authenticates to Via and Fallback; may be nil without them
 	Own      []string           // the sender's relays, which may be at private addresses
 	Via      string             // the relay that delivers all envelopes, or ""
 	Fallback string             // the relay that delivers what needs Tor if this machine has none, or ""
 	Private  bool               // allows all endpoints in the sender's network
-	Until    time.Time          // after which only a first try begins
-	// Unwrapped is the size of the recipient's own envelope, in bytes, if Send gets it inside forwards for mediators. Less
-	// fits then.
+	Until    time.Time          // the deadline for retries; the first attempt always runs
+	// Unwrapped is the size in bytes of the envelope before it was wrapped for mediators. The advice on size limits uses it to
+	// allow for that overhead.
 	Unwrapped int
 	// OnFallback, if it is not nil, is called before Fallback learns of an envelope.
 	OnFallback func()
-	// Pause waits between two tries. It returns early, with the cause, if ctx ends.
+	// Pause waits between two attempts. It returns early, with the cause, if ctx ends.
 	Pause func(ctx context.Context, d time.Duration, why error) error
 }
 
 // Send posts an envelope once. Its error is one sentence, and is marked as temporary if a later call may succeed. The
-// envelope may then have arrived all the same. The error has a Failure if the endpoint may be called.
+// envelope may have arrived despite a temporary error. The error wraps a Failure, unless the endpoint is malformed or
+// forbidden.
 func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) error {
 	c := s.try(ctx, endpoint, envelope)
 	if IsNotKept(c.err) && s.isOwn(ctx, endpoint) {
@@ -44,12 +45,12 @@ func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) erro
 	return c.result()
 }
 
-// way is one of the functions that Retry calls.
+// way is the retry state of one function passed to Retry, usually one route.
 type way struct {
 	try  func() error
-	err  error         // of its last try
-	wait time.Duration // what is left of the pause that err asks for
-	took time.Duration // by its last try
+	err  error         // the error of the last attempt
+	wait time.Duration // the remainder of err's Retry-After
+	took time.Duration // the duration of the last attempt
 }
 
 func (w *way) isSilent() bool { return timedOut(w.err, w.took) }
@@ -58,9 +59,9 @@ func (w *way) hasEnded() bool {
 	return !cli.IsTemporary(w.err) || errors.Is(w.err, cli.ErrNoTor)
 }
 
-// Retry calls the tries in their order until one succeeds, and otherwise returns the last error. Further rounds have those
-// whose error is temporary, each after the pause that it asks for, and those that have timed out last. The first round
-// always runs, no other begins after s.Until, and none is cut short.
+// Retry calls the functions in order until one succeeds, and otherwise returns the last error. It repeats those with a
+// temporary error in further rounds, with exponential backoff. Each waits for its Retry-After, and those that timed out go
+// last. The first round always runs, no other begins after s.Until, and the deadline interrupts none.
 func (s Sender) Retry(ctx context.Context, tries ...func() error) (err error) {
 	var ways []*way
 	for _, try := range tries {
@@ -87,7 +88,7 @@ func (s Sender) Retry(ctx context.Context, tries ...func() error) (err error) {
 		next := slices.MinFunc(ways, func(a, b *way) int { return cmp.Compare(a.wait, b.wait) })
 		left := time.Until(s.Until)
 		wait = backoff
-		if backoff == time.Second { // a single second still has room for one retry
+		if backoff == time.Second { // shorten the first backoff, so that --retry 1 allows a retry
 			wait = min(backoff, (left / 2).Round(time.Millisecond))
 		}
 		wait = max(wait, next.wait)

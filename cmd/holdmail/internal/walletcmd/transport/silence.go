@@ -12,17 +12,19 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
-// minSilence is the length from which a failed call counts as a time-out. Tor, proxies and relays that deliver each have
-// their own words for one, and a host without power in the own network is "unreachable" after three seconds.
+// minSilence is how long a failed call must take to count as a timeout. The error alone does not tell: Tor, proxies and
+// forwarding relays each word timeouts differently, and a powered-off host on the local network is "unreachable" after
+// three seconds.
 const minSilence = 2 * time.Second
 
-// timedOut reports whether a call has waited for a relay in vain. A slow upload that the relay refuses has not.
+// timedOut reports whether a call failed because the relay did not respond in time. A slow upload that ends in a refusal
+// does not count.
 func timedOut(err error, took time.Duration) bool {
 	if !cli.IsTemporary(err) {
 		return false
 	}
 	status := FailureIn(err).status
-	if answer, ok := errors.AsType[*client.Error](err); ok { // the call was no try of a letter
+	if answer, ok := errors.AsType[*client.Error](err); ok { // an error from another call, such as a fetch, has no Failure
 		status = answer.Status
 	}
 	return status == http.StatusGatewayTimeout || took >= minSilence && (status == 0 || status == http.StatusRequestTimeout || status >= 500)
@@ -35,7 +37,7 @@ type Silences struct {
 	relays []string
 }
 
-// Note records the end of a call to a relay. After a time-out, the relay is silent until a call succeeds.
+// Note records the outcome of a call to a relay. After a timeout, the relay is silent until a call succeeds.
 func (s *Silences) Note(relay string, err error, took time.Duration) {
 	if s == nil || err != nil && !timedOut(err, took) {
 		return
@@ -58,7 +60,7 @@ func (s *Silences) Order(routes []did.Route) []did.Route {
 	return silentLast(routes, func(r did.Route) bool { return slices.ContainsFunc(s.relays, isRelay(r.URI)) })
 }
 
-// isRelay returns a test for a relay, which may also be the DID of a mediator.
+// isRelay returns a predicate that matches relay, which is a URL or a mediator's DID.
 func isRelay(relay string) func(string) bool {
 	return func(other string) bool { return other == relay || SameRelay(other, relay) }
 }

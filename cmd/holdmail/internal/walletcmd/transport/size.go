@@ -9,8 +9,8 @@ import (
 
 // Sizes in bytes.
 const (
-	usualUploadLimit = 5 << 20 // of a relay
-	usualProxyLimit  = 1 << 20 // of nginx
+	usualUploadLimit = 5 << 20 // a relay's default
+	usualProxyLimit  = 1 << 20 // nginx's default
 	// overhead is enough for the DIDs, keys and file names in an envelope, and for the proof in a delivery.
 	overhead = 4 << 10
 )
@@ -46,8 +46,8 @@ func (m messageSize) whatFits(refused *client.Error) string {
 	return "the refusal names no size: try smaller files, or the operator can raise ARCHON_DIDCOMM_UPLOAD_LIMIT or " + proxy
 }
 
-// filesWithin says what fits into a limit on what is posted. A file is encoded in base64 twice: as an attachment, and
-// when it is encrypted.
+// filesWithin describes the total size of the attachments that fit in a request of limit bytes. A file is encoded in
+// base64 twice: as an attachment, and when it is encrypted.
 func (m messageSize) filesWithin(limit int64) string {
 	share := float64(cmp.Or(m.unwrapped, m.posted)) / float64(m.posted)
 	fits := (int64(float64(limit)*share) - overhead) * 9 / 16

@@ -21,20 +21,21 @@ func (n Network) Apart() Network {
 	return n
 }
 
-// OfOnion returns n for the calls of an identity. If its only outside address is an onion, they leave the user's network
-// through Tor or not at all, unless the settings allow more.
+// OfOnion returns n for an identity's calls. onlyOnion means that its only external address is an onion. Calls then leave
+// the local network only through Tor, unless the settings allow direct calls.
 func (n Network) OfOnion(onlyOnion bool) Network {
 	n.onlyOnion = n.onlyOnion || onlyOnion
 	return n
 }
 
-// AfterTorsocks returns n for calls for which torsocks has asked for Tor at a proxy, also in an earlier command.
+// AfterTorsocks returns n with the rules of torsocks and the given Tor proxy. It also serves letters that an earlier
+// command wrote under torsocks.
 func (n Network) AfterTorsocks(proxy string) Network {
 	n.socks, n.torsocks = "", proxy
 	return n
 }
 
-// rule returns what the rules for all addresses have in common.
+// rule returns the base rule, which RuleFor adapts to an address.
 func (n Network) rule() outgoing.Rule {
 	if n.torsocks != "" {
 		return cli.TorsocksRule(n.torsocks)
@@ -42,7 +43,7 @@ func (n Network) rule() outgoing.Rule {
 	return cli.RuleFor(n.socks, n.onlyOnion, n.settings)
 }
 
-// HidesIP reports whether only Tor may leave the user's network.
+// HidesIP reports whether all Internet traffic must use Tor.
 func (n Network) HidesIP() bool { return n.rule().OnlyTor }
 
 // RuleFor returns the rule for the calls to an address.
@@ -52,7 +53,7 @@ func (n Network) RuleFor(address string) outgoing.Rule {
 	return rule
 }
 
-// dialer returns what connects to an address.
+// dialer returns the Dialer for an address.
 func (n Network) dialer(address string) outgoing.Dialer {
 	d := outgoing.Dialer{Rule: n.RuleFor(address), Timeout: dialTimeout}
 	if n.apart { // Tor isolates circuits by SOCKS credentials

@@ -22,7 +22,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
-// askTimeout is how long the relay of this machine may take to say its name.
+// askTimeout is how long the relay of this machine may take to report its endpoint.
 const askTimeout = 10 * time.Second
 
 // Network says how this machine reaches relays.
@@ -31,9 +31,9 @@ type Network struct {
 	settings  config.Config // as installed.OutboundSettings returns them
 	hasRelay  bool
 	natBlocks outgoing.NATProbe
-	apart     bool   // as Apart says
-	onlyOnion bool   // as OfOnion says
-	torsocks  string // as AfterTorsocks says; may be ""
+	apart     bool   // set by Apart
+	onlyOnion bool   // set by OfOnion
+	torsocks  string // set by AfterTorsocks; may be ""
 }
 
 // NewNetwork returns the network of this machine. socks is the proxy that the user has chosen, or "".
@@ -42,9 +42,10 @@ func NewNetwork(socks string) Network {
 	return Network{socks: socks, settings: settings, hasRelay: found, natBlocks: outgoing.NewNATProbe()}
 }
 
-// Relay returns a client for a relay that the user has chosen. If address is a public name of this machine's relay,
-// the client connects locally. At an earlier domain it does so only if no relay answers there, so that the mail here
-// stays within reach. An http address on this machine stays valid when its relay changes to HTTPS.
+// Relay returns a client for a relay that the user has chosen. If address is a public name of this machine's relay, the
+// client connects locally. For one of the relay's former domains, it connects locally only if NAT blocks the domain or no
+// relay responds there, so that stored mail stays reachable. An http address on this machine stays valid when its relay
+// changes to HTTPS.
 func (n Network) Relay(ctx context.Context, address string) (*client.Client, error) {
 	if !cli.IsThisMachine(cli.HostOf(address)) {
 		local := address
@@ -96,7 +97,7 @@ func (n Network) LeadsElsewhere(ctx context.Context, address string) bool {
 	return answers && !SameRelay(name, n.SuccessorOf(address))
 }
 
-// answers reports whether the network leads to a relay at an address.
+// answers reports whether a relay responds at address, without the local shortcut that Relay takes.
 func (n Network) answers(ctx context.Context, address string) bool {
 	_, answers := n.nameAt(ctx, address)
 	return answers

@@ -11,19 +11,20 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
-// Failure is the error of a try that has not stored the envelope. It is marked as temporary unless a first send fails with it.
+// Failure describes a failed delivery attempt. It is marked as temporary unless the refusal is permanent, the envelope is
+// too large, or the certificate is untrusted.
 type Failure struct {
 	error
 	Verdict  client.Verdict
-	Wait     time.Duration // before the next try; 0 if the answer does not say
+	Wait     time.Duration // the response's Retry-After, or 0
 	TooLarge bool          // a relay or a proxy has refused the size, which says nothing about a smaller envelope
-	// Doubtful means that the answer looks like a refusal for good, and is no relay's word. It may be an agent's about
-	// this envelope alone, so it says nothing about another.
+	// Doubtful means that the status suggests a permanent refusal, but the response is not known to come from a relay. An
+	// agent may have rejected only this envelope, so others may still succeed.
 	Doubtful bool
-	status   int // of the answer; 0 without one
+	status   int // the HTTP status; 0 if there was no response
 }
 
-// Unwrap returns the error with the text.
+// Unwrap returns the underlying error.
 func (f Failure) Unwrap() error { return f.error }
 
 // FailureIn returns the Failure in err. Any other error has the verdict NoWord.
@@ -38,15 +39,15 @@ func FailureIn(err error) Failure {
 type call struct {
 	endpoint string // of the recipient
 	via      string // the sender's relay, if err is about that one
-	passedOn bool   // the sender's relay has got the answer in err
-	// exitAdvice is the advice for a call through an exit of Tor that the user has not chosen with --socks, or "".
+	passedOn bool   // err is the recipient's response, as forwarded by the sender's relay
+	// exitAdvice is the advice to show after a 403, if the call used a Tor exit without --socks. Otherwise it is "".
 	exitAdvice string
 	unlisted   string // the remedy, if the sender's own relay keeps no mail for the recipient
 	size       messageSize
 	err        error
 }
 
-// result returns nil if the envelope is stored, and otherwise a Failure. An address that is never called gives a plain error.
+// result returns nil if the envelope is stored, and otherwise a Failure. A malformed or forbidden address gives a plain error.
 func (c call) result() error {
 	if reason, ok := errors.AsType[forbidden](c.err); ok {
 		return fmt.Errorf("%s was not called, because %w", c.relay(), reason)
@@ -61,12 +62,12 @@ func (c call) result() error {
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
 		f.Verdict, f.status = answer.Verdict(), answer.Status
 		f.Doubtful = f.Verdict == client.NoWord && (&client.Error{Status: answer.Status, ByRelay: true}).Verdict().Ends()
-		if !f.TooLarge { // smaller letters would wait too
+		if !f.TooLarge { // a Retry-After on a 413 would also delay smaller letters
 			f.Wait = answer.RetryAfter
 		}
 	}
 	f.error = c.explain(f.Verdict)
-	// Waiting rarely changes a certificate, so a sender who is present learns of it at once.
+	// A retry rarely fixes an untrusted certificate, so a first send fails at once.
 	if f.Verdict.Ends() || IsUntrusted(c.err) {
 		return f
 	}

@@ -18,13 +18,13 @@ import (
 // DeliverTimeout is longer than a relay's own timeout for an onion service.
 const DeliverTimeout = 150 * time.Second
 
-// passedOn matches the error with which a relay passes on the status that it has got, whoever has answered.
+// passedOn matches the error in which the sender's relay reports the status that it got, whether from a relay or a proxy.
 var passedOn = lazy.Regexp(fmt.Sprintf("^"+client.DeliveryFailed+"$", `\S+`, `(\d{3})`))
 
 const errViaWithoutTor forbidden = "torsocks has asked for Tor, and a relay in your network would deliver without it"
 
-// CheckVia returns an error if torsocks has asked for Tor, and the relay at via would call an endpoint on the Internet from
-// the user's network. The relay of an identity with only an onion address hides itself.
+// CheckVia returns an error if torsocks has asked for Tor, and the relay at via would call an endpoint on the Internet
+// from the user's network. The relay of an onion-only identity is exempt, because it uses Tor itself.
 func (n Network) CheckVia(ctx context.Context, via, endpoint string) error {
 	if !n.rule().Torsocks || n.onlyOnion && !n.settings.ShowIP || cli.IsOnion(endpoint) {
 		return nil
@@ -38,7 +38,7 @@ func (n Network) CheckVia(ctx context.Context, via, endpoint string) error {
 	return nil
 }
 
-// callVia has the sender's relay at via make the call c, and returns the call with its end.
+// callVia has the sender's relay at via make the call c, and returns c with its outcome.
 func (s Sender) callVia(ctx context.Context, via string, c call, envelope []byte) call {
 	c.err = s.deliver(ctx, via, c.endpoint, envelope)
 	if theirs := recipientsAnswer(c.err); theirs != nil {
@@ -50,8 +50,8 @@ func (s Sender) callVia(ctx context.Context, via string, c call, envelope []byte
 	return c
 }
 
-// fallBack has the sender's relay repeat a call that has failed for lack of Tor. That relay is one way of two, so only
-// the recipient's answer counts as a relay's word: the letter can still go once Tor runs.
+// fallBack retries through the sender's relay a call that failed because Tor is missing. Only the recipient's response can
+// be a permanent refusal: if the sender's relay refuses, the letter can still go directly once Tor runs.
 func (s Sender) fallBack(ctx context.Context, direct call, envelope []byte) call {
 	if s.OnFallback != nil {
 		s.OnFallback()
@@ -85,7 +85,8 @@ func (s Sender) deliver(ctx context.Context, via, endpoint string, envelope []by
 	return err
 }
 
-// recipientsAnswer returns what the recipient's endpoint has answered, as far as the error of a delivery tells, or nil.
+// recipientsAnswer extracts the recipient's response from the error of a delivery through the sender's relay. It returns
+// nil if the error contains none.
 func recipientsAnswer(err error) *client.Error {
 	own, ok := errors.AsType[*client.Error](err)
 	if !ok {
