@@ -14,26 +14,25 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/lan"
 )
 
-// usualTimeout is that of net/http.
+// usualTimeout matches the dial timeout of http.DefaultTransport.
 const usualTimeout = 30 * time.Second
 
 var errPublic = errors.New("a local name has a public address")
 
-// Dialer makes connections by a Rule. Without one it makes all directly, unless the process runs under torsocks.
+// Dialer opens connections according to a Rule. With the zero Rule it connects directly, unless the process runs under torsocks.
 type Dialer struct {
 	Rule
 	// Login, if not nil, is given to Tor, which keeps the calls of different logins on different circuits.
 	Login *url.Userinfo
-	// Timeout limits a direct connection, with the lookup of its name. The default is 30 seconds. One through Tor has
-	// TorTimeout.
+	// Timeout limits a direct connection, including the DNS lookup. The default is 30 seconds. One through Tor has TorTimeout.
 	Timeout time.Duration
-	// Neighbours also asks the own network for a name that ends in .local, and prefers private IPv4 addresses. It is not
-	// for names that strangers choose, because the answers are kept.
+	// Neighbours also resolves .local names by mDNS, and prefers private IPv4 addresses. Do not use it for untrusted names,
+	// because the results are cached.
 	Neighbours bool
-	// Allow, if not nil, gets each address after the lookup, just before a direct connection, which its error prevents.
+	// Allow, if not nil, is called with each resolved address just before a direct connection. An error prevents the connection.
 	Allow func(ctx context.Context, at netip.AddrPort) error
-	// Proxy, if not nil, chooses a proxy for the other requests of a transport, like that of an http.Transport. It is not
-	// used if only Tor may leave the own network, nor if Allow must see the address. For FindTor it is the environment.
+	// Proxy, if not nil, chooses a proxy for requests that do not use Tor, like http.Transport.Proxy. It is ignored with
+	// OnlyTor, or if Allow must see the address. FindTor also calls it to find a SOCKS proxy in the environment.
 	Proxy func(*http.Request) (*url.URL, error)
 }
 
@@ -63,8 +62,8 @@ func (d Dialer) DialContext(ctx context.Context, network, address string) (net.C
 	return dialer.DialContext(ctx, network, address)
 }
 
-// control implements net.Dialer.ControlContext. It keeps a name that only looks local from revealing the address of
-// this machine.
+// control implements net.Dialer.ControlContext. It applies Allow. With OnlyTor it also refuses a local-looking name that
+// resolves to a public address, which would reveal this machine's IP address.
 func (d Dialer) control(ctx context.Context, _, address string, _ syscall.RawConn) error {
 	if !d.OnlyTor && d.Allow == nil {
 		return nil

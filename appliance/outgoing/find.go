@@ -32,10 +32,10 @@ func (d Dialer) proxies(host string) []*url.URL {
 	if named := d.proxyOfEnvironment(host); named != nil {
 		return []*url.URL{named}
 	}
-	return []*url.URL{{Host: "127.0.0.1:9050"}, {Host: "127.0.0.1:9150"}} // of Tor's service, and of Tor Browser
+	return []*url.URL{{Host: "127.0.0.1:9050"}, {Host: "127.0.0.1:9150"}} // the default ports of the Tor daemon and Tor Browser
 }
 
-// proxyOfEnvironment returns the first SOCKS proxy in the variables for plain HTTP, for HTTPS and for all, or nil.
+// proxyOfEnvironment returns the first SOCKS proxy in HTTP_PROXY, HTTPS_PROXY and ALL_PROXY, or nil.
 func (d Dialer) proxyOfEnvironment(host string) *url.URL {
 	var named []*url.URL
 	for _, scheme := range []string{"http", "https"} {
@@ -81,7 +81,7 @@ func (e closedError) Error() string { return "nothing " + phrase.ListensAt + " "
 
 func (e closedError) Unwrap() error { return e.cause }
 
-// HasTor reports whether a proxy for a host is named, or listens where Tor is looked for.
+// HasTor reports whether a SOCKS proxy is configured for host, or listens on one of Tor's default ports.
 func (d Dialer) HasTor(ctx context.Context, host string) bool {
 	if len(d.proxies(host)) == 1 {
 		return true

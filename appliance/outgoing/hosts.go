@@ -26,22 +26,22 @@ func (r Rule) Advice() string {
 	return AllowDirect
 }
 
-// TakesTor reports whether d connects to a host and port through Tor, or not at all.
+// TakesTor reports whether a connection to address, a host and port, must use Tor.
 //
-// If only Tor may leave the own network, no name server may hear of a domain. A domain in the own network therefore needs
-// a line in the hosts file, with an address that d allows.
+// When all Internet traffic must use Tor, a DNS query would leak the domain. A domain on the local network therefore needs
+// an entry in the hosts file, with an address that d allows.
 func (d Dialer) TakesTor(ctx context.Context, address string) bool {
 	host, portText, _ := net.SplitHostPort(address)
 	if d.inForce() == (Rule{}) || !d.NeedsTor(host) {
 		return false
 	}
 	if a, err := netip.ParseAddr(host); err == nil && d.Rule == (Rule{}) && Nearby(a) {
-		return false // torsocks alone leaves a relay that listens at a public address of this machine within reach
+		return false // under torsocks with a zero Rule, a relay at this machine's public address stays directly reachable
 	}
 	if d.Always || onion.Is(host) {
 		return true
 	}
-	port, _ := strconv.ParseUint(portText, 10, 16)        // the connection fails without one
+	port, _ := strconv.ParseUint(portText, 10, 16)        // an invalid port fails later, in the dial
 	listed, _ := hostsFile().LookupNetIP(ctx, "ip", host) // most names are not there
 	return !slices.ContainsFunc(listed, func(a netip.Addr) bool {
 		return !ipaddr.Public(a) && (d.Allow == nil || d.Allow(ctx, netip.AddrPortFrom(a.Unmap(), uint16(port))) == nil)

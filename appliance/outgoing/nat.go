@@ -19,12 +19,12 @@ import (
 const (
 	routerTimeout   = 2 * time.Second // the router is one hop away
 	natProbeTimeout = 10 * time.Second
-	silenceTTL      = time.Minute // spares each message of a backlog the routerTimeout
+	silenceTTL      = time.Minute // how long a timeout is cached, so that a backlog does not wait routerTimeout per message
 )
 
-// NATProbe reports whether a router without NAT loopback keeps this machine from reaching an https URL that leads to it: the
-// URL has only public addresses of ownHost, and no server for either name is reached there. It sends no request. If the rule
-// asks for Tor, it returns false without a lookup.
+// NATProbe reports whether an https URL points to this machine, but is unreachable from it because the router lacks NAT
+// loopback. That is assumed if the URL resolves only to public addresses of ownHost, and no server for either name is
+// reached there. It sends no HTTP request. If the rule requires Tor, it returns false without a lookup.
 type NATProbe func(ctx context.Context, rule Rule, address, ownHost string) bool
 
 // NewNATProbe returns the probe for the network of this machine. It is safe for concurrent use.
@@ -54,8 +54,8 @@ func (r *router) blocks(ctx context.Context, rule Rule, address, ownHost string)
 	return len(found) > 0 && !slices.ContainsFunc(found, isOther) && r.stops(ctx, u, ownHost)
 }
 
-// stops reports whether a connection fails, or gets a certificate for neither name, such as that of a router's own
-// page. It asks for ownHost, because a proxy may pass the other name to another server, which may be down.
+// stops reports whether connecting to u fails, or yields a certificate for neither name, as a router's admin page would.
+// It sends ownHost as the TLS server name, because a proxy may route u's name to another server, which may be down.
 func (r *router) stops(ctx context.Context, u *url.URL, ownHost string) bool {
 	if last := r.silentSince.Load(); last != nil && time.Since(*last) < silenceTTL {
 		return true

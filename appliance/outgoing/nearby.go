@@ -7,8 +7,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/ipaddr"
 )
 
-// isOwn reports whether a connection to a stays in the own network. Of the addresses that are not public, those of 6to4
-// and Teredo lead to the Internet all the same.
+// isOwn reports whether a connection to a stays on the local network. 6to4 and Teredo addresses do not count as public,
+// but their traffic crosses the Internet.
 func isOwn(a netip.Addr) bool {
 	isTunnel := netip.MustParsePrefix("2002::/16").Contains(a) || netip.MustParsePrefix("2001::/32").Contains(a)
 	return !ipaddr.Public(a) && !isTunnel || Nearby(a)

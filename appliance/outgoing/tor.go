@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/proxy"
 )
 
-// dialTor connects through the proxy. That looks up the name, so this machine sends no DNS query for it.
+// dialTor connects through the proxy. The proxy resolves the name, so this machine sends no DNS query for it.
 func (d Dialer) dialTor(ctx context.Context, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, TorTimeout)
 	defer cancel()

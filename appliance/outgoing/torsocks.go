@@ -17,8 +17,8 @@ import (
 	"sync"
 )
 
-// torsocks preloads a library that replaces the calls of the C library, which a Go program does not use. This package
-// therefore obeys in its place: while the environment names that library, each Rule counts as one with Torsocks.
+// torsocks preloads a library that intercepts libc calls, which a Go program bypasses. This package therefore emulates it:
+// while the environment names that library, every Rule behaves as if Torsocks were set.
 
 // maxTorsocksConf is how much of torsocks.conf is read, in bytes.
 const maxTorsocksConf = 1 << 20
@@ -42,7 +42,7 @@ func torsocksLibrary() string {
 }
 
 // UnderTorsocks reports whether this process runs under torsocks. It then returns the host and port at which torsocks
-// expects Tor, or an error if a setting of torsocks is wrong. No call can leave the own network after such an error.
+// expects Tor, or an error if a setting of torsocks is wrong. No call can leave the local network after such an error.
 func UnderTorsocks() (proxy string, under bool, err error) {
 	if torsocksLibrary() == "" {
 		return "", false, nil
@@ -107,7 +107,7 @@ func readTorsocksConf() torsocksConf {
 	defer f.Close()
 	text, _ := io.ReadAll(io.LimitReader(f, maxTorsocksConf))
 	for line := range strings.Lines(string(text)) {
-		if words := strings.Fields(line); len(words) > 1 { // a comment is no option, since its first word has the #
+		if words := strings.Fields(line); len(words) > 1 { // a comment line is harmless: its key starts with #
 			conf.options[words[0]] = words[1]
 		}
 	}
@@ -141,8 +141,8 @@ func (v torsocksValue) wrong(want string) error {
 	return fmt.Errorf("torsocks asks for Tor, but %s is %.60q: want %s", v.source, v.text, want)
 }
 
-// nearResolver returns the resolver for a name of the own network under torsocks. It asks only the name servers in that
-// network. A name that ends in .local is for the neighbours to answer, so no name server hears of it.
+// nearResolver returns the resolver for a local name under torsocks. It queries only name servers on the local network. A
+// .local name is left to mDNS and the hosts file, so it is never sent to a name server.
 func nearResolver(host string) *net.Resolver {
 	if strings.HasSuffix(strings.ToLower(strings.TrimSuffix(host, ".")), ".local") {
 		return hostsFile()

@@ -9,17 +9,17 @@ import (
 )
 
 const (
-	maxHeader    = 64 << 10         // of an answer, in bytes
-	torRoundTrip = 30 * time.Second // at most, through six relays of Tor
+	maxHeader    = 64 << 10         // limits the response headers, in bytes
+	torRoundTrip = 30 * time.Second // allows for a circuit of six Tor relays
 )
 
-// Over returns a transport for HTTP/1.1 whose connections come from dial. It uses no proxy and has no time limits. It
-// does not decompress, so that a small answer cannot expand in memory.
+// Over returns a transport for HTTP/1.1 whose connections come from dial. It uses no proxy and has no time limits. It does
+// not decompress, so that a small response cannot expand in memory.
 func Over(dial func(ctx context.Context, network, address string) (net.Conn, error)) *http.Transport {
 	return &http.Transport{DialContext: dial, DisableCompression: true, MaxResponseHeaderBytes: maxHeader}
 }
 
-// Transport is like Over for the connections and the proxy of d.
+// Transport is like Over, with d as the dialer and d's proxy.
 func (d Dialer) Transport() *http.Transport {
 	t := Over(d.DialContext)
 	t.Proxy = d.proxyFor
@@ -27,7 +27,8 @@ func (d Dialer) Transport() *http.Transport {
 }
 
 // ClientTransport is like Transport, with the other settings of http.DefaultTransport: HTTP/2, its time limits, and the
-// proxies of the environment unless d has a Proxy. A zero Dialer also leaves it the connections.
+// proxies of the environment unless d has a Proxy. A zero Dialer also keeps the default dial function, except under
+// torsocks.
 func (d Dialer) ClientTransport() *http.Transport {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.DisableCompression = true
