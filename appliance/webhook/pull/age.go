@@ -21,9 +21,9 @@ type date struct {
 	signed bool // its hook checks a time that the sender has signed
 }
 
-// dateOf returns the time of receipt that the relay claims, unless the time in the signature shows that its clock was
-// wrong. The time for which the delivery has waited must confirm that, or it is a replay by a stranger. A hacked relay
-// gains nothing, because it can claim the signed time in the first place.
+// dateOf returns when a delivery reached the relay. It uses the relay's claim, unless the signed timestamp shows that the
+// relay's clock was wrong. The time spent waiting at the relay must confirm that timestamp, since the request could
+// otherwise be a replay attack. A compromised relay gains nothing, because it could claim the signed time anyway.
 func (p *Pull) dateOf(s *sealed, hook Hook, r webhook.Request) date {
 	claimed := s.received()
 	sender, err := signature.Of(hook.Verify)
@@ -53,18 +53,18 @@ func receiptOf(e journal.Entry) time.Time {
 	return e.Signed
 }
 
-// checkTime reports whether a delivery must stay at the relay because of its date, and why. One from the future need not:
-// the ledger remembers it until that time is over.
+// checkTime reports whether a delivery must stay at the relay because of its date, and why. A future date is accepted,
+// because the ledger remembers the delivery until after that date.
 func (p *Pull) checkTime(s *sealed, d date) (r refusal, refused bool) {
 	age := p.Now().Sub(d.Time)
 	maxAge := p.Journal.MaxAge() + ageSlack
 	forgotten := p.polls.forgotten
 	if d.signed && age > hookage.Default {
-		// A relay can claim any time of receipt that fits the signed one, also a later one than the first time.
-		// The ledger has younger deliveries, unless both clocks have jumped.
+		// A relay could replay a request with a later receipt time that still fits the signature, so add a margin. Younger
+		// deliveries need none: they are still in the ledger, unless both clocks have jumped.
 		forgotten = forgotten.Add(2 * signature.Tolerance)
 	}
-	// The relay's word that a delivery is young counts only if the ledger would know that it was handed over before.
+	// Trust the waiting time that the relay reports only if the ledger goes back far enough to detect a replay.
 	waited, known := s.waited()
 	isYoung := age <= maxAge || known && waited <= maxAge && d.After(p.Journal.Since())
 	switch {
@@ -80,8 +80,8 @@ func (p *Pull) checkTime(s *sealed, d date) (r refusal, refused bool) {
 	return r, false
 }
 
-// isYoungAtRelay reports whether the relay's clock is behind this computer's, and a delivery has at most an age by it.
-// One of the clocks is wrong then: a board without a battery starts in 1970.
+// isYoungAtRelay reports whether the relay's clock is behind this computer's, and the delivery is no older than age by the
+// relay's clock. One of the clocks is wrong then: a board without a battery starts in 1970.
 func (p *Pull) isYoungAtRelay(received time.Time, age time.Duration) bool {
 	there := p.Relay.time()
 	ageThere := there.Sub(received)
@@ -100,7 +100,7 @@ func (p *Pull) fitsAhead(received time.Time) error {
 	return nil
 }
 
-// readings are the last two of this computer's clock, an hour or a run apart. They are zero at first.
+// readings holds the last two samples of the local clock, taken an hour apart or in consecutive runs. They start at zero.
 type readings struct{ earlier, last time.Time }
 
 func (r *readings) add(now time.Time) {
@@ -108,8 +108,8 @@ func (r *readings) add(now time.Time) {
 	r.last = now.Round(0) // Round drops the monotonic clock, which would hide a jump
 }
 
-// earliestNow returns the earliest of the time here, the time at the relay, and an earlier reading here. The journal
-// expires by it, so that a clock that jumps ahead removes nothing, even if the relay has the same clock.
+// earliestNow returns the earliest of the local time, the relay's time, and the previous sample of the local clock.
+// Journal expiry uses it, so that a clock that jumps ahead removes nothing, even if the relay shares that clock.
 func (p *Pull) earliestNow() time.Time {
 	times := []time.Time{p.Now(), p.Relay.time()}
 	if earlier := p.polls.readings.earlier; !earlier.IsZero() {
@@ -125,8 +125,8 @@ func (p *Pull) latestNow() time.Time {
 }
 
 const (
-	maxRefused      = 2000            // deliveries that are counted
-	refusalLifetime = 3 * time.Minute // within this time a relay hands out again what it still has
+	maxRefused      = 2000            // how many refused deliveries are tracked
+	refusalLifetime = 3 * time.Minute // a relay redelivers within this time, so an older refusal is stale
 )
 
 // reason says why a delivery stays at the relay, in the words of the log.
@@ -148,7 +148,7 @@ type refusal struct {
 // refusals has the deliveries that stay at the relay because of their time, by id.
 type refusals map[string]refusal
 
-// count removes the deliveries that the relay no longer has, and counts the others in a status.
+// count removes the deliveries that the relay no longer has, and counts the others in s.
 func (all refusals) count(s *Status, now time.Time) {
 	counts, shown := map[reason]int{}, refusal{}
 	for id, r := range all {

@@ -19,7 +19,7 @@ const hookGrace = 10 * time.Minute
 type arrival int
 
 const (
-	taken      arrival = iota // it is settled at the relay, or will be
+	taken      arrival = iota // it has been or will be acknowledged to the relay
 	left                      // it stays at the relay, which hands it out again
 	unreadable                // it cannot be decrypted, and is dropped
 )
@@ -55,8 +55,8 @@ func (p *Pull) arrive(s *sealed) arrival {
 	return p.admit(s, dated.Time, hook, s.path, s.request)
 }
 
-// acknowledgeKnown reports whether a delivery came before. The relay has then missed the
-// acknowledgement, unless that is still to be sent.
+// acknowledgeKnown reports whether a delivery was already received. If so, it acknowledges the delivery again, unless the
+// first acknowledgement is still to come.
 func (p *Pull) acknowledgeKnown(id string) (known bool, err error) {
 	if d := p.pending[id]; d != nil {
 		if !d.live && !d.changed {
@@ -147,7 +147,7 @@ func withQuery(path string, r webhook.Request) string {
 	return path
 }
 
-// refusePath settles a delivery to a path that its hook does not accept.
+// refusePath records a 404 for a delivery whose path the hook does not accept.
 func (p *Pull) refusePath(d *pending, hook Hook, live bool, cause error) {
 	p.Log.Warn("delivery refused: "+cause.Error(), "id", d.entry.ID, "hook", hook.Name)
 	for _, to := range hook.targets() {
@@ -169,7 +169,8 @@ func (p *Pull) settleAtOnce(d *pending, live bool, status int) {
 	})
 }
 
-// The reasons for the state Repeat. The program may not have had the earlier delivery, and its body may be another.
+// The reasons shown for the state Repeat. They claim neither that the program received the earlier delivery, nor that the
+// bodies are equal.
 const (
 	withheldCopy  = "withheld: it is a copy of an earlier request, with the same id or signature"
 	withheldRetry = "withheld: it has the same id as an earlier event"
@@ -196,8 +197,8 @@ func (p *Pull) initialTarget(to string, id identity) (journal.Target, error) {
 	return t, nil
 }
 
-// isKnownTo reports whether a request waits for a target, or the target has accepted it. The journal
-// does not have those that are with a handler for a sender that waits.
+// isKnownTo reports whether a request waits for a target, or the target has accepted it. It also checks unsaved
+// deliveries, because a delivery whose sender is waiting may reach its handler before it is saved.
 func (p *Pull) isKnownTo(digest [32]byte, to string) (bool, error) {
 	for _, unsaved := range []map[*pending]bool{p.unsavedNew, p.unsavedDigests} {
 		for d := range unsaved {
@@ -209,9 +210,8 @@ func (p *Pull) isKnownTo(digest [32]byte, to string) (bool, error) {
 	return p.Journal.Had(digest, to)
 }
 
-// begin hands a new delivery to its targets. If its sender waits and its first target is free, the
-// delivery is saved together with the answer, so that the sender waits for one commit only. All
-// others are saved first.
+// begin hands a new delivery to its targets. If its sender waits and its first target is free, the delivery is saved
+// together with the response, so that the sender waits for one commit only. All others are saved first.
 func (p *Pull) begin(d *pending, live bool) {
 	first := d.entry.Targets[0]
 	q := p.queueOf(d, first.To)

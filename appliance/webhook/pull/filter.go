@@ -11,8 +11,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// Condition returns the element of Hook.If that wants a value at a place in the JSON of an event, such as a.b=x. path has
-// the names of members and the indexes of elements. value is a decoded string, or another value as it is written.
+// Condition returns the element of Hook.If that requires a value at a path in the JSON of an event, such as a.b=x. path
+// has the names of members and the indexes of elements. value is a decoded string, or another value as it is written.
 func Condition(path []string, value string) string {
 	return eventfilter.Condition{Path: path, Values: []string{value}}.String()
 }
@@ -35,12 +35,12 @@ func (h Hook) filter() eventfilter.Filter {
 	return eventfilter.Filter{On: h.On, If: h.If, Match: h.Match, Unless: h.Unless}
 }
 
-// hasRules reports whether a hook has a filter, an order or a greatest age.
+// hasRules reports whether a hook has a filter, an order or a maximum age.
 func (h Hook) hasRules() bool { return !h.filter().IsEmpty() || h.Order != "" || h.MaxAge > 0 }
 
-// filterResult is what the filter of a hook makes of a request.
+// filterResult is the result of applying a hook's filter to a request.
 type filterResult struct {
-	line      string // the line of the hook that has filtered the request, or "" if none has
+	line      string // the Hook.Line that produced this result, or "" if no filter has run
 	skip      error  // says why the request does not pass
 	challenge bool   // marks a sender's check of the URL, to which filter and order do not apply
 }
@@ -65,8 +65,8 @@ func (p *Pull) runFilter(d *pending, hook Hook, r webhook.Request) {
 	}
 }
 
-// runFilterOnSaved filters a delivery by its request in the journal, unless the hook has done so as it is now. A request
-// that cannot be read passes, and is set aside when its turn comes.
+// runFilterOnSaved filters a delivery by its request in the journal, unless the hook is unchanged since the last result. A
+// request that cannot be read passes, and is set aside when its turn comes.
 func (p *Pull) runFilterOnSaved(d *pending, hook Hook) {
 	if d.filtered.line == hook.Line() {
 		return
@@ -77,8 +77,8 @@ func (p *Pull) runFilterOnSaved(d *pending, hook Hook) {
 	}
 }
 
-// applyRules applies the present rules of its hook to a delivery that has changed, or has met a changed hook. The
-// signature comes first.
+// applyRules applies the hook's current signature check, filter, maximum age and order, in that sequence. It is called
+// when the delivery or its hook has changed.
 func (p *Pull) applyRules(d *pending) {
 	hook := p.hooks.served[d.entry.HookHash]
 	if !hook.hasRules() {
@@ -116,7 +116,7 @@ func (p *Pull) skip(d *pending) {
 
 func skipTarget(t *journal.Target, reason string) {
 	t.State, t.Error, t.NextTry = journal.Skipped, withheldText(reason, *t), time.Time{}
-	t.Known, t.Alike = t.Known && t.Marked, t.Alike && t.Marked // it must run if it is sent again, unless the target has had it
+	t.Known, t.Alike = t.Known && t.Marked, t.Alike && t.Marked // a resend must run, unless the target has already received the event
 }
 
 const beforeThat = "; before that: "
@@ -132,7 +132,8 @@ func withheldText(reason string, t journal.Target) string {
 	return reason
 }
 
-// saveWithheld saves a delivery that waits for fewer targets now. A sender that waits for one of the others gets a plain 200.
+// saveWithheld dequeues and saves a delivery that was withheld from some targets. If the first target is among them, a
+// waiting sender gets a plain 200.
 func (p *Pull) saveWithheld(d *pending) {
 	p.dequeue(d)
 	if d.live && d.entry.Targets[0].State != journal.Waiting {

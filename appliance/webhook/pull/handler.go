@@ -14,19 +14,18 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// ErrUnreachable is wrapped by a Handler's error if the request never reached the
-// program behind the handler. The deliveries then wait for as long as that takes.
+// ErrUnreachable is wrapped by a Handler's error if the request never reached the program behind the handler. The
+// deliveries then wait until it is reachable, regardless of Pull.TryFor.
 var ErrUnreachable = errors.New("the program cannot be reached")
 
-// Handler hands deliveries to a target. Deliveries of one hook and path come one at a time, and
-// others at the same time, unless Pull.Serial is set.
+// Handler hands deliveries to a target. Deliveries of one hook and path come one at a time, and others concurrently,
+// unless Pull.Serial is set.
 type Handler interface {
-	// Deliver hands over a delivery and returns the answer for its sender.
+	// Deliver hands over a delivery and returns the response for its sender.
 	//
-	// An error, a status of 500 or more, and a status that means "not now", such as 404 or 429,
-	// lead to another try later. The header Retry-After can say when. Other statuses settle the
-	// delivery: the target has accepted it, or refused it with 400 or more. A redirect other than
-	// 303 sets it aside.
+	// An error, a status of 500 or more, and a status that means "not now", such as 404 or 429, lead to another attempt later.
+	// The header Retry-After can say when. Other statuses settle the delivery: the target has accepted it, or refused it with
+	// 400 or more. A redirect other than 303 sets it aside.
 	//
 	// Deliver may be called twice with the same ID if this program was killed before
 	// it could record the first call. ctx ends some time after Run is told to stop.
@@ -35,13 +34,13 @@ type Handler interface {
 
 // Delivery is a request that was sent to a hook.
 type Delivery struct {
-	ID       string // given by the relay; the same for each try
+	ID       string // given by the relay; the same for each attempt
 	Hook     Hook
 	Received time.Time // when the relay has received it, to the millisecond
 	Waited   bool      // it has waited for more than a minute, so the handler must measure a signature's age from Received
-	// Repeat means that the target had an equal request that the ledger remembers, and that no id
-	// and no time tells the two apart; if the hook names a sender, only signed ones count. Both may be
-	// genuine, such as two heartbeats. It is also set if the owner has the delivery handed over again.
+	// Repeat means that the ledger has an identical earlier request for this target, with no id or timestamp to tell the two
+	// apart. If the hook verifies a sender, only signed ids and timestamps count. Both requests may be genuine, such as two
+	// heartbeats. Repeat is also set when the owner replays the delivery.
 	Repeat  bool
 	Path    string // the decoded and clean path below the hook; "" if the sender called the hook's own URL
 	Request webhook.Request
@@ -49,23 +48,25 @@ type Delivery struct {
 	Verified bool
 	// Superseded counts the older events that this one has taken the place of, if the hook's Order is "latest".
 	Superseded int
-	// Expires is when it gets too old for the hook's MaxAge, or zero. It is for a handler that first waits for its program.
+	// Expires is when the delivery exceeds the hook's MaxAge, or zero. A handler that first waits for its program to be ready
+	// should check it.
 	Expires time.Time
 	// Stderr gets what a program writes to its standard error, unless it is nil. The log keeps the end of it. It is safe for
 	// concurrent use.
 	Stderr io.Writer
-	// Stdout is like Stderr for its standard output. The log keeps nothing of an accepted answer that comes in time for its sender.
+	// Stdout is like Stderr for its standard output. The log omits it if the delivery is accepted in time for the sender to
+	// get the response.
 	Stdout io.Writer
 }
 
-// waitedAfter is the age at which a delivery has Waited.
+// waitedAfter is the age above which Delivery.Waited is set.
 const waitedAfter = time.Minute
 
 // errUnusable means that a request in the journal cannot be handed over: the journal has lost it,
 // or the hook no longer accepts its path.
 var errUnusable = errors.New("the request cannot be handed over")
 
-// isUnusable reports whether a try has failed because of its request, so that another would fail too.
+// isUnusable reports whether an attempt has failed because of its request, so that another would fail too.
 func isUnusable(err error) bool {
 	return errors.Is(err, errUnusable) || errors.Is(err, eventfilter.ErrVariable)
 }
@@ -93,7 +94,7 @@ func (p *Pull) callTarget(ctx context.Context, to string, d Delivery, e journal.
 	if isScript && errors.Is(r.err, errStopped) {
 		r.err = errCutShort
 	}
-	r.cutShort = isScript && (r.err != nil || p.Retries(r.answer.Status)) && ctx.Err() != nil // the same signal may have ended the script
+	r.cutShort = isScript && (r.err != nil || p.Retries(r.answer.Status)) && ctx.Err() != nil // the signal that stops pull may also have killed the script
 	return r
 }
 
@@ -116,7 +117,7 @@ func (p *Pull) callHandler(ctx context.Context, h Handler, d Delivery) (webhook.
 	d.Waited = p.Now().Sub(d.Received) > waitedAfter
 	answer, err := h.Deliver(ctx, d)
 	if err != nil && ctx.Err() != nil {
-		return answer, errStopped // a stop before the answer is not a failure
+		return answer, errStopped // a stop before the response is not a failure
 	}
 	return answer, err
 }

@@ -26,7 +26,7 @@ type spaces int
 
 const (
 	noSpaces   spaces = iota
-	dropped           // the line has "10 min" as 10m
+	dropped           // "10 min" is written as 10m
 	quoted            // the line has the value in quotes
 	quotedPath        // the line has the path after exec: in quotes
 )
@@ -129,7 +129,7 @@ type field struct {
 	clear  func(h *Hook)
 }
 
-// single returns a field with one value, which the line lacks if it is zero.
+// single returns a field with one value, which is omitted from the hook's line if it is zero.
 func single[T comparable](at func(*Hook) *T, parse func(string) (T, error), format func(T) string) field {
 	var zero T
 	return field{
@@ -151,7 +151,7 @@ func singleText(at func(*Hook) *string, parse func(string) (string, error)) fiel
 	return single(at, parse, func(value string) string { return value })
 }
 
-// repeated returns a field that the line has once for each value.
+// repeated returns a field that is written as one option per value.
 func repeated(at func(*Hook) *[]string, add func(values []string, value string) ([]string, error)) field {
 	return field{
 		set: func(h *Hook, value string) error {

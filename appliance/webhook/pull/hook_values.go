@@ -20,14 +20,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
-// MaxDeadline is how long the sender of a delivery can wait for an answer at most.
+// MaxDeadline is how long the sender of a delivery can wait for a response at most.
 const MaxDeadline = 9 * time.Second
 
 // maxTargets is how many targets a hook may have.
 const maxTargets = 8
 
-// deadline returns how long the relay lets senders wait, or 0 for its default. The owner's choice comes before the time
-// limit of the sender.
+// deadline returns how long the relay lets senders wait, or 0 for its default. Hook.Deadline overrides the sender's known
+// timeout.
 func (h Hook) deadline() time.Duration {
 	sender, _ := signature.Of(h.Verify) // the zero Sender has no limit
 	return cmp.Or(h.Deadline, sender.Deadline)
@@ -76,10 +76,10 @@ func (h Hook) Variables(r webhook.Request) (all []string, err error) {
 		return nil, nil
 	}
 	if sender, _ := signature.Of(h.Verify); sender.IsChallenge(r) {
-		r = webhook.Request{} // no filter has checked its fields
+		r = webhook.Request{} // a challenge bypasses the filter, so do not expose its fields
 	}
 	document := eventfilter.DocumentOf(r.Body)
-	query, _ := url.ParseQuery(strings.ReplaceAll(r.Query(), ";", "%3B")) // it has the parameters that are well formed
+	query, _ := url.ParseQuery(strings.ReplaceAll(r.Query(), ";", "%3B")) // malformed parameters are ignored
 	for _, text := range h.Env {
 		v, err := eventfilter.ParseVariable(text)
 		if err != nil {
@@ -200,7 +200,7 @@ func addTarget(targets []string, text string) ([]string, error) {
 
 // Ready says how a program shows that it is ready for deliveries. The zero value means that it always is.
 type Ready struct {
-	Status int    // the status of its answer to a GET
+	Status int    // the status of its response to a GET
 	Path   string // the path of that GET; "" means the path of the delivery
 }
 

@@ -30,15 +30,15 @@ const (
 type Hook struct {
 	ID       string        // the secret part of the URL: anyone with it may send
 	Name     string        // given by the owner; the ID if there is no other
-	Deadline time.Duration // how long senders wait for an answer; 0 means the relay's default, or less if the sender of Verify needs it
+	Deadline time.Duration // how long senders wait for a response; 0 means the relay's default, or less if the sender of Verify needs it
 	Paths    []string      // prefixes of the paths that senders may call, in whole segments; empty means only the URL of the hook
-	To       []string      // its targets, as for target.Check; empty means the target of all hooks
+	To       []string      // its targets, as for target.Check; empty means the default target
 	Ready    Ready         // how a target shows that it is ready
 	Verify   string        // the sender whose signature each request must have, such as stripe; empty means that none is checked
 	Secrets  []string      // The secrets of that sender. Each may have signed a request, and the first signs it afresh. They are not in the line.
 	Relay    string        // URL at which senders call the relay, for a sender that signs it; empty means the URL of Pull.Relay
 
-	// On has the types of event that are handed over, of which a last * matches any end. Empty means all types.
+	// On lists the event types to deliver. A trailing * matches any suffix. Empty means all types.
 	On []string
 	// If has conditions such as ref=refs/heads/main, which must all hold for the JSON of an event. See Condition.
 	If []string
@@ -53,7 +53,7 @@ type Hook struct {
 	Order string
 	// Timeout is how long a program may take for one request. 0 means the timeout of its Handler.
 	Timeout time.Duration
-	// Dir is the full path of the working folder of scripts. Empty means that of this process.
+	// Dir is the full path of the working folder of scripts. Empty means the working folder of this process.
 	Dir string
 	// Env has more variables for scripts, such as TAG={ref}. Braces name a field as If does, and {?a} a parameter of the query.
 	Env []string
@@ -97,8 +97,8 @@ func CheckHookName(name string) error {
 	return nil
 }
 
-// ParseHooks reads one hook from each line of a file, however it was saved: an id, or a name and an id, and then
-// options such as deadline=3s, which Set explains. It skips empty lines and comments.
+// ParseHooks reads one hook from each line of a file, in any encoding that durable.ReadText accepts: an id, or a name and
+// an id, and then options such as deadline=3s, which Set explains. It skips empty lines and comments.
 //
 // A path, a filter and a variable may be in quotes, as in to=exec:"C:\Ann Lee\a.bat" and if="name=Ann Lee". Spaces and #
 // are then parts of it, and "" stands for a quote. A backslash never escapes a quote.
@@ -200,18 +200,18 @@ func quoteTarget(to string) string {
 	return target.OfCommand(quote(path))
 }
 
-// opensQuote reports whether a value that maskQuoted has left begins a quote, which then lacks its end.
+// opensQuote reports whether a value starts a quoted command. After maskQuoted, that means that the closing quote is missing.
 func opensQuote(value string) bool {
 	return strings.HasPrefix(value, `exec:"`) || strings.HasPrefix(value, `"exec:`)
 }
 
-// mask comes before and after the hexadecimal form of a text in quotes. A decoded text has no zero byte.
+// mask delimits the hex encoding of a quoted value. It is unambiguous, because the decoded file has no zero byte.
 const mask = "\x00"
 
 // maskQuoted makes one word of each value with quotes, so that it is neither split nor cut off as a comment.
 func maskQuoted(text string) string {
 	if !strings.Contains(text, `"`) {
-		return text // pull reads the file before each poll
+		return text // a fast path, since pull reads the file before each poll
 	}
 	return quotedValue().ReplaceAllStringFunc(text, func(found string) string {
 		parts := quotedValue().FindStringSubmatch(found)

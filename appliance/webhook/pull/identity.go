@@ -13,9 +13,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// identity tells requests apart. Most senders give each request an id or a time, and sign it. A
-// hacked relay can send a request again that it has seen, with changes in what the sender does
-// not sign. An identity therefore holds on to the parts that a signature can cover.
+// identity holds the digests that detect duplicate requests. Most senders give each request an id or a timestamp, and sign
+// it. A compromised relay can replay a request and alter its unsigned parts, so the digests rely on the parts that a
+// signature can cover.
 type identity struct {
 	// digests cover the hook, the method, the path, the query, the body, the signature, and the
 	// ids and times in well-known headers. If these prove nothing, but other headers look like an
@@ -34,7 +34,7 @@ type identity struct {
 	// former are digests under which the ledger may have the request from an earlier release, or from before its hook
 	// named a sender.
 	former [][sha256.Size]byte
-	// retried is the one of digests that all tries of the event have, if the sender signs each anew, or else zero.
+	// retried is the digest that all of the sender's retries share, if it signs each one anew. Otherwise it is zero.
 	retried [sha256.Size]byte
 	// own are digests that this very delivery has put into the ledger before.
 	own [][sha256.Size]byte
@@ -57,7 +57,7 @@ func identify(h Hook, path string, r webhook.Request) identity {
 	return id
 }
 
-// withRetried adds a digest that all tries have, if the sender signs each try anew and gives the event an id.
+// withRetried adds a digest that all of the sender's retries share, if it signs each one anew and gives the event an id.
 func (id identity) withRetried(h Hook, path string, r webhook.Request) identity {
 	event, body := signature.RetryID(r)
 	if event == "" {
@@ -73,8 +73,8 @@ func (id identity) withRetried(h Hook, path string, r webhook.Request) identity 
 	return id
 }
 
-// addEventID adds the digest with the id that a sender in the table has given its event. The other digests stay, so that
-// the ledger finds a request that it has recorded without the id.
+// addEventID adds the digest with the id that a sender known to package signature has given its event. The other digests
+// stay, so that the ledger finds a request that it has recorded without the id.
 func (id *identity) addEventID(digest [sha256.Size]byte) {
 	id.event = [][sha256.Size]byte{digest}
 	if !slices.Contains(id.digests, digest) {
@@ -82,7 +82,7 @@ func (id *identity) addEventID(digest [sha256.Size]byte) {
 	}
 }
 
-// setEvent gives an entry the digest that proves other deliveries to be tries of its event, if there is one.
+// setEvent sets e.Event to the digest that all deliveries of the same event share, if there is one.
 func (id identity) setEvent(e *journal.Entry) {
 	e.Event, e.Verbatim = id.retried, false
 	switch {
@@ -120,12 +120,12 @@ func digestWithHeader(plain [sha256.Size]byte, name, value string) [sha256.Size]
 	return [sha256.Size]byte(d.Sum(nil))
 }
 
-// identifySigned returns the identity of a request with a valid signature. If that covers a time, its first digest is of the
-// signed bytes alone, so that nothing that a relay can change makes the request a new one. Otherwise two events can have
-// the same signed bytes, and only an equal id at the same address proves a repeat.
+// identifySigned returns the identity of a request with a valid signature. If the signature covers a timestamp, the digest
+// of the signed bytes proves a repeat, so a relay cannot make a replay look new. Otherwise two events can have the same
+// signed bytes, and only an equal id at the same address proves a repeat.
 func identifySigned(h Hook, path string, r webhook.Request, proof signature.Proof) identity {
 	d := sha256.New()
-	if trial := signedTrialID(h, r); trial != "" { // it may have the bytes of a real event, or of the last test
+	if trial := signedTrialID(h, r); trial != "" { // a test event may have the same bytes as a real event or an earlier test
 		writeWithLength(d, "test of "+h.ID)
 		writeWithLength(d, trial)
 		return identity{digests: [][sha256.Size]byte{[sha256.Size]byte(d.Sum(nil))}, provesRepeat: true}
@@ -174,7 +174,7 @@ func writeWithLength(d hash.Hash, s string) {
 	d.Write([]byte(s))
 }
 
-// isWellKnown reports whether a header is the time of a known sender, or differs between any two of its events with the
+// isWellKnown reports whether a header is a known sender's timestamp, or differs between any two of its events with the
 // same body. name is in lower case.
 //
 // The digests in journals depend on this list, so it must not change. The id of any other sender comes from its row in

@@ -8,7 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// latestHook is the state of a hook with the order "latest". It follows from the log, so it needs no place on the disk.
+// latestHook is the state of a hook with the order "latest". It is rebuilt from the log, and never saved.
 type latestHook struct {
 	line   string               // the line of the hook when the log was read
 	byPath map[string]*sequence // the keys are values of pending.orderPath
@@ -40,15 +40,15 @@ func (h *latestHook) sequence(path string) *sequence {
 // supersedesOlder reports whether an event supersedes older ones: it is genuine, new to its targets, passes the filter, and has gone
 // to a target of its hook or will.
 func (d *pending) supersedesOlder() bool {
-	isRepeat := func(t journal.Target) bool { return t.State == journal.Repeat && !t.Marked } // it was one when it came
+	isRepeat := func(t journal.Target) bool { return t.State == journal.Repeat && !t.Marked } // a repeat on arrival, not one that a replay passed over
 	goes := func(t journal.Target) bool { return !t.Extra && (t.State == journal.Waiting || t.Tries > 0) }
 	e := &d.entry
 	return e.Trial == "" && !e.Unverified && d.filtered.skip == nil && !d.filtered.challenge &&
 		!slices.ContainsFunc(e.Targets, isRepeat) && slices.ContainsFunc(e.Targets, goes)
 }
 
-// isOpen reports whether a newer event can supersede an event. One with a wrong signature stays a failure, since its
-// remedy is another.
+// isOpen reports whether a newer event can supersede an event. One with a wrong signature stays a failure, since the owner
+// may need to correct the secret.
 func (d *pending) isOpen() bool {
 	return !d.entry.Unverified && !d.filtered.challenge && slices.ContainsFunc(d.entry.Targets, isOpenTarget)
 }
@@ -90,7 +90,7 @@ func (p *Pull) readSequences() {
 	}
 }
 
-// addSettled adds an event of the log to a sequence. The newest events come first.
+// addSettled adds an event of the log to a sequence. The caller adds events from newest to oldest.
 func (p *Pull) addSettled(s *sequence, d *pending) {
 	if s.newest[d.visit()] == nil && d.supersedesOlder() {
 		p.runFilterOnSaved(d, p.hooks.served[d.entry.HookHash])
@@ -103,7 +103,8 @@ func (p *Pull) addSettled(s *sequence, d *pending) {
 	}
 }
 
-// forgetSequences removes the sequences that have no event in the log any more. Senders choose the paths.
+// forgetSequences removes the sequences that have no event in the log any more. Senders choose the paths, so the map could
+// otherwise grow without bound.
 func (p *Pull) forgetSequences() {
 	for _, h := range p.latest {
 		maps.DeleteFunc(h.byPath, func(_ string, s *sequence) bool {
@@ -128,7 +129,7 @@ func (p *Pull) current(d *pending) *pending {
 
 // keepLatest adds a delivery to its sequence, and supersedes what is outdated then. That may be the delivery itself.
 func (p *Pull) keepLatest(d *pending) {
-	for i, t := range d.entry.Targets { // the hook may have got a target of an earlier replay
+	for i, t := range d.entry.Targets { // a target added by a replay may since have become one of the hook's targets
 		d.entry.Targets[i].Extra = t.Extra && p.orderOf(queueKey{d.entry.HookHash, t.To}) == ""
 	}
 	if !d.supersedesOlder() && !d.isOpen() {
@@ -147,7 +148,7 @@ func (p *Pull) keepLatest(d *pending) {
 	p.supersede(s)
 }
 
-// findNewest reads the sequences of a hook again if its newest event was dropped before its first try.
+// findNewest reads the sequences of a hook again if its newest event was dropped before its first attempt.
 func (p *Pull) findNewest(changed *pending) {
 	hash := changed.entry.HookHash
 	if h := p.latest[hash]; h == nil || changed.supersedesOlder() || !h.isNewest(changed) {
@@ -195,8 +196,8 @@ func (p *Pull) supersede(s *sequence) {
 	})
 }
 
-// supersedeOne withholds an event from the targets that do not have it now, and counts it for the newest one. An event that
-// the owner has chosen gets its try, and then gives way only to an event that waits.
+// supersedeOne marks d as superseded at each open target where it is not running. If d was waiting, it adds to newest's
+// Superseded count. An event replayed by id gets one attempt first, and is then superseded only by a waiting event.
 func (p *Pull) supersedeOne(d, newest *pending) {
 	newest = p.pending[newest.entry.ID] // nil if it is settled
 	superseded := false
@@ -252,7 +253,7 @@ func (p *Pull) mayReplace() bool {
 // maxGathering is how long a hook with the order "latest" waits for the end of a backlog.
 const maxGathering = 30 * time.Second
 
-// gather keeps the events of a hook with the order "latest" from its targets while the relay may have newer ones.
+// gather delays the events of a hook with the order "latest" while the relay may have newer ones, for up to maxGathering.
 func (p *Pull) gather(hookHash string) {
 	if _, gathers := p.gathering[hookHash]; gathers || p.Relay == nil || p.latest[hookHash] == nil {
 		return
@@ -266,15 +267,16 @@ func (p *Pull) gather(hookHash string) {
 	})
 }
 
-// isUrgent reports whether the sender of a delivery waits for the answer, so that no backlog follows it. Relays that share
-// Redis call each recent delivery live, but a sender waits only if this computer was polling when it came.
+// isUrgent reports whether a delivery's sender is waiting for the response, which implies that no backlog follows. Relays
+// that share Redis mark every recent delivery as live, but a sender waits only if this computer was polling when its
+// request arrived.
 func (p *Pull) isUrgent(s *sealed) bool {
 	waited, _ := s.waited()
 	return s.Live && !p.polls.waitingSince.IsZero() && waited <= p.polls.asked.Sub(p.polls.waitingSince)
 }
 
-// updateWaitingSince records since when a sender may be waiting, after a poll that could take as long as wait. If it took longer,
-// the computer has slept. A full batch is a backlog, however recent it is.
+// updateWaitingSince updates polls.waitingSince after a poll that began at asked, with the timeout wait. It clears the
+// time if the poll overran, which means that the computer slept, or if the batch was full, which means a backlog.
 func (p *Pull) updateWaitingSince(asked time.Time, wait time.Duration, deliveries int) {
 	p.polls.asked = asked
 	switch between := asked.Add(-time.Second); { // a sender also waits between two polls
@@ -287,7 +289,7 @@ func (p *Pull) updateWaitingSince(asked time.Time, wait time.Duration, deliverie
 	}
 }
 
-// endGathering lets the newest events go: the relay has no more backlog, or cannot be reached.
+// endGathering releases the events that gather has delayed: the relay has no more backlog, or cannot be reached.
 func (p *Pull) endGathering() {
 	if len(p.gathering) > 0 {
 		clear(p.gathering)

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 )
 
-// notHTTPS is what the servers of Go answer to plain HTTP at a port for HTTPS.
+// notHTTPS is a Go server's response to plain HTTP on an HTTPS port.
 const notHTTPS = "Client sent an HTTP request to an HTTPS server"
 
 // localPort is the transport for a URL such as http://localhost:4236. A relay's port speaks only HTTPS once the relay has

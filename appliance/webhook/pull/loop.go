@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// eventLoop runs functions one after the other on the goroutine of Run, which owns all state. Other
-// goroutines only work for it: they call relays and handlers, and return what to do then.
+// eventLoop runs functions one after the other on the goroutine of Run, which owns all state. Worker goroutines call
+// relays and handlers, and return a callback for the loop to run.
 type eventLoop struct {
 	done    chan func()
 	ended   chan struct{} // closed when Run returns
 	working int           // how many goroutines work for the loop
-	pausing int           // pauses that end soon
-	alarms  alarms        // functions for later
+	pausing int           // how many timers started by pause are outstanding
+	alarms  alarms        // scheduled callbacks
 
 	awake time.Duration // a clock that stands still while the computer sleeps
 	woke  time.Time     // when awake was last advanced
@@ -37,7 +37,7 @@ func (e *eventLoop) work(f func() (then func())) {
 	}()
 }
 
-// pause is like after, for something that a Pull with Once waits for.
+// pause is like after, but keeps a Run with Once from returning before f has run.
 func (e *eventLoop) pause(pause time.Duration, f func()) {
 	e.pausing++
 	e.after(pause, func() { e.pausing--; f() })
@@ -48,8 +48,8 @@ func (e *eventLoop) after(pause time.Duration, f func()) {
 	heap.Push(&e.alarms, alarm{time.Now().Add(pause), f})
 }
 
-// wait waits for the next event or the end of ctx, at most for a pause, and handles all events that have happened. The clock
-// awake keeps time only while the pause is at most a tick.
+// wait blocks until an event arrives, ctx ends or pause elapses, and then handles all ready events. e.awake is accurate
+// only if pause is at most tick.
 func (e *eventLoop) wait(ctx context.Context, pause time.Duration) {
 	if len(e.alarms) > 0 {
 		pause = min(pause, time.Until(e.alarms[0].at))
@@ -71,7 +71,7 @@ func (e *eventLoop) wait(ctx context.Context, pause time.Duration) {
 	}
 }
 
-// awakeTime advances the clock awake, and returns it.
+// awakeTime advances e.awake, and returns it.
 func (e *eventLoop) awakeTime() time.Duration {
 	now := time.Now()
 	e.awake += min(now.Sub(e.woke), maxTick)
@@ -113,8 +113,8 @@ func (a *alarms) Pop() any {
 	return last
 }
 
-// backoff is a pause that doubles from min to max. Half of it is random, so that many
-// clients of one relay do not come back at the same time.
+// backoff is an exponential backoff from min to max. Half of each delay is jitter, so that the clients of a relay do not
+// all reconnect at once.
 type backoff struct {
 	min, max time.Duration
 	last     time.Duration
@@ -122,13 +122,13 @@ type backoff struct {
 
 func (b *backoff) reset() { b.last = 0 }
 
-// next returns the length of the next pause.
+// next returns the next delay.
 func (b *backoff) next() time.Duration {
 	b.last = min(max(b.min, 2*b.last), b.max)
 	return b.last/2 + rand.N(b.last/2+1)
 }
 
-// after returns the length of the pause after the given number of failures.
+// after returns the delay after the given number of failures.
 func (b backoff) after(failures int) time.Duration {
 	b.last = b.max
 	if failures < 30 {

@@ -8,15 +8,15 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
-// Losses are the requests that have not come home from a relay, or soon will not. A relay counts them until 90 days
-// after the last one. An older relay reports only TurnedAway, and forgets it after a week.
+// Losses are the requests that a relay has rejected or let expire, or that will expire soon. A relay counts them until 90
+// days after the last one. An older relay reports only TurnedAway, and forgets it after a week.
 type Losses struct {
 	TurnedAway []TurnedAway
 	Expired    []Expired
 	Expiring   status.Expiring
 }
 
-// TurnedAway counts the requests to a hook that the relay has answered with one error, and has not kept.
+// TurnedAway counts the requests to a hook that the relay has rejected with one status, and has not kept.
 type TurnedAway struct {
 	Hook   string // its name
 	Status int    // 413, 429 or 503
@@ -71,7 +71,7 @@ func (r *Relay) Losses(ctx context.Context, hooks []Hook) (RelayStatus, Losses, 
 	return answer.RelayStatus, losses, nil
 }
 
-// timeOfLoss returns a time that JSON can hold, whatever the relay has sent.
+// timeOfLoss converts a timestamp from the relay, clamped to a range that JSON can encode.
 func timeOfLoss(unixMilli int64) time.Time {
 	const year9000 = 221_845_392_000_000
 	return time.UnixMilli(min(max(unixMilli, 0), year9000))
@@ -89,8 +89,8 @@ func (t TurnedAway) Reason() string {
 	}
 }
 
-// logLosses logs what it has not logged before. It remembers the newest times of this report, and not the greatest of all
-// reports, because the clock of the relay may be set back.
+// logLosses logs the losses that are new since the last report. It remembers the newest times in this report, not the
+// maximum over all reports, because the relay's clock may be set back.
 func (p *Pull) logLosses(losses Losses) {
 	var turnedAway, expired status.Loss
 	for _, t := range losses.TurnedAway {

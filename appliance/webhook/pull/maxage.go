@@ -9,10 +9,11 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// A hook with a MaxAge prefers a missed event to a late one. Where the clocks differ, the greatest age counts.
+// For a hook with a MaxAge, skipping an event is safer than running it late. If the clocks disagree, pull uses the highest
+// estimate of the event's age.
 
-// compareClocks learns from the date of an answer how far the relay's clock is ahead. The answer may have waited for this
-// computer to wake, so a greater figure stays until an answer rules it out.
+// compareClocks estimates from a response's Date header how far the relay's clock is ahead. The computer may have slept
+// during the call, so a higher earlier estimate is kept until a response contradicts it.
 func (p *Pull) compareClocks(asked time.Time) {
 	date := p.Relay.time()
 	least, most := date.Sub(p.Now()), date.Add(time.Second).Sub(asked)
@@ -33,14 +34,14 @@ func (p *Pull) noteAge(e *journal.Entry, s *sealed) {
 		age = max(age, now.Sub(e.Received)).Abs() // it is negative if a clock has gone back
 	}
 	if s.Restarted && waited > age+maxLostInReboot {
-		waited = 0 // the relay derives it from its TTL, which was raised
+		waited = 0 // implausible: the relay derives the wait from its TTL, which must have been raised
 	}
 	e.Age, e.Fetched = max(age, waited), now
 }
 
 // age returns how old a delivery is now.
 func (p *Pull) age(e *journal.Entry) time.Duration {
-	if e.Fetched.IsZero() { // its hook has got the limit since
+	if e.Fetched.IsZero() { // the hook had no MaxAge when the delivery was fetched
 		return p.Now().Sub(e.Received).Abs()
 	}
 	return p.Now().Sub(e.Fetched.Add(-e.Age))
@@ -72,8 +73,8 @@ func (p *Pull) expiry(e *journal.Entry, t *journal.Target) time.Time {
 	return p.Now().Round(0).Add(limit - p.age(e))
 }
 
-// probePause returns how long a queue leaves a program alone that cannot be reached. Each delivery gets some probes before
-// it is too old.
+// probePause returns the backoff before the next probe of an unreachable program. It is capped so that a delivery gets
+// several probes within the hook's MaxAge.
 func (p *Pull) probePause(q *targetQueue) time.Duration {
 	pause := q.probe.next()
 	if limit := p.hooks.served[q.hookHash].MaxAge; limit > 0 {
@@ -82,7 +83,8 @@ func (p *Pull) probePause(q *targetQueue) time.Duration {
 	return pause
 }
 
-// expire ends the tries of a delivery that is too old. That counts as a failure where its program is the cause.
+// expire stops retrying a delivery that exceeds its hook's MaxAge. The delivery is set aside where the program had failed
+// or was unreachable, and skipped elsewhere.
 func (p *Pull) expire(d *pending) {
 	reason := p.whyTooOld(&d.entry)
 	for i := range d.entry.Targets {
@@ -98,7 +100,7 @@ func (p *Pull) expire(d *pending) {
 			p.Log.Warn("delivery skipped: "+reason, "id", d.entry.ID, "hook", d.entry.Hook)
 		}
 		p.saveWithheld(d)
-		if q := p.queueOf(d, t.To); q.failedProbes > 0 && len(q.ready) == 0 { // no probe will show that the program is back
+		if q := p.queueOf(d, t.To); q.failedProbes > 0 && len(q.ready) == 0 { // with an empty queue, no probe would ever clear the problem
 			p.setProblem(q, "")
 		}
 	}
@@ -109,12 +111,12 @@ func failureOf(t journal.Target) string {
 	if t.Tries > 0 || t.Error != "" {
 		return cmp.Or(t.Error, fmt.Sprint("status ", t.Status))
 	}
-	_, cause, _ := strings.Cut(t.Failure, beforeThat) // it may have expired before
+	_, cause, _ := strings.Cut(t.Failure, beforeThat) // strip the prefix from an earlier expiry
 	return cmp.Or(cause, t.Failure)
 }
 
-// noteOutage records that a delivery which can expire waits for a program that cannot be reached. Only the first of a
-// queue is tried meanwhile.
+// noteOutage copies the error of an unreachable program to a waiting delivery, so that expire counts it as failed. During
+// an outage, only the first delivery of a queue gets an error from its own attempt.
 func (p *Pull) noteOutage(q *targetQueue, d *pending) {
 	if !q.down || p.hooks.served[q.hookHash].MaxAge == 0 {
 		return

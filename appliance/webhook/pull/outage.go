@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// An outage shows each of maxCauses causes up to maxReturns times at once. After that its text changes once in causePause,
-// or for a cause that has lasted for lastingTime.
+// These limit how often an outage's text changes. The first maxCauses causes are each shown immediately, up to maxReturns
+// times. After that, the text changes only once per causePause, or for a cause that has persisted for lastingTime.
 const (
 	maxCauses   = 16
 	maxReturns  = 3
@@ -15,8 +15,8 @@ const (
 	lastingTime = 5 * time.Minute
 )
 
-// outage chooses the text for a failure that lasts. Each new text is written to the log and to the disk, and many errors
-// differ on each try: they name a port or a time, or several causes take turns. The zero value is an outage that has not begun.
+// outage rate-limits the error text of an ongoing failure. Each new text is logged and written to disk, and many errors
+// differ on each attempt: they include a port or a time, or several causes alternate. The zero value means no outage.
 type outage struct {
 	shown   string
 	changed time.Time

@@ -77,8 +77,8 @@ func (h Hook) Reaches(escaped string) bool {
 	return err == nil
 }
 
-// accepts reports whether senders may call a clean path. A hook without prefixes has only its own
-// URL. If it has prefixes, its target is the root of a program, and they hold for that URL too.
+// accepts reports whether senders may call a clean path. A hook without prefixes has only its own URL. If it has prefixes,
+// its target is the root of a program, and the hook's own URL must match a prefix too, as "/".
 func (h Hook) accepts(path string) bool {
 	if len(h.Paths) == 0 {
 		return path == ""

@@ -18,8 +18,8 @@ type pending struct {
 	keptBytes int64            // what request adds to Pull.keptBytes
 	path      string           // the path of the request below the hook
 	orderPath string           // deliveries of one hook keep their order if this is equal
-	live      bool             // its sender waits for an answer
-	answerBy  time.Time        // when the relay stops waiting for that answer
+	live      bool             // its sender waits for a response
+	answerBy  time.Time        // when the relay stops waiting for that response
 	changed   bool             // it has changed since it was saved
 	at        map[string]*attempt
 	filtered  filterResult
@@ -31,17 +31,17 @@ type pending struct {
 
 // compareArrival orders deliveries as they came from the relay. A replay leaves a delivery in its place.
 func compareArrival(a, b *pending) int {
-	// A delivery without a number is not saved yet, and so comes last.
+	// An unsaved delivery has the number 0, which wraps around here and sorts last.
 	if c := cmp.Compare(a.entry.Number-1, b.entry.Number-1); c != 0 || a.entry.Number != 0 {
 		return c
 	}
 	return a.position - b.position
 }
 
-// maxOrderPathBytes is how many bytes tell paths apart. The journal keeps more.
+// maxOrderPathBytes is how much of a path is compared for ordering. It is less than the journal stores.
 const maxOrderPathBytes = 256
 
-// orderPathOf returns the same for all spellings of the path of a delivery.
+// orderPathOf returns a delivery's normalized path, without the query.
 func orderPathOf(e journal.Entry) string {
 	path, _, _ := strings.Cut(e.Path[:min(len(e.Path), maxOrderPathBytes)], "?")
 	if clean, err := cleanPath(cmp.Or(path, "/")); err == nil {
@@ -50,8 +50,8 @@ func orderPathOf(e journal.Entry) string {
 	return path
 }
 
-// visit returns the method of a visit, and "" for any other delivery. In an order, a visit holds up or supersedes only the
-// visits with its method, which may be the events of a sender.
+// visit returns the HTTP method if d may come from a browser (see journal.Entry.IsVisit), and otherwise "". In an ordered
+// hook, a visit blocks or supersedes only visits with the same method, since those may be a sender's real events.
 func (d *pending) visit() string {
 	if d.entry.IsVisit() {
 		return d.entry.Method
@@ -63,9 +63,9 @@ func (d *pending) visit() string {
 type attempt struct {
 	queued  bool          // it is in a queue, or with the handler
 	running bool          // the handler has it
-	paused  bool          // it waits for its next try in a queue with a strict order
-	failed  time.Duration // the value of eventLoop.awake at the last try, if that has failed in this run; otherwise 0
-	hurry   func()        // ends the pause before the next try, as far as the target allows; nil if there is none to end
+	paused  bool          // it waits for its next attempt in a queue with a strict order
+	failed  time.Duration // eventLoop.awake at the last failed attempt in this run, or 0
+	hurry   func()        // ends the backoff early, but respects Retry-After; nil if there is no backoff
 }
 
 // isRunning reports whether a handler has the delivery.
@@ -92,7 +92,7 @@ func (d *pending) attempt(to string) *attempt {
 // target returns the entry of a target for which the delivery waits, or nil.
 func (d *pending) target(to string) *journal.Target { return d.targetIn(journal.Waiting, to) }
 
-// targetIn returns the entry of a target if it has a state, and otherwise nil.
+// targetIn returns the entry of a target if it is in the given state, and otherwise nil.
 func (d *pending) targetIn(state journal.State, to string) *journal.Target {
 	i := slices.IndexFunc(d.entry.Targets, func(t journal.Target) bool { return t.To == to && t.State == state })
 	if i < 0 {
@@ -101,10 +101,10 @@ func (d *pending) targetIn(state journal.State, to string) *journal.Target {
 	return &d.entry.Targets[i]
 }
 
-// answers reports whether a target's answer goes to the sender: only the first target's answer does.
+// answers reports whether a target's response goes to the sender: only the first target's response does.
 func (d *pending) answers(to string) bool { return d.live && d.entry.Targets[0].To == to }
 
-// load takes in what waits in the journal.
+// load adds the journal's waiting deliveries to p.pending.
 func (p *Pull) load() error {
 	only := slices.Sorted(slices.Values(p.Only))
 	for e, err := range p.Journal.Waiting() {
@@ -149,13 +149,13 @@ func (p *Pull) waitsInStrictOrder(d *pending) bool {
 // maxWaiting is how many deliveries can wait here. Each takes about a kilobyte of memory.
 const maxWaiting = 20_000
 
-// hookUsage is what the deliveries of a hook take while they wait.
+// hookUsage is the number and size of a hook's pending deliveries.
 type hookUsage struct {
 	deliveries int
 	bytes      int64 // their size in the log
 }
 
-// addPending takes in a delivery that waits.
+// addPending adds a delivery to p.pending, and to its hook's usage.
 func (p *Pull) addPending(d *pending) {
 	if d.entry.LogBytes == 0 {
 		d.entry.LogBytes = int64(len(d.entry.Sealed))
@@ -181,7 +181,8 @@ func (p *Pull) removePending(d *pending) {
 // maxKeptBytes limits the decrypted requests that stay in memory although the journal has them.
 const maxKeptBytes = 4 << 20
 
-// keepRequest keeps the request of a delivery that was saved, if there is room, so that its first try need not decrypt it again.
+// keepRequest keeps the request of a delivery that was saved, if there is room, so that its first attempt need not decrypt
+// it again.
 func (p *Pull) keepRequest(d *pending) {
 	if d.request == nil || d.keptBytes > 0 {
 		return
@@ -193,7 +194,7 @@ func (p *Pull) keepRequest(d *pending) {
 	}
 }
 
-// freeRequest frees the decrypted request of a delivery. The next try decrypts it again, and checks its path again.
+// freeRequest frees the decrypted request of a delivery. The next attempt decrypts it again, and checks its path again.
 func (p *Pull) freeRequest(d *pending) {
 	p.keptBytes -= d.keptBytes
 	d.request, d.keptBytes = nil, 0
@@ -225,8 +226,8 @@ func (p *Pull) fits(hookHash string, size int64) error {
 	return p.Journal.Fits(deliveries, bytes)
 }
 
-// hold is a delivery of a hook with an order that was left at the relay for lack of room. The later deliveries of the hook
-// stay there too, until a registration ends all leases, and the relay hands out the oldest first again.
+// hold records that a delivery of an ordered hook was left at the relay for lack of room. The hook's later deliveries stay
+// there too. Registering the hooks ends all leases, so the relay then starts again with the oldest.
 type hold struct {
 	id       string
 	size     int64
@@ -238,7 +239,7 @@ type hold struct {
 // maxHold is how long a hold lasts at most. Its delivery may have expired at the relay.
 const maxHold = time.Minute
 
-// leaveAtRelay leaves a delivery at the relay for lack of room. If it is in an order, the later ones of its hook stay there too.
+// leaveAtRelay leaves a delivery at the relay for lack of room. With inOrder, the later ones of its hook stay there too.
 func (p *Pull) leaveAtRelay(s *sealed, inOrder bool, cause error) arrival {
 	if _, held := p.holds[s.Hook]; !held && inOrder {
 		p.holds[s.Hook] = hold{s.ID, int64(len(s.Sealed)), s.received(), time.Now(), cause}

@@ -16,15 +16,15 @@ import (
 
 const (
 	pollWait = 25 * time.Second
-	// backlogWait is the wait of a poll that looks for the end of a backlog. After a poll without a wait, the relay would
-	// take this computer for gone, and senders would not get their answers.
+	// backlogWait is the long-poll timeout while pull looks for the end of a backlog. With a timeout of 0, the relay would
+	// consider this computer offline, and senders would not get their responses.
 	backlogWait = time.Second
-	holdWait    = 5 * time.Second // the wait of a poll after which a hold may be over
+	holdWait    = 5 * time.Second // the long-poll timeout while a hold exists
 	maxBatch    = 16              // deliveries in one poll
-	quickReply  = time.Second     // an empty answer in less time shows that the relay did not wait
+	quickReply  = time.Second     // an empty response in less time shows that the relay did not wait
 	expireEvery = time.Hour
-	// leftPause follows a poll of which all deliveries stay at the relay. It is short, so that pull
-	// reaches those behind them before the relay hands out the first ones again.
+	// leftPause is the delay after a poll whose deliveries were all left at the relay. It is short, so that pull reaches later
+	// deliveries before the relay offers the first ones again.
 	leftPause = 100 * time.Millisecond
 )
 
@@ -112,7 +112,8 @@ func (p *Pull) pollWait() time.Duration {
 	return pollWait
 }
 
-// checkRegistered has the hooks registered again if the relay lacks those that it was told, as after a restore.
+// checkRegistered schedules a new registration if the relay's hooks do not match told, the digest in the poll, as after a
+// restore.
 func (p *Pull) checkRegistered(b batch, told string) {
 	if b.register && p.polls.connected && told == p.hooks.digest {
 		p.Log.Warn("the relay has lost the hooks of this computer; they are registered again")
@@ -120,7 +121,7 @@ func (p *Pull) checkRegistered(b batch, told string) {
 	}
 }
 
-// polled takes in the result of a poll.
+// polled handles the result of a poll.
 func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took time.Duration) {
 	if len(deliveries) == 0 {
 		err = cmp.Or(err, p.polls.full)
@@ -167,8 +168,7 @@ func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took 
 	}
 }
 
-// pollFailed pauses after an error of the relay or of the journal. It logs an error that repeats
-// only once.
+// pollFailed backs off after an error from the relay or the journal. A recurring error is logged only once.
 func (p *Pull) pollFailed(err error) {
 	p.endGathering()
 	p.polls.waitingSince = time.Time{}
@@ -216,7 +216,7 @@ type hookList struct {
 	problem string // the last error of Hooks, or "" after a success
 }
 
-// readHooks calls Hooks, and has changed hooks registered with the relay.
+// readHooks calls Hooks, and schedules a registration with the relay if the hooks have changed.
 func (p *Pull) readHooks() error {
 	hooks, err := p.Hooks()
 	if err != nil || p.hooks.served != nil && reflect.DeepEqual(hooks, p.hooks.all) {
@@ -301,7 +301,7 @@ func (p *Pull) Reload(ctx context.Context) error {
 	})
 }
 
-// startReload registers the hooks for the calls of Reload, beside a poll that waits.
+// startReload registers the hooks for pending Reload calls, even while a long poll is in progress.
 func (p *Pull) startReload(ctx context.Context) {
 	waiting := p.polls.reloads
 	if len(waiting) == 0 || p.polls.registering {

@@ -10,6 +10,8 @@
 // is too old, and never hands over twice what the relay hands out again. It checks
 // signatures only for a hook that names its sender: otherwise the targets do, over the request exactly as the
 // sender made it. It does not know how a target is reached: package program has two ways.
+//
+// docs/dev/home.md follows a delivery from the relay to its targets, and explains its states and the terms used here.
 package pull
 
 import (
@@ -41,16 +43,15 @@ type Pull struct {
 	// failed because its hook has the order "strict".
 	Once bool
 	// Only, if it is not nil, limits a Run without a Relay to the deliveries with these numbers, those that Again names, and
-	// those that the order "strict" puts before them. All others stay as they are. TryFor then applies only to a first try,
-	// because another run, with its own TryFor, has made the earlier ones.
+	// those that the order "strict" puts before them. All others stay as they are. TryFor is then checked only after a
+	// delivery's first attempt, because any earlier attempts ran under another run's TryFor.
 	Only []uint64
 	// Serial hands over one delivery at a time, whatever its hook, and the oldest first.
 	Serial bool
-	// Retries reports whether an answer with this status leads to another try. New sets the rule
-	// that Handler describes.
+	// Retries reports whether a response with this status leads to another attempt. New sets the rule that Handler describes.
 	Retries func(status int) bool
-	// TryFor is how long a delivery is tried again if its target fails, without the time in which the computer sleeps. New
-	// sets one hour.
+	// TryFor is how long a delivery is retried if its target fails, excluding the time in which the computer sleeps. New sets
+	// one hour.
 	TryFor time.Duration
 	// StopTimeout is how long running handlers may take to finish after Run is told to
 	// stop. New sets ten seconds.
@@ -61,8 +62,8 @@ type Pull struct {
 	// that has a new result at one of its targets, once that is saved. They must not block.
 	Report func(Status)
 	Tried  func(journal.Entry)
-	// Previous may be the last status of an earlier run. The losses that it has logged are not logged again, and the
-	// journal at first expires only what is old by its time too.
+	// Previous is the last status of an earlier run, if known. Losses that it records are not logged again. Its Updated time
+	// also bounds the first expiry of the journal, in case the clock has jumped ahead.
 	Previous Status
 	// Now is the clock. New sets time.Now.
 	Now func() time.Time
@@ -88,7 +89,7 @@ type Pull struct {
 	holds          map[string]hold        // the keys are hashes of hooks
 	turns          []*targetQueue         // the queues that have a delivery to hand over
 	handling       handling
-	keptBytes      int64 // the requests that keepRequest has kept
+	keptBytes      int64 // the size of the requests that keepRequest has cached
 	refused        refusals
 	status         Status
 	stop           func() // ends the context of Run
@@ -96,13 +97,13 @@ type Pull struct {
 	errOnce        error  // with Once, Run returns this error of a relay, a target or a full journal
 }
 
-// pauses has the pauses after failures, and the one for a backlog.
+// pauses holds the backoffs, and the time limit for fetching a backlog.
 type pauses struct {
-	relay   backoff // the pause between calls to a relay that fails
-	poll    backoff // the pause between polls of a relay that does not wait, or sends what cannot be kept
-	journal backoff // the pause between attempts to write on a full disk
-	probe   backoff // the pause between calls to a target that cannot be reached
-	retry   backoff // the pause between tries of a delivery
+	relay   backoff // the backoff between calls to a relay that fails
+	poll    backoff // the backoff between polls of a relay that does not wait, or sends what cannot be kept
+	journal backoff // the backoff between attempts to write on a full disk
+	probe   backoff // the backoff between calls to a target that cannot be reached
+	retry   backoff // the backoff between attempts of a delivery
 
 	gathering time.Duration // it is maxGathering, except in tests
 }
@@ -129,14 +130,13 @@ func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.L
 	}
 }
 
-// Run fetches and hands over deliveries until ctx ends, and then returns nil. Before it
-// returns, the running handlers have answered or used up StopTimeout, and their answers are
-// acknowledged. What waits stays in the journal, for the next Run.
+// Run fetches and hands over deliveries until ctx ends, and then returns nil. Before it returns, the running handlers have
+// answered or used up StopTimeout, and their responses are acknowledged. What waits stays in the journal, for the next
+// Run.
 //
-// Run tries a failing relay again for ever, and a full disk too. It returns an error if only a
-// person can help: a damaged journal, or hooks that cannot be read at the start. With Once, it
-// also returns the error of a relay that fails, of a target that cannot be reached, or of a
-// journal that is full.
+// Run retries indefinitely if the relay fails or the disk is full. It returns an error if only a person can help: a
+// damaged journal, or hooks that cannot be read at the start. With Once, it also returns the error of a relay that fails,
+// of a target that cannot be reached, or of a journal that is full.
 func (p *Pull) Run(ctx context.Context) error {
 	ctx, p.stop = context.WithCancel(ctx)
 	defer p.end()

@@ -16,16 +16,16 @@ const (
 type queueKey struct{ hookHash, to string }
 
 // targetQueue hands the deliveries of one hook to one target: one at a time for each path, and the oldest first. A
-// delivery that waits for its next try is not in the queue, and does not stop the others, unless the order is strict.
+// delivery that waits for its next attempt is not in the queue, and does not stop the others, unless the order is strict.
 type targetQueue struct {
 	queueKey
 	order        string // the order of the hook, or "" for a target that the hook does not have
 	ready        []*pending
 	busy         []*pending // these are with the handler, or their results are not saved yet
 	scheduled    bool       // it is in Pull.turns
-	down         bool       // the target cannot be reached, and is tried again after a pause
+	down         bool       // the target cannot be reached, and is probed after a backoff
 	probe        backoff
-	failedProbes int    // how often the target was not reached since its last answer
+	failedProbes int    // how often the target was not reached since its last response
 	outage       outage // it lasts as long as failedProbes is above 0
 	problem      string // what is wrong with the target now, or ""
 }
@@ -37,7 +37,7 @@ func (p *Pull) next(q *targetQueue) int {
 	}
 	gathers := q.order == latest && !p.gathering[q.hookHash].IsZero()
 	type line struct{ path, visit string }
-	stopped := map[line]bool{} // has the lines with a delivery that waits for its next try
+	stopped := map[line]bool{} // the paths that are blocked by a delivery in backoff
 	for i, d := range q.ready {
 		switch {
 		case stopped[line{d.orderPath, ""}], stopped[line{d.orderPath, d.visit()}]:
@@ -51,7 +51,7 @@ func (p *Pull) next(q *targetQueue) int {
 	return -1
 }
 
-// compare orders the deliveries in the queue. If the hook has an order, a challenge is outside it, and comes first.
+// compare orders the deliveries in the queue. If the hook has an order, a sender's URL challenge is exempt, and comes first.
 func (q *targetQueue) compare(a, b *pending) int {
 	switch {
 	case q.order == "":
@@ -68,7 +68,7 @@ func (q *targetQueue) isBusyWith(path string) bool {
 	return slices.ContainsFunc(q.busy, func(d *pending) bool { return d.orderPath == path })
 }
 
-// hasRoom reports whether a delivery may be with the handler beside those that are there.
+// hasRoom reports whether starting d keeps the queue within its share of the concurrency and memory limits.
 func (q *targetQueue) hasRoom(d *pending) bool {
 	bytes := d.entry.Size
 	for _, other := range q.busy {
@@ -77,7 +77,8 @@ func (q *targetQueue) hasRoom(d *pending) bool {
 	return len(q.busy) == 0 || len(q.busy) < maxHandling/queuePart && bytes <= maxHandlingBytes/queuePart
 }
 
-// isFreeFor reports whether a delivery that is not in a queue yet would be handed over at once. With an order it is saved first.
+// isFreeFor reports whether a delivery that is not in a queue yet would be handed over at once. It is false for an ordered
+// queue, whose deliveries must be saved first.
 func (p *Pull) isFreeFor(q *targetQueue, d *pending) bool {
 	return q.order == "" && p.next(q) < 0 && !q.isBusyWith(d.orderPath) && q.hasRoom(d)
 }
@@ -87,7 +88,7 @@ func (q *targetQueue) finish(d *pending) {
 	q.busy = slices.DeleteFunc(q.busy, func(other *pending) bool { return other == d })
 }
 
-// handling counts what is with handlers.
+// handling counts the deliveries in flight, and their bytes.
 type handling struct {
 	deliveries int
 	bytes      int64
@@ -106,7 +107,7 @@ func (p *Pull) canStart(size int64) bool {
 	return p.handling.fits(size + p.keptBytes)
 }
 
-// enqueue makes a delivery ready in the queue of a target, unless it does not wait for it.
+// enqueue makes a delivery ready in the queue of a target, if it is waiting for that target.
 func (p *Pull) enqueue(d *pending, to string) {
 	if d.target(to) == nil {
 		return
@@ -171,7 +172,7 @@ func (p *Pull) startHandlers(ctx context.Context) {
 		q := p.turns[i]
 		at := p.next(q)
 		works := at >= 0 && q.hasRoom(q.ready[at])
-		// An order holds across a kill only if all that has led to a turn is on the disk. The commit follows at once.
+		// To keep its order across a crash, an ordered queue starts nothing while changes are unsaved. Run commits them next.
 		if works && (!p.canStart(q.ready[at].entry.Size) || q.order != "" && len(p.unsaved.deliveries) > 0) {
 			return
 		}
@@ -229,7 +230,7 @@ func (p *Pull) startHandler(ctx context.Context, q *targetQueue, d *pending) {
 		delivery.Path = d.path
 		p.freeRequest(d) // the handler may change it
 	}
-	if q.failedProbes == 0 { // a probe is no run
+	if q.failedProbes == 0 { // a probe of an unreachable target is not shown as running
 		p.Journal.SetRunning(e.ID, q.to, p.Now())
 	}
 	p.work(func() func() {

@@ -42,7 +42,7 @@ type Relay struct {
 	http        *http.Client
 	connections *connections
 	idleTimeout time.Duration // it is added to the wait that a call asks for
-	clock       atomic.Int64  // Unix seconds, from its last answer; 0 if that had no date
+	clock       atomic.Int64  // the Date of the last response, in Unix seconds; 0 if it had none
 }
 
 // NewRelay returns the relay at a URL. The token must be safe on its way there, so the
@@ -131,7 +131,7 @@ func (r *Relay) next(ctx context.Context, wait time.Duration, max int, registere
 		method: http.MethodGet, path: "/relay/v1/next?" + query.Encode(), wait: wait, slow: true,
 		read: func(body io.Reader) (err error) { b, err = readBatch(body, max); return err },
 	})
-	if context.Cause(ctx) == errBroken { // the repeat may have succeeded before the context ended
+	if context.Cause(ctx) == errBroken { // net/http's automatic retry may have succeeded before the cancellation
 		return batch{}, errBroken
 	}
 	return b, err
@@ -180,19 +180,19 @@ func (r *Relay) acknowledge(ctx context.Context, ids []string, answers map[strin
 }
 
 const (
-	maxShortAnswerBytes = 64 << 10 // limits all answers without deliveries
+	maxShortAnswerBytes = 64 << 10 // limits all responses without deliveries
 )
 
 // call is one call to a relay.
 type call struct {
 	method, path string
 	body         any           // sent as JSON, unless it is nil
-	wait         time.Duration // how long the relay may hold the answer back
-	slow         bool          // a large answer over a slow line takes minutes: the timeout is for the speed, not for the whole
+	wait         time.Duration // how long the relay may hold the response back
+	slow         bool          // the response may take minutes, so the timeout applies to progress, not to the whole call
 	read         func(io.Reader) error
 }
 
-// decode returns a function that reads a short JSON answer into value.
+// decode returns a function that reads a short JSON response into value.
 func decode(value any) func(io.Reader) error {
 	return func(body io.Reader) error {
 		b, err := io.ReadAll(io.LimitReader(body, maxShortAnswerBytes))
@@ -237,7 +237,7 @@ func (r *Relay) send(ctx context.Context, c call, timer *idle.Timer) error {
 	r.setClock(res)
 	body := io.Reader(res.Body)
 	if c.slow {
-		timer.Reset() // the relay waits no longer
+		timer.Reset() // the long poll's wait is over
 		body = timer.Reader(body)
 	}
 	if c.read != nil {
@@ -245,7 +245,7 @@ func (r *Relay) send(ctx context.Context, c call, timer *idle.Timer) error {
 			return fmt.Errorf("the answer does not come from a relay, or was cut off: %w", err)
 		}
 	}
-	// The connection is used again only if the answer was read to its end.
+	// The connection is used again only if the response was read to its end.
 	_, err = io.CopyN(io.Discard, res.Body, maxShortAnswerBytes)
 	if err == io.EOF {
 		return nil
@@ -258,7 +258,7 @@ func (r *Relay) request(ctx context.Context, c call) (*http.Request, error) {
 	if c.body != nil {
 		var b bytes.Buffer
 		enc := json.NewEncoder(&b)
-		enc.SetEscapeHTML(false) // it would make an answer of HTML up to six times as long
+		enc.SetEscapeHTML(false) // it would make a response of HTML up to six times as long
 		if err := enc.Encode(c.body); err != nil {
 			return nil, err
 		}
@@ -275,7 +275,7 @@ func (r *Relay) request(ctx context.Context, c call) (*http.Request, error) {
 	return req, nil
 }
 
-// statusError returns the error for an answer that is not a success.
+// statusError returns the error for a response that is not a success.
 func statusError(res *http.Response) error {
 	switch res.StatusCode {
 	case http.StatusUnauthorized:
@@ -296,7 +296,7 @@ func statusError(res *http.Response) error {
 	return refused{err, res, text}
 }
 
-// refused is the error for an answer that may come from a proxy.
+// refused is the error for a response that may come from a proxy.
 type refused struct {
 	error
 	response *http.Response
@@ -334,7 +334,7 @@ func (r *Relay) cleanError(err error) error {
 	return cleaned{text, err}
 }
 
-// setClock keeps the date of an answer (RFC 9110 §6.6.1).
+// setClock keeps the date of a response (RFC 9110 §6.6.1).
 func (r *Relay) setClock(res *http.Response) {
 	var now int64
 	if at, err := http.ParseTime(res.Header.Get("Date")); err == nil {
@@ -343,14 +343,14 @@ func (r *Relay) setClock(res *http.Response) {
 	r.clock.Store(now)
 }
 
-// time returns the date of the relay's last answer. It is in 1970 if the answer was undated.
+// time returns the date of the relay's last response. It is in 1970 if the response was undated.
 func (r *Relay) time() time.Time { return time.Unix(r.clock.Load(), 0) }
 
 // maxConnectionAge is how long pull uses a connection to the relay.
 const maxConnectionAge = 5 * time.Minute
 
-// connections is a transport that can replace its connections. Polls never leave a connection idle, so it
-// would otherwise lead to the old address of a relay for as long as a server answers there.
+// connections is a transport that can replace its connections. Polling keeps a connection busy, so pull would otherwise
+// stay at a moved relay's old address for as long as a server responds there.
 type connections struct {
 	rule   outgoing.Rule
 	maxAge time.Duration
@@ -373,8 +373,8 @@ func (c *connections) RoundTrip(r *http.Request) (*http.Response, error) {
 	return current.RoundTrip(r)
 }
 
-// renew has new calls open new connections if those in use are old. It reports whether they are: the calls may
-// then reach another machine. A running call, such as a long poll, keeps its connection until it ends.
+// renew replaces the transport once it is maxAge old, and reports whether it did. New calls may then reach another
+// machine. A running call, such as a long poll, keeps its connection until it ends.
 func (c *connections) renew() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -386,7 +386,7 @@ func (c *connections) renew() bool {
 	return true
 }
 
-// open needs the lock.
+// open creates a new transport. The caller holds c.mu.
 func (c *connections) open() {
 	c.current, c.opened = newTransport(c.rule), time.Now().Round(0)
 	if c.tls != nil {
@@ -410,7 +410,7 @@ func newTransport(rule outgoing.Rule) *http.Transport {
 var errBroken = errors.New("the connection to the relay broke during a poll")
 
 // withoutRepeats returns a context for one request, which ends with errBroken if net/http begins to send the request
-// again. It does so with a GET whose connection breaks. The deliveries in the lost answer of a poll would then stay
+// again. It does so with a GET whose connection breaks. The deliveries in the lost response of a poll would then stay
 // leased, and later ones would overtake them. After an error, pull registers its hooks, which ends the leases.
 func withoutRepeats(ctx context.Context) (context.Context, context.CancelCauseFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)

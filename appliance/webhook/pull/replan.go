@@ -9,7 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// targets returns the targets of a hook. "" stands for the usual one.
+// targets returns the targets of a hook. "" stands for the default target.
 func (h Hook) targets() []string {
 	if len(h.To) == 0 {
 		return []string{""}
@@ -112,14 +112,14 @@ func (p *Pull) abandon(d *pending) {
 // ErrEnded means that Run has returned.
 var ErrEnded = errors.New("holdmail pull has ended")
 
-// Again changes deliveries in the journal while Run runs, and hands over those that wait then.
-// change is called on the goroutine of Run. Again returns once the changes are saved, or
-// journal.ErrNotFound if the log lacks one of the deliveries.
+// Again changes deliveries in the journal while Run runs, and hands over those that are waiting afterwards. change is
+// called on the goroutine of Run. Again returns once the changes are saved, or journal.ErrNotFound if the log lacks one of
+// the deliveries.
 func (p *Pull) Again(ctx context.Context, numbers []uint64, change func(*journal.Entry)) error {
 	return p.ask(ctx, func(saved chan<- error) { p.again(numbers, change, saved) })
 }
 
-// ask calls begin on the goroutine of Run, and waits for the result of what that begins.
+// ask calls begin on the goroutine of Run, and waits for the result of the work that it starts.
 func (p *Pull) ask(ctx context.Context, begin func(result chan<- error)) error {
 	result := make(chan error, 1)
 	select {
@@ -160,7 +160,7 @@ func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<-
 			d.retarget(hook.targets())
 		}
 		p.yieldToUnsaved(d)
-		p.unsavedDigests[d] = true // another try may be verified before the commit
+		p.unsavedDigests[d] = true // another delivery of the event may be verified before the commit
 		if p.pending[d.entry.ID] == nil {
 			p.addPending(d)
 		}
@@ -169,7 +169,7 @@ func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<-
 	for _, d := range p.includeEarlier() {
 		p.replan(d)
 	}
-	for _, d := range deliveries { // now that all wait, the newest of them counts the others
+	for _, d := range deliveries { // plan only after all have changed, so that the newest counts those that it supersedes
 		if !d.entry.Waits() {
 			p.saveWithheld(d)
 		}
@@ -185,8 +185,8 @@ func (p *Pull) again(numbers []uint64, change func(*journal.Entry), saved chan<-
 	})
 }
 
-// wakeTargets does what the owner expects after a change of a delivery. Its targets are tried at once, and a dropped delivery is no
-// problem any more.
+// wakeTargets ends the probe backoff of the targets that a changed delivery waits for. If the delivery was dropped, it
+// clears the target's problem, unless other deliveries are failing there.
 func (p *Pull) wakeTargets(d *pending) {
 	for _, t := range d.entry.Targets {
 		q := p.queues[queueKey{d.entry.HookHash, t.To}]

@@ -17,7 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// maxKeptAnswerBytes is how many bytes of a failed answer the log keeps.
+// maxKeptAnswerBytes is how many bytes of a failed response the log keeps.
 const maxKeptAnswerBytes = 200
 
 // result is what came of a call to a handler.
@@ -29,7 +29,7 @@ type result struct {
 	cutShort       bool // a script has failed while Run was ending
 }
 
-// settle records the result of a try.
+// settle records the result of an attempt.
 func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result) {
 	switch {
 	case errors.Is(r.err, errStopped):
@@ -38,7 +38,7 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 		p.unreachable(q, d, r.err)
 		return
 	}
-	dropped := d.targetIn(journal.Dropped, q.to) // the owner may have dropped it during this try
+	dropped := d.targetIn(journal.Dropped, q.to) // the owner may have dropped it during this attempt
 	t := cmp.Or(d.target(q.to), dropped)
 	if t == nil { // the hook has got another target meanwhile
 		t = &journal.Target{To: q.to}
@@ -70,12 +70,12 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 	}
 	p.saveResult(ctx, q, d, r, *t)
 	p.limitCutShort(d)
-	p.applyRules(d) // a newer event or another filter may have come during the try
+	p.applyRules(d) // a newer event or another filter may have come during the attempt
 	p.releaseRetry(d)
 }
 
-// saveResult saves the result of a try. Then the sender gets the answer, if it waits for this
-// target, and the target the next delivery.
+// saveResult saves the result of an attempt. After the commit, a sender that waits for this target gets the response, and
+// the queue moves on to its next delivery.
 func (p *Pull) saveResult(ctx context.Context, q *targetQueue, d *pending, r result, t journal.Target) {
 	answers := d.answers(q.to)
 	if answers {
@@ -98,7 +98,7 @@ func (p *Pull) saveResult(ctx context.Context, q *targetQueue, d *pending, r res
 	})
 }
 
-// reportResult passes on a delivery with a new result, which is saved.
+// reportResult calls p.Tried with a copy of a delivery whose new result has been saved.
 func (p *Pull) reportResult(d *pending) {
 	if p.Tried != nil {
 		e := d.entry
@@ -107,8 +107,7 @@ func (p *Pull) reportResult(d *pending) {
 	}
 }
 
-// postpone plans the next try of a delivery, or sets it aside if its target has failed for too
-// long.
+// postpone plans the next attempt of a delivery, or sets it aside if its target has failed for too long.
 func (p *Pull) postpone(q *targetQueue, d *pending, t *journal.Target, answer webhook.Response) {
 	a, now := d.attempt(q.to), p.awakeTime()
 	if a.failed != 0 && t.Tries > 1 {
@@ -172,8 +171,8 @@ func (p *Pull) logResult(q *targetQueue, d *pending, t journal.Target, err error
 	p.setProblem(q, problem)
 }
 
-// stateAfter returns what becomes of a delivery after a try. It waits for another one if the
-// target failed, or if the answer means "not now".
+// stateAfter returns what becomes of a delivery after an attempt. It waits for another one if the target failed, or if the
+// response means "not now".
 func (p *Pull) stateAfter(r result) journal.State {
 	switch {
 	case isUnusable(r.err):
@@ -201,8 +200,8 @@ func redirectText(answer webhook.Response) string {
 	return "the program redirects without a Location"
 }
 
-// isRetryable reports whether a later try can have another answer. A program that restarts, or whose
-// owner has not published a workflow yet, does not know the address: 404, 410, 421.
+// isRetryable reports whether a later attempt may get a different status. A program that restarts, or whose owner has not
+// published a workflow yet, does not know the address: 404, 410, 421.
 func isRetryable(status int) bool {
 	switch status {
 	case http.StatusNotFound, http.StatusRequestTimeout, http.StatusConflict, http.StatusGone,
@@ -212,7 +211,7 @@ func isRetryable(status int) bool {
 	return status >= 500
 }
 
-// retryAfter returns how long the target wants to be left alone, or 0. A program that sends no Date shares our clock.
+// retryAfter returns the delay in the response's Retry-After header, or 0. A program that sends no Date shares our clock.
 func retryAfter(answer webhook.Response, now time.Time) time.Duration {
 	values := webhook.Request{Headers: answer.Headers}.Values
 	return retryafter.Of(http.Header{
@@ -239,10 +238,10 @@ func IsStray(e journal.Entry, t journal.Target) bool {
 // maxProbes is how often a Pull with Once tries a target that cannot be reached.
 const maxProbes = 4
 
-// unreachable leaves a delivery in its queue until the target can be reached. One delivery is
-// enough to find that out. Their senders get a plain 200 meanwhile.
+// unreachable marks a target as down, requeues the delivery, and schedules a probe. The probe is the next attempt of a
+// queued delivery. Waiting senders get a plain 200.
 func (p *Pull) unreachable(q *targetQueue, d *pending, err error) {
-	known := q.down // a delivery to another path may have found that out
+	known := q.down // a concurrent delivery to another path may have failed first
 	problem := q.outage.text(err)
 	q.finish(d)
 	q.down = true
@@ -267,7 +266,7 @@ func (p *Pull) unreachable(q *targetQueue, d *pending, err error) {
 	if q.problem == "" && q.failedProbes == 1 {
 		p.Log.Warn("the program cannot be reached; deliveries wait", "hook", d.entry.Hook, "cause", err)
 	}
-	if len(q.ready) > 0 { // otherwise no probe will show that the program is back
+	if len(q.ready) > 0 { // with an empty queue, no probe would ever clear the problem
 		p.setProblem(q, problem)
 	}
 	if p.Once && q.failedProbes == maxProbes {
@@ -276,7 +275,7 @@ func (p *Pull) unreachable(q *targetQueue, d *pending, err error) {
 	}
 	probes := q.failedProbes
 	p.pause(p.probePause(q), func() {
-		if q.failedProbes <= probes { // otherwise a later probe has its own pause
+		if q.failedProbes <= probes { // otherwise a later probe has its own backoff
 			p.retryNow(q)
 		}
 	})

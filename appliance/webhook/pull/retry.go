@@ -6,10 +6,12 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// A sender's retry is withheld while an earlier try of its event waits, and the sender then sends no more. The program may
-// yet refuse the earlier one, as for the age of its signature. The latest retry then takes its place.
+// A sender's retry is withheld while an earlier delivery of the same event waits, and the sender then stops retrying. The
+// program may still refuse the earlier delivery, for example because its signature is too old. The latest retry then
+// replaces it.
 
-// noteRetry tells the earlier try of a new delivery that is withheld for it, if that try still waits.
+// noteRetry handles a new delivery that is withheld as a repeat. If an earlier delivery of the event still waits,
+// noteRetry ends its backoff, and records a newly signed retry as its fallback.
 func (p *Pull) noteRetry(retry *pending) {
 	for _, withheld := range retry.entry.Targets {
 		if withheld.State != journal.Repeat {
@@ -28,7 +30,7 @@ func (p *Pull) noteRetry(retry *pending) {
 	}
 }
 
-// waitsWithEventOf reports whether d is a try of the same event as another delivery, and waits for a target.
+// waitsWithEventOf reports whether d belongs to the same event as another delivery, and waits for a target.
 func (d *pending) waitsWithEventOf(other *pending, to string) bool {
 	return d.entry.Event == other.entry.Event && d.entry.Event != [32]byte{} && d.target(to) != nil
 }
@@ -44,7 +46,8 @@ func (p *Pull) endPause(d *pending, to string) {
 	}
 }
 
-// yieldToUnsaved withholds a replayed delivery if a retry has gone to its target unsaved, so that the replay could not see it.
+// yieldToUnsaved withholds a replayed delivery if a sender's retry of the same event is pending but unsaved. The replay
+// reads only the journal, so it could not see that retry.
 func (p *Pull) yieldToUnsaved(d *pending) {
 	for retry := range p.unsavedNew {
 		for i, t := range d.entry.Targets {

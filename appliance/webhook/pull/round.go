@@ -4,19 +4,20 @@ import (
 	"time"
 )
 
-// A round may last for minRound and for roundCommits times as long as its commits take, up to maxRound. It therefore ends
-// early if the time goes to a slow program, which would stand idle between two rounds.
+// A round lasts at most minRound plus roundCommits times the duration of its commits, capped at maxRound. It therefore
+// ends early if the program, not the disk, is the bottleneck: a slow program would sit idle between rounds.
 const (
 	minRound     = 2 * time.Millisecond
 	roundCommits = 3
 	maxRound     = 150 * time.Millisecond // it is far below the time for which a relay expects the next poll
 )
 
-// fewDeliveries of a hook that wait together have too little to share.
+// fewDeliveries is the threshold for batching: a round begins only if a hook has more pending deliveries than this.
 const fewDeliveries = 4
 
-// round is the time in which the deliveries of a poll wait for their turns while their senders wait. The next poll and the
-// acknowledgements wait for its end. Busy senders would otherwise each need their own calls, and commits on both computers.
+// round is a short batching window after a poll whose senders are waiting. The next poll and the acknowledgements are
+// delayed until the poll's last delivery reaches a handler, or time runs out. Under load, each delivery would otherwise
+// need its own requests, and its own commits on both computers.
 type round struct {
 	last   *pending // the round ends when a handler gets it
 	began  time.Time
@@ -27,7 +28,7 @@ type round struct {
 // isOn reports whether the round has begun and not ended.
 func (r round) isOn() bool { return r.last != nil }
 
-// left returns how much longer a round that is on may last.
+// left returns how much longer an active round may last.
 func (r round) left() time.Duration {
 	if !r.last.live || r.last.isRunning() {
 		return 0
@@ -45,8 +46,8 @@ func (r round) await() {
 	}
 }
 
-// beginRound begins the round of a poll, unless that would delay more than it saves. After a full batch more deliveries
-// wait at the relay. If the way there takes longer than the commits since the last poll, deliveries gather meanwhile anyway.
+// beginRound starts a round after a poll, unless batching would not pay. After a full batch, more deliveries already wait
+// at the relay. If a round trip takes longer than the commits since the last poll, deliveries accumulate there anyway.
 func (p *Pull) beginRound(deliveries []sealed) {
 	if p.round.isOn() {
 		return

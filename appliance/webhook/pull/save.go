@@ -17,8 +17,8 @@ type changes struct {
 	stalled    bool     // the disk is full: the changes must be saved before anything else is handed over
 }
 
-// save has a delivery saved, and then runs then. Whatever must not happen twice after a crash waits
-// for that.
+// save adds d to the next commit, and calls then after that commit. Anything that must not happen twice after a crash
+// belongs in then.
 func (p *Pull) save(d *pending, then func()) {
 	if d.entry.Number == 0 && !d.changed {
 		p.saveEarlier(d)
@@ -80,7 +80,7 @@ func (p *Pull) commit() {
 	}
 }
 
-// canSaveResults reports whether the disk has the space for the results of more tries.
+// canSaveResults reports whether the disk has the space for the results of more attempts.
 func (p *Pull) canSaveResults() bool {
 	if p.unsaved.stalled {
 		return false
@@ -113,16 +113,16 @@ func (p *Pull) writeFailed(err error) {
 const (
 	maxAcknowledged = 500       // ids in one call
 	maxAckCalls     = 4         // calls at the same time
-	maxAnswerBytes  = 16 << 20  // limits the answers that wait for a call
-	maxCallBytes    = 256 << 10 // limits the answers in one call, unless it has only one
+	maxAnswerBytes  = 16 << 20  // limits the responses that wait for a call
+	maxCallBytes    = 256 << 10 // limits the responses in one call, unless it has only one
 	headerBytes     = 32        // what a header takes in memory besides its text
 )
 
-// acknowledgements are what the relay is to be told.
+// acknowledgements holds the acknowledgements that have not been sent to the relay yet.
 type acknowledgements struct {
-	ids     []string // the deliveries without an answer
+	ids     []string // the deliveries without a response
 	answers []answered
-	bytes   int // the size of the answers
+	bytes   int // the size of the responses
 	calls   int
 }
 
@@ -131,7 +131,8 @@ type answered struct {
 	answer webhook.Response
 }
 
-// size is about what an answer takes in memory and in a call. It also keeps their number below maxAcknowledged.
+// size estimates the bytes that a response takes in memory and in a call. Its 1 KiB minimum also keeps the responses in
+// one call below maxAcknowledged.
 func (a answered) size() int {
 	size := 1<<10 + len(a.answer.Body)
 	for _, h := range a.answer.Headers {
@@ -140,7 +141,7 @@ func (a answered) size() int {
 	return size
 }
 
-// takeAnswers removes the answers for one call.
+// takeAnswers removes the responses for one call.
 func (a *acknowledgements) takeAnswers() (ids []string, answers map[string]webhook.Response) {
 	answers, bytes := map[string]webhook.Response{}, 0
 	for _, next := range a.answers {
@@ -165,7 +166,7 @@ func (p *Pull) acknowledge(id string, answer *webhook.Response) {
 	p.acks.answers, p.acks.bytes = append(p.acks.answers, a), p.acks.bytes+a.size()
 }
 
-// sendAcknowledgements starts the calls, unless a round is on. Answers go first, since their senders wait.
+// sendAcknowledgements starts the calls, unless a round is active. Responses go first, since their senders wait.
 func (p *Pull) sendAcknowledgements(ctx context.Context) {
 	if p.round.isOn() {
 		return
@@ -183,9 +184,8 @@ func (p *Pull) sendAcknowledgements(ctx context.Context) {
 	}
 }
 
-// sendAcknowledgement also works after ctx has ended, since the journal has the deliveries. If
-// the relay misses it, pull tries again without the answers: their senders have a plain 200 by
-// then.
+// sendAcknowledgement also works after ctx has ended, since the journal has the deliveries. If the relay misses it, pull
+// tries again without the responses: their senders have a plain 200 by then.
 func (p *Pull) sendAcknowledgement(ctx context.Context, ids []string, answers map[string]webhook.Response) {
 	p.acks.calls++
 	p.work(func() func() {

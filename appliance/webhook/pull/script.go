@@ -7,10 +7,10 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// script is a Handler whose program ends with this process, and may itself be what ends it. Each of its runs therefore counts
-// as a try, even without a result.
+// script is a Handler that runs a child process. The child ends with pull, and may itself stop pull, so each run counts as
+// an attempt even if it leaves no result.
 type script interface {
-	// CheckStart returns nil if Deliver is likely to run the program. Otherwise the call costs no commit.
+	// CheckStart returns nil if Deliver is likely to run the program. After an error, pull skips the commit that records the start.
 	CheckStart(Hook) error
 }
 
@@ -25,7 +25,7 @@ func (p *Pull) saveStart(q *targetQueue, d *pending, saved chan<- error) {
 	p.Journal.SetRunning(d.entry.ID, q.to, now)
 	if t := d.target(q.to); t != nil {
 		t.Started, t.NextTry = now, time.Time{}
-		if t.Tries == 0 { // it has only waited for a script that could not start
+		if t.Tries == 0 { // any error is from an earlier failure to start the script
 			t.Error = ""
 		}
 	}

@@ -29,7 +29,7 @@ type sealed struct {
 	WaitedMs   *int64 `json:"waitedMs"`   // nil if the relay does not say
 	Restarted  bool   `json:"restarted"`  // the relay has restarted, so WaitedMs lacks the time in which its machine was off
 	Sealed     []byte `json:"sealed"`
-	Live       bool   `json:"live"` // the sender waits for an answer
+	Live       bool   `json:"live"` // the sender waits for a response
 
 	// The results of open.
 	request webhook.Request
@@ -39,7 +39,7 @@ type sealed struct {
 
 func (s sealed) received() time.Time { return time.UnixMilli(s.ReceivedAt).UTC() }
 
-// waited returns how long the delivery has waited at least, whatever the relay's clock has shown.
+// waited returns a lower bound on the delivery's time at the relay, independent of the relay's wall clock.
 func (s sealed) waited() (d time.Duration, known bool) {
 	if s.WaitedMs == nil || *s.WaitedMs < 0 || *s.WaitedMs > math.MaxInt64/int64(time.Millisecond) {
 		return 0, false
@@ -52,7 +52,7 @@ var deliveryID = lazy.Regexp(`^[A-Za-z0-9._~-]{1,64}$`)
 
 var errForm = errors.New("want an object with a list of deliveries")
 
-// batch is the answer to a poll.
+// batch is the response to a poll.
 type batch struct {
 	deliveries []sealed
 	register   bool // the relay has other hooks than the poll has named

@@ -26,12 +26,11 @@ import (
 )
 
 // Test posts an event to the URL of a hook, signed as its sender would. It returns the token that the event has as
-// journal.Entry.Trial, and the answer that a sender would get, with the start of its body. A Pull never takes the event
+// journal.Entry.Trial, and the response that a sender would get, with the start of its body. A Pull never takes the event
 // for a repeat of another, and it supersedes none.
 //
-// A nil body means an object that meets the conditions of the hook.
-// eventType replaces the type in a body. If it is empty, an event without a type gets
-// the type that the hook wants, if there is only one and it fits in without a change of the given body.
+// A nil body means an object that meets the conditions of the hook. eventType replaces the type in a body. If it is empty
+// and the hook accepts exactly one type, an untyped event gets that type, unless that would change the given body.
 func (r *Relay) Test(ctx context.Context, key seal.Key, h Hook, eventType string, body []byte) (token string, answer webhook.Response, err error) {
 	request, token, err := newTrial(r.base, key, h, eventType, body)
 	if err != nil {
@@ -112,8 +111,8 @@ func (r *Relay) post(ctx context.Context, request webhook.Request) (webhook.Resp
 // trialHeader marks an event of holdmail hook test. Its value is a token, a dot and trialProof.
 const trialHeader = "Holdmail-Test"
 
-// trialProof returns what only the owner of the key can write, so that nobody can mark a real event, which would then
-// supersede nothing.
+// trialProof returns a MAC that proves a test event to come from the key's owner. Otherwise anybody could mark a real
+// event as a test, which would keep it from superseding older events.
 func trialProof(key seal.Key, h Hook, token string, body []byte) (string, error) {
 	secret, err := key.Derive("holdmail/test/v1")
 	if err != nil {
@@ -139,10 +138,10 @@ func trialOf(key seal.Key, h Hook, r webhook.Request) string {
 	return token
 }
 
-// secretTag ends the token of a signed event. Whoever has only seen a signed request cannot write it, and so cannot have
-// that request handed over again as a test.
+// secretTag returns the suffix of a signed test event's token, a MAC derived from the hook's secret. An attacker who has
+// only seen a signed request cannot compute it, and so cannot replay that request as a test.
 func secretTag(secret, id string, body []byte) string {
-	key := sha256.Sum256([]byte("holdmail/test/v1 " + secret)) // the secret itself would make the tag a signature of the sender
+	key := sha256.Sum256([]byte("holdmail/test/v1 " + secret)) // use a derived key, so that the tag is never a valid sender signature
 	mac := hmac.New(sha256.New, key[:])
 	writeWithLength(mac, id)
 	mac.Write(body)

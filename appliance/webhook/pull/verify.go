@@ -25,9 +25,9 @@ func (h Hook) CheckSecret(secret string) error {
 	return sender.CheckSecret(secret)
 }
 
-// Signature returns headers with a signature of now, which replace the headers of the same names in the request. It
-// returns nil unless the delivery is Verified. url is where the request goes, for senders that sign it, or "" to keep
-// their signature.
+// Signature returns headers with a fresh signature, which replace the headers of the same names in the request. It returns
+// nil unless the delivery is Verified. url is where the request goes, for senders that sign it, or "" to keep their
+// signature.
 func (d Delivery) Signature(url string) [][2]string {
 	sender, err := signature.Of(d.Hook.Verify)
 	if err != nil || !d.Verified {
@@ -64,7 +64,7 @@ func (h Hook) verify(relay string, r webhook.Request, path string, received time
 	return identifySigned(h, path, r, proof), nil
 }
 
-// refuseSignature settles a new delivery that has failed the check. A sender that waits learns of it.
+// refuseSignature sets aside a new delivery whose signature check failed. A waiting sender gets a 401.
 func (p *Pull) refuseSignature(d *pending, hook Hook, live bool, cause error) {
 	for _, to := range hook.targets() {
 		d.entry.Targets = append(d.entry.Targets, journal.Target{To: to, State: journal.Waiting})
@@ -79,7 +79,7 @@ func (p *Pull) answerProbe(d *pending) {
 	p.acknowledge(d.entry.ID, nil)
 }
 
-// withholdProbe settles a probe that is in the journal, as one that came before its hook named the sender.
+// withholdProbe settles a probe that is in the journal, such as one that came before its hook named the sender.
 func withholdProbe(d *pending) {
 	d.entry.Verified = ""
 	d.entry.Unverified = true
@@ -105,8 +105,8 @@ func (p *Pull) setUnverified(d *pending, cause error) {
 	}
 }
 
-// verifyLate checks a delivery that waits although it has not passed the check that its hook asks for: its owner has had it
-// handed over again, or has named the sender after it came.
+// verifyLate checks the signature of a waiting delivery that has not passed its hook's current check. That happens after a
+// replay, or if verify= was set after the delivery arrived.
 func (p *Pull) verifyLate(d *pending) {
 	hook, served := p.hooks.served[d.entry.HookHash]
 	switch {

@@ -13,12 +13,12 @@ import (
 // maxChanges is how many deliveries are changed in one commit. A hook that wants the latest event runs once for them.
 const maxChanges = 10_000
 
-// Again makes deliveries wait again, and returns their numbers. They wait for the target to or, if to is empty, for
-// their own targets. If the selection is of failed deliveries, only the targets that failed or are failing get them again.
+// Again requeues deliveries, and returns their numbers. They wait for the target to or, if to is empty, for their own
+// targets. If the selection is of failed deliveries, only the targets that failed or are failing get them again.
 //
 // What was withheld as a repeat, skipped, superseded or dropped is handed over only if the selection has its id. Without
-// ids, the filter and the order of a hook apply as they do to a new event.
-// Only one try of each event waits again then, and the other failed ones become repeats.
+// ids, the filter and the order of a hook apply as they do to a new event. Only one delivery of each event is then
+// requeued, and the other failed ones become repeats.
 func (l *Log) Again(ctx context.Context, s Selection, to string) (numbers []uint64, err error) {
 	r := newReplay(s, to, l.Hooks)
 	if err := r.read(ctx, l); err != nil {
@@ -27,8 +27,8 @@ func (l *Log) Again(ctx context.Context, s Selection, to string) (numbers []uint
 	return l.changeAll(ctx, r.choose(), r.apply)
 }
 
-// Drop ends the tries of deliveries, and makes them no failures. It returns the numbers of those that waited or had failed.
-// A program that has one of them goes on to its end.
+// Drop stops retrying deliveries, and clears their failed state. It returns the numbers of those that were waiting or had
+// failed. A running program is not interrupted.
 func (l *Log) Drop(ctx context.Context, ids []string) (numbers []uint64, err error) {
 	if len(ids) == 0 {
 		return nil, nil
@@ -67,7 +67,7 @@ func hasFailed(t journal.Target) bool {
 	return t.State == journal.Refused || t.State == journal.SetAside
 }
 
-// isFailing applies the journal's rule to one target.
+// isFailing applies journal.Entry.Failing to one target.
 func isFailing(t journal.Target) bool {
 	alone := journal.Entry{Targets: []journal.Target{t}}
 	return alone.Failing()
@@ -77,7 +77,7 @@ func isWithheld(t journal.Target) bool {
 	return t.State != journal.Waiting && t.State != journal.Accepted && !hasFailed(t)
 }
 
-// apply makes a delivery wait again, except where another try of its event is preferred.
+// apply requeues a delivery, except at targets where another delivery of its event is preferred.
 func (r *replay) apply(e *journal.Entry) {
 	s, to, byID := r.Selection, r.to, len(r.IDs) > 0
 	runs := r.runs[e.Number]
@@ -109,10 +109,10 @@ func (r *replay) apply(e *journal.Entry) {
 		next.Known = next.Known || slices.ContainsFunc(r.events[r.eventOf(e, t)], func(other try) bool { return other.known })
 		next.Retry = cmp.Or(next.Retry, r.freshTry(e, t))
 		next.Chosen = byID || t.Chosen && (waits || t.Extra)
-		if t.State == journal.Accepted && !byID { // if it is withheld now, the log can still say that
+		if t.State == journal.Accepted && !byID { // if it is withheld now, the log can still show that it was accepted before
 			next.LastTry = t.LastTry
 		}
-		if waits && (s.Failed || t.Tries == 0) && to == "" { // this is only its next try
+		if waits && (s.Failed || t.Tries == 0) && to == "" { // this only brings the next attempt forward, so it is not a repeat
 			next.Marked = t.Marked
 		}
 		if !e.Fetched.IsZero() && !byID && (hasFailed(t) || isFailing(t)) {

@@ -51,7 +51,7 @@ func (c Client) Drop(ctx context.Context, ids []string) (numbers []uint64, err e
 	return c.change(ctx, dropPath, question{Selection: Selection{IDs: ids}})
 }
 
-// HooksVersion returns the greatest version of the hooks file that pull reads, as pull.Hook.Version counts.
+// HooksVersion returns the highest hooks file version that the running pull can read. See pull.Hook.Version.
 func (c Client) HooksVersion(ctx context.Context) (int, error) {
 	for l, err := range c.ask(ctx, dropPath, question{}) {
 		if !errors.Is(err, errors.ErrUnsupported) {
@@ -92,7 +92,7 @@ func found(lines iter.Seq2[line, error]) entries {
 	}
 }
 
-// ask yields the lines of an answer until the last one, or an error.
+// ask yields the lines of a response until the last one, or an error.
 func (c Client) ask(ctx context.Context, path string, q question) iter.Seq2[line, error] {
 	return func(yield func(line, error) bool) {
 		body, err := json.Marshal(q)
@@ -115,7 +115,7 @@ func (c Client) ask(ctx context.Context, path string, q question) iter.Seq2[line
 	}
 }
 
-// next returns the next line of an answer, or the error that it has.
+// next returns the next line of a response, or the error that it has.
 func next(in *json.Decoder) (l line, err error) {
 	if err := in.Decode(&l); err != nil {
 		return l, fmt.Errorf("holdmail pull has stopped: %w", err)

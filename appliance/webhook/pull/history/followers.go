@@ -33,7 +33,7 @@ func (l *Log) Tried(e journal.Entry) {
 	}
 }
 
-// remove needs the lock.
+// remove unsubscribes a follower and closes its channel. The caller holds f.mu.
 func (f *followers) remove(results chan journal.Entry) {
 	if f.all[results] {
 		delete(f.all, results)

@@ -21,21 +21,21 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// Selection says which deliveries are meant. An empty field allows all.
+// Selection filters deliveries. An empty field matches all.
 type Selection struct {
 	IDs    []string  `json:"ids,omitempty"`    // numbers in the log, or ids of the relay
 	Hook   string    `json:"hook,omitempty"`   // name
 	Failed bool      `json:"failed,omitempty"` // only those that a target refused, that were set aside, or that are failing now
-	Since  time.Time `json:"since,omitzero"`   // when the relay received them
-	// Newest makes List yield only so many, the newest first, and Before only those with a lower number. A pull of e30bfcc2
-	// or earlier ignores both.
+	Since  time.Time `json:"since,omitzero"`   // the earliest time of receipt at the relay
+	// Newest limits List to that many deliveries, newest first. Before limits it to lower numbers. Releases up to e30bfcc2
+	// ignore both.
 	Newest int    `json:"newest,omitempty"`
 	Before uint64 `json:"before,omitempty"`
 	// Samples has hashes of hooks, and makes List yield only their journal.Journal.Samples. A pull of 2f4cfdff or earlier ignores it.
 	Samples []string `json:"samples,omitempty"`
 }
 
-// has reports whether a delivery is meant, except for IDs, Newest and Samples.
+// has reports whether e matches s, ignoring IDs, Newest and Samples.
 func (s Selection) has(e journal.Entry) bool {
 	return (s.Hook == "" || s.Hook == e.Hook) && (!s.Failed || e.Failed() || e.Failing()) && !e.Received.Before(s.Since) &&
 		(s.Before == 0 || e.Number < s.Before)

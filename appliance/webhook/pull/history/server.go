@@ -18,14 +18,14 @@ const (
 	listPath    = "/list"    // sends the deliveries of a selection
 	followPath  = "/follow"  // sends their results as they come
 	requestPath = "/request" // sends one delivery with its request
-	againPath   = "/again"   // makes deliveries wait again, and sends their numbers
-	dropPath    = "/drop"    // ends the tries of deliveries, and sends their numbers
+	againPath   = "/again"   // requeues deliveries, and sends their numbers
+	dropPath    = "/drop"    // ends the attempts of deliveries, and sends their numbers
 	reloadPath  = "/reload"  // has the hooks read and registered
 
-	hooksVersion = 2 // the greatest pull.Hook.Version
+	hooksVersion = 2 // the highest pull.Hook.Version
 
 	maxQuestion  = 1 << 20 // bytes
-	maxFollowers = 8       // of the connections that operator.Serve allows
+	maxFollowers = 8       // followers may take only some of the connections that operator.Serve allows
 )
 
 // question is what a client sends.
@@ -35,8 +35,7 @@ type question struct {
 	To string `json:"to,omitempty"` // for againPath
 }
 
-// line is a line of an answer. The last one has Done or an error, so that the client can tell whether the
-// answer is complete.
+// line is a line of a response. The last one has Done or an error, so that the client can tell whether the response is complete.
 type line struct {
 	Entry        *journal.Entry `json:"entry,omitempty"`
 	Sealed       []byte         `json:"sealed,omitempty"`
@@ -124,7 +123,7 @@ func (s *Server) reload(ctx context.Context, _ question, _ *output) error {
 	return s.log.Reload(ctx)
 }
 
-// answer returns a handler that reads the question, and ends the answer with its last line.
+// answer returns a handler that reads the question, and ends the response with its last line.
 func answer(call func(context.Context, question, *output) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxQuestion))
@@ -146,7 +145,7 @@ func answer(call func(context.Context, question, *output) error) http.HandlerFun
 	}
 }
 
-// output writes the lines of an answer.
+// output writes the lines of a response.
 type output struct {
 	w    http.ResponseWriter
 	conn *http.ResponseController

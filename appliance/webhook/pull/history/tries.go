@@ -12,15 +12,16 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// replay chooses among the tries of each event, by the table in docs/dev/home.md.
+// replay chooses which deliveries to requeue. A sender may have sent an event several times; each such delivery is a try
+// of the event. docs/dev/home.md has the rules.
 type replay struct {
 	Selection
 	to    string
 	hooks map[string]pull.Hook // the keys are hashes of hooks; nil if the hooks are unknown
 
 	events    map[event][]try  // the oldest try comes first
-	runs      map[uint64]bool  // has the deliveries that wait again for some target
-	preferred map[place]uint64 // has, for each try that is passed over, the number of the one that counts
+	runs      map[uint64]bool  // the numbers of the deliveries to requeue for some target
+	preferred map[place]uint64 // maps each try that is passed over to the number of the preferred one
 }
 
 // event names an event at one target.
@@ -36,7 +37,7 @@ type place struct {
 	to     string
 }
 
-// try is what a replay needs to know of a place.
+// try is the state of one delivery of an event at one target.
 type try struct {
 	place
 	id                                string
@@ -128,7 +129,8 @@ func isStale(e *journal.Entry) bool {
 	return e.Verified == "" && !e.Verbatim && time.Since(e.Received) > signature.Tolerance
 }
 
-// freshTry returns the id of a try that is passed over for a stale one, and takes its place if that is refused. It may return "".
+// freshTry returns the id of a newer try with a fresh signature that was passed over for the stale e. It replaces e if the
+// program refuses e. The result is "" if there is none.
 func (r *replay) freshTry(e *journal.Entry, t journal.Target) (id string) {
 	for _, other := range r.events[r.eventOf(e, t)] {
 		if isStale(e) && !other.stale && other.failed && other.number > e.Number && r.preferred[other.place] == e.Number {
@@ -173,7 +175,7 @@ func (r *replay) choose() (numbers []uint64) {
 		if !found {
 			continue
 		}
-		if r.to != "" { // the targets may differ in their best tries, and this program gets only one
+		if r.to != "" { // each original target may prefer a different try, but r.to must get only one
 			key.to = r.to
 		}
 		if best.selected {
@@ -199,7 +201,7 @@ func (r *replay) choose() (numbers []uint64) {
 	return slices.AppendSeq(numbers, maps.Keys(r.runs))
 }
 
-// best returns the try that counts for an event, unless none of its tries is selected.
+// best returns the preferred try of an event. found is false if none of its tries is selected.
 func (r *replay) best(tries []try, strict bool) (best try, found bool) {
 	for _, t := range tries {
 		if t.selected && (!found || !strict || best.unfit) {

@@ -12,12 +12,12 @@ import (
 
 const (
 	allocationLasts = false // other programs may take the room at any time
-	// spareBytes is the free space that stands in for a reserve.
+	// spareBytes is the free space that is required where blocks cannot be preallocated.
 	spareBytes = 16 << 20
 )
 
 // allocate only checks that the disk has room. APFS needs new blocks for each write, and Windows has no call that
-// allocates without a risk of cutting the file.
+// allocates without a risk of truncating the file.
 func allocate(path string, size int64) error {
 	file, err := os.Stat(path)
 	if err != nil {

@@ -19,15 +19,15 @@ import (
 type State string
 
 const (
-	Waiting  State = "waiting"  // it waits for its turn, or for the next try
+	Waiting  State = "waiting"  // it waits for its turn, or for the next attempt
 	Accepted State = "accepted" // the target has accepted it
-	Refused  State = "refused"  // the target has refused it for good
+	Refused  State = "refused"  // the target has refused it permanently
 	SetAside State = "aside"    // the target has failed for too long or redirected it, its signature is wrong, or its hook is gone
-	Repeat   State = "repeat"   // it is withheld, because another try of its event counts
+	Repeat   State = "repeat"   // it is withheld in favour of another delivery of the same event
 
 	Skipped    State = "skipped"    // it is withheld, because it does not pass the filter of its hook, or is too old for it
 	Superseded State = "superseded" // a newer event has replaced it, since its hook wants only the latest
-	Dropped    State = "dropped"    // the owner has ended its tries
+	Dropped    State = "dropped"    // the owner has ended its attempts
 )
 
 // MaxDigests is how many digests a delivery may have.
@@ -48,19 +48,19 @@ type Entry struct {
 	Size     int64     `json:"size"`   // the size of the body in bytes
 	// Digests identify the request: the ledger remembers for each of them which targets had it.
 	Digests [][32]byte `json:"digests,omitempty"`
-	// Event is the one of Digests that proves deliveries to be tries of one event, or zero. Verbatim means that the sender does
-	// not sign each try anew, so that a retry looks like a copy.
+	// Event is the element of Digests that all deliveries of one event share, or zero. Verbatim means that the sender does not
+	// sign each retry anew, so that a retry looks like a copy.
 	Event    [32]byte `json:"event,omitzero"`
 	Verbatim bool     `json:"verbatim,omitempty"`
-	Targets  []Target `json:"targets"` // the first answers the sender
+	Targets  []Target `json:"targets"` // the first target's response goes to the sender
 	// Verified names the sender whose signature the request has, if that was checked. Unverified means that the
 	// request has failed that check.
 	Verified   string `json:"verified,omitempty"`
 	Unverified bool   `json:"unverified,omitempty"`
 	// Type is the type of the event, if its hook names a sender that has types.
 	Type string `json:"type,omitempty"`
-	// Age is how old the event was at the time Fetched, which is by this computer's clock. Both are zero unless its hook
-	// had a greatest age then.
+	// Age is how old the event was at the time Fetched, which is by this computer's clock. Both are zero unless its hook had a
+	// maximum age then.
 	Age     time.Duration `json:"age,omitempty"`
 	Fetched time.Time     `json:"fetched,omitzero"`
 	// Trial is the token of an event of holdmail hook test.
@@ -75,41 +75,42 @@ type Entry struct {
 
 // Target is what became of a delivery at one target.
 type Target struct {
-	To      string        `json:"to"` // a URL, perhaps with a password; "" is the usual target of pull
+	To      string        `json:"to"` // a URL, perhaps with a password; "" is the default target of pull
 	State   State         `json:"state"`
-	Status  int           `json:"status,omitempty"` // the status of the last answer; 0 before the first
-	Error   string        `json:"error,omitempty"`  // the error of the last try
-	Answer  string        `json:"answer,omitempty"` // the start of the last answer, unless the target accepted the delivery
+	Status  int           `json:"status,omitempty"` // the status of the last response; 0 before the first
+	Error   string        `json:"error,omitempty"`  // the error of the last attempt
+	Answer  string        `json:"answer,omitempty"` // the start of the last response, unless the target accepted the delivery
 	Tries   int           `json:"tries,omitempty"`
 	LastTry time.Time     `json:"lastTry,omitzero"`
 	NextTry time.Time     `json:"nextTry,omitzero"`  // the time is approximate
-	Took    time.Duration `json:"took,omitempty"`    // how long the last try took
-	Failing time.Duration `json:"failing,omitempty"` // the time since the first failed try, without the time in which pull did not run
-	Marked  bool          `json:"marked,omitempty"`  // it is handed over as a repeat; with the state Repeat, a replay has preferred another try
+	Took    time.Duration `json:"took,omitempty"`    // how long the last attempt took
+	Failing time.Duration `json:"failing,omitempty"` // the time since the first failed attempt, without the time in which pull did not run
+	Marked  bool          `json:"marked,omitempty"`  // it is handed over as a repeat; with the state Repeat, a replay has preferred another delivery
 	Extra   bool          `json:"extra,omitempty"`   // the hook lacks this target, and the owner chose it for this delivery
 	// Known means that the target had this request or an equal one before. It stays known if the
 	// target refuses it this time.
 	Known bool `json:"known,omitempty"`
-	// Alike means that the first of the digests alone stays known if the target refuses this event, so that its sender can
-	// send it again. The target had another event with that digest, or the sender never repeats these signed bytes.
+	// Alike means that if the target refuses this event, only the first digest stays known, so that the sender's retry can get
+	// through. It is set if the target had another event with that digest, or if the sender never repeats these signed bytes.
 	Alike bool `json:"alike,omitempty"`
 	// Chosen means that the owner has replayed the delivery by its id, so that it is handed over even if it is old or does
 	// not pass the filter.
 	Chosen bool `json:"chosen,omitempty"`
 	// Superseded counts the older events that this one has taken the place of.
 	Superseded int `json:"superseded,omitempty"`
-	// Stderr is the end of what the program wrote to its standard error in the last try.
+	// Stderr is the end of what the program wrote to its standard error in the last attempt.
 	Stderr string `json:"stderr,omitempty"`
-	// Stdout is the same for its standard output, unless that was an accepted answer in time for its sender.
+	// Stdout is the same for its standard output, unless the delivery was accepted in time for the sender to get that output.
 	Stdout string `json:"stdout,omitempty"`
-	// Running is the time that Journal.SetRunning has got. It is not saved.
+	// Running is when the current attempt began, as set by Journal.SetRunning. It is not saved.
 	Running time.Time `json:"running,omitzero"`
-	// Started is saved before a script runs, and is zero again with its result. Once the journal is opened again, it
-	// returns a run without a result as a try that was cut short.
+	// Started is saved before a script runs, and cleared with its result. If it is still set when the journal is reopened, the
+	// run is reported as an interrupted attempt.
 	Started time.Time `json:"started,omitzero"`
-	// CutShort counts the last tries in a row that the end of pull has cut short.
+	// CutShort counts the consecutive attempts that were interrupted because pull stopped or was killed.
 	CutShort int `json:"cutShort,omitempty"`
-	// Failure is how a delivery with an Age had failed before its replay. It stays a failure if it is too old for another try.
+	// Failure is the error from before a replay, for a delivery with an Age. If the delivery is too old for another attempt,
+	// it is set aside with this cause instead of being skipped.
 	Failure string `json:"failure,omitempty"`
 	// Retry is the id of the sender's latest retry that was withheld while this delivery waited.
 	Retry string `json:"retry,omitempty"`
@@ -152,7 +153,7 @@ func (e *Entry) targetsOf(digest [32]byte) []Target {
 	targets := slices.Clone(e.Targets)
 	for i, t := range targets {
 		targets[i].Known = t.Known || t.Alike && digest == e.Digests[0]
-		if t.State == Dropped && digest == e.Event && !e.Verbatim { // the owner has given up only this try
+		if t.State == Dropped && digest == e.Event && !e.Verbatim { // the owner dropped only this delivery, so a newly signed retry may run
 			targets[i].State = Refused
 		}
 	}
@@ -164,7 +165,7 @@ func (t Target) withholdsRepeats() bool {
 	return t.Known || t.State == Waiting || t.State == Accepted || t.State == Superseded || t.State == Dropped
 }
 
-// latestDate returns the time until which a replay of the delivery may be dated.
+// latestDate returns the later of Received and Signed. The ledger must detect replays dated up to that time.
 func (e *Entry) latestDate() time.Time {
 	if e.Signed.After(e.Received) {
 		return e.Signed
@@ -181,7 +182,7 @@ func (e *Entry) sizeInLog(sealed []byte) int64 {
 	return int64(size)
 }
 
-// isRepeat reports whether all targets have had an equal request. The ledger then has nothing to learn.
+// isRepeat reports whether all targets have had an equal request. Its digests then need no update in the ledger.
 func (e *Entry) isRepeat() bool {
 	return !slices.ContainsFunc(e.Targets, func(t Target) bool { return t.State != Repeat })
 }
@@ -201,7 +202,7 @@ const headSize = 1 + 8 + 8 + 4
 
 const (
 	recordBytes  = 600 // the size of a usual record, which the log counts for each delivery
-	maxTextBytes = 300 // limits a path, an error or an answer
+	maxTextBytes = 300 // limits a path, an error or a response
 )
 
 var errRecord = errors.New("the key is another one, or the record is damaged")
@@ -213,7 +214,7 @@ type head struct {
 	hook          uint32
 }
 
-// headOf returns the head of an entry that takes so many bytes in the log.
+// headOf returns the head of an entry that takes the given number of bytes in the log.
 func headOf(e *Entry, bytes int64) head {
 	return head{waits: e.Waits(), failed: !e.Waits() && e.Failed(), arrived: e.Arrived, bytes: bytes, hook: hookNumber(e.HookHash)}
 }
@@ -242,7 +243,7 @@ func (h head) text() []byte {
 	return binary.BigEndian.AppendUint32(text, h.hook)
 }
 
-// newCipher returns the cipher for the records, with a key that follows from the pairing key.
+// newCipher returns the cipher for the records, with a key derived from the pairing key.
 func newCipher(key seal.Key) (cipher.AEAD, error) {
 	secret, err := key.Derive("holdmail/journal/v1")
 	if err != nil {
@@ -261,14 +262,14 @@ type storedEntry struct {
 	Targets []storedTarget `json:"targets"`
 }
 
-// storedTarget has the state Repeat in the place of Skipped, Superseded and Dropped. The releases up to e30bfcc2 lack
-// these, and would hand such a delivery over in a replay.
+// storedTarget stores Skipped, Superseded and Dropped as Repeat. The releases up to e30bfcc2 lack these, and would hand
+// such a delivery over in a replay.
 type storedTarget struct {
 	Target
 	Withheld State  `json:"withheld,omitempty"` // the real state
 	Stderr   []byte `json:"stderr,omitempty"`   // it is stored as base64, so that its size does not depend on its characters
 	Stdout   []byte `json:"stdout,omitempty"`
-	Opening  uint64 `json:"opening,omitempty"` // that of the Journal which has saved Started
+	Opening  uint64 `json:"opening,omitempty"` // the runs.opening value of the Journal that saved Started
 }
 
 func (j *Journal) store(t Target) storedTarget {
@@ -283,7 +284,7 @@ func (j *Journal) store(t Target) storedTarget {
 	return s
 }
 
-// target returns a target of the delivery with an id as it is now.
+// target converts a stored target of delivery id, and adds whether it is running or was interrupted.
 func (j *Journal) target(id string, s storedTarget) Target {
 	t := s.Target
 	t.State, t.Stderr, t.Stdout = cmp.Or(s.Withheld, s.State), string(s.Stderr), string(s.Stdout)

@@ -78,13 +78,13 @@ func open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	return j, nil
 }
 
-// openForWriting opens a file that is verified, empty or missing. If a full disk takes only a part of the first pages,
-// the file stays empty, because the next start would call that part damaged.
+// openForWriting opens a file that is verified, empty or missing. If a full disk cuts off the initial pages, it truncates
+// the file, which the next start would otherwise report as damaged.
 func openForWriting(path string) (*bbolt.DB, error) {
 	db, err := boltfile.Open(path, bbolt.Options{
 		Timeout: lockTimeout, PageSize: pages.Size, FreelistType: bbolt.FreelistMapType,
 		OpenFile:       durable.OpenFile,
-		NoFreelistSync: true, // it can be long after many deliveries were removed; Close writes it
+		NoFreelistSync: true, // the freelist can be long after many deliveries were removed; Close writes it
 	})
 	if st, errStat := os.Stat(path); durable.IsFull(err) && errStat == nil && st.Size() < newFileBytes {
 		err = errors.Join(err, os.Truncate(path, 0))
@@ -147,7 +147,7 @@ func checkHead(tx *bbolt.Tx) error {
 	return nil
 }
 
-// count counts what the file holds.
+// count computes the usage counters of the ledger and the log from the file.
 func (j *Journal) count() error {
 	return j.view(func(tx *bbolt.Tx) error {
 		err := boltfile.TreeOf(tx, ledgerTree).ForEach(func(key, value []byte) error {
@@ -193,7 +193,7 @@ func (j *Journal) view(fn func(*bbolt.Tx) error) error {
 	return j.judgeDamage(boltfile.View(j.db, fn))
 }
 
-// judgeDamage returns the verdict on a page that cannot be read, and any other error as it is.
+// judgeDamage passes an error about a damaged page through judge, and returns any other error unchanged.
 func (j *Journal) judgeDamage(err error) error {
 	if errors.Is(err, storage.ErrDamaged) {
 		return judge(j.path, err)
@@ -201,7 +201,7 @@ func (j *Journal) judgeDamage(err error) error {
 	return err
 }
 
-// judge returns the verdict on the file at path, whose use has failed.
+// judge diagnoses why using the file at path failed with err.
 func judge(path string, err error) error {
 	if errors.Is(err, berrors.ErrTimeout) { // the wait for the file's lock has timed out
 		return ErrInUse

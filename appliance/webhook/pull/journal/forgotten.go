@@ -11,8 +11,8 @@ import (
 
 // forgotten says up to which time of receipt the ledger may have forgotten deliveries, in Unix milliseconds.
 //
-// Its entry in the ledger has an expiry of 0, and then both fields. A release that forgets without recording it removes
-// that entry too, so the entry is never out of date.
+// Its ledger entry is an expiry of 0, followed by both fields. An older release, which expires entries without updating
+// this one, therefore deletes it too, so it is never stale.
 type forgotten struct {
 	newest int64 // the latest receipt that was recorded as forgotten, or 0
 	bound  int64 // an upper bound for what earlier releases forgot unrecorded; 0 if none has used the file
@@ -29,12 +29,13 @@ const (
 // Forgotten returns a time of receipt up to which the ledger may have forgotten deliveries. A delivery of that time or
 // before could be a replay. here and there are the time by the clocks of this computer and of the relay.
 //
-// Earlier releases have not recorded what they forgot. It is older than all that they still had, and was eight days old
-// when the first call came. Forgotten saves that bound, and lowers it if the clocks were ahead then.
+// Earlier releases did not record what they expired. Such deliveries are older than every remaining entry, and were at
+// least eight days old at the first call of Forgotten. Forgotten saves that bound, and lowers it if the clocks turn out to
+// have been ahead.
 func (j *Journal) Forgotten(here, there time.Time) time.Time {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	// One clock that is behind, or a relay that lies, must not lower the result for good.
+	// One clock that is behind, or a relay that lies, must not lower the result permanently.
 	now := max(here.UnixMilli(), there.UnixMilli())
 	f := &j.ledger.forgotten
 	if bound := now - Keep.Milliseconds(); now > clockUnsetMillis && bound < f.bound {
@@ -48,11 +49,11 @@ func (j *Journal) Forgotten(here, there time.Time) time.Time {
 	return time.UnixMilli(max(f.newest, min(f.bound, usual)))
 }
 
-// Since returns the time from which the ledger has known all deliveries: a week before it began, because it would have
-// taken those then. An older delivery may have been handed over with another journal.
+// Since returns the time from which the ledger has known all deliveries: a week before its creation, because pull accepted
+// deliveries of that age then. An older delivery may have been handed over with another journal.
 func (j *Journal) Since() time.Time { return j.since }
 
-// loadSince reads that time. It writes it if the file has none, or if the clock was ahead then.
+// loadSince loads j.since. It saves a new value if the file has none, or if the saved one came from a clock that was ahead.
 func (j *Journal) loadSince(head boltfile.Tree, now time.Time) error {
 	j.since = now.AddDate(1000, 0, 0) // unknown
 	if saved := head.Get(sinceKey); len(saved) == expirySize {
@@ -66,7 +67,8 @@ func (j *Journal) loadSince(head boltfile.Tree, now time.Time) error {
 	return head.Put(sinceKey, binary.BigEndian.AppendUint64(nil, uint64(began.UnixMilli())))
 }
 
-// forget removes entries, and records the newest of their deliveries. That replaces a time in the future.
+// forget removes entries, and advances forgotten.newest to their latest time of receipt. It also overwrites a value that
+// lies in the future.
 func (l *ledger) forget(tree boltfile.Tree, keys [][]byte, now time.Time) error {
 	var newest int64
 	for _, key := range keys {
@@ -84,7 +86,7 @@ func (l *ledger) forget(tree boltfile.Tree, keys [][]byte, now time.Time) error 
 	return nil
 }
 
-// loadForgotten reads the entry, and writes it if the file has none.
+// loadForgotten reads the entry at forgottenKey, and writes it if the file has none.
 func (l *ledger) loadForgotten(tree boltfile.Tree, isNew bool) error {
 	if value := tree.Get([]byte(forgottenKey)); len(value) == forgottenSize {
 		l.forgotten = forgotten{int64(binary.BigEndian.Uint64(value[expirySize:])), int64(binary.BigEndian.Uint64(value[2*expirySize:]))}
@@ -96,8 +98,8 @@ func (l *ledger) loadForgotten(tree boltfile.Tree, isNew bool) error {
 	return l.forgotten.put(tree)
 }
 
-// oldestEntry returns the time from which the id that expires first counts its age, or the latest of all times if the
-// ledger has no id. The ledger forgets in the order of these times, and none is before the receipt of its delivery.
+// oldestEntry returns the earliest expiry of any id, minus Keep, or math.MaxInt64 if the ledger has no id. That bounds
+// what the ledger has forgotten: entries expire in this order, and none is dated before its delivery was received.
 func oldestEntry(tree boltfile.Tree) int64 {
 	oldest := int64(math.MaxInt64)
 	c := tree.Cursor()

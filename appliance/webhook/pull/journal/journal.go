@@ -64,7 +64,7 @@ type Journal struct {
 	ledger   ledger
 	log      usage
 	recent   recent
-	reserved int64 // bytes from the start of the file that have blocks
+	reserved int64 // how much of the file is preallocated, in bytes
 }
 
 // MaxAge returns how old a delivery may be when it comes from the relay. The ledger remembers it for longer.
@@ -95,8 +95,8 @@ func (j *Journal) Usage() Usage {
 	return Usage{j.ledger.bytes, j.limits.LedgerBytes, j.log.bytes, j.limits.LogBytes, j.log.waiting, j.log.waitingBytes, j.log.failed}
 }
 
-// FitsShare returns ErrShareFull if a hook has filled its share of the ledger. A hook leaves at least as
-// much free as it takes, so that its flood never stops the others.
+// FitsShare returns ErrShareFull if a hook has filled its share of the ledger. A hook may use no more space than remains
+// free, so that a flood on one hook cannot block the others.
 func (j *Journal) FitsShare(hookHash string) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -135,8 +135,8 @@ func (j *Journal) Reserve() error {
 	return j.reserve(0)
 }
 
-// reserve allocates the blocks of the file, and those that it needs to grow by some bytes and by the results. It returns an
-// error only for a full disk: some file systems cannot allocate, and a commit reports other faults. The caller holds the lock.
+// reserve preallocates disk blocks so that the file can grow by bytes plus resultsReserveBytes. It returns an error only
+// for a full disk: some file systems cannot allocate, and a commit reports other faults. The caller holds the lock.
 func (j *Journal) reserve(bytes int64) error {
 	need := bytes + resultsReserveBytes
 	_ = j.view(func(tx *bbolt.Tx) error {

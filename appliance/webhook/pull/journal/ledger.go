@@ -16,8 +16,8 @@ import (
 // that it waited.
 const Keep = 8 * 24 * time.Hour
 
-// keepUnverified is how long it remembers one that has failed the check of its signature: long enough for a lost
-// acknowledgement. Anybody with the URL of a hook can send these, and must not fill its share.
+// keepUnverified is how long the ledger remembers a delivery with a bad signature: long enough for a lost acknowledgement.
+// Anybody with the URL of a hook can send these, and must not fill its share.
 const keepUnverified = time.Hour
 
 const (
@@ -38,8 +38,9 @@ const (
 //	'd' <digest> -> expiry, a mark for each target
 //	'f'          -> see forgotten
 //
-// The expiry is that after Keep. Expire adds what the limits ask for, so that a change applies to all entries.
-// The entries of version 1 have neither shares nor marks, and the entries of 3035efd and before have no time of receipt.
+// The stored expiry assumes a retention of Keep. Expire adds any extension from Limits.MaxAge, so that a changed limit
+// applies to existing entries. The entries of version 1 have neither shares nor marks, and the entries of 3035efd and
+// before have no time of receipt.
 type ledger struct {
 	bytes     int64
 	shares    shares
@@ -101,8 +102,8 @@ func (j *Journal) Had(digest [32]byte, to string) (had bool, err error) {
 	return had, err
 }
 
-// record writes an entry of the log into the ledger. Its age counts from at, or from the
-// date of the delivery if that is later, unless anybody may have sent it. before is the entry as it was last recorded, or empty.
+// record writes an entry of the log into the ledger. Its age counts from at, or from the date of the delivery if that is
+// later, unless its signature check failed. before is the entry as it was last recorded, or empty.
 func (l *ledger) record(tree boltfile.Tree, e, before *Entry, at time.Time) error {
 	if date := e.latestDate(); date.After(at) && !e.Unverified {
 		at = date
@@ -149,7 +150,7 @@ func (l *ledger) recordDigest(tree boltfile.Tree, key []byte, targets, before []
 	m := marksOf(old)
 	if old == nil || len(m) > 0 { // otherwise it is of version 1, and every target had the request
 		for _, t := range targets {
-			// The tries of an event share their marks. One that had failed already must not clear the mark of another.
+			// Deliveries of one event share their marks. One that had already failed must not clear a mark that another has set.
 			hadFailed := slices.ContainsFunc(before, func(b Target) bool { return b.To == t.To && !b.withholdsRepeats() })
 			if !hadFailed || t.withholdsRepeats() || m.index(t.To) < 0 {
 				m = m.update(t)
@@ -245,8 +246,8 @@ func mark(to string) []byte {
 	return append(sum[:markSize-1:markSize-1], 0)
 }
 
-// share says which hook pays for a delivery in the ledger, and how many bytes. The entry of the id
-// pays for the digests too.
+// share is the ledger space that a delivery takes, including its digests, and the hook that is charged for it. It is
+// stored in the id's entry.
 type share struct{ hook, bytes uint32 }
 
 const shareSize = 4 + 4
@@ -256,7 +257,7 @@ func shareOf(e *Entry) share {
 	return share{hookNumber(e.HookHash), uint32(len(idKey(e.ID)) + idValueSize + len(e.Digests)*digest)}
 }
 
-// hookNumber returns a short name for a hook. If two hooks have the same one, they share.
+// hookNumber returns a 32-bit hash of a hook. Hooks that collide share one quota.
 func hookNumber(hookHash string) uint32 {
 	sum := sha256.Sum256([]byte(hookHash))
 	return binary.BigEndian.Uint32(sum[:])

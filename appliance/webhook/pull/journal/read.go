@@ -11,8 +11,8 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
-// Find returns the delivery with a number. It returns ErrNotFound if the log does not have it
-// any more, or has it from the time of another pairing key.
+// Find returns the delivery with a number. It returns ErrNotFound if the log does not have it any more, or if it was
+// encrypted with another pairing key.
 func (j *Journal) Find(number uint64) (e Entry, err error) {
 	key, recent := numberKey(number), j.recentResults()
 	err = j.view(func(tx *bbolt.Tx) error {
@@ -147,7 +147,7 @@ const (
 	searchPause = 100 * time.Millisecond
 )
 
-// giveWay makes that pause if it is due. It gets and returns the end of the last one.
+// giveWay sleeps for searchPause if a read-only scan has run for searchTurn since resumed. It returns when the scan last resumed.
 func (j *Journal) giveWay(resumed time.Time) time.Time {
 	if !j.isReadOnly() || time.Since(resumed) <= searchTurn {
 		return resumed

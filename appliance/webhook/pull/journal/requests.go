@@ -7,9 +7,9 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
-// bbolt writes a changed leaf whole, and splits none of up to four keys, so it would write a large request again with each of
-// its successors. Empty keys behind the request make it split at once: the request keeps the first of them, and the others begin
-// the next leaf. Such a key is the number of the request and one byte. Nothing reads it.
+// bbolt rewrites a changed leaf in full, and never splits a leaf of up to four keys, so it would rewrite a large request
+// with each one appended after it. Spacer keys with empty values force an immediate split: the first stays with the
+// request, and the others start the next leaf. A spacer key is the request's number plus one byte. Nothing reads it.
 const (
 	spacers           = 4
 	largeRequestBytes = pages.Size / 2
@@ -28,7 +28,7 @@ func putRequest(requests boltfile.Tree, number uint64, sealed []byte) error {
 			return err
 		}
 	}
-	return deleteSpacers(requests, numberKey(number-1), 1) // they would keep a page to themselves
+	return deleteSpacers(requests, numberKey(number-1), 1) // the previous request's spacers would occupy a page alone
 }
 
 func deleteRequest(requests boltfile.Tree, key []byte) error {

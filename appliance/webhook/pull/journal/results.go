@@ -91,7 +91,7 @@ func (j *Journal) saveRecent(now time.Time, entries []*Entry) bool {
 	return err == nil && len(saved) == len(entries) && j.recent.file.add(saved) == nil && j.addRecent(saved) == nil
 }
 
-// addRecent takes in and counts the results that belong to the records in the log.
+// addRecent adds results to j.recent and to the usage counters. It ignores those that match no record in the log.
 func (j *Journal) addRecent(saved []result) error {
 	if j.recent.results == nil {
 		j.recent.results = results{}

@@ -186,8 +186,8 @@ func settled(log boltfile.Tree) iter.Seq2[[]byte, head] {
 	}
 }
 
-// makeRoom removes the oldest settled deliveries if the log is too large. It begins with the hooks
-// that take more than an equal part, so that a flood of one leaves the deliveries of the others.
+// makeRoom removes the oldest settled deliveries if the log is too large. It begins with the hooks that take more than an
+// equal share, so that a flood on one hook does not evict the deliveries of the others.
 func (j *Journal) makeRoom(t trees) error {
 	if j.log.bytes <= j.limits.LogBytes {
 		return nil

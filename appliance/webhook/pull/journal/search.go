@@ -23,9 +23,9 @@ const (
 	maxWindow   = 2048
 )
 
-// Search is like Newest for the deliveries with a number below before, unless that is 0, and of the hook with a name, unless
-// that is "". If troubled is set, it yields only those that wait or have failed. It decodes no others, and none ahead of
-// its caller.
+// Search is like Newest, with optional filters: numbers below before, the hook's name, and, with troubled, only deliveries
+// that wait or have failed. A zero value disables a filter. It decodes only matching entries, one at a time as the caller
+// iterates.
 func (j *Journal) Search(before uint64, hook string, troubled bool) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		s := search{journal: j, before: cmp.Or(before, math.MaxUint64), only: func(h head) bool { return !troubled || h.isTroubled() }}
@@ -63,7 +63,8 @@ type kind struct {
 	trial, failed, skipped bool
 }
 
-// kindOf reads the JSON of an entry as wants does. It ignores the type of a failure, which a stranger may have chosen.
+// kindOf classifies an entry by scanning its JSON, without decoding it. It ignores the type of a failure, which a stranger
+// may have chosen.
 func kindOf(h head, text []byte) kind {
 	value := func(start string) string {
 		_, rest, _ := bytes.Cut(text, []byte(start))
@@ -134,7 +135,8 @@ func (s *search) next() (found []candidate, err error) {
 	return found, err
 }
 
-// wants finds the hook without decoding the JSON. No text of a sender can look like the member, because its quotes are escaped.
+// wants reports whether a record matches the search. It finds the hook's name by substring, without decoding the JSON. A
+// sender's text cannot fake a match, because its quotes are escaped.
 func (s *search) wants(key, record []byte) bool {
 	if len(record) < headSize || !s.only(parseHead(record)) {
 		return false
@@ -142,7 +144,7 @@ func (s *search) wants(key, record []byte) bool {
 	return s.member == nil || bytes.Contains(s.decrypt(key, record), s.member)
 }
 
-// decrypt returns the JSON in a record until the next call, or nil if the record has another key.
+// decrypt returns the JSON in a record, or nil if it cannot be decrypted. The result is valid until the next call.
 func (s *search) decrypt(key, record []byte) []byte {
 	s.text, _ = s.journal.cipher.Open(s.text[:0], nil, record[headSize:], key)
 	return s.text

@@ -23,7 +23,7 @@ import (
 
 // Exit codes of a program that Exec runs, from sysexits.h. Each other code above 0 is a failure.
 const (
-	exitRefused = 65 // EX_DATAERR: the request is wrong, and another try would not help
+	exitRefused = 65 // EX_DATAERR: the request is wrong, and another attempt would not help
 	exitNotNow  = 75 // EX_TEMPFAIL
 )
 
@@ -62,22 +62,22 @@ func NewExec(path string, timeout time.Duration, log io.Writer) (*Exec, error) {
 // String returns the path of the program.
 func (e *Exec) String() string { return e.path }
 
-// CheckStart is like Check, with the folder and the variables of a hook. The error is errors.ErrUnsupported if they never fit
-// this kind of program.
+// CheckStart is like Check, with the folder and the variables of a hook. The error is errors.ErrUnsupported if this kind
+// of program does not support them.
 func (e *Exec) CheckStart(h pull.Hook) error {
 	searchPath := cmp.Or(runnable.SearchPathIn(h.Env), runnable.SearchPath())
 	return cmp.Or(withRemedy(runnable.CheckOptions(e.path, h.Dir, h.Env)), withRemedy(runnable.Check(e.path, searchPath)))
 }
 
-// Deliver runs the program with the body as its standard input, and the rest of the request in its
-// environment. Its exit code becomes the status of the answer, and its standard output the body.
+// Deliver runs the program with the body as its standard input, and the rest of the request in its environment. Its exit
+// code becomes the status of the response, and its standard output the body.
 //
-// When the time is over, or ctx ends, all processes of the program's group get SIGTERM, and five seconds
-// later SIGKILL. Those that a program leaves behind when it ends in time go on. Time in which the computer sleeps
-// does not count. If the hook has an order, the processes also end when this one is killed while the program runs.
+// When the time is over, or ctx ends, all processes of the program's group get SIGTERM, and five seconds later SIGKILL. If
+// the program exits in time, its background processes keep running. Time in which the computer sleeps does not count. If
+// the hook has an order, the processes also end when this one is killed while the program runs.
 //
-// On Windows they end at once. A batch file gets nothing of the request in its environment, since cmd runs what a
-// variable contains.
+// On Windows the processes are killed at once. A batch file gets nothing of the request in its environment, since cmd runs
+// what a variable contains.
 func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, error) {
 	timeout := cmp.Or(d.Hook.Timeout, e.timeout)
 	ctx, stop := timelimit.Start(ctx, timeout)
@@ -159,7 +159,7 @@ func tee(start io.Writer, bytes int64, whole io.Writer) io.Writer {
 	return io.MultiWriter(&limitedWriter{to: whole, left: math.MaxInt64}, limited)
 }
 
-// exitError returns the error for a program that has failed. The failure may be that of env, or of the interpreter.
+// exitError returns the error for a program that has failed. The failure may come from env, or from the interpreter.
 func (e *Exec) exitError(h pull.Hook, code int, err error) error {
 	cause := e.CheckStart(h)
 	switch {
@@ -174,7 +174,8 @@ func (e *Exec) exitError(h pull.Hook, code int, err error) error {
 // Check returns an error with the cause if the file at path shows that it cannot start. It does not run the file.
 func Check(path string) error { return withRemedy(runnable.Check(path, runnable.SearchPath())) }
 
-// withRemedy returns a problem with what to do about it, and nil for a check that could not tell.
+// withRemedy appends the suggested fix to a runnable.Problem. It returns nil for any other error, which means that the
+// check was inconclusive.
 func withRemedy(err error) error {
 	if p, found := errors.AsType[*runnable.Problem](err); found {
 		return fmt.Errorf("%w; %s", err, p.Do)
@@ -192,8 +193,8 @@ func Caveat(path string) string {
 	return caveat
 }
 
-// startError returns the error for a program that did not start. The system limits the size of an
-// environment, so a request with very long headers fails alone. All other causes concern the program.
+// startError returns the error for a program that did not start. The system limits the size of an environment, so a
+// request with very long headers fails only that delivery. Any other cause counts as an unreachable program.
 func startError(err error) error {
 	if errors.Is(err, syscall.E2BIG) {
 		return fmt.Errorf("the variables and headers are too long for the environment of a program: %w", err)
@@ -201,7 +202,7 @@ func startError(err error) error {
 	return fmt.Errorf("%w: %w", pull.ErrUnreachable, err)
 }
 
-// programAnswer returns the answer with a program's output. It leaves out a body over 1 MiB.
+// programAnswer returns the response with a program's output. It leaves out a body over 1 MiB.
 func programAnswer(status int, output []byte) webhook.Response {
 	if len(output) == 0 || len(output) > maxAnswerBytes {
 		return webhook.Response{Status: status}
@@ -222,8 +223,7 @@ func (w *limitedWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// mediaType returns the type of a program's output. It is never HTML, in which a sender's own words could
-// become a script.
+// mediaType returns the type of a program's output. It is never HTML, in which echoed input could run as a script.
 func mediaType(output []byte) string {
 	switch text := bytes.TrimSpace(output); {
 	case bytes.HasPrefix(text, []byte("<?xml")):

@@ -15,7 +15,7 @@ import (
 // Headers that HTTP adds to a request. It removes the sender's own headers with the same
 // prefix.
 const (
-	HeaderID       = "Holdmail-Delivery-Id"  // the same for each try
+	HeaderID       = "Holdmail-Delivery-Id"  // the same for each attempt
 	HeaderURL      = "Holdmail-Original-Url" // the URL that the sender called, which some senders sign
 	HeaderReceived = "Holdmail-Received-At"  // the time of receipt in RFC 3339, if the delivery waited for more than a minute
 	HeaderRepeat   = "Holdmail-Repeat"       // "true" if pull.Delivery.Repeat is set
@@ -56,9 +56,9 @@ func setHeaders(h http.Header, d pull.Delivery, url string) {
 	}
 }
 
-// isForwarded reports whether a header of the sender goes to the target. name is in canonical
-// form. Headers of one connection and those that HTTP adds itself do not. Neither do those in
-// which a proxy names another URL or method, which some programs believe.
+// isForwarded reports whether a header of the sender goes to the target. name is in canonical form. Hop-by-hop headers and
+// those that HTTP adds itself do not. Neither do those in which a proxy names another URL or method, which some programs
+// believe.
 func isForwarded(name string) bool {
 	if spelt := spelling(name); spelt != name {
 		// pull judges a form by its Content-Type, and a target may have its own Authorization.
@@ -78,7 +78,7 @@ func isForwarded(name string) bool {
 	return !hookheader.IsForRelay(name)
 }
 
-// spelling returns the header that some program takes a name for. CGI and its successors pass on Content_Length and
+// spelling normalizes a header name as a lenient program might. CGI and its successors pass on Content_Length and
 // Content-Length under one name (RFC 3875 §4.1.18), and some do the same with other characters, or trim them.
 func spelling(name string) string {
 	return http.CanonicalHeaderKey(strings.Join(strings.FieldsFunc(name, isSeparator), "-"))

@@ -47,24 +47,24 @@ func NewHTTP(url string, timeout time.Duration) (*HTTP, error) {
 	return &HTTP{target: to, timeout: timeout, client: newClient(timeout)}, nil
 }
 
-// dialTimeout is shorter than the timeout of a request, so that a computer that is asleep counts as unreachable and not
-// as a failed try.
+// dialTimeout is shorter than the timeout of a request, so that a computer that is asleep counts as unreachable and not as
+// a failed attempt.
 func dialTimeout(timeout time.Duration) time.Duration { return min(timeout/2, maxDialTimeout) }
 
 func newClient(timeout time.Duration) *http.Client {
 	dialer := outgoing.Dialer{Timeout: dialTimeout(timeout), Neighbours: true, Proxy: http.ProxyURL(nil)}
 	transport := dialer.ClientTransport() // it sends only the sender's own Accept-Encoding
-	transport.DisableKeepAlives = true    // on an old connection, a program that stopped looks like one that failed
+	transport.DisableKeepAlives = true    // on a reused connection, a stopped program would look like a failed request, not like an unreachable one
 	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
 // String returns the target without its password.
 func (h *HTTP) String() string { return h.target.String() }
 
-// Deliver sends the request and returns the answer: status, body, and the headers that are for a sender or
-// name a redirect. It leaves out a body over 1 MiB. A status below 200 or above 599 becomes a 502. It follows a
-// 307 or 308 to where a sender could get too. It refuses a form with a parameter that the target's query sets.
-// If the hook says how a program shows that it is ready, Deliver asks for that first.
+// Deliver sends the request and returns the response: status, body, and the headers that are for a sender or name a
+// redirect. It leaves out a body over 1 MiB. A status below 200 or above 599 becomes a 502. It follows a 307 or 308 within
+// the same origin and the hook's paths. It refuses a form with a parameter that the target's query sets. If the hook says
+// how a program shows that it is ready, Deliver asks for that first.
 func (h *HTTP) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, error) {
 	req, err := h.Request(ctx, d)
 	if err != nil {
@@ -94,7 +94,7 @@ func (h *HTTP) send(ctx context.Context, d pull.Delivery, to *url.URL) (webhook.
 	return h.call(req, d.Hook, "answer", readAnswer)
 }
 
-// call makes a request, and reads the answer, within the timeout of a hook. verb is for timelimit.Error.
+// call makes a request, and reads the response, within the timeout of a hook. verb is for timelimit.Error.
 func (h *HTTP) call(req *http.Request, hook pull.Hook, verb string, read func(*http.Response) (webhook.Response, error)) (answer webhook.Response, err error) {
 	ctx, client, timeout := req.Context(), h.client, cmp.Or(hook.Timeout, h.timeout)
 	if dialTimeout(timeout) != dialTimeout(h.timeout) {
@@ -161,11 +161,11 @@ func (h *HTTP) Request(ctx context.Context, d pull.Delivery) (*http.Request, err
 	return r, nil
 }
 
-// maxRedirects is how many redirects one try follows.
+// maxRedirects is how many redirects one attempt follows.
 const maxRedirects = 5
 
-// redirect returns where the request goes after an answer from a URL, or nil. It goes on only if the answer asks for the
-// same request again, at the same origin, and within the paths of the hook if that has any.
+// redirect returns where the request goes after a response from a URL, or nil. It goes on only if the response asks for
+// the same request again, at the same origin, and within the paths of the hook if that has any.
 func (h *HTTP) redirect(d pull.Delivery, from *url.URL, answer webhook.Response) *url.URL {
 	locations := webhook.Request{Headers: answer.Headers}.Values("Location")
 	if len(locations) != 1 || answer.Status != http.StatusTemporaryRedirect && answer.Status != http.StatusPermanentRedirect {
@@ -245,7 +245,7 @@ const (
 	maxChecks     = 100
 )
 
-// checks has the statuses with which programs answered in the last seconds, by URL.
+// checks caches the statuses of recent readiness checks, by URL.
 type checks struct {
 	mu   sync.Mutex // guards last
 	last map[string]check
@@ -267,15 +267,15 @@ func (c *checks) add(url string, status int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.last == nil || len(c.last) == maxChecks {
-		c.last = map[string]check{} // a sender can choose paths, and so URLs
+		c.last = map[string]check{} // bound the cache: senders choose the paths
 	}
 	c.last[url] = check{status, time.Now()}
 }
 
-// maxAnswerBytes is the size limit of the body of an answer.
+// maxAnswerBytes is the size limit of the body of a response.
 const maxAnswerBytes = 1 << 20
 
-// readAnswer reads the answer of a program.
+// readAnswer reads the response of a program.
 func readAnswer(res *http.Response) (webhook.Response, error) {
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxAnswerBytes+1))
 	if err != nil {
@@ -296,7 +296,8 @@ func readAnswer(res *http.Response) (webhook.Response, error) {
 	return webhook.Response{Status: res.StatusCode, Headers: answerHeaders(h), Body: body}, nil
 }
 
-// answerHeaders returns the headers that a sender may get with some status.
+// answerHeaders returns the response headers that may be forwarded to a sender. It keeps Location; pull filters again by
+// the real status.
 func answerHeaders(h http.Header) (headers [][2]string) {
 	for _, name := range slices.Sorted(maps.Keys(h)) {
 		for _, value := range h[name] {
@@ -306,8 +307,8 @@ func answerHeaders(h http.Header) (headers [][2]string) {
 	return hookheader.OfAnswer(http.StatusSeeOther, headers)
 }
 
-// decompress returns a body without its encoding, if the encoding is a usual one and the result is not too large. The
-// log then has words, and the sender can read it through a relay that passes no Content-Encoding.
+// decompress returns a body without its encoding, if the encoding is a usual one and the result is not too large. The log
+// then shows readable text, and the sender can read it through a relay that passes no Content-Encoding.
 func decompress(encoding string, body []byte) (plain []byte, ok bool) {
 	var r io.Reader
 	var err error

@@ -73,7 +73,7 @@ func startGuard() (input io.Writer, dismiss func()) {
 func (p *process) terminate() error { return syscall.Kill(-p.cmd.Process.Pid, syscall.SIGTERM) }
 func (p *process) kill() error      { return syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) }
 
-// The methods watch, explain and close have work only on Windows.
+// The methods watch, explain and close do something only on Windows.
 
 func (p *process) watch(log io.Writer) io.Writer { return log }
 func (p *process) explain(failure error) error   { return failure }

@@ -106,8 +106,8 @@ func (p *process) close() {
 // watch returns where the standard error of the program goes.
 func (p *process) watch(log io.Writer) io.Writer { return io.MultiWriter(&p.policy, log) }
 
-// explain adds the cause to a failure if it is the execution policy. That remains a failed try, since a script that
-// quotes its sender can print the same words.
+// explain adds the cause to a failure if it is the execution policy. It still counts as a failed attempt, since a script
+// that echoes its input could print the same text.
 func (p *process) explain(failure error) error {
 	if p.kind == runnable.PowerShell && p.policy.refused.Load() {
 		return fmt.Errorf("%w: the execution policy of PowerShell refuses the script; %s", failure, runnable.AllowScripts)
@@ -150,8 +150,8 @@ func command(ctx context.Context, file string, kind runnable.Kind, d pull.Delive
 	case runnable.PowerShell:
 		cmd = exec.CommandContext(ctx, filepath.Join(system, `WindowsPowerShell\v1.0\powershell.exe`), "-NoProfile", "-NonInteractive", "-File", file)
 	default:
-		// No quoting protects a % in the path, but cmd does not expand what comes out of a variable. /d leaves out the
-		// commands in the registry, /q keeps the lines of the file out of the answer, and /v:off lets a ! be.
+		// No quoting protects a % in the path, but cmd does not expand what comes out of a variable. /d leaves out the commands in
+		// the registry, /q keeps the lines of the file out of the response, and /v:off keeps ! literal.
 		cmd = exec.CommandContext(ctx, filepath.Join(system, "cmd.exe"))
 		attributes.CmdLine = `cmd.exe /d /q /v:off /s /c ""%HOLDMAIL_BATCH_FILE%""`
 		variables = append(slices.DeleteFunc(variables, isUnsafeForBatch), "HOLDMAIL_BATCH_FILE="+file)
@@ -202,7 +202,7 @@ func isPwshHome(modules string) bool {
 // plainValue has no character with a meaning for cmd.
 var plainValue = lazy.Regexp(`^[\w.:~-]+$`)
 
-// isUnsafeForBatch reports whether a variable may have the words of a stranger. cmd puts a variable into a line before it
+// isUnsafeForBatch reports whether a variable may contain untrusted input. cmd puts a variable into a line before it
 // parses the line, so a value such as x&ver runs a command. The id comes from the relay, so values are checked too.
 func isUnsafeForBatch(variable string) bool {
 	name, value, _ := strings.Cut(variable, "=")

@@ -1,8 +1,8 @@
 // Package program hands the requests of webhooks to programs of the home computer: to one that
 // listens for HTTP, or to one that is run for each request.
 //
-// It passes on each request as the sender made it, except for what a program may trust. It does not
-// know which requests to hand over, nor when to try again: pull.Pull decides that.
+// It passes on each request as the sender made it, except for headers and parameters that a program may trust and a sender
+// could forge. It does not know which requests to hand over, nor when to try again: pull.Pull decides that.
 //
 // This package is a part of the program holdmail. To receive webhooks, begin with
 // [github.com/holdmail/holdmail/appliance/webhook/pull].
@@ -29,7 +29,7 @@ func New(to string, timeout time.Duration, log io.Writer) (pull.Handler, error) 
 	return NewHTTP(to, timeout)
 }
 
-// CollectOrphans collects the processes that programs leave behind, until stop is called, if this is process 1. They would
+// CollectOrphans reaps the processes that programs leave behind, until stop is called, if this is process 1. They would
 // stay as zombies otherwise. Meanwhile the caller must start no process of its own, whose exit code could get lost.
 func CollectOrphans() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())

@@ -9,7 +9,7 @@ import (
 )
 
 // streams are the standard input, output and error of a program. A process that it leaves running has them too, and must
-// neither hold up the answer nor die when it prints.
+// neither hold up the response nor die when it prints.
 type streams struct {
 	input          *os.File
 	output, errors outputPipe
@@ -82,7 +82,8 @@ func (o outputPipe) copy() {
 	o.copied <- err
 }
 
-// finish stops copy at a time, and reports whether the pipe has ended until then. It copies all that was written.
+// finish stops copy at the deadline at, and reports whether the pipe reached EOF by then. If not, it also copies what is
+// still buffered.
 func (o outputPipe) finish(at time.Time) bool {
 	_ = o.SetReadDeadline(at) // these pipes have deadlines
 	if <-o.copied == nil {

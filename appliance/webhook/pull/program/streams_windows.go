@@ -10,8 +10,8 @@ import (
 
 var peekPipe = windows.NewLazySystemDLL("kernel32.dll").NewProc("PeekNamedPipe")
 
-// newOutputPipe is os.Pipe with deadlines for reading, which only a named pipe can have. The pipe takes one writer, so it
-// fails if another program is faster.
+// newOutputPipe is os.Pipe with deadlines for reading, which only a named pipe can have. The pipe accepts one writer, so
+// the call fails if another process connects first.
 func newOutputPipe() (ours, theirs *os.File, err error) {
 	const buffer = 64 << 10
 	path := `\\.\pipe\holdmail-` + rand.Text()

@@ -30,8 +30,8 @@ func (u URL) IsOverriddenBy(body []byte, mediaTypes []string) bool {
 	return false
 }
 
-// partsHave reports whether a form in parts has one of the parameters in names. It returns true for
-// a malformed form, which programs may read in different ways.
+// partsHave reports whether a multipart form has one of the parameters in names. It returns true for a malformed form,
+// which programs may read in different ways.
 func partsHave(body []byte, mediaType string, names []string) bool {
 	_, params, err := mime.ParseMediaType(mediaType)
 	if err != nil {

@@ -1,8 +1,8 @@
 // Package target says where the requests of a hook go on the home computer: to a URL, or to a
 // program that is run for each.
 //
-// It makes the URL of a request from what the owner wrote and what the sender called, so that no
-// program reads what the owner chose as the choice of the sender. It calls nothing itself.
+// It builds a request's URL from the owner's target and the sender's path and query, so that a sender cannot override what
+// the owner has set. It makes no requests itself.
 //
 // This package is a part of the program holdmail. To receive webhooks, begin with
 // [github.com/holdmail/holdmail/appliance/webhook/pull].
