@@ -23,7 +23,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/services"
 )
 
-// newRouter returns what passes each request to its call. While the onion name is private, the own network, Tor and the
+// newRouter returns what passes each request to its call. While the onion name is private, the local network, Tor and the
 // Internet have calls of their own.
 func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 	c := a.config

@@ -52,7 +52,7 @@ func isPlainOutside(address string) bool {
 	return strings.HasPrefix(strings.ToLower(address), "http:") && (kind == status.Domain || kind == status.PublicIP)
 }
 
-// leavesInPlain is like isPlainOutside, and counts a domain that the hosts file puts in the own network as inside.
+// leavesInPlain is like isPlainOutside, and counts a domain that the hosts file puts on the local network as inside.
 func leavesInPlain(address string) bool {
 	return isPlainOutside(address) && push.Rule{Rule: outgoing.Rule{OnlyTor: true}}.TakesTor(address)
 }

@@ -38,7 +38,7 @@ type HomeComputer struct {
 	Pairing error  // why holdmail pull may not use the key on this computer, or nil
 	// Installation is how the relay is installed, if it is on this machine.
 	Installation status.Installation
-	// MaxAge is the greatest age of a delivery in the settings. 0 means a week.
+	// MaxAge is the maximum age of a delivery in the settings. 0 means a week.
 	MaxAge time.Duration
 	// Secrets returns an error if a hook that names its sender has no good secrets. It may be nil.
 	Secrets func(pull.Hook) error

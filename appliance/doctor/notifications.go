@@ -18,7 +18,7 @@ func (f *findings) notifications(all []status.Notifications, t *status.Tor, how 
 		}
 		switch {
 		case n.NoProxy:
-			direct := endHiding // the URLs of clients never lead into the own network
+			direct := endHiding // the URLs of clients never lead into the local network
 			if n.Of == status.ListedURLs {
 				direct = outgoing.AllowDirect
 			}

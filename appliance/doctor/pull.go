@@ -118,7 +118,7 @@ func (f *findings) homeAlerts(h HomeComputer, s PullStatus) {
 // longestTTL is the greatest value of HOLDMAIL_HOOK_TTL and of HOLDMAIL_PULL_MAX_AGE.
 const longestTTL = 36500 * 24 * time.Hour
 
-// age compares the greatest age that pull accepts with the time for which the relay keeps deliveries. It reports those
+// age compares the maximum age that pull accepts with the time for which the relay keeps deliveries. It reports those
 // that stay at the relay because of their age.
 func (f *findings) age(h HomeComputer, queue pull.RelayStatus, s PullStatus) {
 	maxAge := cmp.Or(h.MaxAge, hookage.Default)
@@ -148,7 +148,7 @@ func (f *findings) age(h HomeComputer, queue pull.RelayStatus, s PullStatus) {
 	}
 }
 
-// neededAge returns a greatest age above maxAge that the oldest delivery at the relay does not reach within a day.
+// neededAge returns a maximum age above maxAge that the oldest delivery at the relay does not reach within a day.
 func neededAge(queue pull.RelayStatus, maxAge time.Duration) time.Duration {
 	if queue.Oldest != nil {
 		maxAge = max(maxAge, time.Since(time.UnixMilli(*queue.Oldest)))

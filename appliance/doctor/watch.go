@@ -34,8 +34,8 @@ type Watch struct {
 
 	TorProxy string // host and port of Tor's SOCKS5 proxy, for onion URLs; may be ""
 	FindTor  bool   // without TorProxy, Tor is looked for as an outgoing.Rule says
-	OnlyTor  bool   // all URLs outside the own network are called through TorProxy, or not at all
-	// Proxy, if not nil, chooses the proxy for a URL outside the own network, like that of an http.Transport. For a call
+	OnlyTor  bool   // all URLs outside the local network are called through TorProxy, or not at all
+	// Proxy, if not nil, chooses the proxy for a URL outside the local network, like that of an http.Transport. For a call
 	// through TorProxy, it supplies only the login.
 	Proxy func(*http.Request) (*url.URL, error)
 

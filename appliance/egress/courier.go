@@ -26,7 +26,7 @@ type Timeouts struct {
 // Options configure a Courier.
 type Options struct {
 	Proxy   string         // host:port of the SOCKS5 proxy for onion services; may be ""
-	OnlyTor bool           // all hosts outside the own network are called through Proxy
+	OnlyTor bool           // all hosts outside the local network are called through Proxy
 	Private []netip.Prefix // allowed addresses besides public addresses
 	OwnHost string         // name or address under which the Internet reaches this machine; may be ""
 	TLS     *tls.Config    // trusted authorities; nil means the system's authorities

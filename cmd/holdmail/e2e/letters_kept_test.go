@@ -16,7 +16,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 )
 
-// keeper returns a person who has read many anonymous messages, and then one from the own address.
+// keeper returns a person who has read many anonymous messages, and then one from their own address.
 func keeper(t testing.TB, r *relay, kept int) *penPal {
 	t.Helper()
 	p := newPenPal(t).at(t, r.URL)

@@ -1,4 +1,4 @@
-// Package hookage has what the relay and the home computer both know about the greatest age of a webhook delivery.
+// Package hookage has what the relay and the home computer both know about the maximum age of a webhook delivery.
 //
 // It reads no settings, and checks no delivery.
 package hookage
@@ -10,7 +10,7 @@ import (
 
 const day = 24 * time.Hour
 
-// Default is the greatest age that a home computer accepts without a setting.
+// Default is the maximum age that a home computer accepts without a setting.
 const Default = 7 * day
 
 // Text returns an age as the value of a setting. It rounds more than a day up to whole days.

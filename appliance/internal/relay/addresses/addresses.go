@@ -43,7 +43,7 @@ type origin int
 const (
 	named     origin = iota // the owner has given it to the relay as its address
 	certified               // a certificate has it, and may serve other programs too
-	proxied                 // a trusted proxy has it, and may serve the own network alone
+	proxied                 // a trusted proxy has it, and may serve the local network alone
 	listening               // the machine has it, and nobody may know that the relay is there
 )
 
@@ -108,12 +108,12 @@ func (l List) hasPublic(from origin) bool {
 	return slices.ContainsFunc(l.ways, func(w way) bool { return w.origin == from && w.isPublic() })
 }
 
-// OnlyOnion reports whether the owner has given the relay an onion address, and no other one outside the own network.
+// OnlyOnion reports whether the owner has given the relay an onion address, and no other one outside the local network.
 func (l List) OnlyOnion() bool {
 	return !l.hasPublic(named) && slices.ContainsFunc(l.ways, func(w way) bool { return w.origin == named && w.Kind == status.Onion })
 }
 
-// OnionIsPrivate reports whether nobody outside the own network may learn the relay's onion name together with an IP
+// OnionIsPrivate reports whether nobody outside the local network may learn the relay's onion name together with an IP
 // address. The relay then refuses mail from the Internet.
 func (l List) OnionIsPrivate() bool { return l.OnlyOnion() && !l.showIP }
 
@@ -153,8 +153,8 @@ func (l List) ClosedWay() string {
 	return ""
 }
 
-// OutsideEndpoint returns the endpoint by which the relay names itself outside the own network. It is c.Endpoint, unless
-// that would show an address of the own network beside a private onion name.
+// OutsideEndpoint returns the endpoint by which the relay names itself outside the local network. It is c.Endpoint, unless
+// that would show an address on the local network beside a private onion name.
 func OutsideEndpoint(c config.Config) string {
 	if OnionIsPrivate(c) && c.OnionName != "" && status.KindOf(c.PublicURL).IsNear() {
 		c.PublicURL = ""

@@ -1,4 +1,4 @@
-// Package onionprivacy keeps the onion name of a relay apart from its other addresses. It tells the clients of the own network,
+// Package onionprivacy keeps the onion name of a relay apart from its other addresses. It tells the clients on the local network,
 // of Tor and of the Internet from each other, and adapts the calls for the last two. It also tells the relay's domains apart.
 //
 // It does not know when the rule applies, nor what a call does.

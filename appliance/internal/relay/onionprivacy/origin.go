@@ -20,7 +20,7 @@ const subnetBits = 64
 // sharedBlock has the addresses of Tailscale, and of carrier-grade NAT.
 var sharedBlock = netip.MustParsePrefix("100.64.0.0/10")
 
-// fromInternet reports whether anything in r points to a client outside the own network.
+// fromInternet reports whether anything in r points to a client outside the local network.
 func (s Sides) fromInternet(r *http.Request) bool {
 	peer := parseAddress(r.RemoteAddr) // invalid on a Unix socket
 	if peer.IsValid() && !isPrivate(peer) {

@@ -12,7 +12,7 @@ import (
 )
 
 // ForTor returns tables that show stored policies and DID documents with other names of the relay. onionNames maps each
-// DID and base URL of the own network to the one that Tor's clients get. Both must mean this relay, because a client may
+// DID and base URL of the local network to the one that Tor's clients get. Both must mean this relay, because a client may
 // store what it has read.
 func ForTor(tables []api.Table, onionNames map[string]string) []api.Table {
 	var pairs []string

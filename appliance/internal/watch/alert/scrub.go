@@ -85,7 +85,7 @@ func (s scrubber) text(text string) string {
 	return shorten(terminal.Text(strings.Join(strings.Fields(text), " ")), maxText)
 }
 
-// withoutAddress hides a match of hostPattern if it is an IP address or a name of the own network. Loopback stays, because
+// withoutAddress hides a match of hostPattern if it is an IP address or a name on the local network. Loopback stays, because
 // it is the same everywhere.
 func withoutAddress(match string) string {
 	host := strings.TrimPrefix(match, "://")

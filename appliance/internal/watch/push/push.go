@@ -30,7 +30,7 @@ var errLocal = errors.New("a client may not name a host in the own network")
 // Rule chooses the way of each call.
 type Rule struct {
 	outgoing.Rule
-	// Proxy, if not nil, chooses the proxy for a URL outside the own network, like that of an http.Transport. For a call
+	// Proxy, if not nil, chooses the proxy for a URL outside the local network, like that of an http.Transport. For a call
 	// through TorProxy, it supplies only the login.
 	Proxy func(*http.Request) (*url.URL, error)
 }
@@ -81,7 +81,7 @@ func (r Rule) ForClients(direct *http.Client, what string, log *slog.Logger) *ht
 type ways struct {
 	rule    Rule
 	what    string
-	onlyFar bool // the own network may not be called
+	onlyFar bool // the local network may not be called
 	warn    func()
 }
 

@@ -590,7 +590,7 @@ write_hidden() {
 	pack hidden.tar.gz .config/holdmail/{contacts,identity.json,identity.mail}
 }
 
-# write_copies leaves a conversation with a contact who has moved, the own announcement of a move, and an unopened message.
+# write_copies leaves a conversation with a contact who has moved, the user's announcement of a move, and an unopened message.
 write_copies() {
 	local ann cid=did:cid:bagaaieraxdxq4fm2kjh6yqjxjor3t2idczkmxd4v7in4u353fa6m6sms2pnq
 	new_home
@@ -695,7 +695,7 @@ write_marks() {
 	pack marks.tar.gz .config/holdmail/{contacts*,identity.mail}
 }
 
-# write_options leaves hooks with a folder, variables, patterns, a greatest age and tokens.
+# write_options leaves hooks with a folder, variables, patterns, a maximum age and tokens.
 write_options() {
 	new_home
 	mkdir app
@@ -714,7 +714,7 @@ write_options() {
 #
 #     shop     an event has failed under a restricted service, and its sender's retry is withheld
 #     restart  the script has killed pull twice
-#     garage   two events with a greatest age have failed, and their replay was killed before it reached the second
+#     garage   two events with a maximum age have failed, and their replay was killed before it reached the second
 write_runs() {
 	local name time body='{"id":"evt_1","object":"event"}' pull=(holdmail pull --relay "$url" --once)
 	new_home

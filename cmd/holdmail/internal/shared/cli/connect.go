@@ -129,7 +129,7 @@ func (p plainErrors) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, err
 }
 
-// ignoresHostsFile reports whether a host is called through Tor although the hosts file puts it in the own network.
+// ignoresHostsFile reports whether a host is called through Tor although the hosts file puts it on the local network.
 func (p plainErrors) ignoresHostsFile(ctx context.Context, host string) bool {
 	address := net.JoinHostPort(host, "443")
 	return p.dialer.TakesTor(ctx, address) && !outgoing.Dialer{Rule: p.rule}.TakesTor(ctx, address)
