@@ -124,7 +124,7 @@ func TestWithoutTheRuleAllClientsGetOneEndpoint(t *testing.T) {
 	}
 }
 
-func TestTorAndTheOwnNetworkEachGetTheirName(t *testing.T) {
+func TestTorAndTheLocalNetworkEachGetTheirName(t *testing.T) {
 	own, tor, a := onionRelay(t, atHome)
 	cached, astray := registerAt(own, homeURL), registerAt(own, "http://10.9.9.9")
 	for _, call := range []struct{ method, path, body string }{
@@ -136,7 +136,7 @@ func TestTorAndTheOwnNetworkEachGetTheirName(t *testing.T) {
 		{"POST", "/relay", parcelFor(astray)},
 	} {
 		if got := own.ask(call.method, call.path, call.body); !strings.Contains(got, homeURL) || strings.Contains(got, testOnion) {
-			t.Errorf("%s in the own network = %s, want only %s", call.path, got, homeURL)
+			t.Errorf("%s on the local network = %s, want only %s", call.path, got, homeURL)
 		}
 		if got := tor.ask(call.method, call.path, call.body); !strings.Contains(got, testOnion) || strings.Contains(got, homeURL) {
 			t.Errorf("%s through Tor = %s, want only the onion name", call.path, got)

@@ -63,7 +63,7 @@ func TestAHiddenCourierLeavesOnlyThroughTor(t *testing.T) {
 	}
 }
 
-func TestAHiddenCourierGuardsTheOwnNetwork(t *testing.T) {
+func TestAHiddenCourierGuardsTheLocalNetwork(t *testing.T) {
 	defer resolve(t, nil).wantNoLookup(t)
 	ca := newAuthority(t)
 	neighbour := serve(t, ca.issue(t, "", time.Now().Add(time.Hour)), func(http.ResponseWriter, *http.Request) {})

@@ -24,7 +24,7 @@ func TestReleasedOptionsOfHooksTakeEffect(t *testing.T) {
 		wantSameHooks(t, text)
 		hooks, err := pull.ParseHooks(bytes.NewReader(text))
 		if err != nil || len(hooks) != 2 || hooks[0].MaxAge != time.Hour {
-			t.Fatalf("hooks = %+v, %v; want two, the first with a greatest age of an hour", hooks, err)
+			t.Fatalf("hooks = %+v, %v; want two, the first with a maximum age of an hour", hooks, err)
 		}
 		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory")
 		once := []string{"pull", "--relay", relay, "--once", "--any-computer"}

@@ -34,7 +34,7 @@ func (h *home) expectLeft(clock, tooOld, forgotten int) {
 	}
 }
 
-func TestOldDeliveriesArriveOnceTheGreatestAgeIsRaised(t *testing.T) {
+func TestOldDeliveriesArriveOnceTheMaximumAgeIsRaised(t *testing.T) {
 	h := newShop(t, "s")
 	for _, d := range []struct {
 		id  string

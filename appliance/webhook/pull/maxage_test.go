@@ -37,7 +37,7 @@ func (h *home) command(id string, waited time.Duration) delivery {
 	return d
 }
 
-func TestTheGreatestAgeCountsAtTheFetch(t *testing.T) {
+func TestTheHighestAgeEstimateCountsAtTheFetch(t *testing.T) {
 	const unknown, young, old = -time.Second, time.Minute, time.Hour
 	for name, tt := range map[string]struct {
 		waited, byRelay, byHome time.Duration

@@ -86,7 +86,7 @@ func TestTheProxyLooksUpTheNamesOfCallsThroughTor(t *testing.T) {
 	}
 }
 
-func TestOnlyTheOperatorMayChooseTheOwnNetwork(t *testing.T) {
+func TestOnlyTheOperatorMayChooseTheLocalNetwork(t *testing.T) {
 	near, r := startServer(t), Rule{Rule: outgoing.Rule{OnlyTor: true}}
 	if err := call(newClient(r), near); err != nil {
 		t.Errorf("the operator's call without Tor: %v", err)
@@ -102,7 +102,7 @@ func TestOnlyTheOperatorMayChooseTheOwnNetwork(t *testing.T) {
 	}
 }
 
-func TestAProxyCarriesOnlyCallsThatLeaveTheOwnNetwork(t *testing.T) {
+func TestAProxyCarriesOnlyCallsThatLeaveTheLocalNetwork(t *testing.T) {
 	asked := make(chan string, 2)
 	proxy := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { asked <- r.Host }))
 	defer proxy.Close()

@@ -47,7 +47,7 @@ func (f *fixture) useWithRelease(now time.Time, came ...time.Time) {
 	f.open()
 }
 
-func TestLedgerRemembersADayLongerThanTheGreatestAge(t *testing.T) {
+func TestLedgerRemembersADayLongerThanTheMaximumAge(t *testing.T) {
 	for maxAge, keep := range map[time.Duration]time.Duration{time.Hour: 8 * day, 30 * day: 31 * day, 36500 * day: 36501 * day} {
 		f := newFixture(t)
 		f.limits.MaxAge = maxAge

@@ -129,7 +129,7 @@ func TestOnlyTheKeyThatOpenedABackupGetsLaterOnes(t *testing.T) {
 	c := Content{Files: wholebackup.Files{nightlyEntry: []byte(`{"recipients":["` + other.Public() + `","` + own.Public() + `"],"folder":"/etc/cron.d","disk":"/"}`)}}
 	n, dropped, _ := c.Nightly("/root/backup.age", []wholebackup.RecoveryKey{own})
 	if !slices.Equal(n.Keys, []wholebackup.PublicKey{own.Public()}) || len(dropped) != 1 || n.Folder != "" {
-		t.Errorf("Nightly = %+v, %v; want only the own key, and no folder", n, dropped)
+		t.Errorf("Nightly = %+v, %v; want only the user's key, and no folder", n, dropped)
 	}
 }
 

@@ -21,7 +21,7 @@ func TestTheRelayMovesToPort443UnlessARouterForwards(t *testing.T) {
 		{"a server with both", v4 + " " + v6, v4 + " " + v6, true},
 		{"a home without a public IPv4 address", v6, "192.168.1.5 " + v6, true},
 		{"a home whose router forwards IPv4", v4 + " " + v6, "192.168.1.5 " + v6, false},
-		{"a name in the own network", "fd00::5", "fd00::5", false},
+		{"a name on the local network", "fd00::5", "fd00::5", false},
 		{"another machine", v6, "2a00:1122::2", false},
 	} {
 		var domain []netip.Addr

@@ -69,8 +69,8 @@ func TestARelayWithAnotherNameIsListedOnlyForAForward(t *testing.T) {
 		says                   string
 	}{
 		{"a copy", a, b, false, true, "sees your IP address at each read\nholdmail: to take it off the list, run: holdmail identity relays --file "},
-		{"the own relay has another name", "https://c.example", b, false, false, a + " calls itself https://c.example: use that URL"},
-		{"the own relay has no name", "", b, false, false, "HOLDMAIL_PUBLIC_URL"},
+		{"the user's relay has another name", "https://c.example", b, false, false, a + " calls itself https://c.example: use that URL"},
+		{"the user's relay has no name", "", b, false, false, "HOLDMAIL_PUBLIC_URL"},
 		{"the other relay has another port", a, "http://b.example:81", false, false, "holdmail read --relay " + b},
 		{"a forward", a, "https://c.example", true, true, "calls itself https://c.example"},
 	} {

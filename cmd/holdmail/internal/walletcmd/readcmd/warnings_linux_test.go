@@ -67,7 +67,7 @@ func TestReadPrintsItsMailAndSaysWhatItCannotReadOrSave(t *testing.T) {
 	}
 }
 
-func TestFollowSaysOnceThatItLeavesOutTheOwnLetters(t *testing.T) {
+func TestFollowSaysOnceThatItLeavesOutTheUsersOwnLetters(t *testing.T) {
 	r := newReader(t)
 	r.get(r.meet("ann"), "hello")
 	r.block("sent")

@@ -223,7 +223,7 @@ func TestSendRetriesTheOlderLetterInPlaceOfItsOwn(t *testing.T) {
 	p.wantPosts(t, 2, 2)
 }
 
-func TestALetterBehindOneForTorDoesNotGoThroughTheOwnRelay(t *testing.T) {
+func TestALetterBehindOneForTorDoesNotGoThroughTheSendersRelay(t *testing.T) {
 	own := newStandIn(t, stored)
 	p := penPals{newSend(t, own.URL, onionEndpoint), own}
 	t.Setenv("ARCHON_DIDCOMM_TOR_PROXY", wallettest.StartTor(t, newStandIn(t, relayOff)))

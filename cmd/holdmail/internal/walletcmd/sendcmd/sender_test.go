@@ -69,7 +69,7 @@ func TestALetterThatWentWithoutTorKeepsItsWay(t *testing.T) {
 	}
 }
 
-func TestWithoutTorTheOwnRelayDeliversFromTheOwnNetwork(t *testing.T) {
+func TestWithoutTorTheSendersRelayDeliversFromTheLocalNetwork(t *testing.T) {
 	turnTorOff(t)
 	lookedUp := watchLookups(t)
 	own := newStandIn(t, answer{status: http.StatusOK, body: `{"ids":["1"]}`})
@@ -79,7 +79,7 @@ func TestWithoutTorTheOwnRelayDeliversFromTheOwnNetwork(t *testing.T) {
 		s.Anonymous = anonymous
 		err := run(t, s)
 		if posts := len(own.takePosts()); posts != want || (err != nil) != anonymous || lookedUp() {
-			t.Errorf("anonymous = %v: %v after %d posts to the own relay, want %d and no lookup", anonymous, err, posts, want)
+			t.Errorf("anonymous = %v: %v after %d posts to the sender's relay, want %d and no lookup", anonymous, err, posts, want)
 		}
 	}
 }
@@ -216,7 +216,7 @@ func TestUnderTorsocksNoRelayStandsInForTor(t *testing.T) {
 	via.Text = new("Another letter")
 	wallettest.WantError(t, run(t, via), "would deliver without it")
 	if posts := own.takePosts(); len(posts) > 0 {
-		t.Errorf("the own relay has got %d letters, want none", len(posts))
+		t.Errorf("the sender's relay has got %d letters, want none", len(posts))
 	}
 	written.Via, written.Text = own.URL, new("For an onion, which the relay calls through Tor")
 	wallettest.WantError(t, run(t, written), "")

@@ -71,7 +71,7 @@ func TestTheTableOfAnswers(t *testing.T) {
 	wallettest.WantError(t, wantFate(t, "--via an older relay", via(older), waits), "your relay got 403 Forbidden, and does not say")
 }
 
-func TestALetterThatIsTooLargeBehindTheOwnRelayHoldsUpNoSmallerOne(t *testing.T) {
+func TestALetterThatIsTooLargeBehindTheSendersRelayHoldsUpNoSmallerOne(t *testing.T) {
 	turnTorOff(t)
 	far := newStandIn(t, relayOff)
 	own := startRelay(t, "ARCHON_DIDCOMM_TOR_PROXY="+wallettest.StartTor(t, far))

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestOnlyTheListOfTheOwnRelayNamesMailboxAllow(t *testing.T) {
+func TestOnlyTheListOfTheSendersRelayNamesMailboxAllow(t *testing.T) {
 	const (
 		notKept  = `{"error":"this relay keeps mail only for the owners on its list, and no recipient of this envelope is one of them"}`
 		envelope = `{"recipients":[{"header":{"kid":"did:cid:ben#key-1"}}]}`
@@ -17,7 +17,7 @@ func TestOnlyTheListOfTheOwnRelayNamesMailboxAllow(t *testing.T) {
 		name, body  string
 		isOwn, want bool
 	}{
-		{"the own relay", notKept, true, true},
+		{"the sender's relay", notKept, true, true},
 		{"another's relay", notKept, false, false},
 		{"a policy", `{"error":"refused","code":"policy_rejected"}`, true, false},
 		{"a proxy", "Forbidden", true, false},

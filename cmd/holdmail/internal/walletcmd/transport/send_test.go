@@ -65,15 +65,15 @@ func TestSendFollowsTheAnswers(t *testing.T) {
 		{name: "refused", replies: []reply{{403, "", `{"error":"no\u001b\n","code":"policy_rejected"}`}}, code: 1, reason: `refused the message (403: no\x1b\n)`},
 		{name: "a proxy whose relay starts", replies: []reply{{404, "", "not found"}, {404, "", "not found"}, {202, "", ""}}, pauses: []time.Duration{s}},
 		{name: "denied by a proxy", replies: []reply{{403, "", "<html>"}}, pauses: []time.Duration{s, 2 * s, 4 * s}, code: 75, reason: "may be from a proxy"},
-		{name: "the own relay has forgotten its challenge", via: true, replies: []reply{{401, "", `{"error":"unknown challenge"}`}, {200, "", `{"ids":[]}`}}, pauses: []time.Duration{s}},
-		{name: "JSON from the proxy of the own relay", via: true, replies: []reply{{200, "", `{"message":"log in"}`}}, pauses: []time.Duration{s, 2 * s, 4 * s}, code: 75, reason: "does not confirm"},
-		{name: "an endpoint that the own relay never calls", via: true, replies: []reply{{400, "", `{"error":"clearnet endpoint must use https"}`}}, code: 1, reason: "refused the message (400: clearnet"},
-		{name: "denied by the own relay", via: true, replies: []reply{{403, "", `{"error":"this relay does this only for the owners on its list"}`}}, code: 1, reason: "refused the message (403: this relay does"},
+		{name: "the sender's relay has forgotten its challenge", via: true, replies: []reply{{401, "", `{"error":"unknown challenge"}`}, {200, "", `{"ids":[]}`}}, pauses: []time.Duration{s}},
+		{name: "JSON from the proxy of the sender's relay", via: true, replies: []reply{{200, "", `{"message":"log in"}`}}, pauses: []time.Duration{s, 2 * s, 4 * s}, code: 75, reason: "does not confirm"},
+		{name: "an endpoint that the sender's relay never calls", via: true, replies: []reply{{400, "", `{"error":"clearnet endpoint must use https"}`}}, code: 1, reason: "refused the message (400: clearnet"},
+		{name: "denied by the sender's relay", via: true, replies: []reply{{403, "", `{"error":"this relay does this only for the owners on its list"}`}}, code: 1, reason: "refused the message (403: this relay does"},
 		{name: "a web page", replies: []reply{{200, "", "<html>"}}, pauses: []time.Duration{s, 2 * s, 4 * s}, code: 75, reason: "does not come from a relay"},
 		{name: "a redirect", replies: []reply{{307, "", ""}}, pauses: []time.Duration{s, 2 * s, 4 * s}, code: 75, reason: "(307 Temporary Redirect) may be from a proxy"},
-		{name: "too large behind the own relay", via: true, replies: []reply{{502, "", `{"error":"delivery to a.example failed: 413"}`}}, code: 1, reason: "too large for the recipient's relay"},
-		{name: "too large for the own relay", via: true, replies: []reply{{413, "", ""}}, code: 1, reason: "too large for your relay"},
-		{name: "down behind the own relay", via: true, replies: []reply{{502, "11", `{"error":"down"}`}}, code: 75, reason: "cannot be reached by your relay: down"},
+		{name: "too large behind the sender's relay", via: true, replies: []reply{{502, "", `{"error":"delivery to a.example failed: 413"}`}}, code: 1, reason: "too large for the recipient's relay"},
+		{name: "too large for the sender's relay", via: true, replies: []reply{{413, "", ""}}, code: 1, reason: "too large for your relay"},
+		{name: "down behind the sender's relay", via: true, replies: []reply{{502, "11", `{"error":"down"}`}}, code: 75, reason: "cannot be reached by your relay: down"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			url, _ := replying(t, tt.replies)

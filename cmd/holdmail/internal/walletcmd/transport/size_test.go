@@ -39,7 +39,7 @@ func TestARefusalSaysWhatFits(t *testing.T) {
 		{"a limit that is not the cause", false, 9000, 0, 413, "", overLimit, 1, "names no size: try smaller files"},
 		{"a proxy", false, 2 << 20, 0, 413, "", "<html>", 1, oneMiB + ", and the operator can raise client_max_body_size"},
 		{"a proxy or another relay", false, 6 << 20, 0, 413, "", "<html>", 1, "by default, files of up to 2.8 MiB"},
-		{"the own relay", true, 2 << 20, 0, 413, "", overLimit, 1, oneMiB},
+		{"the sender's relay", true, 2 << 20, 0, 413, "", overLimit, 1, oneMiB},
 		{"passed on", true, 2 << 20, 0, 502, "upload=1048576", passed413, 1, oneMiB + ", and its operator"},
 		{"a full mailbox", false, 9000, 0, 429, "", `{"error":"mailbox full"}`, 75, "until the recipient reads"},
 		{"a full mailbox, passed on", true, 9000, 0, 502, "space", passed429, 75, "no room for the message"},
