@@ -98,7 +98,7 @@ func (p *Pull) applyRules(d *pending) {
 	}
 }
 
-// skip withholds a delivery that does not pass the filter.
+// skip marks d, which has failed the filter, as skipped at each waiting target that is neither Chosen nor running.
 func (p *Pull) skip(d *pending) {
 	skipped := false
 	for i := range d.entry.Targets {

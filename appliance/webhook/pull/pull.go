@@ -97,7 +97,7 @@ type Pull struct {
 	errOnce        error  // with Once, Run returns this error of a relay, a target or a full journal
 }
 
-// pauses holds the backoffs, and the time limit for fetching a backlog.
+// pauses holds the backoffs, and how long a hook with the order latest delays its events while a backlog arrives.
 type pauses struct {
 	relay   backoff // the backoff between calls to a relay that fails
 	poll    backoff // the backoff between polls of a relay that does not wait, or sends what cannot be kept

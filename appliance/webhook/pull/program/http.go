@@ -116,7 +116,7 @@ func (h *HTTP) call(req *http.Request, hook pull.Hook, verb string, read func(*h
 	return answer, sendError(err)
 }
 
-// sendError returns the cause of an error of the client. It leaves out the URL, since the
+// sendError marks a failure to connect as pull.ErrUnreachable. It strips the URL, since the
 // query belongs to the sender and errors are logged.
 func sendError(err error) error {
 	if dial, ok := errors.AsType[*net.OpError](err); ok && slices.Contains([]string{"dial", "proxyconnect", "socks connect"}, dial.Op) {
