@@ -77,8 +77,8 @@ func (p *Pull) runFilterOnSaved(d *pending, hook Hook) {
 	}
 }
 
-// applyRules applies the hook's current signature check, filter, maximum age and order, in that sequence. It is called
-// when the delivery or its hook has changed.
+// applyRules applies the hook's current signature check, filter, maximum age and order, in that sequence. If the hook has
+// none of the last three, it skips the signature check too. It is called when the delivery or its hook has changed.
 func (p *Pull) applyRules(d *pending) {
 	hook := p.hooks.served[d.entry.HookHash]
 	if !hook.hasRules() {

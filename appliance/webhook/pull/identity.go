@@ -82,7 +82,7 @@ func (id *identity) addEventID(digest [sha256.Size]byte) {
 	}
 }
 
-// setEvent sets e.Event to the digest that all deliveries of the same event share, if there is one.
+// setEvent sets e.Event to the digest that proves other deliveries to belong to the same event, if there is one.
 func (id identity) setEvent(e *journal.Entry) {
 	e.Event, e.Verbatim = id.retried, false
 	switch {
@@ -120,9 +120,9 @@ func digestWithHeader(plain [sha256.Size]byte, name, value string) [sha256.Size]
 	return [sha256.Size]byte(d.Sum(nil))
 }
 
-// identifySigned returns the identity of a request with a valid signature. If the signature covers a timestamp, the digest
-// of the signed bytes proves a repeat, so a relay cannot make a replay look new. Otherwise two events can have the same
-// signed bytes, and only an equal id at the same address proves a repeat.
+// identifySigned returns the identity of a request with a valid signature. If the signature covers a timestamp, the first
+// digest, which depends on no unsigned part of the request, proves a repeat, so a relay cannot make a replay look new.
+// Otherwise two events can have the same signed bytes, and only an equal id at the same address proves a repeat.
 func identifySigned(h Hook, path string, r webhook.Request, proof signature.Proof) identity {
 	d := sha256.New()
 	if trial := signedTrialID(h, r); trial != "" { // a test event may have the same bytes as a real event or an earlier test

@@ -196,8 +196,9 @@ func (p *Pull) supersede(s *sequence) {
 	})
 }
 
-// supersedeOne marks d as superseded at each open target where it is not running. If d was waiting, it adds to newest's
-// Superseded count. An event replayed by id gets one attempt first, and is then superseded only by a waiting event.
+// supersedeOne marks d as superseded at each open target where it is not running. Where both were waiting and newest is
+// not running, it adds to newest's Superseded count. An event replayed by id gets one attempt first, and is then
+// superseded only by a waiting event.
 func (p *Pull) supersedeOne(d, newest *pending) {
 	newest = p.pending[newest.entry.ID] // nil if it is settled
 	superseded := false

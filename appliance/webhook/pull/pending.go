@@ -65,7 +65,7 @@ type attempt struct {
 	running bool          // the handler has it
 	paused  bool          // it waits for its next attempt in a queue with a strict order
 	failed  time.Duration // eventLoop.awake at the last failed attempt in this run, or 0
-	hurry   func()        // ends the backoff early, but respects Retry-After; nil if there is no backoff
+	hurry   func()        // ends the backoff early, but respects Retry-After; nil if there is none left to end, and with Once
 }
 
 // isRunning reports whether a handler has the delivery.
@@ -227,7 +227,7 @@ func (p *Pull) fits(hookHash string, size int64) error {
 }
 
 // hold records that a delivery of an ordered hook was left at the relay for lack of room. The hook's later deliveries stay
-// there too. Registering the hooks ends all leases, so the relay then starts again with the oldest.
+// there too, until registering the hooks ends all leases, and the relay starts again with the oldest.
 type hold struct {
 	id       string
 	size     int64

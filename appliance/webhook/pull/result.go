@@ -239,7 +239,7 @@ func IsStray(e journal.Entry, t journal.Target) bool {
 const maxProbes = 4
 
 // unreachable marks a target as down, requeues the delivery, and schedules a probe. The probe is the next attempt of a
-// queued delivery. Waiting senders get a plain 200.
+// queued delivery. Senders that wait for this target's response get a plain 200.
 func (p *Pull) unreachable(q *targetQueue, d *pending, err error) {
 	known := q.down // a concurrent delivery to another path may have failed first
 	problem := q.outage.text(err)

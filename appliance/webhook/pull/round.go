@@ -12,7 +12,8 @@ const (
 	maxRound     = 150 * time.Millisecond // it is far below the time for which a relay expects the next poll
 )
 
-// fewDeliveries is the threshold for batching: a round begins only if a hook has more pending deliveries than this.
+// fewDeliveries is the threshold for batching: a round begins only if a hook has more pending deliveries than this. A
+// smaller batch would save too little.
 const fewDeliveries = 4
 
 // round is a short batching window after a poll whose senders are waiting. The next poll and the acknowledgements are

@@ -48,8 +48,8 @@ type Entry struct {
 	Size     int64     `json:"size"`   // the size of the body in bytes
 	// Digests identify the request: the ledger remembers for each of them which targets had it.
 	Digests [][32]byte `json:"digests,omitempty"`
-	// Event is the element of Digests that all deliveries of one event share, or zero. Verbatim means that the sender does not
-	// sign each retry anew, so that a retry looks like a copy.
+	// Event is the element of Digests that proves deliveries to belong to one event, or zero. Verbatim means that the sender
+	// does not sign each retry anew, so that a retry looks like a copy.
 	Event    [32]byte `json:"event,omitzero"`
 	Verbatim bool     `json:"verbatim,omitempty"`
 	Targets  []Target `json:"targets"` // the first target's response goes to the sender
@@ -107,7 +107,7 @@ type Target struct {
 	// Started is saved before a script runs, and cleared with its result. If it is still set when the journal is reopened, the
 	// run is reported as an interrupted attempt.
 	Started time.Time `json:"started,omitzero"`
-	// CutShort counts the consecutive attempts that were interrupted because pull stopped or was killed.
+	// CutShort counts the most recent consecutive attempts that were interrupted because pull stopped or was killed.
 	CutShort int `json:"cutShort,omitempty"`
 	// Failure is the error from before a replay, for a delivery with an Age. If the delivery is too old for another attempt,
 	// it is set aside with this cause instead of being skipped.

@@ -103,7 +103,8 @@ func (j *Journal) Had(digest [32]byte, to string) (had bool, err error) {
 }
 
 // record writes an entry of the log into the ledger. Its age counts from at, or from the date of the delivery if that is
-// later, unless its signature check failed. before is the entry as it was last recorded, or empty.
+// later. The date is ignored if the signature check failed, since anybody may have sent the delivery. before is the entry
+// as it was last recorded, or empty.
 func (l *ledger) record(tree boltfile.Tree, e, before *Entry, at time.Time) error {
 	if date := e.latestDate(); date.After(at) && !e.Unverified {
 		at = date

@@ -63,8 +63,8 @@ func (h *HTTP) String() string { return h.target.String() }
 
 // Deliver sends the request and returns the response: status, body, and the headers that are for a sender or name a
 // redirect. It leaves out a body over 1 MiB. A status below 200 or above 599 becomes a 502. It follows a 307 or 308 within
-// the same origin and the hook's paths. It refuses a form with a parameter that the target's query sets. If the hook says
-// how a program shows that it is ready, Deliver asks for that first.
+// the same origin and, if the hook has paths, only to one that a sender could call too. It refuses a form with a parameter
+// that the target's query sets. If the hook says how a program shows that it is ready, Deliver asks for that first.
 func (h *HTTP) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, error) {
 	req, err := h.Request(ctx, d)
 	if err != nil {

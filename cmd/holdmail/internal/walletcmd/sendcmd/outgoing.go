@@ -139,7 +139,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	if o.Identity != nil {
 		o.letter.Identity = o.Identity.DID()
 	}
-	if o.earlier.State == outbox.Waiting { // a repeat stays queued, and keeps its position
+	if o.earlier.State == outbox.Waiting { // the user relies on the outbox, so a repeat stays queued in its position
 		o.letter.State = outbox.Waiting
 		o.letter.Since = o.earlier.Since
 		o.letter.TooLarge = o.earlier.TooLarge

@@ -29,8 +29,8 @@ type Retrier struct {
 	mail         string // the folder of --mail, or ""
 	socks        string // the --socks of the present command
 	offline      bool
-	// until, is the --retry deadline, or zero for none. After it, letters that are queued behind a failed letter or behind
-	// other queues are not attempted.
+	// until is the --retry deadline, or zero for none. After it, a letter is not attempted if it is behind a failure that may
+	// affect its whole queue (see delaysAll), or if its queue had to wait for other queues.
 	until time.Time
 	// follows means that attempts run in the background of read --follow, and block no command.
 	follows bool
@@ -344,7 +344,8 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 }
 
 // heldBack returns an error if this command must not send l: it is offline, or the attempt would bypass a proxy that
-// either this command or the original send asked for.
+// either this command or the original send asked for, and so reveal the sender's address. A letter that has its own SOCKS
+// proxy, or stays on the local network, is held back only when offline.
 func (p Retrier) heldBack(l outbox.Letter) error {
 	switch {
 	case p.offline:

@@ -1,8 +1,8 @@
 // Package sendcmd has the commands send, reply, identity announce and outbox, and tries the letters that wait in the outbox again.
 //
 // A letter is a message with its delivery state. A repeat is a send of the same content to the same recipient while the
-// outbox still knows the first. docs/dev/wallet.md follows a send from its arguments to its exit code, and lists a
-// letter's states. The package fetches no mail.
+// outbox still knows the first, unless that was given up or superseded, or either send has --again. docs/dev/wallet.md
+// follows a send from its arguments to its exit code, and lists a letter's states. The package fetches no mail.
 package sendcmd
 
 import (
@@ -108,8 +108,8 @@ func (s Send) write(ctx context.Context, to contacts.Contact, thread string) err
 	return o.send(ctx, NewRetrier(s.CorrespondentFlags))
 }
 
-// address resolves the recipient, and returns a letter without its draft. A temporary lookup failure is not returned, but
-// kept in errLookup, so that the letter can be queued.
+// address resolves the recipient, and returns a letter without its draft. It returns an error if the recipient cannot
+// receive letters. A temporary lookup failure is not returned, but kept in errLookup, so that the letter can be queued.
 func (s Send) address(ctx context.Context, to contacts.Contact) (*outgoing, error) {
 	c, err := s.letterSender(ctx, to)
 	if err != nil {
@@ -133,8 +133,9 @@ func (s Send) address(ctx context.Context, to contacts.Contact) (*outgoing, erro
 	return o, err
 }
 
-// warnOfLoopback warns if the recipient's DID names a relay on localhost. The recipient may have meant another machine, in
-// which case the message went to the sender's own relay by mistake.
+// warnOfLoopback warns if the recipient's DID names a relay on localhost, the sender's first relay has a non-loopback
+// address, and --private is not set. The recipient may have meant another machine, in which case the message may have gone
+// to the sender's own relay by mistake.
 func warnOfLoopback(sender transport.Sender, to did.ID) {
 	isHere := func(address string) bool { return cli.IsThisMachine(cli.HostOf(address)) }
 	theirs := wallet.EndpointsIn(to)
@@ -337,7 +338,8 @@ func (s Send) attachAlso(file string) string {
 	return flags.String() + "--attach " + terminal.ShellWord(file)
 }
 
-// fileFlags returns the flags that make a suggested command use the same files and proxy as this one.
+// fileFlags returns the flags that make a suggested command use the same files and proxy as this one, so that it reveals
+// no more about the user.
 func fileFlags(f wallet.CorrespondentFlags) (flags string) {
 	for _, flag := range [][2]string{{"identity", f.Identity}, {"mail", f.Mail}, {"contacts", f.Contacts}, {"socks", f.Socks}} {
 		if flag[1] != "" {

@@ -31,8 +31,9 @@ const (
 )
 
 // hasNeighbours reports whether address may be on the local network without --private. That is allowed if the sender's own
-// relay is local, or if the sender has none, but never with --socks. Under torsocks the address must also need no DNS
-// query, which could leak to the Internet.
+// relay is local, or if the sender has none, since such a sender expects local relays. It is never allowed with --socks,
+// because a direct call would reveal the sender to local hosts. Under torsocks the address must also need no DNS query,
+// which could leak to the Internet.
 func (s Sender) hasNeighbours(address string) bool {
 	if s.rule().Torsocks && !IsDirect(address) {
 		return false
