@@ -28,7 +28,7 @@ func (s *Store) risksOf(found *server) (all []durable.Risk) {
 		all = append(all, durable.Risk{
 			Path: s.address.Shown,
 			Text: "the relay does not wait for the replicas of Redis, so a failover can lose mail",
-			Remedy: fmt.Sprintf("set HOLDMAIL_REDIS_REPLICAS=%d, which refuses new mail while a replica is down, "+
+			Remedy: fmt.Sprintf("set HOLDMAIL_REDIS_REPLICAS=%d, which refuses new mail while one of the servers is down, "+
 				"or set it to off if no replica will ever take over", n),
 		})
 	}
@@ -48,7 +48,9 @@ func (s *Store) replaceServer(now *server) (before *server) {
 	before = s.server.Swap(now)
 	if before != nil && before.runID != now.runID {
 		s.restarts.Add(1)
-		if !s.keepsAll(before) || !s.keepsAll(now) {
+		// The runID also changes with a server's first replica, or a backup by redis-cli --rdb.
+		replaced := before.process != now.process || now.process == "" || now.promoted
+		if replaced && !(s.keepsAll(before) && s.keepsAll(now)) {
 			s.lastLoss.at = time.Now()
 		}
 	}

@@ -18,6 +18,8 @@ import (
 // server is what a server says about itself.
 type server struct {
 	runID      string // differs after each restart and each failover
+	process    string // differs after each restart
+	promoted   bool   // it has been a replica
 	evicts     string // the maxmemory-policy if it would delete mail, or ""
 	durability string
 	appendOnly bool          // it writes each change to a file
@@ -54,7 +56,8 @@ func inspect(c redis.Conn) (server, error) {
 		return server{}, errors.New("this Redis server is still loading its data")
 	}
 	s := server{runID: info["run_id"] + " " + info["master_replid"], durability: durability(c, info), replicas: liveReplicas(info)}
-	s.appendOnly, s.syncsAll = info["aof_enabled"] == "1", s.durability == losesNothing
+	s.process, s.promoted = info["run_id"], strings.Trim(info["master_replid2"], "0") != ""
+	s.appendOnly, s.syncsAll = hasAppendOnly(info), s.durability == losesNothing
 	if micros, err := strconv.ParseInt(info["server_time_usec"], 10, 64); err == nil {
 		s.time = time.UnixMicro(micros)
 	}
@@ -82,11 +85,16 @@ func readInfo(c redis.Conn, sections ...string) (map[string]string, error) {
 	return info, err
 }
 
+// hasAppendOnly reports whether appendonly is on, unless the server has failed to write its first file.
+func hasAppendOnly(info map[string]string) bool {
+	return info["aof_enabled"] == "1" && (info["aof_last_bgrewrite_status"] != "err" || info["aof_base_size"] != "0")
+}
+
 const losesNothing = "a crash of Redis loses nothing"
 
 // durability says in words what a crash of the server loses.
 func durability(c redis.Conn, info map[string]string) string {
-	if info["aof_enabled"] == "1" {
+	if hasAppendOnly(info) {
 		switch setting(c, "appendfsync") {
 		case "always":
 			return losesNothing

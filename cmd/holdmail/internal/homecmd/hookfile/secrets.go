@@ -35,6 +35,7 @@ func ReadSecrets(hooksPath string, h pull.Hook) ([]string, error) {
 		return nil, err
 	}
 	defer file.Close()
+	cli.WarnOfGroup(file.Name())
 	secrets, err := ParseSecrets(file, h)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file.Name(), err)
@@ -51,7 +52,6 @@ func CheckSecrets(hooksPath string, h pull.Hook) error {
 	if file, err := os.Stat(path); err == nil && durable.IsExposed(file) {
 		return fmt.Errorf("other users can read %s", path)
 	}
-	cli.WarnOfGroup(path)
 	return nil
 }
 

@@ -44,6 +44,10 @@ func WarnIfReadable(path string) bool {
 	if err != nil || durable.Perm(file)&0o044 == 0 {
 		return false
 	}
+	if !durable.IsExposed(file) { // the next start of the container would undo a chmod
+		WarnOfGroup(path)
+		return true
+	}
 	Warn("%s is readable by other users (mode %04o): restrict it with chmod or, if its disk lacks file permissions, %s", path, file.Mode().Perm(), withoutPermissions)
 	return true
 }
