@@ -19,25 +19,30 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 )
 
-// clientCommands are the commands that all systems have.
+// clientCommands are the commands for mail and webhooks, which all systems have. The help lists commands in the order
+// of their fields. A command whose help does not fit on one line of that list has a summary.
 type clientCommands struct {
-	Selftest cli.Selftest           `cmd:"" group:"operator" help:"Test a relay: hand it a test message, fetch the message, and remove it."`
-	Health   health                 `cmd:"" group:"operator" help:"Report through the exit code whether a relay can accept mail."`
-	Identity identitycmd.Identities `cmd:"" group:"owner" help:"Create, show or recover your identity: your keys, and the address (DID) that others write to."`
-	Send     sendcmd.Send           `cmd:"" group:"owner" help:"Encrypt a message, and send it to the recipient's relay."`
-	Read     readcmd.Read           `cmd:"" group:"owner" help:"Fetch and print your new messages, or print a conversation. The messages stay on this computer."`
+	Send     sendcmd.Send           `cmd:"" group:"owner" summary:"Send an encrypted message." help:"Encrypt a message, and send it to the recipient's relay."`
+	Read     readcmd.Read           `cmd:"" group:"owner" summary:"Read your new messages, or a conversation." help:"Fetch and print your new messages, or print a conversation. The messages stay on this computer."`
 	Reply    sendcmd.Reply          `cmd:"" group:"owner" help:"Answer a message by its number."`
-	Delete   walletcmd.Delete       `cmd:"" group:"owner" help:"Delete messages and their attachments from this computer."`
-	Outbox   sendcmd.Outbox         `cmd:"" group:"owner" help:"List, send or cancel the messages that \"holdmail send\" has not delivered yet."`
-	Contact  walletcmd.Contacts     `cmd:"" group:"owner" help:"Save your friends' addresses (DIDs) under their names."`
-	Deposit  walletcmd.Deposit      `cmd:"" group:"owner" help:"For scripts: hand a relay an envelope, which is a message that is already encrypted."`
-	Deliver  walletcmd.Deliver      `cmd:"" group:"owner" help:"For scripts: ask a relay to pass an envelope on to another relay."`
-	Fetch    walletcmd.Fetch        `cmd:"" group:"owner" help:"For scripts: download your envelopes without decrypting them, and remove them from the relay."`
+	Contact  walletcmd.Contacts     `cmd:"" group:"owner" summary:"Save your friends' addresses under their names." help:"Save your friends' addresses (DIDs) under their names."`
+	Identity identitycmd.Identities `cmd:"" group:"owner" summary:"Create, show or recover your address (DID) and keys." help:"Create, show or recover your identity: your keys, and the address (DID) that others write to."`
+	Outbox   sendcmd.Outbox         `cmd:"" group:"owner" summary:"List, send or cancel undelivered messages." help:"List, send or cancel the messages that \"holdmail send\" has not delivered yet."`
+	Delete   walletcmd.Delete       `cmd:"" group:"owner" summary:"Delete messages from this computer." help:"Delete messages and their attachments from this computer."`
 	Remove   walletcmd.Remove       `cmd:"" group:"owner" help:"Delete your messages at the relay without saving them."`
 	Policy   policycmd.Policies     `cmd:"" group:"owner" help:"Have your relay copy, forward, archive or refuse your mail."`
-	Pair     homecmd.Pair           `cmd:"" group:"home" help:"Create this computer's key for webhook deliveries, and print the setup code for the relay."`
-	Hook     hookcmd.Hooks          `cmd:"" group:"home" help:"Create and list webhook URLs, see what arrived, and replay it."`
-	Pull     pullcmd.Pull           `cmd:"" group:"home" help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
+	Deposit  walletcmd.Deposit      `cmd:"" group:"owner" summary:"For scripts: hand a relay an encrypted message." help:"For scripts: hand a relay an envelope, which is a message that is already encrypted."`
+	Deliver  walletcmd.Deliver      `cmd:"" group:"owner" summary:"For scripts: have one relay pass a message to another." help:"For scripts: ask a relay to pass an envelope on to another relay."`
+	Fetch    walletcmd.Fetch        `cmd:"" group:"owner" summary:"For scripts: collect your mail without decrypting it." help:"For scripts: download your envelopes without decrypting them, and remove them from the relay."`
+	Pair     homecmd.Pair           `cmd:"" group:"home" summary:"Pair this computer with a relay." help:"Create this computer's key for webhook deliveries, and print the setup code for the relay."`
+	Hook     hookcmd.Hooks          `cmd:"" group:"home" summary:"Create webhook URLs, see what arrived, and replay it." help:"Create and list webhook URLs, see what arrived, and replay it."`
+	Pull     pullcmd.Pull           `cmd:"" group:"home" summary:"Fetch webhooks, and pass them to your program." help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`
+}
+
+// probeCommands test a relay from any system.
+type probeCommands struct {
+	Selftest cli.Selftest `cmd:"" group:"operator" summary:"Test a relay with a message." help:"Test a relay: hand it a test message, fetch the message, and remove it."`
+	Health   health       `cmd:"" group:"operator" summary:"For scripts: check that a relay can accept mail." help:"Report through the exit code whether a relay can accept mail."`
 }
 
 // run runs the sub-command that args name and returns the exit code. Without args it

@@ -28,22 +28,23 @@ To receive webhooks at home:      holdmail pair --relay URL
 
 // commands is the command line.
 type commands struct {
-	Serve   servecmd.Serve          `cmd:"" group:"operator" help:"Run the relay in the foreground, until Ctrl-C or SIGTERM."`
-	Config  relaycmd.ConfigCommands `cmd:"" group:"operator" help:"Show the settings of the relay on this machine, or change them and restart it."`
-	Status  relaycmd.Status         `cmd:"" group:"operator" help:"Show what the relay on this machine holds, and any problems."`
-	Page    relaycmd.Page           `cmd:"" group:"operator" help:"Open the status page of the relay on this machine, and print a link to it."`
-	Backup  backupcmd.Backup        `cmd:"" group:"operator" help:"Save all mail of the relay on this machine, or the whole relay, even while it is running."`
-	Restore backupcmd.Restore       `cmd:"" group:"operator" help:"Restore the mail, or the whole relay, from a backup."`
-	Salvage backupcmd.Salvage       `cmd:"" group:"operator" help:"Copy the readable parts of a damaged database into a new one."`
-	Migrate backupcmd.Migrate       `cmd:"" group:"operator" help:"Copy a relay's data from Redis to a database file, or back, even while the relay is running."`
-	Check   backupcmd.Check         `cmd:"" group:"operator" help:"Look for damage in the database of the relay on this machine, or in another database. Nothing is changed."`
 	clientCommands
-	Mailbox relaycmd.MailboxCommands     `cmd:"" group:"operator" help:"Choose who may have a mailbox at the relay on this machine, or list the messages that wait for you at a relay."`
-	Payload relaycmd.OpenPayloadCommands `cmd:"" group:"operator" name:"openpayload" help:"Only for OpenPayload, another messaging protocol: list and remove its DIDs at the relay on this machine, and create its tokens for live receive."`
-	Doctor  relaycmd.Doctor              `cmd:"" group:"any" help:"Find out what is wrong with the relay on this machine, or why webhook deliveries do not arrive, and what to do."`
-	Setup   setupcmd.Setup               `cmd:"" group:"any" help:"Set up the relay by answering questions. With a flag, set up HTTPS, a list of owners, a home computer, nightly backups, another disk for the mail, or holdmail pull as a service."`
-	Tor     torcmd.Setup                 `cmd:"" group:"operator" help:"Make this relay reachable through Tor, and print its address."`
-	Version showVersion                  `cmd:"" group:"any" help:"Print the version, as --version does."`
+	Setup   setupcmd.Setup           `cmd:"" group:"any" summary:"Set up the relay, or holdmail pull as a service." help:"Set up the relay by answering questions. With a flag, set up HTTPS, a list of owners, a home computer, nightly backups, another disk for the mail, or holdmail pull as a service."`
+	Doctor  relaycmd.Doctor          `cmd:"" group:"any" summary:"Find out what is wrong, and what to do." help:"Find out what is wrong with the relay on this machine, or why webhook deliveries do not arrive, and what to do."`
+	Version showVersion              `cmd:"" group:"any" help:"Print the version, as --version does."`
+	Status  relaycmd.Status          `cmd:"" group:"operator" summary:"Show what the relay holds, and any problems." help:"Show what the relay on this machine holds, and any problems."`
+	Page    relaycmd.Page            `cmd:"" group:"operator" summary:"Open the status page in a browser." help:"Open the status page of the relay on this machine, and print a link to it."`
+	Config  relaycmd.ConfigCommands  `cmd:"" group:"operator" summary:"Show or change the relay's settings." help:"Show the settings of the relay on this machine, or change them and restart it."`
+	Mailbox relaycmd.MailboxCommands `cmd:"" group:"operator" summary:"Choose who may have a mailbox, or list your waiting mail." help:"Choose who may have a mailbox at the relay on this machine, or list the messages that wait for you at a relay."`
+	Backup  backupcmd.Backup         `cmd:"" group:"operator" summary:"Back up the mail, or the whole relay." help:"Save all mail of the relay on this machine, or the whole relay, even while it is running."`
+	Restore backupcmd.Restore        `cmd:"" group:"operator" summary:"Restore a backup." help:"Restore the mail, or the whole relay, from a backup."`
+	Tor     torcmd.Setup             `cmd:"" group:"operator" summary:"Make the relay reachable through Tor." help:"Make this relay reachable through Tor, and print its address."`
+	Serve   servecmd.Serve           `cmd:"" group:"operator" summary:"Run the relay in the foreground." help:"Run the relay in the foreground, until Ctrl-C or SIGTERM."`
+	probeCommands
+	Check   backupcmd.Check              `cmd:"" group:"operator" summary:"Look for damage in a database." help:"Look for damage in the database of the relay on this machine, or in another database. Nothing is changed."`
+	Salvage backupcmd.Salvage            `cmd:"" group:"operator" summary:"Rescue the readable parts of a damaged database." help:"Copy the readable parts of a damaged database into a new one."`
+	Migrate backupcmd.Migrate            `cmd:"" group:"operator" summary:"Copy the data from Redis to a file, or back." help:"Copy a relay's data from Redis to a database file, or back, even while the relay is running."`
+	Payload relaycmd.OpenPayloadCommands `cmd:"" group:"operator" name:"openpayload" summary:"Manage DIDs and tokens of the OpenPayload protocol." help:"Only for OpenPayload, another messaging protocol: list and remove its DIDs at the relay on this machine, and create its tokens for live receive."`
 }
 
 // commandGroups has the headings of the help, which say who uses the commands.

@@ -30,9 +30,10 @@ type commands struct {
 	Mailbox struct {
 		Show walletcmd.MailboxShow `cmd:"" help:"List the messages that wait for you at a relay: id, bytes, age and keys."`
 	} `cmd:"" group:"owner" help:"List the messages that wait for you at a relay."`
-	Doctor  homecmd.Doctor `cmd:"" group:"home" help:"Find out why webhook deliveries do not arrive, and what to do."`
-	Setup   homecmd.Setup  `cmd:"" group:"home" help:"With --pull, set up holdmail pull as a service that starts when you log in."`
-	Version showVersion    `cmd:"" group:"any" help:"Print the version, as --version does."`
+	Doctor homecmd.Doctor `cmd:"" group:"home" help:"Find out why webhook deliveries do not arrive, and what to do."`
+	Setup  homecmd.Setup  `cmd:"" group:"home" summary:"Set up holdmail pull as a service." help:"With --pull, set up holdmail pull as a service that starts when you log in."`
+	probeCommands
+	Version showVersion `cmd:"" group:"any" help:"Print the version, as --version does."`
 }
 
 // commandGroups has the headings of the help, which say who uses the commands.

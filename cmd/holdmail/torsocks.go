@@ -45,6 +45,10 @@ func hasFlag(line *kong.Context, name string) bool {
 // isForClients reports whether a command leaves the services of this machine alone.
 func isForClients(command string) bool {
 	first, _, _ := strings.Cut(command, " ")
-	_, found := reflect.TypeFor[clientCommands]().FieldByNameFunc(func(name string) bool { return strings.EqualFold(name, first) })
+	type clients struct {
+		clientCommands
+		probeCommands
+	}
+	_, found := reflect.TypeFor[clients]().FieldByNameFunc(func(name string) bool { return strings.EqualFold(name, first) })
 	return found || command == "mailbox show"
 }

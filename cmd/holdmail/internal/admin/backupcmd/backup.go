@@ -39,6 +39,17 @@ type Backup struct {
 	relaycli.RelaySocket
 }
 
+// Help is shown below the summary of the command.
+func (Backup) Help() string {
+	return `For example, with sudo if the relay is the machine's service:
+
+    holdmail backup mail.db                    # the mail, in a new file
+    holdmail backup /mnt/usb/backups --keep 7  # keep only the newest seven
+    holdmail backup /mnt/usb/backups --whole   # the settings and keys too
+
+The last one uses the key from "holdmail setup --backups", which sets up nightly backups.`
+}
+
 // Run makes a backup, whether the relay is running or not, and records its result for holdmail status and doctor.
 func (b Backup) Run(ctx context.Context, version cli.Version) error {
 	switch {

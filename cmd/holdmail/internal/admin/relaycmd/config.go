@@ -127,6 +127,9 @@ type configSet struct {
 	changeFlags
 }
 
+// Help is shown below the summary of the command.
+func (configSet) Help() string { return config.Spellings }
+
 // Run changes all settings or none.
 func (c configSet) Run(ctx context.Context) error {
 	set := map[string]string{}

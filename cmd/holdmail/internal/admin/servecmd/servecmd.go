@@ -30,6 +30,9 @@ type Serve struct {
 	config.Flags
 }
 
+// Help is shown below the summary of the command.
+func (Serve) Help() string { return config.Spellings }
+
 // Run serves until ctx ends. After an error, systemctl status shows the reason.
 func (s Serve) Run(ctx context.Context, version cli.Version) error {
 	if s.AfterStop {

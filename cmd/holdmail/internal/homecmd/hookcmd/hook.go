@@ -49,6 +49,16 @@ type hookNew struct {
 	changeFlags
 }
 
+// Help is shown below the summary of the command.
+func (hookNew) Help() string {
+	return `For example, for a web server on port 3000, for only the events that Stripe has signed, and for a script that runs
+after each push to GitHub:
+
+    holdmail hook new app --to 3000
+    holdmail hook new shop --to localhost:3000/stripe --verify stripe
+    holdmail hook new site --to ./deploy --verify github --on push`
+}
+
 func (n hookNew) Validate() error {
 	if n.SecretFile != "" && n.Verify == "" {
 		return errSecretWithoutSender

@@ -16,18 +16,14 @@ import (
 // ErrEncoding means that a word of the command line is in another encoding.
 var ErrEncoding = errors.New("it is not in UTF-8: convert the text or rename the file, and check the encoding of the terminal")
 
-// Spellings gives the switches and the choices of all commands the spellings of the settings, and shows all spellings in
-// the help. There ${folder} stands for the folder of DefaultFile, and two more variables name the relay of this machine.
+// Spellings gives the switches and the choices of all commands the spellings of the settings. In the help,
+// ${folder} stands for the folder of DefaultFile, and two more variables name the relay of this machine.
 func Spellings() kong.Option {
 	return kong.OptionFunc(func(k *kong.Kong) error {
 		return errors.Join(
 			kong.Vars{"folder": shownFolder, "defaultIsHere": defaultIsHere, "orElseHere": orElseHere}.Apply(k),
 			kong.KindMapper(reflect.Bool, switchMapper{}).Apply(k),
-			kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)).Apply(k),
-			kong.PostBuild(func(k *kong.Kong) error {
-				k.Model.Detail = config.Spellings
-				return nil
-			}).Apply(k))
+			kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)).Apply(k))
 	})
 }
 

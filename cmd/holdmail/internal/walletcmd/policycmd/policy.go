@@ -34,6 +34,15 @@ type Policies struct {
 	Check     policyCheck     `cmd:"" help:"Check a policy in a file, without a relay."`
 }
 
+// Help is shown below the summary of the command.
+func (Policies) Help() string {
+	return `For example:
+
+    holdmail policy copy-to https://friend.example
+    holdmail policy refuse --tag ads
+    holdmail policy show`
+}
+
 // policyFlags find the policy of an identity.
 type policyFlags struct {
 	Relay    string  `placeholder:"URL" relay:"" help:"URL of the relay that has your mailbox; the default is the first relay of your address if \"holdmail identity relays\" lists it, and otherwise the first of that list${orElseHere}."`

@@ -49,7 +49,14 @@ type Read struct {
 
 // Help is shown below the summary of the command.
 func (Read) Help() string {
-	return `Each message is saved on this computer, and then removed from the relay. "(proved)" after a sender means that the
+	return `For example:
+
+    holdmail read                 # your new messages
+    holdmail read ben             # your conversation with ben
+    holdmail read 12              # message 12 again
+    holdmail read --follow        # keep waiting for more
+
+Each message is saved on this computer, and then removed from the relay. "(proved)" after a sender means that the
 message was made with the private key of that sender's DID.`
 }
 

@@ -38,9 +38,11 @@ type Send struct {
 
 // Help is shown below the summary of the command.
 func (Send) Help() string {
-	return `For example:
+	return `For example, once "holdmail contact add" has saved the address of ben:
 
-    holdmail send ben "Lunch at noon?" --attach menu.pdf
+    holdmail send ben "Lunch at noon?"
+    holdmail send ben "Here is the menu" --attach menu.pdf
+    holdmail send ben < notes.txt
 
 "sent" means that the recipient's relay has the message, not that the recipient has read it.`
 }
