@@ -48,18 +48,14 @@ func Stopped(r StoppedRelay) []Finding {
 }
 
 func startAdvice(how status.Installation) string {
-	start, log := "run "+how.Service("start"), "sudo journalctl -u holdmail"
+	start := "run " + how.Service("start")
 	switch how {
 	case status.ByHand:
 		return start
-	case status.UserService:
-		log = "journalctl --user-unit holdmail"
-	case status.Container:
-		log = "docker logs CONTAINER"
 	case "":
 		start += ", or holdmail serve for a relay of your own"
 	}
-	return start + "; " + log + " shows why the service stopped"
+	return start + "; " + how.Log() + " shows why the service stopped"
 }
 
 // UnfinishedRestore is the name of a drop-in that the service has from the first change of a restore to the last.

@@ -52,6 +52,19 @@ func (i Installation) Service(verb string) string {
 	return "sudo systemctl " + verb + " holdmail"
 }
 
+// Log returns the command that shows the relay's log. It is "" for a relay that was started by hand.
+func (i Installation) Log() string {
+	switch i {
+	case UserService:
+		return "journalctl --user-unit holdmail"
+	case Container:
+		return "docker logs CONTAINER"
+	case ByHand:
+		return ""
+	}
+	return "sudo journalctl -u holdmail"
+}
+
 // substitutes has what takes the place of a command where the relay cannot become the machine's service.
 var substitutes = map[Installation]map[string]string{
 	Container: {

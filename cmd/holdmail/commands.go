@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,7 +55,7 @@ func run(ctx context.Context, args []string) int {
 	}
 	command, err := parserFor(args[0]).Parse(args)
 	if err != nil {
-		return cli.Fail(fmt.Errorf("%w%s; see %s --help", parseError{err}, rightForm(err), namedCommand(err)))
+		return cli.Fail(cmp.Or(explainGuess(args), fmt.Errorf("%w%s; see %s --help", parseError{err}, rightForm(err), namedCommand(err))))
 	}
 	cli.WarnEach(argumentWarnings(command))
 	if err := checkTorsocks(command); err != nil {

@@ -46,6 +46,9 @@ func commandGroups() kong.Groups {
 	}
 }
 
+// pullLog returns the command that shows the log of holdmail pull, or "" if pull has no service.
+func pullLog() string { return homecmd.LogCommand() }
+
 func withDefaults(args []string) []string { return args }
 
 // runUnparsed answers a command of the relay or runs the service, and reports whether it has. The log of the service must

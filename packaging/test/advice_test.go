@@ -123,6 +123,17 @@ tar -xzf $DIST/holdmail-linux-amd64.tar.gz -C /home/ann; chown -R ann: /home/ann
 				t.Errorf("the relay reports %q", got)
 			}
 
+			o.run(o.hint("holdmail config list", `(sudo )?holdmail config show`) + " | grep HOLDMAIL_DATA")
+			start := o.hint("holdmail start", `to start the relay: .*`)
+			o.run(tt.stop)
+			o.follow(start)
+			o.awaitRelay()
+			if tt.name != "hand" { // its advice is not a command
+				o.follow(o.hint("holdmail logs", `of the relay: .*`))
+				o.follow(o.hint("holdmail restart", `to restart the relay: .*`))
+				o.awaitRelay()
+			}
+
 			afterPairing := o.hint("holdmail pair --relay http://localhost:4236", `.*setup --home.*`)
 			o.mend("holdmail doctor home", `.*setup --home.*`)
 			o.follow(afterPairing)

@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/atlogin"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/pullcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
@@ -81,6 +82,15 @@ func checkAsService(parser *kong.Kong, home string) error {
 func serviceLog() (atlogin.Log, error) {
 	folder, err := settings.Settings{}.UsualState()
 	return atlogin.Log(filepath.Join(folder, "pull.log")), err
+}
+
+// LogCommand returns the command that shows the log of the service, or "" if there is no service. PowerShell has cat too.
+func LogCommand() string {
+	log, err := serviceLog()
+	if err != nil || !service.IsDefined() {
+		return ""
+	}
+	return "cat " + terminal.ShellWord(string(log))
 }
 
 // AsService returns the exit code of pull, which it calls with its output in the log of the service.

@@ -27,20 +27,38 @@ func pullUnit() installed.Unit { return installed.SystemUnit(pullUnitName) }
 // restartSystemUnit is the result of RestartCommand if pull is a service of the machine.
 const restartSystemUnit = "sudo systemctl restart holdmail-pull"
 
-// RestartCommand returns the command that restarts the service of holdmail pull, or that sets one up.
-func RestartCommand() string {
+// kind returns the kind of service that runs the caller's holdmail pull, or "" if there is none.
+func kind() status.Installation {
 	system, _ := durable.TextFile{Path: pullUnit().File()}.Read() // a unit that cannot be read counts as missing
 	folder, _ := os.UserConfigDir()
-	ownIsEnabled := paths.IsTaken(filepath.Join(folder, "systemd/user/default.target.wants", pullUnitName+".service"))
 	switch {
+	case paths.IsTaken(filepath.Join(folder, "systemd/user/default.target.wants", pullUnitName+".service")):
+		return status.UserService
+	case system != "" && (os.Geteuid() == 0 || unitUser(system) == Caller()):
+		return status.SystemService
+	}
+	return ""
+}
+
+// RestartCommand returns the command that restarts the service of holdmail pull, or that sets one up.
+func RestartCommand() string {
+	switch how := kind(); {
 	case installed.How() == status.Container:
 		return status.Container.Service("restart")
-	case system != "" && !ownIsEnabled && (os.Geteuid() == 0 || unitUser(system) == Caller()):
+	case how == status.SystemService:
 		return restartSystemUnit
-	case installed.SystemdRuns() && !ownIsEnabled:
+	case how == "" && installed.SystemdRuns():
 		return cli.ProgramName() + " setup --pull"
 	}
 	return "systemctl --user restart holdmail-pull"
+}
+
+// LogCommand returns the command that shows the log of the service, or "" if there is no service.
+func LogCommand() string {
+	if how := kind(); how != "" {
+		return how.Log() + "-pull" // the relay's command ends with the name of its unit
+	}
+	return ""
 }
 
 // StartCommand returns the command that makes holdmail pull run.

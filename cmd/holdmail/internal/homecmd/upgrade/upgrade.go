@@ -24,7 +24,12 @@ type Linked struct {
 }
 
 // Hint returns one hint if this program is at least a year old, and otherwise nothing.
-func (l Linked) Hint(now time.Time) []doctor.Finding {
+func (l Linked) Hint(now time.Time) []doctor.Finding { return l.program().hint(now) }
+
+// Advice says how to upgrade this program, in the way in which it was installed.
+func (l Linked) Advice() string { return l.program().advice() }
+
+func (l Linked) program() program {
 	p := program{Linked: l, system: runtime.GOOS, processor: runtime.GOARCH, root: "/", getenv: os.Getenv}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		p.build = *info
@@ -36,7 +41,7 @@ func (l Linked) Hint(now time.Time) []doctor.Finding {
 		p.path = target
 	}
 	p.userSettings, _ = cli.DefaultFile("", "holdmail.env") // a user without a home folder has no relay
-	return p.hint(now)
+	return p
 }
 
 // program is this program on its machine.
@@ -62,8 +67,12 @@ func (p program) hint(now time.Time) []doctor.Finding {
 	return []doctor.Finding{{
 		Text: fmt.Sprintf("%s is from %s, so it is at least a year old by this machine's clock (%s); a newer version may have security fixes",
 			subject, date.UTC().Format(time.DateOnly), now.Format(time.DateOnly)),
-		Hint: "to upgrade, " + p.steps() + "; first read what has changed: " + docsURL + "upgrading.md",
+		Hint: p.advice(),
 	}}
+}
+
+func (p program) advice() string {
+	return "to upgrade, " + p.steps() + "; first read what has changed: " + docsURL + "upgrading.md"
 }
 
 // pseudoVersion matches the end of a version that contains the time of its commit: https://go.dev/ref/mod#pseudo-versions
