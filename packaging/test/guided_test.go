@@ -119,7 +119,8 @@ func (s session) healthy(want ...string) string {
 	if code := prompt.FindStringSubmatch(out)[1]; code != fmt.Sprint(ofClock) || strings.Count(out, "\nWRONG") != ofClock {
 		s.t.Errorf("got the exit code %s, want no problem but that of the clock:\n%s", code, out)
 	}
-	s.contains(out, append(want, "the relay is closed"))
+	s.contains(out, want)
+	s.run("sudo holdmail doctor || true", "the relay is closed") // the guided set-up does not list what has passed
 	return out
 }
 
@@ -219,7 +220,9 @@ func answerTheQuestions(t *testing.T, s session) (readEarlier string) {
 	s.press("sudo holdmail setup\n")
 	s.answer("Enter keeps the address", "")
 	s.answer("Create a new identity?", "y")
-	s.answer("Close the relay?", "y")
+	if shown := s.answer("Close the relay?", "y"); strings.Contains(shown, "policy") {
+		t.Errorf("an address at localhost has no policy to carry over:\n%s", shown)
+	}
 	s.answer("your own identity", "")
 	s.answer("Another owner", "did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK")
 	s.answer("Another owner", "")
@@ -230,7 +233,7 @@ func answerTheQuestions(t *testing.T, s session) (readEarlier string) {
 	}
 	s.answer("URL of ntfy", "http://127.0.0.1:82/cgi-bin/topic")
 	s.answer("URL of a check", "http://127.0.0.1:82/cgi-bin/topic?heartbeat")
-	out := s.healthy("    http://192.168.7.2:4236/didcomm\n", "    did:peer:2.", "█", "$ sudo holdmail doctor\n")
+	out := s.healthy("--relay http://192.168.7.2:4236/didcomm\n", "    did:peer:2.", "█", "/didcomm: PASS\n", "$ sudo holdmail doctor\n\nok    all checks")
 	_, rest, _ := strings.Cut(out, "your earlier identity: ")
 	readEarlier, _, _ = strings.Cut(rest, "\n")
 	return readEarlier

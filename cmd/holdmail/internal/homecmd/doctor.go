@@ -82,11 +82,19 @@ func (d Doctor) dismiss(ctx context.Context, relay RelayReport, atHome []doctor.
 
 // printFindings prints what is wrong and what to do, after the checks that found nothing wrong.
 func printFindings(all []doctor.Finding) error {
-	wrong := 0
+	passed, wrong := 0, 0
 	for _, f := range all {
 		if !f.Wrong() && f.Hint == "" {
-			fmt.Println("ok   ", terminal.Text(f.Text))
+			passed++
+			cli.PrintDetail("ok    " + terminal.Text(f.Text))
 		}
+	}
+	switch {
+	case !cli.IsGuided() || passed == 0:
+	case passed == len(all):
+		fmt.Println("ok    all checks")
+	default:
+		fmt.Println("ok    all checks except these:")
 	}
 	for _, f := range all {
 		if f.Hint != "" {

@@ -252,6 +252,10 @@ func openFirst(path string, keys []wholebackup.RecoveryKey) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
+	if cli.IsGuided() {
+		fmt.Println("ok    the recovery key opens", path)
+		return nil
+	}
 	fmt.Printf("%s (%s) is verified: the recovery key opens it, and it has %s.\n", path, status.Size(size), recovery.Content{Manifest: r.Manifest, Files: r.Files}.Summary())
 	return nil
 }

@@ -13,7 +13,7 @@ func (d *dialogue) alerts(ctx context.Context, s state) error {
 	d.heading("Where do alerts go?")
 	question := "URL of ntfy or Gotify, such as https://ntfy.sh/your-secret-topic (Enter skips):"
 	if s.AlertURL == "" {
-		d.say("The relay can tell your phone of problems, such as a full disk or a failed backup.")
+		d.say("The relay can tell your phone of problems.")
 	} else {
 		d.say("Alerts are on. Their URL is a secret, and is not shown.")
 		question = "Another URL (Enter keeps this one):"
@@ -31,8 +31,7 @@ func (d *dialogue) heartbeat(ctx context.Context, s state) error {
 	d.heading("Who notices a dead relay?")
 	question := "URL of a check in Healthchecks, or of a push monitor in Uptime Kuma (Enter skips):"
 	if s.HeartbeatURL == "" {
-		d.say("A relay without power or network cannot send an alert. So the relay can call a monitoring service")
-		d.say("every five minutes, which tells you when the calls stop. Set the service to wait 20 minutes for a call.")
+		d.say("A monitoring service can tell you when the relay stops calling it. Set it to wait 20 minutes.")
 	} else {
 		d.say("The heartbeat is on. Its URL is a secret, and is not shown.")
 		question = "Another URL (Enter keeps this one):"

@@ -49,19 +49,13 @@ func (d *dialogue) proveAt(ctx context.Context, endpoint string) error {
 	return d.call(ctx, test)
 }
 
-// finish prints the addresses, runs doctor, and ends with the lines for a friend.
+// finish prints the address, runs doctor, and ends with the lines for a friend.
 func (d *dialogue) finish(ctx context.Context) error {
 	s, err := d.machine.State(ctx)
 	if err != nil {
 		return err
 	}
-	if address := s.anyAddress(); address.URL != "" {
-		d.heading("The address for your friends")
-		d.showCode("The relay, for those who get their mail here:", address.URL)
-	}
-	if s.isAddressed() {
-		d.showCode("Your DID, to which friends write with holdmail send:", string(s.identity.id))
-	}
+	d.showAddress(s)
 	d.showEarlierMail(s)
 	if d.needsRestart(s) {
 		d.showInvitation(s)
@@ -104,7 +98,7 @@ func (d *dialogue) showInvitation(s state) {
 	}
 	d.showLink(s)
 	d.heading("Three lines for a friend")
-	d.say("They work on Linux and macOS, and in PowerShell on Windows. To get the program, see %s", programURL)
+	d.say("The program for Linux, macOS and Windows (PowerShell): %s", programURL)
 	if address.Kind == status.Onion || transport.IsAtHome(address.URL) {
 		d.say("Note that %s.", address.Reach())
 	}
@@ -163,8 +157,17 @@ func (d *dialogue) missingForForm(s state) (missing []string) {
 	return missing
 }
 
-func (d *dialogue) showCode(title, text string) {
-	d.say("\n%s\n\n    %s\n", title, text)
+// showAddress prints the only QR code: the user's DID, or the relay's address if the user has no DID here.
+func (d *dialogue) showAddress(s state) {
+	title, text := "The relay's address", s.anyAddress().URL
+	if s.isAddressed() {
+		title, text = "Your DID, to which friends write", string(s.identity.id)
+	}
+	if text == "" {
+		return
+	}
+	d.heading(title)
+	d.say("\n    %s\n", text)
 	if code, err := cli.DrawQR(text); err == nil { // a text that is too long for a code is still shown
 		fmt.Fprintln(d.out, code)
 	}

@@ -68,9 +68,7 @@ func Run(ctx context.Context, settings relaycli.ServiceSettings) error {
 }
 
 func (d *dialogue) run(ctx context.Context) error {
-	d.say("This sets up the relay with a few questions, and shows each command before it runs.")
-	d.say("Press Enter to skip a question, or to keep your earlier answer.")
-	d.say("You can leave with Ctrl-C at any time, and run this again to go on.")
+	d.say("You can leave with Ctrl-C, and run this again to go on.")
 	// An identity contains the relay's address, and the list of owners needs the identity.
 	for _, topic := range []func(context.Context, state) error{d.risks, d.reach, d.identity, d.owners, d.limits, d.backups, d.secrets, d.alerts, d.heartbeat, d.prove} {
 		if err := d.repeat(ctx, topic); err != nil {
@@ -115,7 +113,6 @@ func (d *dialogue) step(ctx context.Context, args ...string) error {
 func (d *dialogue) call(ctx context.Context, c command) error {
 	d.say("\n    $ %s\n", d.machine.Line(c))
 	err := d.machine.Run(ctx, c)
-	d.say("")
 	switch {
 	case ctx.Err() != nil:
 		return errLeft

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
 const (
@@ -38,7 +36,7 @@ func TestAnswersBecomeCommands(t *testing.T) {
 				family + " HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES=128mb", "setup --backups /proc/backups", "setup --alerts https://ntfy.example/secret",
 				"config set HOLDMAIL_HEARTBEAT_URL=https://ping.example/secret",
 			},
-			says: []string{"Save the recovery key", "    " + onion + "\n", "    ME\n"},
+			says: []string{"Save the recovery key", "--relay " + onion + "\n", "    ME\n"},
 		},
 		{
 			name: "the identity of the README is replaced, and its mail is named", identity: "http://localhost:4236/didcomm", answers: "4||y|y||||||",
@@ -144,18 +142,6 @@ func TestAnswersBecomeCommands(t *testing.T) {
 type lineByLine struct{ *strings.Reader }
 
 func (r *lineByLine) Read(p []byte) (int, error) { return r.Reader.Read(p[:1]) }
-
-func TestItEndsWithBothAddressesAsQRCodes(t *testing.T) {
-	f := newFake(t)
-	if err := f.converse(t.Context(), typed(everything)); err != nil {
-		t.Fatal(err)
-	}
-	for _, text := range []string{"http://" + onionName + "/didcomm", string(f.state.identity.id)} {
-		if code, err := cli.DrawQR(text); err != nil || !strings.Contains(f.out.String(), code) {
-			t.Errorf("the output lacks the QR code of %s (%v)", text, err)
-		}
-	}
-}
 
 func TestASecondRunKeepsWhatIsSet(t *testing.T) {
 	f := newFake(t)

@@ -138,6 +138,9 @@ func (h host) Run(ctx context.Context, c command) error {
 	if c.asUser {
 		h.user.own(cmd)
 	}
+	if cli.IsTerminal(os.Stdout) { // a file or a pipe gets the whole output
+		cmd.Env = append(cmd.Environ(), cli.GuidedVariable+"=1")
+	}
 	err := cmd.Run()
 	if ended, ok := errors.AsType[*exec.ExitError](err); ok && ended.Exited() {
 		return errFailed

@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,7 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 )
 
-const whatIsADID = "Friends write to your DID. That is your address, like an e-mail address, and it contains the relay's address."
+const whatIsADID = "Friends write to your DID, which is like an e-mail address, and contains the relay's address."
 
 // identity offers the user an identity that contains the relay's address.
 func (d *dialogue) identity(ctx context.Context, s state) error {
@@ -30,17 +31,14 @@ func (d *dialogue) identity(ctx context.Context, s state) error {
 		return nil
 	case s.identity.id == "":
 		d.say(whatIsADID)
-		d.say("You have none yet. An identity is a DID with the keys that open its mail.")
+		d.say("An identity is a DID with the keys that open its mail.")
 	default:
-		d.say("Your DID does not contain the relay's address, and a DID cannot be changed.")
-		if old := s.identity.relay(); old != "" {
-			d.say("It leads senders to %s.", old)
-		}
+		d.say("Your DID leads senders to %s, and cannot be changed.", cmp.Or(s.identity.relay(), "no relay"))
 		create.args = append(create.args, "--replace")
 		question = "Create a new identity? The old one is kept, with its mail."
 	}
-	d.say("(If you have lost an identity that you had at this relay, answer r to recover it with its recovery phrase.")
-	d.say("If it had a fallback, answer n, and run the line that you have kept with the phrase.)")
+	d.say("(If you have lost an identity at this relay, answer r to recover it.")
+	d.say("If it had a fallback, answer n, and run the line kept with its phrase.)")
 	answer, err := d.ask(ctx, question+" [y/N/r]", func(answer string) error {
 		if !slices.Contains([]string{"r", "recover", "y", "yes", "n", "no"}, strings.ToLower(answer)) {
 			return errors.New("answer y or n, or r to recover an identity")

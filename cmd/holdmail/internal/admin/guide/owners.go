@@ -13,8 +13,7 @@ func (d *dialogue) owners(ctx context.Context, s state) error {
 	d.heading("Who gets mail?")
 	d.say("The relay is %s.", status.Access{Open: !s.closed, Owners: s.list.Len()}.Summary())
 	if !s.closed {
-		d.say("If you close it, it keeps mail only for the people on a list, its owners. Strangers then cannot use your disk.")
-		d.say("Anyone can still write to the owners. Mail that is already waiting stays, and can be fetched.")
+		d.say("Once closed, it takes new mail only for a list of owners. Anyone can still write to them. Mail that is already waiting stays.")
 		if yes, err := d.confirm(ctx, "Close the relay?", false); !yes {
 			return err
 		}

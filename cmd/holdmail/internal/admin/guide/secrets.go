@@ -29,10 +29,10 @@ func (d *dialogue) secrets(ctx context.Context, s state) error {
 
 // showPhrase says which secret opens what. It keeps the phrase out of a file or a pipe.
 func (d *dialogue) showPhrase(ctx context.Context, s state) error {
+	d.say("\nThe recovery phrase brings back your identity.")
 	if s.nightly.Keys != nil {
-		d.say("\nThe recovery key opens the backups, which contain the relay's mail and settings.")
+		d.say("The recovery key opens the backups.")
 	}
-	d.say("\nThe recovery phrase brings back your identity, without which you cannot read your mail. No backup has it.")
 	show := command{args: []string{"identity", "show", "--phrase"}, asUser: true}
 	if !d.onTerminal {
 		d.say("To see it, run this on a terminal: %s", d.machine.Line(show))

@@ -66,6 +66,10 @@ func applyChange(ctx context.Context, relay installed.Relay, c installed.Change)
 		cli.WarnIfReadable(relay.File)
 	}
 	cli.WarnIfInMemory(relay.File, "the settings")
+	if cli.IsGuided() && relay.HasService() {
+		fmt.Println("ok    settings applied")
+		return after.Config, nil
+	}
 	fmt.Println("wrote", relay.File)
 	if relay.HasService() {
 		fmt.Println("the relay runs with the new settings")

@@ -247,7 +247,7 @@ func moveListToFile(ctx context.Context, relay installed.Relay, added []string, 
 	}
 	_, err = applyChange(ctx, relay, change)
 	if err == nil {
-		fmt.Printf("the list is %s: holdmail mailbox list shows it, and mailbox allow and deny change it\n", list)
+		cli.PrintDetail("the list is " + list + ": holdmail mailbox list shows it, and mailbox allow and deny change it")
 	}
 	return list, err
 }
@@ -278,7 +278,7 @@ func testClosed(ctx context.Context, relay installed.Relay, c config.Config) err
 	if !refused {
 		return errors.New("the relay still accepts mail for a stranger: see holdmail config")
 	}
-	fmt.Println("ok    mail for a stranger is refused")
+	cli.PrintDetail("ok    mail for a stranger is refused")
 	if s, err := relaycli.AskRelay(ctx, relay.WithoutCallerEnv().Sockets(), control.Status); err == nil && s.Access != nil {
 		fmt.Println("ok   ", s.Access.Summary())
 	}

@@ -183,7 +183,7 @@ func (n names) test(ctx context.Context, relay installed.Relay, c config.Config,
 		if advice := f.Do + f.Hint; advice != "" {
 			cli.Warn("%s; %s", f.Text, advice)
 		} else {
-			fmt.Println("ok   ", terminal.Text(f.Text))
+			cli.PrintDetail("ok    " + terminal.Text(f.Text))
 		}
 	}
 	return nil

@@ -126,11 +126,11 @@ func (s Setup) show(site *Site) error {
 	return asError(site.lostKey())
 }
 
-// printAddress prints the address as text and, on a terminal, as a QR code.
+// printAddress prints the address as text and, on a terminal, as a QR code. The guided set-up ends with its own code.
 func (s Setup) printAddress(name string, c config.Config) error {
 	endpoint := "http://" + name + c.BasePath
 	fmt.Printf("name      %s\nendpoint  %s\n\n", name, endpoint)
-	if !s.QR && !cli.IsTerminal(os.Stdout) {
+	if !s.QR && !cli.IsTerminal(os.Stdout) || cli.IsGuided() {
 		return nil
 	}
 	code, err := cli.DrawQR(endpoint)

@@ -64,28 +64,41 @@ func SelftestHere(ctx context.Context, c config.Config, options client.SelftestO
 	return called, RunSelftest(ctx, called, relay, options)
 }
 
-// RunSelftest tests the relay at address.
+// RunSelftest tests the relay at address. In the guided set-up, it prints the steps only if one fails or warns.
 func RunSelftest(ctx context.Context, address string, relay *client.Client, options client.SelftestOptions) error {
-	fmt.Println("testing", address)
+	fmt.Print("testing ", address)
+	brief, held := IsGuided(), "\n" // held is the output that is not printed yet
+	show := func(text string) {
+		held += text
+		if !brief {
+			fmt.Print(held)
+			held = ""
+		}
+	}
+	show("")
 	var failed client.Step
 	err := relay.SelftestWith(ctx, options, func(s client.Step) {
-		printStep(s)
+		brief = brief && s.Err == nil && s.Warning == ""
+		show(stepText(s))
 		if failed.Err == nil { // the clean-up after a failure is a step too
 			failed = s
 		}
 	})
 	if err != nil {
-		fmt.Println("FAIL")
+		fmt.Println(held + "FAIL")
 		if failed.Err != nil { // the name of a step says what should happen, so it must not begin the error
 			return fmt.Errorf("the test failed at the step %q: %w", failed.Name, failed.Err)
 		}
 		return err
 	}
+	if brief {
+		fmt.Print(": ")
+	}
 	fmt.Println("PASS")
 	return nil
 }
 
-func printStep(s client.Step) {
+func stepText(s client.Step) string {
 	verdict := "ok"
 	switch {
 	case s.Err != nil:
@@ -93,10 +106,11 @@ func printStep(s client.Step) {
 	case s.Warning != "":
 		verdict = "warn"
 	}
-	fmt.Printf("%-4s  %-34s %8s\n", verdict, s.Name, s.Took.Round(100*time.Microsecond))
+	text := fmt.Sprintf("%-4s  %-34s %8s\n", verdict, s.Name, s.Took.Round(100*time.Microsecond))
 	if s.Warning != "" {
-		fmt.Println("     ", terminal.Text(s.Warning))
+		text += "      " + terminal.Text(s.Warning) + "\n"
 	}
+	return text
 }
 
 // Health reports whether a relay can store a deposit.

@@ -37,9 +37,9 @@ func Replace(f durable.TextFile, old, text string) (changed bool, err error) {
 // PrintWritten says whether a command has changed a file.
 func PrintWritten(path string, changed bool) {
 	if changed {
-		fmt.Println("wrote", path)
+		PrintDetail("wrote " + path)
 	} else {
-		fmt.Println("unchanged", path)
+		PrintDetail("unchanged " + path)
 	}
 }
 

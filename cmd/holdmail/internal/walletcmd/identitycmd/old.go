@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
@@ -23,11 +24,13 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 		return
 	}
 	relays := wallet.RelaysOf(present)
-	if slices.ContainsFunc(asides, func(old wallet.OldIdentity) bool { return old.DID() != present.DID() }) {
+	if slices.ContainsFunc(asides, func(old wallet.OldIdentity) bool { return old.DID() != present.DID() && !isTrial(old) }) {
 		cli.Tell("your policy, your notification of new mail and your line in the relay's list of owners stay with the old address: set them again for the new one")
 	}
-	fmt.Fprintln(os.Stderr, `holdmail: "holdmail read" will also ask your relay whether mail waits for an old address of yours. `+
-		"If the relay must not learn that both addresses are yours, move the old identity file and its mail to another folder.")
+	if slices.ContainsFunc(asides, func(old wallet.OldIdentity) bool { return !isTrial(old) }) {
+		fmt.Fprintln(os.Stderr, `holdmail: "holdmail read" will also ask your relay whether mail waits for an old address of yours. `+
+			"If the relay must not learn that both addresses are yours, move the old identity file and its mail to another folder.")
+	}
 	network := transport.NewNetwork(socks)
 	isHere := func(relay string) bool { return network.IsHere(ctx, relay) }
 	stays := slices.ContainsFunc(relays, isHere)
@@ -54,6 +57,9 @@ func adviceFor(old wallet.OldIdentity, present []string, socks string) (lines []
 	}
 	lines = []string{fmt.Sprintf("read will not notice mail for the old address at %s; to get it, run from time to time: %s",
 		strings.Join(unasked, " and "), old.Command("", socks))}
+	if isTrial(old) {
+		return lines
+	}
 	if len(present) == 0 || wallet.IsListed(theirs, present[0]) || transport.IsAtHome(present[0]) && !strings.HasPrefix(present[0], "https:") {
 		return lines // it has been forwarded, or a relay cannot forward to the present one
 	}
@@ -62,4 +68,11 @@ func adviceFor(old wallet.OldIdentity, present []string, socks string) (lines []
 			terminal.ShellWord(present[0]), terminal.ShellWord(relay), old.Flags(socks)))
 	}
 	return lines
+}
+
+// isTrial reports whether the guided set-up is replacing an address at localhost, such as the README's first one. Nobody
+// elsewhere could write to it, so there is nothing to carry over.
+func isTrial(old wallet.OldIdentity) bool {
+	endpoints := wallet.EndpointsIn(old.DID())
+	return cli.IsGuided() && len(endpoints) == 1 && status.KindOf(endpoints[0]) == status.ThisMachine
 }
