@@ -62,11 +62,11 @@ func rates() []comparison {
 	large := largeStores{}
 	return []comparison{
 		{"deposits of 1 KiB, 16 connections", all(depositRate(1<<10, 16, 10_000), depositRate(1<<10, 16, usualMail))},
-		{"deposits of 1 KiB, 16 connections, large store", card(large.under(depositRate(1<<10, 16, 800)))},
+		{"deposits of 1 KiB, 16 connections, large store (800 mailboxes)", card(large.under(depositRate(1<<10, 16, 800)))},
 		{"deposits of 1 KiB, one connection", all(depositRate(1<<10, 1, 2000), depositRate(1<<10, 1, 160))},
 		{"deposits of 256 KiB, 16 connections", fast(depositRate(256<<10, 16, 1000))},
 		{"pickups, 16 connections", all(pickupRate(16, 3000), pickupRate(16, 1280))},
-		{"pickups, 16 connections, large store", card(large.under(pickupRate(16, 640)))},
+		{"pickups, 16 connections, large store (800 mailboxes)", card(large.under(pickupRate(16, 640)))},
 		{"read of 1,000 waiting messages", disks(readRate(1000))},
 		{"pull of 500 waiting webhooks", disks(pullRate(500))},
 		{"live webhooks, 16 senders", all(liveRate(16, 2000), liveRate(16, 320))},
