@@ -36,7 +36,7 @@ func TestOnlyANameWithTheOwnPublicAddressesIsBlocked(t *testing.T) {
 		want           bool
 	}{
 		{"the same address", home, home, refused, true},
-		{"the own name has more", home, other + " " + home, refused, true},
+		{"the relay's own name has more", home, other + " " + home, refused, true},
 		{"another relay that is down", other, home, refused, false},
 		{"one of two addresses", home + " " + other, home, refused, false},
 		{"unknown names", "", "", refused, false},

@@ -100,7 +100,7 @@ func TestNothingReplacesTor(t *testing.T) {
 		}
 	}
 	if proxy, err := d.proxyFor(httptest.NewRequest(http.MethodGet, "http://192.168.1.5", nil)); proxy != nil || err != nil {
-		t.Errorf("a call in the own network may leave it by the proxy %v: %v", proxy, err)
+		t.Errorf("a call on the local network may leave it by the proxy %v: %v", proxy, err)
 	}
 }
 

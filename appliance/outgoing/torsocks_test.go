@@ -115,7 +115,7 @@ func TestUnderTorsocksNoOutsideNameServerIsAsked(t *testing.T) {
 		server   string
 		want     bool
 	}{
-		{"a name in the own network", nearResolver("pi.lan"), own, true},
+		{"a name on the local network", nearResolver("pi.lan"), own, true},
 		{"that name at an outside server", nearResolver("pi.lan"), "11.0.0.2:53", false},
 		{"a neighbour", nearResolver("pi.LOCAL."), own, false},
 		{"a domain", Resolver(own), own, false},
