@@ -95,15 +95,15 @@ func (a address) explainSentinel(ctx context.Context, err error) error {
 	}
 	defer c.Close()
 	timed := withDeadline(ctx, c)
+	name, needsLogin := masterName(timed, a.URL.User) // this logs in, if it can
 	if !isSentinel(timed) {
 		return err
 	}
-	name, needsLogin := masterName(timed, a.URL.User)
 	return fmt.Errorf("%w: write %s", errSentinel, a.behindSentinel(name, needsLogin))
 }
 
-// isSentinel reports whether c leads to a Sentinel. It needs no login, because a server reports an unknown command
-// before it asks for a password.
+// isSentinel reports whether c leads to a Sentinel. Redis reports an unknown command before it asks for a password.
+// Valkey 9.1 asks first, so its Sentinel is recognised only after a login.
 func isSentinel(c redis.Conn) bool {
 	if _, err := c.Do("EXISTS", storeKey); !isUnknown(err) {
 		return false

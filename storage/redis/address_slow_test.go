@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	redigo "github.com/gomodule/redigo/redis"
+
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/redis"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
@@ -19,6 +21,7 @@ func TestURLThatNamesASentinelIsCalledThat(t *testing.T) {
 		g := redistest.StartGroupOf(t, program, 1).Patient(t)
 		g.Sentinels[0].Do(t, "ACL", "SETUSER", "default", "nopass")
 		open, locked := sentinelHosts(g)[0], sentinelHosts(g)[1]
+		hidden := asksForThePasswordFirst(t, locked)
 		for url, want := range map[string]string{
 			"redis://" + open:                       open + "/0#mail instead",
 			"redis://" + open + "/2":                open + "/2#mail instead",
@@ -30,6 +33,12 @@ func TestURLThatNamesASentinelIsCalledThat(t *testing.T) {
 			g.Sentinels[0].URL:                      "HOST:PORT/0#mail instead",
 		} {
 			want = "the URL names a Sentinel, which keeps no mail: write redis-sentinel://" + want
+			if refusal, ok := map[string]string{"redis://" + locked: "NOAUTH", "redis://:secret%20of%20mail@" + locked: "WRONGPASS"}[url]; ok && hidden {
+				if _, err := redis.IsEmpty(t.Context(), url); !strings.Contains(fmt.Sprint(err), refusal) {
+					t.Errorf("%s of %s: %v; want %s", url, program, err, refusal)
+				}
+				continue
+			}
 			_, errEmpty := redis.IsEmpty(t.Context(), url)
 			_, errExact := redis.Open(redis.Options{Options: storagetest.Options(clock.System{}), URL: url, CopyBytes: 1, ExactDatabase: true})
 			for _, err := range []error{addTo(t, openWaiting(t, url, 0).Mailbox(), "mail"), errEmpty, errExact} {
@@ -39,6 +48,18 @@ func TestURLThatNamesASentinelIsCalledThat(t *testing.T) {
 			}
 		}
 	}
+}
+
+// asksForThePasswordFirst reports whether a server hides which commands it has until the login, as Valkey 9.1 does.
+func asksForThePasswordFirst(t testing.TB, address string) bool {
+	t.Helper()
+	c, err := redigo.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_, err = c.Do("NO-SUCH-COMMAND")
+	return strings.HasPrefix(fmt.Sprint(err), "NOAUTH")
 }
 
 func TestServerThatRefusesTheLoginIsNotCalledASentinel(t *testing.T) {
