@@ -37,6 +37,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/services"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/internal/porttest"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -298,9 +299,7 @@ func (s *pushServer) take(topic string) []string {
 // unusedAddress returns a free port at a random loopback address. No other test takes it while its server is down.
 func unusedAddress(t testing.TB) string {
 	t.Helper()
-	l := listenAt(t, fmt.Sprintf("127.%d.%d.%d:0", 1+mathrand.N(254), mathrand.N(256), 1+mathrand.N(254)))
-	defer l.Close()
-	return l.Addr().String()
+	return fmt.Sprintf("127.%d.%d.%d:%s", 1+mathrand.N(254), mathrand.N(256), 1+mathrand.N(254), porttest.Reserved(t))
 }
 
 func listenAt(t testing.TB, address string) net.Listener {

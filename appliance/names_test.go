@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/services"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 const testOnion = "2gzyxa5ihm7nsggfxnu52rck2vv4rvmdlkiu3zzui5du4xyclen53wid.onion"
@@ -110,7 +111,7 @@ func twoDomains(t *testing.T, prepare ...func(*Appliance)) (webhookRelay, config
 	c := memoryConfig(t)
 	c.PublicURL, c.Onion.Listen, c.Onion.Circuits = "https://new.example", "127.0.0.1:0", false
 	c.DataFolder = t.TempDir()
-	c.HTTPS = config.HTTPS{Domains: []string{"new.example", "old.example"}, AcceptTerms: true, Directory: "https://127.0.0.1:1"}
+	c.HTTPS = config.HTTPS{Domains: []string{"new.example", "old.example"}, AcceptTerms: true, Directory: "https://" + porttest.Closed(t)}
 	var a *Appliance
 	r := webhookRelay{t: t, key: newKey(t)}.start(c, func(opened *Appliance) {
 		a = opened

@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/internal/porttest"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -105,7 +106,7 @@ func TestStatusOfARelayInMemory(t *testing.T) {
 func TestStatusOfTorAndCertificates(t *testing.T) {
 	c := statusConfig(t)
 	addCertificate(t, &c)
-	c.TorProxy = "127.0.0.1:1"
+	c.TorProxy = porttest.Closed(t)
 	_, stop := start(t, c)
 	defer stop()
 	s := statusOf(t, c)

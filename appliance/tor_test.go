@@ -19,11 +19,12 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func TestWhetherARelayHidesItsIPAddress(t *testing.T) {
 	const name = "p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion"
-	const onion, tor = "HOLDMAIL_ONION_NAME=" + name, " ARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:1"
+	onion, tor := "HOLDMAIL_ONION_NAME="+name, " ARCHON_DIDCOMM_TOR_PROXY="+porttest.Closed(t)
 	for _, tt := range []struct {
 		settings, line              string
 		problem                     bool

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // mute is a relay that sends the header of an answer, or nothing, and then hangs.
@@ -124,7 +125,7 @@ func TestTemporary(t *testing.T) {
 	if client.Temporary(nil) || client.Temporary(errors.New("disk full")) {
 		t.Error("an error that is not from a call is temporary")
 	}
-	if err := newClient(t, "http://127.0.0.1:1").Health(t.Context()); !client.Temporary(err) {
+	if err := newClient(t, "http://"+porttest.Closed(t)).Health(t.Context()); !client.Temporary(err) {
 		t.Errorf("connection refused: %v is not temporary", err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func newClient(t testing.TB, base string) *client.Client {
@@ -234,7 +235,7 @@ func TestThroughRejectsInvalidAddresses(t *testing.T) {
 func TestUnreachableProxyIsTemporary(t *testing.T) {
 	_, base := newRelay(t)
 	c := newClient(t, base)
-	if err := c.Through("127.0.0.1:1"); err != nil {
+	if err := c.Through(porttest.Closed(t)); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Health(t.Context()); !client.Temporary(err) {

@@ -26,6 +26,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/services"
+	"github.com/holdmail/holdmail/internal/porttest"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -86,9 +87,6 @@ func (o *other) start(t testing.TB) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if o.server == nil { // else the address is known, and in use
-		o.address = l.Addr().String()
-	}
 	server := httptest.NewUnstartedServer(o)
 	server.Listener.Close()
 	server.Listener = l
@@ -131,7 +129,7 @@ func newWorld(t testing.TB, names ...string) *world {
 	t.Helper()
 	w := &world{TB: t, file: filepath.Join(t.TempDir(), "db"), others: map[string]*other{}}
 	for _, name := range names {
-		w.others[name] = &other{address: "127.0.0.1:0"}
+		w.others[name] = &other{address: "127.0.0.1:" + porttest.Reserved(t)}
 		w.others[name].start(t)
 		w.client = w.others[name].server.Client() // all test servers have the same certificate
 		w.client.Transport.(*http.Transport).DisableKeepAlives = true

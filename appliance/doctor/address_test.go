@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 const onionURL = "http://2gzyxa5ihm7nsggfxnu52rck2vv4rvmdlkiu3zzui5du4xyclen53wid.onion"
@@ -50,9 +51,6 @@ func serve(t testing.TB, h http.Handler) string {
 	t.Cleanup(server.Close)
 	return server.URL
 }
-
-// closedPort is the URL of a port at which no program listens.
-const closedPort = "http://127.0.0.1:1"
 
 // verdicts returns ok, hint or WRONG for each finding.
 func verdicts(all []doctor.Finding) string {
@@ -98,7 +96,7 @@ func TestAddressExplainsWhatAnswersInPlaceOfTheRelay(t *testing.T) {
 		})
 	}
 	wantOnly(t, doctor.Address(t.Context(), at(strings.Replace(serve(t, relayNamed("mine")), "http", "https", 1))), "does not speak HTTPS", "http://")
-	wantOnly(t, doctor.Address(t.Context(), at(closedPort)), "connection refused", "listens at 0.0.0.0:4236")
+	wantOnly(t, doctor.Address(t.Context(), at("http://"+porttest.Closed(t))), "connection refused", "listens at 0.0.0.0:4236")
 }
 
 func TestAddressSaysOKOnlyOfWhatItHasCalled(t *testing.T) {
@@ -112,22 +110,22 @@ func TestAddressSaysOKOnlyOfWhatItHasCalled(t *testing.T) {
 		relay      status.Snapshot
 	}{
 		{"no address", "", at("")},
-		{"one of three is dead", "ok WRONG ok", at(mine, mine, closedPort, mine+"/didcomm")},
+		{"one of three is dead", "ok WRONG ok", at(mine, mine, "http://"+porttest.Closed(t), mine+"/didcomm")},
 		{"a full relay", "ok", at(serve(t, answers(503, `{"ready":false,"self":true}`)))},
 		{"strangers keep it busy", "hint", at(serve(t, answers(429, "")))},
 		{"a relay that does not say which it is", "hint", at(silent)},
 		{"an older relay", "ok", with(at(silent), func(s *status.Snapshot) { s.Instance = "" })},
 		{"another relay with Redis", "hint", with(at(theirs), func(s *status.Snapshot) { s.Store.Server = "redis://localhost" })},
 		{"onion without a proxy", "ok hint", at(mine, onionURL)},
-		{"onion while Tor is down", "hint", with(at(onionURL), func(s *status.Snapshot) { s.Tor = &status.Tor{Proxy: "127.0.0.1:1", ProxyProblem: "refused"} })},
+		{"onion while Tor is down", "hint", with(at(onionURL), func(s *status.Snapshot) { s.Tor = &status.Tor{Proxy: porttest.Closed(t), ProxyProblem: "refused"} })},
 		{"onion that is not served", "ok WRONG", with(at(mine, onionURL), func(s *status.Snapshot) { s.Tor = &status.Tor{Proxy: hangUp(t)} })},
 		{"a deleted socket", "WRONG", with(at(""), func(s *status.Snapshot) {
 			s.Addresses = []status.Address{{Kind: status.UnixSocket, URL: filepath.Join(t.TempDir(), "s")}}
 		})},
-		{"an address outside the certificate", "ok", with(at(mine, "https://127.0.0.1:1"), func(s *status.Snapshot) {
+		{"an address outside the certificate", "ok", with(at(mine, "https://"+porttest.Closed(t)), func(s *status.Snapshot) {
 			s.Certificates = []status.Certificate{{Domain: "a.example", File: "c.pem"}}
 		})},
-		{"a further name of a certificate file", "WRONG hint", with(at("https://127.0.0.1:1", "https://localhost:1"), func(s *status.Snapshot) {
+		{"a further name of a certificate file", "WRONG hint", with(at("https://"+porttest.Closed(t), "https://localhost:"+porttest.ClosedPort(t)), func(s *status.Snapshot) {
 			s.Certificates = []status.Certificate{{Domain: "127.0.0.1,localhost", File: "c.pem"}}
 		})},
 	} {
@@ -178,7 +176,7 @@ func TestAddressesAreCalledAtTheSameTime(t *testing.T) {
 }
 
 func TestADismissalCoversOnlyAMissingConnection(t *testing.T) {
-	s := at(closedPort)
+	s := at("http://" + porttest.Closed(t))
 	s.Dismissed = doctor.Dismiss(doctor.Address(t.Context(), s))
 	found := doctor.Address(t.Context(), s)
 	if standing := doctor.Dismissed(s.Dismissed).Standing(found); verdicts(found) != "hint" || len(standing) != 1 {

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"iter"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,6 +23,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // home is a home computer without problems, with its relay and its program.
@@ -81,7 +81,7 @@ func newKey(t testing.TB) seal.Key {
 // check starts the relay and the program, and returns the findings.
 func (h *home) check(t testing.TB) []doctor.Finding {
 	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := porttest.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !h.setup.Admits(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")) {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
@@ -97,7 +97,7 @@ func (h *home) check(t testing.TB) []doctor.Finding {
 		fmt.Fprintf(w, `{"protocol":1,"keyId":%q,"depth":%d,"bytes":%d,%s,"max":100,"maxBytes":1000,"turnedAway":[%s]%s}`, h.keyID, h.depth, h.bytes, times, h.turnedAway, h.losses)
 	}))
 	defer server.Close()
-	program := httptest.NewServer(http.NotFoundHandler())
+	program := porttest.NewServer(t, http.NotFoundHandler())
 	defer program.Close()
 	if h.stopRelay {
 		server.Close()
@@ -129,6 +129,7 @@ func (h *home) check(t testing.TB) []doctor.Finding {
 }
 
 func TestHomeFindsEachProblem(t *testing.T) {
+	closed := porttest.Closed(t)
 	for _, tt := range []struct {
 		want, do string // parts of the finding
 		breakIt  func(h *home)
@@ -146,7 +147,7 @@ func TestHomeFindsEachProblem(t *testing.T) {
 		{"cannot be reached", "on the relay's machine", func(h *home) { h.stopRelay = true }},
 		{"no program listens", "start the program", func(h *home) { h.stopProgram = true }},
 		{"want an http or https URL", "HOLDMAIL_PULL_TO", func(h *home) { h.program = "here" }},
-		{"no program listens at 127.0.0.1:1", "to= in", func(h *home) { h.hooks[0].To = []string{"http://127.0.0.1:1/a", "http://127.0.0.1:1/b"} }},
+		{"no program listens at " + closed, "to= in", func(h *home) { h.hooks[0].To = []string{"http://" + closed + "/a", "http://" + closed + "/b"} }},
 		{"nowhere: ", "put the program there", func(h *home) { h.hooks[0].To = []string{"exec:" + filepath.Join(t.TempDir(), "nowhere")} }},
 		{"has not run here", "holdmail-pull", func(h *home) { h.pull = nil }},
 		{"cannot be read", "holdmail-pull", func(h *home) { h.pullErr = errors.New("permission denied") }},

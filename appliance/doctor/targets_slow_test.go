@@ -6,25 +6,14 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"syscall"
 	"testing"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // It needs IPv6, which a container may lack.
 func TestAServerOnTheOtherLoopbackAddressIsNamed(t *testing.T) {
-	closed, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0) // it holds its port, and does not listen
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer syscall.Close(closed)
-	if err := syscall.Bind(closed, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
-		t.Fatal(err)
-	}
-	address, err := syscall.Getsockname(closed)
-	if err != nil {
-		t.Fatal(err)
-	}
-	port, h := address.(*syscall.SockaddrInet4).Port, newHome(t)
+	port, h := porttest.ClosedIPv4Port(t, "127.0.0.1"), newHome(t)
 	h.program = fmt.Sprintf("http://127.0.0.1:%d/a", port)
 	if found := fmt.Sprint(h.check(t)); strings.Contains(found, "[::1]") {
 		t.Errorf("got %s, want no other address", found)

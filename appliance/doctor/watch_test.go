@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // alertsOfHome returns the checks of a running pull whose only problem is that a delivery has expired, and its relay.
@@ -26,7 +27,7 @@ func alertsOfHome(t testing.TB) (*homeAlerts, *PullStatus, *httptest.Server) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := porttest.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"keyId":%q,"expired":[{"hook":"%x","count":1,"last":1}]}`, k.Setup().KeyID(), sha256.Sum256([]byte("s3cret")))
 	}))
 	t.Cleanup(server.Close)
@@ -85,7 +86,7 @@ func TestAfterASleepOnlyPastEventsArePosted(t *testing.T) {
 func TestAlertsOfAHomeComputerHaveNoSecrets(t *testing.T) {
 	a, s, _ := alertsOfHome(t)
 	s.Handler, s.Waiting = "the program fails for the hook s3cret-unknown", 1
-	a.h.Target = "http://ann:s3cret-password@127.0.0.1:1/s3cret-path"
+	a.h.Target = "http://ann:s3cret-password@" + porttest.Closed(t) + "/s3cret-path"
 	a.h.Failed = func(_ context.Context, each func(journal.Entry)) error {
 		for _, target := range []journal.Target{
 			{State: journal.Refused, Status: 403, Tries: 1, Answer: "s3cret-answer"},

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func quiet() *log.Logger { return log.New(io.Discard, "", 0) }
@@ -231,7 +232,7 @@ func TestCancelEndsTheDelivery(t *testing.T) {
 
 func TestHostRefusesTheConnection(t *testing.T) {
 	c := egress.NewPublicCourier(egress.Options{Clearnet: patient})
-	_, err := send(t, c, "https://"+nobody)
+	_, err := send(t, c, "https://"+porttest.Closed(t))
 	wantFailure(t, err, egress.Host, "the endpoint's host refused the connection")
 }
 
@@ -249,7 +250,7 @@ func TestCourierIgnoresProxiesOfTheEnvironment(t *testing.T) {
 	for _, name := range []string{"HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY"} {
 		t.Setenv(name, proxy.URL)
 	}
-	_, err := send(t, egress.NewPublicCourier(egress.Options{Clearnet: patient}), "https://"+nobody)
+	_, err := send(t, egress.NewPublicCourier(egress.Options{Clearnet: patient}), "https://"+porttest.Closed(t))
 	wantFailure(t, err, egress.Host, "the endpoint's host refused the connection")
 }
 

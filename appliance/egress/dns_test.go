@@ -16,6 +16,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // names is a DNS server that records the names it was asked for.
@@ -89,7 +90,7 @@ func (n *names) answer(m dnsmessage.Message) *dnsmessage.Message {
 
 func TestOnionNamesAreNotLookedUpByDNS(t *testing.T) {
 	n := resolve(t, nil)
-	proxies := map[string]string{"none": "", "not there": nobody, "there": listen(t, func(conn net.Conn) {
+	proxies := map[string]string{"none": "", "not there": porttest.Closed(t), "there": listen(t, func(conn net.Conn) {
 		if _, err := socks(conn); err == nil {
 			reply(conn, 0xF6)
 		}

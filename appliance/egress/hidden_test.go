@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 const remedy = "; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor"
@@ -53,7 +54,7 @@ func TestAHiddenCourierLeavesOnlyThroughTor(t *testing.T) {
 		party egress.Party
 		want  string
 	}{
-		{"127.0.0.1:1", egress.Proxy, "the Tor proxy cannot be reached"},
+		{porttest.Closed(t), egress.Proxy, "the Tor proxy cannot be reached"},
 		{unreached, egress.Host, "Tor gets no connection to the endpoint's host"},
 		{forbidding, egress.Relay, "the endpoint answered 403"},
 	} {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // Valid names of services that do not exist.
@@ -217,7 +218,7 @@ func TestFailuresOfTheProxy(t *testing.T) {
 		message string
 	}{
 		"none":                    {"", false, egress.Proxy, "onion endpoint requires a Tor proxy (set ARCHON_DIDCOMM_TOR_PROXY)"},
-		"not there":               {nobody, false, egress.Proxy, proxy + "cannot be reached"},
+		"not there":               {porttest.Closed(t), false, egress.Proxy, proxy + "cannot be reached"},
 		"hangs":                   {listen(t, silence), true, egress.Proxy, proxy + "did not answer in time"},
 		"hangs after its hello":   {asks("\x05\x02"), true, egress.Onion, "the onion service was not reached in time"},
 		"hangs before its reply":  {replies(""), true, egress.Onion, "the onion service was not reached in time"},

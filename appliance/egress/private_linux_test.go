@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // These tests need more loopback addresses than 127.0.0.1, and macOS has only that one.
@@ -16,7 +17,8 @@ import (
 // the private one first, the attacker's server could measure how long that took.
 func TestPrivateAddressesOfAPublicHostAreIgnored(t *testing.T) {
 	var private atomic.Int32
-	l, err := net.Listen("tcp", "127.0.0.2:0")
+	port := porttest.ClosedPort(t)
+	l, err := net.Listen("tcp", "127.0.0.2:"+port)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,10 +33,9 @@ func TestPrivateAddressesOfAPublicHostAreIgnored(t *testing.T) {
 			conn.Close()
 		}
 	}()
-	port := l.Addr().(*net.TCPAddr).Port
 	resolve(t, map[string][]string{"both.example": {"127.0.0.2", "127.0.0.1"}})
 	c := egress.NewPublicCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Clearnet: brief}, "127.0.0.1/32")
-	_, err = send(t, c, fmt.Sprintf("https://both.example:%d", port))
+	_, err = send(t, c, "https://both.example:"+port)
 	wantFailure(t, err, egress.Host, "the endpoint's host cannot be reached")
 	if n := private.Load(); n != 0 {
 		t.Errorf("the private address was dialled %d times", n)
@@ -44,7 +45,8 @@ func TestPrivateAddressesOfAPublicHostAreIgnored(t *testing.T) {
 func TestFailuresAtTheRelaysOwnPublicAddressAreHidden(t *testing.T) {
 	resolve(t, map[string][]string{"home.example": {"127.0.0.3"}})
 	c := egress.NewPublicCourier(egress.Options{OwnHost: "home.example", Clearnet: brief})
-	wantHidden(t, c, map[string]string{"the address": "https://127.0.0.3:1", "the name": "https://home.example:1"})
-	_, err := send(t, c, "https://127.0.0.4:1")
+	port := porttest.ClosedIPv4Port(t, "127.0.0.3")
+	wantHidden(t, c, map[string]string{"the address": fmt.Sprint("https://127.0.0.3:", port), "the name": fmt.Sprint("https://home.example:", port)})
+	_, err := send(t, c, fmt.Sprint("https://127.0.0.4:", porttest.ClosedIPv4Port(t, "127.0.0.4")))
 	wantFailure(t, err, egress.Host, "the endpoint's host refused the connection")
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 const unreachable = "no relay was reached: the endpoint's host is unknown, or in a private network"
@@ -63,7 +64,7 @@ func TestFailuresAtPrivateAddressesLookTheSame(t *testing.T) {
 	resolve(t, map[string][]string{"nas.example": {"127.0.0.1"}})
 	c := egress.NewCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, TLS: ca.trust(), Clearnet: brief})
 	wantHidden(t, c, map[string]string{
-		"closed port":         "https://" + nobody,
+		"closed port":         "https://" + porttest.Closed(t),
 		"mute":                "https://" + listen(t, silence),
 		"hangs up":            "https://" + listen(t, func(net.Conn) {}),
 		"plain text":          "https://" + listen(t, func(conn net.Conn) { io.WriteString(conn, "-ERR unknown command\r\n"); silence(conn) }),
@@ -77,7 +78,7 @@ func TestFailuresAtPrivateAddressesLookTheSame(t *testing.T) {
 		"never answers":       serve(t, valid, func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body); <-r.Context().Done() }),
 		"answers without end": serve(t, valid, endless),
 		"forbidden address":   "https://10.0.0.1",
-		"a known name":        "https://nas.example:1",
+		"a known name":        "https://nas.example:" + porttest.ClosedPort(t),
 		"an unknown name":     "https://nobody.example",
 	})
 	c = egress.NewCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, TLS: ca.trust(), Clearnet: patient})
@@ -137,7 +138,7 @@ func TestAddressesOfThisMachineAreNearby(t *testing.T) {
 func TestFailureAtAPrivateAddressIsLoggedWithItsCause(t *testing.T) {
 	c := egress.NewCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Clearnet: brief})
 	resolve(t, nil)
-	for endpoint, want := range map[string]string{"https://" + nobody: "refused the connection", "https://nobody.example": "not known by that name"} {
+	for endpoint, want := range map[string]string{"https://" + porttest.Closed(t): "refused the connection", "https://nobody.example": "not known by that name"} {
 		_, err := send(t, c, endpoint)
 		if f, ok := errors.AsType[*egress.Failure](err); !ok || f.Cause == nil || !strings.Contains(f.Cause.Error(), want) || strings.Contains(err.Error(), "nobody.example") {
 			t.Errorf("%s: %v, want the cause %q and no name", endpoint, err, want)

@@ -112,9 +112,6 @@ func listen(t testing.TB, talk func(net.Conn)) (address string) {
 // silence sends nothing until the client closes the connection.
 func silence(conn net.Conn) { io.Copy(io.Discard, conn) }
 
-// nobody is an address that refuses connections.
-const nobody = "127.0.0.1:1"
-
 // send sends "sealed" to an endpoint, and returns the last answer.
 func send(t testing.TB, c *egress.Courier, to string) (answer []byte, err error) {
 	t.Helper()

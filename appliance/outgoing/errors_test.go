@@ -3,13 +3,12 @@ package outgoing
 import (
 	"net"
 	"testing"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func TestTheErrorsOfThisSystemAreRecognised(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := porttest.Listen(t)
 	defer l.Close()
 	conn, err := Dialer{}.DialContext(t.Context(), "tcp", l.Addr().String())
 	if err != nil {

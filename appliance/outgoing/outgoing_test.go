@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func TestWhichHostsNeedTor(t *testing.T) {
@@ -82,6 +84,7 @@ func TestWhereTorIsLookedFor(t *testing.T) {
 }
 
 func TestNothingReplacesTor(t *testing.T) {
+	closed := porttest.Closed(t)
 	lookups := 0
 	system := net.DefaultResolver
 	t.Cleanup(func() { net.DefaultResolver = system })
@@ -90,7 +93,7 @@ func TestNothingReplacesTor(t *testing.T) {
 		return nil, errors.New("no name server")
 	}}
 	d := Dialer{Rule: Rule{OnlyTor: true}, Proxy: func(*http.Request) (*url.URL, error) { return nil, errors.New("the HTTP proxy was asked") }}
-	for proxy, want := range map[string]string{"": ErrNoProxy.Error(), "127.0.0.1:1": "proxyconnect tcp: nothing listens at 127.0.0.1:1"} {
+	for proxy, want := range map[string]string{"": ErrNoProxy.Error(), closed: "proxyconnect tcp: nothing listens at " + closed} {
 		d.TorProxy = proxy
 		for _, transport := range []*http.Transport{d.Transport(), d.ClientTransport()} {
 			_, err := (&http.Client{Transport: transport}).Get("https://relay.invalid")

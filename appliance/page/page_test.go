@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // start serves a page with these figures until the test ends, and returns a link to it.
@@ -178,10 +179,7 @@ func TestTheDocumentStandsAlone(t *testing.T) {
 }
 
 func TestThePageOpensWithTheFirstLink(t *testing.T) {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	free := porttest.Listen(t)
 	address := free.Addr().String()
 	s := New(Options{Listen: address, Log: slog.New(slog.DiscardHandler)})
 	stop := run(t, s)

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/resolve"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // newGatekeeper returns a resolver whose Gatekeeper is h.
@@ -24,9 +25,6 @@ func newGatekeeper(t testing.TB, h http.HandlerFunc) *resolve.Gatekeeper {
 	t.Cleanup(server.Close)
 	return gatekeeperAt(t, server.URL)
 }
-
-// closedURL is the URL of a port at which no server listens.
-const closedURL = "http://127.0.0.1:1"
 
 func gatekeeperAt(t testing.TB, base string) *resolve.Gatekeeper {
 	t.Helper()
@@ -176,7 +174,7 @@ func TestGatekeeperThatClosesTheConnectionIsUnreachable(t *testing.T) {
 }
 
 func TestGatekeeperThatIsNotRunningIsUnreachable(t *testing.T) {
-	_, err := gatekeeperAt(t, closedURL).Resolve(t.Context(), "did:cid:ann")
+	_, err := gatekeeperAt(t, "http://"+porttest.Closed(t)).Resolve(t.Context(), "did:cid:ann")
 	if !errors.Is(err, resolve.ErrUnreachable) || strings.Contains(err.Error(), "ann") {
 		t.Errorf("error = %v, want ErrUnreachable without the DID", err)
 	}
@@ -215,10 +213,10 @@ func TestGatekeeperErrorsDoNotContainTheDID(t *testing.T) {
 		"redirects to another scheme":           redirect("gopher://127.0.0.1/"),
 		"redirects without a host":              redirect("http:///"),
 		"redirects to itself":                   redirect("/api/v1/did/"),
-		"redirects to a closed port":            redirect(closedURL + "/"),
+		"redirects to a closed port":            redirect("http://" + porttest.Closed(t) + "/"),
 		"redirects to an untrusted certificate": redirect(untrusted.URL + "/"),
 		"redirects to HTTPS on an HTTP port":    redirect(strings.Replace(plain.URL, "http:", "https:", 1) + "/"),
-		"is not running":                        gatekeeperAt(t, closedURL),
+		"is not running":                        gatekeeperAt(t, "http://"+porttest.Closed(t)),
 		"hangs":                                 hangs,
 		"has an untrusted certificate":          gatekeeperAt(t, untrusted.URL),
 		"does not speak TLS":                    gatekeeperAt(t, strings.Replace(plain.URL, "http:", "https:", 1)),
@@ -297,7 +295,7 @@ func TestAnExitOfTorGetsNoLookupInPlainHTTP(t *testing.T) {
 		"https://far.invalid": "is called through Tor or another proxy, which cannot be reached",
 	} {
 		g := newGatekeeper(t, func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, to, http.StatusFound) })
-		g.Follow(outgoing.Rule{TorProxy: "127.0.0.1:1", OnlyTor: true})
+		g.Follow(outgoing.Rule{TorProxy: porttest.Closed(t), OnlyTor: true})
 		if _, err := g.Resolve(t.Context(), "did:cid:a"); !errors.Is(err, resolve.ErrUnreachable) || !strings.Contains(err.Error(), want) {
 			t.Errorf("after a redirect to %s: %v, want %q", to, err, want)
 		}

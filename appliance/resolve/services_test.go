@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/resolve"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // host answers the requests for documents as a public host does.
@@ -108,7 +109,7 @@ func TestServicesFromAGatekeeper(t *testing.T) {
 	if _, err := s.Services(t.Context(), "did:cid:bob"); !errors.Is(err, resolve.ErrNotFound) {
 		t.Errorf("error = %v, want ErrNotFound for another DID's document", err)
 	}
-	s = resolve.NewServices(nil, gatekeeperAt(t, closedURL))
+	s = resolve.NewServices(nil, gatekeeperAt(t, "http://"+porttest.Closed(t)))
 	if _, err := s.Services(t.Context(), "did:cid:ann"); !errors.Is(err, resolve.ErrUnreachable) {
 		t.Errorf("error = %v, want ErrUnreachable", err)
 	}
@@ -135,7 +136,7 @@ func TestServicesHidePrivateHosts(t *testing.T) {
 		id     did.ID
 		status int
 		text   string
-	}{{id, 200, "<html>"}, {id, 404, ""}, {id, 500, ""}, {"did:web:localhost%3A1", 200, ""}} {
+	}{{id, 200, "<html>"}, {id, 404, ""}, {id, 500, ""}, {did.ID("did:web:localhost%3A" + porttest.ClosedPort(t)), 200, ""}} {
 		status = tt.status
 		document.Store(tt.text)
 		start := time.Now()

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/resolve"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // webHost is an HTTPS server on loopback, with a resolver that may connect to it.
@@ -109,6 +111,7 @@ func TestWebResponses(t *testing.T) {
 }
 
 func TestWebHostsWithoutADocument(t *testing.T) {
+	closed := netip.MustParseAddrPort(porttest.Closed(t)).Port()
 	hangUp := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 	redirect := func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "https://127.0.0.1/", http.StatusFound)
@@ -122,7 +125,7 @@ func TestWebHostsWithoutADocument(t *testing.T) {
 	}{
 		{"hangs up", hangUp, func(*egress.Rules) {}, "", resolve.ErrUnreachable},
 		{"has an untrusted certificate", hangUp, func(r *egress.Rules) { r.TLS.RootCAs = x509.NewCertPool() }, "", resolve.ErrUnreachable},
-		{"is down", hangUp, func(r *egress.Rules) { r.Ports = []uint16{1} }, "did:web:localhost%3A1", resolve.ErrUnreachable},
+		{"is down", hangUp, func(r *egress.Rules) { r.Ports = []uint16{closed} }, did.ID(fmt.Sprint("did:web:localhost%3A", closed)), resolve.ErrUnreachable},
 		{"redirects", redirect, func(*egress.Rules) {}, "", resolve.ErrNotFound},
 		{"has a private address", hangUp, func(r *egress.Rules) { r.Private = false }, "", resolve.ErrNotFound},
 		{"is on another port", hangUp, func(r *egress.Rules) { r.Ports = []uint16{443} }, "", resolve.ErrNotFound},

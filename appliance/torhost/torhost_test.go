@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/torhost"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func write(t testing.TB, path, text string, mode fs.FileMode) {
@@ -81,6 +82,7 @@ func TestServiceName(t *testing.T) {
 }
 
 func TestCheckTargetAndSocks(t *testing.T) {
+	closed := porttest.Closed(t)
 	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "onion.sock"))
 	if err != nil {
 		t.Fatal(err)
@@ -109,7 +111,7 @@ func TestCheckTargetAndSocks(t *testing.T) {
 	if err := torhost.CheckTarget(socket, me(t)); !errors.As(err, new(*net.OpError)) {
 		t.Errorf("Entrance of none = %v", err)
 	}
-	if err := torhost.CheckSocks("127.0.0.1:1"); err == nil || !strings.Contains(err.Error(), "no program listens at 127.0.0.1:1") {
+	if err := torhost.CheckSocks(closed); err == nil || !strings.Contains(err.Error(), "no program listens at "+closed) {
 		t.Errorf("Socks of none = %v", err)
 	}
 }

@@ -22,6 +22,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func TestReleasedContactsOpen(t *testing.T) {
@@ -215,7 +216,7 @@ func (h releasedHome) try(t testing.TB, args ...string) (stdout, stderr []byte, 
 	c.Dir, c.Stderr = h.path, &warnings
 	c.Env = append([]string{
 		"HOME=" + h.path, "HOLDMAIL_DATA=" + h.path + "/data", "HOLDMAIL_ENV_FILE=" + h.path + "/relay.env",
-		"TZ=UTC", "GORACE=atexit_sleep_ms=0",
+		"ARCHON_DIDCOMM_PORT=" + porttest.ClosedPort(t), "TZ=UTC", "GORACE=atexit_sleep_ms=0",
 	}, h.env...)
 	stdout, err = c.Output()
 	return stdout, warnings.Bytes(), err

@@ -7,15 +7,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"log"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -23,6 +20,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // TestMain also runs as the holdmail of the scripts. Its machine is the folder that TEST_MACHINE names. Without that
@@ -61,15 +59,18 @@ func runScripts(t *testing.T, folder string) {
 			env.Setenv("HOME", env.WorkDir)
 			env.Setenv("TEST_MACHINE", filepath.Join(machines, filepath.Base(env.WorkDir)))
 			env.Setenv("ARCHON_BIND_ADDRESS", "127.0.0.1")
-			env.Setenv("ARCHON_DIDCOMM_PORT", freePort(t))
-			env.Setenv("OTHER_PORT", freePort(t)) // for scripts with two relays
+			env.Setenv("ARCHON_DIDCOMM_PORT", porttest.Reserved(t))
+			env.Setenv("OTHER_PORT", porttest.Reserved(t))                              // for scripts with two relays
+			for _, name := range []string{"CLOSED1", "CLOSED2", "CLOSED3", "CLOSED4"} { // ports that refuse connections
+				env.Setenv(name, porttest.ClosedPort(t))
+			}
 			for name, value := range goSettings {
 				env.Setenv(name, value)
 			}
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"ready": ready, "mode": mode, "sigterm": sigterm, "exits": exits,
+			"ready": ready, "mode": mode, "sigterm": sigterm, "exits": exits, "expand": expand,
 			"envelope": envelope, "holds": holds, "appears": appears, "certificate": certificate,
 			"proxy": startProxy, "stalled": stalled, "program": startProgram, "hook": hook, "manager": manager,
 		},
@@ -121,6 +122,14 @@ func mode(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
+// expand replaces the variables in a file by their values.
+func expand(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: expand file")
+	}
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(os.Expand(ts.ReadFile(args[0]), ts.Getenv)), 0o600))
+}
+
 // exits runs a command and checks its exit code.
 func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
@@ -137,27 +146,6 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if strconv.Itoa(code) != args[0] {
 		ts.Fatalf("ended with %d, want %s", code, args[0])
 	}
-}
-
-// usedPorts are the ports that scripts have got. A script may not be listening on its own yet.
-var usedPorts sync.Map
-
-// freePort returns a port that the kernel gives to no outgoing connection, so that
-// it is still free when the script's relay starts, and between two starts.
-func freePort(t testing.TB) string {
-	t.Helper()
-	for range 100 {
-		port := strconv.Itoa(10000 + rand.IntN(5000))
-		if _, used := usedPorts.LoadOrStore(port, true); used {
-			continue
-		}
-		if l, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
-			l.Close()
-			return port
-		}
-	}
-	t.Fatal("no free port from 10000 to 14999")
-	return ""
 }
 
 func goEnv(t testing.TB, name string) string {

@@ -25,6 +25,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/api/node"
+	"github.com/holdmail/holdmail/internal/porttest"
 	"github.com/holdmail/holdmail/ratelimit"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
@@ -320,8 +321,6 @@ func names(h http.Header) (names []string) {
 
 func TestFailuresOfTheNode(t *testing.T) {
 	const secret = "10.1.2.3"
-	closed := httptest.NewServer(nil)
-	closed.Close()
 	answer := func(status int, header ...string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			for i := 0; i < len(header); i += 2 {
@@ -358,7 +357,7 @@ func TestFailuresOfTheNode(t *testing.T) {
 		{"refusal", answer(402), 402, "", ""}, // for the wallet, as it is
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			target := closed.URL
+			target := "http://" + porttest.Closed(t)
 			if tt.node != nil {
 				target = serve(t, tt.node)
 			}

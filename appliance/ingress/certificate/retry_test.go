@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/internal/porttest"
 	"golang.org/x/crypto/acme"
 )
 
@@ -150,7 +150,7 @@ func TestOrdersGetMoreFrequentBeforeACertificateExpires(t *testing.T) {
 
 func TestARateLimitEndsTheOrderAtOnce(t *testing.T) {
 	var orders atomic.Int32
-	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := porttest.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Replay-Nonce", "n")
 		w.Header().Set("Location", "https://"+r.Host+"/account/1")
 		switch r.URL.Path {
@@ -164,6 +164,7 @@ func TestARateLimitEndsTheOrderAtOnce(t *testing.T) {
 		}
 		fmt.Fprintf(w, `{"newNonce":"https://%[1]s/nonce","newAccount":"https://%[1]s/account","newOrder":"https://%[1]s/order"}`, r.Host)
 	}))
+	server.StartTLS()
 	ca := x509.NewCertPool()
 	ca.AddCert(server.Certificate())
 	a := OpenACME(ACMEOptions{Domains: []string{domain}, Folder: t.TempDir(), Directory: server.URL, CA: ca, HTTP: true, Log: slog.New(slog.DiscardHandler)})

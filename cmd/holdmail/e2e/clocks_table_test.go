@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/internal/porttest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -87,7 +88,7 @@ type clockJob struct{ whileWrong, afterwards func() }
 
 func newClockTrial(t *testing.T, engine string) *clockTrial {
 	watcher, ca := startProgram(t), newCertificateAuthority(t)
-	home := pairedHome(t, nil, atHome, "HOLDMAIL_PUBLIC_URL=http://127.0.0.1:1", // which is a problem
+	home := pairedHome(t, nil, atHome, "HOLDMAIL_PUBLIC_URL=http://"+porttest.Closed(t), // which is a problem
 		"SSL_CERT_FILE="+ca.File, "HOLDMAIL_ALERT_URL="+watcher.URL+"/alert", "HOLDMAIL_HEARTBEAT_URL="+watcher.URL+"/beat")
 	c := &clockTrial{t: t, relay: home.relay, home: home, board: moveToBoard(t, home.relay), world: newBoardClock(t), ca: ca, watcher: watcher}
 	if engine == "redis" {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // browserWallet is the reference's web wallet, which knows one URL. It makes the requests that
@@ -211,7 +213,7 @@ func TestARelayWithoutANodeHasNoneOfItsCalls(t *testing.T) {
 }
 
 func TestMailWorksWhileTheNodeIsDown(t *testing.T) {
-	r := startRelay(t, "HOLDMAIL_NODE_URL=http://127.0.0.1:1")
+	r := startRelay(t, "HOLDMAIL_NODE_URL=http://"+porttest.Closed(t))
 	if said := wantRefusal(t, r.send(t, request{Method: http.MethodGet, Path: "/api/v1/ready"}), http.StatusBadGateway); said != "the node cannot be reached" {
 		t.Errorf("error = %q", said)
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // delivery is a good call for r to bring packed to endpoint, on behalf of w.
@@ -94,6 +96,7 @@ func TestDeliverForwardsToAnotherRelay(t *testing.T) {
 
 func TestDeliverToThisRelayMakesNoConnection(t *testing.T) {
 	t.Parallel()
+	closed := porttest.Closed(t)
 	near := startRelay(t, "HOLDMAIL_PUBLIC_URL=https://relay.invalid", "HOLDMAIL_ONION_NAME="+unservedOnionName,
 		"ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=2500", "ARCHON_DIDCOMM_UPLOAD_LIMIT=2500")
 	ann, bob := newWallet(t), newWallet(t)
@@ -109,12 +112,12 @@ func TestDeliverToThisRelayMakesNoConnection(t *testing.T) {
 	}
 
 	// A Host header makes nothing this relay's own.
-	body := delivery(t, near, ann, "https://127.0.0.1:1", mail[0]).json(t)
+	body := delivery(t, near, ann, "https://"+closed, mail[0]).json(t)
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, near.URL+"/api/v1/deliver", bytes.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
-	req.Host = "127.0.0.1:1"
+	req.Host = closed
 	if said := wantRefusal(t, near.roundTrip(t, req), http.StatusBadGateway); said != hidden {
 		t.Errorf("with the endpoint as Host: %q", said)
 	}
@@ -122,6 +125,7 @@ func TestDeliverToThisRelayMakesNoConnection(t *testing.T) {
 
 func TestDeliverRefusesBadRequests(t *testing.T) {
 	t.Parallel()
+	closed := porttest.Closed(t)
 	near := startRelay(t)
 	ann, bob := newWallet(t), newWallet(t)
 	packed := string(envelope(700, "x", bob))
@@ -130,13 +134,13 @@ func TestDeliverRefusesBadRequests(t *testing.T) {
 		status           int
 		says             string
 	}{
-		{"https://127.0.0.1:1", packed, 502, hidden},
+		{"https://" + closed, packed, 502, hidden},
 		{"http://" + unservedOnionName, packed, 502, "onion endpoint requires a Tor proxy (set ARCHON_DIDCOMM_TOR_PROXY)"},
-		{"http://127.0.0.1:1", packed, 400, "clearnet endpoint must use https"},
-		{"https://ann@127.0.0.1:1", packed, 400, "invalid endpoint URL: it may have no user, query or fragment"},
-		{"ftp://127.0.0.1:1", packed, 400, "clearnet endpoint must use https"},
-		{"https://127.0.0.1:1", `{"hello":"world"}`, 400, "not a DIDComm encrypted envelope: there is no ciphertext"},
-		{"https://127.0.0.1:1", map[string]any{}, 400, "endpoint and message are required"},
+		{"http://" + closed, packed, 400, "clearnet endpoint must use https"},
+		{"https://ann@" + closed, packed, 400, "invalid endpoint URL: it may have no user, query or fragment"},
+		{"ftp://" + closed, packed, 400, "clearnet endpoint must use https"},
+		{"https://" + closed, `{"hello":"world"}`, 400, "not a DIDComm encrypted envelope: there is no ciphertext"},
+		{"https://" + closed, map[string]any{}, 400, "endpoint and message are required"},
 		{7, packed, 400, "endpoint and message are required"},
 		{nil, packed, 400, "endpoint and message are required"},
 	} {
@@ -146,7 +150,7 @@ func TestDeliverRefusesBadRequests(t *testing.T) {
 		}
 		wantRefusal(t, near.present(t, "fetch", p), http.StatusUnauthorized) // the challenge is spent
 	}
-	p := delivery(t, near, ann, "https://127.0.0.1:1", packed)
+	p := delivery(t, near, ann, "https://"+closed, packed)
 	p["did"] = bob.DID
 	wantRefusal(t, near.presentDelivery(t, p), http.StatusUnauthorized)
 	delete(p, "did")
@@ -186,6 +190,7 @@ func TestUnsolicitedResponsesKeepTheLogFormat(t *testing.T) {
 
 func TestDeliverSpendsTheDepositBudget(t *testing.T) {
 	t.Parallel()
+	closed := porttest.Closed(t)
 	ann, bob := newWallet(t), newWallet(t)
 	eight := []wallet{ann, bob, newWallet(t), newWallet(t), newWallet(t), newWallet(t), newWallet(t), newWallet(t)}
 	for name, tt := range map[string]struct {
@@ -193,7 +198,7 @@ func TestDeliverSpendsTheDepositBudget(t *testing.T) {
 		packed   []byte // the budget allows one of it
 		status   int    // of the answer to the first
 	}{
-		"to another relay":              {"https://127.0.0.1:1", envelope(3000, "x", ann, bob), http.StatusBadGateway},
+		"to another relay":              {"https://" + closed, envelope(3000, "x", ann, bob), http.StatusBadGateway},
 		"to this relay":                 {"https://relay.invalid", envelope(3000, "x", ann, bob), http.StatusOK},
 		"to this relay, many mailboxes": {"https://relay.invalid", envelope(1700, "x", eight...), http.StatusOK}, // 512 bytes each
 	} {

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // scanTargets starts what an attacker may look for in the network of a relay, and returns the
@@ -19,7 +21,7 @@ func scanTargets(t testing.TB, ca *certificateAuthority) map[string]string {
 	serve := func(p pair, status int) string {
 		return "https://" + serveTLS(t, listenLocally(t), p, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Retry-After", "7")
-			w.Header().Set("Location", "https://127.0.0.1:1")
+			w.Header().Set("Location", "https://"+porttest.Closed(t))
 			w.WriteHeader(status)
 		})
 	}
@@ -28,7 +30,7 @@ func scanTargets(t testing.TB, ca *certificateAuthority) map[string]string {
 	go server.Serve(plain)
 	valid := ca.issue(t, "localhost")
 	return map[string]string{
-		"closed port":         "https://127.0.0.1:1",
+		"closed port":         "https://" + porttest.Closed(t),
 		"mute":                "https://" + mute.Addr().String(),
 		"plain HTTP":          "https://" + plain.Addr().String(),
 		"unknown certificate": serve(newCertificateAuthority(t).issue(t), 200),
@@ -37,9 +39,9 @@ func scanTargets(t testing.TB, ca *certificateAuthority) map[string]string {
 		"404":                 serve(valid, 404),
 		"503":                 serve(valid, 503),
 		"mute after TLS":      "https://" + serveTLS(t, listenLocally(t), valid, neverAnswer),
-		"known name":          "https://localhost:1",
+		"known name":          "https://localhost:" + porttest.ClosedPort(t),
 		"unknown name":        "https://nobody.invalid",
-		"unlisted address":    "https://[::1]:1",
+		"unlisted address":    "https://[::1]:" + porttest.ClosedPort(t),
 		"the relay itself":    "https://0.0.0.0:4236",
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // writingCommand is a row of the table of full disks. Its scripts run in a home folder on the disk, and have the
@@ -51,7 +52,7 @@ func writingCommands() map[string]writingCommand {
 		"contact remove": {prepare: `h contact add ann $FRIEND; h contact add bob did:web:bob.example`, run: `h contact remove ann`,
 			show: `h contact list`, want: `^bob.*\n$`},
 		"send": {prepare: withIdentity, run: `h send $FRIEND hello`, show: `friend read >>$OUT/read; grep -c hello $OUT/read`, want: `^1\n$`},
-		"outbox --cancel": {prepare: withIdentity + `h send --retry 0 --relay http://127.0.0.1:1 $FRIEND hello || true`, run: `h outbox --cancel all`,
+		"outbox --cancel": {prepare: withIdentity + `h send --retry 0 --relay http://$CLOSED $FRIEND hello || true`, run: `h outbox --cancel all`,
 			show: `h outbox | grep -c waiting`, want: `^0\n$`},
 		"read": {prepare: withLetters, run: `h read >>$OUT/read`, show: `grep -o 'letter.' $OUT/read | xargs`,
 			want: `^letter1 letter2 letter3 letter4 letter5\n$`, inSteps: true},
@@ -136,7 +137,7 @@ func TestACopyGivesItsRoomToALetterThatMustWait(t *testing.T) {
 	t.Parallel()
 	disk := faultdisk.Mount(t, "-t", "tmpfs", "-o", "size=48m", "tmpfs")
 	run := newScripts(t, newFolderIn(t, disk))
-	run(withIdentity + `friend identity new --relay http://127.0.0.1:1 --file $OUT/away.json >$OUT/away`)
+	run(withIdentity + `friend identity new --relay http://$CLOSED --file $OUT/away.json >$OUT/away`)
 	fillExcept(t, disk, 2)
 	said, code := run(`h send $(cat $OUT/away) hello --private --retry 0`)
 	if code != 75 || !strings.Contains(said, "the message waits in the outbox") || !strings.Contains(said, "no copy of this message is kept") {
@@ -154,7 +155,7 @@ func fillExcept(t *testing.T, disk string, pages int) (makeRoom func()) {
 
 // newScripts starts a relay, and returns a function that runs the scripts of a writingCommand.
 func newScripts(t *testing.T, home string) (run func(script string) (said string, code int)) {
-	h, out := pairedHome(t, nil), t.TempDir()
+	h, out, closed := pairedHome(t, nil), t.TempDir(), porttest.Closed(t)
 	h.relay.start(t)
 	friend := newPenPal(t).at(t, h.relay.URL)
 	if err := os.WriteFile(filepath.Join(out, "program"), []byte("#!/bin/sh\ncd "+out+"\n[ ! -e busy ] || exit 75\necho $(cat) >>got\n"), 0o700); err != nil {
@@ -164,7 +165,7 @@ func newScripts(t *testing.T, home string) (run func(script string) (said string
 		cmd := exec.Command("bash", "-c", scriptFunctions+script)
 		cmd.Dir, cmd.Env = home, append(friend.command().Env, "HOME="+home, "HOLDMAIL="+tested, "HOLDMAIL_DATA="+h.relay.Dir, "URL="+h.relay.URL,
 			"HOLDMAIL_PULL_STATE="+home+"/s", // the path of its socket must be short
-			"KEY="+h.key(), "OUT="+out, "FRIEND="+string(friend.DID), "FRIENDS_HOME="+friend.home)
+			"KEY="+h.key(), "OUT="+out, "CLOSED="+closed, "FRIEND="+string(friend.DID), "FRIENDS_HOME="+friend.home)
 		stdout, stderr, code := outcomeOf(t, cmd)
 		return stdout + stderr, code
 	}

@@ -65,7 +65,7 @@ func frontOf(t *testing.T, command *exec.Cmd, port string) *relay {
 // serve makes a home computer pull through the load balancer, and returns once the relays know the hook at path.
 func (c cluster) serve(t testing.TB, h *homeComputer, path string) {
 	t.Helper()
-	h.relay, h.Public = c.relay, sharedName
+	h.relay, h.Public = c.relay, sharedName(t)
 	h.spawn(t)
 	h.relay = c.relays[0] // the load balancer would answer itself
 	h.registered(t, path)

@@ -4,18 +4,18 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // relay is one holdmail. Its data folder and port stay the same over all starts,
@@ -49,15 +49,13 @@ func newRelay(t testing.TB, env ...string) *relay {
 	r.Env = append([]string{
 		"ARCHON_BIND_ADDRESS=127.0.0.1",
 		"ARCHON_DIDCOMM_PORT=" + port,
-		"ARCHON_GATEKEEPER_URL=http://127.0.0.1:1", // does not answer
-		"HOLDMAIL_RATE_LIMIT=off",                  // all tests have the same source
+		"ARCHON_GATEKEEPER_URL=http://" + porttest.Closed(t), // does not answer
+		"HOLDMAIL_RATE_LIMIT=off",                            // all tests have the same source
 	}, env...)
 	return r
 }
 
-// freePort returns a port below the range that the kernel uses for outgoing
-// connections. With a port in that range, a client of a relay that is down could
-// connect to itself.
+// freePort returns a port that no other test and no connection takes, even while its server is down.
 func freePort(t testing.TB) string {
 	t.Helper()
 	port, err := findPort()
@@ -67,22 +65,19 @@ func freePort(t testing.TB) string {
 	return port
 }
 
-// usedPorts are the ports that findPort has returned. It returns none twice, since
-// the relay that has a port may be down between two starts.
+// usedPorts are the ports that findPort has returned. A reservation covers only one network namespace.
 var usedPorts sync.Map
 
 func findPort() (string, error) {
-	for range 100 {
-		port := strconv.Itoa(15000 + rand.IntN(17000))
-		if _, used := usedPorts.LoadOrStore(port, true); used {
-			continue
+	for {
+		port, err := porttest.Reserve()
+		if err != nil {
+			return "", err
 		}
-		if l, err := listenTCP("127.0.0.1:" + port); err == nil {
-			l.Close()
+		if _, used := usedPorts.LoadOrStore(port, true); !used {
 			return port, nil
 		}
 	}
-	return "", errors.New("no free port below 32000")
 }
 
 // startRelay starts a relay and returns once it accepts deposits. It ends with the

@@ -17,8 +17,17 @@ import (
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
-// sharedName is the public URL of relays that share a Redis server.
-const sharedName = "https://localhost:1"
+var sharedPort = sync.OnceValues(findPort)
+
+// sharedName returns the public URL of relays that share a Redis server. Nothing listens there.
+func sharedName(t testing.TB) string {
+	t.Helper()
+	port, err := sharedPort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return "https://localhost:" + port
+}
 
 // startSharing returns so many relays that have one name and keep their mail on one Redis server.
 func startSharing(t *testing.T, count int, env ...string) (relays []*relay) {
@@ -31,7 +40,7 @@ func startSharing(t *testing.T, count int, env ...string) (relays []*relay) {
 // startSharingOn does what startSharing does with a server that runs.
 func startSharingOn(t *testing.T, server *redistest.Server, count int, env ...string) (relays []*relay) {
 	t.Helper()
-	env = append(slices.Clone(env), "ARCHON_DIDCOMM_DB=redis", "ARCHON_REDIS_URL="+server.URL, "HOLDMAIL_PUBLIC_URL="+sharedName)
+	env = append(slices.Clone(env), "ARCHON_DIDCOMM_DB=redis", "ARCHON_REDIS_URL="+server.URL, "HOLDMAIL_PUBLIC_URL="+sharedName(t))
 	for range count {
 		relays = append(relays, startRelay(t, env...))
 	}

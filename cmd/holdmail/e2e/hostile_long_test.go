@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // sendSlowly sends a byte every few seconds, and never ends.
@@ -29,7 +31,7 @@ func TestTricklingAnswersAreAborted(t *testing.T) {
 	url := hostileRelay(t, sendSlowly, sendSlowly)
 	u := newUser(t)
 	for _, args := range [][]string{
-		{"deposit", url}, {"fetch", url}, {"fetch", url, "--out", "mail"}, {"selftest", url}, {"pull", "--once", "--relay", url, "--to", "http://127.0.0.1:1"}, {"doctor", "--relay", url},
+		{"deposit", url}, {"fetch", url}, {"fetch", url, "--out", "mail"}, {"selftest", url}, {"pull", "--once", "--relay", url, "--to", "http://" + porttest.Closed(t)}, {"doctor", "--relay", url},
 	} {
 		t.Run(strings.Join(args[:1], " "), func(t *testing.T) {
 			t.Parallel()

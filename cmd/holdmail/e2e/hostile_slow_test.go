@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // A terminal obeys control characters, and shows text in another order after U+202E.
@@ -29,7 +31,7 @@ func TestCommandsPrintNothingThatATerminalObeys(t *testing.T) {
 			{"mailbox", "show", url}, {"remove", url, "a"}, {"remove", url, "--all"},
 			{"fetch", "--relay", url, "--relay", url}, {"policy", "show", "--relay", url}, {"policy", "show", "--json", "--relay", url}, {"policy", "explain", "--relay", url},
 			{"policy", "refuse", "--tag", "a", "--relay", url}, {"policy", "copy-to", url},
-			{"pull", "--once", "--relay", url, "--to", "http://127.0.0.1:1"}, {"doctor", "--relay", url},
+			{"pull", "--once", "--relay", url, "--to", "http://" + porttest.Closed(t)}, {"doctor", "--relay", url},
 		} {
 			out, _ := u.run(t, args...)
 			if strings.ContainsFunc(out, func(c rune) bool { return (c < ' ' || c > '~') && !strings.ContainsRune("\nµé", c) }) || len(out) > 2000 { // A tag keeps its letters.

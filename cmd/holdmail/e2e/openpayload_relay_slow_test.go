@@ -37,7 +37,7 @@ func TestOpenPayloadAcknowledgesWhenAllIsFull(t *testing.T) {
 
 func TestOpenPayloadMovesWithABackupAndToRedisAndBack(t *testing.T) {
 	t.Parallel()
-	env := []string{withOpenPayload, "HOLDMAIL_PUBLIC_URL=" + sharedName}
+	env := []string{withOpenPayload, "HOLDMAIL_PUBLIC_URL=" + sharedName(t)}
 	first, restored, last, server := startRelay(t, env...), newRelay(t, env...), newRelay(t, env...), startRedis(t)
 	ann := withCacheAt(t, first)
 	set, _ := ann.chunks(4, 600<<10)

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // torMachine is a script that turns a mount namespace into a machine of its own: a
@@ -29,7 +31,7 @@ echo "ARCHON_DIDCOMM_PORT=$PORT" > "$ROOT/etc/holdmail/holdmail.env"
 ln -s "$PLACE/bin" "$ROOT/usr/bin"
 for run in first second third; do
 	echo "= $run" | tee -a "$PLACE/told"
-	env -u HOME -u XDG_STATE_HOME "$HOLDMAIL" tor --write --socks 127.0.0.1:1 --wait 1 2>&1 && exit 1
+	env -u HOME -u XDG_STATE_HOME "$HOLDMAIL" tor --write --socks "$SOCKS" --wait 1 2>&1 && exit 1
 	echo "= after $run"; ls "$ROOT/etc/systemd/system/holdmail.service.d"; cat "$ROOT/etc/holdmail/holdmail.env"
 done
 kill "$(cat "$PLACE/relay")"
@@ -74,9 +76,9 @@ func TestTorCommandUsesTheServiceManager(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(place, "bin", "systemctl"), []byte(torManager), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	port := freePort(t)
+	port, socks := freePort(t), porttest.Closed(t)
 	cmd := newMachine(t, torMachine)
-	cmd.Env = append(os.Environ(), "PLACE="+place, "HOLDMAIL="+binary, "ROOT="+machineRoot, "PORT="+port)
+	cmd.Env = append(os.Environ(), "PLACE="+place, "HOLDMAIL="+binary, "ROOT="+machineRoot, "PORT="+port, "SOCKS="+socks)
 	text, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
@@ -89,10 +91,10 @@ func TestTorCommandUsesTheServiceManager(t *testing.T) {
 		"unchanged " + machineRoot + "/etc/holdmail/holdmail.env\nunchanged " + machineRoot + "/etc/systemd/system/holdmail.service.d/tor.conf\n",
 		"unchanged /etc/tor/torrc\n",
 		"= third\n",
-		"no program listens at 127.0.0.1:1, Tor's SOCKS port",
+		"no program listens at " + socks + ", Tor's SOCKS port",
 		"= dropin\n# By holdmail tor --write: Tor, whose group this is, may open the relay's socket.\n[Service]\nExecStartPost=-+chgrp --no-dereference debian-tor " + machineRoot + "/run/holdmail/onion.sock\n",
 		"\nHiddenServiceDir /var/lib/tor/holdmail\nHiddenServicePort 80 unix:" + machineRoot + "/run/holdmail/onion.sock\nHiddenServiceExportCircuitID haproxy\n# holdmail: end\n",
-		"= settings\nARCHON_DIDCOMM_PORT=" + port + "\nARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:1\nHOLDMAIL_ONION_NAME=pg6mmjiyjmcrsslvykfwnntlaru7p5svn6y2ymmju6nubxndf4pscryd.onion\n",
+		"= settings\nARCHON_DIDCOMM_PORT=" + port + "\nARCHON_DIDCOMM_TOR_PROXY=" + socks + "\nHOLDMAIL_ONION_NAME=pg6mmjiyjmcrsslvykfwnntlaru7p5svn6y2ymmju6nubxndf4pscryd.onion\n",
 	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("no %q in\n%s", want, text)

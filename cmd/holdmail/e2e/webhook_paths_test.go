@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // One hook serves all webhooks of a program such as n8n, and a sender that knows its URL reaches
@@ -27,7 +29,7 @@ func TestOneHookServesManyPaths(t *testing.T) {
 	}))
 	t.Cleanup(program.Close)
 	h.command = func() *exec.Cmd { // --to is for hooks without a target of their own
-		return h.holdmail(tested, "pull", "--relay", h.relay.URL, "--to", "http://127.0.0.1:1")
+		return h.holdmail(tested, "pull", "--relay", h.relay.URL, "--to", "http://"+porttest.Closed(t))
 	}
 	h.relay.start(t)
 	hook := h.addHook(t, "n8n", "--paths", "/webhook/,/webhook-test/", "--to", program.URL)

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/internal/porttest"
 	"golang.org/x/net/dns/dnsmessage"
 )
 
@@ -64,10 +65,7 @@ func TestSearchWaitsOnlyForAnIPv4Address(t *testing.T) {
 }
 
 func TestAddressThatFailsIsForgotten(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := porttest.Listen(t)
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	d := net.Dialer{Timeout: time.Minute}
 	keep("home.local", addresses("::1 127.0.0.1")) // the first address fails at once

@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // received is a request as the program gets it.
@@ -165,9 +166,7 @@ func TestAnswersOfTheProgram(t *testing.T) {
 }
 
 func TestOnlyARefusedConnectionIsUnreachable(t *testing.T) {
-	stopped := httptest.NewServer(http.NotFoundHandler())
-	stopped.Close()
-	if _, err := newHTTP(t, stopped.URL).Deliver(t.Context(), newDelivery(func(*pull.Delivery) {})); !errors.Is(err, pull.ErrUnreachable) {
+	if _, err := newHTTP(t, "http://"+porttest.Closed(t)).Deliver(t.Context(), newDelivery(func(*pull.Delivery) {})); !errors.Is(err, pull.ErrUnreachable) {
 		t.Errorf("the program is stopped: %v, want ErrUnreachable", err)
 	}
 	url, _ := startProgram(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
@@ -179,7 +178,7 @@ func TestOnlyARefusedConnectionIsUnreachable(t *testing.T) {
 func TestAProgramBehindAStoppedTorIsUnreachable(t *testing.T) {
 	t.Setenv("LD_PRELOAD", "libtorsocks.so")
 	t.Setenv("TORSOCKS_TOR_ADDRESS", "127.0.0.1")
-	t.Setenv("TORSOCKS_TOR_PORT", "1")
+	t.Setenv("TORSOCKS_TOR_PORT", porttest.ClosedPort(t))
 	_, err := newHTTP(t, "https://program.invalid").Deliver(t.Context(), newDelivery(func(*pull.Delivery) {}))
 	if !errors.Is(err, pull.ErrUnreachable) || !strings.Contains(err.Error(), "torsocks") {
 		t.Errorf("Deliver: %v, want ErrUnreachable because of Tor", err)

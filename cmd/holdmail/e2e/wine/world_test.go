@@ -25,6 +25,7 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/poll"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/proxytest"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 const (
@@ -152,10 +153,7 @@ type relay struct {
 
 // newRelay returns a relay that has its URL, and is not running yet.
 func newRelay(t *testing.T) *relay {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	r := &relay{address: l.Addr().String()}
-	must(t, l.Close())
+	r := &relay{address: "127.0.0.1:" + porttest.Reserved(t)}
 	proxy := proxytest.To("http://" + r.address)
 	proxy.ErrorLog = log.New(t.Output(), "", 0)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, call *http.Request) {

@@ -23,6 +23,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/localtor"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // In the texts of these tests, @ stands for the folder of a machine.
@@ -178,7 +179,9 @@ func TestEachCommandLeavesATorrcThatTorAccepts(t *testing.T) {
 		{name: "a mark is missing", torrc: shop + ownLines + endLine, written: shop + ownLines, purged: shop, says: "one mark", refused: true},
 	} {
 		for name, command := range map[string]func(machine) string{
-			"tor --write": func(m machine) string { return m.run(Setup{Write: true, ServiceDir: "@/keys"}) },
+			"tor --write": func(m machine) string {
+				return m.run(Setup{Write: true, ServiceDir: "@/keys", Socks: porttest.Closed(m)})
+			},
 			"restore and the take-over": func(m machine) string {
 				out, _ := m.printed(func() error { _, err := m.site().Connect(m.Context()); return err })
 				return out
@@ -257,12 +260,13 @@ func TestTheRelayAcceptsTheSettingsInTheGuide(t *testing.T) {
 }
 
 func TestTheNameIsStoredWithTheProxyThatIsTested(t *testing.T) {
+	port, stored, flag := porttest.ClosedPort(t), porttest.Closed(t), porttest.Closed(t)
 	for _, tt := range []struct{ name, torrc, stored, flag, want string }{
-		{name: "Tor's port", torrc: "SocksPort auto\nSocksPort 1\n", want: "127.0.0.1:1"},
+		{name: "Tor's port", torrc: "SocksPort auto\nSocksPort " + port + "\n", want: "127.0.0.1:" + port},
 		{name: "no port", torrc: "SocksPort 0\n", want: "127.0.0.1:9050"},
-		{name: "an empty setting", torrc: "SocksPort 1\n", stored: proxySetting + "=\n", want: "127.0.0.1:1"},
-		{name: "a stored port", torrc: "SocksPort 1\n", stored: proxySetting + "=127.0.0.1:2\n", want: "127.0.0.1:2"},
-		{name: "the flag", torrc: "SocksPort 1\n", stored: proxySetting + "=127.0.0.1:2\n", flag: "127.0.0.1:3", want: "127.0.0.1:3"},
+		{name: "an empty setting", torrc: "SocksPort " + port + "\n", stored: proxySetting + "=\n", want: "127.0.0.1:" + port},
+		{name: "a stored port", torrc: "SocksPort " + port + "\n", stored: proxySetting + "=" + stored + "\n", want: stored},
+		{name: "the flag", torrc: "SocksPort " + port + "\n", stored: proxySetting + "=" + stored + "\n", flag: flag, want: flag},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			m := newMachine(t, tt.torrc)
@@ -280,7 +284,7 @@ func TestTheNameIsStoredWithTheProxyThatIsTested(t *testing.T) {
 }
 
 func TestALostKeyDoesNotEndTheAddress(t *testing.T) {
-	m := newMachine(t, "SocksPort 1\n\n"+oldBlock)
+	m := newMachine(t, "SocksPort "+porttest.ClosedPort(t)+"\n\n"+oldBlock)
 	m.write("relay.env", m.read("relay.env")+nameSetting+"="+givenOut+"\n")
 	settings, name := m.read("relay.env"), m.createKeys("keys")
 	for _, s := range []Setup{{Write: true}, {Test: true}, {}} {
@@ -309,7 +313,7 @@ func TestALostKeyDoesNotEndTheAddress(t *testing.T) {
 }
 
 func TestTorIsNotToldToLoadADamagedKey(t *testing.T) {
-	m := newMachine(t, "SocksPort 1\n\n"+oldBlock)
+	m := newMachine(t, "SocksPort "+porttest.ClosedPort(t)+"\n\n"+oldBlock)
 	name := m.createKeys("keys")
 	key, settings := m.read("keys/"+secretKey), m.read("relay.env")
 	for _, damaged := range []string{"", key[:32], strings.Repeat("\x00", 96)} {
@@ -324,7 +328,7 @@ func TestTorIsNotToldToLoadADamagedKey(t *testing.T) {
 }
 
 func TestALostKeyIsExplainedBeforeTorHasCreatedAnother(t *testing.T) {
-	m := newMachine(t, "SocksPort 1\n\n"+oldBlock)
+	m := newMachine(t, "SocksPort "+porttest.ClosedPort(t)+"\n\n"+oldBlock)
 	m.write("relay.env", m.read("relay.env")+nameSetting+"="+givenOut+"\n")
 	if out := m.run(Setup{Write: true}); !strings.Contains(out, "age -d") || !strings.Contains(out, "config set "+nameSetting) {
 		t.Errorf("want both remedies:\n%s", out)
@@ -332,7 +336,7 @@ func TestALostKeyIsExplainedBeforeTorHasCreatedAnother(t *testing.T) {
 }
 
 func TestTorJudgesTheFolderOfTheKey(t *testing.T) {
-	m := newMachine(t, "SocksPort 1\n")
+	m := newMachine(t, "SocksPort "+porttest.ClosedPort(t)+"\n")
 	if out := m.run(Setup{Write: true, ServiceDir: "@/missing/keys"}); m.services() != "" || !strings.Contains(out, "cannot create") {
 		t.Errorf("Tor is given a folder that it cannot create:\n%s", out)
 	}
@@ -340,7 +344,7 @@ func TestTorJudgesTheFolderOfTheKey(t *testing.T) {
 		t.Errorf("a folder in the data folder, which Tor creates first, is refused:\n%s", out)
 	}
 
-	m = newMachine(t, "SocksPort 1\n\n"+oldBlock+"HiddenServiceDirGroupReadable 1\n")
+	m = newMachine(t, "SocksPort "+porttest.ClosedPort(t)+"\n\n"+oldBlock+"HiddenServiceDirGroupReadable 1\n")
 	m.fakeKey("keys", givenOut)
 	if err := os.Chmod(m.expand("@/keys"), 0o750); err != nil {
 		t.Fatal(err)
@@ -351,12 +355,9 @@ func TestTorJudgesTheFolderOfTheKey(t *testing.T) {
 }
 
 func TestTheAddressOfAnotherProgramIsNotTaken(t *testing.T) {
-	program, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := porttest.Listen(t)
 	defer program.Close()
-	m := newMachine(t, "SocksPort 1\nHiddenServiceDir @/keys\nHiddenServicePort 80 "+program.Addr().String()+"\n")
+	m := newMachine(t, "SocksPort "+porttest.ClosedPort(t)+"\nHiddenServiceDir @/keys\nHiddenServicePort 80 "+program.Addr().String()+"\n")
 	m.fakeKey("keys", givenOut)
 	if out := m.run(Setup{Write: true, ServiceDir: "@/keys"}); m.setting(nameSetting) != "" {
 		t.Errorf("the relay has taken the name of another program:\n%s", out)
@@ -433,26 +434,27 @@ func TestTheTestCallsTheAddressThatWasGivenOut(t *testing.T) {
 }
 
 func TestDoctorSaysWhatTorHasConfirmed(t *testing.T) {
+	socks := porttest.ClosedPort(t)
 	const hides, unsaved = "the relay hides its IP address", "onion-key-unsaved"
 	for _, tt := range []struct {
 		name, torrc, key string
 		wrong            string // the kinds of the problems from Tor
 		hidden, remote   bool
 	}{
-		{name: "all is well", torrc: "SocksPort 1\n" + oldBlock, key: givenOut, hidden: true},
-		{name: "a test network", torrc: "SocksPort 1\nTestingTorNetwork 1\nDirAuthority a orport=1 v3ident=" + strings.Repeat("1", 40) + " 127.0.0.1:1 " + strings.Repeat("1", 40) + "\n" + oldBlock, key: givenOut, hidden: true},
+		{name: "all is well", torrc: "SocksPort " + socks + "\n" + oldBlock, key: givenOut, hidden: true},
+		{name: "a test network", torrc: "SocksPort " + socks + "\nTestingTorNetwork 1\nDirAuthority a orport=1 v3ident=" + strings.Repeat("1", 40) + " 127.0.0.1:1 " + strings.Repeat("1", 40) + "\n" + oldBlock, key: givenOut, hidden: true},
 		{name: "single-hop mode", torrc: singleHop + oldBlock, key: givenOut, wrong: kindSingleHop + kindSocks},
 		{name: "another port", torrc: "SocksPort 2\n" + oldBlock, key: givenOut, wrong: kindSocks, hidden: true},
-		{name: "the block is gone", torrc: "SocksPort 1\n", key: givenOut, wrong: kindNotServed},
-		{name: "another target", torrc: "SocksPort 1\n" + strings.Replace(oldBlock, "onion.sock", "old.sock", 1), key: givenOut, wrong: kindNotServed, hidden: true},
+		{name: "the block is gone", torrc: "SocksPort " + socks + "\n", key: givenOut, wrong: kindNotServed},
+		{name: "another target", torrc: "SocksPort " + socks + "\n" + strings.Replace(oldBlock, "onion.sock", "old.sock", 1), key: givenOut, wrong: kindNotServed, hidden: true},
 		{name: "a mistake", torrc: "NoSuchOption 1\n" + oldBlock, key: givenOut, wrong: kindRejected},
-		{name: "the key is gone", torrc: "SocksPort 1\n" + oldBlock, wrong: kindKeyLost},
+		{name: "the key is gone", torrc: "SocksPort " + socks + "\n" + oldBlock, wrong: kindKeyLost},
 		{name: "Tor runs elsewhere", torrc: singleHop + shop, remote: true},
 		{name: "the block is another relay's", torrc: strings.Replace(oldBlock, "onion.sock", "other.sock", 1), remote: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			m := newMachine(t, tt.torrc)
-			m.write("relay.env", nameSetting+"="+givenOut+"\n"+proxySetting+"=127.0.0.1:1\n")
+			m.write("relay.env", nameSetting+"="+givenOut+"\n"+proxySetting+"=127.0.0.1:"+socks+"\n")
 			if tt.key != "" {
 				m.fakeKey("keys", tt.key)
 			}

@@ -29,6 +29,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func refused() journal.Target {
@@ -361,9 +362,7 @@ func TestTheTopSaysWhatWaitsAtTheRelay(t *testing.T) {
 	await(t, "the relay's answer", func() bool { return v.state("").Relay.Title == "2 events wait at the relay" })
 	await(t, "the checks", func() bool { return !v.state("").Checked.IsZero() })
 
-	proxy := httptest.NewServer(http.NotFoundHandler())
-	proxy.Close()
-	t.Setenv("HOLDMAIL_PULL_SOCKS", proxy.Listener.Addr().String())
+	t.Setenv("HOLDMAIL_PULL_SOCKS", porttest.Closed(t))
 	before := c.asked.Load()
 	v = c.visit()
 	await(t, "the error of the proxy", func() bool { return v.state("").Relay.Tone == bad })

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed/installedtest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func TestMain(m *testing.M) { installedtest.Main(m) }
@@ -30,13 +31,13 @@ func TestCommandLinesOfIdentity(t *testing.T) {
 }
 
 func TestANewAddressComesWithItsWarnings(t *testing.T) {
-	const relay = "http://127.0.0.1:1"
+	relay := "http://" + porttest.Closed(t)
 	n := identityNew{Relay: new(relay), File: filepath.Join(t.TempDir(), "me.json")}
 	_, said := wallettest.Printed(t, func() error { return n.Run(t.Context()) })
 	wallettest.WantSaid(t, said, "for friends elsewhere, give the relay an onion address or HTTPS")
 	wallettest.WantSaid(t, said, "no relay answered at "+relay)
 
-	n.Replace, n.Relay = true, new("http://127.0.0.1:2")
+	n.Replace, n.Relay = true, new("http://"+porttest.Closed(t))
 	_, said = wallettest.Printed(t, func() error { return n.Run(t.Context()) })
 	wallettest.WantSaid(t, said, "the previous identity is now ")
 	wallettest.WantSaid(t, said, "read will not notice mail for the old address at "+relay)

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func TestReadSaysWhereAPolicyLeavesMailUnread(t *testing.T) {
@@ -40,8 +41,9 @@ func TestReadSaysWhereAPolicyLeavesMailUnread(t *testing.T) {
 }
 
 func TestAnOldOnionAddressIsNamedOnlyThroughTor(t *testing.T) {
+	t.Setenv("ARCHON_DIDCOMM_PORT", porttest.ClosedPort(t))
 	t.Setenv("HOLDMAIL_ENV_FILE", os.DevNull)
-	t.Setenv("ARCHON_DIDCOMM_TOR_PROXY", "127.0.0.1:1")
+	t.Setenv("ARCHON_DIDCOMM_TOR_PROXY", porttest.Closed(t))
 	const relay = "https://relay.invalid/didcomm"
 	present, _ := wallettest.SavedIdentity(t, relay)
 	old, file := wallettest.SavedIdentity(t, "http://p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion/didcomm")
@@ -85,7 +87,7 @@ func TestReadNamesTheCommandForMailThatAnEarlierDomainHasLeftHere(t *testing.T) 
 			t.Setenv("HOLDMAIL_ACME_ACCEPT_TERMS", "yes")
 			t.Setenv("HOLDMAIL_DATA", t.TempDir())
 			c := collectorOf(t, tt.relays...)
-			c.Network = wallet.NetworkOf(c.owner, "127.0.0.1:1") // the proxy prevents lookups
+			c.Network = wallet.NetworkOf(c.owner, porttest.Closed(t)) // the proxy prevents lookups
 			notices, _ := c.notices(t.Context(), old)
 			if strings.Contains(strings.Join(notices, "\n"), " --relay "+main) != tt.want {
 				t.Errorf("the notices are %q, want the command: %v", notices, tt.want)

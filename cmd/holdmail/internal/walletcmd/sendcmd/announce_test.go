@@ -25,6 +25,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // moveTo replaces the user's identity, and returns the old one.
@@ -323,7 +324,7 @@ func TestAnOldDIDAtANodeIsLookedUpOnce(t *testing.T) {
 	a := Announce{Names: []string{"ben"}, From: u.Identity + ".old"}
 	wallettest.WantError(t, old.Save(a.From), "")
 
-	u.Gatekeeper = "http://127.0.0.1:1"
+	u.Gatekeeper = "http://" + porttest.Closed(t)
 	_, err = u.announce(t, a)
 	wallettest.WantTemporary(t, err, true)
 	u.Gatekeeper = node.URL

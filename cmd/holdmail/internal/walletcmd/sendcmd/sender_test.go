@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 const farEndpoint = "https://relay.invalid/didcomm"
@@ -237,7 +238,7 @@ func TestTorsocksEndsNoLetter(t *testing.T) {
 func TestUnderTorsocksANeighbourNeedsNoTorAndNoLookup(t *testing.T) {
 	useTorsocks(t)
 	neighbour := newStandIn(t, stored)
-	s := newSend(t, "http://127.0.0.1:1/didcomm", neighbour.URL+"/didcomm")
+	s := newSend(t, "http://"+porttest.Closed(t)+"/didcomm", neighbour.URL+"/didcomm")
 	s.Private = false
 	wallettest.WantError(t, run(t, s), "")
 	s.To = withEndpoints("https://stranger.lan/didcomm")

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func TestParseRelay(t *testing.T) {
@@ -84,7 +86,7 @@ func TestOnlyAddressesWithoutALookupBypassTheProxy(t *testing.T) {
 
 func TestOtherSchemeFindsTheRelay(t *testing.T) {
 	relay := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{"endpoint":null}`) })
-	plain, secure, stopped := httptest.NewServer(relay), httptest.NewTLSServer(relay), httptest.NewServer(relay)
+	plain, secure, stopped := httptest.NewServer(relay), httptest.NewTLSServer(relay), porttest.NewServer(t, relay)
 	defer plain.Close()
 	defer secure.Close()
 	stopped.Close()

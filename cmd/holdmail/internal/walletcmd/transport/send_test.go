@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -19,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 type reply struct {
@@ -130,7 +130,7 @@ func TestASenderAtHomeReachesTheRelaysOfItsNeighbours(t *testing.T) {
 		{own: "http://localhost:1", path: "/reboot"},
 		{own: "http://localhost:1", path: "/reboot/didcomm"},
 		{own: "http://localhost:1", path: "/didcomm/../reboot"},
-		{own: "http://localhost:1", path: "/didcomm", socks: "127.0.0.1:1"},
+		{own: "http://localhost:1", path: "/didcomm", socks: porttest.Closed(t)},
 		{own: "http://localhost:1", path: "/didcomm?reboot"},
 		{own: onion, path: "/didcomm"},
 	} {
@@ -151,10 +151,7 @@ func TestALocalNameIsPrivate(t *testing.T) {
 }
 
 func TestAFailureOfTheProxyIsSaidInWords(t *testing.T) {
-	proxy, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	proxy := porttest.Listen(t)
 	go func() {
 		defer proxy.Close()
 		if conn, err := proxy.Accept(); err == nil {

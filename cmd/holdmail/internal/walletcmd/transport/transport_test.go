@@ -9,10 +9,11 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func TestWithoutNATLoopbackSendTakesTheLocalWayToAnEarlierDomain(t *testing.T) {
-	proxy := httptest.NewServer(nil) // the way over the network ends here
+	proxy := porttest.NewServer(t, nil) // the way over the network ends here
 	proxy.Close()
 	relay := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
