@@ -19,7 +19,6 @@ jobs:
       packages: write
     env:
       GH_TOKEN: ${{ github.token }}
-      IMAGE: ghcr.io/${{ github.repository }}
     steps:
       - uses: actions/checkout@v7
         with:
@@ -30,8 +29,11 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache: false
+      - name: name the image in lower case, as registries require
+        run: echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
       - run: make dist
         env:
+          HOLDMAIL_IMAGE: ${{ env.IMAGE }}
           HOLDMAIL_RELEASES: ${{ github.server_url }}/${{ github.repository }}/releases/latest/download
       - name: publish the image
         run: |

@@ -2,7 +2,11 @@
 
 package test
 
-import "testing"
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
 
 // Without an address, Docker also publishes a port on IPv6, and passes those clients on from its own address.
 func TestEachPublishedPortNamesAnIPv4Address(t *testing.T) {
@@ -15,5 +19,14 @@ func TestBothDockerfilesRunTheProgramAlike(t *testing.T) {
 	const settings = `sed -n '/^USER/,$p' packaging/docker/`
 	if released, source := outside(t, settings+"Dockerfile"), outside(t, settings+"Dockerfile.source"); released != source || source == "" {
 		t.Errorf("Dockerfile ends with\n%s\nand Dockerfile.source with\n%s", released, source)
+	}
+}
+
+func TestTheComposeFileOfAReleaseNeedsNoClone(t *testing.T) {
+	for image, want := range map[string]string{"": "ghcr.io/holdmail/holdmail", "ghcr.io/ann/mail": "ghcr.io/ann/mail"} {
+		got := outside(t, "HOLDMAIL_IMAGE=$1 packaging/docker/release-compose", image)
+		if regexp.MustCompile(`build:|pull_policy:|\./`).MatchString(got) || !strings.Contains(got, "image: "+want+"\n") || !strings.Contains(got, "mail:/data") {
+			t.Errorf("got\n%s\nwant a file that pulls %s and has a volume", got, want)
+		}
 	}
 }
