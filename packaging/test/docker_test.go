@@ -21,6 +21,7 @@ func TestDocker(t *testing.T) {
 		test func(guest)
 	}{
 		{"start", startsFromAClone}, {"upgrade", keepsItsVolume}, {"data", movesAndRestoresItsData}, {"network", seesItsClients},
+		{"release", startsWithoutAClone}, {"unnamed", namesItsVolume},
 		{"tor", runsBesideTor}, {"pull", pullsForAnApp}, {"archon", replacesArchonsRelay}, {"several", runsSeveralRelays},
 	} {
 		t.Run(part.name, func(t *testing.T) {
@@ -105,6 +106,23 @@ func movesAndRestoresItsData(g guest) {
 	g.run("up; relay selftest")
 }
 
+func startsWithoutAClone(clone guest) {
+	clone.run("up; send cloned; docker compose down; mkdir /elsewhere; ./release-compose >/elsewhere/compose.yaml")
+	g := clone.in("/elsewhere")
+	g.run("up; docker exec holdmail-holdmail-1 holdmail selftest; docker compose down; docker volume rm holdmail_mail", "PASS")
+	g.run("echo COMPOSE_PROJECT_NAME=docker >.env; up; "+readMail, "| cloned")
+}
+
+func namesItsVolume(g guest) {
+	const start = `start() { docker run --detach --publish 127.0.0.1:4236:4236 "$@" ghcr.io/holdmail/holdmail; }; `
+	examples := g.docs(dockerPage, "Name the volume")
+	for flags, commands := range map[string]string{"": examples[0], "--rm": examples[1] + "\n" + examples[0]} {
+		g.run(start + "start --name relay " + flags + "; send unnamed\n" + commands)
+		g.run(start+"start --name named --volume holdmail:/data; soon /mnt/holdmail health; "+readMail, "| unnamed")
+		g.run("docker rm --force relay named; docker volume rm holdmail")
+	}
+}
+
 func seesItsClients(g guest) {
 	const ask = `ask() { far curl -s -H 'Host: home.example.org' "http://$1:4236/api/v1/didcomm-endpoint"; }; `
 	onion := strings.Repeat("a", 51) + "m2dqd.onion"
@@ -138,12 +156,14 @@ cd -; relay status; fails curl -s 127.0.0.1:4236; test "$(`+printName+`)" = `+na
 	}
 	keep := g.docs(dockerPage, "Keep an onion address")
 	g.run(examples[1]+"\ndocker compose down --volumes; up\n"+keep[1]+"\nup; "+printName, name)
+	g.run("stat -c %a ~/onion-key.tar; rm ~/onion-key.tar", "600")
 	// A backup with the key, as a service makes it.
 	g.run(`age-keygen -o key; relay config set HOLDMAIL_ONION_NAME=`+name+`; docker compose stop
 docker compose run --rm -T --volume holdmail-tor_key:/key holdmail backup --whole --service-dir /key/holdmail --recipient "$(age-keygen -y key)" - >backup
 docker compose down --volumes; age -d -i key backup | docker compose run --rm -T holdmail restore -; up
 `+keep[0]+"\n"+keep[1]+`
 up; test "$(`+printName+`)" = `+name, "copy it into Tor's container")
+	g.run("stat -c %a ~/onion-key.tar", "600")
 	g.run("fails relay doctor", "the SOCKS port of Tor can be reached at tor:9050")
 }
 

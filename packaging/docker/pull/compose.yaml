@@ -19,7 +19,7 @@ services:
 
   # Put your own app here. This one accepts each request, and logs it.
   app:
-    image: caddy:2
+    image: docker.io/library/caddy:2
     command: caddy respond --listen :3000 --access-log
     restart: unless-stopped
 

@@ -17,7 +17,7 @@ services:
   relay-3: *relay
 
   redis:
-    image: redis:7
+    image: docker.io/library/redis:7
     restart: unless-stopped
     command: redis-server /etc/redis.conf
     volumes:
@@ -25,7 +25,7 @@ services:
       - mail:/data
 
   caddy:
-    image: caddy:2
+    image: docker.io/library/caddy:2
     restart: unless-stopped
     ports:
       # Only IPv4, because Docker would pass IPv6 clients on as if they came from your own network.
