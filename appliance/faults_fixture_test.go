@@ -37,8 +37,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/services"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
-	"github.com/holdmail/holdmail/internal/porttest"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
 const day = 24 * time.Hour
@@ -299,7 +299,7 @@ func (s *pushServer) take(topic string) []string {
 // unusedAddress returns a free port at a random loopback address. No other test takes it while its server is down.
 func unusedAddress(t testing.TB) string {
 	t.Helper()
-	return fmt.Sprintf("127.%d.%d.%d:%s", 1+mathrand.N(254), mathrand.N(256), 1+mathrand.N(254), porttest.Reserved(t))
+	return fmt.Sprintf("127.%d.%d.%d:%s", 1+mathrand.N(254), mathrand.N(256), 1+mathrand.N(254), redistest.FreePort(t))
 }
 
 func listenAt(t testing.TB, address string) net.Listener {

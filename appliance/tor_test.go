@@ -17,9 +17,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/relay/addresses"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func TestWhetherARelayHidesItsIPAddress(t *testing.T) {

@@ -20,7 +20,8 @@ func mayConnect() map[string]string {
 		"appliance/egress.Dialer":               "a released function returns a net.Dialer",
 		"appliance/torhost.unreachable":         "it asks for a route, and sends nothing",
 		"storage/redis.dialURL":                 "Redis is called directly",
-		"internal/porttest":                     "for tests",
+		"appliance/internal/tests/porttest":     "for tests",
+		"cmd/holdmail/internal/tests/porttest":  "for tests",
 		"storage/redis/redistest":               "for tests",
 		"cmd/holdmail/internal/tests/proxytest": "for tests",
 	}

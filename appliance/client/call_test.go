@@ -17,7 +17,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // mute is a relay that sends the header of an answer, or nothing, and then hangs.

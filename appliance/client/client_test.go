@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func newClient(t testing.TB, base string) *client.Client {

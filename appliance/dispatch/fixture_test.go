@@ -26,11 +26,11 @@ import (
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/services"
-	"github.com/holdmail/holdmail/internal/porttest"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
 const ann, bob = "did:web:ann.example", "did:web:bob.example"
@@ -129,7 +129,7 @@ func newWorld(t testing.TB, names ...string) *world {
 	t.Helper()
 	w := &world{TB: t, file: filepath.Join(t.TempDir(), "db"), others: map[string]*other{}}
 	for _, name := range names {
-		w.others[name] = &other{address: "127.0.0.1:" + porttest.Reserved(t)}
+		w.others[name] = &other{address: "127.0.0.1:" + redistest.FreePort(t)}
 		w.others[name].start(t)
 		w.client = w.others[name].server.Client() // all test servers have the same certificate
 		w.client.Transport.(*http.Transport).DisableKeepAlives = true

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func quiet() *log.Logger { return log.New(io.Discard, "", 0) }

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/holdmail/holdmail/appliance/egress"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // names is a DNS server that records the names it was asked for.

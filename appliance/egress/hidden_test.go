@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/outgoing"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 const remedy = "; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // Valid names of services that do not exist.

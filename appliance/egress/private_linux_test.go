@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/egress"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // These tests need more loopback addresses than 127.0.0.1, and macOS has only that one.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/outgoing"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 const unreachable = "no relay was reached: the endpoint's host is unknown, or in a private network"

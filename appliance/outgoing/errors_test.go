@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func TestTheErrorsOfThisSystemAreRecognised(t *testing.T) {

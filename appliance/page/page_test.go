@@ -17,8 +17,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // start serves a page with these figures until the test ends, and returns a link to it.

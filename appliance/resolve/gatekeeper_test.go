@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/resolve"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // newGatekeeper returns a resolver whose Gatekeeper is h.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/resolve"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // webHost is an HTTPS server on loopback, with a resolver that may connect to it.

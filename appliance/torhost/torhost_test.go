@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/torhost"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func write(t testing.TB, path, text string, mode fs.FileMode) {

@@ -22,7 +22,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 )
 
 func TestReleasedContactsOpen(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 )
 
 // TestMain also runs as the holdmail of the scripts. Its machine is the folder that TEST_MACHINE names. Without that

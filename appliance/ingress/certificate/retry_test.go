@@ -18,8 +18,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/porttest"
 	"golang.org/x/crypto/acme"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 const day = 24 * time.Hour

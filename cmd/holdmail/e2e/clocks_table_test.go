@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 )
 
 // browserWallet is the reference's web wallet, which knows one URL. It makes the requests that

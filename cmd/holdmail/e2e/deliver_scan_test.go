@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 )
 
 // scanTargets starts what an attacker may look for in the network of a relay, and returns the

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/faultdisk"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 )
 
 // writingCommand is a row of the table of full disks. Its scripts run in a home folder on the disk, and have the

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 )
 
 // relay is one holdmail. Its data folder and port stay the same over all starts,

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 )
 
 // sendSlowly sends a byte every few seconds, and never ends.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 )
 
 // One hook serves all webhooks of a program such as n8n, and a sender that knows its URL reaches

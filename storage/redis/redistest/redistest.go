@@ -6,15 +6,17 @@ package redistest
 
 import (
 	"io"
+	"math/rand/v2"
+	"net"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 // Server is a Redis or Valkey server that listens on a Unix socket, and on a port if the settings say so.
@@ -45,10 +47,26 @@ func Programs() []string {
 	return []string{redisProgram, "valkey-server"}
 }
 
-// FreePort returns a port that nothing listens on. No connection and no other test takes it, even while its server is down.
+// FreePort returns a port that nothing listens on. It is below those that Linux gives to connections, so that none
+// takes it before the server does, and below those of the relays in other tests, which may be between two starts.
+// No other test gets the port from FreePort until this one ends, even while its server is down.
 func FreePort(t testing.TB) string {
 	t.Helper()
-	return porttest.Reserved(t)
+	for range 1000 {
+		port := strconv.Itoa(5000 + rand.IntN(5000))
+		// The name of an abstract socket is a lock among all processes that share the ports.
+		lock, err := net.Listen("unix", "@redistest-port-"+port)
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { lock.Close() })
+		if l, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
+			l.Close()
+			return port
+		}
+	}
+	t.Fatal("there is no free port")
+	return ""
 }
 
 // Start starts the server, and waits until it answers. It ends with the test.

@@ -11,8 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdmail/holdmail/internal/porttest"
 	"golang.org/x/net/dns/dnsmessage"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func addresses(list string) (all []netip.Addr) {

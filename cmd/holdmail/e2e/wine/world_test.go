@@ -24,8 +24,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/e2e/internal/poll"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/proxytest"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 const (

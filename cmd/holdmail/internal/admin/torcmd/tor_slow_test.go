@@ -23,7 +23,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/localtor"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 )
 
 // In the texts of these tests, @ stands for the folder of a machine.

@@ -10,8 +10,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed/installedtest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 func TestMain(m *testing.M) { installedtest.Main(m) }

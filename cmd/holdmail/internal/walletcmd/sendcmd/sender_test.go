@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
-	"github.com/holdmail/holdmail/internal/porttest"
 )
 
 const farEndpoint = "https://relay.invalid/didcomm"

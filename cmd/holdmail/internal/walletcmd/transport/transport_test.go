@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/outgoing"
-	"github.com/holdmail/holdmail/internal/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 )
 
 func TestWithoutNATLoopbackSendTakesTheLocalWayToAnEarlierDomain(t *testing.T) {
