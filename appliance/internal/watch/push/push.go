@@ -25,7 +25,7 @@ const (
 	maxHeader  = 16 << 10    // of an answer, in bytes
 )
 
-var errLocal = errors.New("a client may not name a host in the own network")
+var errLocal = errors.New("a client may not name a host in the relay's local network")
 
 // Rule chooses the way of each call.
 type Rule struct {
