@@ -1,6 +1,8 @@
 package outgoing
 
 import (
+	"errors"
+	"io"
 	"net"
 	"testing"
 
@@ -10,6 +12,23 @@ import (
 func TestTheErrorsOfThisSystemAreRecognised(t *testing.T) {
 	l := porttest.Listen(t)
 	defer l.Close()
+	err := readAfterReset(t, l)
+	// Wine sometimes reports a reset as the end of the stream, which has no error number to check.
+	for tries := 1; errors.Is(err, io.EOF) && tries < 20; tries++ {
+		err = readAfterReset(t, l)
+	}
+	if !IsReset(err) || IsRefused(err) || IsOffline(err) {
+		t.Errorf("a connection that was reset gives %v, which is not recognised as that alone", err)
+	}
+	l.Close()
+	if _, err := (Dialer{}).DialContext(t.Context(), "tcp", l.Addr().String()); !IsRefused(err) || IsReset(err) || IsOffline(err) {
+		t.Errorf("a closed port gives %v, which is not recognised as that alone", err)
+	}
+}
+
+// readAfterReset returns the error of a read from a new connection that the listener's side has reset.
+func readAfterReset(t *testing.T, l net.Listener) error {
+	t.Helper()
 	conn, err := Dialer{}.DialContext(t.Context(), "tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -21,11 +40,6 @@ func TestTheErrorsOfThisSystemAreRecognised(t *testing.T) {
 	}
 	other.(*net.TCPConn).SetLinger(0) // which makes Close send a reset
 	other.Close()
-	if _, err := conn.Read([]byte{0}); !IsReset(err) || IsRefused(err) || IsOffline(err) {
-		t.Errorf("a connection that was reset gives %v, which is not recognised as that alone", err)
-	}
-	l.Close()
-	if _, err := (Dialer{}).DialContext(t.Context(), "tcp", l.Addr().String()); !IsRefused(err) || IsReset(err) || IsOffline(err) {
-		t.Errorf("a closed port gives %v, which is not recognised as that alone", err)
-	}
+	_, err = conn.Read([]byte{0})
+	return err
 }
