@@ -28,9 +28,8 @@ func (d *dialogue) backups(ctx context.Context, s state) error {
 	if args == nil {
 		return err
 	}
-	err = d.step(ctx, args...)
-	d.newKey = err == nil && s.nightly.Keys == nil
-	return err
+	d.lackedKey = d.lackedKey || s.nightly.Keys == nil
+	return d.step(ctx, args...)
 }
 
 // backupCommand asks for a folder, and returns nil if the user skips.

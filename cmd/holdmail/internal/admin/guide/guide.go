@@ -51,7 +51,7 @@ type dialogue struct {
 
 	newIdentity bool // this dialogue has created or recovered the user's identity
 	newPhrase   bool // it has created the identity
-	newKey      bool // it has created the recovery key of the backups
+	lackedKey   bool // it has run setup --backups when there was no recovery key
 	changed     bool // it has run a command for the relay
 	refused     bool // the last test of the public URL has failed
 	pulledHere  bool // the user's holdmail pull has called the relay's port, which may have changed since

@@ -9,10 +9,11 @@ import (
 // rest of the dialogue would push them off the screen.
 func (d *dialogue) secrets(ctx context.Context, s state) error {
 	var toSave []string
-	if d.newKey {
+	newKey := d.lackedKey && s.nightly.Keys != nil // the key stays even if the first backup fails
+	if newKey {
 		toSave = append(toSave, "the recovery key")
 	}
-	if s.identity.hasPhrase && (d.newKey || d.newPhrase) {
+	if s.identity.hasPhrase && (newKey || d.newPhrase) {
 		if err := d.showPhrase(ctx, s); err != nil {
 			return err
 		}

@@ -44,3 +44,26 @@ func TestAnIdentityIsRecoveredOrItsPhraseIsShown(t *testing.T) {
 		})
 	}
 }
+
+func TestTheOwnerIsAskedToSaveAKeyThatAFailedBackupHasLeft(t *testing.T) {
+	for _, tt := range []struct {
+		name, answers string
+		madeKey       bool
+	}{
+		{"a second attempt passes", "y|/mnt/usb|y|||", true},
+		{"the owner goes on", "n|||", true},
+		{"the folder is refused before there is a key", "n||", false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := newFake(t, publicURL)
+			f.failures = []string{"setup --backups"}
+			if tt.madeKey {
+				f.before = func(command) { f.apply("setup --backups", []string{"/mnt/usb"}) }
+			}
+			err := f.converse(t.Context(), typed("|n|n|/mnt/usb|y|"+tt.answers))
+			if asked := strings.Contains(f.out.String(), "Save the recovery key"); err != nil || asked != tt.madeKey {
+				t.Errorf("got %v, and asked to save the key: %v, want %v\n%s", err, asked, tt.madeKey, &f.out)
+			}
+		})
+	}
+}
