@@ -117,7 +117,7 @@ func (d *dialogue) showInvitation(s state) {
 
 // showLink prints the link with which a browser writes to the user, or each thing that its form lacks.
 func (d *dialogue) showLink(s state) {
-	d.heading("A link for a friend with only a browser")
+	d.heading("A link for friends to write from a browser")
 	if missing := d.missingForForm(s); len(missing) > 0 {
 		for _, need := range missing {
 			d.say("It needs %s", need)
@@ -125,11 +125,11 @@ func (d *dialogue) showLink(s state) {
 		d.say("Then this prints the link: %s", d.machine.Line(command{args: []string{"identity", "show", "--link"}, asUser: true}))
 		return
 	}
-	endpoint, browser := s.endpointInDID(), "a browser"
+	endpoint := s.endpointInDID()
 	if status.KindOf(endpoint) == status.Onion {
-		browser = "Tor Browser"
+		d.say("It opens only in Tor Browser.")
 	}
-	d.say("In %s, it opens a form for writing to you:\n\n    %s", browser, contacts.Invitation(endpoint, s.identity.id))
+	d.say("\n    %s", contacts.Invitation(endpoint, s.identity.id))
 }
 
 // missingForForm returns the conditions of the form that do not hold, each with its remedy.

@@ -84,7 +84,7 @@ func TestAFriendGetsTheLinkOrTheOwnerLearnsWhatItLacks(t *testing.T) {
 		{name: "a listed owner", relay: domain, closed: true, listed: true, want: "    LINK\n"},
 		{name: "a listed owner of an open relay", relay: domain, listed: true, want: "    LINK\n"},
 		{name: "loopback", relay: local, want: "    LINK\n"},
-		{name: "an onion address", relay: "http://" + onionName, listed: true, want: "In Tor Browser, it opens a form for writing to you:\n\n    LINK\n"},
+		{name: "an onion address", relay: "http://" + onionName, listed: true, want: "It opens only in Tor Browser.\n\n    LINK\n"},
 		{name: "an open relay", relay: domain, want: "sudo holdmail mailbox allow * ME\n"},
 		{name: "a closed relay", relay: domain, closed: true, want: "sudo holdmail mailbox allow ME\n"},
 		{name: "a closed relay on loopback", relay: local, closed: true, want: "sudo holdmail mailbox allow ME\n"},

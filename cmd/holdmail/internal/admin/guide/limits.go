@@ -42,7 +42,6 @@ func (d *dialogue) limits(ctx context.Context, s state) error {
 		return nil
 	}
 	d.heading("Limits for a family")
-	d.say("Higher limits let photos fit, and mail wait longer.")
 	d.say("%-22s%12s%12s", "", "current", "offered")
 	d.say("%-22s%12s%12s", "new mail waits for", days(cmp.Or(s.OwnerTTL, s.MessageTTL)), days(cmp.Or(o.OwnerTTL, o.MessageTTL)))
 	d.say("%-22s%12s%12s", "files in a message", size(s.UploadLimit*9/16), size(o.UploadLimit*9/16))

@@ -14,7 +14,7 @@ func (d *dialogue) secrets(ctx context.Context, s state) error {
 		toSave = append(toSave, "the recovery key")
 	}
 	if s.identity.hasPhrase && (newKey || d.newPhrase) {
-		if err := d.showPhrase(ctx, s); err != nil {
+		if err := d.showPhrase(ctx); err != nil {
 			return err
 		}
 		if d.onTerminal {
@@ -28,12 +28,9 @@ func (d *dialogue) secrets(ctx context.Context, s state) error {
 	return err
 }
 
-// showPhrase says which secret opens what. It keeps the phrase out of a file or a pipe.
-func (d *dialogue) showPhrase(ctx context.Context, s state) error {
+// showPhrase shows the recovery phrase, but keeps it out of a file or a pipe.
+func (d *dialogue) showPhrase(ctx context.Context) error {
 	d.say("\nThe recovery phrase brings back your identity.")
-	if s.nightly.Keys != nil {
-		d.say("The recovery key opens the backups.")
-	}
 	show := command{args: []string{"identity", "show", "--phrase"}, asUser: true}
 	if !d.onTerminal {
 		d.say("To see it, run this on a terminal: %s", d.machine.Line(show))
