@@ -90,12 +90,24 @@ func (f NightlyFlags) SetUpBackups(ctx context.Context, s relaycli.ServiceSettin
 		err = errors.Join(err, returnToFolder(ctx, n))
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nfix that and run this again: the key does not change", cli.Interrupted(ctx, err))
+		return fmt.Errorf("%w\nfix that and run this again: %s", cli.Interrupted(ctx, err), f.keyAfterFailure(made))
 	}
 	cli.WarnIfInMemory(n.Folder, "the backups")
 	fmt.Println(cli.Wording("No backup has your identity, which opens the mail. It needs a copy of its own: see holdmail identity show --phrase", identityAdvice))
 	fmt.Printf("A backup is made every night, and the newest %d stay. On a new machine, install holdmail and run:\n\n    sudo holdmail restore %s\n", n.Keep, terminal.ShellWord(n.Folder))
 	return nil
+}
+
+// keyAfterFailure says whether a recovery key that a failed set-up has made and shown is in use.
+func (f NightlyFlags) keyAfterFailure(made []wholebackup.RecoveryKey) string {
+	saved, _ := recovery.ReadNightly() // a file that cannot be read keeps no key
+	if made != nil && !slices.Contains(saved.Keys, made[0].Public()) {
+		return "the key above was not saved, so you will get another one"
+	}
+	if f.NewKey {
+		return "the key above is saved, so leave out --new-key"
+	}
+	return "the key does not change"
 }
 
 // returnToFolder sets the backups up for the previous folder and its disk after a failed change. It returns an error that
