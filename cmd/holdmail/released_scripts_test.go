@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -110,6 +111,53 @@ func TestReleasedStatusOfPullTellsDoctorOfItsRestrictions(t *testing.T) {
 	})
 }
 
+// write_tries in testdata/released/write.sh says what is in tries.tar.gz.
+
+func TestReleasedTriesAndALargeRequestOpen(t *testing.T) {
+	forReleasesWith(t, "tries.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "tries.tar.gz")
+		h.wantRecorded(t, "tries.json", "log", h.run(t, "hook", "log", "--json"))
+		if got, want := h.run(t, "hook", "show", "--body", "3"), `{"large":"`+strings.Repeat("0", 9000)+`"}`; string(got) != want {
+			t.Errorf("body = %.40q, of %d bytes; want %.40q, of %d", got, len(got), want, len(want))
+		}
+	})
+}
+
+func TestReleasedTryThatWasPassedOverIsNotKnownToItsTarget(t *testing.T) {
+	forReleasesWith(t, "tries.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "tries.tar.gz")
+		if target := h.oldestDelivery(t, ".local/state/holdmail").Targets[0]; target.State != journal.Repeat || target.Again().Known {
+			t.Errorf("target = %+v; want a repeat that the target has not had", target)
+		}
+	})
+}
+
+// If the sender had signed each try anew, its next try would run.
+func TestReleasedEventWithholdsItsCopiesOnceItIsDropped(t *testing.T) {
+	forReleasesWith(t, "tries.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "tries.tar.gz")
+		h.run(t, "hook", "drop", "2")
+		j := h.openJournal(t, ".local/state/holdmail")
+		defer j.Close()
+		e, err := j.Find(2)
+		must(t, err)
+		if had, err := j.Had(e.Event, ""); !had || err != nil {
+			t.Errorf("Had(%x) = %v, %v; want true", e.Event, had, err)
+		}
+	})
+}
+
+func TestReleasedDismissalOfAMissingFieldHolds(t *testing.T) {
+	forReleasesWith(t, "field.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "field.tar.gz")
+		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory")
+		report, stderr, _ := h.try(t, "doctor", "home", "--relay", relay, "--exec", "/bin/cat", "--any-computer") // it finds problems
+		if !bytes.Contains(report, []byte("hook blog: the field")) || bytes.Contains(report, []byte("hook site: the field")) {
+			t.Errorf("doctor:\n%s%s\nwant the missing field of the hook blog, and not the dismissed one of site", report, stderr)
+		}
+	})
+}
+
 // logAfterScript gives the deliveries that wait in a state folder to a script, and returns the log. With --offline, pull
 // removes no old delivery.
 func (h releasedHome) logAfterScript(t testing.TB, state, script string) []byte {
@@ -123,12 +171,18 @@ func (h releasedHome) logAfterScript(t testing.TB, state, script string) []byte 
 	return h.run(t, "hook", "log", "--json", "--state", state)
 }
 
-func (h releasedHome) oldestDelivery(t testing.TB, state string) journal.Entry {
+func (h releasedHome) openJournal(t testing.TB, state string) *journal.Journal {
 	t.Helper()
 	key, err := pairing.Open(h.config("relay.json"))
 	must(t, err)
 	j, err := journal.Open(h.path+"/"+state+"/pull-ledger.db", key, journal.Limits{LedgerBytes: 1 << 20, LogBytes: 1 << 20, LogAge: journal.Keep})
 	must(t, err)
+	return j
+}
+
+func (h releasedHome) oldestDelivery(t testing.TB, state string) journal.Entry {
+	t.Helper()
+	j := h.openJournal(t, state)
 	defer j.Close()
 	var all []journal.Entry
 	for e, err := range j.Oldest() {

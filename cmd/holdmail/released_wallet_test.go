@@ -352,3 +352,27 @@ func TestReleasedMessageThatOpensLateGetsItsAttachment(t *testing.T) {
 		wantFile(t, h.config("identity.mail/files/3/menu.txt"), "Soup of the day\n")
 	})
 }
+
+func TestReleasedSkippedCopyIsNotReportedAgain(t *testing.T) {
+	forReleasesWith(t, "archive.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "archive.tar.gz")
+		relay := proxytest.To(h.serve(t, "HOLDMAIL_PUBLIC_URL="+releasedOnion))
+		read := []string{"read", "--archive", "--relay", releasedOnion, "--socks", startSocksProxy(t, relay.ServeHTTP)}
+		if _, warnings, err := h.try(t, read...); err != nil || bytes.Contains(warnings, []byte("warning")) {
+			t.Errorf("read: %v\n%s\nwant no warning", err, warnings)
+		}
+		if _, warnings, err := h.try(t, append(read, "--mail", t.TempDir())...); err != nil || !bytes.Contains(warnings, []byte("1 message got no copy")) {
+			t.Errorf("read with a new folder: %v\n%s\nwant a skipped copy", err, warnings)
+		}
+	})
+}
+
+func TestReleasedMessageOfTheFormOpens(t *testing.T) {
+	forReleasesWith(t, "form.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "form.tar.gz")
+		menu := h.config("identity.mail/files/1/menu.txt")
+		must(t, os.Remove(menu)) // read takes it from the envelope again
+		h.wantRecorded(t, "form.json", "read", h.run(t, "read", "1", "--offline", "--json"))
+		wantFile(t, menu, "Soup of the day\n")
+	})
+}

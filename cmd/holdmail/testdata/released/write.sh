@@ -3,11 +3,11 @@
 #
 #     sudo bash write.sh PROGRAM FOLDER [home] [redis] [database] [whole] [wallet] [used] [results] [moved] [sentinels] [nightly]
 #                                       [paused] [failed] [lost] [hidden] [copies] [filters]
-#                                       [fallback] [again] [marks] [options] [runs] [behind]
+#                                       [fallback] [again] [marks] [options] [runs] [behind] [tries] [field] [archive] [form]
 #
 # The parts from wallet on need release 9e60005 or later, those from paused on 3b302049, those from lost on e30bfcc2,
-# those from copies on 7f3a7dca, and those from fallback on 2f4cfdff.
-# The part nightly needs the recovery key of whole.
+# those from copies on 7f3a7dca, those from fallback on 2f4cfdff, and those from tries on 381a5649.
+# The part nightly needs the recovery key of whole, and form needs Node.js 20 or later.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
 #
@@ -765,6 +765,91 @@ write_behind() {
 	await prints leftBehind holdmail status --json
 	stop "$relay"
 	pack behind.tar.gz .local data original.db stale.db
+}
+
+# post_push HOOK ID BODY plays GitHub, whose tries of an event have the same bytes.
+post_push() {
+	call "$(hook "$1")" -d "$3" -H 'X-GitHub-Event: push' -H "X-GitHub-Delivery: 00000000-0000-4000-8000-00000000000$2" \
+		-H "X-Hub-Signature-256: sha256=$(printf %s "$3" | openssl dgst -sha256 -hmac secret -r | cut -d ' ' -f 1)"
+}
+
+# write_tries leaves three deliveries. 1 and 2 are refused tries of one event, and a replay has passed over 1. 3 is large,
+# and was accepted with an output that no sender has got.
+write_tries() {
+	new_home
+	printf '#!/bin/sh\ngrep -q large || exit 65\necho deployed\n' >deploy
+	chmod +x deploy
+	export HOLDMAIL_PULL_RELAY=$url HOLDMAIL_PULL_EXEC=~/deploy
+	CONCH_RELAY_SETUP=$(holdmail pair --show) ARCHON_DIDCOMM_DB=memory start
+	echo secret | holdmail hook new site --verify github
+	holdmail pull --once
+	for _ in 1 2; do
+		post_push site a '{"ref":"main"}'
+		holdmail pull --once || true
+	done
+	holdmail hook replay --failed || true
+	post_push site b "$(printf '{"large":"%09000d"}' 0)"
+	holdmail pull --once
+	stop "$relay"
+	record tries.json log holdmail hook log --json
+	pack tries.tar.gz .config/holdmail/hooks{,-secrets} .local/state/holdmail/pull-ledger.db
+}
+
+# write_field leaves two hooks whose --if names a field that their pushes lack. The problem of site is dismissed.
+write_field() {
+	local name pull=(--relay "$url" --exec /bin/cat)
+	new_home
+	for name in site blog; do echo secret | holdmail hook new $name --verify github --on push --if branch=main; done
+	CONCH_RELAY_SETUP=$(holdmail pair --show) ARCHON_DIDCOMM_DB=memory start
+	holdmail pull "${pull[@]}" --once
+	post_push site a '{"ref":"main"}'
+	holdmail pull "${pull[@]}" --once
+	holdmail doctor home "${pull[@]}" --dismiss || true
+	post_push blog b '{"ref":"main"}'
+	holdmail pull "${pull[@]}" --once
+	stop "$relay"
+	pack field.tar.gz .config/holdmail/hooks{,-secrets} .local
+}
+
+# write_archive leaves a relay whose full archive has skipped a copy, and a mail folder whose read has reported that.
+write_archive() {
+	local text way=(--relay "$onion" --socks 127.0.0.1:9050)
+	new_home
+	start_proxy
+	HOLDMAIL_DATA=~/data HOLDMAIL_PUBLIC_URL=$onion start --max-recipient-messages 1
+	holdmail policy archive "${way[@]}"
+	for text in copied skipped; do
+		deposit $text "$(holdmail identity show)"
+		holdmail fetch $url --out fetched
+	done
+	holdmail read --archive "${way[@]}" 2>warnings
+	grep '1 message got no copy' warnings
+	stop "$relay"
+	stop "$proxy" || true
+	pack archive.tar.gz .config/holdmail/identity.mail data
+}
+
+# write_form leaves a message that the script of the relay's form has encrypted. Node.js stands for the browser, and runs
+# the part of the script that comes before deposit.js.
+write_form() {
+	local link
+	new_home
+	holdmail identity show >owners
+	ARCHON_DIDCOMM_DB=memory HOLDMAIL_MAILBOXES=~/owners HOLDMAIL_PUBLIC_URL=$public start
+	link=$(holdmail identity show --link)
+	call -H 'Accept: text/html' "$url${link#"$public"}" >form.html
+	node - >envelope <<-'END'
+		const page = require('fs').readFileSync('form.html', 'utf8');
+		require('vm').runInThisContext(page.match(/<script.*?>(.*?)\/\/ Posts an envelope/s)[1]);
+		const menu = { id: '1', filename: 'menu.txt', media_type: 'text/plain', data: { base64: toBase64URL(utf8('Soup of the day\n')) } };
+		const offer = JSON.parse(atob(page.match(/data-offer="(.*?)"/)[1]));
+		seal({ body: { content: 'Grüße from a browser' }, attachments: [menu] }, offer).then((text) => process.stdout.write(text));
+	END
+	holdmail deposit --file envelope $url
+	holdmail read --relay $url
+	stop "$relay"
+	record form.json read holdmail read 1 --offline --json
+	pack form.tar.gz .config/holdmail/identity.mail
 }
 
 python3 -c 'import ctypes; exit(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512)) != 5)' ||
