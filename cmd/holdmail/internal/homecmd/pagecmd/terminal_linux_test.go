@@ -108,7 +108,7 @@ func TestAPageInTheBackgroundLeavesTheTerminalAlone(t *testing.T) {
 	defer syscall.Kill(job, syscall.SIGKILL)
 	s.line("Press Enter")
 	s.WriteString("\n")
-	time.Sleep(3 * inputInterval)
+	time.Sleep(600 * time.Millisecond) // the page looks at its terminal three times meanwhile
 	if stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", job)); err != nil || strings.Contains(string(stat), ") T ") {
 		t.Fatalf("the job is stopped or has ended: %s %v", stat, err)
 	}

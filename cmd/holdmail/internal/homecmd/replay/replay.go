@@ -8,10 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -21,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/pullcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/ownpage"
 )
 
 // resultTimeout is how long a replay waits for another result of a pull that runs.
@@ -51,28 +49,13 @@ func Run(ctx context.Context, f deliverylog.Flags, selection history.Selection, 
 	return await(ctx, f, numbers, to, 0)
 }
 
-// UntilHangup returns a context that also ends when the terminal is closed, except under nohup. Until stop is called, neither
-// that nor a closed pipe kills the process, which would lose the result of a program.
-func UntilHangup(ctx context.Context) (_ context.Context, stop func()) {
-	brokenPipe := make(chan os.Signal, 1)
-	signal.Notify(brokenPipe, syscall.SIGPIPE)
-	cancel := func() {}
-	if !signal.Ignored(syscall.SIGHUP) {
-		ctx, cancel = signal.NotifyContext(ctx, syscall.SIGHUP)
-	}
-	return ctx, func() {
-		cancel()
-		signal.Stop(brokenPipe)
-	}
-}
-
 // handOver hands over deliveries that wait.
 func handOver(ctx context.Context, f deliverylog.Flags, numbers []uint64) error {
 	c := pullcmd.Pull{Flags: home.Flags{Settings: f.Settings}}
 	if err := cli.Parse(&c, "--once", "--offline", "--key", f.Key, "--state", f.State); err != nil {
 		return err
 	}
-	ctx, stop := UntilHangup(ctx)
+	ctx, stop := ownpage.UntilHangup(ctx)
 	defer stop()
 	defer context.AfterFunc(ctx, func() {
 		cli.Tell("stopping: the program of the replay has ten seconds to finish, so that its result is saved")

@@ -1,6 +1,6 @@
 //go:build unix
 
-package pagecmd
+package ownpage
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package pagecmd
+package ownpage
 
 import (
 	"os"

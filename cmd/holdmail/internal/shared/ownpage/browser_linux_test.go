@@ -1,4 +1,4 @@
-package pagecmd
+package ownpage
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/operator"
@@ -15,11 +16,13 @@ import (
 func TestTheBrowserGetsALinkThatWorksOnce(t *testing.T) {
 	folder := t.TempDir()
 	check(t, os.WriteFile(filepath.Join(folder, "xdg-open"), []byte("#!/bin/sh\necho \"$1\" >\"$0.link\"\n"), 0o700))
+	pipe := filepath.Join(folder, "xdg-open.link")
+	check(t, syscall.Mkfifo(pipe, 0o600))
 	t.Setenv("PATH", folder)
 	for _, name := range []string{"BROWSER", "DISPLAY", "WAYLAND_DISPLAY", "SUDO_USER"} {
 		t.Setenv(name, "")
 	}
-	page, server := operator.NewPage(document, ""), httptest.NewUnstartedServer(nil)
+	page, server := operator.NewPage("", ""), httptest.NewUnstartedServer(nil)
 	defer server.Close()
 	host := server.Listener.Addr().String()
 	if err := openBrowser(page, host); !errors.Is(err, errNoBrowser) {
@@ -29,28 +32,42 @@ func TestTheBrowserGetsALinkThatWorksOnce(t *testing.T) {
 	check(t, openBrowser(page, host))
 	server.Config.Handler = page.Handler(nil)
 	server.Start()
-	var link string
-	await(t, "the browser", func() (isWhole bool) {
-		text, _ := os.ReadFile(filepath.Join(folder, "xdg-open.link"))
-		link, isWhole = strings.CutSuffix(string(text), "\n")
-		return isWhole
-	})
-	base, secret, _ := strings.Cut(link, "#")
+	link, err := os.ReadFile(pipe)
+	check(t, err)
 	for _, want := range []int{http.StatusOK, http.StatusUnauthorized} {
-		if res, _ := (visitor{t, base, secret}).call("POST", "session"); res.StatusCode != want {
-			t.Errorf("got %s, want %d", res.Status, want)
+		if got := spend(t, string(link)); got != want {
+			t.Errorf("got %d, want %d", got, want)
 		}
 	}
 }
 
 func TestAnotherUserCannotSpendTheLinkOfTheBrowser(t *testing.T) {
-	page, server := operator.NewPage(document, ""), httptest.NewUnstartedServer(nil)
+	page, server := operator.NewPage("", ""), httptest.NewUnstartedServer(nil)
 	defer server.Close()
 	link := page.LinkFor(server.Listener.Addr().String(), func(r *http.Request) bool { return isFromUser(r, os.Geteuid()+1) })
 	server.Config.Handler = page.Handler(nil)
 	server.Start()
-	base, secret, _ := strings.Cut(link, "#")
-	if res, _ := (visitor{t, base, secret}).call("POST", "session"); res.StatusCode != http.StatusUnauthorized {
-		t.Errorf("got %s, want 401", res.Status)
+	if got := spend(t, link); got != http.StatusUnauthorized {
+		t.Errorf("got %d, want 401", got)
+	}
+}
+
+// spend returns the status with which the page responds to the secret of a link.
+func spend(t *testing.T, link string) int {
+	t.Helper()
+	base, secret, _ := strings.Cut(strings.TrimSpace(link), "#")
+	r, err := http.NewRequest(http.MethodPost, base+"session", nil)
+	check(t, err)
+	r.Header.Set("Authorization", "Bearer "+secret)
+	res, err := http.DefaultClient.Do(r)
+	check(t, err)
+	res.Body.Close()
+	return res.StatusCode
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -1,0 +1,91 @@
+// Package ownpage starts a page that a command serves to its own user: it listens on loopback, prints links, and opens
+// the browser.
+//
+// It does not know what the page shows. Package localpage decides who may call.
+package ownpage
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+)
+
+var errNoBrowser = errors.New("this session has no browser")
+
+// Launch listens on loopback, prints a link to page, and opens it in a browser. Until ctx ends, Enter prints another link.
+// The caller must serve the page on the listener.
+func Launch(ctx context.Context, page *operator.Page) (net.Listener, error) {
+	// The port differs each time, so no other user can have left a script in the browser for this origin.
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	host := l.Addr().String()
+	fmt.Printf("%s\n\nThe link works once, within ten minutes. The page stays open until you press Ctrl-C.\n", page.Link(host))
+	if config.ContainerNetworks() != nil {
+		cli.Warn("the page is on the container's own loopback: to open it, run this command in a container with the host's network (docs/docker.md)")
+	} else if err := openBrowser(page, host); errors.Is(err, errNoBrowser) {
+		printTunnel(l.Addr().(*net.TCPAddr).Port)
+	} else if err != nil {
+		cli.Warn("the browser cannot be started, so open the link yourself: %v", err)
+	}
+	if cli.IsTerminal(os.Stdin) {
+		fmt.Println("\nPress Enter for a new link, such as for another tab.")
+		// Nobody waits for this, because a read of the terminal cannot be interrupted.
+		go onEnter(ctx, os.Stdin, func() { fmt.Println(page.Link(host)) })
+	}
+	return l, nil
+}
+
+// inputInterval is the time between two looks at a terminal that has no input for this process.
+const inputInterval = 200 * time.Millisecond
+
+// onEnter calls do when a line is typed at a terminal, until ctx ends or the terminal fails.
+func onEnter(ctx context.Context, terminal *os.File, do func()) {
+	for typed := make([]byte, 4096); ctx.Err() == nil; time.Sleep(inputInterval) {
+		if !mayRead(terminal) {
+			continue
+		}
+		n, err := terminal.Read(typed)
+		if err != nil && !errors.Is(err, io.EOF) { // a terminal goes on after Ctrl-D
+			return
+		}
+		if bytes.ContainsAny(typed[:n], "\r\n") {
+			do()
+		}
+	}
+}
+
+func printTunnel(port int) {
+	name, err := os.Hostname()
+	if err != nil {
+		name = "HOST"
+	}
+	fmt.Printf("To open it on another computer, run this there first:\n\n    ssh -L %d:127.0.0.1:%d %s\n", port, port, name)
+}
+
+// UntilHangup returns a context that also ends when the terminal is closed, except under nohup. Until stop is called, neither
+// that nor a closed pipe kills the process, which would lose the result of its work.
+func UntilHangup(ctx context.Context) (_ context.Context, stop func()) {
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	cancel := func() {}
+	if !signal.Ignored(syscall.SIGHUP) {
+		ctx, cancel = signal.NotifyContext(ctx, syscall.SIGHUP)
+	}
+	return ctx, func() {
+		cancel()
+		signal.Stop(brokenPipe)
+	}
+}
