@@ -131,7 +131,7 @@ func (l contactList) Run() error {
 		}
 	}
 	for _, c := range list {
-		l.RemindOfMove(c)
+		l.RemindOfMove(c, cli.Warnings{})
 	}
 	return err
 }

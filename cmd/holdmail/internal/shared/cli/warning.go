@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"sync"
@@ -9,33 +10,56 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 )
 
-// Warn prints a warning about a mistake that does not stop the command. It escapes the text, which may come from the network.
-func Warn(format string, args ...any) {
+// Warnings prints warnings and news on standard error. It escapes their text, which may come from the network. The zero
+// value only prints.
+type Warnings struct {
+	// Keep also gets each escaped text, unless it is nil. It must be safe for concurrent use.
+	Keep func(text string, isWarning bool)
+}
+
+// Warn prints a warning about a mistake that does not stop the command.
+func (w Warnings) Warn(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	for _, arg := range args {
 		if err, ok := arg.(error); ok {
 			text += mountAdvice(text, err)
 		}
 	}
-	WarnEach([]string{text})
+	w.print(text, true)
 }
 
-// Tell prints news that is no warning on standard error, and escapes it like Warn.
-func Tell(format string, args ...any) {
-	defer HideTransfers()()
-	fmt.Fprintln(os.Stderr, "holdmail:", displayname.Text(fmt.Sprintf(format, args...)))
-}
+// Tell prints news that is no warning.
+func (w Warnings) Tell(format string, args ...any) { w.print(fmt.Sprintf(format, args...), false) }
 
 // WarnEach prints each text as a warning. It returns an error if one cannot be written.
-func WarnEach(texts []string) error {
-	defer HideTransfers()()
+func (w Warnings) WarnEach(texts []string) (err error) {
 	for _, text := range texts {
-		if _, err := fmt.Fprintln(os.Stderr, "holdmail: warning:", displayname.Text(text)); err != nil {
-			return err
-		}
+		err = cmp.Or(err, w.print(text, true))
 	}
-	return nil
+	return err
 }
+
+func (w Warnings) print(text string, isWarning bool) error {
+	defer HideTransfers()()
+	text = displayname.Text(text)
+	if w.Keep != nil {
+		w.Keep(text, isWarning)
+	}
+	if isWarning {
+		text = "warning: " + text
+	}
+	_, err := fmt.Fprintln(os.Stderr, "holdmail:", text)
+	return err
+}
+
+// Warn is Warnings.Warn for a command without a page.
+func Warn(format string, args ...any) { Warnings{}.Warn(format, args...) }
+
+// Tell is Warnings.Tell for a command without a page.
+func Tell(format string, args ...any) { Warnings{}.Tell(format, args...) }
+
+// WarnEach is Warnings.WarnEach for a command without a page.
+func WarnEach(texts []string) error { return Warnings{}.WarnEach(texts) }
 
 // WarnIfReadable warns if other users can read a file that is meant for its owner alone, and reports whether it has
 // warned.

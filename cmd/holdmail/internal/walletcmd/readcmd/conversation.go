@@ -407,7 +407,7 @@ func (v *conversation) showWritten(ctx context.Context, isDue func(*ownLetter) b
 // of the partner's announcement, unless this read has a notice of it.
 func (v *conversation) summarize() {
 	if !v.reminded && v.rotations.counts[topic{v.partner.Name, announced}] == 0 {
-		v.flags.RemindOfMove(v.partner.Contact)
+		v.flags.RemindOfMove(v.partner.Contact, v.flags.Warnings)
 	}
 	v.reminded = true
 	if len(v.doubtful) > 0 {

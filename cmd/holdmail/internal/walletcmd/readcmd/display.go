@@ -60,7 +60,7 @@ func (r Read) newDisplay(ctx context.Context, c collector, earlier []inbox.Entry
 	}
 	var err error
 	if d.opener.Contacts, err = r.ReadBook(); err != nil {
-		cli.Warn("%s: %v", missingText(d.opener.Contacts), err)
+		r.Warnings.Warn("%s: %v", missingText(d.opener.Contacts), err)
 	}
 	return d
 }
@@ -76,12 +76,12 @@ func missingText(b contacts.Book) string {
 // tell prints the notices that are ready. They follow the mail, which would push them off the screen.
 func (d *display) tell() {
 	for _, remark := range d.remarks {
-		cli.Tell("%s", remark)
+		d.flags.Warnings.Tell("%s", remark)
 	}
 	d.remarks, d.lastHeard = nil, ""
 	if flags := d.flags.folderFlags(); flags != "" && d.shown > 0 && !d.advised {
 		d.advised = true
-		cli.Tell("these numbers belong to this mail folder: to use one with read, reply or contact add, also give%s", flags)
+		d.flags.Warnings.Tell("these numbers belong to this mail folder: to use one with read, reply or contact add, also give%s", flags)
 	}
 	d.rotations.tell(d.opener.Contacts)
 }
@@ -184,7 +184,7 @@ func (d *display) mark(e inbox.Entry, l letter.Letter) {
 	}
 	sender := did.ID(l.Claimed)
 	if err := d.inbox.MarkUnopened(e, sender); err != nil {
-		cli.Warn("message %d is not tried again, because that cannot be saved: %v; %s", e.Number, err, tryByHand(e.Number, sender))
+		d.flags.Warnings.Warn("message %d is not tried again, because that cannot be saved: %v; %s", e.Number, err, tryByHand(e.Number, sender))
 		return
 	}
 	d.failed = append(d.failed, failure{inbox.Unopened{Entry: e, Sender: sender, Since: time.Now()}, l.Cause})
@@ -265,7 +265,7 @@ func (d *display) learn(l letter.Letter, afterChange bool) {
 	for _, id := range ids {
 		if err := d.announcements.Heard(id); err != nil && !d.warnedOfAnnouncements {
 			d.warnedOfAnnouncements = true
-			cli.Warn("your messages go on announcing your address to a contact who has answered, because the record of that answer cannot be saved: %v", err)
+			d.flags.Warnings.Warn("your messages go on announcing your address to a contact who has answered, because the record of that answer cannot be saved: %v", err)
 		}
 	}
 }
@@ -283,7 +283,7 @@ func (d *display) formerOwner(e inbox.Entry, l letter.Letter) (contacts.Contact,
 		return c, ok && l.Proved && d.inbox.IsFormer(e)
 	}
 	if err := d.inbox.MarkFormer(e); err != nil {
-		cli.Warn("a later read cannot tell that message %d was first read after the change of %s: %v", e.Number, c.Name, err)
+		d.flags.Warnings.Warn("a later read cannot tell that message %d was first read after the change of %s: %v", e.Number, c.Name, err)
 	}
 	return c, l.Proved
 }
@@ -300,7 +300,7 @@ func (d *display) print(e inbox.Entry, l letter.Letter) error {
 		return err
 	}
 	if afterChange {
-		cli.Warn("message %d is from a former address of %s, and was first read after you changed that contact: somebody else may have its key", l.Number, c.Name)
+		d.flags.Warnings.Warn("message %d is from a former address of %s, and was first read after you changed that contact: somebody else may have its key", l.Number, c.Name)
 	}
 	d.learn(l, afterChange)
 	return nil

@@ -123,7 +123,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	}
 	running.Wait()
 	c.losses.warn()
-	cli.WarnEach(append(slices.Concat(notices...), c.savedForOld()...))
+	c.Warnings.WarnEach(append(slices.Concat(notices...), c.savedForOld()...))
 	switch {
 	case err != nil || ctx.Err() != nil:
 		return cmp.Or(context.Cause(ctx), err)
@@ -164,7 +164,7 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 		c.cursors.put(mailbox, cursor{s.after, from.since})
 	}
 	if s.forWallet > 0 {
-		cli.Tell("new messages that stay at the relay for your wallet: %d", s.forWallet)
+		c.Warnings.Tell("new messages that stay at the relay for your wallet: %d", s.forWallet)
 	}
 	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk {
 		return fmt.Errorf("mail stays at the relay, because it cannot be saved: %w", err)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -86,13 +85,13 @@ func (c collector) reportLosses(address, mailbox string, counted status.Losses, 
 	if ofArchive {
 		texts = wallet.SkippedTexts(place, c.flagsFor(address), refused)
 	}
-	unwritten := cli.WarnEach(texts)
+	unwritten := c.Warnings.WarnEach(texts)
 	if unwritten != nil || shown == before { // both have their times in UTC
 		return unwritten == nil
 	}
 	err := c.withInboxFolder(func() error { return c.inbox.KeepShownLosses(mailbox, shown) })
 	if err != nil {
-		cli.Warn("losses may be reported again, because they cannot be saved: %v", err)
+		c.Warnings.Warn("losses may be reported again, because they cannot be saved: %v", err)
 	}
 	return err == nil
 }

@@ -231,6 +231,7 @@ func (c collector) hasMail(ctx context.Context, address string, old wallet.OldId
 	theirs := wallet.RelaysOf(old.Identity)
 	relay.NamedOnly = address != "" && !cli.IsThisMachine(cli.HostOf(address)) && (len(theirs) != 1 || !wallet.IsListed(theirs, address))
 	ofOld := collector{owner: old.Identity, isOld: true, inbox: inbox.Inbox(wallet.MailOf(old.File)), source: source{file: old.File}, losses: c.losses}
+	ofOld.Warnings = c.Warnings
 	if c.source.known != nil {
 		ofOld.source.known = &knownFiles{losses: c.source.known.losses}
 	}

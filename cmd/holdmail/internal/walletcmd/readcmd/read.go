@@ -143,7 +143,7 @@ func (r Read) print(ctx context.Context) error {
 		fmt.Fprintln(os.Stderr, nothingNew(folder))
 	}
 	if err == nil && r.Archive && c.cursors.isEmpty() {
-		cli.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
+		r.Warnings.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
 	}
 	return d.withUnsaved(err)
 }
@@ -159,6 +159,7 @@ func (d *display) withUnsaved(err error) error {
 // newCollector returns the collector of a read. The caller must close its senders.
 func (r Read) newCollector(ctx context.Context, owner *identity.Identity, folder inbox.Inbox) collector {
 	c := collector{Network: wallet.NetworkOf(owner, r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer), source: r.source()}
+	c.Warnings = r.Warnings
 	if len(c.relays) == 0 {
 		c.relays = wallet.RelaysOf(owner)
 	}

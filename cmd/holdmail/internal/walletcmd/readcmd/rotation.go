@@ -13,7 +13,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
@@ -114,9 +113,9 @@ func (r *rotations) tell(book contacts.Book) {
 	r.decideWaiting(book)
 	for _, f := range r.ready {
 		if f.outcome == announced {
-			cli.Tell("%s", f.text)
+			r.flags.Warnings.Tell("%s", f.text)
 		} else {
-			cli.Warn("%s", f.text)
+			r.flags.Warnings.Warn("%s", f.text)
 		}
 	}
 	r.ready = nil

@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
@@ -201,7 +200,7 @@ func (o *outgoing) addHeader(ctx context.Context) {
 	folder := filepath.Dir(string(o.at.box))
 	header, err := correspondence{o.Identity, []string{folder}, o.book}.header(ctx, folder, o.to)
 	if err != nil && ctx.Err() == nil {
-		cli.Warn("checking whether the recipient knows your new address: %v", err)
+		o.Warnings.Warn("checking whether the recipient knows your new address: %v", err)
 	}
 	o.draft.fromPrior = header
 }

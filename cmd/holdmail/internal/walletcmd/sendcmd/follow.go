@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -76,7 +75,7 @@ func (p Retrier) Follow(ctx context.Context) {
 		plan *schedule
 		delay
 	}
-	p.follows, p.outage, p.asides = true, new(outage), new(wallet.KnownAsides)
+	p.follows, p.outage, p.asides = true, &outage{warnings: p.warnings}, new(wallet.KnownAsides)
 	letters := watchedLetters{retrier: p}
 	defer letters.removeLocks()
 	var running sync.WaitGroup
@@ -87,7 +86,7 @@ func (p Retrier) Follow(ctx context.Context) {
 	var told []string
 	for {
 		queues, warnings := p.pruneAndQueueEntries(letters.current())
-		cli.WarnEach(slices.DeleteFunc(slices.Clone(warnings), func(warning string) bool { return slices.Contains(told, warning) }))
+		p.warnings.WarnEach(slices.DeleteFunc(slices.Clone(warnings), func(warning string) bool { return slices.Contains(told, warning) }))
 		told = warnings
 		plans = plansFor(queues, plans)
 		// The most overdue queue goes first, so that slow queues cannot starve the others.

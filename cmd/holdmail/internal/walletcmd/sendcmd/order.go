@@ -77,7 +77,7 @@ func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.
 	if ctx.Err() != nil {
 		return left, context.Cause(ctx)
 	}
-	cli.WarnEach(warnings)
+	o.Warnings.WarnEach(warnings)
 	p.outage.report(left)
 	if slices.ContainsFunc(left, func(e entry) bool { return e.doubtful }) {
 		o.keepOrder(p, chosen, own)

@@ -60,7 +60,7 @@ type outgoing struct {
 // Letters to others are retried concurrently, so that neither waits for the other's relay.
 func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	box, id := o.locate(p)
-	o.at = entry{Letter: outbox.Letter{ID: id}, box: box}
+	o.at = entry{Letter: outbox.Letter{ID: id}, box: box, warnings: o.Warnings}
 	o.slot, o.errSave = awaitSlot(ctx, box, id)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -183,7 +183,7 @@ func (o *outgoing) loadEarlier() []byte {
 			last = l
 		}
 	}
-	warnOfState(o.at.copy().Begin(sent.StateOf(last)))
+	o.at.warnOfState(o.at.copy().Begin(sent.StateOf(last)))
 	return nil
 }
 
@@ -195,7 +195,7 @@ func (o *outgoing) loadUnsent() []byte {
 		return nil
 	}
 	if err := outbox.CheckSize(string(unsent), stat.Size()); err != nil {
-		cli.Warn("the message is encrypted anew, and may be shown twice, because %v", err)
+		o.Warnings.Warn("the message is encrypted anew, and may be shown twice, because %v", err)
 		return nil
 	}
 	return unsent.Envelope()
@@ -215,7 +215,7 @@ func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
 }
 
 func (o *outgoing) changeOptions(ctx context.Context, options outbox.Options, self *identity.Identity) {
-	c := newLetterSender(ctx, options, self)
+	c := newLetterSender(ctx, options, self, o.Warnings)
 	c.Until = o.Until
 	c.Pause = o.Pause
 	o.letterSender = c
@@ -291,7 +291,7 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 // a first send with them would have been queued.
 func (o *outgoing) concludeRepeat(t try) error {
 	if o.letter.State == outbox.GivenUp {
-		finish(o.slot, entry{Letter: o.earlier, box: o.at.box}, o.letter)
+		finish(o.slot, entry{Letter: o.earlier, box: o.at.box, warnings: o.Warnings}, o.letter)
 		return fmt.Errorf("%w; the message is given up", t.err)
 	}
 	keepsOptions := t.otherOptions && (o.noOutbox || !cli.IsTemporary(t.err))
@@ -312,12 +312,12 @@ func (o *outgoing) confirm() error {
 	}
 	switch {
 	case o.earlier.State == outbox.Sent:
-		cli.Warn("this message has gone from the outbox already, on %s, and the recipient sees it once: %s", dateOf(o.earlier.Since), sendAsNew)
+		o.Warnings.Warn("this message has gone from the outbox already, on %s, and the recipient sees it once: %s", dateOf(o.earlier.Since), sendAsNew)
 	case o.earlier.State != "":
-		cli.Warn("this was a retry of an earlier message, which the recipient sees only once: %s", sendAsNew)
+		o.Warnings.Warn("this was a retry of an earlier message, which the recipient sees only once: %s", sendAsNew)
 	}
 	if o.forget() {
-		warnOfState(o.at.copy().Close(sent.Sent))
+		o.at.warnOfState(o.at.copy().Close(sent.Sent))
 	}
 	return nil
 }
@@ -330,7 +330,7 @@ func (o *outgoing) forget() bool {
 	}
 	err := o.slot.Remove()
 	if err != nil {
-		cli.Warn("the message stays in the outbox, so the same text would count as a retry of it: %v", err)
+		o.Warnings.Warn("the message stays in the outbox, so the same text would count as a retry of it: %v", err)
 	}
 	return err == nil
 }
@@ -405,7 +405,7 @@ func (o *outgoing) keepCopy() {
 		return
 	}
 	if err != nil {
-		warnOfNoCopy(err)
+		o.warnOfNoCopy(err)
 		return
 	}
 	o.hasCopied = true
@@ -425,18 +425,18 @@ func (o *outgoing) removeCopyIfFull(err error) bool {
 	if !o.hasCopied || o.at.copy().Remove() != nil {
 		return false
 	}
-	warnOfNoCopy(err)
+	o.warnOfNoCopy(err)
 	return true
 }
 
-func warnOfNoCopy(why error) {
-	cli.Warn("no copy of this message is kept, so \"holdmail read NAME\" will lack it: %v", why)
+func (o *outgoing) warnOfNoCopy(why error) {
+	o.Warnings.Warn("no copy of this message is kept, so \"holdmail read NAME\" will lack it: %v", why)
 }
 
 // endFirstTry records the failure in the sender's copy, unless the letter is still open in the outbox.
 func (o *outgoing) endFirstTry(state sent.State) {
 	if l, err := o.at.box.Letter(o.at.ID); err != nil || !l.IsOpen() {
-		warnOfState(o.at.copy().End(state))
+		o.at.warnOfState(o.at.copy().End(state))
 	}
 }
 
@@ -445,13 +445,13 @@ func removeLetter(slot *outbox.Slot, e entry, state sent.State) error {
 	if err := slot.Remove(); err != nil {
 		return err
 	}
-	warnOfState(e.copy().Close(state))
+	e.warnOfState(e.copy().Close(state))
 	return nil
 }
 
 // warnOfState warns if the state of a copy could not be recorded.
-func warnOfState(err error) {
+func (e entry) warnOfState(err error) {
 	if err != nil {
-		cli.Warn("your copy of a message may show a wrong state: %v", err)
+		e.warnings.Warn("your copy of a message may show a wrong state: %v", err)
 	}
 }

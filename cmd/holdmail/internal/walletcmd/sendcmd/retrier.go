@@ -29,6 +29,7 @@ type Retrier struct {
 	mail         string // the folder of --mail, or ""
 	socks        string // the --socks of the present command
 	offline      bool
+	warnings     cli.Warnings
 	// until is the --retry deadline, or zero for none. After it, a letter is not attempted if it is behind a failure that may
 	// affect its whole queue (see delaysAll), or if its queue had to wait for other queues.
 	until time.Time
@@ -45,7 +46,7 @@ type Retrier struct {
 // NewRetrier returns the Retrier for the outbox that the flags name.
 func NewRetrier(f wallet.CorrespondentFlags) Retrier {
 	file, _ := wallet.IdentityFile(f.Identity) // without a home folder there is no outbox
-	return Retrier{Silences: new(transport.Silences), identityFile: file, mail: f.Mail, socks: f.Socks}
+	return Retrier{Silences: new(transport.Silences), identityFile: file, mail: f.Mail, socks: f.Socks, warnings: f.Warnings}
 }
 
 // entry is a letter in an outbox.
@@ -60,6 +61,7 @@ type entry struct {
 	warning string
 	// isFollowed means that Follow retries the letter, so its lock file is kept between attempts.
 	isFollowed bool
+	warnings   cli.Warnings
 }
 
 // files returns the identity file, and the names that --replace has given to earlier ones.
@@ -102,7 +104,7 @@ func (p Retrier) entries() (entries []entry) {
 				continue
 			}
 			l.ID = id
-			entries = append(entries, entry{Letter: l, box: box, err: err, isFollowed: p.follows})
+			entries = append(entries, entry{Letter: l, box: box, err: err, isFollowed: p.follows, warnings: p.warnings})
 		}
 	}
 	slices.SortStableFunc(entries, func(a, b entry) int { return a.Since.Compare(b.Since) })
@@ -165,9 +167,9 @@ func delayOf(left queue) (d delay) {
 	return d
 }
 
-func (d delay) warn() {
+func (d delay) warn(w cli.Warnings) {
 	if len(d.left) > 0 {
-		cli.Warn("%s", d)
+		w.Warn("%s", d)
 	}
 }
 
@@ -187,7 +189,7 @@ func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	p, tell := p.withOutage()
 	defer tell()
 	queues, warnings := p.pruneAndQueue(chosen)
-	cli.WarnEach(warnings)
+	p.warnings.WarnEach(warnings)
 	var running sync.WaitGroup
 	turns := make(chan struct{}, maxQueues)
 	for i, q := range queues {
@@ -324,7 +326,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 		l = settle(l, t, time.Now())
 		switch l.State {
 		case outbox.Sent:
-			cli.Tell("%s has been sent from the outbox", e)
+			p.warnings.Tell("%s has been sent from the outbox", e)
 			finish(slot, e, l)
 			return nil
 		case outbox.GivenUp:
@@ -376,7 +378,7 @@ func isForNeighbour(l outbox.Letter) bool {
 // tryLetter makes one attempt, and returns the envelope now stored in the slot. It updates l if it encrypts a draft.
 func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l *outbox.Letter, envelope []byte) ([]byte, try) {
 	start := time.Now()
-	c := newLetterSender(ctx, l.Options, p.sender(l.Identity))
+	c := newLetterSender(ctx, l.Options, p.sender(l.Identity), p.warnings)
 	if c.Identity == nil && l.Identity != "" {
 		return envelope, try{err: errNoSender}
 	}
@@ -418,20 +420,20 @@ func (c letterSender) finishDraft(slot *outbox.Slot, l *outbox.Letter, sealed []
 
 // giveUp warns the user, and only then drops the envelope. A failure in between can repeat the warning, but cannot lose it.
 func giveUp(slot *outbox.Slot, e entry, givenUp outbox.Letter) {
-	if cli.WarnEach([]string{fmt.Sprintf("%s is given up, and may not have arrived: %s", e, givenUp.Reason)}) == nil {
+	if e.warnings.WarnEach([]string{fmt.Sprintf("%s is given up, and may not have arrived: %s", e, givenUp.Reason)}) == nil {
 		finish(slot, e, givenUp)
 	}
 }
 
 // finish saves the final state of a letter, and drops its envelope.
 func finish(slot *outbox.Slot, e entry, end outbox.Letter) {
-	warnOfState(e.copy().End(sent.StateOf(end)))
+	e.warnOfState(e.copy().End(sent.StateOf(end)))
 	err := slot.Save(end, nil)
 	if err != nil && end.State == outbox.GivenUp { // the user has been warned, and removing works on a full disk
 		err = removeLetter(slot, e, sent.GivenUp)
 	}
 	if err != nil {
-		cli.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)
+		e.warnings.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)
 	}
 }
 
@@ -449,7 +451,7 @@ func (p Retrier) supersede(chosen func(outbox.Letter) bool) {
 			return removeLetter(slot, e, sent.Sent) // removing works on a full disk
 		})
 		if err != nil && !errors.Is(err, outbox.ErrBusy) {
-			cli.Warn("the text of %s still counts as a repeat, unless you add --again: %v", e, err)
+			p.warnings.Warn("the text of %s still counts as a repeat, unless you add --again: %v", e, err)
 		}
 	}
 }

@@ -119,11 +119,11 @@ func (s Send) address(ctx context.Context, to contacts.Contact) (*outgoing, erro
 	}
 	o := &outgoing{letterSender: c, to: to, noOutbox: s.NoOutbox, noCopy: s.NoCopy}
 	if o.book, err = s.ReadBook(); err != nil && len(o.book.List) > 0 { // an unreadable contact list was already reported by Send.recipient
-		cli.Warn("%v", err)
+		s.Warnings.Warn("%v", err)
 	}
-	s.RemindOfMove(to)
+	s.RemindOfMove(to, s.Warnings)
 	if left, ok := o.book.ByFormer(to.DID); ok {
-		cli.Warn("the message goes to a former DID of %s, and not to the present one", left.Name)
+		s.Warnings.Warn("the message goes to a former DID of %s, and not to the present one", left.Name)
 	}
 	start := time.Now()
 	o.party, o.errLookup = c.forLookup(ctx, NewRetrier(s.CorrespondentFlags), to.DID).party(to.DID)
@@ -142,7 +142,7 @@ func warnOfLoopback(sender transport.Sender, to did.ID) {
 	isHere := func(address string) bool { return cli.IsThisMachine(cli.HostOf(address)) }
 	theirs := wallet.EndpointsIn(to)
 	if len(theirs) > 0 && isHere(theirs[0]) && !sender.Private && len(sender.Own) > 0 && !isHere(sender.Own[0]) {
-		cli.Warn("the relay in this DID is %s, so the message has not left this machine: a friend elsewhere must give you another DID", terminal.Line(theirs[0]))
+		sender.Warnings.Warn("the relay in this DID is %s, so the message has not left this machine: a friend elsewhere must give you another DID", terminal.Line(theirs[0]))
 	}
 }
 
@@ -164,7 +164,7 @@ func (s Send) letterSender(ctx context.Context, to contacts.Contact) (letterSend
 		}
 		options.Via = via.String()
 	}
-	c := newLetterSender(ctx, options, self)
+	c := newLetterSender(ctx, options, self, s.Warnings)
 	c.Until = time.Now().Add(time.Duration(s.Retry) * time.Second)
 	c.Pause = pause
 	return c, nil
@@ -219,11 +219,11 @@ func (r Reply) Run(ctx context.Context) error {
 	r.noteHeard(to)
 	thread := cmp.Or(l.Thread, l.ID)
 	if len(thread) > maxThreadBytes {
-		cli.Warn("the reply names no thread, because the id of that thread has %d bytes, and the limit is %d", len(thread), maxThreadBytes)
+		r.Warnings.Warn("the reply names no thread, because the id of that thread has %d bytes, and the limit is %d", len(thread), maxThreadBytes)
 		thread = ""
 	}
 	if r.Anonymous && thread != "" {
-		cli.Warn("the reply names the thread of message %d, from which its reader can tell that it is yours", r.Number)
+		r.Warnings.Warn("the reply names the thread of message %d, from which its reader can tell that it is yours", r.Number)
 	}
 	s := Send{Text: r.Text, LetterFlags: r.LetterFlags}
 	if r.Text != nil && *r.Text != "-" && s.isFile(*r.Text) {
@@ -254,7 +254,7 @@ func (s Send) recipient() (contacts.Contact, error) {
 	list, err := s.ReadContacts()
 	if contacts.IsDID(s.To) {
 		if err != nil {
-			cli.Warn("%v", err)
+			s.Warnings.Warn("%v", err)
 		}
 		id, err := cli.ParseDID(s.To)
 		if known, ok := list.Of(id); ok && err == nil && (known.DID == id || id.IsShort()) {
@@ -299,17 +299,17 @@ func (s Send) warnOfText(to contacts.Contact) {
 	case s.isFile(text):
 		s.warnOfFile(text)
 	case isSplit:
-		cli.Warn("%s is taken as the text, and %s as the recipient; to write to %s, put that name in quotes: holdmail send %s",
+		s.Warnings.Warn("%s is taken as the text, and %s as the recipient; to write to %s, put that name in quotes: holdmail send %s",
 			displayname.Quote(text), to.Name, whole.Name, terminal.ShellWord(whole.Name))
 	case isContact && other.DID.Canonical() != to.DID.Canonical():
-		cli.Warn("%s is a contact, but is taken as the text: %s", displayname.Quote(text), oneRecipient)
+		s.Warnings.Warn("%s is a contact, but is taken as the text: %s", displayname.Quote(text), oneRecipient)
 	case isWholeDID(text):
-		cli.Warn("%s is a DID, but is taken as the text: %s", displayname.Quote(text), oneRecipient)
+		s.Warnings.Warn("%s is a DID, but is taken as the text: %s", displayname.Quote(text), oneRecipient)
 	}
 }
 
 func (s Send) warnOfFile(text string) {
-	cli.Warn("%s is the name of a file, but is taken as the text; to send the file, write %s", displayname.Quote(text), s.attachAlso(text))
+	s.Warnings.Warn("%s is the name of a file, but is taken as the text; to send the file, write %s", displayname.Quote(text), s.attachAlso(text))
 }
 
 func isWholeDID(text string) bool {

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
@@ -287,7 +288,7 @@ func TestALetterWithoutAThreadKeepsItsID(t *testing.T) {
 func TestASealedDraftKeepsItsHeaders(t *testing.T) {
 	ben := newFriend(t)
 	to, _ := ben.DID().Party()
-	c := newLetterSender(t.Context(), outbox.Options{}, newUser(t, deadRelay).self(t))
+	c := newLetterSender(t.Context(), outbox.Options{}, newUser(t, deadRelay).self(t), cli.Warnings{})
 	sealed, err := c.seal(draft{id: "1", thread: "2", fromPrior: "a.b.c", text: "hi"})
 	wallettest.WantError(t, err, "")
 	envelope, err := c.reseal(sealed, to)

@@ -33,9 +33,10 @@ type letterSender struct {
 
 // newLetterSender returns a letterSender that tries once. self may be nil for an anonymous letter. An anonymous message goes through
 // the sender's relay only on request, because that relay learns who has sent it.
-func newLetterSender(ctx context.Context, options outbox.Options, self *identity.Identity) letterSender {
+func newLetterSender(ctx context.Context, options outbox.Options, self *identity.Identity, w cli.Warnings) letterSender {
 	options = withTorsocks(options)
 	sender := transport.Sender{Network: networkOf(options), Identity: self, Own: options.Own, Via: options.Via, Private: options.Private}
+	sender.Warnings = w
 	if options.Anonymous {
 		sender.Network = sender.Apart()
 	} else if len(options.Own) > 0 && options.Via == "" && options.Socks == "" {
@@ -86,7 +87,7 @@ func (c letterSender) encrypt(d draft, written time.Time, to did.Party) ([]byte,
 	if c.options.Anonymous {
 		return didcrypt.Anoncrypt(m, to)
 	}
-	secret, err := wallet.PublishedSecret(c.Identity, c.lookup)
+	secret, err := wallet.PublishedSecret(c.Identity, c.lookup, c.Warnings)
 	if err != nil {
 		return nil, err
 	}
@@ -250,7 +251,7 @@ func (c letterSender) forLookup(ctx context.Context, p Retrier, to did.ID) lette
 	}
 	for _, e := range p.entries() {
 		if e.IsOpen() && e.Options.Torsocks && e.To == to {
-			return newLetterSender(ctx, withTorOf(e.Options, c.options), c.Identity)
+			return newLetterSender(ctx, withTorOf(e.Options, c.options), c.Identity, c.Warnings)
 		}
 	}
 	return c
@@ -268,6 +269,6 @@ func (o *outgoing) keepTor(ctx context.Context, p Retrier) {
 	if !o.earlier.IsOpen() || !o.earlier.Options.Torsocks || o.options.Socks != "" {
 		return
 	}
-	cli.Tell("this message was written under torsocks, and keeps Tor; to send it without Tor, first run: %s", p.cancelCommand(o.at))
+	o.Warnings.Tell("this message was written under torsocks, and keeps Tor; to send it without Tor, first run: %s", p.cancelCommand(o.at))
 	o.changeOptions(ctx, withTorOf(o.earlier.Options, o.options), o.Identity)
 }

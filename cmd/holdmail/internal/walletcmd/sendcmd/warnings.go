@@ -72,6 +72,8 @@ func (p Retrier) CancelCommand(ids ...string) string {
 
 // outage collects the letters that wait because Tor or another proxy is down, so that a command warns of them once.
 type outage struct {
+	warnings cli.Warnings
+
 	mu      sync.Mutex // guards the rest
 	waiting []delay
 	late    []delay // letters skipped at the --retry deadline, perhaps because of the outage
@@ -84,7 +86,7 @@ func (p Retrier) withOutage() (_ Retrier, tell func()) {
 	if p.outage != nil {
 		return p, func() {}
 	}
-	p.outage = new(outage)
+	p.outage = &outage{warnings: p.warnings}
 	return p, p.outage.warn
 }
 
@@ -97,10 +99,10 @@ func (o *outage) report(left queue) {
 	kept := delayOf(slices.DeleteFunc(slices.Clone(left), func(e entry) bool { return !isKept(e) }))
 	isDown := slices.ContainsFunc(left, entry.waitsForProxy)
 	if !isDown && len(kept.left) < len(left) {
-		delayOf(left).warn()
+		delayOf(left).warn(o.warnings)
 		return
 	}
-	delayOf(slices.DeleteFunc(slices.Clone(left), isKept)).warn()
+	delayOf(slices.DeleteFunc(slices.Clone(left), isKept)).warn(o.warnings)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if isDown {
@@ -118,13 +120,13 @@ func (o *outage) warn() {
 	o.waiting, o.late = nil, nil
 	if len(waiting) == 0 {
 		for _, d := range late {
-			d.warn()
+			d.warn(o.warnings)
 		}
 		return
 	}
 	if !o.warned {
 		o.warned = true
-		cli.Warn("%s", outageText(slices.Concat(waiting, late)))
+		o.warnings.Warn("%s", outageText(slices.Concat(waiting, late)))
 	}
 }
 

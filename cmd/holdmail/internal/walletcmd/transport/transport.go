@@ -27,6 +27,8 @@ const askTimeout = 10 * time.Second
 
 // Network says how this machine reaches relays.
 type Network struct {
+	Warnings cli.Warnings
+
 	socks     string        // for all relays outside the user's network; may be ""
 	settings  config.Config // as installed.OutboundSettings returns them
 	hasRelay  bool
@@ -53,7 +55,7 @@ func (n Network) Relay(ctx context.Context, address string) (*client.Client, err
 			local = main
 		} else if main != "" && !n.answers(ctx, address) {
 			local = main
-			cli.Warn("no relay answers at %s, so the relay of this machine is asked in its place; %s", address, earlierDomainAdvice)
+			n.Warnings.Warn("no relay answers at %s, so the relay of this machine is asked in its place; %s", address, earlierDomainAdvice)
 		}
 		if relay := n.here(ctx, local); relay != nil {
 			return relay, nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -83,7 +84,7 @@ func TestAnArchonIdentityThatCannotBeLookedUpSendsWithAWarning(t *testing.T) {
 	}
 	var secret didcrypt.Secret
 	_, said := wallettest.Printed(t, func() (err error) {
-		secret, err = PublishedSecret(owner, func(did.ID) (did.Party, error) { return did.Party{}, errors.New("the node is down") })
+		secret, err = PublishedSecret(owner, func(did.ID) (did.Party, error) { return did.Party{}, errors.New("the node is down") }, cli.Warnings{})
 		return err
 	})
 	wallettest.WantSaid(t, said, "the message will not open if an older Archon wallet has published your key")

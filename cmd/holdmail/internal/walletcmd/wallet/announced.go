@@ -16,7 +16,7 @@ func MoveAdvice(c contacts.Contact, next did.ID) string {
 }
 
 // RemindOfMove warns if a contact has announced a new address, and the user has not decided on it.
-func (f ContactsFlag) RemindOfMove(c contacts.Contact) {
+func (f ContactsFlag) RemindOfMove(c contacts.Contact, w cli.Warnings) {
 	file, err := f.ContactsFile()
 	next, ok := contacts.Announced(file, c)
 	if err != nil || !ok || c.Name == "" {
@@ -26,9 +26,9 @@ func (f ContactsFlag) RemindOfMove(c contacts.Contact) {
 	if f.Contacts != "" {
 		flags = " --contacts " + terminal.ShellWord(f.Contacts)
 	}
-	cli.Warn("%s has announced a new address, and your contact still has the old one. %s%s", c.Name, MoveAdvice(c, next), flags)
+	w.Warn("%s has announced a new address, and your contact still has the old one. %s%s", c.Name, MoveAdvice(c, next), flags)
 	if c.Private {
 		flags += " --private"
 	}
-	cli.Tell("to keep the old address and end this warning, run: holdmail contact add %s %s%s", terminal.ShellWord(c.Name), terminal.ShellWord(string(c.DID)), flags)
+	w.Tell("to keep the old address and end this warning, run: holdmail contact add %s %s%s", terminal.ShellWord(c.Name), terminal.ShellWord(string(c.DID)), flags)
 }

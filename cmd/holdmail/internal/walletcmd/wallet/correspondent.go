@@ -28,6 +28,8 @@ type CorrespondentFlags struct {
 	Socks      string `placeholder:"HOST:PORT" help:"SOCKS5 proxy for all calls that leave your network. Without it, onion addresses are called through Tor. If your own address is an onion address, all those calls use Tor."`
 	Gatekeeper string `placeholder:"URL" relay:"" help:"Only for DIDs that begin with did:cid: the server (Archon node) that looks up their keys. The default is the node that your relay uses."`
 	Private    bool   `help:"Allow calls to an address in your own network or on this machine, if somebody's DID names one."`
+
+	Warnings cli.Warnings `kong:"-"`
 }
 
 // Validate returns an error for a flag with a wrong value.
@@ -69,14 +71,14 @@ func SecretsOf(owner *identity.Identity) []didcrypt.Secret {
 }
 
 // PublishedSecret returns the key of an identity that its recipients will find in its document.
-func PublishedSecret(owner *identity.Identity, lookup didcrypt.Lookup) (didcrypt.Secret, error) {
+func PublishedSecret(owner *identity.Identity, lookup didcrypt.Lookup, w cli.Warnings) (didcrypt.Secret, error) {
 	secrets := SecretsOf(owner)
 	if len(secrets) == 1 {
 		return secrets[0], nil
 	}
 	party, err := lookup(owner.DID())
 	if err != nil {
-		cli.Warn("the message will not open if an older Archon wallet has published your key, and your DID cannot be looked up: %v", err)
+		w.Warn("the message will not open if an older Archon wallet has published your key, and your DID cannot be looked up: %v", err)
 		return secrets[0], nil
 	}
 	published, _ := party.AgreementKey(owner.KeyID())
