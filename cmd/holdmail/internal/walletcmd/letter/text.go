@@ -33,7 +33,7 @@ func printText(out *bufio.Writer, text string, columns int) {
 	}
 }
 
-// printLine breaks a line between clusters, and inside a cluster only if that is longer than a line.
+// printLine breaks a line between words. It breaks a word or a cluster only if that is longer than a line.
 func printLine(out *bufio.Writer, line string, columns int) {
 	out.WriteString(margin)
 	column := len(margin)
@@ -43,9 +43,15 @@ func printLine(out *bufio.Writer, line string, columns int) {
 			column = len(margin)
 		}
 	}
-	for line != "" {
+	for last := ' '; line != ""; {
 		size, needed := firstCluster(line)
+		needed = max(needed, wordColumns(last, line, columns-len(margin)))
 		for _, c := range line[:size] {
+			endsWord := c == ' ' && last != ' '
+			last = c
+			if endsWord && column == columns && columns > 2*len(margin) {
+				continue // the break stands for this space
+			}
 			if columns > 0 && c == '\t' {
 				out.WriteString(strings.Repeat(" ", max(0, min(tabWidth, columns-column))))
 				column += tabWidth
@@ -58,6 +64,28 @@ func printLine(out *bufio.Writer, line string, columns int) {
 		line = line[size:]
 	}
 	out.WriteByte('\n')
+}
+
+// wordColumns returns the width of the word that begins a text after the character last. It returns 0 if no word begins
+// there, or if the word is wider than limit. A run of ASCII also counts as a word, because some scripts have no spaces.
+func wordColumns(last rune, text string, limit int) int {
+	endsRun := func(c rune) bool { return c <= ' ' || c > unicode.MaxASCII }
+	for _, isBoundary := range []func(rune) bool{unicode.IsSpace, endsRun} {
+		if !isBoundary(last) {
+			continue
+		}
+		columns := 0
+		for _, c := range text {
+			if isBoundary(c) || columns > limit {
+				break
+			}
+			columns += width(c)
+		}
+		if columns <= limit {
+			return columns
+		}
+	}
+	return 0
 }
 
 // firstCluster returns the bytes and the columns of the first character of a line, together with the characters that

@@ -47,3 +47,16 @@ func TestALineIsBrokenBetweenClusters(t *testing.T) {
 	wantText(t, "abcdee\u0301", 10, "abcde\ne\u0301")
 	wantText(t, strings.Repeat("👩\u200d", 3), 10, "👩\u200d👩\n\u200d👩\u200d")
 }
+
+func TestAWordThatFitsOnALineIsNotCut(t *testing.T) {
+	for text, want := range map[string]string{
+		"is Kx7-Pq2 ok":     "is \nKx7-Pq2 \nok",
+		"12345678 abcdefgh": "12345678\nabcdefgh",
+		"viele Grüße":       "viele \nGrüße",
+		"a\tsecret":         "a    \nsecret",
+		"密码是Kx7mPq。":        "密码是\nKx7mPq。",
+		"a 0123456789":      "a 012345\n6789",
+	} {
+		wantText(t, text, 12, want)
+	}
+}
