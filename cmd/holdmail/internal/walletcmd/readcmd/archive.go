@@ -42,6 +42,13 @@ func (c collector) archiveNotices(ctx context.Context, address string, isOff boo
 	return nil
 }
 
+// warnOfEmptyArchive warns if the successful fetches of --archive have found nothing.
+func (c collector) warnOfEmptyArchive() {
+	if c.read.Archive && c.cursors.isEmpty() {
+		c.Warnings.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
+	}
+}
+
 // flagsFor returns the flags with which another command calls a relay as this one does.
 func (c collector) flagsFor(address string) string {
 	return flag("relay", address) + flag("identity", c.read.Identity) + flag("socks", c.read.Socks)

@@ -394,7 +394,7 @@ func (v *conversation) showWritten(ctx context.Context, isDue func(*ownLetter) b
 		v.written[0], v.written = nil, v.written[1:] // This frees its text.
 		c := own.open(v.opener.Secrets)
 		c.Name = v.partner.Name
-		if err := v.output(c); err != nil {
+		if err := v.out.print(c); err != nil {
 			return err
 		}
 		v.copies++

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -22,6 +20,7 @@ import (
 // display prints messages. A message whose sender is slow to look up lets the others pass, and a later pass prints it.
 type display struct {
 	flags   Read
+	out     *printer
 	inbox   inbox.Inbox
 	opener  letter.Opener
 	senders *lookups
@@ -50,7 +49,7 @@ type display struct {
 
 // newDisplay returns the display of a read. The caller must call finish.
 func (r Read) newDisplay(ctx context.Context, c collector, earlier []inbox.Entry) *display {
-	d := &display{flags: r, inbox: c.inbox, opener: c.opener(), senders: c.senders, cursors: c.cursors, earlier: earlier}
+	d := &display{flags: r, out: r.newPrinter(), inbox: c.inbox, opener: c.opener(), senders: c.senders, cursors: c.cursors, earlier: earlier}
 	d.rotations = newRotations(ctx, r, c.directory)
 	d.announcements = sent.AnnouncementsOf(c.owner.DID(), string(c.inbox))
 	d.opener.Folder = r.Attachments
@@ -89,6 +88,7 @@ func (d *display) tell() {
 // finish prints the remaining notices, once their lookups have ended.
 func (d *display) finish(ctx context.Context) {
 	defer d.rotations.close()
+	d.out.finish()
 	for d.tell(); d.rotations.wait(ctx); {
 		d.tell()
 	}
@@ -296,7 +296,7 @@ func (d *display) print(e inbox.Entry, l letter.Letter) error {
 		d.warnedOfReadable = d.warnedOfReadable || a.Path != "" && cli.WarnIfReadable(a.Path)
 	}
 	d.shown++
-	if err := d.output(l); err != nil {
+	if err := d.out.printLetter(l); err != nil {
 		return err
 	}
 	if afterChange {
@@ -304,18 +304,4 @@ func (d *display) print(e inbox.Entry, l letter.Letter) error {
 	}
 	d.learn(l, afterChange)
 	return nil
-}
-
-// printable is a letter.Letter or a letter.Copy.
-type printable interface {
-	WriteJSON(w io.Writer) error
-	Print(w io.Writer, zone *time.Location, columns int) error
-}
-
-func (d *display) output(l printable) error {
-	defer cli.HideTransfers()()
-	if d.flags.JSON {
-		return l.WriteJSON(os.Stdout)
-	}
-	return l.Print(os.Stdout, time.Local, cli.Columns(os.Stdout))
 }

@@ -33,18 +33,34 @@ type Read struct {
 	All         bool           `help:"Print all earlier messages before the new ones."`
 	Last        int            `placeholder:"COUNT" help:"Print this many of the latest earlier messages before the new ones."`
 	After       *wallet.Number `placeholder:"NUMBER" help:"Print all messages with a higher number, shown before or not. A script uses this to go on where it has stopped."`
-	Offline     bool           `help:"Do not use the network; print only what is on this computer."`
 	Follow      bool           `help:"Wait for further messages until Ctrl-C."`
-	Keep        bool           `help:"Leave all messages at the relay. Each is still printed once."`
-	Archive     bool           `help:"Read the copies in your archive at the relay instead of your mailbox, and remove nothing; see \"holdmail policy archive\"."`
 	JSON        bool           `name:"json" help:"Print each message as a line of JSON."`
 	Attachments string         `placeholder:"FOLDER" help:"Folder to save attachments in; the default is one folder per message inside the --mail folder."`
-	LookUp      bool           `help:"Also open messages that need a key from the sender's web server, as those from a did:web do. That server learns your IP address."`
-	Relay       []string       `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
-	MaxAnswer   config.Size    `placeholder:"SIZE" default:"64mb" help:"How much to download from a relay in one request; the default is ${default}. More mail takes several requests."`
-	wallet.CorrespondentFlags
+	FetchFlags
 
 	silences *transport.Silences // tells the outbox which fetches have timed out; may be nil
+}
+
+// FetchFlags are the flags of read and inbox.
+type FetchFlags struct {
+	Offline   bool        `help:"Do not use the network; show only what is on this computer."`
+	Keep      bool        `help:"Leave all messages at the relay. Each is new only once."`
+	Archive   bool        `help:"Read the copies in your archive at the relay instead of your mailbox, and remove nothing; see \"holdmail policy archive\"."`
+	LookUp    bool        `help:"Also open messages that need a key from the sender's web server, as those from a did:web do. That server learns your IP address."`
+	Relay     []string    `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
+	MaxAnswer config.Size `placeholder:"SIZE" default:"64mb" help:"How much to download from a relay in one request; the default is ${default}. More mail takes several requests."`
+	wallet.CorrespondentFlags
+}
+
+// Validate returns an error for a flag with a wrong value.
+func (f FetchFlags) Validate() error {
+	switch {
+	case f.MaxAnswer <= 0:
+		return errors.New("--max-answer: want a number of bytes above 0")
+	case f.Offline && (f.Archive || f.LookUp):
+		return errors.New("--archive and --look-up need the network: leave out --offline")
+	}
+	return cmp.Or(wallet.CheckEnteredRelays(f.Relay), f.CorrespondentFlags.Validate())
 }
 
 // Help is shown below the summary of the command.
@@ -64,8 +80,6 @@ func (r Read) Validate() error {
 	switch {
 	case r.Last < 0:
 		return errors.New("--last: want a number above 0")
-	case r.MaxAnswer <= 0:
-		return errors.New("--max-answer: want a number of bytes above 0")
 	case len(r.Which) > max(1, len(r.numbers())):
 		return errors.New("want either numbers or one name: put a name with spaces in quotes")
 	case r.After != nil && (len(r.Which) > 0 || r.All || r.Last > 0):
@@ -79,7 +93,7 @@ func (r Read) Validate() error {
 	case r.Archive && (r.Offline || len(r.numbers()) > 0):
 		return errors.New("--archive fetches from the relay: leave out --offline and numbers")
 	}
-	return cmp.Or(wallet.CheckEnteredRelays(r.Relay), r.CorrespondentFlags.Validate())
+	return r.FetchFlags.Validate()
 }
 
 // Run prints the mail, and tries the letters in the outbox again.
@@ -142,8 +156,8 @@ func (r Read) print(ctx context.Context) error {
 	if err == nil && d.shown == 0 && !r.JSON {
 		fmt.Fprintln(os.Stderr, nothingNew(folder))
 	}
-	if err == nil && r.Archive && c.cursors.isEmpty() {
-		r.Warnings.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
+	if err == nil {
+		c.warnOfEmptyArchive()
 	}
 	return d.withUnsaved(err)
 }

@@ -196,7 +196,7 @@ func TestMailIsPrintedBeforeTheOutboxIsTried(t *testing.T) {
 	}))
 	defer theirs.Close()
 	to, _ := wallettest.SavedIdentity(t, theirs.URL)
-	r := Read{JSON: true, MaxAnswer: 1 << 20}
+	r := Read{JSON: true, FetchFlags: FetchFlags{MaxAnswer: 1 << 20}}
 	_, r.Identity = wallettest.SavedIdentity(t, (&farRelay{mail: true, next: challenge, rounds: []int{3, 1, 1}}).start(t))
 	r.Mail = t.TempDir()
 	slot, err := outbox.In(r.Mail).Lock(outbox.ID([32]byte{1}))

@@ -1,0 +1,97 @@
+package readcmd
+
+import (
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// printer writes letters to standard output.
+type printer struct {
+	asJSON   bool
+	discards bool // a page shows the letters instead
+
+	// isSearch means that a person pipes earlier mail into a program such as grep, which may drop the new messages.
+	isSearch bool
+	piped    []int // the numbers of those messages
+	// brokenPipe keeps a program that ends early, such as head, from killing this one before it has named them.
+	brokenPipe chan os.Signal
+}
+
+// newPrinter returns the printer of a read. The caller must call finish.
+func (r Read) newPrinter() *printer {
+	p := &printer{asJSON: r.JSON}
+	listsEarlier := (r.All || r.Last > 0) && !r.JSON && !r.Follow
+	if listsEarlier && isPipe(os.Stdout) && wallet.IsTerminal(os.Stderr) {
+		p.isSearch, p.brokenPipe = true, make(chan os.Signal, 1)
+		signal.Notify(p.brokenPipe, syscall.SIGPIPE)
+	}
+	return p
+}
+
+func isPipe(f *os.File) bool {
+	stat, err := f.Stat()
+	return err == nil && stat.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 && !wallet.IsTerminal(f)
+}
+
+// printable is a letter.Letter or a letter.Copy.
+type printable interface {
+	WriteJSON(w io.Writer) error
+	Print(w io.Writer, zone *time.Location, columns int) error
+}
+
+func (p *printer) print(l printable) error {
+	defer cli.HideTransfers()()
+	switch {
+	case p.discards:
+		return nil
+	case p.asJSON:
+		return l.WriteJSON(os.Stdout)
+	}
+	err := l.Print(os.Stdout, time.Local, cli.Columns(os.Stdout))
+	if err != nil && p.isSearch {
+		p.finish()
+		fmt.Println() // now the broken pipe ends this process without an error message, as it ends any other read
+	}
+	return err
+}
+
+// printLetter is like print, and notes a new letter for finish.
+func (p *printer) printLetter(l letter.Letter) error {
+	err := p.print(l)
+	if err == nil && l.New && p.isSearch {
+		p.piped = append(p.piped, l.Number)
+	}
+	return err
+}
+
+// finish names the new messages that a search has marked as read.
+func (p *printer) finish() {
+	if !p.isSearch {
+		return
+	}
+	p.isSearch = false
+	signal.Stop(p.brokenPipe)
+	if len(p.piped) > 0 {
+		cli.Tell("new messages that went into the pipe, and now count as read: %s", listOf(p.piped))
+	}
+}
+
+// listOf lists numbers, and shortens a long run of them.
+func listOf(numbers []int) string {
+	first, last := slices.Min(numbers), slices.Max(numbers)
+	if len(numbers) > 20 && last-first+1 == len(numbers) {
+		return fmt.Sprint(first, " to ", last)
+	}
+	return strings.Trim(fmt.Sprint(numbers), "[]")
+}

@@ -1,0 +1,33 @@
+package readcmd
+
+import (
+	"os"
+	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+func TestASearchNamesTheNewMessagesThatItPipes(t *testing.T) {
+	for arguments, want := range map[string]int{"--all": 1, "--last 1": 1, "ben --all": 1, "": 0, "--all --json": 0} {
+		r := newReader(t)
+		ben := r.meet("ben")
+		r.get(ben, "old")
+		r.read(t, "")
+		r.get(ben, "one")
+		r.get(ben, "two")
+		out, in, err := os.Pipe()
+		must(t, err)
+		defer out.Close()
+		defer in.Close()
+		search := func() error {
+			os.Stdout = in // the caller restores it
+			return r.command(t, arguments+" --offline").print(t.Context())
+		}
+		wantCount(t, wallettest.AtTerminal(t, 80, "", search), "now count as read: 2 3\n", want)
+		wantCount(t, wallettest.AtTerminal(t, 80, "", search), "count as read", 0)
+
+		r.get(ben, "for a script")
+		_, said := wallettest.Printed(t, search)
+		wantCount(t, said, "count as read", 0)
+	}
+}
