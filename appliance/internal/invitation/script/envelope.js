@@ -9,7 +9,7 @@
  * @property {string} key that X25519 key, in base64
  *
  * @typedef {object} Content
- * @property {{content: string}} body
+ * @property {{content: string, name?: string}} body
  * @property {{id: string, filename: string, media_type: string, data: {base64: string}}[]} attachments
  */
 

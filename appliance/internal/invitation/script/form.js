@@ -110,13 +110,15 @@ function isEmpty() {
   return ui.text.value.trim() === '' && attachments.length === 0;
 }
 
-/** Returns the text as it was typed, because it may be a password, and the name as its last line. */
-function fullText() {
-  return [ui.text.value, ui.name.value.trim()].filter(Boolean).join('\n');
+/** Returns the text as it was typed, because it may be a password. The name is also its last line, for wallets that show only the text. */
+function draftBody() {
+  const name = ui.name.value.trim();
+  return { content: [ui.text.value, name].filter(Boolean).join('\n'), name: name || undefined };
 }
 
 function draftBytes() {
-  return attachments.reduce((sum, { file }) => sum + file.size, utf8(fullText()).length);
+  const { content, name = '' } = draftBody();
+  return attachments.reduce((sum, { file }) => sum + file.size, utf8(content + name).length);
 }
 
 function draftChanged() {
@@ -214,7 +216,7 @@ async function sealDraft() {
   if (draftBytes() > MAX_BYTES) throw tooLarge;
   if (attachments.length > MAX_FILES) throw new DraftError(`One message can have ${MAX_FILES} files. Remove some, and try again.`);
 
-  const draft = { body: { content: fullText() }, attachments: await Promise.all(attachments.map(readAttachment)) };
+  const draft = { body: draftBody(), attachments: await Promise.all(attachments.map(readAttachment)) };
   const content = JSON.stringify(draft);
   if (sealed?.content === content) return sealed;
   const envelope = await seal(draft, offer);
