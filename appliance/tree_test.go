@@ -105,6 +105,10 @@ var bans = []ban{{
 	from:    commands + "walletcmd/...",
 	imports: commands + "homecmd/...",
 }, {
+	rule:    "the inbox page is a front of the wallet, and has no rule that a command needs",
+	from:    commands + "...",
+	imports: commands + "walletcmd/inboxcmd",
+}, {
 	rule:    "what the commands share knows none of them",
 	from:    commands + "shared/...",
 	imports: below(commands, "walletcmd/... homecmd/..."),

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/identitycmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inboxcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/policycmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
@@ -25,6 +26,7 @@ import (
 type clientCommands struct {
 	Send     sendcmd.Send           `cmd:"" group:"owner" summary:"Send an encrypted message." help:"Encrypt a message, and send it to the recipient's relay."`
 	Read     readcmd.Read           `cmd:"" group:"owner" summary:"Read your new messages, or a conversation." help:"Fetch and print your new messages, or print a conversation. The messages stay on this computer."`
+	Inbox    inboxcmd.Inbox         `cmd:"" group:"owner" help:"Read, search and answer your mail in a browser."`
 	Reply    sendcmd.Reply          `cmd:"" group:"owner" help:"Answer a message by its number."`
 	Contact  walletcmd.Contacts     `cmd:"" group:"owner" summary:"Save your friends' addresses under their names." help:"Save your friends' addresses (DIDs) under their names."`
 	Identity identitycmd.Identities `cmd:"" group:"owner" summary:"Create, show or recover your address (DID) and keys." help:"Create, show or recover your identity: your keys, and the address (DID) that others write to."`

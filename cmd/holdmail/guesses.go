@@ -24,7 +24,6 @@ var guesses = map[string]func() string{
 		const byHand = "look at its output, where you started it"
 		return relayOrPull("to see the log of", cmp.Or(relayHere().Log(), byHand), pullLog(), byHand)
 	},
-	"inbox":       func() string { return "to read your mail: holdmail read" },
 	"whoami":      func() string { return "to see your address: holdmail identity show" },
 	"upgrade":     upgrade.Linked{Version: version, CommitTime: commitTime}.Advice,
 	"hook add":    func() string { return "to create a hook: holdmail hook new NAME" },

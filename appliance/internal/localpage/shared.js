@@ -1,18 +1,30 @@
 'use strict';
 
-const byID = (id) => document.getElementById(id);
+const byID = (/** @type {string} */ id) => document.getElementById(id);
 
-// element returns a new element. A string among its children becomes text, never markup.
+/**
+ * Returns a new element. A string among its children becomes text, never markup.
+ * @template {keyof HTMLElementTagNameMap} Name
+ * @param {Name} name
+ * @param {Partial<HTMLElementTagNameMap[Name]>} properties
+ * @param {...(Node | string)} children
+ * @returns {HTMLElementTagNameMap[Name]}
+ */
 function element(name, properties, ...children) {
   const made = Object.assign(document.createElement(name), properties);
   made.append(...children);
   return made;
 }
 
+/**
+ * @param {number} n
+ * @param {string} one
+ */
 function count(n, one, many = `${one}s`) {
   return `${n.toLocaleString('en')} ${n === 1 ? one : many}`;
 }
 
+/** @param {number} bytes */
 function size(bytes) {
   const units = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
   const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), units.length - 1);
@@ -20,6 +32,7 @@ function size(bytes) {
   return `${value.toFixed(power > 0 && value < 10 ? 1 : 0)} ${units[power]}`;
 }
 
+/** @param {number} milliseconds */
 function age(milliseconds) {
   const minutes = Math.floor(milliseconds / 60_000);
   if (minutes < 1) return 'less than a minute';
@@ -28,7 +41,12 @@ function age(milliseconds) {
   return count(Math.floor(minutes / 60 / 24), 'day');
 }
 
-// call returns the answer of the server, or null if it does not accept the secret.
+/**
+ * Returns the answer of the server, or null if it does not accept the secret.
+ * @param {string} method
+ * @param {string} path
+ * @param {string} secret
+ */
 async function call(method, path, secret) {
   const response = await fetch(path, { method, headers: { Authorization: `Bearer ${secret}` }, signal: AbortSignal.timeout(60_000) });
   if (response.status === 401) return null;
@@ -48,7 +66,10 @@ async function session() {
   return sessionStorage.getItem('session');
 }
 
-// pause waits for a number of milliseconds, and then for as long as nobody sees the page.
+/**
+ * Waits for a time, and then for as long as nobody sees the page.
+ * @param {number} milliseconds
+ */
 async function pause(milliseconds) {
   await new Promise((resolve) => { setTimeout(resolve, milliseconds); });
   while (document.hidden) {

@@ -72,7 +72,7 @@ func (d Delete) Run(ctx context.Context) error {
 	}
 	messages, err := folder.Delete(ctx, entries)
 	if errors.Is(err, inbox.ErrBusy) {
-		return cli.Temporary(errors.New("nothing is deleted, because a read is still printing: stop it, and delete again"))
+		return cli.Temporary(inbox.ErrNotDeleted)
 	}
 	copies := 0
 	if err == nil && d.OlderThan.Age > 0 {

@@ -25,7 +25,7 @@ func (p Page) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l, err := ownpage.Launch(ctx, s.page)
+	l, err := ownpage.Launch(ctx, s.page, 0)
 	if err != nil {
 		return err
 	}

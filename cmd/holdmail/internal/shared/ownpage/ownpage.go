@@ -25,9 +25,11 @@ var errNoBrowser = errors.New("this session has no browser")
 
 // Launch listens on loopback, prints a link to page, and opens it in a browser. Until ctx ends, Enter prints another link.
 // The caller must serve the page on the listener.
-func Launch(ctx context.Context, page *operator.Page) (net.Listener, error) {
-	// The port differs each time, so no other user can have left a script in the browser for this origin.
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+//
+// With port 0, the port differs each time, so no other user can have left a script in the browser for this origin.
+// Any other port is meant for a tunnel that already exists.
+func Launch(ctx context.Context, page *operator.Page, port uint16) (net.Listener, error) {
+	l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
 	if err != nil {
 		return nil, err
 	}
@@ -35,9 +37,9 @@ func Launch(ctx context.Context, page *operator.Page) (net.Listener, error) {
 	fmt.Printf("%s\n\nThe link works once, within ten minutes. The page stays open until you press Ctrl-C.\n", page.Link(host))
 	if config.ContainerNetworks() != nil {
 		cli.Warn("the page is on the container's own loopback: to open it, run this command in a container with the host's network (docs/docker.md)")
-	} else if err := openBrowser(page, host); errors.Is(err, errNoBrowser) {
+	} else if err := openBrowser(page, host); errors.Is(err, errNoBrowser) && port == 0 {
 		printTunnel(l.Addr().(*net.TCPAddr).Port)
-	} else if err != nil {
+	} else if err != nil && !errors.Is(err, errNoBrowser) {
 		cli.Warn("the browser cannot be started, so open the link yourself: %v", err)
 	}
 	if cli.IsTerminal(os.Stdin) {

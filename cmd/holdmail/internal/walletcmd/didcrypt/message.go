@@ -58,6 +58,15 @@ func (m Message) Text() (text string, ok bool) {
 	return *body.Content, true
 }
 
+// Name returns the name that the sender has typed into the form, or "". It is decoded apart from the text, because
+// another wallet may put any value there.
+func (m Message) Name() string {
+	body, _ := decode[struct {
+		Name string `json:"name"`
+	}](m.Body, "the body")
+	return body.Name
+}
+
 func (m Message) encode() ([]byte, error) {
 	if len(m.Attachments) > maxItems || len(m.To) > maxItems {
 		return nil, because(ErrMalformed, "it has more than 1000 attachments or recipients")

@@ -4,7 +4,6 @@
 package identitycmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,9 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -152,7 +149,7 @@ func (s identityShow) Run() error {
 		line = owner.KeyID()
 	}
 	if s.Link {
-		line = invitationOf(owner.DID())
+		line = wallet.InvitationOf(owner.DID())
 		if len(wallet.EndpointsIn(owner.DID())) == 0 {
 			cli.Tell(`this DID names no relay, so a browser cannot open the link: tell your friend to paste it into a wallet, or into "holdmail contact add NAME 'LINK'"`)
 		}
@@ -164,9 +161,4 @@ func (s identityShow) Run() error {
 		return err
 	}
 	return printQR(line)
-}
-
-// invitationOf returns a link that names no other host than the DID does, because a phone may open it in a browser.
-func invitationOf(id did.ID) string {
-	return contacts.Invitation(cmp.Or(cmp.Or(wallet.EndpointsIn(id)...), "didcomm://invite"), id)
 }

@@ -60,6 +60,9 @@ func FindAttachment(folder, wanted string, content []byte, before int) string {
 	}
 }
 
+// HarmlessName returns the name that SaveAttachment gives a file in an empty folder.
+func HarmlessName(wanted string) string { return namesake(wanted, 1) }
+
 // namesake returns the name for the nth file of a folder that wants the same name.
 func namesake(wanted string, n int) string {
 	stem, extension := harmless(wanted)

@@ -3,11 +3,15 @@ package inbox
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
+
+// ErrNotDeleted explains ErrBusy to a user who wants to delete.
+var ErrNotDeleted = errors.New("nothing is deleted, because a read is still printing: stop it, and delete again")
 
 // Delete removes entries that were shown, with their folders in files/, and returns how many are gone. Their numbers are
 // never used again, and a copy does not bring them back. It returns ErrBusy if another process shows entries for long.

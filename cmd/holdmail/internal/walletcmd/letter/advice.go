@@ -11,7 +11,7 @@ import (
 func WhyUnopened(number int, sender did.ID, cause error) string {
 	switch {
 	case sender.IsShort():
-		return fmt.Sprintf(`its DID is only a hash: get the long form from its owner, and save it with "holdmail contact add NAME DID"; then "holdmail read %d" opens the message`, number)
+		return fmt.Sprintf(`its DID is only a hash: get the long form from its owner, and save it with "holdmail contact add NAME DID"; then "%s" opens the message`, CommandFor(number, sender))
 	case sender.Method() == "peer":
 		return "this kind of did:peer does not contain its keys, and nothing can look them up: ask its owner to write from a did:peer:2"
 	case errors.Is(cause, ErrNotLookedUp):
@@ -20,10 +20,15 @@ func WhyUnopened(number int, sender did.ID, cause error) string {
 	return fmt.Sprintf(`%v; once that has changed, "%s" opens the message`, cause, CommandFor(number, sender))
 }
 
-// CommandFor returns the command that opens a message, with the lookup that its sender needs. The sender may be "".
+// CommandFor returns the command that opens a message, with the lookup that its sender needs. The sender may be "", and
+// the number is 0 for a new message.
 func CommandFor(number int, sender did.ID) string {
-	if sender == "" || sender.Method() == "cid" || sender.Method() == "peer" {
-		return fmt.Sprint("holdmail read ", number)
+	command := "holdmail read"
+	if sender != "" && sender.Method() != "cid" && sender.Method() != "peer" {
+		command += " --look-up"
 	}
-	return fmt.Sprint("holdmail read --look-up ", number)
+	if number == 0 {
+		return command
+	}
+	return fmt.Sprint(command, " ", number)
 }

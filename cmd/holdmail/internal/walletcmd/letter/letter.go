@@ -28,8 +28,10 @@ type Letter struct {
 	Contact string `json:"contact,omitempty"` // the name of From
 	Claimed string `json:"claimed,omitempty"` // the sender that is not proved
 	Weak    bool   `json:"weak,omitempty"`    // it is from Claimed, or from one of its relays or recipients
+	// Name is what a sender that is not proved has typed into the form. It is set only with Opener.InMemory.
+	Name string `json:"-"`
 
-	// Former is the name of the contact that once had the DID in From. It is set only in a conversation.
+	// Former is the name of the contact that once had the DID in From. It is set only in a conversation and on the page.
 	Former string `json:"former,omitempty"`
 	// AfterChange means that the contact had another DID already when the letter was first shown. It needs Former.
 	AfterChange bool `json:"afterChange,omitempty"`
@@ -64,6 +66,7 @@ type Attachment struct {
 	Path      string   `json:"path,omitempty"`  // where it is saved
 	Links     []string `json:"links,omitempty"` // which are not fetched
 	Error     string   `json:"error,omitempty"` // why it is not saved
+	Content   []byte   `json:"-"`               // only with Opener.InMemory
 }
 
 // WriteJSON writes the letter as one line of JSON in ASCII.

@@ -42,6 +42,8 @@ type Opener struct {
 	MaxBytes int64  // of an envelope
 	// OnlyFirst saves attachments only when their message is first opened, so that those which were removed stay gone.
 	OnlyFirst bool
+	// InMemory saves no attachments, and returns all of them with their content. It still saves the keys of senders.
+	InMemory bool
 
 	ofStrangers int // files in the hour from countedFrom
 	countedFrom time.Time
@@ -59,6 +61,9 @@ func (o *Opener) OpenIf(e inbox.Entry, wanted func(Letter) bool) (Letter, error)
 	l, m, lookedUp := o.read(e)
 	if l.Error != "" || !wanted(l) {
 		return l, nil
+	}
+	if o.InMemory && !l.Proved {
+		l.Name = m.Name()
 	}
 	// The keys of a sender are looked up only until the message has opened.
 	saves := !o.OnlyFirst || e.IsNew() || len(lookedUp) > 0 || o.Inbox.IsUnopened(e)
@@ -207,7 +212,7 @@ func (l *Letter) setContent(m didcrypt.Message) {
 
 // attach lists the attachments, and either saves them or looks for their files. It returns the first error.
 func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, saves bool) (first error) {
-	if !o.AllFiles {
+	if !o.AllFiles && !o.InMemory {
 		count := min(len(attachments), maxFiles)
 		if l.Contact == "" {
 			if time.Since(o.countedFrom) > time.Hour {
@@ -221,6 +226,8 @@ func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachm
 	for i, a := range attachments {
 		listed := Attachment{Name: a.Filename, MediaType: a.MediaType, Bytes: len(a.Content), Links: a.Links}
 		switch {
+		case a.Content != nil && o.InMemory:
+			listed.Content = a.Content
 		case a.Content != nil && !saves:
 			listed.Path = inbox.FindAttachment(o.Inbox.FilesOf(e), a.Filename, a.Content, i)
 			if listed.Path == "" {

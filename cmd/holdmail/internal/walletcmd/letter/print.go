@@ -24,7 +24,7 @@ func (l Letter) Print(w io.Writer, zone *time.Location, columns int) error {
 	out := bufio.NewWriter(w)
 	fmt.Fprintf(out, "Message %d\n", l.Number)
 	if l.Error == "" || l.Claimed != "" {
-		fmt.Fprintf(out, "From: %s\n", l.sender())
+		fmt.Fprintf(out, "From: %s\n", l.Sender())
 	}
 	fmt.Fprintf(out, "Date: %s\n", l.date(zone))
 	if l.Error != "" {
@@ -46,8 +46,8 @@ func (l Letter) Print(w io.Writer, zone *time.Location, columns int) error {
 	return out.Flush()
 }
 
-// sender begins with the verdict if a stranger has chosen the rest.
-func (l Letter) sender() string {
+// Sender describes the sender in one escaped line. It begins with the verdict if a stranger has chosen the rest.
+func (l Letter) Sender() string {
 	claimed := word(l.Claimed)
 	if id, err := did.Parse(l.Claimed); err == nil {
 		claimed = string(id)
@@ -69,13 +69,18 @@ func (l Letter) sender() string {
 	return "(not proved) anonymous"
 }
 
+// HasTwoDates reports whether the sender's time is so far from the arrival that the reader should see both.
+func (l Letter) HasTwoDates() bool {
+	return !l.Created.IsZero() && l.Created.Sub(l.Arrived).Abs() > lateAfter
+}
+
 func (l Letter) date(zone *time.Location) string {
 	arrived := l.Arrived.In(zone).Format(timeLayout)
 	created := l.Created.In(zone).Format(timeLayout)
 	switch {
 	case l.Created.IsZero():
 		return arrived
-	case l.Created.Sub(l.Arrived).Abs() > lateAfter:
+	case l.HasTwoDates():
 		return created + " by the sender's clock, arrived " + arrived
 	default:
 		return created

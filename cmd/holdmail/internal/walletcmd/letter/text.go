@@ -103,6 +103,9 @@ func firstCluster(line string) (size, columns int) {
 	return len(line), columns
 }
 
+// Escaped returns a stranger's text as Print shows it, without the margin.
+func Escaped(text string) string { return visible(strings.ReplaceAll(text, "\r\n", "\n")) }
+
 // visible returns a line without the characters that set the direction of text. It escapes the others that are not text.
 func visible(line string) string {
 	var b strings.Builder

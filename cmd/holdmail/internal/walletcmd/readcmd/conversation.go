@@ -404,10 +404,10 @@ func (v *conversation) showWritten(ctx context.Context, isDue func(*ownLetter) b
 }
 
 // summarize prepares the notices about the messages that were left out since its last call. Its first call also reminds
-// of the partner's announcement, unless this read has a notice of it.
+// of the partner's announcement.
 func (v *conversation) summarize() {
-	if !v.reminded && v.rotations.counts[topic{v.partner.Name, announced}] == 0 {
-		v.flags.RemindOfMove(v.partner.Contact, v.flags.Warnings)
+	if !v.reminded {
+		v.remindOfMove(v.partner.Contact)
 	}
 	v.reminded = true
 	if len(v.doubtful) > 0 {

@@ -85,6 +85,13 @@ func (d *display) tell() {
 	d.rotations.tell(d.opener.Contacts)
 }
 
+// remindOfMove warns of a contact's open announcement, unless this read has a notice of it.
+func (d *display) remindOfMove(c contacts.Contact) {
+	if d.rotations.counts[topic{c.Name, announced}] == 0 {
+		d.flags.RemindOfMove(c, d.flags.Warnings)
+	}
+}
+
 // finish prints the remaining notices, once their lookups have ended.
 func (d *display) finish(ctx context.Context) {
 	defer d.rotations.close()

@@ -1,5 +1,6 @@
 // Package readcmd has the command read, which saves the mail of an identity, acknowledges it, and prints it. It also
-// prints the conversation with one contact, and tells of the new addresses that letters announce.
+// prints the conversation with one contact, and tells of the new addresses that letters announce. Mailbox gives the
+// inbox page the same rules.
 //
 // It leaves the letters in the outbox to sendcmd.
 package readcmd

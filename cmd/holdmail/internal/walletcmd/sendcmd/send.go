@@ -24,6 +24,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -217,11 +218,7 @@ func (r Reply) Run(ctx context.Context) error {
 		return err
 	}
 	r.noteHeard(to)
-	thread := cmp.Or(l.Thread, l.ID)
-	if len(thread) > maxThreadBytes {
-		r.Warnings.Warn("the reply names no thread, because the id of that thread has %d bytes, and the limit is %d", len(thread), maxThreadBytes)
-		thread = ""
-	}
+	thread := r.threadOf(l)
 	if r.Anonymous && thread != "" {
 		r.Warnings.Warn("the reply names the thread of message %d, from which its reader can tell that it is yours", r.Number)
 	}
@@ -230,6 +227,16 @@ func (r Reply) Run(ctx context.Context) error {
 		s.warnOfFile(*r.Text)
 	}
 	return s.write(ctx, to, thread)
+}
+
+// threadOf returns the thread of a reply to l, or "".
+func (r Reply) threadOf(l letter.Letter) string {
+	thread := cmp.Or(l.Thread, l.ID)
+	if len(thread) > maxThreadBytes {
+		r.Warnings.Warn("the reply names no thread, because the id of that thread has %d bytes, and the limit is %d", len(thread), maxThreadBytes)
+		return ""
+	}
+	return thread
 }
 
 // recipient returns the contact for sender, or an unnamed one for a stranger. It refuses a contact's former DID, whose key

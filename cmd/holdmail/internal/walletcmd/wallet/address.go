@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
@@ -103,4 +104,9 @@ func EndpointsIn(id did.ID) (urls []string) {
 		}
 	}
 	return urls
+}
+
+// InvitationOf returns a link that names no other host than the DID does, because a phone may open it in a browser.
+func InvitationOf(id did.ID) string {
+	return contacts.Invitation(cmp.Or(cmp.Or(EndpointsIn(id)...), "didcomm://invite"), id)
 }

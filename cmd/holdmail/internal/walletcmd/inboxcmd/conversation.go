@@ -1,0 +1,114 @@
+package inboxcmd
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+)
+
+// conversationQuery asks for the last turns of a conversation, and for all that are unread.
+type conversationQuery struct {
+	With  did.ID `json:"with"`
+	Count int    `json:"count"`
+}
+
+// conversation is the result of a step for a conversationQuery.
+type conversation struct {
+	Turns        []turn `json:"turns"` // newest first
+	HasAllUnread bool   `json:"hasAllUnread"`
+	IsComplete   bool   `json:"isComplete"`
+	HasEarlier   bool   `json:"hasEarlier"`
+	Problem      string `json:"problem"`
+}
+
+// turn has one of its two fields.
+type turn struct {
+	Received *row        `json:"received,omitempty"`
+	Own      *ownMessage `json:"own,omitempty"`
+}
+
+// conversation looks at the unread messages first, so that they get their numbers without waiting for all earlier mail.
+func (x *index) conversation(q conversationQuery) (conversation, error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if err := x.begin(); err != nil {
+		return conversation{}, err
+	}
+	exchange := x.mailbox.ExchangeWith(x.book, q.With)
+	oldestUnread, hasAllUnread := x.oldestUnread(exchange)
+	result := conversation{Turns: []turn{}, HasAllUnread: hasAllUnread, IsComplete: hasAllUnread}
+	var items []*item
+	for i, it := range x.items {
+		if len(items) > q.Count && i > oldestUnread {
+			break
+		}
+		belongs, ok := x.belongs(it, exchange)
+		result.IsComplete = result.IsComplete && ok
+		if belongs {
+			items = append(items, it)
+		}
+	}
+	slices.Reverse(items)
+	letters := make([]letter.Letter, len(items))
+	for i, it := range items {
+		letters[i] = it.letter()
+	}
+	turns, hasEarlier, err := exchange.Turns(letters, q.Count)
+	if err != nil {
+		result.Problem = displayname.Line(err.Error())
+	}
+	result.HasEarlier = hasEarlier
+	for _, t := range turns {
+		if t.Own != nil {
+			result.Turns = append(result.Turns, turn{Own: new(ownMessageOf(*t.Own))})
+		} else {
+			it := items[t.Received]
+			result.Turns = append(result.Turns, turn{Received: new(it.row.at(it.Listed))})
+		}
+	}
+	return result, nil
+}
+
+// oldestUnread returns the position of the oldest unread item of a conversation, or -1. ok is false if that is left for
+// another step.
+func (x *index) oldestUnread(exchange readcmd.Exchange) (oldest int, ok bool) {
+	oldest = -1
+	for i, it := range x.items {
+		if !it.Unread {
+			continue
+		}
+		switch belongs, ok := x.belongs(it, exchange); {
+		case !ok:
+			return -1, false
+		case belongs:
+			oldest = i
+		}
+	}
+	return oldest, true
+}
+
+// belongs reports whether an item is part of a conversation. ok is false if that is left for another step. It opens no
+// envelope whose header names somebody else.
+func (x *index) belongs(it *item, exchange readcmd.Exchange) (belongs, ok bool) {
+	if it.gist == nil && it.named == nil && x.hasTime() {
+		it.named = new(did.ID(strings.Clone(string(x.mailbox.NamedSender(it.Entry)))))
+	}
+	switch {
+	case it.named != nil && !exchange.MayInclude(*it.named):
+		return false, true
+	case !x.load(it):
+		return false, false
+	case it.lookup != nil:
+		return false, !exchange.MayInclude(it.claimed)
+	}
+	return exchange.Includes(it.letter()), true
+}
+
+// letter returns what a readcmd.Exchange needs to know of an item.
+func (it *item) letter() letter.Letter {
+	return letter.Letter{New: it.Unread, Arrived: it.Arrived, Proved: it.from != "", From: it.from, ID: it.id, Thread: it.thread}
+}

@@ -1,0 +1,89 @@
+// Package inboxcmd is holdmail inbox, which shows the owner's mail in a browser.
+//
+// It decides what the browser gets, and keeps plain text only in memory. It names a message by the id of its envelope,
+// because a new one has no number. The rules of proof, order, sending and deleting are in readcmd and sendcmd.
+package inboxcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"net"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/ownpage"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// identityInterval is the time between two checks of the identity file.
+const identityInterval = 2 * time.Second
+
+// Inbox serves the page.
+type Inbox struct {
+	Port int `placeholder:"NUMBER" help:"Port on 127.0.0.1, for a tunnel with ssh; the default is another one each time."`
+	readcmd.FetchFlags
+}
+
+// Help is shown below the summary of the command.
+func (Inbox) Help() string {
+	return `The page fetches your mail when it loads, and when you press "Get new mail". Only this computer can open it. For a
+computer without a screen, here called pi, run this on your laptop, and open the link that it prints:
+
+    ssh -t -o ExitOnForwardFailure=yes -L 127.0.0.1:4242:127.0.0.1:4242 pi holdmail inbox --port 4242`
+}
+
+// Validate returns an error for a flag with a wrong value.
+func (i Inbox) Validate() error {
+	if i.Port < 0 || i.Port > math.MaxUint16 {
+		return errors.New("--port: want a number from 1 to 65535")
+	}
+	return i.FetchFlags.Validate()
+}
+
+// Run prints a link, and serves the page until ctx ends or the identity is replaced.
+func (i Inbox) Run(ctx context.Context) error {
+	debug.SetGCPercent(wallet.FrugalGC)
+	ctx, stop := ownpage.UntilHangup(ctx)
+	defer stop()
+	s, err := newServer(ctx, i.FetchFlags)
+	if err != nil {
+		return err
+	}
+	defer s.mailbox.Close()
+	l, err := ownpage.Launch(ctx, s.page, uint16(i.Port))
+	if err != nil {
+		return fmt.Errorf("%w; choose another --port, or end the program that has this one, such as an earlier holdmail inbox", err)
+	}
+	return s.serve(ctx, l)
+}
+
+// serve responds to the browser and retries the outbox, until ctx ends or the identity is replaced.
+func (s *server) serve(ctx context.Context, l net.Listener) error {
+	defer s.calls.Lock() // a send must record its result
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	s.ctx = ctx
+	if retrier := sendcmd.NewRetrier(s.flags.CorrespondentFlags); s.flags.Offline {
+		retrier.RetryAll(ctx, true)
+	} else {
+		running.Go(func() { retrier.Follow(ctx) })
+		running.Go(func() { s.fetches.run(ctx, s.fetchOnce) })
+	}
+	running.Go(func() { operator.Serve(ctx, l, s.handler(), slog.Default()) })
+	for transport.Sleep(ctx, identityInterval) == nil {
+		if err := s.mailbox.Check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

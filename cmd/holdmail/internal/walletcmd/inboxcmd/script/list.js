@@ -1,0 +1,117 @@
+// Shows the list of messages, with its search and its selection.
+/* global element, count, part, setText, showItems, tag, shortDate, senderOf, refresh, openMessage, deleteMessages */
+/* exported listQuery, startList, showList, markCurrent, focusRow */
+'use strict';
+
+const listUI = {
+  search: part('search', HTMLInputElement),
+  all: part('all', HTMLInputElement),
+  summary: part('summary', HTMLElement),
+  delete: part('delete-selected', HTMLButtonElement),
+  progress: part('progress', HTMLProgressElement),
+  scroll: part('scroll', HTMLElement),
+  rows: part('rows', HTMLElement),
+  more: part('more', HTMLButtonElement),
+};
+
+const FIRST_ROWS = 50;
+const listQuery = { search: '', count: FIRST_ROWS };
+
+function startList() {
+  listUI.search.addEventListener('input', () => {
+    Object.assign(listQuery, { search: listUI.search.value.trim(), count: FIRST_ROWS });
+    listUI.scroll.scrollTop = 0;
+    refresh();
+  });
+  listUI.more.addEventListener('click', () => {
+    listUI.rows.lastElementChild?.querySelector('button')?.focus();
+    listQuery.count *= 2;
+    refresh();
+  });
+  listUI.all.addEventListener('change', () => {
+    for (const box of checkboxes()) box.checked = listUI.all.checked;
+    showSelection();
+  });
+  listUI.rows.addEventListener('change', showSelection);
+  listUI.rows.addEventListener('keydown', moveFocus);
+  listUI.delete.addEventListener('click', async () => {
+    if (await deleteMessages(selection())) listUI.all.focus();
+  });
+}
+
+/** @param {State} state */
+function showList(state) {
+  const selected = new Set(selection());
+  const dated = state.rows.map((row) => ({ row, date: shortDate(row.arrived) }));
+  showItems(listUI.rows, dated, ({ row, date }) => rowOf(row, date, selected.has(row.id)));
+  showSelection();
+  setText(listUI.summary, summaryOf(state));
+  listUI.more.hidden = state.matches <= listQuery.count;
+  listUI.progress.hidden = !listQuery.search || state.left === 0;
+  listUI.progress.value = 1 - state.left / Math.max(1, state.total);
+}
+
+/** @param {State} state */
+function summaryOf({ left, matches, total, unread }) {
+  if (listQuery.search) return left > 0 ? 'Searching…' : count(matches, 'match', 'matches');
+  if (left > 0) return 'Loading…';
+  return count(total, 'message') + (unread > 0 ? `, ${count(unread, 'new', 'new')}` : '');
+}
+
+/**
+ * @param {Row} row
+ * @param {string} date
+ * @param {boolean} checked
+ */
+function rowOf(row, date, checked) {
+  const opener = element('button', { type: 'button', id: `row-${row.id}`, onclick: () => openMessage(row) },
+    element('span', { className: 'line' }, ...senderOf(row), element('time', { className: 'quiet' }, date)),
+    element('span', { className: 'line' },
+      element('span', { className: 'start grow', dir: 'auto', translate: false }, row.start),
+      row.files > 0 ? tag(count(row.files, 'file')) : '',
+      row.unread ? tag('new', 'new') : ''));
+  const box = element('input', { type: 'checkbox', id: `select-${row.id}`, value: row.id, checked, ariaLabel: 'Select' });
+  box.setAttribute('aria-labelledby', `${box.id} ${opener.id}`);
+  return element('li', { className: row.unread ? 'unread' : '' }, element('label', {}, box), opener);
+}
+
+function checkboxes() {
+  return [...listUI.rows.querySelectorAll('input')];
+}
+
+/** Returns the ids of the selected messages. A message that has left the list is not selected. */
+function selection() {
+  return checkboxes().filter((box) => box.checked).map((box) => box.value);
+}
+
+function showSelection() {
+  const selected = selection().length;
+  listUI.all.checked = selected > 0 && selected === checkboxes().length;
+  listUI.all.indeterminate = selected > 0 && !listUI.all.checked;
+  listUI.delete.hidden = selected === 0;
+  setText(listUI.delete, `Delete ${selected}`);
+}
+
+/** @param {string} id of the open message, or '' */
+function markCurrent(id) {
+  for (const opener of listUI.rows.querySelectorAll('button')) opener.ariaCurrent = opener.id === `row-${id}` ? 'true' : null;
+}
+
+/**
+ * Moves the focus to the row of a message, or to its neighbour if the message is about to leave the list.
+ * @param {string} id
+ */
+function focusRow(id, isLeaving = false) {
+  const own = document.getElementById(`row-${id}`)?.parentElement;
+  const row = isLeaving ? own?.nextElementSibling ?? own?.previousElementSibling : own;
+  (row?.querySelector('button') ?? listUI.search).focus();
+}
+
+/** @param {KeyboardEvent} event */
+function moveFocus(event) {
+  if (!(event.target instanceof HTMLElement) || !['ArrowDown', 'ArrowUp'].includes(event.key)) return;
+  event.preventDefault();
+  const row = event.target.closest('li');
+  const next = event.key === 'ArrowDown' ? row?.nextElementSibling : row?.previousElementSibling;
+  next?.querySelector(event.target.matches('input') ? 'input' : 'button')?.focus();
+}

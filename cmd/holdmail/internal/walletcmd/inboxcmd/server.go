@@ -1,0 +1,313 @@
+package inboxcmd
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+)
+
+var (
+	//go:embed page.html
+	pageHTML string
+	//go:embed script/*.js
+	scripts embed.FS
+)
+
+// document returns the page with its script.
+func document() string {
+	var script []byte
+	for _, name := range []string{"server", "elements", "list", "files", "conversation", "writing", "reading", "inbox"} {
+		part, _ := scripts.ReadFile("script/" + name + ".js") // the files are embedded
+		script = append(script, part...)
+	}
+	return strings.Replace(pageHTML, "{{script}}", string(script), 1)
+}
+
+// maxRequestBytes is more than the longest text that can be sent.
+const maxRequestBytes = 20 << 20
+
+var errOffline = errors.New("holdmail inbox runs with --offline")
+
+// server responds to the calls of the page.
+type server struct {
+	ctx     context.Context // ends with the command, so that closing a tab cancels no change
+	flags   readcmd.FetchFlags
+	page    *operator.Page
+	mailbox *readcmd.Mailbox
+	writer  sendcmd.Writer
+	index   index
+	fetches fetches
+	notices notices
+
+	calls     sync.RWMutex // has a reader for each call that runs
+	lastFiles atomic.Pointer[attachments]
+
+	mu    sync.Mutex                // guards sends
+	sends map[string]func() outcome // by the token of the draft
+}
+
+// attachments are the files of one message, which the page asks for one by one.
+type attachments struct {
+	id    string
+	files []letter.Attachment
+}
+
+// newServer returns a server whose mailbox the caller must close.
+func newServer(ctx context.Context, f readcmd.FetchFlags) (s *server, err error) {
+	s = &server{flags: f, page: operator.NewPage(document(), "holdmail inbox"), sends: map[string]func() outcome{}}
+	s.flags.Warnings.Keep = s.notices.add
+	s.fetches.requests = make(chan struct{}, 1)
+	if s.writer, err = sendcmd.NewWriter(s.flags.CorrespondentFlags); err != nil {
+		return nil, err
+	}
+	if s.mailbox, err = readcmd.OpenMailbox(ctx, s.flags); err != nil {
+		return nil, err
+	}
+	s.index.mailbox, s.index.stepTime = s.mailbox, stepTime
+	return s, nil
+}
+
+// handler takes all arguments in the body of a POST, so that no URL has the words of a search.
+func (s *server) handler() http.Handler {
+	return s.page.Handler(map[string]http.HandlerFunc{
+		"POST /state":        call(s, s.state),
+		"POST /fetch":        call(s, s.fetch),
+		"POST /message":      call(s, s.message),
+		"POST /file":         respond(s, s.file, sendBytes),
+		"POST /conversation": call(s, s.index.conversation),
+		"POST /mark":         call(s, s.change(s.mailbox.MarkRead)),
+		"POST /delete":       call(s, s.change(s.delete)),
+		"POST /send":         call(s, s.send),
+		"POST /dismiss":      call(s, s.dismiss),
+	})
+}
+
+// none is the argument or the result of a call that has none.
+type none struct{}
+
+// call is like respond for a result in JSON.
+func call[In, Out any](s *server, do func(In) (Out, error)) http.HandlerFunc {
+	return respond(s, do, func(w http.ResponseWriter, out Out) { s.page.SendJSON(w, out) })
+}
+
+// respond returns a handler that calls do while the identity cannot be replaced. It sends an error as text, which the page shows.
+func respond[In, Out any](s *server, do func(In) (Out, error), send func(http.ResponseWriter, Out)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		s.calls.RLock()
+		defer s.calls.RUnlock()
+		connection := http.NewResponseController(w) // a send through Tor, or a file in a slow tunnel, may take minutes
+		_ = connection.SetReadDeadline(time.Time{})
+		_ = connection.SetWriteDeadline(time.Time{})
+		var in In
+		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(&in); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		var out Out
+		err := s.mailbox.Hold(func() (err error) {
+			out, err = do(in)
+			return err
+		})
+		if err != nil {
+			http.Error(w, displayname.Text(err.Error()), http.StatusConflict)
+			return
+		}
+		send(w, out)
+	}
+}
+
+func sendBytes(w http.ResponseWriter, content []byte) {
+	w.Header().Set("Content-Type", "application/octet-stream")
+	_, _ = w.Write(content) // fails if the browser has gone
+}
+
+// state is all that the page keeps up to date.
+type state struct {
+	list
+	Fetch         fetchStatus `json:"fetch"`
+	Notices       []notice    `json:"notices"`
+	Offline       bool        `json:"offline"`
+	Link          string      `json:"link"`
+	AttachCommand string      `json:"attachCommand"`
+	ContactFlags  string      `json:"contactFlags"`
+}
+
+func (s *server) state(q listQuery) (state, error) {
+	fetch := s.fetches.current() // before the list, which then has all mail of a finished fetch
+	list, err := s.index.list(q)
+	return state{list: list, Fetch: fetch, Notices: s.notices.all(), Offline: s.flags.Offline,
+		Link: s.mailbox.Link(), AttachCommand: s.writer.AttachCommand(), ContactFlags: s.mailbox.ContactFlags()}, err
+}
+
+func (s *server) fetch(none) (none, error) {
+	if !s.flags.Offline {
+		s.fetches.request()
+	}
+	return none{}, nil
+}
+
+func (s *server) fetchOnce() (ok bool) {
+	s.index.retryUnopened()
+	err := s.mailbox.Fetch(s.ctx)
+	s.warnOf(err)
+	return err == nil
+}
+
+// warnOf keeps an error, which may be nil, as a warning.
+func (s *server) warnOf(err error) {
+	if err != nil && s.ctx.Err() == nil {
+		s.flags.Warnings.Warn("%v", err)
+	}
+}
+
+func (s *server) dismiss(id int) (none, error) {
+	s.notices.dismiss(id)
+	return none{}, nil
+}
+
+// open returns the letter of a message, however long the lookup of its sender takes.
+func (s *server) open(id string) (readcmd.Listed, letter.Letter, error) {
+	for attempt := 1; ; attempt++ {
+		found, err := s.index.find(id)
+		if len(found) == 0 {
+			return readcmd.Listed{}, letter.Letter{}, cmp.Or(err, errGone)
+		}
+		it := found[0]
+		if attempt == 1 && it.gist != nil && it.row.Sender == unopened {
+			s.index.retryUnopened()
+		}
+		switch l, lookup := s.mailbox.Open(it.Entry); {
+		case lookup != nil:
+			select {
+			case <-lookup:
+			case <-s.ctx.Done():
+				return it.Listed, l, context.Cause(s.ctx)
+			}
+		case attempt == 1 && errors.Is(l.Cause, fs.ErrNotExist): // another command may have numbered it just now
+		default:
+			return it.Listed, l, nil
+		}
+	}
+}
+
+func (s *server) message(id string) (message, error) {
+	e, l, err := s.open(id)
+	if len(l.Attachments) > 0 {
+		s.lastFiles.Store(&attachments{id, l.Attachments})
+	}
+	return messageOf(e, l), err
+}
+
+type fileQuery struct {
+	ID    string `json:"id"`
+	Index uint   `json:"index"`
+}
+
+func (s *server) file(q fileQuery) ([]byte, error) {
+	last := s.lastFiles.Load()
+	if last == nil || last.id != q.ID {
+		_, l, err := s.open(q.ID)
+		if err := cmp.Or(err, l.Cause); err != nil {
+			return nil, err
+		}
+		last = &attachments{q.ID, l.Attachments}
+		s.lastFiles.Store(last)
+	}
+	if q.Index >= uint(len(last.files)) {
+		return nil, errors.New("the message has no such file")
+	}
+	return last.files[q.Index].Content, nil
+}
+
+// change returns a call that applies do to messages, and reports whether it has worked. A failure becomes a warning,
+// because the tab may be closed by then.
+func (s *server) change(do func(context.Context, []inbox.Entry) error) func(ids []string) (bool, error) {
+	return func(ids []string) (bool, error) {
+		found, err := s.index.find(ids...)
+		if err != nil {
+			return false, err
+		}
+		entries := make([]inbox.Entry, len(found))
+		for i, it := range found {
+			entries[i] = it.Entry
+		}
+		err = do(s.ctx, entries)
+		s.warnOf(err)
+		return err == nil, nil
+	}
+}
+
+func (s *server) delete(ctx context.Context, entries []inbox.Entry) error {
+	defer s.lastFiles.Store(nil)
+	return s.mailbox.Delete(ctx, entries)
+}
+
+// draft is a text for a contact, or else a reply to a message.
+type draft struct {
+	Token   string `json:"token"`
+	Contact string `json:"contact"`
+	ReplyTo string `json:"replyTo"`
+	Text    string `json:"text"`
+}
+
+// outcome is the result of sendcmd.Writer for a draft.
+type outcome struct {
+	State  sent.State `json:"state"`
+	Reason string     `json:"reason"`
+}
+
+// send sends each token once. A later call with that token gets the same outcome.
+func (s *server) send(d draft) (outcome, error) {
+	s.mu.Lock()
+	once := s.sends[d.Token]
+	if once == nil {
+		once = sync.OnceValue(func() outcome { return s.report(s.write(d)) })
+		s.sends[d.Token] = once
+	}
+	s.mu.Unlock()
+	return once(), nil
+}
+
+func (s *server) write(d draft) (sent.State, error) {
+	switch {
+	case s.flags.Offline:
+		return sent.NotSent, errOffline
+	case d.ReplyTo == "":
+		return s.writer.Send(s.ctx, d.Contact, d.Text)
+	}
+	_, l, err := s.open(d.ReplyTo)
+	if err := cmp.Or(err, l.Cause); err != nil {
+		return sent.NotSent, err
+	}
+	return s.writer.Reply(s.ctx, l, d.Text)
+}
+
+// report warns of a failed send, and returns its outcome.
+func (s *server) report(state sent.State, err error) outcome {
+	switch {
+	case err == nil:
+		return outcome{State: state}
+	case state == sent.Waiting:
+		cli.Warn("%v", err) // the page gets the warning of the Retrier
+	default:
+		s.flags.Warnings.Warn("your message was not sent: %v", err)
+	}
+	return outcome{state, displayname.Text(err.Error())}
+}

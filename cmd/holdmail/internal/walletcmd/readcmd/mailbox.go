@@ -1,0 +1,224 @@
+package readcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// Mailbox has the steps of read as separate calls, for a page. It prints no message, and saves no attachment. It is safe
+// for concurrent use. Except for Fetch, the methods that use the mail folder must run inside Hold.
+type Mailbox struct {
+	c collector // its lookups last as long as the Mailbox
+
+	mu        sync.Mutex    // guards the rest, and so keeps only one envelope in memory
+	opener    letter.Opener // has the contacts of the last List
+	bookError string        // the last error of reading the contacts, which has had its warning
+}
+
+// OpenMailbox returns the Mailbox of the identity that the flags name. The caller must call Close.
+func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
+	owner, err := wallet.OpenAddress(f.Identity)
+	if err != nil {
+		return nil, err
+	}
+	folder, err := f.Inbox()
+	if err != nil {
+		return nil, err
+	}
+	c := Read{FetchFlags: f}.newCollector(ctx, owner, folder)
+	c.source.command, c.source.known = "inbox", &knownFiles{losses: new(sync.Map)}
+	m := &Mailbox{c: c, opener: c.opener()}
+	m.opener.InMemory = true
+	return m, nil
+}
+
+// Close ends the lookups.
+func (m *Mailbox) Close() { m.c.senders.close() }
+
+// Link returns the link with which others write to the owner.
+func (m *Mailbox) Link() string { return wallet.InvitationOf(m.c.owner.DID()) }
+
+// ContactFlags returns the flags with which contact add finds the same messages and contacts.
+func (m *Mailbox) ContactFlags() string {
+	return m.c.read.folderFlags() + flag("contacts", m.c.read.Contacts)
+}
+
+// Check returns an error if the identity was replaced or removed.
+func (m *Mailbox) Check() error {
+	_, err := m.c.current()
+	return err
+}
+
+// Hold calls use, and keeps the identity from being replaced meanwhile. It returns the error of Check or of use.
+func (m *Mailbox) Hold(use func() error) error { return m.c.withInbox(use) }
+
+// Fetch saves and acknowledges the mail at the relays as a plain read does. The mail stays new.
+func (m *Mailbox) Fetch(ctx context.Context) error {
+	owner, err := m.c.current()
+	if err != nil {
+		return err
+	}
+	c := m.c.read.newCollector(ctx, owner, m.c.inbox)
+	defer c.senders.close()
+	c.source = m.c.source
+	m.c.directory.relays.Store(&c.relays)
+	if err := c.collect(ctx, func() error { return nil }); err != nil {
+		return err
+	}
+	c.warnOfEmptyArchive()
+	return nil
+}
+
+// Paths returns the files and folders that change when the result of List does, and those that change with the own side
+// of a conversation.
+func (m *Mailbox) Paths() (received, own []string) {
+	file, _ := m.c.read.ContactsFile() // List warns of the error
+	return append(m.c.inbox.Folders(), contacts.BookFiles(file)...), sent.In(string(m.c.inbox)).Folders()
+}
+
+// Listed is an entry with its state.
+type Listed struct {
+	inbox.Entry
+	Unread bool // a plain read would print it, although it may have a number already
+}
+
+// List returns all entries, newest first, and the contacts.
+func (m *Mailbox) List() ([]Listed, contacts.Book, error) {
+	fresh, errNew := m.c.inbox.NewExcept(nil) // before seen/, so that an entry that moves is in one of the lists
+	seen, errSeen := m.c.inbox.Seen()
+	marked, _ := m.c.inbox.Unopened() // without the marks, each entry is still listed
+	isMarked, isListed := map[string]bool{}, make(map[string]bool, len(seen)+len(fresh))
+	for _, u := range marked {
+		isMarked[u.ID] = true
+	}
+	all := make([]Listed, 0, len(seen)+len(fresh))
+	for _, e := range append(seen, fresh...) {
+		if !isListed[e.ID] {
+			isListed[e.ID] = true
+			all = append(all, Listed{e, e.IsNew() || isMarked[e.ID]})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Listed) int { return a.Arrived.Compare(b.Arrived) })
+	slices.Reverse(all)
+	return all, m.reloadContacts(), cmp.Or(errNew, errSeen)
+}
+
+func (m *Mailbox) reloadContacts() contacts.Book {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	book, err := m.c.read.ReadBook()
+	if err != nil && err.Error() != m.bookError {
+		m.c.Warnings.Warn("%s: %v", missingText(book), err)
+	}
+	m.opener.Contacts, m.bookError = book, fmt.Sprint(err)
+	return book
+}
+
+// NamedSender returns the sender that the header of an entry claims, or "". It costs much less than Open.
+func (m *Mailbox) NamedSender(e inbox.Entry) did.ID {
+	named, _ := m.opener.NamedSender(e) // Open has the same error
+	return named
+}
+
+// Open returns the letter in an entry, which stays new. It waits for no lookup: while one runs, the letter has an error,
+// and lookup is closed when another call can do better. Otherwise lookup is nil.
+func (m *Mailbox) Open(e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.opener.Lookup = func(id did.ID) (did.Party, error) {
+		a := m.c.senders.start(id)
+		party, err := a.result()
+		if errors.Is(err, errRunning) {
+			lookup = a.done
+		}
+		return party, err
+	}
+	l, _ = m.opener.Open(e) // MarkRead tries again to save the sender's keys, and reports the error
+	if c, ok := m.opener.Contacts.ByFormer(l.From); ok && l.Proved {
+		l.Former, l.AfterChange = c.Name, l.New || m.c.inbox.IsFormer(e)
+	}
+	return l, lookup
+}
+
+// ForgetLookups makes Open look up senders again, because nodes recover and senders change their keys.
+func (m *Mailbox) ForgetLookups() { m.c.senders.forget(nil) }
+
+// MarkRead does for the entries that the owner has seen what read does when it prints them. It numbers the new ones,
+// oldest first, and warns of what they announce. An entry that may open later stays new, so that it keeps its order.
+func (m *Mailbox) MarkRead(ctx context.Context, entries []inbox.Entry) error {
+	d := m.c.read.newDisplay(ctx, m.c, nil)
+	d.out.discards, d.opener.InMemory, d.advised = true, true, true
+	defer d.finish(ctx)
+	senders := d.senders.asker(0)
+	var sender contacts.Contact
+	mark := func(e inbox.Entry) error {
+		m.mu.Lock()
+		l := d.open(e, senders)
+		m.mu.Unlock()
+		if isTemporary(l.Cause) {
+			return inbox.ErrLater
+		}
+		sender, _ = d.opener.Contacts.Of(l.From)
+		return d.present(ctx, e, l)
+	}
+	for _, e := range entries {
+		if !e.IsNew() {
+			mark(e) // it fails only with ErrLater, or when ctx ends
+		}
+	}
+	err := m.number(ctx, entries, mark)
+	d.remindOfMove(sender)
+	if errors.Is(err, inbox.ErrBusy) {
+		return errors.New("the message stays new, because a read is still printing: stop it, and open the message again")
+	}
+	return d.withUnsaved(err)
+}
+
+// number calls Inbox.ShowNew for the new ones among the entries.
+func (m *Mailbox) number(ctx context.Context, entries []inbox.Entry, show func(inbox.Entry) error) error {
+	if !slices.ContainsFunc(entries, inbox.Entry.IsNew) {
+		return nil
+	}
+	isChosen := oneOf(entries)
+	return m.c.inbox.ShowNew(ctx, func(e inbox.Entry) error {
+		if !isChosen(e) {
+			return inbox.ErrLater
+		}
+		return show(e)
+	})
+}
+
+// Delete removes entries as the command delete does. It first numbers the new ones, so that no fetch brings them back.
+func (m *Mailbox) Delete(ctx context.Context, entries []inbox.Entry) error {
+	err := m.number(ctx, entries, func(inbox.Entry) error { return nil })
+	if err == nil {
+		entries, err = m.c.inbox.SeenIf(oneOf(entries))
+	}
+	if err == nil {
+		_, err = m.c.inbox.Delete(ctx, entries)
+	}
+	if errors.Is(err, inbox.ErrBusy) {
+		return inbox.ErrNotDeleted
+	}
+	return err
+}
+
+// oneOf returns a function that reports whether an entry has the id of one of these.
+func oneOf(entries []inbox.Entry) func(inbox.Entry) bool {
+	ids := make(map[string]bool, len(entries))
+	for _, e := range entries {
+		ids[e.ID] = true
+	}
+	return func(e inbox.Entry) bool { return ids[e.ID] }
+}
