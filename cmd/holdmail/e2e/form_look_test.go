@@ -11,12 +11,18 @@ import (
 	"time"
 )
 
-var formScreenshots = flag.String("screenshots", "", "write pictures of the form into this `folder`")
+var formScreenshots = flag.String("screenshots", "", "write pictures of the form and the inbox into this `folder`")
 
 // checkLook checks the page with axe, on a small phone and on a desktop, in light and dark.
 func checkLook(t *testing.T, b *tab, state string) {
 	t.Helper()
-	for _, view := range [][]string{{"720", "light"}, {"320", "light"}, {"390", "dark"}} {
+	checkViews(t, b, state, [][]string{{"720", "light"}, {"320", "light"}, {"390", "dark"}})
+}
+
+// checkViews is like checkLook for a list of widths and colour schemes.
+func checkViews(t *testing.T, b *tab, state string, views [][]string) {
+	t.Helper()
+	for _, view := range views {
 		name := state + "-" + strings.Join(view, "-")
 		b.do(t, "resize", view...)
 		if broken := b.do(t, "audit"); broken != "" {

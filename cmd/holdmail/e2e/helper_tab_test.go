@@ -16,9 +16,10 @@ import (
 
 // tab is a tab of a browser, in which mail.test leads to loopback. browsers/main.mjs has its tasks.
 type tab struct {
-	tasks   *json.Encoder
-	answers *json.Decoder
-	log     *output
+	tasks     *json.Encoder
+	answers   *json.Decoder
+	log       *output
+	downloads string // the folder
 }
 
 var installDriver = sync.OnceValue(func() error { return npmInstallIn("browsers") })
@@ -37,9 +38,9 @@ func openTab(t testing.TB, machine []string, browser string, preferences ...stri
 	if err := installDriver(); err != nil {
 		t.Fatal(err)
 	}
-	b := &tab{log: &output{}}
+	b := &tab{log: &output{}, downloads: t.TempDir()}
 	node := onMachine(machine, exec.Command(program(t, "node"), append([]string{"browsers/main.mjs", program(t, browser)}, preferences...)...))
-	node.Env, node.Stderr = append(os.Environ(), "LC_ALL=C.UTF-8"), b.log
+	node.Env, node.Stderr = append(os.Environ(), "LC_ALL=C.UTF-8", "DOWNLOADS="+b.downloads), b.log
 	in, errIn := node.StdinPipe()
 	out, errOut := node.StdoutPipe()
 	if err := errors.Join(errIn, errOut, node.Start()); err != nil {

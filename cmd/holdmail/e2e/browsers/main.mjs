@@ -3,7 +3,7 @@
 //   node main.mjs PATH-OF-CHROMIUM-OR-FIREFOX [PREFERENCE-TO-TURN-ON...]
 //
 // Each line of standard input is a list with the name of a task and its arguments. It gets one line of standard
-// output, with {"value"} or {"error"}. The browser closes at the end of the input.
+// output, with {"value"} or {"error"}. The browser closes at the end of the input. It saves downloads in $DOWNLOADS.
 
 import { createInterface } from 'node:readline';
 import axe from 'axe-core';
@@ -18,12 +18,14 @@ const browser = await puppeteer.launch({
   acceptInsecureCerts: true,
   timeout,
   pipe: !isFirefox,
+  downloadBehavior: isFirefox ? undefined : { policy: 'allow', downloadPath: process.env.DOWNLOADS },
   args: isFirefox ? [] : [
     '--disable-gpu', '--disable-component-update', '--no-proxy-server', '--host-resolver-rules=MAP mail.test 127.0.0.1',
     ...process.getuid?.() === 0 ? ['--no-sandbox'] : [],
   ],
   extraPrefsFirefox: {
     'network.dns.localDomains': 'mail.test', 'network.proxy.type': 0, 'network.manage-offline-status': false,
+    'browser.download.folderList': 2, 'browser.download.dir': process.env.DOWNLOADS, 'browser.download.alwaysOpenPanel': false,
     ...Object.fromEntries(preferences.map((name) => [name, true])),
   },
 });
@@ -40,6 +42,7 @@ const tasks = {
     page = await browser.newPage();
     page.setDefaultTimeout(timeout);
     page.on('pageerror', (error) => exceptions.push(String(error)));
+    page.on('dialog', (dialog) => dialog.type() === 'confirm' && dialog.accept());
     await page.goto(url);
   },
   click: (selector) => page.click(selector),
@@ -56,11 +59,11 @@ const tasks = {
     return page.evaluate('axe.run().then((r) => r.violations.map((v) => `${v.id}: ${v.nodes.map((n) => n.html)}`).join())');
   },
 
-  // The remaining tasks need Chromium.
+  // The remaining tasks need Chromium, except resize without a scheme.
   throttle: (bytesPerSecond) => page.emulateNetworkConditions({ upload: Number(bytesPerSecond), download: -1, latency: 0 }),
   async resize(width, scheme) {
     await page.setViewport({ width: Number(width), height: 600, deviceScaleFactor: 1.5 });
-    await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: scheme }]);
+    if (scheme) await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: scheme }]);
   },
 };
 

@@ -43,13 +43,14 @@ func (x *index) conversation(q conversationQuery) (conversation, error) {
 	result := conversation{Turns: []turn{}, HasAllUnread: hasAllUnread, IsComplete: hasAllUnread}
 	var items []*item
 	for i, it := range x.items {
-		if len(items) > q.Count && i > oldestUnread {
-			break
-		}
 		belongs, ok := x.belongs(it, exchange)
 		result.IsComplete = result.IsComplete && ok
-		if belongs {
-			items = append(items, it)
+		if !belongs {
+			continue
+		}
+		items = append(items, it)
+		if len(items) > q.Count && i > oldestUnread { // the last item only tells that there are earlier turns
+			break
 		}
 	}
 	slices.Reverse(items)

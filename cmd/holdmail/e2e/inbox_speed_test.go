@@ -1,0 +1,84 @@
+//go:build slow
+
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+)
+
+// BenchmarkInbox measures the processor time of the command while Chromium uses its page. Of 10,000 short messages, nine
+// in ten are anonymous, and one in 100 has three photos of 500 kB. The time of read --all in the same run is the yardstick.
+func BenchmarkInbox(b *testing.B) {
+	for _, kind := range []string{"read", "new"} {
+		b.Run(kind, func(b *testing.B) {
+			_, ann, ben := annAndBen(b)
+			fillMailFolder(b, ann, ben, kind == "read")
+			page := openTab(b, nil, "chromium")
+			pid := page.openInbox(b, ann).Process.Pid
+			var before time.Duration
+			report := func(step string) {
+				time.Sleep(5 * time.Second) // the folder is read again until it has been quiet for two seconds
+				now := processorTime(b, pid)
+				b.ReportMetric((now - before).Seconds(), step+"-s")
+				before = now
+			}
+			page.sees(b, "#summary", "10,000 messages")
+			report("first-screen")
+			page.chooseRow(b, "text 9999 ")
+			page.finds(b, "document.images.length", "3")
+			report("message")
+			page.chooseRow(b, "text 9990 ")
+			page.finds(b, "document.getElementById('turns-status').innerText", "")
+			report("conversation")
+			page.do(b, "click", "#search")
+			page.do(b, "type", "123")
+			page.sees(b, "#summary", "20 matches")
+			report("first-search")
+			page.do(b, "type", "4")
+			page.sees(b, "#summary", "1 match")
+			report("next-search")
+			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+			_, peak, _ := strings.Cut(string(status), "VmHWM:")
+			kiB, _ := strconv.ParseFloat(strings.Fields(peak)[0], 64)
+			b.ReportMetric(kiB/1024, "peak-MiB")
+			all := ann.command("read", "--all")
+			outcomeOf(b, all)
+			b.ReportMetric((all.ProcessState.UserTime() + all.ProcessState.SystemTime()).Seconds(), "read-all-s")
+		})
+	}
+}
+
+func fillMailFolder(b *testing.B, to, friend *penPal, isRead bool) {
+	party, err := to.DID.Party()
+	folder := inbox.Inbox(to.path("identity.mail"))
+	store, key, start := folder.Store(), friend.secret(b), time.Now().Add(-24*time.Hour)
+	photo := didcrypt.Attachment{Filename: "photo.jpg", Content: append(phonePhoto(b, 400, 300), noiseOf(500_000)...)[:500_000]}
+	for i := 0; i < 10_000 && err == nil; i++ {
+		m := didcrypt.Basic("", to.DID, fmt.Sprintf("text %d is about as long as a greeting with a question", i), start)
+		if i%100 == 99 {
+			m.Attachments = []didcrypt.Attachment{photo, photo, photo}
+		}
+		envelope, unsealed := didcrypt.Anoncrypt(m, party)
+		if i%10 == 0 {
+			m.From = string(friend.DID)
+			envelope, unsealed = didcrypt.Authcrypt(m, key, party)
+		}
+		err = errors.Join(unsealed, store.Save(client.Message{Envelope: string(envelope), Received: start.Add(time.Duration(i) * time.Second)}))
+	}
+	if err = errors.Join(err, store.Sync()); err == nil && isRead {
+		err = folder.ShowNew(b.Context(), func(inbox.Entry) error { return nil })
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+}

@@ -1,0 +1,196 @@
+package inboxcmd
+
+import (
+	"encoding/base64"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+func TestEachCallNeedsTheSession(t *testing.T) {
+	o := newOwner(t)
+	for name := range strings.FieldsSeq("state fetch message file conversation mark delete send dismiss") {
+		res, _ := wallettest.Post(t, wallettest.Page{URL: o.page.URL}, name, none{})
+		want(t, name, res.StatusCode, http.StatusUnauthorized)
+	}
+}
+
+func TestAMessageIsShownWhileAReadHasTheLockAndStaysNewUntilItIsMarked(t *testing.T) {
+	o := newOwner(t)
+	first := o.get(anonymous, "first", withFile("a.txt", "secret"))
+	o.get(anonymous, "second")
+	must(t, o.mail.ShowNew(t.Context(), func(inbox.Entry) error {
+		want(t, "text", o.open(first).Text, "first")
+		return inbox.ErrLater
+	}))
+	want(t, "list", o.list(""), "second* first*")
+	o.change("mark", first)
+	want(t, "list", o.list(""), "second* first#1")
+	want(t, "saved files", paths.IsTaken(filepath.Join(string(o.mail), "files")), false)
+
+	must(t, o.mail.ShowNew(t.Context(), func(inbox.Entry) error { return nil }))
+	want(t, "list after a read", o.list(""), "second#2 first#1")
+}
+
+func TestASearchFindsWholeTextsNamesAndFileNames(t *testing.T) {
+	o := newOwner(t)
+	o.get(o.meet("Ben").key, "lunch isn’t at NOON")
+	o.get(anonymous, "", withBody(`{"content":"form","name":"Zoë"}`), withFile("Mietvertrag u\u0308.pdf", "x"))
+	for range 2 {
+		o.get(anonymous, "long "+strings.Repeat("la ", maxWordBytes)+"quince")
+	}
+	for search, rows := range map[string]string{
+		"noon isn't": "lunch*", "ben": "lunch*", "ZOË": "form*", "ü.pdf": "form*", "quince": "long* long*", "quince noon": "",
+	} {
+		want(t, search, o.list(search), rows)
+	}
+}
+
+func TestTheListOpensOnlyTheRowsThatItShows(t *testing.T) {
+	o := newOwner(t)
+	for range 5 {
+		o.get(anonymous, "text")
+	}
+	for left := 1; left >= 0; left-- {
+		s := wallettest.Ask[state](t, o.page, "state", listQuery{Count: 2})
+		want(t, "rows, left, matches", [3]int{len(s.Rows), s.Left, s.Matches}, [3]int{2 - left, left, 5})
+	}
+}
+
+func TestANameIsShortEscapedAndOnlyForSendersWithoutProof(t *testing.T) {
+	o := newOwner(t)
+	for name, shown := range map[string]string{
+		`"Cleo"`: "Cleo", `{"first":"Cleo"}`: "", `7`: "", `"a\nb\u202e"`: `a b\u202e`, `"` + strings.Repeat("x", 999) + `"`: strings.Repeat("x", maxName) + "…",
+	} {
+		m := o.open(o.get(anonymous, "", withBody(`{"name":`+name+`,"content":"a\r\n\u001b"}`)))
+		want(t, name, [3]string{string(m.Row.Sender), m.Row.Name, m.Text}, [3]string{"unproved", shown, "a\n\\x1b"})
+	}
+	want(t, "proved", o.open(o.get(o.meet("ben").key, "", withBody(`{"name":"bank","content":"hi"}`))).Row.Name, "ben")
+	want(t, "search", o.list("bank"), "")
+}
+
+func TestTheBytesOfAFileDecideWhetherItIsAPicture(t *testing.T) {
+	o := newOwner(t)
+	for content, picture := range map[string]string{
+		"\xff\xd8\xff": "image/jpeg", "\x89PNG\r\n\x1a\n": "image/png", "GIF89a": "image/gif", "RIFF1234WEBPVP8 ": "image/webp", "<svg/>": "", "BM1234": "", "": "",
+	} {
+		id := o.get(anonymous, "", withFile("../a b.png", content))
+		res, body := wallettest.Post(t, o.page, "file", fileQuery{ID: id})
+		want(t, "download", res.Header.Get("Content-Type")+string(body), "application/octet-stream"+content)
+		want(t, content, o.open(id).Files[0], file{Name: "../a b.png", SaveAs: "a_b.png", Bytes: len(content), Picture: picture})
+	}
+}
+
+func TestAConversationHasAllUnreadMessagesAndNumbersThemOldestFirst(t *testing.T) {
+	o := newOwner(t)
+	ben := o.meet("ben")
+	o.change("mark", o.get(ben.key, "old"))
+	alarm := o.get(ben.key, "alarm")
+	o.get(o.meet("cat").key, "other")
+	o.get(anonymous, "forged", func(m *didcrypt.Message) { m.From = string(ben.DID()) })
+	still, clear := o.get(ben.key, "still"), o.get(ben.key, "clear")
+	want(t, "turns", o.turns(ben.DID(), 1), "clear* still* alarm* …")
+	o.change("mark", clear, still, alarm)
+	want(t, "list", o.list(""), "clear#4 still#3 forged* other* alarm#2 old#1")
+	want(t, "turns", o.turns(ben.DID(), 1), "clear#4 …")
+}
+
+func TestAFormerAddressKeepsItsWarningAndGetsNoReply(t *testing.T) {
+	o := newOwner(t)
+	old := o.meet("ben")
+	before := o.get(old.key, "before")
+	o.change("mark", before)
+	want(t, "sender", o.state("").Rows[0].Sender, contact)
+	ben := o.meet("ben")
+	after := o.get(old.key, "after")
+	o.change("mark", after)
+	o.awaitNotice("former address of ben")
+	rows := o.state("").Rows
+	want(t, "senders", [2]sender{rows[0].Sender, rows[1].Sender}, [2]sender{former, earlier})
+	want(t, "reply", o.send(draft{ReplyTo: before, Text: "hi"}), sent.NotSent)
+	want(t, "turns", o.turns(ben.DID(), 9), "after#2 before#1")
+}
+
+func TestChoosingAMessageLooksItsSenderUpAgain(t *testing.T) {
+	const id = "did:cid:bagaaieradidcs4hohalzexldr5mdmbmt553tqq3ifqd56mvhifppvyfdc32q"
+	key := didcrypt.Secret{KeyID: id + "#k", Key: wallettest.NewAddress(t, "https://unused.example").AgreementKey()}
+	var isUp atomic.Bool
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !isUp.Load() {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		fmt.Fprintf(w, `{"didDocument":{"id":%q,"keyAgreement":[{"id":"#k","type":"JsonWebKey2020","publicKeyJwk":{"kty":"OKP","crv":"X25519","x":%q}}]}}`,
+			id, base64.RawURLEncoding.EncodeToString(key.Key.PublicKey().Bytes()))
+	}))
+	defer node.Close()
+	o := newOwner(t, func(f *readcmd.FetchFlags) { f.Gatekeeper = node.URL })
+	junk, alarm, clear := o.save("junk"), o.get(key, "alarm"), o.get(key, "clear")
+	wallettest.WantSaid(t, o.open(clear).Error, `"holdmail read" opens`)
+	o.change("mark", junk, clear)
+	want(t, "list", o.list(""), "unopened* unopened* unopened#1")
+
+	isUp.Store(true)
+	want(t, "text", o.open(clear).Text, "clear")
+	want(t, "turns", o.turns(id, 9), "clear* alarm*")
+	o.change("mark", clear, alarm)
+	_, err := o.flags.ProvedLetter(3) // as reply does, without a lookup
+	must(t, err)
+}
+
+func TestADeletedMessageLeavesAGapAndDoesNotComeBack(t *testing.T) {
+	o := newOwner(t)
+	read, unopened, kept := o.get(anonymous, "read", withFile("a", "b")), o.save("junk"), o.get(anonymous, "kept")
+	o.open(read)
+	o.change("mark", read)
+	o.change("delete", read, unopened, "../identity.json")
+	o.save("junk")
+	want(t, "list", o.list(""), "kept*")
+	o.change("mark", kept)
+	want(t, "list", o.list(""), "kept#3")
+	_, body := wallettest.Post(t, o.page, "file", fileQuery{ID: read})
+	wallettest.WantSaid(t, string(body), errGone.Error())
+}
+
+func TestOnlyARequestFetchesAndItsWarningStaysUntilItIsDismissed(t *testing.T) {
+	o := newOwner(t)
+	o.relay.SetLosses(&status.Losses{Expired: wallettest.LossOn(3, 2)})
+	for i := range 3 {
+		want(t, "has fetched", !o.state("").Fetch.Succeeded.IsZero(), i > 0)
+		want(t, "fetches", len(o.relay.Fetches()), i)
+		wallettest.Ask[none](t, o.page, "fetch", none{})
+	}
+	wallettest.Ask[none](t, o.page, "dismiss", o.awaitNotice("3 messages expired").ID)
+	want(t, "notices", len(o.state("").Notices), 0)
+}
+
+func TestAFloodOfWarningsDropsNoEarlierOne(t *testing.T) {
+	var n notices
+	for i := range 6 * maxNotices {
+		n.add(fmt.Sprint(i/2), true)
+	}
+	all := n.all()
+	want(t, "count", len(all), maxNotices+1)
+	want(t, "first texts", all[0].Text+all[1].Text, "01")
+}
+
+func TestAReplacedIdentityEndsTheCommand(t *testing.T) {
+	t.Parallel()
+	o := newOwner(t)
+	_, other := wallettest.SavedIdentity(t, o.relay.URL)
+	must(t, durable.Rename(other, o.flags.Identity))
+	wallettest.WantError(t, o.ended(), "so this inbox ends")
+}
