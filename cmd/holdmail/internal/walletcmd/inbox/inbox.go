@@ -130,7 +130,12 @@ func (in Inbox) SeenExcept(skip map[string]bool) ([]Entry, error) {
 
 // NewExcept is like SeenExcept for the entries that ShowNew would show. They have no numbers yet.
 func (in Inbox) NewExcept(skip map[string]bool) ([]Entry, error) {
-	entries, err := in.waitingExcept(skip)
+	return in.NewIf(func(e Entry) bool { return !skip[e.ID] })
+}
+
+// NewIf is like NewExcept for the entries that wanted chooses by their ID. It reads only the names of the others.
+func (in Inbox) NewIf(wanted func(Entry) bool) ([]Entry, error) {
+	entries, err := in.waitingIf(wanted)
 	if err != nil || len(entries) == 0 {
 		return nil, err
 	}
@@ -196,10 +201,10 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 }
 
 // waiting returns the new entries, oldest first and without numbers.
-func (in Inbox) waiting() ([]Entry, error) { return in.waitingExcept(nil) }
+func (in Inbox) waiting() ([]Entry, error) { return in.waitingIf(func(Entry) bool { return true }) }
 
-func (in Inbox) waitingExcept(skip map[string]bool) ([]Entry, error) {
-	entries, err := in.list(newFolder, func(name string) (Entry, bool) { return Entry{ID: name}, !skip[name] })
+func (in Inbox) waitingIf(wanted func(Entry) bool) ([]Entry, error) {
+	entries, err := in.list(newFolder, func(name string) (Entry, bool) { return Entry{ID: name}, wanted(Entry{ID: name}) })
 	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Or(a.Arrived.Compare(b.Arrived), cmp.Compare(a.ID, b.ID)) })
 	return entries, err
 }

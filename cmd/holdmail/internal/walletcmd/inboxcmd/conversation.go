@@ -68,7 +68,7 @@ func (x *index) conversation(q conversationQuery) (conversation, error) {
 			result.Turns = append(result.Turns, turn{Own: new(ownMessageOf(*t.Own))})
 		} else {
 			it := items[t.Received]
-			result.Turns = append(result.Turns, turn{Received: new(it.row.at(it.Listed))})
+			result.Turns = append(result.Turns, turn{Received: new(it.row.at(*it))})
 		}
 	}
 	return result, nil
@@ -79,7 +79,7 @@ func (x *index) conversation(q conversationQuery) (conversation, error) {
 func (x *index) oldestUnread(exchange readcmd.Exchange) (oldest int, ok bool) {
 	oldest = -1
 	for i, it := range x.items {
-		if !it.Unread {
+		if !it.unread {
 			continue
 		}
 		switch belongs, ok := x.belongs(it, exchange); {
@@ -111,5 +111,5 @@ func (x *index) belongs(it *item, exchange readcmd.Exchange) (belongs, ok bool) 
 
 // letter returns what a readcmd.Exchange needs to know of an item.
 func (it *item) letter() letter.Letter {
-	return letter.Letter{New: it.Unread, Arrived: it.Arrived, Proved: it.from != "", From: it.from, ID: it.id, Thread: it.thread}
+	return letter.Letter{New: it.unread, Arrived: it.Arrived, Proved: it.from != "", From: it.from, ID: it.id, Thread: it.thread}
 }

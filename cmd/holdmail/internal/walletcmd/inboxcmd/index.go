@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -53,9 +54,11 @@ type index struct {
 
 // item is an entry, with what the index has read of it.
 type item struct {
-	readcmd.Listed
-	named *did.ID // the sender in its header; nil until that is read
-	*gist         // nil until the envelope is opened
+	inbox.Entry
+	unread   bool
+	listedIn int     // the version of the index that has last found the entry
+	named    *did.ID // the sender in its header; nil until that is read
+	*gist            // nil until the envelope is opened
 }
 
 // gist is the part of a letter that stays in memory. Its size is bounded.
@@ -77,25 +80,50 @@ func (x *index) begin() error {
 	if !x.received.Changed(received...) {
 		return nil
 	}
-	listed, book, err := x.mailbox.List()
-	if err != nil {
+	if err := x.reload(); err != nil {
 		x.received.Reset()
 		return fmt.Errorf("reading the mail folder: %w", err)
 	}
-	known := x.byID
-	if !reflect.DeepEqual(book, x.book) { // the rows have the names of contacts
-		known, x.searches = nil, nil
-	}
+	return nil
+}
+
+// reload brings the items up to date. Of an unchanged entry, it reads only the name.
+func (x *index) reload() error {
 	x.version++
-	x.book, x.items, x.byID, x.wordBytes = book, make([]*item, len(listed)), make(map[string]*item, len(listed)), 0
-	for i, e := range listed {
-		it := known[e.ID]
+	if book := x.mailbox.ReloadContacts(); x.byID == nil || !reflect.DeepEqual(book, x.book) { // the rows have the names of contacts
+		x.book, x.items, x.byID, x.searches = book, nil, map[string]*item{}, nil
+	}
+	changed, err := x.mailbox.List(func(e inbox.Entry) bool {
+		it := x.byID[e.ID]
+		if it == nil || it.Number != e.Number {
+			return true
+		}
+		it.listedIn = x.version
+		return false
+	})
+	if err != nil {
+		return err
+	}
+	for _, e := range changed {
+		it := x.byID[e.ID]
 		if it == nil {
 			it = new(item)
-		} else if it.gist != nil {
+			x.byID[e.ID], x.items = it, append(x.items, it)
+		}
+		it.Entry, it.listedIn = e, x.version
+	}
+	x.items = slices.DeleteFunc(x.items, func(it *item) bool { return it.listedIn != x.version })
+	maps.DeleteFunc(x.byID, func(_ string, it *item) bool { return it.listedIn != x.version })
+	slices.SortFunc(x.items, func(a, b *item) int {
+		return cmp.Or(b.Arrived.Compare(a.Arrived), cmp.Compare(b.Number, a.Number), cmp.Compare(b.ID, a.ID))
+	})
+	isUnread := x.mailbox.Unread()
+	x.wordBytes = 0
+	for _, it := range x.items {
+		it.unread = isUnread(it.Entry)
+		if it.gist != nil {
 			x.wordBytes += len(it.words)
 		}
-		it.Listed, x.items[i], x.byID[e.ID] = e, it, it
 	}
 	return nil
 }
@@ -192,101 +220,4 @@ func (x *index) find(ids ...string) (found []item, err error) {
 		}
 	}
 	return found, nil
-}
-
-// listQuery asks for the newest messages that have all words of a search, which may be empty.
-type listQuery struct {
-	Search string `json:"search"`
-	Count  int    `json:"count"`
-	Open   string `json:"open"` // the id of the open message, or ""
-}
-
-// list is the result of a step for a listQuery.
-type list struct {
-	Rows     []row     `json:"rows"`
-	Matches  int       `json:"matches"`
-	Left     int       `json:"left"` // the messages that further steps must open
-	Total    int       `json:"total"`
-	Unread   int       `json:"unread"`
-	Open     *row      `json:"open"`
-	OpenGone bool      `json:"openGone"`
-	Contacts []address `json:"contacts"`
-	Version  int       `json:"version"`
-}
-
-type address struct {
-	Name string `json:"name"`
-	DID  did.ID `json:"did"`
-}
-
-func (x *index) list(q listQuery) (list, error) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if err := x.begin(); err != nil {
-		return list{}, err
-	}
-	result := list{Rows: []row{}, Total: len(x.items), Contacts: []address{}}
-	if it := x.byID[q.Open]; it == nil {
-		result.OpenGone = q.Open != ""
-	} else if x.load(it) {
-		result.Open = new(it.row.at(it.Listed))
-	}
-	match := x.matcher(q.Search)
-	for _, it := range x.items {
-		if it.Unread {
-			result.Unread++
-		}
-		matches, ok := match(it)
-		if matches {
-			result.Matches++
-		}
-		isWanted := matches && result.Matches <= q.Count
-		if !ok || (isWanted && !x.load(it)) {
-			result.Left++
-		} else if isWanted {
-			result.Rows = append(result.Rows, it.row.at(it.Listed))
-		}
-	}
-	for _, c := range x.book.List {
-		result.Contacts = append(result.Contacts, address{c.Name, c.DID})
-	}
-	result.Version = x.version
-	return result, nil
-}
-
-// matcher returns a function that reports whether an item has all words of a search. ok is false if that is left for
-// another step.
-func (x *index) matcher(search string) func(*item) (matches, ok bool) {
-	terms := strings.Fields(contacts.Fold(search))
-	if len(terms) == 0 {
-		return func(*item) (bool, bool) { return true, true }
-	}
-	hasTerms := func(words string) bool {
-		return !slices.ContainsFunc(terms, func(term string) bool { return !strings.Contains(words, term) })
-	}
-	results := x.resultsOf(search)
-	return func(it *item) (bool, bool) {
-		if it.isCurrent() && it.words != "" {
-			return hasTerms(it.words), true
-		}
-		if matches, ok := results[it.ID]; ok {
-			return matches, true
-		}
-		words, ok := x.open(it)
-		matches := hasTerms(words)
-		if ok && it.words == "" {
-			results[it.ID] = matches
-		}
-		return matches, ok
-	}
-}
-
-func (x *index) resultsOf(search string) map[string]bool {
-	if x.searches[search] == nil {
-		if x.searches == nil || len(x.searches) == maxSearches {
-			x.searches = map[string]map[string]bool{}
-		}
-		x.searches[search] = map[string]bool{}
-	}
-	return x.searches[search]
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
 )
 
 // Limits of a stranger's texts, in characters.
@@ -69,9 +68,9 @@ func rowOf(l letter.Letter) row {
 	return r
 }
 
-// at returns the row with the present state of its entry.
-func (r row) at(e readcmd.Listed) row {
-	r.ID, r.Number, r.Unread, r.Arrived = e.ID, e.Number, e.Unread, e.Arrived
+// at returns the row with the present state of its item.
+func (r row) at(it item) row {
+	r.ID, r.Number, r.Unread, r.Arrived = it.ID, it.Number, it.unread, it.Arrived
 	return r
 }
 
@@ -95,8 +94,8 @@ type file struct {
 	Problem string `json:"problem"` // why there is no download
 }
 
-func messageOf(e readcmd.Listed, l letter.Letter) message {
-	m := message{Row: rowOf(l).at(e), From: l.From, Error: displayname.Line(l.Error), Text: letter.Escaped(textOf(l)), Files: []file{}}
+func messageOf(it item, l letter.Letter) message {
+	m := message{Row: rowOf(l).at(it), From: l.From, Error: displayname.Line(l.Error), Text: letter.Escaped(textOf(l)), Files: []file{}}
 	if l.Claimed != "" {
 		m.Claim = l.Sender()
 	}

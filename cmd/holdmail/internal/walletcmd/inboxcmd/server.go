@@ -14,13 +14,11 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/operator"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 )
 
 var (
@@ -42,8 +40,6 @@ func document() string {
 
 // maxRequestBytes is more than the longest text that can be sent.
 const maxRequestBytes = 20 << 20
-
-var errOffline = errors.New("holdmail inbox runs with --offline")
 
 // server responds to the calls of the page.
 type server struct {
@@ -183,11 +179,11 @@ func (s *server) dismiss(id int) (none, error) {
 }
 
 // open returns the letter of a message, however long the lookup of its sender takes.
-func (s *server) open(id string) (readcmd.Listed, letter.Letter, error) {
+func (s *server) open(id string) (item, letter.Letter, error) {
 	for attempt := 1; ; attempt++ {
 		found, err := s.index.find(id)
 		if len(found) == 0 {
-			return readcmd.Listed{}, letter.Letter{}, cmp.Or(err, errGone)
+			return item{}, letter.Letter{}, cmp.Or(err, errGone)
 		}
 		it := found[0]
 		if attempt == 1 && it.gist != nil && it.row.Sender == unopened {
@@ -198,21 +194,21 @@ func (s *server) open(id string) (readcmd.Listed, letter.Letter, error) {
 			select {
 			case <-lookup:
 			case <-s.ctx.Done():
-				return it.Listed, l, context.Cause(s.ctx)
+				return it, l, context.Cause(s.ctx)
 			}
 		case attempt == 1 && errors.Is(l.Cause, fs.ErrNotExist): // another command may have numbered it just now
 		default:
-			return it.Listed, l, nil
+			return it, l, nil
 		}
 	}
 }
 
 func (s *server) message(id string) (message, error) {
-	e, l, err := s.open(id)
+	it, l, err := s.open(id)
 	if len(l.Attachments) > 0 {
 		s.lastFiles.Store(&attachments{id, l.Attachments})
 	}
-	return messageOf(e, l), err
+	return messageOf(it, l), err
 }
 
 type fileQuery struct {
@@ -257,57 +253,4 @@ func (s *server) change(do func(context.Context, []inbox.Entry) error) func(ids 
 func (s *server) delete(ctx context.Context, entries []inbox.Entry) error {
 	defer s.lastFiles.Store(nil)
 	return s.mailbox.Delete(ctx, entries)
-}
-
-// draft is a text for a contact, or else a reply to a message.
-type draft struct {
-	Token   string `json:"token"`
-	Contact string `json:"contact"`
-	ReplyTo string `json:"replyTo"`
-	Text    string `json:"text"`
-}
-
-// outcome is the result of sendcmd.Writer for a draft.
-type outcome struct {
-	State  sent.State `json:"state"`
-	Reason string     `json:"reason"`
-}
-
-// send sends each token once. A later call with that token gets the same outcome.
-func (s *server) send(d draft) (outcome, error) {
-	s.mu.Lock()
-	once := s.sends[d.Token]
-	if once == nil {
-		once = sync.OnceValue(func() outcome { return s.report(s.write(d)) })
-		s.sends[d.Token] = once
-	}
-	s.mu.Unlock()
-	return once(), nil
-}
-
-func (s *server) write(d draft) (sent.State, error) {
-	switch {
-	case s.flags.Offline:
-		return sent.NotSent, errOffline
-	case d.ReplyTo == "":
-		return s.writer.Send(s.ctx, d.Contact, d.Text)
-	}
-	_, l, err := s.open(d.ReplyTo)
-	if err := cmp.Or(err, l.Cause); err != nil {
-		return sent.NotSent, err
-	}
-	return s.writer.Reply(s.ctx, l, d.Text)
-}
-
-// report warns of a failed send, and returns its outcome.
-func (s *server) report(state sent.State, err error) outcome {
-	switch {
-	case err == nil:
-		return outcome{State: state}
-	case state == sent.Waiting:
-		cli.Warn("%v", err) // the page gets the warning of the Retrier
-	default:
-		s.flags.Warnings.Warn("your message was not sent: %v", err)
-	}
-	return outcome{state, displayname.Text(err.Error())}
 }

@@ -21,9 +21,9 @@ import (
 type Mailbox struct {
 	c collector // its lookups last as long as the Mailbox
 
-	mu        sync.Mutex    // guards the rest, and so keeps only one envelope in memory
-	opener    letter.Opener // has the contacts of the last List
-	bookError string        // the last error of reading the contacts, which has had its warning
+	mu        sync.Mutex // guards the rest, and so keeps only one envelope in memory
+	opener    letter.Opener
+	bookError string // the last error of reading the contacts, which has had its warning
 }
 
 // OpenMailbox returns the Mailbox of the identity that the flags name. The caller must call Close.
@@ -80,41 +80,33 @@ func (m *Mailbox) Fetch(ctx context.Context) error {
 	return nil
 }
 
-// Paths returns the files and folders that change when the result of List does, and those that change with the own side
+// Paths returns the files and folders that change with the entries and the contacts, and those that change with the own side
 // of a conversation.
 func (m *Mailbox) Paths() (received, own []string) {
-	file, _ := m.c.read.ContactsFile() // List warns of the error
+	file, _ := m.c.read.ContactsFile() // ReloadContacts warns of the error
 	return append(m.c.inbox.Folders(), contacts.BookFiles(file)...), sent.In(string(m.c.inbox)).Folders()
 }
 
-// Listed is an entry with its state.
-type Listed struct {
-	inbox.Entry
-	Unread bool // a plain read would print it, although it may have a number already
+// List calls wanted with the ID and the Number of each entry, and returns those that it chooses. An entry that gets its
+// number meanwhile may come twice, the second time with the number.
+func (m *Mailbox) List(wanted func(inbox.Entry) bool) ([]inbox.Entry, error) {
+	fresh, errNew := m.c.inbox.NewIf(wanted)
+	seen, errSeen := m.c.inbox.SeenIf(wanted)
+	return append(fresh, seen...), cmp.Or(errNew, errSeen)
 }
 
-// List returns all entries, newest first, and the contacts.
-func (m *Mailbox) List() ([]Listed, contacts.Book, error) {
-	fresh, errNew := m.c.inbox.NewExcept(nil) // before seen/, so that an entry that moves is in one of the lists
-	seen, errSeen := m.c.inbox.Seen()
+// Unread returns a function that reports whether a plain read would print an entry, which may have a number already.
+func (m *Mailbox) Unread() func(inbox.Entry) bool {
 	marked, _ := m.c.inbox.Unopened() // without the marks, each entry is still listed
-	isMarked, isListed := map[string]bool{}, make(map[string]bool, len(seen)+len(fresh))
+	isMarked := map[string]bool{}
 	for _, u := range marked {
 		isMarked[u.ID] = true
 	}
-	all := make([]Listed, 0, len(seen)+len(fresh))
-	for _, e := range append(seen, fresh...) {
-		if !isListed[e.ID] {
-			isListed[e.ID] = true
-			all = append(all, Listed{e, e.IsNew() || isMarked[e.ID]})
-		}
-	}
-	slices.SortStableFunc(all, func(a, b Listed) int { return a.Arrived.Compare(b.Arrived) })
-	slices.Reverse(all)
-	return all, m.reloadContacts(), cmp.Or(errNew, errSeen)
+	return func(e inbox.Entry) bool { return e.IsNew() || isMarked[e.ID] }
 }
 
-func (m *Mailbox) reloadContacts() contacts.Book {
+// ReloadContacts reads and returns the contacts that Open uses.
+func (m *Mailbox) ReloadContacts() contacts.Book {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	book, err := m.c.read.ReadBook()

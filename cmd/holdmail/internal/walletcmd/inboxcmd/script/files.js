@@ -73,7 +73,7 @@ async function loadPicture(file, place, signal) {
   const bytes = await (await request('file', place, signal)).arrayBuffer();
   return new Promise((resolve, reject) => {
     const onerror = () => reject(new Error('This browser cannot show the picture.'));
-    const image = element('img', { alt: `The picture ${file.name}`, onerror });
+    const image = element('img', { alt: `Enlarge the picture ${file.name}`, onerror });
     image.onload = () => resolve(image);
     const reader = Object.assign(new FileReader(), { onerror });
     reader.onload = () => { image.src = String(reader.result); };
@@ -90,11 +90,19 @@ function withinBudget(image, budget) {
   const pixels = image.naturalWidth * image.naturalHeight;
   if (pixels <= budget.pixels) {
     budget.pixels -= pixels;
-    return image;
+    return enlargeable(image);
   }
   const show = button(`Show the picture (${count(Math.ceil(pixels / 1e6), 'megapixel')})`, () => {
-    show.parentElement?.querySelector('button')?.focus();
-    show.replaceWith(image);
+    const picture = enlargeable(image);
+    show.replaceWith(picture);
+    picture.focus();
   });
   return show;
+}
+
+/** @param {HTMLImageElement} image */
+function enlargeable(image) {
+  const toggle = element('button', { type: 'button', className: 'picture', ariaPressed: 'false' }, image);
+  toggle.onclick = () => { toggle.ariaPressed = String(toggle.ariaPressed !== 'true'); };
+  return toggle;
 }

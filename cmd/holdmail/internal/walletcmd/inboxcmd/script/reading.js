@@ -142,7 +142,7 @@ function cautionOf({ row, claim, error }) {
 function adviceOf({ row, from }) {
   switch (row.sender) {
     case 'unproved':
-      return ['You cannot answer here, because this message proves no address to reply to. The form never does, and anybody can type a name into it.'];
+      return ['You cannot answer here, because the sender is not proved. A message from the form has no address to reply to, and anybody can type any name.'];
     case 'earlier':
     case 'former':
       return ['No reply goes to a former address. Use "Write" to reach the present one.'];
