@@ -24,6 +24,7 @@ func mayConnect() map[string]string {
 		"cmd/holdmail/internal/tests/porttest":  "for tests",
 		"storage/redis/redistest":               "for tests",
 		"cmd/holdmail/internal/tests/proxytest": "for tests",
+		commands + "walletcmd/wallettest":       "for tests",
 	}
 }
 

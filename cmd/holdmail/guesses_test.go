@@ -31,7 +31,7 @@ func writeUnit(t *testing.T, path, text string) {
 
 func TestAGoodGuessGetsTheRightCommand(t *testing.T) {
 	installedtest.SetHome(t.Setenv, t.TempDir())
-	wantAdvice(t, "help inbox", ": holdmail read")
+	wantAdvice(t, "help whoami", ": holdmail identity show")
 	wantAdvice(t, "whoami", ": holdmail identity show")
 	wantAdvice(t, "hook add site --to 3000", ": holdmail hook new NAME")
 	wantAdvice(t, "upgrade", "upgrading.md")

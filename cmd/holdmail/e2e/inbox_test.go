@@ -10,6 +10,7 @@ import (
 	"image/png"
 	"math"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -196,6 +197,21 @@ func TestTheInboxAtAFixedPortAdvisesNoTunnelAndRefusesATakenOne(t *testing.T) {
 	if err := first.Wait(); err != nil || !strings.Contains(link, "127.0.0.1:"+port) || strings.Contains(first.printed.String(), "ssh") {
 		t.Errorf("got %q, %v; want a link with the port, and no advice", first.printed, err)
 	}
+}
+
+func TestASearchThatEndsEarlyStillNamesTheMessagesThatItHasTaken(t *testing.T) {
+	t.Parallel()
+	r, ann, _ := annAndBen(t)
+	long := strings.Repeat("more than a pipe holds ", 50_000)
+	for _, text := range []string{"short", long} {
+		ann.gets(t, r, didcrypt.Basic("", ann.DID, text, time.Now()), didcrypt.Secret{})
+	}
+	search := exec.Command(program(t, "script"), "-qc", `"$PROGRAM" read --all | head -n 1 >/dev/null`, "/dev/null")
+	search.Env = append(ann.command().Env, "PROGRAM="+tested, "SHELL=/bin/sh")
+	if shown, _, _ := outcomeOf(t, search); !strings.HasSuffix(shown, "count as read: 1\r\n") {
+		t.Errorf("the terminal shows %q, want the number 1 and no error", shown)
+	}
+	ann.reads(t, long)
 }
 
 // landscape draws hills below a sun.

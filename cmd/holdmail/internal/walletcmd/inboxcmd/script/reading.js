@@ -147,7 +147,7 @@ function adviceOf({ row, from }) {
     case 'former':
       return ['No reply goes to a former address. Use "Write" to reach the present one.'];
     case 'stranger':
-      return ['It is from ', code(from), '. To give this address a name, run ', code(`holdmail contact add NAME ${row.number || from}${state.contactFlags}`)];
+      return ['The sender has the address ', code(from), ' To give it a name, run ', code(`holdmail contact add NAME ${row.number || from}${state.contactFlags}`)];
     default:
       return [];
   }
