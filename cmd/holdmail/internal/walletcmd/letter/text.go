@@ -47,11 +47,7 @@ func printLine(out *bufio.Writer, line string, columns int) {
 		size, needed := firstCluster(line)
 		needed = max(needed, wordColumns(last, line, columns-len(margin)))
 		for _, c := range line[:size] {
-			endsWord := c == ' ' && last != ' '
 			last = c
-			if endsWord && column == columns && columns > 2*len(margin) {
-				continue // the break stands for this space
-			}
 			if columns > 0 && c == '\t' {
 				out.WriteString(strings.Repeat(" ", max(0, min(tabWidth, columns-column))))
 				column += tabWidth

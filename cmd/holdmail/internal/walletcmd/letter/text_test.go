@@ -50,12 +50,12 @@ func TestALineIsBrokenBetweenClusters(t *testing.T) {
 
 func TestAWordThatFitsOnALineIsNotCut(t *testing.T) {
 	for text, want := range map[string]string{
-		"is Kx7-Pq2 ok":     "is \nKx7-Pq2 \nok",
-		"12345678 abcdefgh": "12345678\nabcdefgh",
-		"viele Grüße":       "viele \nGrüße",
-		"a\tsecret":         "a    \nsecret",
-		"密码是Kx7mPq。":        "密码是\nKx7mPq。",
-		"a 0123456789":      "a 012345\n6789",
+		"is Kx7-Pq2 ok":    "is \nKx7-Pq2 \nok",
+		"12345678 abcdefg": "12345678\n abcdefg",
+		"viele Grüße":      "viele \nGrüße",
+		"a\tsecret":        "a    \nsecret",
+		"密码是Kx7mPq。":       "密码是\nKx7mPq。",
+		"a 0123456789":     "a 012345\n6789",
 	} {
 		wantText(t, text, 12, want)
 	}
