@@ -85,6 +85,7 @@ func TestTheInbox(t *testing.T) {
 		b := openTab(t, nil, browser)
 		t.Run("shows the form's message and keeps it inert", func(t *testing.T) { checkInboxStranger(t, b) })
 		t.Run("answers once for each draft", func(t *testing.T) { checkInboxReplies(t, b) })
+		t.Run("keeps a draft with its contact", func(t *testing.T) { checkInboxContacts(t, b) })
 		t.Run("searches and deletes", func(t *testing.T) { checkInboxDeleting(t, b) })
 	})
 }
@@ -158,6 +159,28 @@ func checkInboxReplies(t *testing.T, b *tab) {
 	b.sees(t, "#turns", "cancelled")
 	command.Process.Kill()
 	b.sees(t, "#problem", "does not respond")
+}
+
+func checkInboxContacts(t *testing.T, b *tab) {
+	r, ann, ben := annAndBen(t)
+	long := strings.Repeat("a line\n", 2000) + strings.Repeat("x", 12_000)
+	ben.must(t, "send", "Ann", long)
+	ben.at(t, r.URL, "--replace").must(t, "identity", "announce", "Ann")
+	b.openInbox(t, ann)
+	b.sees(t, "#notices", "Ben announces a new address") // although that message is not open
+	b.chooseRow(t, "a line")
+	b.finds(t, "document.querySelector('#text button')?.click(), [...document.querySelectorAll('#text .text')].map((e) => e.textContent.length)", "9996,4004,10000,2000")
+	b.do(t, "click", "#draft")
+	b.do(t, "type", "the PIN")
+	ann.must(t, "contact", "add", "--replace", "Ben", string(ben.DID))
+	b.sees(t, "#advice", "former address")
+	b.do(t, "click", "#write")
+	b.sees(t, "#draft", "the PIN")
+
+	ann.must(t, "contact", "add", "Eve", string(newPenPal(t).at(t, r.URL).DID))
+	ann.must(t, "contact", "remove", "Ben")
+	b.finds(t, "[document.getElementById('contact').value, document.getElementById('writing').hidden]", ",true")
+	b.do(t, "evaluate", "drafts.clear()") // otherwise the tab asks before it closes
 }
 
 func checkInboxDeleting(t *testing.T, b *tab) {

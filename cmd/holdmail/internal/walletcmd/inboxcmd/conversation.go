@@ -22,6 +22,7 @@ type conversation struct {
 	HasAllUnread bool   `json:"hasAllUnread"`
 	IsComplete   bool   `json:"isComplete"`
 	HasEarlier   bool   `json:"hasEarlier"`
+	Doubtful     int    `json:"doubtful"` // the messages that may belong to it, and are left out
 	Problem      string `json:"problem"`
 }
 
@@ -45,6 +46,9 @@ func (x *index) conversation(q conversationQuery) (conversation, error) {
 	for i, it := range x.items {
 		belongs, ok := x.belongs(it, exchange)
 		result.IsComplete = result.IsComplete && ok
+		if it.gist != nil && exchange.Doubts(it.letter()) {
+			result.Doubtful++
+		}
 		if !belongs {
 			continue
 		}
@@ -93,9 +97,9 @@ func (x *index) oldestUnread(exchange readcmd.Exchange) (oldest int, ok bool) {
 }
 
 // belongs reports whether an item is part of a conversation. ok is false if that is left for another step. It opens no
-// envelope whose header names somebody else.
+// envelope whose header names somebody else, unless it is unread: that may be the partner at a new address.
 func (x *index) belongs(it *item, exchange readcmd.Exchange) (belongs, ok bool) {
-	if it.gist == nil && it.named == nil && x.hasTime() {
+	if !it.unread && it.gist == nil && it.named == nil && x.hasTime() {
 		it.named = new(did.ID(strings.Clone(string(x.mailbox.NamedSender(it.Entry)))))
 	}
 	switch {
@@ -104,12 +108,12 @@ func (x *index) belongs(it *item, exchange readcmd.Exchange) (belongs, ok bool) 
 	case !x.load(it):
 		return false, false
 	case it.lookup != nil:
-		return false, !exchange.MayInclude(it.claimed)
+		return false, !exchange.Doubts(it.letter())
 	}
 	return exchange.Includes(it.letter()), true
 }
 
 // letter returns what a readcmd.Exchange needs to know of an item.
 func (it *item) letter() letter.Letter {
-	return letter.Letter{New: it.unread, Arrived: it.Arrived, Proved: it.from != "", From: it.from, ID: it.id, Thread: it.thread}
+	return letter.Letter{New: it.unread, Arrived: it.Arrived, Proved: it.from != "", From: it.from, Claimed: it.claimed, ID: it.id, Thread: it.thread}
 }

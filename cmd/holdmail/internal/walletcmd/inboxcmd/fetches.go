@@ -4,11 +4,19 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
-// fetches runs one fetch at a time, and only on request. It is safe for concurrent use.
+// A fetch waits only briefly for an earlier one, so that a relay that hangs does not hold up the mail of another.
+const (
+	fetchHeadStart = 3 * time.Second
+	maxFetches     = 8 // at the same time
+)
+
+// fetches runs fetches, and only on request. It is safe for concurrent use.
 type fetches struct {
-	requests chan struct{} // has room for one request, which follows the running fetch
+	requests chan struct{} // has room for one request
 
 	mu     sync.Mutex // guards status
 	status fetchStatus
@@ -34,13 +42,22 @@ func (f *fetches) request() {
 
 // run calls fetch for each request, until ctx ends.
 func (f *fetches) run(ctx context.Context, fetch func() (ok bool)) {
+	var running errgroup.Group
+	running.SetLimit(maxFetches)
+	defer running.Wait()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-f.requests:
-			f.finish(fetch())
 		}
+		headStart, end := context.WithTimeout(ctx, fetchHeadStart)
+		running.Go(func() error {
+			defer end()
+			f.finish(fetch())
+			return nil
+		})
+		<-headStart.Done()
 	}
 }
 

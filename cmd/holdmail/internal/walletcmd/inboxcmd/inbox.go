@@ -23,8 +23,8 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// identityInterval is the time between two checks of the identity file.
-const identityInterval = 2 * time.Second
+// pollInterval is the time between two calls of Mailbox.Poll.
+const pollInterval = 2 * time.Second
 
 // Inbox serves the page.
 type Inbox struct {
@@ -80,8 +80,8 @@ func (s *server) serve(ctx context.Context, l net.Listener) error {
 		running.Go(func() { s.fetches.run(ctx, s.fetchOnce) })
 	}
 	running.Go(func() { operator.Serve(ctx, l, s.handler(), slog.Default()) })
-	for transport.Sleep(ctx, identityInterval) == nil {
-		if err := s.mailbox.Check(); err != nil {
+	for transport.Sleep(ctx, pollInterval) == nil {
+		if err := s.mailbox.Poll(); err != nil {
 			return err
 		}
 	}

@@ -63,11 +63,12 @@ type item struct {
 
 // gist is the part of a letter that stays in memory. Its size is bounded.
 type gist struct {
-	row           row
-	from, claimed did.ID
-	id, thread    string
-	words         string          // what a search looks at, or "" if that is too long
-	lookup        <-chan struct{} // from Mailbox.Open
+	row        row
+	from       did.ID
+	claimed    string
+	id, thread string
+	words      string          // what a search looks at, or "" if that is too long
+	lookup     <-chan struct{} // from Mailbox.Open
 }
 
 // begin starts a step, and reads the folder again if it has changed.
@@ -165,7 +166,13 @@ func (x *index) open(it *item) (words string, ok bool) {
 	}
 	it.gist = &gist{row: rowOf(l), from: did.ID(strings.Clone(string(l.From))), id: shortened(l.ID, maxID), thread: shortened(l.Thread, maxID), lookup: lookup}
 	if lookup != nil {
-		it.row.Sender, it.claimed = lookingUp, did.ID(strings.Clone(l.Claimed))
+		it.row.Sender = lookingUp
+	}
+	if l.Error != "" && l.Claimed == "" {
+		l.Claimed = string(x.mailbox.NamedSender(it.Entry))
+	}
+	if claimed, err := did.Parse(l.Claimed); err == nil { // this limits its length
+		it.claimed = strings.Clone(string(claimed))
 	}
 	words = wordsOf(l)
 	fits := len(words) <= maxWordBytes && x.wordBytes+len(words) <= maxAllWordBytes

@@ -179,7 +179,7 @@ func describe(r row) string {
 	return text
 }
 
-// turns is like list for a conversation. An own message has its state.
+// turns is like list for a conversation. An own message has its state, and ? stands for one that is left out.
 func (o *owner) turns(with did.ID, count int) string {
 	var c conversation
 	await(o.t, "the conversation", func() bool {
@@ -193,6 +193,9 @@ func (o *owner) turns(with did.ID, count int) string {
 		} else {
 			turns = append(turns, describe(*t.Received))
 		}
+	}
+	for range c.Doubtful {
+		turns = append(turns, "?")
 	}
 	if c.HasEarlier {
 		turns = append(turns, "…")

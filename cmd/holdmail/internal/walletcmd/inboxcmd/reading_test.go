@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -102,7 +104,7 @@ func TestAConversationHasAllUnreadMessagesAndNumbersThemOldestFirst(t *testing.T
 	o.get(o.meet("cat").key, "other")
 	o.get(anonymous, "forged", func(m *didcrypt.Message) { m.From = string(ben.DID()) })
 	still, clear := o.get(ben.key, "still"), o.get(ben.key, "clear")
-	want(t, "turns", o.turns(ben.DID(), 1), "clear* still* alarm* …")
+	want(t, "turns", o.turns(ben.DID(), 1), "clear* still* alarm* ? …")
 	o.change("mark", clear, still, alarm)
 	want(t, "list", o.list(""), "clear#4 still#3 forged* other* alarm#2 old#1")
 	want(t, "turns", o.turns(ben.DID(), 1), "clear#4 …")
@@ -175,6 +177,25 @@ func TestOnlyARequestFetchesAndItsWarningStaysUntilItIsDismissed(t *testing.T) {
 	}
 	wallettest.Ask[none](t, o.page, "dismiss", o.awaitNotice("3 messages expired").ID)
 	want(t, "notices", len(o.state("").Notices), 0)
+}
+
+func TestAFetchThatHangsHoldsUpTheNextOnlyBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fetches{requests: make(chan struct{}, 1)}
+		var started atomic.Int32
+		go f.run(t.Context(), func() bool {
+			started.Add(1)
+			<-t.Context().Done()
+			return false
+		})
+		for range 5 {
+			f.request()
+			synctest.Wait()
+		}
+		want(t, "fetches at once", started.Load(), 1)
+		time.Sleep(3 * fetchHeadStart)
+		want(t, "fetches later", started.Load(), 2)
+	})
 }
 
 func TestAFloodOfWarningsDropsNoEarlierOne(t *testing.T) {

@@ -35,6 +35,9 @@ func (x Exchange) MayInclude(named did.ID) bool { return named == "" || x.partne
 // Includes reports whether a letter belongs to the conversation.
 func (x Exchange) Includes(l letter.Letter) bool { return x.partner.wrote(l) }
 
+// Doubts reports whether a letter that is left out claims to belong to the conversation.
+func (x Exchange) Doubts(l letter.Letter) bool { return x.partner.has(did.ID(l.Claimed)) }
+
 // Turn is one letter of a conversation.
 type Turn struct {
 	Own      *letter.Copy // nil for a received letter

@@ -23,7 +23,8 @@ type Mailbox struct {
 
 	mu        sync.Mutex // guards the rest, and so keeps only one envelope in memory
 	opener    letter.Opener
-	bookError string // the last error of reading the contacts, which has had its warning
+	rotations *rotations // checks the letters that stay new
+	bookError string     // the last error of reading the contacts, which has had its warning
 }
 
 // OpenMailbox returns the Mailbox of the identity that the flags name. The caller must call Close.
@@ -38,13 +39,16 @@ func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
 	}
 	c := Read{FetchFlags: f}.newCollector(ctx, owner, folder)
 	c.source.command, c.source.known = "inbox", &knownFiles{losses: new(sync.Map)}
-	m := &Mailbox{c: c, opener: c.opener()}
+	m := &Mailbox{c: c, opener: c.opener(), rotations: newRotations(ctx, c.read, c.directory)}
 	m.opener.InMemory = true
 	return m, nil
 }
 
 // Close ends the lookups.
-func (m *Mailbox) Close() { m.c.senders.close() }
+func (m *Mailbox) Close() {
+	m.c.senders.close()
+	m.rotations.close()
+}
 
 // Link returns the link with which others write to the owner.
 func (m *Mailbox) Link() string { return wallet.InvitationOf(m.c.owner.DID()) }
@@ -54,13 +58,17 @@ func (m *Mailbox) ContactFlags() string {
 	return m.c.read.folderFlags() + flag("contacts", m.c.read.Contacts)
 }
 
-// Check returns an error if the identity was replaced or removed.
-func (m *Mailbox) Check() error {
+// Poll must be called every few seconds. It reports the announcements whose lookups have ended, and returns an error if
+// the identity was replaced or removed.
+func (m *Mailbox) Poll() error {
+	m.mu.Lock()
+	m.rotations.tell(m.opener.Contacts)
+	m.mu.Unlock()
 	_, err := m.c.current()
 	return err
 }
 
-// Hold calls use, and keeps the identity from being replaced meanwhile. It returns the error of Check or of use.
+// Hold calls use, and keeps the identity from being replaced meanwhile. It returns the error of Poll or of use.
 func (m *Mailbox) Hold(use func() error) error { return m.c.withInbox(use) }
 
 // Fetch saves and acknowledges the mail at the relays as a plain read does. The mail stays new.
@@ -139,6 +147,10 @@ func (m *Mailbox) Open(e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) 
 	l, _ = m.opener.Open(e) // MarkRead tries again to save the sender's keys, and reports the error
 	if c, ok := m.opener.Contacts.ByFormer(l.From); ok && l.Proved {
 		l.Former, l.AfterChange = c.Name, l.New || m.c.inbox.IsFormer(e)
+	}
+	if l.New { // the owner may write to the old address, or delete this letter, without ever opening it
+		m.rotations.check(m.opener.Contacts, l, l.AfterChange)
+		m.rotations.tell(m.opener.Contacts)
 	}
 	return l, lookup
 }

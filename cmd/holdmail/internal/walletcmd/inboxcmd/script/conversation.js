@@ -11,7 +11,9 @@ const conversationUI = {
 };
 
 const FIRST_TURNS = 50;
-const MAX_TURN_LENGTH = 10_000; // characters
+// A stranger can choose characters that take a browser seconds to lay out.
+const MAX_TURN_LENGTH = 10_000;
+const MAX_STRANGER_LENGTH = 20_000; // of all whole texts
 
 class ConversationView {
   count = FIRST_TURNS;
@@ -20,6 +22,7 @@ class ConversationView {
   isLoading = false;
   /** @type {Map<string, string>} The texts that are longer than their rows, by the id of the message. */
   texts = new Map();
+  textLength = 0;
   /** @type {((unread: string[]) => void) | undefined} Gets the unread messages once, when the first update has shown them all. */
   onShown;
 
@@ -66,14 +69,15 @@ class ConversationView {
     const result = await ask('conversation', { with: this.did, count: asked }, this.signal);
     const rows = result.turns.flatMap(({ received }) => received ?? []);
     this.show(result);
-    for (const { id, isCut } of rows) {
-      if (isCut && !this.texts.has(id)) this.keepText(await ask('message', id, this.signal));
-    }
-    this.show(result);
     if (result.hasAllUnread) {
       this.onShown?.(rows.filter(({ unread }) => unread).map(({ id }) => id));
       this.onShown = undefined;
     }
+    for (const { id, isCut, sender } of rows) {
+      const hasRoom = sender === 'contact' || sender === 'earlier' || this.textLength < MAX_STRANGER_LENGTH;
+      if (isCut && hasRoom && !this.texts.has(id)) this.keepText(await ask('message', id, this.signal));
+    }
+    this.show(result);
     if (result.turns.some(({ own }) => own?.state === 'sending')) this.version = -1; // no file changes if its command is killed
     const wantsMore = this.count > asked;
     this.count = Math.max(this.count, result.turns.length); // the turns stay once they are read
@@ -82,11 +86,13 @@ class ConversationView {
 
   /** @param {Message} message */
   keepText({ row, text }) {
+    this.textLength += text.length;
     this.texts.set(row.id, structuredClone(text.slice(0, MAX_TURN_LENGTH + 1))); // a slice alone would keep the whole text in memory
   }
 
   /** @param {Conversation} result */
-  show({ turns, isComplete, hasEarlier, problem }) {
+  show({ turns, isComplete, hasEarlier, doubtful, problem }) {
+    if (doubtful > 0) problem += ` Only in the list: ${count(doubtful, 'message')} that may be from this sender, but could not be proved or opened.`;
     const withTexts = turns.map((turn) => ({ turn, text: turn.received && this.texts.get(turn.received.id) }));
     showItems(conversationUI.turns, withTexts, ({ turn, text }) => turn.own ? ownTurnOf(turn.own) : this.turnOf(turn.received, text));
     setText(conversationUI.status, isComplete ? problem : 'Looking for earlier messages…');
@@ -100,7 +106,7 @@ class ConversationView {
     if (row.id === this.openID) return item;
     let label = row.number ? `Open message ${row.number}` : 'Open the message';
     if (row.files > 0) label += ` with ${count(row.files, 'file')}`;
-    if (text.length > MAX_TURN_LENGTH) label += ' for the rest of its text';
+    if (text.length > MAX_TURN_LENGTH || (row.isCut && !this.texts.has(row.id))) label += ' for the rest of its text';
     item.append(Object.assign(button(label, () => openMessage(row)), { id: `turn-${row.id}` }));
     return item;
   }

@@ -74,7 +74,7 @@ function code(text) {
 
 /** @param {string} text */
 function textOf(text) {
-  return element('p', { className: 'text', translate: false }, text);
+  return element('div', { className: 'text', translate: false }, text);
 }
 
 const dateFormats = {

@@ -1,6 +1,6 @@
 // Runs the pane beside the list, which has the open message or a new one.
 /* global element, count, part, setText, showItems, button, code, textOf, fullDate, senderOf, ask, reasonOf, refresh, showPanes,
-  showFailure, state, focusRow, clearFiles, showFiles, ConversationView, writeTo, hideWriting */
+  showFailure, state, focusRow, clearFiles, showFiles, ConversationView, writeTo, hideWriting, moveDraft */
 /* exported view, startReading, openMessage, updateView, deleteMessages */
 'use strict';
 
@@ -17,6 +17,7 @@ const readingUI = {
   title: part('title', HTMLElement),
   details: part('details', HTMLElement),
   delete: part('delete', HTMLButtonElement),
+  deleting: part('deleting', HTMLElement),
   caution: part('caution', HTMLElement),
   text: part('text', HTMLElement),
   recipient: part('recipient', HTMLElement),
@@ -24,16 +25,21 @@ const readingUI = {
   advice: part('advice', HTMLElement),
 };
 
-const FIRST_CHARACTERS = 100_000; // a browser may need seconds to lay out more
+// For some characters, the time to lay out a block grows with the square of its length. A block ends at a line or word if it can.
+const TEXT_BLOCK = /.{1,10000}$|.{0,9999}\n|.{0,9999} |.{1,10000}/gsu;
+const LAYOUT_MILLISECONDS = 500;
 const OFFLINE = 'Nothing can be sent, because holdmail inbox runs with --offline.';
 
 /** @type {View | undefined} */
 let view;
+/** @type {Map<string, string>} The keys are names. */
+let contactDIDs = new Map();
 /** Marking may wait for a read. One call at a time leaves the browser's other connections free. */
 let marking = Promise.resolve();
 
 function startReading() {
   part('write', HTMLButtonElement).addEventListener('click', () => {
+    if (state.contacts.length === 1) readingUI.contact.selectedIndex = 1;
     startMessage();
     (readingUI.recipient.hidden ? readingUI.title : readingUI.contact).focus();
   });
@@ -81,7 +87,7 @@ async function openMessage(row) {
     const message = await ask('message', row.id, signal);
     opened.message = message;
     showHead(message);
-    showText(message.text);
+    showText(message.text.match(TEXT_BLOCK) ?? []);
     showFiles(message, signal);
     if (message.from) {
       opened.conversation = new ConversationView(message.from, row.id, signal);
@@ -108,10 +114,22 @@ function markRead(ids) {
   return marking;
 }
 
-/** @param {string} text */
-function showText(text, limit = FIRST_CHARACTERS) {
-  readingUI.text.replaceChildren(textOf(text.slice(0, limit)));
-  if (text.length > limit) readingUI.text.append(button('Show the whole text', () => showText(text, Infinity)));
+/**
+ * Appends blocks of a text for as long as the browser lays them out quickly. A button appends more.
+ * @param {string[]} blocks
+ */
+function showText(blocks) {
+  const end = performance.now() + LAYOUT_MILLISECONDS;
+  while (blocks.length > 0 && performance.now() < end) {
+    readingUI.text.append(textOf(blocks.shift() ?? ''));
+    readingUI.text.getBoundingClientRect(); // this waits for the layout
+  }
+  if (blocks.length === 0) return;
+  const more = button('Show more of the text', () => {
+    more.remove();
+    showText(blocks);
+  });
+  readingUI.text.append(more);
 }
 
 /**
@@ -191,12 +209,16 @@ function updateView(id) {
   conversation?.update(state.version);
 }
 
+/** Never chooses a recipient, because the owner may be typing. */
 function updateContacts() {
-  const names = state.contacts.map(({ name }) => name);
-  const [chosen, hadNone] = [readingUI.contact.value, readingUI.recipient.hidden];
-  showItems(readingUI.contact, names.length === 1 ? names : ['', ...names], (value) => element('option', { value }, value || 'Choose a contact'));
-  const hasChanged = readingUI.contact.value !== chosen || (hadNone && names.length > 0);
-  if (view?.id === '' && hasChanged) startMessage();
+  const chosen = readingUI.contact.value;
+  const before = contactDIDs;
+  contactDIDs = new Map(state.contacts.map(({ name, did }) => [name, did]));
+  for (const [name, did] of contactDIDs) moveDraft(before.get(name) ?? did, did);
+  showItems(readingUI.contact, ['', ...contactDIDs.keys()], (value) => element('option', { value }, value || 'Choose a contact'));
+  const hasChanged = readingUI.contact.value !== chosen || before.get(chosen) !== contactDIDs.get(chosen);
+  const hasFirstContact = before.size === 0 && contactDIDs.size > 0;
+  if (view?.id === '' && (hasChanged || hasFirstContact)) startMessage();
 }
 
 /**
@@ -205,8 +227,10 @@ function updateContacts() {
  */
 async function deleteMessages(ids) {
   const what = ids.length === 1 ? 'this message and its files' : `${count(ids.length, 'message')} and their files`;
-  if (!confirm(`Delete ${what}? This cannot be undone.`)) return false;
+  if (readingUI.deleting.textContent || !confirm(`Delete ${what}? This cannot be undone.`)) return false;
+  setText(readingUI.deleting, 'Deleting…'); // it may wait for a read
   const deleted = await ask('delete', ids).catch(showFailure);
+  setText(readingUI.deleting, '');
   refresh();
   return deleted;
 }

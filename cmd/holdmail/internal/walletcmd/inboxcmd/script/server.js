@@ -11,7 +11,8 @@
  * @typedef {{row: Row, from: string, claim: string, written?: string, error: string, text: string, files: Attachment[]}} Message
  * @typedef {{written: string, state: string, remark: string, text: string, notes: string[]}} OwnMessage
  * @typedef {{received: Row, own?: undefined} | {own: OwnMessage, received?: undefined}} Turn
- * @typedef {{turns: Turn[], hasAllUnread: boolean, isComplete: boolean, hasEarlier: boolean, problem: string}} Conversation
+ * @typedef {{turns: Turn[], hasAllUnread: boolean, isComplete: boolean, hasEarlier: boolean, doubtful: number,
+ *   problem: string}} Conversation
  * @typedef {{id: number, text: string, isWarning: boolean}} Notice
  * @typedef {{rows: Row[], matches: number, left: number, total: number, unread: number, open: Row | null, openGone: boolean,
  *   contacts: {name: string, did: string}[], version: number, fetch: {pending: number, succeeded?: string, failed: boolean},

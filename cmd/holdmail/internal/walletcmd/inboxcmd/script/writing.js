@@ -1,6 +1,6 @@
 // Runs the box for a reply or a new message. Drafts exist only in the memory of this tab.
 /* global part, setText, ask, reasonOf, refresh */
-/* exported startWriting, writeTo, hideWriting */
+/* exported startWriting, writeTo, hideWriting, moveDraft */
 'use strict';
 
 /**
@@ -52,6 +52,18 @@ function writeTo(did, recipient) {
   setText(writingUI.label, 'replyTo' in recipient ? 'Your reply' : 'Your message');
   writingUI.form.hidden = false;
   showDraft();
+}
+
+/**
+ * Lets a draft follow its contact to a new DID.
+ * @param {string} from
+ * @param {string} to
+ */
+function moveDraft(from, to) {
+  const draft = drafts.get(from);
+  if (from === to || !draft?.text) return;
+  draft.text = [draft.text, drafts.get(to)?.text].filter(Boolean).join('\n');
+  drafts.set(to, draft).delete(from);
 }
 
 function hideWriting() {
