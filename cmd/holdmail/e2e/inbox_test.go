@@ -169,6 +169,7 @@ func checkInboxContacts(t *testing.T, b *tab) {
 	b.openInbox(t, ann)
 	b.sees(t, "#notices", "Ben announces a new address") // although that message is not open
 	b.chooseRow(t, "a line")
+	b.sees(t, "#notices", "to keep the old address")
 	b.finds(t, "document.querySelector('#text button')?.click(), [...document.querySelectorAll('#text .text')].map((e) => e.textContent.length)", "9996,4004,10000,2000")
 	b.do(t, "click", "#draft")
 	b.do(t, "type", "the PIN")
