@@ -14,6 +14,8 @@ type infoConn struct {
 
 func (c infoConn) Do(string, ...any) (any, error) { return c.text, nil }
 
+func (infoConn) Err() error { return nil }
+
 func TestAServerIsNotJudgedWhileItLoadsItsData(t *testing.T) {
 	for loading, wantErr := range map[string]bool{"0": false, "1": true} {
 		if _, err := inspect(infoConn{text: "role:master\r\naof_enabled:0\r\nloading:" + loading}); (err != nil) != wantErr {

@@ -56,6 +56,9 @@ func inspect(c redis.Conn) (server, error) {
 		return server{}, errors.New("this Redis server is still loading its data")
 	}
 	s := server{runID: info["run_id"] + " " + info["master_replid"], durability: durability(c, info), replicas: liveReplicas(info)}
+	if err := c.Err(); err != nil { // a broken connection must not pass for a missing permission
+		return server{}, err
+	}
 	s.process, s.promoted = info["run_id"], strings.Trim(info["master_replid2"], "0") != ""
 	s.appendOnly, s.syncsAll = hasAppendOnly(info), s.durability == losesNothing
 	if micros, err := strconv.ParseInt(info["server_time_usec"], 10, 64); err == nil {
