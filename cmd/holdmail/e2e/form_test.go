@@ -18,7 +18,6 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/proxytest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -149,7 +148,7 @@ func checkFormMessage(t *testing.T, b *tab) {
 func checkFormWithLibrary(t *testing.T, b *tab) {
 	r, wallets, file := startRelay(t), startLibrary(t, "didcomm-node"), noiseOf(1000)
 	bob := wallets.create(t, r.URL+"/didcomm/")
-	b.write(t, contacts.Invitation(r.URL+"/didcomm", did.ID(bob)), "hello", savedAs(t, "key", file))
+	b.write(t, did.ID(bob).Invitation(r.URL+"/didcomm"), "hello", savedAs(t, "key", file))
 	b.click(t, "#send", "Sent")
 	got := wallets.do(t, extra{"open": wallets.fetchOne(t, r, bob)}).Message
 	if got.From != "" || got.Body.Content != "hello" || len(got.Attachments) != 1 || got.Attachments[0].Data.Base64 != base64.RawURLEncoding.EncodeToString(file) {
@@ -291,7 +290,7 @@ func checkFormAbsence(t *testing.T, b *tab) {
 	s := newFormSite(t)
 	domain := strings.Replace(s.url, "127.0.0.1", "mail.test", 1) + "/didcomm"
 	for _, elsewhere := range []string{domain, s.url + "/", s.relay.URL + "/didcomm"} {
-		wantNoForm(contacts.Invitation(elsewhere, s.ann.DID), "does not name this page")
+		wantNoForm(s.ann.DID.Invitation(elsewhere), "does not name this page")
 	}
 
 	s.next(func(w http.ResponseWriter, r *http.Request) {
@@ -304,5 +303,5 @@ func checkFormAbsence(t *testing.T, b *tab) {
 	s.relay.kill(t)
 	s.relay.Env = append(s.relay.Env, "HOLDMAIL_MAILBOXES="+string(listed))
 	s.relay.start(t)
-	wantNoForm(contacts.Invitation(domain, listed), "does not use HTTPS")
+	wantNoForm(listed.Invitation(domain), "does not use HTTPS")
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
@@ -129,7 +128,7 @@ func (d *dialogue) showLink(s state) {
 	if status.KindOf(endpoint) == status.Onion {
 		d.say("It opens only in Tor Browser.")
 	}
-	d.say("\n    %s", contacts.Invitation(endpoint, s.identity.id))
+	d.say("\n    %s", s.identity.id.Invitation(endpoint))
 }
 
 // missingForForm returns the conditions of the form that do not hold, each with its remedy.

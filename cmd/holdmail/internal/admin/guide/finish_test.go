@@ -10,7 +10,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -101,7 +100,7 @@ func TestAFriendGetsTheLinkOrTheOwnerLearnsWhatItLacks(t *testing.T) {
 			s.list = owners.New([]did.ID{me})
 		}
 		(&dialogue{out: &out, machine: f}).showInvitation(s)
-		got := strings.NewReplacer(contacts.Invitation(endpoint, me), "LINK", string(me), "ME").Replace(out.String())
+		got := strings.NewReplacer(me.Invitation(endpoint), "LINK", string(me), "ME").Replace(out.String())
 		if !strings.Contains(got, tt.want) || strings.Contains(got, "LINK") != strings.Contains(tt.want, "LINK") {
 			t.Errorf("%s: got\n%s\nwant %q", tt.name, got, tt.want)
 		}

@@ -1,9 +1,7 @@
 package contacts
 
 import (
-	"crypto/sha256"
 	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,20 +28,10 @@ var (
 	inviting = lazy.Regexp(`[?&]_oob(id)?=([^&#]*)`)
 )
 
-// invitation is a message of the protocol out-of-band 2.0.
+// invitation is a part of a message of the protocol out-of-band 2.0.
 type invitation struct {
-	Type string          `json:"type"`
-	ID   json.RawMessage `json:"id"`
-	From string          `json:"from"`
-	Body json.RawMessage `json:"body"`
-}
-
-// Invitation returns a link that invites to write to a DID. It begins with base, and is the same each time.
-func Invitation(base string, from did.ID) string {
-	sum := sha256.Sum256([]byte(from))
-	id := `"` + hex.EncodeToString(sum[:6]) + `"`                                                                         // short, for the sake of the QR code
-	message, _ := json.Marshal(invitation{invitationType, []byte(id), string(from), []byte(`{"accept":["didcomm/v2"]}`)}) // its members are valid
-	return base + "?_oob=" + base64.RawURLEncoding.EncodeToString(message)
+	Type string `json:"type"`
+	From string `json:"from"`
 }
 
 // isInvitation reports whether a text without marks is meant as an invitation link.

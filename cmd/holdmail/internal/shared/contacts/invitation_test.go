@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/did"
 )
 
 const invitationOfCID = `{"type":"https://didcomm.org/out-of-band/2.0/invitation","from":"` + cid + `","body":{"goal":"¿¿??>>~~ "}}`
@@ -22,7 +24,7 @@ func TestALinkGivesTheDIDOfItsSender(t *testing.T) {
 	for _, text := range []string{
 		link, "<" + link + ">", `"` + link + `".`, link + ".", wrap(link, "\r\n> "), link + "&lang=de#top", strings.Replace(link, "?", "?a=b&", 1),
 		"didcomm://?_oob=" + standard, "Https://a.example?_oob=" + strings.NewReplacer("=", "%3D", "+", "%2B", "/", "%2F").Replace(standard),
-		Invitation("http://a.example/didcomm", cid),
+		did.ID(cid).Invitation("http://a.example/didcomm"),
 	} {
 		if id, warning, err := ParseDID(text); id != cid || warning != "" || err != nil || !IsDID(text) {
 			t.Errorf("ParseDID(%q) = %q, %q, %v; want %s", text, id, warning, err, cid)

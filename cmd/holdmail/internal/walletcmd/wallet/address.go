@@ -15,7 +15,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
@@ -108,5 +107,5 @@ func EndpointsIn(id did.ID) (urls []string) {
 
 // InvitationOf returns a link that names no other host than the DID does, because a phone may open it in a browser.
 func InvitationOf(id did.ID) string {
-	return contacts.Invitation(cmp.Or(cmp.Or(EndpointsIn(id)...), "didcomm://invite"), id)
+	return id.Invitation(cmp.Or(cmp.Or(EndpointsIn(id)...), "didcomm://invite"))
 }
