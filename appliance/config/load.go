@@ -109,10 +109,8 @@ func (c *Config) parse(flags Flags, env, places map[string]string) (given, inval
 				err = inPlaces(err, places)
 			}
 			errs = append(errs, err)
-		} else if given[s.env] && !inFile {
-			if doubt := s.doubt(text); doubt != nil {
-				warnings = append(warnings, doubt.Error())
-			}
+		} else if given[s.env] {
+			warnings = append(warnings, s.warnings(text, inFile)...)
 		}
 	}
 	return given, invalid, warnings, errs

@@ -26,6 +26,8 @@ type parser struct {
 	// check may be nil. For a text that set refuses, it returns the cause if it knows one. For a text that set
 	// accepts, it returns an error if the text is probably a typo.
 	check func(text string) error
+	// warn may be nil. It returns a warning about a valid text that is easily misunderstood, or "". No command refuses that text.
+	warn func(text string) string
 }
 
 // oneOf accepts one of the words, which are in lower case.
@@ -131,6 +133,20 @@ func (s setting) refusal(text string) error {
 	return err
 }
 
+// warnings returns what there is to say about a given text that set has just accepted. The doubts about a line of a file
+// are reported with that file.
+func (s setting) warnings(text string, inFile bool) (all []string) {
+	if doubt := s.doubt(text); doubt != nil && !inFile {
+		all = append(all, doubt.Error())
+	}
+	if s.warn != nil {
+		if warning := s.warn(text); warning != "" {
+			all = append(all, fmt.Sprintf("%s is %q, %s", s, text, warning))
+		}
+	}
+	return all
+}
+
 // doubt returns an error if a text that set has accepted is probably a typo. For a stored setting that is a warning.
 func (s setting) doubt(text string) error {
 	if cause := s.cause(text); cause != nil {
@@ -177,6 +193,29 @@ func duration(field *time.Duration, unit, max time.Duration) parser {
 			*field = time.Duration(n) * unit
 			return 0 < *field && *field <= max
 		})
+}
+
+// unclearLifetime matches a number that may be meant as days, or with m as months.
+var unclearLifetime = lazy.Regexp(`^\s*\+?([\d.]+)\s*(m?)\s*$`)
+
+// lifetime is like duration, for the time after which messages are deleted.
+func lifetime(field *time.Duration, unit time.Duration) parser {
+	p := duration(field, unit, century)
+	p.warn = func(text string) string {
+		const format = "so messages are deleted after %s %s: write days as in 30d or 365d; if you mean it, write %[1]s%[3]s"
+		if *field >= time.Hour {
+			return ""
+		}
+		switch found := unclearLifetime().FindStringSubmatch(text); {
+		case found == nil:
+		case found[2] == "m":
+			return fmt.Sprintf(format, found[1], "minutes", "min")
+		case unit == time.Second: // a setting in milliseconds has the unit in its name
+			return fmt.Sprintf(format, found[1], "seconds", "s")
+		}
+		return ""
+	}
+	return p
 }
 
 // size accepts a size from min to max bytes.

@@ -87,7 +87,7 @@ func (a amount) duration() (time.Duration, error) {
 	case "w", "week", "weeks":
 		unit = 7 * Day
 	default:
-		return 0, errors.New("its unit is not one of ms, s, m, h, d and w")
+		return 0, errors.New("its unit is not one of ms, s, m, h, d and w: write a month as 30d, and a year as 365d")
 	}
 	n, err := a.times(int64(unit))
 	return time.Duration(n), err
