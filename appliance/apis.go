@@ -31,14 +31,15 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 		return api.Router(c.BasePath, a.requestLog, budgets.Charge, tables...)
 	}
 	mail, hooks, form := a.apis(budgets), a.hooks(budgets), a.form()
-	own := router(append(mail(c.Endpoint(), form), hooks(hookURL(c))))
+	tables := append(mail(c.Endpoint(), form), hooks(hookURL(c)))
+	own := router(tables)
 	named := onionprivacy.Domains{Main: own, Further: map[string]http.Handler{}}
 	for _, endpoint := range c.FurtherEndpoints() {
 		u, _ := url.Parse(endpoint) // the settings are valid
 		named.Further[u.Hostname()] = router(append(mail(endpoint, form), hooks(strings.TrimSuffix(endpoint, c.BasePath))))
 	}
 	if !addresses.OnionIsPrivate(c) {
-		return named
+		return a.withShortLinks(named, tables, budgets.Charge)
 	}
 	unnamedHooks := hooks("") // only those who know a hook or the token get an answer
 	sides := onionprivacy.Sides{
@@ -54,7 +55,7 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 		names := map[string]string{string(ownDID): string(onionDID), hookURL(c): "http://" + c.OnionName}
 		sides.Tor = router(append(onionprivacy.ForTor(mail(onion, form), names), unnamedHooks))
 	}
-	return sides
+	return a.withShortLinks(sides, tables, budgets.Charge)
 }
 
 // apis returns a function that returns the calls of the relay, apart from those for webhooks. In them the relay names

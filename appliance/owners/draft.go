@@ -43,9 +43,23 @@ func (d *draft) allow(owner, url string) error {
 		return err
 	}
 	for _, i := range places {
-		d.set(i, durable.ReplaceEntry(d.lines[i], line))
+		d.update(i, strings.Fields(line)[0], added.url)
 	}
 	return nil
+}
+
+// update gives a line of an owner a URL, unless that is "". Of two spellings of the DID it keeps the longer, because a
+// short link needs the long form of a did:peer:4.
+func (d *draft) update(i int, owner, url string) {
+	old, _ := durable.CutComment(d.lines[i])
+	fields := strings.Fields(old)
+	if len(owner) > len(fields[0]) {
+		fields[0] = owner
+	}
+	if url != "" {
+		fields = []string{fields[0], url}
+	}
+	d.set(i, durable.ReplaceEntry(d.lines[i], strings.Join(fields, " ")))
 }
 
 func (d *draft) add(e entry, line string) error {

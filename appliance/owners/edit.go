@@ -105,7 +105,7 @@ func ReadFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := eachEntry(text, func(int, entry) {}); err != nil {
+	if err := eachEntry(string(text), func(int, entry) {}); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return text, nil

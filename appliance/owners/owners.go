@@ -30,6 +30,7 @@ const (
 type List struct {
 	everyone bool
 	urls     map[did.ID]string // by the DID that names the mailbox; "" is an owner without a URL
+	names    map[string]did.ID // of the short links
 }
 
 // New returns a list of owners without URLs.
@@ -42,10 +43,16 @@ func New(ids []did.ID) List {
 }
 
 // Parse parses the text of a file, however it was saved: a DID on each line, or * for everyone. After a DID may follow
-// the URL to call when mail arrives. Parse skips empty lines and comments.
+// the URL to call when mail arrives. A comment such as #/to/ann after them names the owner's short link. Parse skips
+// empty lines and other comments.
 func Parse(text []byte) (List, error) {
+	decoded, err := durable.DecodeText(text)
+	if err != nil {
+		return List{}, err
+	}
 	l := New(nil)
-	err := eachEntry(text, func(_ int, e entry) {
+	l.names, _ = parseNames(decoded)
+	err = eachEntry(decoded, func(_ int, e entry) {
 		if e.everyone {
 			l.everyone = true
 		} else {
@@ -58,13 +65,14 @@ func Parse(text []byte) (List, error) {
 	return l, nil
 }
 
-// Warnings returns a warning with the number of the line for each of the first mistyped DIDs and URLs in the text of a
+// Warnings returns a warning with the number of the line for each of the first mistyped DIDs, URLs and names in the text of a
 // valid file. Allow refuses those, and Parse accepts them, so that they do not stop a relay.
 func Warnings(text []byte) []string { return List{}.warnings(text) }
 
-// warnings is like Warnings, and skips the entries that l has already.
+// warnings is like Warnings, and skips the DIDs and URLs that l has already.
 func (l List) warnings(text []byte) (all []string) {
-	_ = eachEntry(text, func(number int, e entry) { // Parse reports the error
+	decoded, _ := durable.DecodeText(text) // Parse reports both errors
+	_ = eachEntry(decoded, func(number int, e entry) {
 		if url, known := l.urls[e.id]; known && url == e.url || len(all) == maxWarnings {
 			return
 		}
@@ -72,14 +80,11 @@ func (l List) warnings(text []byte) (all []string) {
 			all = append(all, fmt.Sprintf("line %d: %v", number, err))
 		}
 	})
-	return all
+	_, ofNames := parseNames(decoded)
+	return append(all, ofNames...)
 }
 
-func eachEntry(saved []byte, do func(number int, e entry)) error {
-	text, err := durable.DecodeText(saved)
-	if err != nil {
-		return err
-	}
+func eachEntry(text string, do func(number int, e entry)) error {
 	return durable.EachEntry(text, func(number int, line string) error {
 		e, err := parseEntry(line)
 		if err == nil {

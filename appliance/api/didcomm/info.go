@@ -99,6 +99,9 @@ mailbox cannot read them, and a browser has nothing to show.
 
 // usage follows the description in a browser, where the QR code of a relay leads.
 const usage = `
+To write to somebody here, ask that person for the whole link. It goes on after the name of
+this server, for example with /to/ and a name.
+
 To get your mail here, copy the URL of this page.
 
 In holdmail, run: holdmail identity new --relay URL

@@ -1,4 +1,5 @@
-// Package invitation serves the page that a browser gets for an invitation link, and decides which links get a form.
+// Package invitation serves the page that a browser gets for an invitation link, decides which links get a form, and
+// redirects short links to it.
 //
 // The form's script encrypts a message and deposits it as any sender does. The package never sees a message, and keeps
 // no state. It does not know the page's URL either, because proxies change the peer, the host and the path of a request.

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -18,6 +19,8 @@ var (
 	pageHTML string
 	//go:embed form.html
 	formHTML string
+	//go:embed unknown.html
+	unknownHTML string
 	//go:embed script/envelope.js
 	envelopeJS string
 	//go:embed script/deposit.js
@@ -38,6 +41,9 @@ var (
 		return strings.NewReplacer("{{form}}", formHTML, "{{script}}", script).Replace(localpage.Styled(pageHTML))
 	})
 	policy = sync.OnceValue(func() string { return localpage.PolicyOf(withForm()) })
+
+	unknown       = sync.OnceValue(func() string { return localpage.Styled(unknownHTML) })
+	unknownPolicy = sync.OnceValue(func() string { return localpage.PolicyOf(unknown()) })
 )
 
 // reason tells a visitor why the page shows no form. A stranger may have made the link, so no reason quotes it.
@@ -57,6 +63,14 @@ func ServeFixed(w http.ResponseWriter) error { return serveReason(w, notOffered)
 
 func serveReason(w http.ResponseWriter, why reason) error { return serve(w, withoutForm(), why, nil) }
 
+// serveUnknown answers a short link that leads nowhere.
+func serveUnknown(w http.ResponseWriter) error {
+	setHeaders(w.Header(), unknownPolicy())
+	w.WriteHeader(http.StatusNotFound)
+	_, err := io.WriteString(w, unknown())
+	return err
+}
+
 func serveForm(w http.ResponseWriter, o offer) error {
 	offerJSON, err := json.Marshal(o)
 	if err != nil {
@@ -66,10 +80,13 @@ func serveForm(w http.ResponseWriter, o offer) error {
 }
 
 func serve(w http.ResponseWriter, document string, why reason, offerJSON []byte) error {
-	h := w.Header()
-	localpage.Isolate(h, policy())
-	h.Set("Cache-Control", "no-store, no-transform") // a script that a proxy has minified does not match its hash
-	h.Set("Content-Type", "text/html; charset=utf-8")
+	setHeaders(w.Header(), policy())
 	_, err := strings.NewReplacer("{{reason}}", string(why), "{{offer}}", base64.StdEncoding.EncodeToString(offerJSON)).WriteString(w, document)
 	return err
+}
+
+func setHeaders(h http.Header, policy string) {
+	localpage.Isolate(h, policy)
+	h.Set("Cache-Control", "no-store, no-transform") // a script that a proxy has minified does not match its hash
+	h.Set("Content-Type", "text/html; charset=utf-8")
 }

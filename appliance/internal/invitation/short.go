@@ -1,0 +1,78 @@
+package invitation
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/egress"
+)
+
+// ShortPath stands before the name in a short link.
+const ShortPath = "/to/"
+
+// ShortLinks redirects from the name of an owner to that owner's form.
+type ShortLinks struct {
+	BasePath string
+	// Roots are the URLs of this relay to which a visitor may be led, without the base path.
+	Roots []string
+	// Owner returns the owner with a name, or "". It is not called if there are no roots.
+	Owner func(name string) did.ID
+}
+
+// NameIn returns the name in the path of a short link, in lower case and without the punctuation that a chat may have added.
+func (s ShortLinks) NameIn(path string) (name string, ok bool) {
+	path = strings.TrimRightFunc(strings.ToLower(path), func(c rune) bool { return !unicode.In(c, unicode.Letter, unicode.Digit) })
+	for _, base := range []string{"", strings.ToLower(s.BasePath)} {
+		if name, ok := strings.CutPrefix(path, base+ShortPath); ok && !strings.Contains(name, "/") {
+			return name, true
+		}
+	}
+	return "", false
+}
+
+// Serve answers a request for a short link. A name without a form at one of the roots gets the page of an unknown name.
+func (s ShortLinks) Serve(w http.ResponseWriter, r *http.Request) error {
+	if len(s.Roots) == 0 {
+		return serveUnknown(w)
+	}
+	name, _ := s.NameIn(r.URL.Path)
+	owner := s.Owner(name)
+	endpoints, _ := owner.FormEndpoints() // the visitor must not learn why there are none
+	targets := Targets(s.Roots, endpoints)
+	if len(targets) == 0 {
+		return serveUnknown(w)
+	}
+	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
+	called := slices.IndexFunc(targets, func(t Target) bool { return strings.EqualFold(t.Host, host) })
+	w.Header().Set("Cache-Control", "no-store") // the name may move
+	// The URL is absolute, because a gateway strips paths.
+	w.Header().Set("Location", owner.Invitation(targets[max(called, 0)].Endpoint))
+	w.WriteHeader(http.StatusFound)
+	return nil
+}
+
+// Target is an endpoint at or below one of the relay's roots.
+type Target struct {
+	Endpoint string // as the DID spells it, because the form compares it with its own URL
+	Root     string
+	Host     string
+}
+
+// Targets returns the endpoints that belong to one of the roots, in the order of the roots.
+func Targets(roots, endpoints []string) (all []Target) {
+	for _, root := range roots {
+		own, _ := egress.ParseEndpoint(root) // the zero value matches nothing
+		for _, endpoint := range endpoints {
+			e, err := egress.ParseEndpoint(endpoint)
+			sameOrigin := err == nil && e.Scheme == own.Scheme && e.Host == own.Host && e.Port == own.Port
+			if sameOrigin && strings.HasPrefix(e.Path+"/", own.Path+"/") {
+				all = append(all, Target{Endpoint: endpoint, Root: root, Host: own.Host})
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,120 @@
+package appliance
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/invitation"
+	"github.com/holdmail/holdmail/appliance/internal/relay/addresses"
+	"github.com/holdmail/holdmail/appliance/internal/relay/onionprivacy"
+	"github.com/holdmail/holdmail/appliance/owners"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/ratelimit"
+)
+
+// ShortLinks returns the short link of a listed owner who has a name. If a proxy may pass on only the base path, a second
+// link has that path. The error says why the settings give the owner no form.
+func ShortLinks(c config.Config, owner did.ID, name string) ([]string, error) {
+	endpoints, err := owner.FormEndpoints()
+	switch {
+	case err != nil:
+		return nil, err
+	case c.NoForm:
+		return nil, errors.New("HOLDMAIL_FORM is off")
+	case c.Endpoint() == "":
+		return nil, errors.New("the relay's settings have no public URL or onion name")
+	}
+	targets := invitation.Targets(rootsOf(c), endpoints)
+	if len(targets) == 0 {
+		return nil, fmt.Errorf("the DID leads browsers to %s, and this relay is %s", endpoints[0], c.Endpoint())
+	}
+	root := targets[0].Root
+	links := []string{root + invitation.ShortPath + name}
+	if c.BasePath != "" && !servesItself(c, targets[0]) {
+		links = append(links, root+c.BasePath+invitation.ShortPath+name)
+	}
+	return links, nil
+}
+
+// servesItself reports whether the settings show that no proxy chooses among the paths at an address.
+func servesItself(c config.Config, t invitation.Target) bool {
+	switch {
+	case status.KindOf(t.Root) == status.Onion:
+		return t.Root == "http://"+c.OnionName
+	case len(c.HTTPS.Domains) > 0:
+		return slices.Contains(c.HTTPS.Domains, t.Host)
+	}
+	return c.HTTPS.On() && len(c.TrustedProxies) == 0
+}
+
+// rootsOf returns the URLs that the settings give a relay, without the base path, and without those of some kinds.
+func rootsOf(c config.Config, except ...status.AddressKind) (roots []string) {
+	onion := config.Config{OnionName: c.OnionName, BasePath: c.BasePath}
+	for _, endpoint := range slices.Concat([]string{c.Endpoint()}, c.FurtherEndpoints(), []string{onion.Endpoint()}) {
+		if endpoint != "" && !slices.Contains(except, status.KindOf(endpoint)) {
+			roots = append(roots, strings.TrimSuffix(endpoint, c.BasePath))
+		}
+	}
+	return roots
+}
+
+// withShortLinks answers short links, and passes other requests on to the calls in the tables. A short link is no route,
+// because letter case does not count in it, and because the base path may be /to.
+func (a *Appliance) withShortLinks(calls http.Handler, tables []api.Table, charge api.Charger) http.Handler {
+	isCall := map[string]bool{}
+	for _, table := range tables {
+		for _, route := range table.Routes {
+			isCall[strings.TrimSuffix(a.config.BasePath+route.Path, "/")] = true
+		}
+	}
+	links, paths := a.shortLinks(charge), invitation.ShortLinks{BasePath: a.config.BasePath}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if (r.Method == http.MethodGet || r.Method == http.MethodHead) && !isCall[r.URL.Path] {
+			if _, ok := paths.NameIn(r.URL.Path); ok {
+				links.ServeHTTP(w, r)
+				return
+			}
+		}
+		calls.ServeHTTP(w, r)
+	})
+}
+
+// shortLinks leads each visitor only to the addresses that the visitor's side may learn.
+func (a *Appliance) shortLinks(charge api.Charger) http.Handler {
+	c := a.config
+	leadingTo := func(roots []string) http.Handler {
+		links := invitation.ShortLinks{BasePath: c.BasePath, Roots: roots, Owner: a.namedOwner}
+		return api.Handle(api.Route{Path: invitation.ShortPath + ":name", Handler: charge(ratelimit.Read, links.Serve)}, nil, a.requestLog)
+	}
+	if c.NoForm {
+		return leadingTo(nil)
+	}
+	sides := onionprivacy.Sides{
+		OwnNetwork:   leadingTo(rootsOf(c, status.Onion)),
+		Tor:          leadingTo(rootsOf(c, status.LocalNetwork, status.ThisMachine)),
+		Internet:     leadingTo(rootsOf(c, status.Onion)),
+		OnionName:    c.OnionName,
+		ClientHeader: c.ForwardingHeader,
+	}
+	if addresses.OnionIsPrivate(c) {
+		sides.Internet = leadingTo(nil)
+	}
+	if status.KindOf(c.PublicURL) == status.Onion && c.Onion.Listen == "" { // Tor comes through a gateway, which may drop Host
+		sides.OwnNetwork = sides.Tor
+	}
+	return sides
+}
+
+// namedOwner returns the owner whose short link has a name, or "". Only a file has names.
+func (a *Appliance) namedOwner(name string) (owner did.ID) {
+	if file, ok := a.owners.(*owners.File); ok {
+		owner, _ = file.List().Named(name)
+	}
+	return owner
+}
