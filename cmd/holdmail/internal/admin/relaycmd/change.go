@@ -55,6 +55,8 @@ func applyChange(ctx context.Context, relay installed.Relay, c installed.Change)
 	if err := checkContainerAllows(c.Set); err != nil {
 		return config.Config{}, err
 	}
+	ctx, stop := cli.UntilHangup(ctx) // a lost SSH connection must not leave an untested change
+	defer stop()
 	c.Made = func(before, after config.Config) { cli.WarnEach(relaycli.HidingWarnings(before, after)) }
 	after, err := relay.Apply(ctx, c)
 	if err != nil {

@@ -71,6 +71,7 @@ var (
 type mailboxAllow struct {
 	listFlags
 	Notify string   `placeholder:"URL" help:"URL that the relay calls when mail for the owner arrives, such as a topic of ntfy."`
+	Name   *string  `placeholder:"NAME" help:"Give one owner a short link to the form, such as https://mail.example.org/to/NAME, and print it. Whoever guesses the name learns the DID."`
 	Owners []string `arg:"" name:"did" did:"" help:"DIDs of the owners, names of your contacts, or '*' to keep mail for everyone else too."`
 }
 
@@ -83,13 +84,24 @@ func (a mailboxAllow) Run(ctx context.Context) error {
 		return errPath
 	}
 	ids, err := resolveNames(a.Owners)
-	if err == nil && errPath != nil {
-		path, err = moveListToFile(ctx, a.Installation(), nil, staysOpen)
-	}
 	if err != nil {
 		return err
 	}
-	if err := owners.AllowAll(path, ids, a.Notify); err != nil {
+	naming, err := a.planName(ids)
+	if err != nil {
+		return fmt.Errorf("--name: %w; nothing was changed", err)
+	}
+	if errPath != nil {
+		if path, err = moveListToFile(ctx, a.Installation(), nil, staysOpen); err != nil {
+			return err
+		}
+	}
+	if naming != nil {
+		err = naming.write(path, a.Notify)
+	} else {
+		err = owners.AllowAll(path, ids, a.Notify)
+	}
+	if err != nil {
 		return cli.AsRoot(err)
 	}
 	if a.Notify != "" { // the URL may be a secret

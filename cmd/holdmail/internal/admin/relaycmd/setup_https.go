@@ -26,6 +26,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 // HTTPSFlags are the flags of holdmail setup --https.
@@ -33,6 +34,7 @@ type HTTPSFlags struct {
 	AcceptTerms bool   `help:"With --https: accept the terms of Let's Encrypt, https://letsencrypt.org/repository/."`
 	Email       string `placeholder:"ADDRESS" help:"With --https: e-mail address that Let's Encrypt may write to."`
 	Port        uint16 `placeholder:"PORT" help:"With --https: port to listen on; the default is 443 if the domain points to this machine's own public address, and otherwise the current port."`
+	GiveUp      string `placeholder:"URL" help:"With --https: end this public URL, which the relay cannot serve beside the domain, such as one in your own network. It stays if the order fails."`
 }
 
 // ServeHTTPS makes a relay get certificates for domains. Without a certificate the relay could answer nobody, so
@@ -68,6 +70,9 @@ func (f HTTPSFlags) ServeHTTPS(ctx context.Context, relay installed.Relay, domai
 		set["ARCHON_DIDCOMM_PORT"] = strconv.Itoa(int(port))
 	}
 	n := planNames(before, asked, port)
+	if err := n.giveUp(f.GiveUp, before); err != nil {
+		return err
+	}
 	required, err := n.check(func(endpoint string) bool { return mayWork(ctx, relay, endpoint) })
 	if err != nil {
 		return err
@@ -239,6 +244,7 @@ type names struct {
 	// adopted is an endpoint that a proxy has served so far. Its domain is among kept.
 	adopted string
 	ending  []ending
+	givenUp string // an endpoint that ends because the owner has said so
 }
 
 // ending is an endpoint that the relay cannot serve beside the new one.
@@ -291,6 +297,19 @@ func (n *names) planPublicURL(before config.Config, port uint16) {
 	}
 }
 
+// giveUp lets the public URL end although it may work, if the owner has named it. address may be "".
+func (n *names) giveUp(address string, before config.Config) error {
+	if address == "" {
+		return nil
+	}
+	i := slices.IndexFunc(n.ending, func(e ending) bool { return e.endpoint == before.Endpoint() })
+	if i < 0 || !transport.SameRelay(address, before.PublicURL) {
+		return fmt.Errorf("--give-up: %.200q is not a HOLDMAIL_PUBLIC_URL that this change would end; nothing was changed", address)
+	}
+	n.ending, n.givenUp = slices.Delete(n.ending, i, i+1), before.Endpoint()
+	return nil
+}
+
 func (n names) all() []string { return slices.Concat(n.asked, n.kept) }
 
 // check refuses to end an address that may work. It returns the domains without which the change must be undone: those
@@ -328,6 +347,9 @@ func (n names) warnOfKept(s status.Snapshot) {
 
 // print says what has become of the earlier addresses.
 func (n names) print() {
+	if n.givenUp != "" {
+		fmt.Printf("the address %s has ended\n", n.givenUp)
+	}
 	for _, e := range n.ending {
 		cli.Warn("the address %s has ended: the relay did not answer there", e.endpoint)
 	}

@@ -2,6 +2,7 @@ package relaycmd
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"net/netip"
 	"strings"
@@ -86,6 +87,24 @@ func TestHTTPSForAnotherNameKeepsTheAddressesOrRefuses(t *testing.T) {
 		got := [3]string{strings.Join(n.all(), ","), n.publicURL, strings.Join(required, ",")}
 		if want := [3]string{tt.domains, tt.publicURL, cmp.Or(tt.required, "new.example")}; got != want || err != nil {
 			t.Errorf("%s: domains, URL and required names = %q, %v; want %q", tt.before, got, err, want)
+		}
+	}
+}
+
+func TestOnlyTheNamedPublicURLIsGivenUp(t *testing.T) {
+	const lan, onion = "http://pi.lan:4236", "duckduckgogg42xjoc72x3sjasowoarfbgcmvfimaftt6twagswzczad.onion"
+	for _, tt := range []struct{ publicURL, onion, named, refusal string }{
+		{lan, "", lan + "/didcomm", "<nil>"},
+		{lan, "", "http://other.lan:4236", "--give-up"},
+		{lan, onion, lan, "tor --write"},
+		{"", onion, "http://" + onion, "--give-up"},
+	} {
+		before := config.Config{PublicURL: tt.publicURL, OnionName: tt.onion, BasePath: "/didcomm"}
+		n := planNames(before, []string{"new.example"}, 443)
+		errNamed := n.giveUp(tt.named, before)
+		_, err := n.check(func(string) bool { return true })
+		if err = cmp.Or(errNamed, err); !strings.Contains(fmt.Sprint(err), tt.refusal) || n.publicURL != "" {
+			t.Errorf("%+v: got %v and the public URL %q", tt, err, n.publicURL)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (s Setup) change(ctx context.Context) error {
 	case s.HTTPS != "":
 		return s.ServeHTTPS(ctx, s.Installation(), s.HTTPS)
 	case s.HTTPSFlags != relaycmd.HTTPSFlags{}:
-		return errors.New("--accept-terms, --email and --port can only be used with --https")
+		return errors.New("--accept-terms, --email, --port and --give-up can only be used with --https")
 	case s.Installation().How() == status.Container && cmp.Or(s.Backups, s.Data, s.Pull) != "":
 		return errors.New("a container cannot set this up itself: docs/docker.md shows how the host makes backups, moves the mail, and runs holdmail pull")
 	case s.Backups != "":

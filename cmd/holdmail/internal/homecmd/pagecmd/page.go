@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/ownpage"
 )
 
@@ -19,7 +20,7 @@ type Page struct{ deliverylog.Flags }
 
 // Run prints a link, and serves the page until ctx ends.
 func (p Page) Run(ctx context.Context) error {
-	ctx, stop := ownpage.UntilHangup(ctx)
+	ctx, stop := cli.UntilHangup(ctx)
 	defer stop()
 	s, err := newServer(ctx, p.Flags)
 	if err != nil {

@@ -18,7 +18,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/pullcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/ownpage"
 )
 
 // resultTimeout is how long a replay waits for another result of a pull that runs.
@@ -55,7 +54,7 @@ func handOver(ctx context.Context, f deliverylog.Flags, numbers []uint64) error 
 	if err := cli.Parse(&c, "--once", "--offline", "--key", f.Key, "--state", f.State); err != nil {
 		return err
 	}
-	ctx, stop := ownpage.UntilHangup(ctx)
+	ctx, stop := cli.UntilHangup(ctx)
 	defer stop()
 	defer context.AfterFunc(ctx, func() {
 		cli.Tell("stopping: the program of the replay has ten seconds to finish, so that its result is saved")

@@ -8,7 +8,10 @@ import (
 	"image/color"
 	"io"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
+	"unicode/utf8"
 
 	"github.com/boombuler/barcode/qr"
 	"golang.org/x/term"
@@ -76,6 +79,35 @@ func AwaitInput(ctx context.Context, read func() ([]byte, error)) ([]byte, error
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+}
+
+// UntilHangup returns a context that also ends when the terminal is closed, except under nohup. Until stop is called, neither
+// that nor a closed pipe kills the process, which would lose the result of its work.
+func UntilHangup(ctx context.Context) (_ context.Context, stop func()) {
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	cancel := func() {}
+	if !signal.Ignored(syscall.SIGHUP) {
+		ctx, cancel = signal.NotifyContext(ctx, syscall.SIGHUP)
+	}
+	return ctx, func() {
+		cancel()
+		signal.Stop(brokenPipe)
+	}
+}
+
+// PrintQR prints the QR code of text, and warns if the terminal is too narrow for it.
+func PrintQR(text string) error {
+	code, err := DrawQR(text)
+	if err != nil {
+		return fmt.Errorf("creating the QR code: %w", err)
+	}
+	row, _, _ := strings.Cut(code, "\n")
+	if need, has := utf8.RuneCountInString(row), Columns(os.Stdout); 0 < has && has < need {
+		Warn("the QR code needs %d columns, and the terminal has %d: make it wider, and print the code again", need, has)
+	}
+	_, err = fmt.Print(code)
+	return err
 }
 
 // margin is the width of the light border that a QR code needs, in modules.

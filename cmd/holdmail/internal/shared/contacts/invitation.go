@@ -21,7 +21,12 @@ const (
 // ErrInvitation means that a link is meant as an invitation, but names no DID. It is wrapped with the cause.
 var ErrInvitation = errors.New("the invitation link cannot be used")
 
+// ErrShortLink means that a text is a link such as https://mail.example.org/to/ann.
+var ErrShortLink = errors.New(`a short link is only for browsers, because its server would choose the key: ` +
+	`ask its owner for the long link, which "holdmail identity show --link" prints`)
+
 var (
+	shortLink = lazy.Regexp(`(?i)^(https?://|[\w-]+\.)\S+/to/[a-z0-9]`)
 	// linkStart matches the scheme of a link. A word before a link is none, even if a colon follows it.
 	linkStart = lazy.Regexp(`^[A-Za-z][\w+.-]*:\S`)
 	// inviting matches the parameter with an invitation, or with the id by which one could be fetched.

@@ -63,6 +63,9 @@ func ParseDID(text string) (id did.ID, warning string, err error) {
 }
 
 func notDID(text string) error {
+	if shortLink().MatchString(trimMarks(text)) {
+		return fmt.Errorf("%s is not a DID: %w", displayname.Quote(text), ErrShortLink)
+	}
 	return fmt.Errorf("%s is not a DID: want the address alone, such as did:peer:2..., without a # or other words", displayname.Quote(text))
 }
 

@@ -12,8 +12,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -75,19 +73,4 @@ func printTunnel(port int) {
 		name = "HOST"
 	}
 	fmt.Printf("To open it on another computer, run this there first:\n\n    ssh -L %d:127.0.0.1:%d %s\n", port, port, name)
-}
-
-// UntilHangup returns a context that also ends when the terminal is closed, except under nohup. Until stop is called, neither
-// that nor a closed pipe kills the process, which would lose the result of its work.
-func UntilHangup(ctx context.Context) (_ context.Context, stop func()) {
-	brokenPipe := make(chan os.Signal, 1)
-	signal.Notify(brokenPipe, syscall.SIGPIPE)
-	cancel := func() {}
-	if !signal.Ignored(syscall.SIGHUP) {
-		ctx, cancel = signal.NotifyContext(ctx, syscall.SIGHUP)
-	}
-	return ctx, func() {
-		cancel()
-		signal.Stop(brokenPipe)
-	}
 }

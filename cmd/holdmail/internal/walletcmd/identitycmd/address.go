@@ -33,6 +33,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	replaced, _ := identity.Open(file) // nil if there is none, or it is damaged
 	if paths.IsTaken(file) {
 		err = wallet.ReplaceIdentity(created, file)
 	} else {
@@ -46,6 +47,9 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	}
 	if n.Replace {
 		adviseOnOldAddresses(ctx, file, n.Socks)
+		if replaced != nil {
+			adviseOnOldLink(ctx, replaced.DID(), created.DID(), n.Socks)
+		}
 		if command := sendcmd.AnnounceCommand(file, n.File, n.Socks); command != "" {
 			cli.Tell("to tell your friends of the new address, run: %s", command)
 		}

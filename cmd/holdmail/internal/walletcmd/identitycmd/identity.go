@@ -9,10 +9,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
-	"unicode/utf8"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
@@ -78,20 +78,7 @@ func (n identityNew) finish(created *identity.Identity) error {
 	if !n.QR {
 		return nil
 	}
-	return printQR(string(created.DID()))
-}
-
-func printQR(text string) error {
-	code, err := cli.DrawQR(text)
-	if err != nil {
-		return fmt.Errorf("creating the QR code: %w", err)
-	}
-	row, _, _ := strings.Cut(code, "\n")
-	if need, has := utf8.RuneCountInString(row), cli.Columns(os.Stdout); 0 < has && has < need {
-		cli.Warn("the QR code needs %d columns, and the terminal has %d: make it wider, and print the code again", need, has)
-	}
-	_, err = fmt.Print(code)
-	return err
+	return cli.PrintQR(string(created.DID()))
 }
 
 // saveIdentity saves an identity in a new file at path, or in the default file if path is
@@ -150,9 +137,7 @@ func (s identityShow) Run() error {
 	}
 	if s.Link {
 		line = wallet.InvitationOf(owner.DID())
-		if len(wallet.EndpointsIn(owner.DID())) == 0 {
-			cli.Tell(`this DID names no relay, so a browser cannot open the link: tell your friend to paste it into a wallet, or into "holdmail contact add NAME 'LINK'"`)
-		}
+		defer explainLink(owner.DID())
 	}
 	if line == "" {
 		return errors.New("the identity file has no key id: look it up in the DID document, and import the identity with that id")
@@ -160,5 +145,29 @@ func (s identityShow) Run() error {
 	if _, err := fmt.Println(line); err != nil || !s.QR {
 		return err
 	}
-	return printQR(line)
+	return cli.PrintQR(line)
+}
+
+// explainLink says what the DID itself tells about the form of its link. It asks no relay.
+func explainLink(id did.ID) {
+	endpoints := wallet.EndpointsIn(id)
+	if len(endpoints) == 0 {
+		cli.Tell(`this DID names no relay, so a browser cannot open the link: tell your friend to paste it into a wallet, or into "holdmail contact add NAME 'LINK'"`)
+		return
+	}
+	if !cli.IsTerminal(os.Stdout) {
+		return
+	}
+	withForm, err := id.FormEndpoints()
+	if err == nil && !slices.Contains(withForm, endpoints[0]) {
+		err = errors.New("a browser cannot encrypt for your first relay")
+	}
+	if err != nil {
+		cli.Tell("this link is only for wallets, and has no form, because %v: see docs/messages.md#the-form", err)
+	}
+	for _, endpoint := range withForm {
+		if endpoint != endpoints[0] {
+			cli.Tell("a browser does not turn to your fallback by itself; if you are on the list of owners there, its form is at %s", id.Invitation(endpoint))
+		}
+	}
 }

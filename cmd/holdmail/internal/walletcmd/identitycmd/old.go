@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
@@ -24,10 +25,10 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 		return
 	}
 	relays := wallet.RelaysOf(present)
-	if slices.ContainsFunc(asides, func(old wallet.OldIdentity) bool { return old.DID() != present.DID() && !isTrial(old) }) {
+	if slices.ContainsFunc(asides, func(old wallet.OldIdentity) bool { return old.DID() != present.DID() && !isTrial(old.DID()) }) {
 		cli.Tell("your policy, your notification of new mail and your line in the relay's list of owners stay with the old address: set them again for the new one")
 	}
-	if slices.ContainsFunc(asides, func(old wallet.OldIdentity) bool { return !isTrial(old) }) {
+	if slices.ContainsFunc(asides, func(old wallet.OldIdentity) bool { return !isTrial(old.DID()) }) {
 		fmt.Fprintln(os.Stderr, `holdmail: "holdmail read" will also ask your relay whether mail waits for an old address of yours. `+
 			"If the relay must not learn that both addresses are yours, move the old identity file and its mail to another folder.")
 	}
@@ -48,6 +49,24 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 	}
 }
 
+// adviseOnOldLink says how to end the form of a replaced identity. No announcement reaches a browser.
+func adviseOnOldLink(ctx context.Context, old, present did.ID, socks string) {
+	relays, err := old.FormEndpoints()
+	if err != nil || isTrial(old) {
+		return
+	}
+	network := transport.NewNetwork(socks)
+	cli.Tell("a new address means a new link. The old link works, and encrypts for the old key, until the old address is off the list of owners at each relay. " +
+		"A closed relay then also refuses wallets that write to it")
+	for _, relay := range relays {
+		cli.Tell("to end the old link at %s, its operator runs: %s", relay, network.InstallationAt(ctx, relay).Command("mailbox deny "+string(old)))
+	}
+	if relays, err := present.FormEndpoints(); err == nil {
+		cli.Tell("to move the name of a short link to the new address, the operator of %s runs: %s",
+			relays[0], network.InstallationAt(ctx, relays[0]).Command("mailbox allow "+string(present)+" --name NAME"))
+	}
+}
+
 // adviceFor says what to do about the relays of an old identity that are not among the present ones.
 func adviceFor(old wallet.OldIdentity, present []string, socks string) (lines []string) {
 	theirs := wallet.RelaysOf(old.Identity)
@@ -57,7 +76,7 @@ func adviceFor(old wallet.OldIdentity, present []string, socks string) (lines []
 	}
 	lines = []string{fmt.Sprintf("read will not notice mail for the old address at %s; to get it, run from time to time: %s",
 		strings.Join(unasked, " and "), old.Command("", socks))}
-	if isTrial(old) {
+	if isTrial(old.DID()) {
 		return lines
 	}
 	if len(present) == 0 || wallet.IsListed(theirs, present[0]) || transport.IsAtHome(present[0]) && !strings.HasPrefix(present[0], "https:") {
@@ -72,7 +91,7 @@ func adviceFor(old wallet.OldIdentity, present []string, socks string) (lines []
 
 // isTrial reports whether the guided set-up is replacing an address at localhost, such as the README's first one. Nobody
 // elsewhere could write to it, so there is nothing to carry over.
-func isTrial(old wallet.OldIdentity) bool {
-	endpoints := wallet.EndpointsIn(old.DID())
+func isTrial(old did.ID) bool {
+	endpoints := wallet.EndpointsIn(old)
 	return cli.IsGuided() && len(endpoints) == 1 && status.KindOf(endpoints[0]) == status.ThisMachine
 }

@@ -1,6 +1,8 @@
 package identitycmd
 
 import (
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -30,4 +32,17 @@ func TestOneLineHasBothRelays(t *testing.T) {
 	shown := wallettest.AtTerminal(t, 80, "", func() error { return printPhrase(owner, "") })
 	wallettest.WantSaid(t, shown, "holdmail identity import")
 	wallettest.WantSaid(t, shown, pairLine+"\n")
+}
+
+func TestALinkAtATerminalComesWithWhatItsDIDTellsOfTheForm(t *testing.T) {
+	const lan, domain, fallback = "http://192.168.1.5:4236/didcomm", "https://mail.example.org/didcomm", "https://friend.example/didcomm"
+	for _, relays := range [][]string{{domain}, {"http://localhost:4236"}, {lan}, {domain, fallback}, {lan, fallback}, {domain, lan}} {
+		owner, file := wallettest.NewAddress(t, relays[0], relays[1:]...), filepath.Join(t.TempDir(), "identity.json")
+		wallettest.WantError(t, owner.Save(file), "")
+		shown := wallettest.AtTerminal(t, 80, "", identityShow{File: file, Link: true}.Run)
+		others, _ := strings.CutPrefix(shown, owner.DID().Invitation(relays[0])+"\n")
+		if strings.Contains(others, "has no form") != (relays[0] == lan) || strings.Contains(others, "_oob") != slices.Contains(relays, fallback) {
+			t.Errorf("%q: the terminal shows\n%s", relays, shown)
+		}
+	}
 }

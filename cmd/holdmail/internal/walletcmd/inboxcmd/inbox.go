@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/ownpage"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
@@ -51,7 +52,7 @@ func (i Inbox) Validate() error {
 // Run prints a link, and serves the page until ctx ends or the identity is replaced.
 func (i Inbox) Run(ctx context.Context) error {
 	debug.SetGCPercent(wallet.FrugalGC)
-	ctx, stop := ownpage.UntilHangup(ctx)
+	ctx, stop := cli.UntilHangup(ctx)
 	defer stop()
 	s, err := newServer(ctx, i.FetchFlags)
 	if err != nil {

@@ -278,6 +278,9 @@ func (s Send) recipient() (contacts.Contact, error) {
 
 // recipientAdvice says what to do about a recipient that is unknown.
 func (s Send) recipientAdvice(list contacts.List) string {
+	if _, _, err := contacts.ParseDID(s.To); errors.Is(err, contacts.ErrShortLink) {
+		return contacts.ErrShortLink.Error()
+	}
 	if whole, ok := s.splitName(list); ok {
 		return "put a name with spaces in quotes, as in holdmail send " + terminal.ShellWord(whole.Name)
 	}

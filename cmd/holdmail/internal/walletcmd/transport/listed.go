@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
@@ -36,10 +37,15 @@ func IsNotKept(err error) bool {
 
 // AllowAdvice says how a DID gets on the list of owners of the relay at an address. "" is the relay of this machine.
 func (n Network) AllowAdvice(ctx context.Context, address, owner string) string {
+	return "its operator must run: " + n.InstallationAt(ctx, address).Command("mailbox allow "+owner)
+}
+
+// InstallationAt returns how the operator of the relay at an address runs commands.
+func (n Network) InstallationAt(ctx context.Context, address string) status.Installation {
 	if address != "" && n.IsHere(ctx, address) {
 		address = ""
 	}
-	return "its operator must run: " + installed.HowAt(address).Command("mailbox allow "+owner)
+	return installed.HowAt(address)
 }
 
 // isOwn reports whether an endpoint is a relay of the sender, or the relay of this machine. With Via it returns true,

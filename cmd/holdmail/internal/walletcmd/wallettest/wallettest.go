@@ -55,14 +55,14 @@ func NewIdentity(t *testing.T) *identity.Identity {
 }
 
 // NewAddress is like identity.NewAddress, but the address has no recovery phrase. The search for one takes 65,536 hashes.
-func NewAddress(t testing.TB, endpoint string) *identity.Identity {
+func NewAddress(t testing.TB, endpoint string, fallbacks ...string) *identity.Identity {
 	t.Helper()
 	public, signing, errSigning := ed25519.GenerateKey(nil)
 	agreement, errAgreement := ecdh.X25519().GenerateKey(rand.Reader)
 	if err := errors.Join(errSigning, errAgreement); err != nil {
 		t.Fatal(err)
 	}
-	id, encode := string(did.PeerAddress(agreement.PublicKey(), public, endpoint)), base64.RawURLEncoding.EncodeToString
+	id, encode := string(did.PeerAddress(agreement.PublicKey(), public, append([]string{endpoint}, fallbacks...)...)), base64.RawURLEncoding.EncodeToString
 	file := fmt.Appendf(nil, `{"did": %q, "kid": %q, "relays": [%q],
 		"privateKeyJwk": {"kty": "OKP", "crv": "Ed25519", "d": %q}, "agreementKeyJwk": {"kty": "OKP", "crv": "X25519", "d": %q}}`,
 		id, id+did.AddressKey, endpoint, encode(signing.Seed()), encode(agreement.Bytes()))
