@@ -35,6 +35,7 @@ func TestMailComesBackAfterTheCardHasDied(t *testing.T) {
 	s.answer("Close the relay?", "y")
 	s.answer("your own identity", "")
 	s.answer("Another owner", "")
+	s.answer("for 90 days?", "")
 	s.answer("Use the offered limits?", "n")
 	s.answer("Folder on another disk", "/mnt/usb/backups")
 	paper := s.answer("Save the recovery key and the recovery phrase", "")

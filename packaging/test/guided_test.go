@@ -226,12 +226,14 @@ func answerTheQuestions(t *testing.T, s session) (readEarlier string) {
 	s.answer("your own identity", "")
 	s.answer("Another owner", "did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK")
 	s.answer("Another owner", "")
+	s.answer("for 90 days?", "")
 	s.answer("Use the offered limits?", "y")
 	s.answer("Folder on another disk", "/mnt/usb/backups")
 	if shown := s.answer("Save the recovery key", ""); !recoveryKey.MatchString(shown) || !recoveryPhrase.MatchString(shown) {
 		t.Errorf("the recovery key and the phrase are not both shown:\n%s", shown)
 	}
 	s.answer("URL of ntfy", "http://127.0.0.1:82/cgi-bin/topic")
+	s.answer("Ring there", "")
 	s.answer("URL of a check", "http://127.0.0.1:82/cgi-bin/topic?heartbeat")
 	out := s.healthy("--relay http://192.168.7.2:4236/didcomm\n", "    did:peer:2.", "█", "/didcomm: PASS\n", "$ sudo holdmail doctor\n\nok    all checks")
 	_, rest, _ := strings.Cut(out, "your earlier identity: ")

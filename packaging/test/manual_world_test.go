@@ -31,6 +31,13 @@ cp cert /usr/local/share/ca-certificates/services.crt
 curl -fsS --retry 30 --retry-connrefused --retry-delay 1 --cacert cert -o /usr/local/share/ca-certificates/acme.crt https://127.0.0.1:15000/roots/0
 update-ca-certificates`
 
+// addInternet needs a box with nginx.
+func (b box) addInternet(t *testing.T) {
+	t.Helper()
+	outside(t, `go build -C cmd/holdmail/e2e/acme -o "$1" github.com/letsencrypt/pebble/v2/cmd/pebble`, b.path("root/pebble"))
+	b.run(t, internet)
+}
+
 // checkouts makes ann's folder a clone, and gives one each to the users who stand for the other computers of the manual.
 const checkouts = `git config --system safe.directory '*'; git config --system user.name holdmail; git config --system user.email holdmail@example.org
 mv /home/ann/holdmail /srv/origin; cd /srv/origin; git init -q; git add .; git commit -qm first
@@ -61,8 +68,7 @@ for _ in $(seq 120); do desk holdmail hook log site | grep -v waits | grep -c pu
 func bootForManual(t *testing.T, users ...string) box {
 	t.Helper()
 	b := bootWithCheckout(t, "bookworm", outside(t, "go env GOROOT"), "git", "nginx-light")
-	outside(t, `go build -C cmd/holdmail/e2e/acme -o "$1" github.com/letsencrypt/pebble/v2/cmd/pebble`, b.path("root/pebble"))
-	b.run(t, internet)
+	b.addInternet(t)
 	b.run(t, checkouts)
 	b.run(t, "export HOME=/root; "+warmCache)
 	for _, user := range users {

@@ -51,8 +51,8 @@ echo "PS1='[\$?] ann$ '" >>/home/ann/.profile`)
 	s.press("sudo holdmail setup\n")
 	for _, step := range [][2]string{
 		{"Choose 1 to 4", "3"}, {"Public URL", "https://mail.example.org"}, {"IP address of the proxy", ""}, {"Create an identity", "y"},
-		{"Close the relay?", "y"}, {"your own identity", ""}, {"Another owner", ""}, {"Use the offered limits?", "y"},
-		{"Folder on another disk", ""}, {"Save the recovery phrase", ""}, {"URL of ntfy", ""}, {"URL of a check", ""},
+		{"Close the relay?", "y"}, {"your own identity", ""}, {"Another owner", ""}, {"for 90 days?", ""}, {"Use the offered limits?", "y"},
+		{"Name for your link", "ann"}, {"Folder on another disk", ""}, {"Save the recovery phrase", ""}, {"URL of ntfy", ""}, {"URL of a check", ""},
 	} {
 		s.answer(step[0], step[1])
 	}

@@ -22,7 +22,22 @@ func (d *dialogue) alerts(ctx context.Context, s state) error {
 	if url == "" {
 		return err
 	}
-	return d.step(ctx, "setup", "--alerts", url)
+	if err = d.step(ctx, "setup", "--alerts", url); err == nil {
+		d.alertURL = url
+	}
+	return err
+}
+
+// ring offers notifications of the user's mail. It uses only a URL that the user has just typed, because the command is shown.
+func (d *dialogue) ring(ctx context.Context, s state) error {
+	if d.alertURL == "" || !s.list.Names(s.identity.id) || s.list.URL(string(s.identity.id.Canonical())) != "" {
+		return nil
+	}
+	d.say("\nThat URL can also get the words \"You have mail.\" Whoever has your link can then make it ring, so do not use a pager.")
+	if yes, err := d.confirm(ctx, "Ring there when mail for you arrives?", d.newPhrase); !yes {
+		return err
+	}
+	return d.step(ctx, "mailbox", "allow", string(s.identity.id), "--notify", d.alertURL)
 }
 
 // heartbeat asks which service notices that the relay has died.

@@ -10,7 +10,7 @@ import (
 )
 
 func TestAContainerIsOfferedWhatWorksThere(t *testing.T) {
-	const proxy, byProxy = "3|https://mail.example.org|||||", "config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES="
+	const proxy, byProxy = "3|https://mail.example.org||n|||", "config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES="
 	for _, tt := range []struct{ name, network, answers, want, says string }{
 		{"a proxy on the host", "172.18.0.0/16", proxy, byProxy + "172.16.0.0/12", "Restart the container"},
 		{"a network outside Docker's pool", "10.21.0.0/16", proxy, byProxy + "10.21.0.0/16", "port 4236 of this container"},

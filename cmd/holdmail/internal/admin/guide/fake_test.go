@@ -5,12 +5,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/wholebackup"
@@ -30,6 +28,7 @@ type fake struct {
 	failures   []string // each makes the next command with that prefix fail
 	before     func(c command)
 	ran        []string
+	owners     []string // the lines of the list
 	onTerminal bool
 	isolated   bool // it gets no connection to the public URL
 	out        strings.Builder
@@ -86,20 +85,36 @@ func (f *fake) apply(name string, args []string) {
 	case "tor --write":
 		f.settings = append(f.settings, "HOLDMAIL_ONION_NAME="+onionName)
 	case "setup --https":
-		f.settings = append(f.settings, "HOLDMAIL_ACME_DOMAIN="+args[0], "HOLDMAIL_ACME_ACCEPT_TERMS=yes")
+		f.settings = append(f.settings, "HOLDMAIL_ACME_DOMAIN="+args[0], "HOLDMAIL_ACME_ACCEPT_TERMS=yes", "HOLDMAIL_PUBLIC_URL=")
 	case "setup --alerts":
 		f.settings = append(f.settings, "HOLDMAIL_ALERT_URL="+args[0])
 	case "setup --backups":
 		f.state.nightly.Folder, f.state.nightly.Keys = args[0], make([]wholebackup.PublicKey, 1)
-	case "setup --close", "mailbox allow":
-		ids := slices.Collect(f.state.list.All())
-		for id := range strings.SplitSeq(args[0], ",") {
-			ids = append(ids, did.ID(id))
-		}
-		f.settings, f.state.closed, f.state.list = append(f.settings, "HOLDMAIL_MAILBOXES=/data/owners"), true, owners.New(ids)
+	case "setup --close":
+		f.allow(strings.Split(args[0], ",")...)
+		f.state.closed = true
+	case "mailbox allow":
+		f.allow(args...)
 	case "identity new", "identity import":
 		f.createIdentity(args[1])
 	}
+}
+
+// allow adds a line for each owner. A later line of an owner has the URL, and a name counts on any line.
+func (f *fake) allow(args ...string) {
+	if len(args) == 3 && strings.HasPrefix(args[1], "--") {
+		args = []string{args[0] + map[string]string{"--name": " #/to/", "--notify": " "}[args[1]] + args[2]}
+	}
+	for _, line := range args {
+		if strings.HasPrefix(line, "did:") { // the fake has no contacts
+			f.owners = append(f.owners, line)
+		}
+	}
+	list, err := owners.Parse([]byte(strings.Join(f.owners, "\n")))
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.settings, f.state.list = append(f.settings, "HOLDMAIL_MAILBOXES=/data/owners"), list
 }
 
 func (f *fake) createIdentity(relay string) {

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
-	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
@@ -96,6 +94,7 @@ func (d *dialogue) showInvitation(s state) {
 		return
 	}
 	d.showLink(s)
+	d.showReading(s)
 	d.heading("Three lines for a friend")
 	d.say("The program for Linux, macOS and Windows (PowerShell): %s", programURL)
 	if address.Kind == status.Onion || transport.IsAtHome(address.URL) {
@@ -114,49 +113,23 @@ func (d *dialogue) showInvitation(s state) {
 	d.say(`    holdmail send %s "Hello"`, name)
 }
 
-// showLink prints the link with which a browser writes to the user, or each thing that its form lacks.
-func (d *dialogue) showLink(s state) {
-	d.heading("A link for friends to write from a browser")
-	if missing := d.missingForForm(s); len(missing) > 0 {
-		for _, need := range missing {
-			d.say("It needs %s", need)
-		}
-		d.say("Then this prints the link: %s", d.machine.Line(command{args: []string{"identity", "show", "--link"}, asUser: true}))
+// showReading says how long the user's mail waits, and how to read it.
+func (d *dialogue) showReading(s state) {
+	d.heading("Your mail")
+	lifetime := s.MessageTTL
+	if s.closed || s.list.Names(s.identity.id) {
+		lifetime = cmp.Or(s.OwnerTTL, lifetime)
+	}
+	d.say("New mail waits for %s, and is deleted if nobody has fetched it by then.", timeSpan(lifetime))
+	if s.inContainer { // a browser cannot reach its loopback
+		d.say("To read it in a browser, bring your identity to your own computer, and run holdmail inbox there: see docs/messages.md#a-second-computer.")
 		return
 	}
-	endpoint := s.endpointInDID()
-	if status.KindOf(endpoint) == status.Onion {
-		d.say("It opens only in Tor Browser.")
-	}
-	d.say("\n    %s", s.identity.id.Invitation(endpoint))
+	d.say("To read it in a browser, run: %s", d.machine.Line(command{args: []string{"inbox"}, asUser: true}))
 }
 
-// missingForForm returns the conditions of the form that do not hold, each with its remedy.
-func (d *dialogue) missingForForm(s state) (missing []string) {
-	need := func(what string, args ...string) {
-		missing = append(missing, what+": "+d.machine.Line(command{args: args}))
-	}
-	endpoint := cmp.Or(s.endpointInDID(), s.anyAddress().URL)
-	kind := status.KindOf(endpoint)
-	isSecure := strings.HasPrefix(endpoint, "https:") || kind == status.Onion || kind == status.ThisMachine
-	switch {
-	case s.address() == "" || !isSecure:
-		need("HTTPS or an onion address for the relay", "setup")
-	case !s.isAddressed():
-		need("an identity that has this relay's address, and is on the list of owners", "setup")
-	case s.list.Names(s.identity.id), kind == status.ThisMachine && !s.closed:
-	case s.closed:
-		need("your DID on the list of owners", "mailbox", "allow", string(s.identity.id))
-	default:
-		need("your DID on the list of owners, where * keeps the relay open", "mailbox", "allow", owners.Everyone, string(s.identity.id))
-	}
-	if s.NoForm {
-		need("the form, which is turned off", "config", "set", "HOLDMAIL_FORM=on")
-	}
-	return missing
-}
-
-// showAddress prints the only QR code: the user's DID, or the relay's address if the user has no DID here.
+// showAddress prints the user's DID, or the relay's address if the user has no DID here. It has the only QR code, unless
+// a short link gets that.
 func (d *dialogue) showAddress(s state) {
 	title, text := "The relay's address", s.anyAddress().URL
 	if s.isAddressed() {
@@ -166,9 +139,16 @@ func (d *dialogue) showAddress(s state) {
 		return
 	}
 	d.heading(title)
-	d.say("\n    %s\n", text)
+	d.say("\n    %s", text)
+	if s.shortLinks() == nil {
+		d.showQR(text)
+		d.say("This code is for wallets. It does not open a form in a browser.")
+	}
+}
+
+func (d *dialogue) showQR(text string) {
 	if code, err := cli.DrawQR(text); err == nil { // a text that is too long for a code is still shown
-		fmt.Fprintln(d.out, code)
+		fmt.Fprintln(d.out, "\n"+code)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/owners"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -103,20 +102,6 @@ func TestAFriendGetsTheLinkOrTheOwnerLearnsWhatItLacks(t *testing.T) {
 		got := strings.NewReplacer(me.Invitation(endpoint), "LINK", string(me), "ME").Replace(out.String())
 		if !strings.Contains(got, tt.want) || strings.Contains(got, "LINK") != strings.Contains(tt.want, "LINK") {
 			t.Errorf("%s: got\n%s\nwant %q", tt.name, got, tt.want)
-		}
-	}
-}
-
-func TestThereIsOneQRCode(t *testing.T) {
-	for _, answers := range []string{everything, "|||||"} {
-		f := newFake(t)
-		if err := f.converse(t.Context(), typed(answers)); err != nil {
-			t.Fatal(err)
-		}
-		text := cmp.Or(string(f.state.identity.id), "http://192.168.1.5:4236/didcomm")
-		code, _ := cli.DrawQR(text)
-		if before, after, found := strings.Cut(f.out.String(), code); !found || strings.Contains(before+after, "█") {
-			t.Errorf("want only the code of %s:\n%s", text, &f.out)
 		}
 	}
 }

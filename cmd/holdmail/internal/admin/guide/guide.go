@@ -1,7 +1,8 @@
 // Package guide is the dialogue of holdmail setup without flags.
 //
 // It changes nothing itself: it turns answers into commands of holdmail, shows each, and runs it. It keeps no record
-// either. Each question begins with what is set, so the dialogue can be left and run again.
+// either. Each question begins with what is set, so the dialogue can be left and run again. Enter accepts only
+// what follows from an earlier answer of the same run.
 package guide
 
 import (
@@ -49,6 +50,9 @@ type dialogue struct {
 
 	onTerminal bool // out is a terminal, and so may show secrets
 
+	start    state  // what was set when the dialogue began
+	alertURL string // that the user has typed in this dialogue
+
 	newIdentity bool // this dialogue has created or recovered the user's identity
 	newPhrase   bool // it has created the identity
 	lackedKey   bool // it has run setup --backups when there was no recovery key
@@ -67,10 +71,15 @@ func Run(ctx context.Context, settings relaycli.ServiceSettings) error {
 	return d.run(ctx)
 }
 
-func (d *dialogue) run(ctx context.Context) error {
+func (d *dialogue) run(ctx context.Context) (err error) {
+	if d.start, err = d.machine.State(ctx); err != nil {
+		return err
+	}
 	d.say("You can leave with Ctrl-C, and run this again to go on.")
 	// An identity contains the relay's address, and the list of owners needs the identity.
-	for _, topic := range []func(context.Context, state) error{d.risks, d.reach, d.identity, d.owners, d.limits, d.backups, d.secrets, d.alerts, d.heartbeat, d.prove} {
+	for _, topic := range []func(context.Context, state) error{
+		d.risks, d.reach, d.identity, d.owners, d.lifetime, d.limits, d.name, d.backups, d.secrets, d.alerts, d.ring, d.heartbeat, d.prove,
+	} {
 		if err := d.repeat(ctx, topic); err != nil {
 			return err
 		}

@@ -11,10 +11,11 @@ import (
 
 const (
 	friend = "did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK"
-	family = "config set HOLDMAIL_OWNER_TTL=30d ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=256mb " +
-		"ARCHON_DIDCOMM_UPLOAD_LIMIT=20mb HOLDMAIL_MEMORY_BUDGET=64mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=128mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=64mb"
+	longer = "config set HOLDMAIL_OWNER_TTL=90d"
+	family = "config set ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=256mb " +
+		"ARCHON_DIDCOMM_UPLOAD_LIMIT=20mb HOLDMAIL_MEMORY_BUDGET=96mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=128mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=64mb"
 	// everything answers each question of a new relay. /proc stands for another disk.
-	everything = "1|y|y||" + friend + "||y|/proc/backups||https://ntfy.example/secret|https://ping.example/secret"
+	everything = "1|y|y||" + friend + "|||y|ann|/proc/backups||https://ntfy.example/secret||https://ping.example/secret"
 )
 
 func TestAnswersBecomeCommands(t *testing.T) {
@@ -33,31 +34,32 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			name: "a new user gets an address, an identity and a closed relay, in this order", answers: everything,
 			want: []string{
 				"tor --write", "identity new --relay " + onion, "setup --close ME", "mailbox allow " + friend,
-				family + " HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES=128mb", "setup --backups /proc/backups", "setup --alerts https://ntfy.example/secret",
+				longer, family + " HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES=128mb", "mailbox allow ME --name ann", "setup --backups /proc/backups",
+				"setup --alerts https://ntfy.example/secret", "mailbox allow ME --notify https://ntfy.example/secret",
 				"config set HOLDMAIL_HEARTBEAT_URL=https://ping.example/secret",
 			},
 			says: []string{"Save the recovery key", "--relay " + onion + "\n", "    ME\n"},
 		},
 		{
-			name: "the identity of the README is replaced, and its mail is named", identity: "http://localhost:4236/didcomm", answers: "4||y|y||||||",
+			name: "the identity of the README is replaced, and its mail is named", identity: "http://localhost:4236/didcomm", answers: "4||y|y|||n||||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=" + lan, "identity new --relay " + lan + "/didcomm --replace", "setup --close ME"},
 			says: []string{"holdmail read --relay " + lan + "/didcomm --identity identity-old-1.json", "Mail that is already waiting stays"},
 		},
 		{
-			name: "an identity that friends know stays on the list", settings: []string{"HOLDMAIL_PUBLIC_URL=" + lan}, identity: lan + "/didcomm", answers: "1|y|y||||||",
+			name: "an identity that friends know stays on the list", settings: []string{"HOLDMAIL_PUBLIC_URL=" + lan}, identity: lan + "/didcomm", answers: "1|y|y|||n|||||",
 			want: []string{"tor --write", "identity new --relay " + onion + " --replace", "setup --close ME,OLD"},
 		},
 		{
-			name: "a domain", answers: "2|mail..example|HTTPS://Mail.example.org/|y|||||",
+			name: "a domain", answers: "2|mail..example|HTTPS://Mail.example.org/|y|n||||",
 			want: []string{"setup --https mail.example.org --accept-terms"}, says: []string{"    https://mail.example.org/didcomm\n"},
 		},
 		{name: "the terms are not accepted by Enter", answers: "2|mail.example.org|||||"},
 		{
-			name: "a domain needs an open port", settings: []string{"ARCHON_BIND_ADDRESS=127.0.0.1"}, answers: "2|mail.example.org|y|y|||||",
+			name: "a domain needs an open port", settings: []string{"ARCHON_BIND_ADDRESS=127.0.0.1"}, answers: "2|mail.example.org|y|y|n||||",
 			want: []string{"config set ARCHON_BIND_ADDRESS=0.0.0.0", "setup --https mail.example.org --accept-terms"},
 		},
 		{
-			name: "a proxy on this machine must accept photos too", answers: "3|mail.example.org|https://mail.example.org|||y|" + friend + "||y|||",
+			name: "a proxy on this machine must accept photos too", answers: "3|mail.example.org|https://mail.example.org||n|y|" + friend + "||n|y|||",
 			want: []string{
 				"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES=127.0.0.1,::1 ARCHON_BIND_ADDRESS=127.0.0.1",
 				"setup --close " + friend, family,
@@ -65,11 +67,11 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			says: []string{"begins with https://"},
 		},
 		{
-			name: "a proxy elsewhere", answers: "3|https://mail.example.org|router|192.168.1.2|||||",
+			name: "a proxy elsewhere", answers: "3|https://mail.example.org|router|192.168.1.2|n||||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES=192.168.1.2"},
 		},
 		{
-			name: "a proxy in a container", answers: "3|https://mail.example.org|172.16.0.0/12|||||",
+			name: "a proxy in a container", answers: "3|https://mail.example.org|172.16.0.0/12|n||||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES=172.16.0.0/12"},
 		},
 		{name: "Enter does not give an address up", settings: []string{"HOLDMAIL_PUBLIC_URL=" + lan}, answers: "3|https://mail.example.org||||||", says: []string{"contain " + lan + "/didcomm may stop"}},
@@ -78,12 +80,12 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=" + lan},
 		},
 		{
-			name: "an earlier domain is tested, and its identity stays", identity: "https://old.example/didcomm", answers: "||||",
+			name: "an earlier domain is tested, and its identity stays", identity: "https://old.example/didcomm", answers: "|||||",
 			settings: []string{"HOLDMAIL_ACME_DOMAIN=new.example,old.example", "HOLDMAIL_ACME_ACCEPT_TERMS=yes"}, says: []string{"Your DID, to which friends write"},
 		},
 		{name: "a network with IPv6", answers: "4|[fd00::5]|||||", want: []string{"config set HOLDMAIL_PUBLIC_URL=http://[fd00::5]:4236"}},
 		{
-			name: "trusted proxies stay", settings: []string{"HOLDMAIL_TRUSTED_PROXIES=10.0.0.1"}, answers: "3|https://mail.example.org||||||",
+			name: "trusted proxies stay", settings: []string{"HOLDMAIL_TRUSTED_PROXIES=10.0.0.1"}, answers: "3|https://mail.example.org||n||||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org"},
 		},
 		{
@@ -97,7 +99,7 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			want:    []string{"config set HOLDMAIL_PUBLIC_URL=http://pi.local:4236"},
 			says:    []string{"answer 1, 2, 3 or 4", "control character", "want a private address", "answer y or n, or r to recover", "answer y or n", "one owner at a time", "hyphen", "begins with /"},
 		},
-		{name: "a failed step is tried again", failures: []string{"tor"}, answers: "1|y|1|||||", want: []string{"tor --write", "tor --write"}, says: []string{onion}},
+		{name: "a failed step is tried again", failures: []string{"tor"}, answers: "1|y|1|n||||", want: []string{"tor --write", "tor --write"}, says: []string{onion}},
 		{name: "a failed step is skipped", failures: []string{"tor"}, answers: "1|||||", want: []string{"tor --write"}},
 		{
 			name: "an unknown contact costs one answer", failures: []string{"setup --close"}, answers: "|y|Aunt Mai|Aunt May|||||",

@@ -67,6 +67,8 @@ func (h host) State(ctx context.Context) (s state, err error) {
 	}
 	s.Config = loaded.Config
 	s.running, _ = relaycli.AskRelay(ctx, h.relay.Sockets(), control.Status) // doctor reports a relay that is stopped
+	inForce, _ := relaycli.AskRelay(ctx, h.relay.Sockets(), control.InForce)
+	s.addOutsideSettings(inForce.Values)
 	s.list = owners.New(s.Mailboxes.Owners)
 	s.closed = s.Mailboxes.Owners != nil
 	if s.Mailboxes.File != "" {

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 const whatIsADID = "Friends write to your DID, which is like an e-mail address, and contains the relay's address."
@@ -39,13 +41,20 @@ func (d *dialogue) identity(ctx context.Context, s state) error {
 	}
 	d.say("(If you have lost an identity at this relay, answer r to recover it.")
 	d.say("If it had a fallback, answer n, and run the line kept with its phrase.)")
-	answer, err := d.ask(ctx, question+" [y/N/r]", func(answer string) error {
+	usual, choices := "n", " [y/N/r]"
+	if d.needsNewIdentity(s) {
+		usual, choices = "y", " [Y/n/r]"
+	}
+	answer, err := d.ask(ctx, question+choices, func(answer string) error {
 		if !slices.Contains([]string{"r", "recover", "y", "yes", "n", "no"}, strings.ToLower(answer)) {
 			return errors.New("answer y or n, or r to recover an identity")
 		}
 		return nil
 	})
-	switch strings.ToLower(answer) {
+	if err != nil {
+		return err
+	}
+	switch cmp.Or(strings.ToLower(answer), usual) {
 	case "r", "recover":
 		err = d.call(ctx, command{args: []string{"identity", "import", "--relay", s.address()}, asUser: true})
 		d.newIdentity = err == nil
@@ -55,6 +64,19 @@ func (d *dialogue) identity(ctx context.Context, s state) error {
 		d.newPhrase = err == nil
 	}
 	return err
+}
+
+// needsNewIdentity reports whether this run has given the relay its first address with a form, and the user has no identity
+// that friends can reach. If the relay had such an address before, a missing identity may wait to be recovered.
+func (d *dialogue) needsNewIdentity(s state) bool {
+	if isSecure(d.start.address()) || !isSecure(s.address()) {
+		return false
+	}
+	mayWork := func(endpoint string) bool {
+		return status.KindOf(endpoint) != status.ThisMachine && !s.hasGivenUp(endpoint, d.start)
+	}
+	endpoints := wallet.EndpointsIn(s.identity.id)
+	return s.identity.id == "" || len(endpoints) > 0 && !slices.ContainsFunc(endpoints, mayWork)
 }
 
 // hasOwnDocument reports whether a DID gets its endpoint from a document that its owner can change.

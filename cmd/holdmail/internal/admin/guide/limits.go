@@ -1,7 +1,6 @@
 package guide
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -10,13 +9,15 @@ import (
 )
 
 const (
+	ownerTTL   = "HOLDMAIL_OWNER_TTL"
+	messageTTL = "ARCHON_DIDCOMM_MESSAGE_TTL_MS"
+
 	mib = 1 << 20
 
-	familyTTL = 30 * 24 * time.Hour
 	// photoUpload holds a file of 10 MiB, which grows to 17.8 MiB: it is in base64 in the message, and the encrypted
 	// message is in base64 again.
 	photoUpload = 20 * mib
-	photoMemory = 64 * mib // for receiving and storing photoUpload; the relay would raise its default with a warning
+	photoMemory = 96 * mib // for two uploads of photoUpload at once; the form does not retry one that is cut off
 	// One network may fill at least a quarter of a mailbox. Of familyMailbox that is three photos, for which sourceBudget pays at once.
 	familyMailbox = 256 * mib
 	sourceBudget  = 64 * mib
@@ -35,6 +36,19 @@ type offer struct {
 	set   []string // as NAME=VALUE
 }
 
+// lifetime offers to keep the mail of listed owners for longer than a holiday.
+func (d *dialogue) lifetime(ctx context.Context, s state) error {
+	if s.list.Len() == 0 || s.isSet(ownerTTL) || s.isSet(messageTTL) {
+		return nil
+	}
+	d.heading("How long does mail wait?")
+	d.say("Mail that nobody fetches is deleted after %s, and its sender is not told.", timeSpan(s.MessageTTL))
+	if yes, err := d.confirm(ctx, "Keep new mail for the listed owners for 90 days?", d.start.list.Len() == 0); !yes {
+		return err
+	}
+	return d.step(ctx, "config", "set", ownerTTL+"=90d")
+}
+
 // limits offers a closed relay limits that suit a family.
 func (d *dialogue) limits(ctx context.Context, s state) error {
 	o := familyLimits(s)
@@ -43,7 +57,6 @@ func (d *dialogue) limits(ctx context.Context, s state) error {
 	}
 	d.heading("Limits for a family")
 	d.say("%-22s%12s%12s", "", "current", "offered")
-	d.say("%-22s%12s%12s", "new mail waits for", days(cmp.Or(s.OwnerTTL, s.MessageTTL)), days(cmp.Or(o.OwnerTTL, o.MessageTTL)))
 	d.say("%-22s%12s%12s", "files in a message", size(s.UploadLimit*9/16), size(o.UploadLimit*9/16))
 	d.say("%-22s%12s%12s", "one mailbox", size(s.Caps.RecipientBytes), size(o.Caps.RecipientBytes))
 	d.say("%-22s%12s%12s", "all mail", size(s.Caps.TotalBytes), size(o.Caps.TotalBytes))
@@ -61,10 +74,6 @@ func (d *dialogue) limits(ctx context.Context, s state) error {
 
 func familyLimits(s state) offer {
 	o := offer{state: s}
-	if !s.isSet("HOLDMAIL_OWNER_TTL") && !s.isSet("ARCHON_DIDCOMM_MESSAGE_TTL_MS") {
-		o.OwnerTTL = familyTTL
-		o.set = []string{"HOLDMAIL_OWNER_TTL=30d"}
-	}
 	if s.freeBytes >= 0 && s.freeBytes < diskParts*photoUpload+s.DiskFloor {
 		return o
 	}
@@ -124,7 +133,12 @@ func (o *offer) change(name string, limit *int64, bytes int64) {
 	o.set = append(o.set, fmt.Sprintf("%s=%dmb", name, bytes/mib))
 }
 
-func days(d time.Duration) string { return fmt.Sprintf("%.4g days", d.Hours()/24) }
+func timeSpan(d time.Duration) string {
+	if d < 48*time.Hour {
+		return d.String()
+	}
+	return fmt.Sprintf("%.5g days", d.Hours()/24)
+}
 
 func size(bytes int64) string {
 	if bytes >= 1024*mib {

@@ -40,7 +40,6 @@ func TestLimitsFitTheDiskAndWhatIsSet(t *testing.T) {
 		{name: "a total", setting: "ARCHON_DIDCOMM_MAX_TOTAL_BYTES=100mb", free: 4000, upload: 20, mailbox: 50, total: 100},
 		{name: "a memory budget", setting: "HOLDMAIL_MEMORY_BUDGET=32mb", free: 4000, upload: 5, mailbox: 256, total: 768},
 		{name: "a common budget", setting: "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=48mb", free: 4000, upload: 20, mailbox: 256, total: 768},
-		{name: "a lifetime", setting: "HOLDMAIL_OWNER_TTL=90d", free: 4000, upload: 20, mailbox: 256, total: 768},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFake(t, append(strings.Fields(tt.setting), "HOLDMAIL_MAILBOXES="+friend)...)
@@ -48,15 +47,15 @@ func TestLimitsFitTheDiskAndWhatIsSet(t *testing.T) {
 			o, after := offered(t, f)
 			want := [3]int64{tt.upload * mib, tt.mailbox * mib, tt.total * mib}
 			for _, s := range []state{o.state, after} { // as shown, and as in force
-				if got := [3]int64{s.UploadLimit, s.Caps.RecipientBytes, s.Caps.TotalBytes}; got != want || s.OwnerTTL < familyTTL {
-					t.Errorf("%q gives %d and %v, want %d and 30 days", o.set, got, s.OwnerTTL, want)
+				if got := [3]int64{s.UploadLimit, s.Caps.RecipientBytes, s.Caps.TotalBytes}; got != want {
+					t.Errorf("%q gives %d, want %d", o.set, got, want)
 				}
 			}
 			if name, _, ok := strings.Cut(tt.setting, "="); ok && strings.Contains(strings.Join(o.set, " "), name) {
 				t.Errorf("%q changes %s", o.set, name)
 			}
-			if after.MemoryBudget > 64*mib {
-				t.Errorf("the memory budget is %d, want at most 64 MiB for a small board", after.MemoryBudget)
+			if after.MemoryBudget > 96*mib {
+				t.Errorf("the memory budget is %d, want at most 96 MiB for a small board", after.MemoryBudget)
 			}
 			if again := familyLimits(after).set; again != nil {
 				t.Errorf("a second run offers %q, want nothing", again)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -14,14 +15,30 @@ func (d *dialogue) owners(ctx context.Context, s state) error {
 	d.say("The relay is %s.", status.Access{Open: !s.closed, Owners: s.list.Len()}.Summary())
 	if !s.closed {
 		d.say("Once closed, it takes new mail only for a list of owners. Anyone can still write to them. Mail that is already waiting stays.")
-		if yes, err := d.confirm(ctx, "Close the relay?", false); !yes {
+		d.say("Closing also allows larger files, because this set-up then offers higher limits.")
+		switch yes, err := d.confirm(ctx, "Close the relay?", false); {
+		case err != nil:
 			return err
+		case !yes:
+			return d.addUserAndStayOpen(ctx, s)
 		}
 	}
 	if err := d.addUser(ctx, s); err != nil {
 		return err
 	}
 	return d.addOthers(ctx)
+}
+
+// addUserAndStayOpen offers to list the user's identity beside *.
+func (d *dialogue) addUserAndStayOpen(ctx context.Context, s state) error {
+	if !s.isAddressed() && !d.newIdentity || s.list.Names(s.identity.id) {
+		return nil
+	}
+	d.say("An open relay can have a list too. Only those on it get a form for browsers. The * keeps the relay open.")
+	if yes, err := d.confirm(ctx, "Put your own identity on the list?", d.newIdentity); !yes {
+		return err
+	}
+	return d.step(ctx, "mailbox", "allow", owners.Everyone, string(s.identity.id))
 }
 
 // addUser offers to list the user's identity, and the earlier ones to which friends may still write.
@@ -56,7 +73,7 @@ func (d *dialogue) addOthers(ctx context.Context) error {
 		}
 		if owner == "" {
 			if !s.closed {
-				d.say("The relay stays open, because nobody is on the list. Run this again when you have a DID.")
+				d.say("The relay stays open, because you have added nobody. Run this again when you have a DID.")
 			}
 			return nil
 		}

@@ -8,7 +8,7 @@ import (
 
 func TestThePortToForwardIsNamedBeforeTheOrder(t *testing.T) {
 	f := newFake(t, "ARCHON_DIDCOMM_PORT=4300")
-	if err := f.converse(t.Context(), typed("2|mail.example.org|y|||||")); err != nil {
+	if err := f.converse(t.Context(), typed("2|mail.example.org|y|n||||")); err != nil {
 		t.Fatal(err)
 	}
 	const want = "forward port 443 to port 4300"
@@ -30,7 +30,7 @@ func TestDoctorHomeRunsOnlyForAUserWhosePullCallsTheRelay(t *testing.T) {
 		f := newFake(t)
 		f.state.pullsHere, f.failures = tt.before, tt.failures
 		f.before = func(command) { f.state.pullsHere = tt.after }
-		err := f.converse(t.Context(), typed("2|mail.example.org|y|||||"))
+		err := f.converse(t.Context(), typed("2|mail.example.org|y|n||||"))
 		asUser := strings.Contains(f.out.String(), "$ holdmail doctor home\n")
 		if slices.Contains(f.ran, "doctor home") != tt.before || asUser != tt.before || (err != nil) != (tt.failures != nil) {
 			t.Errorf("%s: got %v and the commands %q, want doctor home as the user: %t", tt.name, err, f.ran, tt.before)

@@ -65,6 +65,13 @@ func (d *dialogue) byDomain(ctx context.Context, s state) error {
 	if domain == "" {
 		return err
 	}
+	order := []string{"setup", "--https", bareDomain(domain), "--accept-terms"}
+	if s.PublicURL != "" && !isSecure(s.PublicURL) && !cli.IsThisMachine(cli.HostOf(s.PublicURL)) { // the port will speak only HTTPS
+		if yes, err := d.mayReplace(ctx, s, "https://"+bareDomain(domain)); !yes {
+			return err
+		}
+		order = append(order, "--give-up", s.PublicURL)
+	}
 	if s.inContainer { // nothing tests the change, or takes it back
 		d.say("Without a certificate, the relay answers nobody. docs/docker.md shows how to publish port 443, and how to turn HTTPS off again.")
 		if yes, err := d.confirm(ctx, "Does port 443 of that domain lead to this container?", false); !yes {
@@ -85,7 +92,7 @@ func (d *dialogue) byDomain(ctx context.Context, s state) error {
 			return err
 		}
 	}
-	return d.step(ctx, "setup", "--https", bareDomain(domain), "--accept-terms")
+	return d.step(ctx, order...)
 }
 
 // bareDomain returns the domain in an answer that may be a URL.

@@ -21,13 +21,13 @@ func TestAnIdentityIsRecoveredOrItsPhraseIsShown(t *testing.T) {
 		want           []string
 		says           string
 	}{
-		{"recovered", "", true, "|r|n|||", []string{recovery}, "answer r to recover it"},
-		{"recovered beside another", "http://localhost:4236", true, "|R|n|||", []string{recovery}, "answer r to recover it"},
-		{"the phrase alone", "", true, "|y|n||||", []string{create, phrase}, "Save the recovery phrase above"},
-		{"both secrets", "", true, "|y|n|/mnt/usb|y|||", []string{create, backups, phrase}, "Save the recovery key and the recovery phrase above"},
-		{"a new key for an earlier identity", relay, true, "|n|/mnt/usb|y|||", []string{backups, phrase}, "The recovery phrase brings back your identity"},
-		{"the output goes into a file", "", false, "|y|n|/mnt/usb|y|||", []string{create, backups}, "on a terminal: holdmail " + phrase},
-		{"nothing is new", relay, true, "|n|||", nil, ""},
+		{"recovered", "", true, "|r|n|n|||", []string{recovery}, "answer r to recover it"},
+		{"recovered beside another", "http://localhost:4236", true, "|R|n|n|||", []string{recovery}, "answer r to recover it"},
+		{"the phrase alone", "", true, "|y|n|n||||", []string{create, phrase}, "Save the recovery phrase above"},
+		{"both secrets", "", true, "|y|n|n|/mnt/usb|y|||", []string{create, backups, phrase}, "Save the recovery key and the recovery phrase above"},
+		{"a new key for an earlier identity", relay, true, "|n|n|/mnt/usb|y|||", []string{backups, phrase}, "The recovery phrase brings back your identity"},
+		{"the output goes into a file", "", false, "|y|n|n|/mnt/usb|y|||", []string{create, backups}, "on a terminal: holdmail " + phrase},
+		{"nothing is new", relay, true, "|n|n|||", nil, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFake(t, "HOLDMAIL_PUBLIC_URL=https://mail.example.org")

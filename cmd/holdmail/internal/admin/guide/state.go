@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -72,7 +76,44 @@ func (s state) endpointInDID() string {
 	return ""
 }
 
+// hasGivenUp reports whether an endpoint was the relay's public URL, or a place where it listened, and no longer is.
+func (s state) hasGivenUp(endpoint string, before state) bool {
+	if transport.SameRelay(endpoint, before.Endpoint()) {
+		return !transport.SameRelay(endpoint, s.Endpoint())
+	}
+	isIt := func(a status.Address) bool { return transport.SameRelay(endpoint, a.URL) }
+	return slices.ContainsFunc(before.running.Addresses, isIt) && len(s.running.Addresses) > 0 && !slices.ContainsFunc(s.running.Addresses, isIt)
+}
+
+// isSecure reports whether an address has HTTPS, or is an onion address.
+func isSecure(address string) bool {
+	return strings.HasPrefix(address, "https:") || status.KindOf(address) == status.Onion
+}
+
 // isSet reports whether the owner has given a setting a value.
 func (s state) isSet(name string) bool {
 	return slices.ContainsFunc(s.Settings, func(v config.Setting) bool { return v.Name == name && v.From != config.FromDefault })
+}
+
+// addOutsideSettings counts what the running relay has from its unit or its flags as set, and takes the lifetimes from there.
+func (s *state) addOutsideSettings(inForce []control.Setting) {
+	parse := func(text, bareUnit string) time.Duration {
+		var d config.Duration
+		if d.UnmarshalText([]byte(text)) != nil {
+			_ = d.UnmarshalText([]byte(text + bareUnit)) // the relay has accepted it
+		}
+		return time.Duration(d)
+	}
+	for _, v := range inForce {
+		if v.From != config.FromFlag && v.From != config.FromEnvironment {
+			continue
+		}
+		s.Settings = append(s.Settings, config.Setting{Name: v.Name, Value: v.Value, From: v.From})
+		switch v.Name {
+		case ownerTTL:
+			s.OwnerTTL = parse(v.Value, "s")
+		case messageTTL:
+			s.MessageTTL = parse(v.Value, "ms")
+		}
+	}
 }
