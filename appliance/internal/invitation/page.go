@@ -21,12 +21,16 @@ var (
 	formHTML string
 	//go:embed unknown.html
 	unknownHTML string
+	//go:embed script/x25519.js
+	x25519JS string
 	//go:embed script/envelope.js
 	envelopeJS string
 	//go:embed script/deposit.js
 	depositJS string
 	//go:embed script/photos.js
 	photosJS string
+	//go:embed script/files.js
+	filesJS string
 	//go:embed script/form.js
 	formJS string
 )
@@ -37,7 +41,7 @@ var (
 	})
 	withForm = sync.OnceValue(func() string {
 		// The attribute keeps Cloudflare's Rocket Loader from replacing the element.
-		script := `<script data-cfasync="false">` + envelopeJS + depositJS + photosJS + formJS + "</script>"
+		script := `<script data-cfasync="false">` + x25519JS + envelopeJS + depositJS + photosJS + filesJS + formJS + "</script>"
 		return strings.NewReplacer("{{form}}", formHTML, "{{script}}", script).Replace(localpage.Styled(pageHTML))
 	})
 	policy = sync.OnceValue(func() string { return localpage.PolicyOf(withForm()) })

@@ -54,6 +54,8 @@ func TestTheFormIsAccessibleInEachState(t *testing.T) {
 	s, b := newFormSite(t), openTab(t, nil, "chromium")
 	b.do(t, "open", s.link[:len(s.link)-30])
 	checkLook(t, b, "damaged")
+	b.do(t, "open", s.url+"/to/nobody")
+	checkLook(t, b, "unknown")
 
 	b.do(t, "open", s.link)
 	b.sees(t, "form", "Your message")

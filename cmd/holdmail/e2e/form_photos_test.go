@@ -112,7 +112,8 @@ func checkFormOriginals(t *testing.T, b *tab) {
 	if got := b.do(t, "evaluate", "Promise.all([...document.images].map((i) => i.decode().then(() => i.naturalWidth)))"); got != "1200,800" {
 		t.Errorf("the page shows pictures of the widths %s, want both copies with all their pixels", got)
 	}
-	b.click(t, `[aria-label="Use the original: a.jpg"]`)
+	b.wantUntranslated(t, ".jpg")
+	b.click(t, "#attachments img + button") // the original of a.jpg
 	b.click(t, "#send", "Sent")
 	got, white := s.ann.reads(t, "asked")[0].Attachments, color.NRGBA{255, 255, 255, 255}
 	wantContent(t, got[0].Path, photo)
@@ -132,8 +133,9 @@ func TestTheFormOffersNoCopyFromAFalsifiedCanvas(t *testing.T) {
 				HTMLCanvasElement.prototype.toBlob = function (...args) { this.getContext('2d').clearRect(0, 0, 4, 9999); toBlob.apply(this, args); };
 			}`)
 		}
-		b.do(t, "choose", savedAs(t, "a.jpg", photo))
-		b.do(t, "evaluate", "isCanvasFaithful().then(isCanvasFaithful)") // the page's own check has ended by then
+		b.do(t, "choose", savedAs(t, "a.jpg", photo), savedAs(t, "b.jpg", noiseOf(3_000_000)))
+		b.sees(t, "#size", "screenshot")
+		b.click(t, "#attachments li + li button")
 		if offer := b.text(t, "#shrink"); offer != "" {
 			t.Errorf("the page offers %q", offer)
 		}

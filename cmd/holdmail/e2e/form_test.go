@@ -110,6 +110,10 @@ func TestTheForm(t *testing.T) {
 			{"posts no draft that cannot arrive", checkFormDrafts},
 			{"explains its absence", checkFormAbsence},
 			{"changes a photo only if asked", checkFormOriginals},
+			{"computes X25519 if the browser fails to", checkFormWithoutX25519},
+			{"copies a file when it is chosen", checkFormCopies},
+			{"takes dropped and pasted files", checkFormDrops},
+			{"advises on photos", checkFormPhotoAdvice},
 		} {
 			t.Run(story.name, func(t *testing.T) { story.check(t, b) })
 		}
@@ -252,13 +256,11 @@ func checkFormDrafts(t *testing.T, b *tab) {
 	b.do(t, "choose", savedAs(t, "large", noiseOf(56_000)))
 	b.click(t, "#send", "the limit for one message is 55 kB")
 	b.click(t, "#attachments button")
-	gone := savedAs(t, "gone.txt", noiseOf(10))
-	b.do(t, "choose", gone)
+	b.do(t, "evaluate", "File.prototype.arrayBuffer = () => Promise.reject(new DOMException('', 'NotReadableError'))")
+	b.do(t, "choose", savedAs(t, "gone.txt", noiseOf(10)))
 	b.sees(t, "#attachments", "gone.txt")
-	if err := os.Remove(gone); err != nil {
-		t.Fatal(err)
-	}
 	b.click(t, "#send", "gone.txt cannot be read")
+	b.wantUntranslated(t, "gone.txt")
 
 	var many []string
 	for i := range 101 {
@@ -282,7 +284,10 @@ func checkFormAbsence(t *testing.T, b *tab) {
 	wantNoForm := func(link, reason string) {
 		t.Helper()
 		b.do(t, "open", link)
-		b.sees(t, "body", reason, "what a form needs", "holdmail contact add")
+		b.sees(t, "body", reason, "what a form needs", "wallet app")
+		if all := b.text(t, "p, li"); all != b.text(t, "#reason") {
+			t.Errorf("the page shows %q, want one paragraph", all)
+		}
 		if form := b.text(t, "form"); form != "" {
 			t.Errorf("beside %q the page shows the form %q", reason, form)
 		}

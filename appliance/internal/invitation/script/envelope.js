@@ -1,4 +1,5 @@
 // Encrypts a basic message without a sender (DIDComm Messaging v2.1, "anoncrypt").
+/* global agreeInScript */
 /* exported seal, fromBase64, toBase64URL */
 'use strict';
 
@@ -32,13 +33,13 @@ async function seal(content, { to, kid, key }) {
     created_time: Math.floor(Date.now() / 1000),
     ...content,
   };
-  const ephemeral = /** @type {CryptoKeyPair} */ (await subtle.generateKey('X25519', false, ['deriveBits']));
-  const epk = { kty: 'OKP', crv: 'X25519', x: toBase64URL(await subtle.exportKey('raw', ephemeral.publicKey)) };
+  const { publicKey, secret } = await agreeInBrowser(key).catch(() => agreeInScript(fromBase64(key)));
+  const epk = { kty: 'OKP', crv: 'X25519', x: toBase64URL(publicKey) };
   const apv = new Uint8Array(await subtle.digest('SHA-256', utf8(kid)));
   const header = toBase64URL(utf8(JSON.stringify({ typ: ENVELOPE_TYPE, alg: KEY_AGREEMENT, enc: 'A256GCM', epk, apv: toBase64URL(apv) })));
 
   const contentKey = await subtle.generateKey({ name: 'AES-GCM', length: 256 }, true, ['encrypt']);
-  const wrappedKey = await subtle.wrapKey('raw', contentKey, await deriveWrappingKey(ephemeral.privateKey, key, apv), 'AES-KW');
+  const wrappedKey = await subtle.wrapKey('raw', contentKey, await deriveWrappingKey(secret, apv), 'AES-KW');
   const iv = crypto.getRandomValues(new Uint8Array(12));
   const encrypted = await subtle.encrypt({ name: 'AES-GCM', iv, additionalData: utf8(header) }, contentKey, utf8(JSON.stringify(message)));
   return JSON.stringify({
@@ -51,15 +52,25 @@ async function seal(content, { to, kid, key }) {
 }
 
 /**
- * Agrees on a secret, and applies one round of the Concat KDF with an empty apu (RFC 7518, 4.6.2).
- * @param {CryptoKey} privateKey
+ * Makes a new key, and agrees on a secret with it. Before iOS 18.4, this fails.
  * @param {string} recipientKey in base64
+ */
+async function agreeInBrowser(recipientKey) {
+  const { subtle } = crypto;
+  const own = /** @type {CryptoKeyPair} */ (await subtle.generateKey('X25519', false, ['deriveBits']));
+  const other = await subtle.importKey('raw', fromBase64(recipientKey), 'X25519', true, []);
+  const secret = new Uint8Array(await subtle.deriveBits({ name: 'X25519', public: other }, own.privateKey, 256));
+  if (secret.every((byte) => byte === 0)) throw new Error('the secret is empty or zero');
+  return { publicKey: await subtle.exportKey('raw', own.publicKey), secret };
+}
+
+/**
+ * Applies one round of the Concat KDF with an empty apu (RFC 7518, 4.6.2).
+ * @param {Uint8Array} secret
  * @param {Uint8Array} apv
  */
-async function deriveWrappingKey(privateKey, recipientKey, apv) {
+async function deriveWrappingKey(secret, apv) {
   const { subtle } = crypto;
-  const publicKey = await subtle.importKey('raw', fromBase64(recipientKey), 'X25519', true, []);
-  const secret = new Uint8Array(await subtle.deriveBits({ name: 'X25519', public: publicKey }, privateKey, 256));
   const fields = [utf8(KEY_AGREEMENT), [], apv].flatMap((field) => [...uint32(field.length), ...field]);
   const derived = await subtle.digest('SHA-256', new Uint8Array([...uint32(1), ...secret, ...fields, ...uint32(256)]));
   return subtle.importKey('raw', derived, 'AES-KW', false, ['wrapKey']);

@@ -1,12 +1,12 @@
 // Runs the form. The draft exists only in the memory of this page.
-/* global seal, utf8, fromBase64, toBase64, toBase64URL, deposit, isPhoto, isCanvasFaithful, shrink */
+/* global seal, utf8, fromBase64, toBase64, toBase64URL, deposit, isPhoto, isCanvasFaithful, shrink, copies, copyOf, takeDropsAndPastes */
 'use strict';
 
 /**
  * @typedef {object} Attachment
  * @property {File} original
  * @property {File} file what is sent: the original, or a smaller copy
- * @property {boolean} canShrink
+ * @property {boolean} [canShrink] is set only for a large photo
  * @property {string} [preview] the data URL of the copy
  *
  * @typedef {object} Sealed
@@ -18,7 +18,7 @@
 const ui = {
   noForm: byID('no-form', HTMLElement),
   reason: byID('reason', HTMLElement),
-  wallets: byID('wallets', HTMLDetailsElement),
+  caution: byID('caution', HTMLElement),
   writing: byID('writing', HTMLElement),
   form: byID('form', HTMLFormElement),
   draft: byID('draft', HTMLFieldSetElement),
@@ -27,6 +27,7 @@ const ui = {
   files: byID('files', HTMLInputElement),
   size: byID('size', HTMLElement),
   attachments: byID('attachments', HTMLElement),
+  place: byID('place', HTMLElement),
   shrinking: byID('shrinking', HTMLElement),
   shrink: byID('shrink', HTMLButtonElement),
   name: byID('name', HTMLInputElement),
@@ -45,18 +46,25 @@ const offer = JSON.parse(new TextDecoder().decode(fromBase64(ui.writing.dataset.
 const MAX_BYTES = Math.min(offer.uploadLimit * 9 / 16 - 2 * offer.kid.length - 600, 16 << 20);
 const MAX_FILES = 100; // "holdmail read" saves no more unless it is asked to
 const PHOTO_BYTES = Math.min(500_000, 0.9 * MAX_BYTES); // by default, five fit into a message, and into a sender's share
+const MAX_COPIED_BYTES = 100e6; // a phone ends a page that takes much memory
 const LIMIT = formatSize(MAX_BYTES, Math.floor);
 const FAILED = 'Your message did not get through';
+const SCREENSHOT = 'Replace each large photo with a screenshot of it';
 
 /** @type {Attachment[]} */
 let attachments = [];
-/** @type {WeakMap<File, string>} The files that have been read. Another attempt does not need them on the disk. */
-const encodedFiles = new WeakMap();
+let lastID = 0;
 /** @type {Sealed | undefined} The last attempt. The recipient recognises a repeat only by its bytes. */
 let sealed;
 
-/** An error whose message tells the sender what to change. */
-class DraftError extends Error {}
+/** An error that tells the sender what to change. */
+class DraftError extends Error {
+  /** @param {...(string | Node)} advice */
+  constructor(...advice) {
+    super();
+    this.advice = advice;
+  }
+}
 
 async function start() {
   const obstacle = await findObstacle();
@@ -69,14 +77,18 @@ async function start() {
     submit();
   });
   ui.form.addEventListener('input', draftChanged);
-  ui.files.addEventListener('change', addFiles);
+  ui.files.addEventListener('change', () => {
+    addFiles([...ui.files.files ?? []]);
+    ui.files.value = ''; // otherwise a file that was removed could not be chosen again
+  });
+  takeDropsAndPastes(addFiles, () => ui.draft.disabled);
   ui.shrink.addEventListener('click', () => whileLocked(shrinkPhotos));
   addEventListener('beforeunload', (event) => {
     if (!isEmpty()) event.preventDefault();
   });
-  showSize();
+  showHints();
   ui.noForm.hidden = true;
-  ui.wallets.open = false;
+  ui.caution.hidden = false;
   ui.writing.hidden = false;
 }
 
@@ -92,7 +104,7 @@ async function findObstacle() {
     await seal({ body: { content: '' }, attachments: [] }, offer);
     return '';
   } catch {
-    return 'This browser lacks the encryption that the form needs. Update it, or open the link in another browser.';
+    return 'This browser lacks the encryption that the form needs. Update your device, or open the link on another one.';
   }
 }
 
@@ -126,19 +138,33 @@ function draftChanged() {
   if (!sealed) { // the advice after a failed attempt stays while the sender follows it
     ui.status.replaceChildren();
   }
-  showSize();
+  showHints();
 }
 
-async function addFiles() {
-  const added = [...ui.files.files ?? []].map((file) => ({ original: file, file, canShrink: false }));
-  ui.files.value = ''; // otherwise a file that was removed could not be chosen again
-  attachments.push(...added);
-  showAttachments();
-  const large = added.filter(({ file }) => isPhoto(file) && file.size > PHOTO_BYTES);
-  if (large.length > 0 && await isCanvasFaithful()) {
-    for (const attachment of large) attachment.canShrink = true;
-    showAttachments();
+/** @param {File[]} files */
+async function addFiles(files) {
+  let room = attachments.reduce((rest, { original }) => rest - (copies.has(original) ? original.size : 0), MAX_COPIED_BYTES);
+  for (const file of files) {
+    if (file.size <= room && (file.size <= MAX_BYTES || isPhoto(file))) {
+      room -= file.size;
+      copyOf(file); // Send reports a failure
+    }
   }
+  /** @type {Attachment[]} */
+  const added = files.map((file) => ({ original: file, file }));
+  attachments.push(...added);
+  ui.attachments.append(...added.map(rowOf)); // the other rows stay, because one may have the focus
+  draftChanged();
+  const large = added.filter(({ file }) => isPhoto(file) && file.size > PHOTO_BYTES);
+  if (large.length > 0) {
+    const canShrink = await isCanvasFaithful();
+    for (const attachment of large) attachment.canShrink = canShrink;
+    showHints();
+  }
+}
+
+function needsScreenshot() {
+  return draftBytes() > MAX_BYTES && attachments.some(({ canShrink }) => canShrink === false);
 }
 
 function largePhotos() {
@@ -150,7 +176,9 @@ async function shrinkPhotos() {
   for (const [i, photo] of photos.entries()) {
     showStatus('', `Making photo ${i + 1} of ${photos.length} smaller…`);
     try {
-      const copy = await shrink(photo.original, PHOTO_BYTES);
+      const { original } = photo;
+      const source = copies.has(original) ? new File([await copyOf(original)], original.name, { type: original.type }) : original;
+      const copy = await shrink(source, PHOTO_BYTES);
       photo.preview = `data:image/jpeg;base64,${toBase64(await copy.arrayBuffer())}`;
       photo.file = copy;
     } catch {
@@ -158,9 +186,9 @@ async function shrinkPhotos() {
     }
     showAttachments();
   }
-  const unchanged = photos.filter(({ canShrink }) => !canShrink).map(({ file }) => file.name);
+  const unchanged = photos.filter(({ canShrink }) => !canShrink).map(({ file }) => file);
   if (unchanged.length > 0) {
-    showStatus('bad', 'This browser cannot make every photo smaller', `Left unchanged: ${unchanged.join(', ')}`);
+    showStatus('bad', 'This browser cannot make every photo smaller', 'Left unchanged: ', namesOf(...unchanged), needsScreenshot() ? `. ${SCREENSHOT}.` : '');
   } else {
     showStatus('', 'The photos are smaller now', 'Check them before you send; you can zoom in. Your originals have not changed.');
   }
@@ -183,7 +211,7 @@ async function whileLocked(work) {
   try {
     await work();
   } catch (error) {
-    showStatus('bad', FAILED, error instanceof DraftError ? error.message : 'This browser could not encrypt it. Try fewer files, or another browser.');
+    showStatus('bad', FAILED, ...error instanceof DraftError ? error.advice : ['This browser could not encrypt it. Try fewer files, or another device.']);
   } finally {
     ui.draft.disabled = false;
     ui.send.removeAttribute('aria-disabled');
@@ -211,8 +239,9 @@ async function send() {
 
 /** Returns the last envelope if the draft is unchanged, and otherwise a new one. */
 async function sealDraft() {
-  const remedy = largePhotos().length > 0 ? 'Make the photos smaller' : 'Choose smaller files';
-  const tooLarge = new DraftError(`It is too large: the limit for one message is ${LIMIT}. ${remedy}, or send some of them in another message.`);
+  const otherwise = needsScreenshot() ? SCREENSHOT : 'Choose smaller files';
+  const remedy = largePhotos().length > 0 ? 'Make the photos smaller' : otherwise;
+  const tooLarge = new DraftError(`It is too large: the limit for one message is ${LIMIT}. ${remedy}, or send some files in another message.`);
   if (draftBytes() > MAX_BYTES) throw tooLarge;
   if (attachments.length > MAX_FILES) throw new DraftError(`One message can have ${MAX_FILES} files. Remove some, and try again.`);
 
@@ -230,11 +259,10 @@ async function sealDraft() {
  */
 async function readAttachment({ file }, index) {
   try {
-    const base64 = encodedFiles.get(file) ?? toBase64URL(await file.arrayBuffer());
-    encodedFiles.set(file, base64);
+    const base64 = toBase64URL(await copyOf(file));
     return { id: String(index + 1), filename: file.name, media_type: file.type || 'application/octet-stream', data: { base64 } };
   } catch {
-    throw new DraftError(`The file ${file.name} cannot be read. It may be a folder, or have been moved or changed. Remove it here, and choose again.`);
+    throw new DraftError('The file ', namesOf(file), ' cannot be read. It may be a folder, or have been moved or changed. Remove it here, and choose again.');
   }
 }
 
@@ -262,65 +290,90 @@ function showProgress(fraction) {
 /**
  * @param {'' | 'good' | 'bad'} tone
  * @param {string} title
+ * @param {...(string | Node)} detail
  */
-function showStatus(tone, title, detail = '') {
+function showStatus(tone, title, ...detail) {
   ui.status.className = tone;
-  ui.status.replaceChildren(create('strong', { textContent: title }), ' ', detail);
+  ui.status.replaceChildren(create('strong', { textContent: title }), ' ', ...detail);
   ui.status.scrollIntoView({ block: 'nearest' });
 }
 
-function showSize() {
+function showHints() {
   const bytes = draftBytes();
   const isOver = bytes > MAX_BYTES;
   let text = `One message can have up to ${LIMIT}.`;
   if (isOver) {
     text += ` This one is too large, with ${formatSize(bytes, Math.ceil)}.`;
+    if (needsScreenshot()) text += ` ${SCREENSHOT}.`;
   } else if (attachments.length > 0) {
     text += ` This one has ${formatSize(bytes)}.`;
   }
   if (ui.size.textContent !== text) ui.size.textContent = text; // a screen reader announces each assignment
   ui.size.classList.toggle('over', isOver);
+  ui.shrinking.hidden = largePhotos().length === 0;
+  ui.place.hidden = !attachments.some(({ file, original }) => file === original && isPhoto(file));
 }
 
 function showAttachments() {
   ui.attachments.replaceChildren(...attachments.map(rowOf));
-  ui.shrinking.hidden = largePhotos().length === 0;
-  showSize();
+  showHints();
 }
 
 /** @param {Attachment} attachment */
 function rowOf(attachment) {
   const { file, original, preview } = attachment;
-  const size = formatSize(file.size) + (file === original ? '' : `, was ${formatSize(original.size)}`);
+  const name = namesOf(file);
+  const size = (file.size === 0 ? 'empty' : formatSize(file.size)) + (file === original ? '' : `, was ${formatSize(original.size)}`);
   const row = create('li', {},
-    create('div', {}, create('span', { textContent: file.name }), create('span', { className: 'quiet', textContent: size })),
-    rowButton('Remove', file, () => { attachments = attachments.filter((other) => other !== attachment); }));
+    create('div', {}, name, create('span', { className: 'quiet', textContent: size })),
+    rowButton('Remove', name, () => { attachments = attachments.filter((other) => other !== attachment); }));
   if (file !== original) {
     row.append(
-      create('img', { src: preview, alt: `The smaller copy of ${original.name}` }),
-      rowButton('Use the original', original, () => { attachment.file = original; }));
+      about(name, create('img', { src: preview, alt: 'The smaller copy', draggable: false })),
+      rowButton('Use the original', name, () => { attachment.file = original; }));
   }
   return row;
 }
 
 /**
  * @param {string} label
- * @param {File} file
+ * @param {HTMLElement} name
  * @param {() => void} change
  */
-function rowButton(label, file, change) {
+function rowButton(label, name, change) {
   const onclick = () => {
     change();
     draftChanged();
     showAttachments();
     ui.files.focus({ preventScroll: true }); // the button is gone
   };
-  return create('button', { type: 'button', textContent: label, ariaLabel: `${label}: ${file.name}`, onclick });
+  return about(name, create('button', { type: 'button', textContent: label, onclick }));
+}
+
+/**
+ * Returns the only kind of element in which names of files may stand. A translator sends all other text to its server.
+ * @param {...File} files
+ */
+function namesOf(...files) {
+  const names = create('span', { id: `part-${++lastID}`, textContent: files.map(({ name }) => name).join(', ') });
+  names.setAttribute('translate', 'no');
+  return names;
+}
+
+/**
+ * Makes a screen reader say the name of a file after the element's own label.
+ * @param {HTMLElement} name
+ * @param {HTMLElement} element
+ */
+function about(name, element) {
+  element.id = `part-${++lastID}`;
+  element.setAttribute('aria-labelledby', `${element.id} ${name.id}`);
+  return element;
 }
 
 /** @param {number} bytes */
 function formatSize(bytes, round = Math.round) {
-  return bytes < 1e6 ? `${Math.max(1, round(bytes / 1e3))} kB` : `${round(bytes / 1e5) / 10} MB`;
+  return bytes < 1e6 ? `${Math.max(Math.sign(bytes), round(bytes / 1e3))} kB` : `${round(bytes / 1e5) / 10} MB`;
 }
 
 /**

@@ -11,7 +11,7 @@ const LOWEST_QUALITY = 0.45;
  * @param {File} file
  */
 function isPhoto(file) {
-  return /^image\/(?!gif|svg)/.test(file.type);
+  return /^image\/(?!gif|svg)/.test(file.type) || /\.hei[cf]$/i.test(file.name); // some systems know no type for HEIC
 }
 
 /**

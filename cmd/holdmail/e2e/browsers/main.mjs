@@ -62,7 +62,7 @@ const tasks = {
   // The remaining tasks need Chromium, except resize without a scheme.
   throttle: (bytesPerSecond) => page.emulateNetworkConditions({ upload: Number(bytesPerSecond), download: -1, latency: 0 }),
   async resize(width, scheme) {
-    await page.setViewport({ width: Number(width), height: 600, deviceScaleFactor: 1.5 });
+    await page.setViewport({ width: Number(width), height: 664, deviceScaleFactor: 1.5 });
     if (scheme) await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: scheme }]);
   },
 };
