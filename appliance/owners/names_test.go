@@ -1,10 +1,14 @@
 package owners
 
 import (
+	"crypto/sha256"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mr-tron/base58"
 
 	"github.com/holdmail/holdmail/appliance/did"
 )
@@ -52,5 +56,18 @@ func TestNamingChangesNothingElse(t *testing.T) {
 		if said := strings.Join(changes, ""); err != nil || string(got) != tt.after || !strings.Contains(said, tt.says) || tt.says == "" && said != "" {
 			t.Errorf("%q becomes %q, with %q and %v; want %q and %q", tt.before, got, changes, err, tt.after, tt.says)
 		}
+	}
+}
+
+func TestANameKeepsTheLongFormOfItsDID(t *testing.T) {
+	document := "z" + base58.Encode([]byte("\x80\x04{}"))
+	hash := sha256.Sum256([]byte(document))
+	short := "did:peer:4z" + base58.Encode(append([]byte{0x12, 0x20}, hash[:]...))
+	long, path := did.ID(short+":"+document), filepath.Join(t.TempDir(), "owners")
+	errShort := Allow(path, short, "")
+	_, errName := AllowNamed(path, long, "", "ann")
+	err := errors.Join(errShort, errName, Allow(path, short, "https://n.example/t"))
+	if got, _ := ReadFile(path); err != nil || string(got) != string(long)+" https://n.example/t #/to/ann\n" {
+		t.Errorf("got %q and %v, want the long form with the URL and the name", got, err)
 	}
 }

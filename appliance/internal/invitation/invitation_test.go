@@ -129,3 +129,16 @@ func TestThePageIsIsolated(t *testing.T) {
 		t.Error("a field has a name, so a browser could submit it as plain text")
 	}
 }
+
+func TestAShortLinkStaysAtTheDomainThatWasCalled(t *testing.T) {
+	const earlier = "https://old.example/didcomm"
+	ann := newAddress(t, fallback, earlier, here)
+	links := ShortLinks{Roots: []string{"https://mail.example.org", "https://old.example"}, Owner: func(string) did.ID { return ann }}
+	for host, want := range map[string]string{"OLD.example.:443": earlier, "mail.example.org": here, "friend.example": here} {
+		page := httptest.NewRecorder()
+		err := links.Serve(page, httptest.NewRequest(http.MethodGet, "https://"+host+"/to/ann", nil))
+		if got := page.Header().Get("Location"); err != nil || got != ann.Invitation(want) {
+			t.Errorf("%s leads to %.50s (%v), want %s", host, got, err, want)
+		}
+	}
+}
