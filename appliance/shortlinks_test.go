@@ -76,7 +76,7 @@ func TestAShortLinkWorksHoweverItIsTyped(t *testing.T) {
 				}
 			}
 		}
-		for path, want := range map[string]string{base + "/health": `"ready":true`, base: "for the whole link", "/": "for the whole link"} {
+		for path, want := range map[string]string{base + "/health": `"ready":true`, base: "for the whole link", "/": "for the whole link", base + "/to/": "leads to nobody"} {
 			if got := visitLink(t, "GET", own+path, "Accept", "text/html"); !strings.Contains(got, want) {
 				t.Errorf("%s gets %.500s, want %s", path, got, want)
 			}

@@ -70,7 +70,7 @@ func (d *draft) name(owner did.ID, name string) (changes []string) {
 		case !isOwn:
 			changes = append(changes, fmt.Sprintf("the name %s has moved from %s, whose long link works until mailbox deny", name, old.owner))
 		case !isSame:
-			changes = append(changes, fmt.Sprintf("the name %s replaces %.50s, whose link no longer works", name, old.name))
+			changes = append(changes, fmt.Sprintf("the name %s replaces %.50q, whose link no longer leads to this owner", name, old.name))
 		}
 		d.set(i, withName(d.lines[i], ""))
 	}

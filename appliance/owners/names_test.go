@@ -43,7 +43,7 @@ func TestNamingChangesNothingElse(t *testing.T) {
 		{"*", "*\ndid:x:a #/to/ann\n", ""},
 		{"  did:x:a https://n.example/t  # my sister\n", "  did:x:a https://n.example/t #/to/ann  # my sister\n", ""},
 		{"did:x:a #/to/ANN\n", "did:x:a #/to/ann\n", ""},
-		{"did:x:a\ndid:x:a #/to/anna # twice\n", "did:x:a #/to/ann\ndid:x:a # twice\n", "replaces anna"},
+		{"did:x:a\ndid:x:a #/to/anna # twice\n", "did:x:a #/to/ann\ndid:x:a # twice\n", `replaces "anna"`},
 		{"did:x:b #/to/ann my sister\ndid:x:c #/to/cy\n", "did:x:b # my sister\ndid:x:c #/to/cy\ndid:x:a #/to/ann\n", "moved from did:x:b"},
 		{"did:x:b #/to/ann #/to/ben\n", "did:x:b # #/to/ben\ndid:x:a #/to/ann\n", "moved from did:x:b"},
 	} {

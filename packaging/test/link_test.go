@@ -13,7 +13,7 @@ func TestTheGuideGoesFromALANToAShortLink(t *testing.T) {
 	b.addInternet(t)
 	b.run(t, `useradd --create-home --shell /bin/bash ann; echo ann ALL=NOPASSWD:ALL >/etc/sudoers.d/ann; echo "PS1='[\$?] ann$ '" >>/home/ann/.profile
 dpkg -i $DIST/holdmail_amd64.deb; holdmail config set HOLDMAIL_PUBLIC_URL=http://192.168.1.5:4236; holdmail doctor --dismiss || true`)
-	b.runAs(t, "ann", "holdmail identity new --relay http://192.168.1.5:4236")
+	b.runAs(t, "ann", `holdmail identity new --relay http://192.168.1.5:4236; holdmail send "$(holdmail identity show)" "From the LAN"`)
 	var screen strings.Builder
 	defer func() { t.Log("the terminal has shown:\n" + screen.String()) }()
 	order := func() session {
@@ -45,6 +45,8 @@ dpkg -i $DIST/holdmail_amd64.deb; holdmail config set HOLDMAIL_PUBLIC_URL=http:/
 		s.answer(step[0], step[1])
 	}
 	s.ended("0", "    https://mail.example.org/to/ann\n\n█", "waits for 90 days", "holdmail inbox")
+	_, advice, _ := strings.Cut(screen.String(), "if that was this relay, get its mail with: ")
+	s.run(strings.Split(advice, "\n")[0], "| From the LAN")
 	s.run("sudo holdmail mailbox list", "*\ndid:peer:", " https://ntfy.sh/topic #/to/ann\n")
 	s.run(`curl -fsSL -H 'Accept: text/html' https://mail.example.org/to/ann | grep -c '<textarea'`)
 }

@@ -27,7 +27,8 @@ type ShortLinks struct {
 func (s ShortLinks) NameIn(path string) (name string, ok bool) {
 	path = strings.TrimRightFunc(strings.ToLower(path), func(c rune) bool { return !unicode.In(c, unicode.Letter, unicode.Digit) })
 	for _, base := range []string{"", strings.ToLower(s.BasePath)} {
-		if name, ok := strings.CutPrefix(path, base+ShortPath); ok && !strings.Contains(name, "/") {
+		rest, isShort := strings.CutPrefix(path+"/", base+ShortPath)
+		if name, below, _ := strings.Cut(rest, "/"); isShort && below == "" {
 			return name, true
 		}
 	}

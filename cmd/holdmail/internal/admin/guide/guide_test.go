@@ -46,7 +46,7 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			says: []string{"holdmail read --relay " + lan + "/didcomm --identity identity-old-1.json", "Mail that is already waiting stays"},
 		},
 		{
-			name: "an identity that friends know stays on the list", settings: []string{"HOLDMAIL_PUBLIC_URL=" + lan}, identity: lan + "/didcomm", answers: "1|y|y|||n|||||",
+			name: "an identity that friends know stays on the list", settings: []string{"HOLDMAIL_PUBLIC_URL=" + lan}, identity: lan + "/didcomm", answers: "1|y|y||||n|||||",
 			want: []string{"tor --write", "identity new --relay " + onion + " --replace", "setup --close ME,OLD"},
 		},
 		{

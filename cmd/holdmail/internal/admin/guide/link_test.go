@@ -106,6 +106,18 @@ func TestAnIdentityIsReplacedOnlyIfTheRelayHasStoppedListeningAtItsAddress(t *te
 	}
 }
 
+func TestClosingDoesNotBringBackALinkThatWasDenied(t *testing.T) {
+	for answers, want := range map[string]string{"Close=y": "setup --close ME", "Close=y|identity too=y": "setup --close ME,OLD"} {
+		f := newFake(t, publicURL)
+		f.createIdentity("https://mail.example.org/didcomm")
+		f.createIdentity("https://mail.example.org/didcomm")
+		f.allow(string(f.state.identity.id))
+		if got := f.changes(answers); !slices.Equal(got, []string{want}) {
+			t.Errorf("%s: got the commands %q, want %s", answers, got, want)
+		}
+	}
+}
+
 func TestTheEndHasOneQRCodeAndSaysHowLongMailWaits(t *testing.T) {
 	for _, tt := range []struct{ answers, inCode, waits string }{
 		{"", "http://192.168.1.5:4236/didcomm", "7 days"},

@@ -34,7 +34,7 @@ func (d *dialogue) addUserAndStayOpen(ctx context.Context, s state) error {
 	if !s.isAddressed() && !d.newIdentity || s.list.Names(s.identity.id) {
 		return nil
 	}
-	d.say("An open relay can have a list too. Only those on it get a form for browsers. The * keeps the relay open.")
+	d.say("An open relay can have a list too. A form for browsers, longer storage and ringing need it. The * keeps the relay open.")
 	if yes, err := d.confirm(ctx, "Put your own identity on the list?", d.newIdentity); !yes {
 		return err
 	}
@@ -46,13 +46,24 @@ func (d *dialogue) addUser(ctx context.Context, s state) error {
 	if s.identity.id == "" || s.closed && s.list.Names(s.identity.id) {
 		return nil
 	}
-	if yes, err := d.confirm(ctx, "Put your own identity on the list?", !s.closed || d.newIdentity); !yes {
-		return err
+	if !s.list.Names(s.identity.id) {
+		if yes, err := d.confirm(ctx, "Put your own identity on the list?", !s.closed || d.newIdentity); !yes {
+			return err
+		}
 	}
 	ids := []string{string(s.identity.id)}
 	for _, old := range s.earlier {
-		if !s.closed && status.KindOf(old.relay()) != status.ThisMachine {
-			d.say("Friends may still write to %s, so it goes on the list too.", old.file)
+		if s.closed || s.list.Names(old.id) || status.KindOf(old.relay()) == status.ThisMachine {
+			continue
+		}
+		d.say("Friends may still write to %s. Only on the list does it get their mail; leave it off if its key may be stolen.", old.file)
+		_, noForm := old.id.FormEndpoints()
+		mayBeDenied := s.Mailboxes.File != "" && noForm == nil // to end its link
+		yes, err := d.confirm(ctx, "List that identity too?", !mayBeDenied)
+		if err != nil {
+			return err
+		}
+		if yes {
 			ids = append(ids, string(old.id))
 		}
 	}

@@ -41,12 +41,22 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 				relays = append(slices.Clip(relays), relay)
 			}
 		}
-		cli.WarnEach(adviceFor(old, relays, socks))
+		if theirs := wallet.RelaysOf(old.Identity); stays && len(theirs) == 1 && isSilentLAN(ctx, network, theirs[0]) {
+			cli.Warn("no relay answers at the old address %s; if that was this relay, get its mail with: %s", theirs[0], old.Command(relays[0], socks))
+		} else {
+			cli.WarnEach(adviceFor(old, relays, socks))
+		}
 		if sendcmd.HasOpenLetters(old.File) {
 			cli.Warn("messages of the old address are still in its outbox; if you move its files, only a command that names the moved identity with --identity sends them. "+
 				"To list them, run: holdmail outbox --identity %s", terminal.ShellWord(old.File))
 		}
 	}
+}
+
+// isSilentLAN reports whether an address in the own network no longer works, as after a relay has got HTTPS.
+func isSilentLAN(ctx context.Context, network transport.Network, address string) bool {
+	at, err := transport.ParseRelay(address)
+	return err == nil && status.KindOf(address) == status.LocalNetwork && network.Survey(ctx, at).Err != nil
 }
 
 // adviseOnOldLink says how to end the form of a replaced identity. No announcement reaches a browser.
@@ -56,8 +66,8 @@ func adviseOnOldLink(ctx context.Context, old, present did.ID, socks string) {
 		return
 	}
 	network := transport.NewNetwork(socks)
-	cli.Tell("a new address means a new link. The old link works, and encrypts for the old key, until the old address is off the list of owners at each relay. " +
-		"A closed relay then also refuses wallets that write to it")
+	cli.Tell("a new address means a new link. At each relay that lists the old address, the old link works until mailbox deny, and encrypts for the old key")
+	cli.Tell("end it if that key may be stolen; a closed relay then neither takes nor forwards any mail for the old address")
 	for _, relay := range relays {
 		cli.Tell("to end the old link at %s, its operator runs: %s", relay, network.InstallationAt(ctx, relay).Command("mailbox deny "+string(old)))
 	}

@@ -50,8 +50,11 @@ func (c collector) notices(ctx context.Context, address string) (notices []strin
 		notices = c.archiveNotices(ctx, address, isKnown && !keepsArchive(record.Policy, address))
 	}
 	if transport.IsUnlisted(err) {
-		notices = append(notices, fmt.Sprintf("%s keeps mail only for a list of owners, and refuses yours; %s",
-			relayName(address), transport.NewNetwork("").AllowAdvice(ctx, address, string(c.owner.DID()))))
+		advice := transport.NewNetwork("").AllowAdvice(ctx, address, string(c.owner.DID()))
+		if wallet.IsAside(c.source.file) {
+			advice = "leave it so if the key of this old address may be stolen. Otherwise " + advice
+		}
+		notices = append(notices, fmt.Sprintf("%s keeps mail only for a list of owners, and refuses yours; %s", relayName(address), advice))
 	}
 	if err == nil && !c.source.fixedRelays {
 		for _, target := range c.unread(ctx, record.Policy) {

@@ -98,6 +98,12 @@ func asideName(file string, n int) string {
 	return fmt.Sprintf("%s-old-%d.json", strings.TrimSuffix(file, ".json"), n)
 }
 
+// IsAside reports whether a file has the name of an identity that was set aside.
+func IsAside(file string) bool {
+	is, _ := filepath.Match("*-old-[0-9]*.json", filepath.Base(file)) // the pattern is valid
+	return is
+}
+
 // OldIdentity is an identity that ReplaceIdentity has set aside.
 type OldIdentity struct {
 	*identity.Identity
