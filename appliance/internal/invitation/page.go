@@ -55,7 +55,7 @@ type reason string
 
 const (
 	damaged     reason = "This link is cut off or damaged. Copy all of it into the address bar, or ask for it again."
-	needsWallet reason = "To write to this address, you need an app that is called a wallet. The steps are below."
+	needsWallet reason = "To write to this address, you need an app that is called a wallet. Open the last box below for the steps."
 	notOffered  reason = "This server offers no form for this link. Tell the person who gave it to you, or use a wallet app."
 	// needsScript stays visible unless the script runs. A noscript element would stay hidden if a proxy's policy blocks the script.
 	needsScript reason = "The form needs JavaScript, because your browser encrypts the message. If no form appears, allow JavaScript " +

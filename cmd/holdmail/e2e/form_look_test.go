@@ -80,7 +80,8 @@ func TestTheFormIsAccessibleInEachState(t *testing.T) {
 	checkLook(t, b, "refused")
 
 	b.do(t, "throttle", "10000")
-	b.do(t, "press", "Enter") // the focus has stayed
+	b.tabTo(t, "send")
+	b.do(t, "press", "Enter")
 	eventually(t, time.Minute, func() (bool, string) {
 		got := b.text(t, "#percent")
 		return got != "" && got != "0%" && got != "100%", "the progress is " + got

@@ -120,6 +120,12 @@ func checkFormDrops(t *testing.T, b *tab) {
 	if got := s.ann.reads(t, "look here")[0].Attachments; len(got) != 2 || got[0].Name != "pasted" || got[1].Name != "dropped" {
 		t.Errorf("got the files %+v, want the pasted and the dropped one", got)
 	}
+
+	b.bring(t, "paste", "next", "")
+	b.do(t, "type", "and this")
+	if got := b.text(t, "#status"); got != "" {
+		t.Errorf("after a receipt and a paste, typing makes the page report %q", got)
+	}
 }
 
 func checkFormPhotoAdvice(t *testing.T, b *tab) {
@@ -128,28 +134,30 @@ func checkFormPhotoAdvice(t *testing.T, b *tab) {
 	b.click(t, "#shrink", "garden.HEIC", "screenshot")
 	b.click(t, "#send", "too large", "screenshot")
 	b.sees(t, "fieldset", "where it was taken")
+	b.do(t, "choose", savedAs(t, "video", noiseOf(3_000_000)))
+	b.click(t, "#send", "Choose smaller files")
 	b.click(t, "#attachments button")
 	if got := b.text(t, "fieldset"); strings.Contains(got, "where it was taken") || strings.Contains(got, "screenshot") {
-		t.Errorf("with only a smaller copy, the form says %q", got)
+		t.Errorf("without an original photo, the form says %q", got)
 	}
 }
 
-// wantUntranslated checks that a part of the files' names stands only where no translator reads, and in the label of each button.
-func (b *tab) wantUntranslated(t testing.TB, part string) {
+// wantUntranslated checks the labels of the files' buttons, and that no translator reads the names at their ends.
+func (b *tab) wantUntranslated(t testing.TB, wantLabels string) {
 	t.Helper()
 	open := b.do(t, "evaluate", `{
 		const page = document.querySelector('main').cloneNode(true);
 		page.querySelectorAll('span[translate=no]').forEach((e) => e.remove());
 		page.outerHTML;
 	}`)
-	if strings.Contains(open, part) {
-		t.Errorf("a translator gets %q", part)
-	}
 	labels := b.do(t, "evaluate", `[...document.querySelectorAll('#attachments button')]
 		.map((e) => e.getAttribute('aria-labelledby').split(' ').map((id) => document.getElementById(id).textContent).join(' '))`)
-	for label := range strings.SplitSeq(labels, ",") {
-		if !strings.Contains(label, part) {
-			t.Errorf("a screen reader hears %q, want the name of the file", label)
+	if labels != wantLabels {
+		t.Errorf("a screen reader hears %q, want %q", labels, wantLabels)
+	}
+	for label := range strings.SplitSeq(wantLabels, ",") {
+		if name := label[strings.LastIndex(label, " ")+1:]; strings.Contains(open, name) {
+			t.Errorf("a translator gets %q", name)
 		}
 	}
 }

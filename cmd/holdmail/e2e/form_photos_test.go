@@ -112,7 +112,7 @@ func checkFormOriginals(t *testing.T, b *tab) {
 	if got := b.do(t, "evaluate", "Promise.all([...document.images].map((i) => i.decode().then(() => i.naturalWidth)))"); got != "1200,800" {
 		t.Errorf("the page shows pictures of the widths %s, want both copies with all their pixels", got)
 	}
-	b.wantUntranslated(t, ".jpg")
+	b.wantUntranslated(t, "Remove a.jpg,Use the original a.jpg,Remove b.jpg,Use the original b.png,Remove c.jpg")
 	b.click(t, "#attachments img + button") // the original of a.jpg
 	b.click(t, "#send", "Sent")
 	got, white := s.ann.reads(t, "asked")[0].Attachments, color.NRGBA{255, 255, 255, 255}

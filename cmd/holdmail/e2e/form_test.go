@@ -260,7 +260,7 @@ func checkFormDrafts(t *testing.T, b *tab) {
 	b.do(t, "choose", savedAs(t, "gone.txt", noiseOf(10)))
 	b.sees(t, "#attachments", "gone.txt")
 	b.click(t, "#send", "gone.txt cannot be read")
-	b.wantUntranslated(t, "gone.txt")
+	b.wantUntranslated(t, "Remove gone.txt")
 
 	var many []string
 	for i := range 101 {

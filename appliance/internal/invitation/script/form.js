@@ -104,7 +104,7 @@ async function findObstacle() {
     await seal({ body: { content: '' }, attachments: [] }, offer);
     return '';
   } catch {
-    return 'This browser lacks the encryption that the form needs. Update your device, or open the link on another one.';
+    return 'This browser lacks the encryption that the form needs. On an iPhone or iPad, update the system. Elsewhere, update the browser, or try another.';
   }
 }
 
@@ -163,8 +163,10 @@ async function addFiles(files) {
   }
 }
 
+/** Reports whether the draft is too large because of photos that cannot be shrunk. */
 function needsScreenshot() {
-  return draftBytes() > MAX_BYTES && attachments.some(({ canShrink }) => canShrink === false);
+  const excess = draftBytes() - MAX_BYTES;
+  return excess > 0 && excess < attachments.reduce((sum, { canShrink, file }) => sum + (canShrink === false ? file.size : 0), 0);
 }
 
 function largePhotos() {
@@ -215,6 +217,7 @@ async function whileLocked(work) {
   } finally {
     ui.draft.disabled = false;
     ui.send.removeAttribute('aria-disabled');
+    if (document.activeElement === ui.send) ui.status.focus({ preventScroll: true }); // or the next blank would press Send
   }
 }
 
@@ -328,9 +331,11 @@ function rowOf(attachment) {
     create('div', {}, name, create('span', { className: 'quiet', textContent: size })),
     rowButton('Remove', name, () => { attachments = attachments.filter((other) => other !== attachment); }));
   if (file !== original) {
+    const originalName = Object.assign(namesOf(original), { hidden: true });
     row.append(
+      originalName,
       about(name, create('img', { src: preview, alt: 'The smaller copy', draggable: false })),
-      rowButton('Use the original', name, () => { attachment.file = original; }));
+      rowButton('Use the original', originalName, () => { attachment.file = original; }));
   }
   return row;
 }
