@@ -32,14 +32,14 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 	}
 	mail, hooks, form := a.apis(budgets), a.hooks(budgets), a.form()
 	tables := append(mail(c.Endpoint(), form), hooks(hookURL(c)))
-	own := router(tables)
+	own, links := router(tables), a.shortLinks(budgets.Charge)
 	named := onionprivacy.Domains{Main: own, Further: map[string]http.Handler{}}
 	for _, endpoint := range c.FurtherEndpoints() {
 		u, _ := url.Parse(endpoint) // the settings are valid
 		named.Further[u.Hostname()] = router(append(mail(endpoint, form), hooks(strings.TrimSuffix(endpoint, c.BasePath))))
 	}
 	if !addresses.OnionIsPrivate(c) {
-		return a.withShortLinks(named, tables, budgets.Charge)
+		return invitation.WithShortLinks(c.BasePath, tables, named, links)
 	}
 	unnamedHooks := hooks("") // only those who know a hook or the token get an answer
 	sides := onionprivacy.Sides{
@@ -55,7 +55,7 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 		names := map[string]string{string(ownDID): string(onionDID), hookURL(c): "http://" + c.OnionName}
 		sides.Tor = router(append(onionprivacy.ForTor(mail(onion, form), names), unnamedHooks))
 	}
-	return a.withShortLinks(sides, tables, budgets.Charge)
+	return invitation.WithShortLinks(c.BasePath, tables, sides, links)
 }
 
 // apis returns a function that returns the calls of the relay, apart from those for webhooks. In them the relay names

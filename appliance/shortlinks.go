@@ -64,27 +64,6 @@ func rootsOf(c config.Config, except ...status.AddressKind) (roots []string) {
 	return roots
 }
 
-// withShortLinks answers short links, and passes other requests on to the calls in the tables. A short link is no route,
-// because letter case does not count in it, and because the base path may be /to.
-func (a *Appliance) withShortLinks(calls http.Handler, tables []api.Table, charge api.Charger) http.Handler {
-	isCall := map[string]bool{}
-	for _, table := range tables {
-		for _, route := range table.Routes {
-			isCall[strings.TrimSuffix(a.config.BasePath+route.Path, "/")] = true
-		}
-	}
-	links, paths := a.shortLinks(charge), invitation.ShortLinks{BasePath: a.config.BasePath}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if (r.Method == http.MethodGet || r.Method == http.MethodHead) && !isCall[r.URL.Path] {
-			if _, ok := paths.NameIn(r.URL.Path); ok {
-				links.ServeHTTP(w, r)
-				return
-			}
-		}
-		calls.ServeHTTP(w, r)
-	})
-}
-
 // shortLinks leads each visitor only to the addresses that the visitor's side may learn.
 func (a *Appliance) shortLinks(charge api.Charger) http.Handler {
 	c := a.config

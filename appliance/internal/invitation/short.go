@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/egress"
 )
@@ -23,10 +24,30 @@ type ShortLinks struct {
 	Owner func(name string) did.ID
 }
 
-// NameIn returns the name in the path of a short link, in lower case and without the punctuation that a chat may have added.
-func (s ShortLinks) NameIn(path string) (name string, ok bool) {
+// WithShortLinks passes requests for short links to links, and all others to calls, which has the routes of the tables. A
+// short link is no route, because letter case does not count in it, and because the base path may be /to.
+func WithShortLinks(basePath string, tables []api.Table, calls, links http.Handler) http.Handler {
+	isCall := map[string]bool{}
+	for _, table := range tables {
+		for _, route := range table.Routes {
+			isCall[strings.TrimSuffix(basePath+route.Path, "/")] = true
+		}
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if (r.Method == http.MethodGet || r.Method == http.MethodHead) && !isCall[r.URL.Path] {
+			if _, ok := nameIn(r.URL.Path, basePath); ok {
+				links.ServeHTTP(w, r)
+				return
+			}
+		}
+		calls.ServeHTTP(w, r)
+	})
+}
+
+// nameIn returns the name in the path of a short link, in lower case and without the punctuation that a chat may have added.
+func nameIn(path, basePath string) (name string, ok bool) {
 	path = strings.TrimRightFunc(strings.ToLower(path), func(c rune) bool { return !unicode.In(c, unicode.Letter, unicode.Digit) })
-	for _, base := range []string{"", strings.ToLower(s.BasePath)} {
+	for _, base := range []string{"", strings.ToLower(basePath)} {
 		rest, isShort := strings.CutPrefix(path+"/", base+ShortPath)
 		if name, below, _ := strings.Cut(rest, "/"); isShort && below == "" {
 			return name, true
@@ -40,7 +61,7 @@ func (s ShortLinks) Serve(w http.ResponseWriter, r *http.Request) error {
 	if len(s.Roots) == 0 {
 		return serveUnknown(w)
 	}
-	name, _ := s.NameIn(r.URL.Path)
+	name, _ := nameIn(r.URL.Path, s.BasePath)
 	owner := s.Owner(name)
 	endpoints, _ := owner.FormEndpoints() // the visitor must not learn why there are none
 	targets := Targets(s.Roots, endpoints)
