@@ -48,7 +48,7 @@ func runScripts(t *testing.T, folder string) {
 		goSettings[name] = goEnv(t, name)
 	}
 	machines := t.TempDir()
-	testscript.Run(t, testscript.Params{
+	testscript.RunT(flagChecker{t}, testscript.Params{
 		Dir:                 folder,
 		RequireUniqueNames:  true,
 		RequireExplicitExec: true,

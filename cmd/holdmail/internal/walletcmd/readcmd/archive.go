@@ -34,7 +34,7 @@ func (c collector) archiveNotices(ctx context.Context, address string, isOff boo
 	switch {
 	case isOff && wallet.IsListed(wallet.EndpointsIn(c.owner.DID()), address):
 		return []string{fmt.Sprintf("%s keeps no archive for you, so --archive misses the mail that arrives there; run: holdmail policy archive%s",
-			address, c.flagsFor(address))}
+			address, flag("relay", address)+c.ownerFlags())}
 	case !isOff && errors.Is(err, client.ErrAudience):
 		return []string{relayName(address) + " is not asked whether your archive lacks mail, because it does not call itself by that URL: " +
 			"use its public URL, or have its operator set HOLDMAIL_PUBLIC_URL"}
@@ -49,9 +49,9 @@ func (c collector) warnOfEmptyArchive() {
 	}
 }
 
-// flagsFor returns the flags with which another command calls a relay as this one does.
-func (c collector) flagsFor(address string) string {
-	return flag("relay", address) + flag("identity", c.read.Identity) + flag("socks", c.read.Socks)
+// ownerFlags returns the flags with which another command calls a relay as this one does.
+func (c collector) ownerFlags() string {
+	return flag("identity", c.read.Identity) + flag("socks", c.read.Socks)
 }
 
 // askForSkipped asks a relay how many copies its archive has skipped, and warns of those that no read has reported.

@@ -83,7 +83,7 @@ func (c collector) reportLosses(address, mailbox string, counted status.Losses, 
 	}
 	texts := wallet.LossTexts(place, expired, refused)
 	if ofArchive {
-		texts = wallet.SkippedTexts(place, c.flagsFor(address), refused)
+		texts = wallet.SkippedTexts(place, address, c.ownerFlags(), refused)
 	}
 	unwritten := c.Warnings.WarnEach(texts)
 	if unwritten != nil || shown == before { // both have their times in UTC

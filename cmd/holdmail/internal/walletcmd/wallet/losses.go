@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
@@ -33,15 +34,19 @@ func LossTexts(relay string, expired, refused LossCount) (lines []string) {
 	return lines
 }
 
-// SkippedTexts is like LossTexts for the copies that an archive has skipped. flags name that archive in a command.
-func SkippedTexts(relay, flags string, skipped LossCount) []string {
+// SkippedTexts is like LossTexts for the copies that an archive has skipped. address, which may be "", and flags name that
+// archive in a command.
+func SkippedTexts(relay, address, flags string, skipped LossCount) []string {
 	if skipped.Count == 0 {
 		return nil
+	}
+	if address != "" {
+		address = " " + terminal.ShellWord(address)
 	}
 	skipped.AtLeast = true // a relay keeps this count for only a week
 	what := skipped.text("message got no copy in your archive at %s", "messages got no copy in your archive at %s", relay)
 	return []string{what + ". Only a read without --archive gets such mail. " +
-		"To make room once all your computers have read the archive, run: holdmail remove --archive --older-than 1d" + flags}
+		"To make room once all your computers have read the archive, run: holdmail remove --archive --older-than 1d" + address + flags}
 }
 
 // text returns the count, the format that fits it, and the last time.
