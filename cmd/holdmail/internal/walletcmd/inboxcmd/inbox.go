@@ -74,7 +74,9 @@ func (s *server) serve(ctx context.Context, l net.Listener) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	s.ctx = ctx
-	if retrier := sendcmd.NewRetrier(s.flags.CorrespondentFlags); s.flags.Offline {
+	retrier := sendcmd.NewRetrier(s.flags.CorrespondentFlags)
+	retrier.Attended = true
+	if s.flags.Offline {
 		retrier.RetryAll(ctx, true)
 	} else {
 		running.Go(func() { retrier.Follow(ctx) })

@@ -3,7 +3,9 @@ package readcmd
 import (
 	"os"
 	"testing"
+	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -30,4 +32,18 @@ func TestASearchNamesTheNewMessagesThatItPipes(t *testing.T) {
 		_, said := wallettest.Printed(t, search)
 		wantCount(t, said, "count as read", 0)
 	}
+}
+
+func TestOnlyAReadAtATerminalRemindsOfAMessageThatWasGivenUp(t *testing.T) {
+	read := newReader(t).command(t, "--offline")
+	mail, err := read.Inbox()
+	must(t, err)
+	slot, err := outbox.In(string(mail)).Lock(outbox.ID([32]byte{1}))
+	must(t, err)
+	must(t, slot.Save(outbox.Letter{State: outbox.GivenUp, Since: time.Now(), To: "did:x:bob"}, nil))
+	slot.Unlock()
+	run := func() error { return read.Run(t.Context()) }
+	wantCount(t, wallettest.AtTerminal(t, 80, "", run), "holdmail outbox --cancel 01000000", 1)
+	_, said := wallettest.Printed(t, run)
+	wantCount(t, said, "outbox", 0)
 }

@@ -102,6 +102,7 @@ func (r Read) Run(ctx context.Context) error {
 	debug.SetGCPercent(wallet.FrugalGC)
 	ctx = cli.ShowTransfers(ctx)
 	p := sendcmd.NewRetrier(r.CorrespondentFlags)
+	p.Attended = wallet.IsTerminal(os.Stderr)
 	if r.Follow {
 		var running sync.WaitGroup
 		defer running.Wait()

@@ -24,6 +24,9 @@ import (
 type Retrier struct {
 	// Silences has the relays that have timed out in this command, or in this round of Follow.
 	Silences *transport.Silences
+	// Attended means that a person sees the warnings. They then include the letters that were given up earlier, because
+	// the first warning may have gone to cron.
+	Attended bool
 
 	identityFile string // the file may not exist
 	mail         string // the folder of --mail, or ""
@@ -247,6 +250,9 @@ func (p Retrier) pruneAndQueueEntries(entries []entry) (queues []queue, warnings
 			entries[i].warning = e.warning
 			warnings = append(warnings, e.warning)
 		}
+	}
+	if p.Attended {
+		warnings = append(warnings, p.givenUpTexts(entries)...)
 	}
 	return queues, warnings
 }

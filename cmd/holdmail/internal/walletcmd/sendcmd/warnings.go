@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -50,6 +51,25 @@ func (p Retrier) damageText(e entry) string {
 	return fmt.Sprintf("a message in the outbox is not sent, because %v; to remove it, run: %s", e.err, p.cancelCommand(e))
 }
 
+// givenUpTexts returns one warning for all letters that outbox lists as given up, or none.
+func (p Retrier) givenUpTexts(entries []entry) []string {
+	var ids []string
+	var what string
+	for _, e := range entries {
+		if e.err == nil && e.State == outbox.GivenUp && !e.IsForgotten() {
+			ids, what = append(ids, e.ID[:shortIDLength]), "a message to "+e.recipient()+" was"
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	if len(ids) > 1 {
+		what = fmt.Sprint(len(ids), " messages were")
+	}
+	return []string{fmt.Sprintf(`%s given up, and may not have arrived: see "holdmail outbox%s"; to end this warning, run: %s`,
+		what, p.outboxFlag(), p.CancelCommand(ids...))}
+}
+
 // withCancelAdvice adds the cancel command to the error of a waiting letter that may never be accepted.
 func (p Retrier) withCancelAdvice(err error, e entry) error {
 	return fmt.Errorf("%w; to end its tries, run: %s", err, p.cancelCommand(e))
@@ -59,15 +79,19 @@ func (p Retrier) cancelCommand(e entry) string { return p.CancelCommand(e.ID[:sh
 
 // CancelCommand returns the command that cancels letters, given their ids as outbox lists them.
 func (p Retrier) CancelCommand(ids ...string) string {
-	command := "holdmail outbox --cancel " + strings.Join(ids, " --cancel ")
+	return "holdmail outbox --cancel " + strings.Join(ids, " --cancel ") + p.outboxFlag()
+}
+
+// outboxFlag returns the flag with which the command outbox finds the same letters, with a space before it, or "".
+func (p Retrier) outboxFlag() string {
 	usual, _ := wallet.IdentityFile("")
 	switch {
 	case p.mail != "":
-		return command + " --mail " + terminal.ShellWord(p.mail)
+		return " --mail " + terminal.ShellWord(p.mail)
 	case p.identityFile != usual:
-		return command + " --identity " + terminal.ShellWord(p.identityFile)
+		return " --identity " + terminal.ShellWord(p.identityFile)
 	}
-	return command
+	return ""
 }
 
 // outage collects the letters that wait because Tor or another proxy is down, so that a command warns of them once.

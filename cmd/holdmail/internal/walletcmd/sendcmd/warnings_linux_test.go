@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -100,4 +101,33 @@ func TestOnAFullDiskTheCopyMakesRoomForItsLetter(t *testing.T) {
 			t.Errorf("%v: gave room = %v, has a copy = %v; want %v and %v", step.err, gave, o.at.copy().HasCopy(), want, !want)
 		}
 	}
+}
+
+func TestOnlyAPersonIsRemindedOfLettersThatWereGivenUp(t *testing.T) {
+	p := Retrier{mail: t.TempDir()}
+	read := func() string {
+		_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), true); return nil })
+		return said
+	}
+	put := func(n byte, state outbox.State, daysAgo int) string {
+		id := outbox.ID([32]byte{n})
+		slot, err := outbox.In(p.mail).Lock(id)
+		wallettest.WantError(t, err, "")
+		defer slot.Unlock()
+		wallettest.WantError(t, slot.Save(outbox.Letter{State: state, Since: time.Now().AddDate(0, 0, -daysAgo), To: "did:x:bob"}, nil), "")
+		return id[:shortIDLength]
+	}
+	first := put(1, outbox.GivenUp, 6)
+	wallettest.WantSaid(t, read(), "")
+	p.Attended = true
+	wallettest.WantSaid(t, read(), "a message to did:x:bob was given up")
+
+	put(2, outbox.GivenUp, 8)
+	put(3, outbox.Sent, 0)
+	ids := []string{first, put(4, outbox.GivenUp, 0)}
+	if said := read(); strings.Count(said, "\n") != 1 || !strings.HasSuffix(said, "run: "+p.CancelCommand(ids...)+"\n") {
+		t.Errorf("said %q, want one line that cancels %s", said, ids)
+	}
+	wallettest.Printed(t, func() error { return Outbox{Cancel: ids}.cancel(t.Context(), p.entries()) })
+	wallettest.WantSaid(t, read(), "")
 }
