@@ -62,7 +62,7 @@ func TestRelayFindsEachProblem(t *testing.T) {
 		{"the queue of webhook deliveries for key b2 is nearly full", "on the home computer", func(s *status.Snapshot) {
 			s.Webhooks = status.AllWebhooks([]status.Webhooks{{Key: "a1", MaxDeliveries: 100, MaxBytes: 100}, {Key: "b2", Deliveries: 80, MaxDeliveries: 100, MaxBytes: 100}})
 		}},
-		{"for more than a day", "on the home computer", func(s *status.Snapshot) { s.Webhooks.Oldest = in(-24*time.Hour - 1) }},
+		{"for more than a day", "pair again, replace the old code in CONCH_RELAY_SETUP", func(s *status.Snapshot) { s.Webhooks.Oldest = in(-24*time.Hour - 1) }},
 		{"could not be sent on: 2; the endpoint answered 403", "delivery policy", func(s *status.Snapshot) {
 			s.DeadLetters = []status.DeadLetters{{Reason: "the endpoint answered 403", Count: 2}}
 		}},

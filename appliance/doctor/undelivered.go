@@ -12,7 +12,8 @@ const (
 	lostFor = 90 * 24 * time.Hour
 	hintFor = 7 * 24 * time.Hour
 
-	fetchAtHome = "run holdmail doctor on the home computer, to find out why it does not fetch them"
+	fetchAtHome = "run holdmail doctor on the home computer, to find out why it does not fetch them; if its key is lost, pair again, " +
+		"replace the old code in CONCH_RELAY_SETUP, and give the senders new URLs (docs/webhooks-home.md#a-lost-key)"
 )
 
 func thenDismiss(how status.Installation) string {

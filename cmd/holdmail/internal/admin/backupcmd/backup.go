@@ -266,6 +266,20 @@ func keyFolders() (folders []string) {
 // identityAdvice goes with each whole backup. An identity may be on any computer, and restored mail is useless without it.
 const identityAdvice = "No backup has your identity, without which you cannot read your mail. Write down its recovery phrase: holdmail identity show --phrase"
 
+// userFolderText says what else no backup of a relay with the settings c has.
+func userFolderText(c config.Config) string {
+	const text = "The relay's backups also lack ~/.config/holdmail, which has your contacts and the mail that you have read"
+	if c.Webhook.On() {
+		return text + ", and on a home computer its key and hooks."
+	}
+	return text + "."
+}
+
+// adviseOnUserFolder goes with identityAdvice.
+func adviseOnUserFolder(c config.Config) {
+	fmt.Fprintln(os.Stderr, userFolderText(c), "Back that folder up too.")
+}
+
 // errNotRestorable begins an error whose details may name mailboxes and hooks.
 var errNotRestorable = errors.New("no backup was made, because it could not be restored; run holdmail check")
 

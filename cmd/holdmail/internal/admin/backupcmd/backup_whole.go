@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance"
 	"github.com/holdmail/holdmail/appliance/backups"
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/recovery"
@@ -113,7 +114,7 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 	if file == nil {
 		takeNumber(relay.Config.DataFolder, nil)
 	}
-	w.printMissing()
+	w.printMissing(relay.Config)
 	if name := w.Manifest.Onion; name != "" {
 		if err := (recovery.SavedKeys{Folder: relay.Config.DataFolder}).Add(name); err != nil {
 			w.lacks = errors.Join(w.lacks, fmt.Errorf("recording that it has the onion key: %w", err))
@@ -262,8 +263,9 @@ type untilDone struct{ ctx context.Context }
 // Write implements io.Writer.
 func (u untilDone) Write(p []byte) (int, error) { return len(p), u.ctx.Err() }
 
-func (w *wholeBackup) printMissing() {
-	fmt.Fprintln(os.Stderr, identityAdvice) // this precedes the list, because firstBackup repeats all that follows its title
+func (w *wholeBackup) printMissing(c config.Config) {
+	fmt.Fprintln(os.Stderr, identityAdvice) // both precede the list, because firstBackup repeats all that follows its title
+	adviseOnUserFolder(c)
 	if len(w.Manifest.Missing) > 0 {
 		fmt.Fprintln(os.Stderr, notInBackup)
 	}

@@ -95,7 +95,7 @@ func (s *restoration) start(ctx context.Context) error {
 	return nil
 }
 
-// printRecovery says how the owner gets back the identity that opens the restored mail.
+// printRecovery says how the owner gets back what opens the restored mail and webhooks.
 func printRecovery(c config.Config) {
 	address := "URL"
 	if c.Endpoint() != "" {
@@ -103,6 +103,11 @@ func printRecovery(c config.Config) {
 	}
 	fmt.Printf("No backup has the identity that opens your mail. If it is lost, recover it with its phrase, as your own user: holdmail identity import --relay %s\n",
 		terminal.ShellWord(address))
+	fmt.Fprintln(os.Stderr, userFolderText(c))
+	if c.Webhook.On() {
+		fmt.Fprintln(os.Stderr, "If that key is lost, the relay accepts webhooks that nobody can open. Then pair again, replace the old code in "+
+			"CONCH_RELAY_SETUP, and give the senders new URLs: see docs/webhooks-home.md#a-lost-key")
+	}
 }
 
 // replaceDropIn writes a drop-in of the service, or removes it if text is "". It keeps a copy of a different old one.

@@ -94,6 +94,7 @@ func (f NightlyFlags) SetUpBackups(ctx context.Context, s relaycli.ServiceSettin
 	}
 	cli.WarnIfInMemory(n.Folder, "the backups")
 	fmt.Println(cli.Wording("No backup has your identity, which opens the mail. It needs a copy of its own: see holdmail identity show --phrase", identityAdvice))
+	adviseOnUserFolder(relay.Config)
 	fmt.Printf("A backup is made every night, and the newest %d stay. On a new machine, install holdmail and run:\n\n    sudo holdmail restore %s\n", n.Keep, terminal.ShellWord(n.Folder))
 	return nil
 }
