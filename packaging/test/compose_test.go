@@ -4,6 +4,7 @@ package test
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -19,6 +20,15 @@ func TestBothDockerfilesRunTheProgramAlike(t *testing.T) {
 	const settings = `sed -n '/^USER/,$p' packaging/docker/`
 	if released, source := outside(t, settings+"Dockerfile"), outside(t, settings+"Dockerfile.source"); released != source || source == "" {
 		t.Errorf("Dockerfile ends with\n%s\nand Dockerfile.source with\n%s", released, source)
+	}
+}
+
+func TestTheRecipeForAnOwnImageHasTheVariablesOfOurs(t *testing.T) {
+	recipe := strings.Fields(outside(t, `grep '^    ENV ' docs/docker.md`))
+	for _, want := range strings.Fields("HOME=/ " + outside(t, `grep -o 'HOLDMAIL_.*=.*' packaging/docker/Dockerfile`)) {
+		if !slices.Contains(recipe, want) {
+			t.Errorf("%s lacks %s", recipe, want)
+		}
 	}
 }
 

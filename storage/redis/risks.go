@@ -20,7 +20,8 @@ func (s *Store) risksOf(found *server) (all []durable.Risk) {
 		all = append(all, durable.Risk{
 			Path: s.address.Shown,
 			Text: "Redis runs without appendonly, so a crash loses all mail that is not in a snapshot",
-			Remedy: "send CONFIG SET appendonly yes to the running server, and keep it as docs/redis.md shows, or ask your provider. " +
+			Remedy: "send CONFIG SET appendonly yes to the running server, wait until INFO persistence shows aof_rewrite_in_progress:0, " +
+				"aof_rewrite_scheduled:0 and aof_last_bgrewrite_status:ok, and then send CONFIG REWRITE; if one fails, see docs/redis.md, or ask your provider. " +
 				"Do not edit its file and restart it first, because that erases the mail",
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -118,6 +119,9 @@ func TestTheDocsMakeAStockRedisKeepMigratedMail(t *testing.T) {
 			}
 			if want := sections[0] != configure; strings.Contains(said, remedy) != want || strings.Contains(r.log.String(), remedy) != want {
 				t.Errorf("want warnings: %v; migrate and the relay say:\n%s%s", want, said, r.log)
+			}
+			if strings.Contains(said, remedy) && !regexp.MustCompile(remedy+".* wait until INFO persistence .* CONFIG REWRITE").MatchString(said) {
+				t.Errorf("the remedy lacks the wait, or CONFIG REWRITE after it:\n%s", said)
 			}
 			kill()
 			startStockRedis(t, folder, port)

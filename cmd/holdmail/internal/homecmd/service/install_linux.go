@@ -75,14 +75,11 @@ func installSystemPull(ctx context.Context, account *user.User, program string) 
 
 // installUserPull leaves everything as it was if the service does not start.
 func installUserPull(ctx context.Context, account *user.User, program string) error {
-	system, err := findPullService(ctx, pullUnit())
-	if err != nil {
-		return err
-	}
-	own, err := findUserPull(ctx, account)
-	switch {
+	system, errSystem := findPullService(ctx, pullUnit())
+	own, errOwn := findUserPull(ctx, account)
+	switch err := cmp.Or(errSystem, errOwn); {
 	case err != nil:
-		return err
+		return fmt.Errorf("%w\nwithout D-Bus, only root can reach systemd: run sudo %s setup --pull %s", err, program, account.Username)
 	case system.isOn() && unitUser(system.text) == account.Username:
 		return keepSystemPull(ctx, system, own)
 	case !installed.UserManagerRuns(account):

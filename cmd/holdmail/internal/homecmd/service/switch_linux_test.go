@@ -3,7 +3,9 @@ package service
 import (
 	"errors"
 	"os"
+	"os/user"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
@@ -60,5 +62,17 @@ func TestOnlyRootActsForTheUserWhoHasCalledSudo(t *testing.T) {
 	t.Setenv("SUDO_USER", "ann-of-the-test")
 	if got, isRoot := Caller(), os.Geteuid() == 0; (got == "ann-of-the-test") != isRoot {
 		t.Errorf("root = %v: the caller is %q", isRoot, got)
+	}
+}
+
+func TestWithoutDBusTheErrorNamesTheWayWithSudo(t *testing.T) {
+	program := installed.Path("/usr/bin/systemctl")
+	const noBus = "#!/bin/sh\necho Failed to connect to bus\nexit 1\n"
+	if err := errors.Join(os.MkdirAll(filepath.Dir(program), 0o755), os.WriteFile(program, []byte(noBus), 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	err := installUserPull(t.Context(), &user.User{Username: "ann", Uid: "1000", Gid: "1000", HomeDir: t.TempDir()}, "/opt/holdmail")
+	if want := "run sudo /opt/holdmail setup --pull ann"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }
