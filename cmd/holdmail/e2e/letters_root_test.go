@@ -130,3 +130,28 @@ func TestUnderSudoWithoutAnIdentity(t *testing.T) {
 	root.must(t, "send", string(newPenPal(t).at(t, r.URL).DID), "hello", "--anonymous")
 	root.at(t, r.URL).reads(t, "")
 }
+
+func TestSudoWarnsOnlyWhenItCreatesADefaultFileOfRoot(t *testing.T) {
+	t.Parallel()
+	named := filepath.Join(t.TempDir(), "named")
+	for _, caller := range []string{"ann", "root", ""} {
+		p := newPenPal(t, "SUDO_USER="+caller)
+		for _, step := range []struct {
+			line    string
+			creates bool
+		}{
+			{"identity new --file " + named + caller, false},
+			{"identity new", true},
+			{"pair", true},
+			{"pair --show", false},
+			{"hook new site --to 3000", true},
+			{"hook new blog --to 3000", false},
+		} {
+			said := p.says(t, 0, strings.Fields(step.line))
+			if want := step.creates && caller == "ann"; strings.Contains(said, "because of sudo") != want {
+				t.Errorf("%s, called by %q: warning = %v in %q", step.line, caller, !want, said)
+			}
+		}
+	}
+	newPenPal(t, "SUDO_USER=ann").says(t, 0, []string{"identity", "import", named}, "because of sudo")
+}

@@ -56,6 +56,7 @@ func (p Pair) Validate() error {
 // Run prints the setup code once the key is on the disk. The instructions go to standard error,
 // so that a script reads only the code.
 func (p Pair) Run() error {
+	defer cli.WatchRootsFile(p.File, "relay.json")()
 	path, err := p.KeyFile(p.File)
 	if err != nil {
 		return err

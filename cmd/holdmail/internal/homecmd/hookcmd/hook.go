@@ -71,6 +71,7 @@ func (n hookNew) Validate() error {
 
 // Run prints the hook URL once the hook is on the disk, and a pull that runs has registered it.
 func (n hookNew) Run(ctx context.Context) error {
+	defer cli.WatchRootsFile(n.Hooks, "hooks")()
 	if err := pull.CheckHookName(n.Name); err != nil {
 		return err
 	}

@@ -5,13 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"os/exec"
+	"os/user"
 	"path/filepath"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
 
 // Run runs a program. If it fails, the error contains its output.
@@ -75,4 +79,30 @@ func DefaultFile(path, name string) (string, error) {
 		return "", fmt.Errorf("%s has no default path here, so set one: %w", name, err)
 	}
 	return installed.InVolume(filepath.Join(folder, "holdmail", name), filepath.Join("config", name)), nil
+}
+
+// SudoCaller returns the user who has become root with sudo, or "".
+func SudoCaller() string {
+	if caller := os.Getenv("SUDO_USER"); os.Geteuid() == 0 && caller != "root" {
+		return caller
+	}
+	return ""
+}
+
+// WatchRootsFile is for a command that may create DefaultFile(path, name). Call warn when the command ends: it warns if the
+// command has created root's default file because of sudo.
+func WatchRootsFile(path, name string) (warn func()) {
+	caller := SudoCaller()
+	file, err := DefaultFile(path, name)
+	if caller == "" || path != "" || err != nil || paths.IsTaken(file) {
+		return func() {}
+	}
+	return func() {
+		account, err := user.Lookup(caller)
+		isCallers := err == nil && strings.HasPrefix(file, filepath.Clean(account.HomeDir)+"/") // sudo may keep HOME
+		if paths.IsTaken(file) && !isCallers {
+			Warn("because of sudo, this has created %s for root; the commands of %s do not use that file, so repeat this without sudo unless you meant root",
+				file, terminal.Text(caller))
+		}
+	}
 }

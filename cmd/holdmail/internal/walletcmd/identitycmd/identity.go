@@ -59,6 +59,7 @@ func (n identityNew) Validate() error {
 
 // Run prints the DID once the identity is saved.
 func (n identityNew) Run(ctx context.Context) error {
+	defer cli.WatchRootsFile(n.File, "identity.json")()
 	if n.Relay != nil {
 		return n.makeAddress(ctx)
 	}

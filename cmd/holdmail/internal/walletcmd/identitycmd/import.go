@@ -32,6 +32,7 @@ type identityImport struct {
 
 // Run prints the DID once the identity is saved.
 func (i identityImport) Run(ctx context.Context) error {
+	defer cli.WatchRootsFile(i.File, "identity.json")()
 	if err := i.placeArgument(); err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
@@ -37,8 +36,8 @@ func OpenIdentity(path string) (*identity.Identity, error) {
 
 // CheckSudo returns fs.ErrNotExist, wrapped, if path is "" and sudo has led a user to a default identity that is missing.
 func CheckSudo(path string) error {
-	caller := os.Getenv("SUDO_USER")
-	if path != "" || os.Geteuid() != 0 || caller == "" || caller == "root" {
+	caller := cli.SudoCaller()
+	if path != "" || caller == "" {
 		return nil
 	}
 	file, err := IdentityFile("")
