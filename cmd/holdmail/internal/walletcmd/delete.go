@@ -12,7 +12,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -21,25 +20,10 @@ import (
 // Delete removes messages from the mail folder of an identity.
 type Delete struct {
 	Numbers   []wallet.Number `arg:"" optional:"" name:"number" help:"The numbers that \"holdmail read\" has printed with the messages."`
-	OlderThan typedAge        `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown or not opened stay, and so does the outbox."`
+	OlderThan wallet.Age      `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown or not opened stay, and so does the outbox."`
 	wallet.MailFlags
 	wallet.ContactsFlag
 }
-
-// typedAge is an age that remembers its spelling.
-type typedAge struct {
-	cli.Age
-	text string
-}
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (a *typedAge) UnmarshalText(text []byte) error {
-	a.text = strings.TrimSpace(string(text))
-	return a.Age.UnmarshalText(text)
-}
-
-// bareM matches an age whose m may be meant as months: 6m and 1m15d, but not 6min or 1h30m.
-var bareM = lazy.Regexp(`^\PL*m(\PL+[dDwW].*)?$`)
 
 func (d Delete) Validate() error {
 	if (len(d.Numbers) > 0) == (d.OlderThan.Age > 0) {
@@ -84,9 +68,8 @@ func (d Delete) Run(ctx context.Context) error {
 
 // guard gives a person time to stop what looks like a slip. count is the number of the chosen messages.
 func (d Delete) guard(ctx context.Context, count int) error {
-	if bareM().MatchString(d.OlderThan.text) {
-		return wallet.OfferToStop(ctx, fmt.Sprintf("m means minutes, not months: this deletes the messages (%d) and your copies that are older than %s; "+
-			"a month is 30d", count, strings.Replace(d.OlderThan.text, "m", "min", 1)))
+	if d.OlderThan.Age > 0 {
+		return d.OlderThan.Guard(ctx, fmt.Sprintf("deletes the messages (%d) and your copies", count))
 	}
 	return d.GuardNumbers(ctx, "deletes message "+strings.ReplaceAll(strings.Trim(fmt.Sprint(d.Numbers), "[]"), " ", ", "), d.Numbers...)
 }

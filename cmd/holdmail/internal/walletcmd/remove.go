@@ -31,7 +31,7 @@ func (r Remove) ids() []string {
 
 func (r Remove) Validate() error {
 	ways := 0
-	for _, chosen := range []bool{len(r.ids()) > 0, r.All, r.OlderThan > 0} {
+	for _, chosen := range []bool{len(r.ids()) > 0, r.All, r.OlderThan.Age > 0} {
 		if chosen {
 			ways++
 		}
@@ -63,6 +63,9 @@ func (r Remove) Run(ctx context.Context) error {
 	}
 	if incomplete != nil && len(ids) == 0 {
 		return incomplete
+	}
+	if err := r.OlderThan.Guard(ctx, fmt.Sprintf("removes the messages (%d)", len(ids))); err != nil {
+		return cli.Interrupted(ctx, err)
 	}
 	removed, err := p.Relay.Remove(ctx, p.Owner, ids)
 	if err != nil {

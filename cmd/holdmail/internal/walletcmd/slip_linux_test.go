@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
@@ -59,6 +60,7 @@ func TestAPersonHasTenSecondsToStopASlip(t *testing.T) {
 		{"delete 1 --identity identity.json", false, inTime, "", 1},
 		{"delete 1 --mail identity.mail", false, inTime, "", 1},
 		{"reply 1 yes --retry 0", false, inTime, "identity-old-1.json", 2},
+		{"contact add ben 1", false, inTime, "identity-old-1.json", 2},
 	} {
 		t.Run(tt.line, func(t *testing.T) {
 			t.Setenv("XDG_CONFIG_HOME", t.TempDir())
@@ -67,13 +69,17 @@ func TestAPersonHasTenSecondsToStopASlip(t *testing.T) {
 			identityWithMail(t, "identity-old-1.json", 1, 300)
 			t.Chdir(filepath.Dir(string(mail)))
 			parsed, err := wallettest.Parse[struct {
-				Delete Delete        `cmd:""`
-				Reply  sendcmd.Reply `cmd:""`
+				Delete  Delete        `cmd:""`
+				Reply   sendcmd.Reply `cmd:""`
+				Contact Contacts      `cmd:""`
 			}](t, tt.line)
 			wallettest.WantError(t, err, "")
 			command := parsed.Delete.Run
 			if parsed.Reply.Number > 0 {
 				command = parsed.Reply.Run
+			}
+			if parsed.Contact.Add.Name != "" {
+				command = parsed.Contact.Add.Run
 			}
 			run := func() error {
 				synctest.Test(t, func(t *testing.T) {
@@ -97,6 +103,9 @@ func TestAPersonHasTenSecondsToStopASlip(t *testing.T) {
 			}
 			if sendcmd.HasOpenLetters("identity.json") {
 				t.Error("the outbox has a letter, want none")
+			}
+			if paths.Exists("contacts") {
+				t.Error("a contact was added")
 			}
 		})
 	}

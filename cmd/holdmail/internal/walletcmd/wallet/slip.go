@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
@@ -15,9 +17,9 @@ import (
 // slipWait is how long a person has to stop a command that may be a slip.
 const slipWait = 10 * time.Second
 
-// OfferToStop warns a person at a terminal of what a command is about to do, and waits for Ctrl-C. It asks no question,
+// offerToStop warns a person at a terminal of what a command is about to do, and waits for Ctrl-C. It asks no question,
 // because a script may have a terminal too. It returns an error if ctx ends meanwhile.
-func OfferToStop(ctx context.Context, warning string) error {
+func offerToStop(ctx context.Context, warning string) error {
 	if !IsTerminal(os.Stderr) {
 		return nil
 	}
@@ -26,7 +28,31 @@ func OfferToStop(ctx context.Context, warning string) error {
 	return transport.Sleep(ctx, slipWait)
 }
 
-// GuardNumbers calls OfferToStop if the flags name no mail, and the user may have seen one of the numbers at an identity
+// Age is an age that remembers its spelling.
+type Age struct {
+	cli.Age
+	text string
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (a *Age) UnmarshalText(text []byte) error {
+	a.text = strings.TrimSpace(string(text))
+	return a.Age.UnmarshalText(text)
+}
+
+// bareM matches an age whose m may be meant as months: 6m and 1m15d, but not 6min or 1h30m.
+var bareM = lazy.Regexp(`^\PL*m(\PL+[dDwW].*)?$`)
+
+// Guard calls offerToStop if the age may be meant as months. action says what the command does, such as "deletes the messages".
+func (a Age) Guard(ctx context.Context, action string) error {
+	if !bareM().MatchString(a.text) {
+		return nil
+	}
+	return offerToStop(ctx, fmt.Sprintf("m means minutes, not months: this %s that are older than %s; a month is 30d",
+		action, strings.Replace(a.text, "m", "min", 1)))
+}
+
+// GuardNumbers calls offerToStop if the flags name no mail, and the user may have seen one of the numbers at an identity
 // that was set aside. action says what the command does, such as "deletes 7".
 func (f MailFlags) GuardNumbers(ctx context.Context, action string, numbers ...Number) error {
 	file, err := IdentityFile("")
@@ -47,5 +73,5 @@ func (f MailFlags) GuardNumbers(ctx context.Context, action string, numbers ...N
 	if advice == "" {
 		return nil
 	}
-	return OfferToStop(ctx, "this "+action+" of your present identity"+advice)
+	return offerToStop(ctx, "this "+action+" of your present identity"+advice)
 }
