@@ -156,21 +156,32 @@ func readUpTo(ctx context.Context, f *os.File, maxBytes int) ([]byte, error) {
 	return content, err
 }
 
+// fingerprint is the part of a digest that comes from the draft. With it, a digest costs little however large the files are.
+type fingerprint struct {
+	text [sha256.Size]byte
+	rest []byte
+}
+
+func (d draft) fingerprint() fingerprint {
+	var rest []byte
+	for _, a := range d.attachments {
+		rest = fmt.Appendf(rest, " %q %x", a.Filename, sha256.Sum256(a.Content))
+	}
+	if d.thread != "" { // without a thread, the digest must stay as earlier releases computed it
+		rest = fmt.Appendf(rest, " in %q", d.thread)
+	}
+	return fingerprint{sha256.Sum256([]byte(d.text)), append(rest, d.salt...)}
+}
+
 // digest hashes the draft, both parties and the recipient's keys. Equal digests identify a repeat.
-func (d draft) digest(from did.ID, to did.Party) [sha256.Size]byte {
+func (f fingerprint) digest(from did.ID, to did.Party) [sha256.Size]byte {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %q %x", from, to.ID, sha256.Sum256([]byte(d.text)))
+	fmt.Fprintf(h, "%q %q %x", from, to.ID, f.text)
 	for _, k := range to.Agreement {
 		if k.Key != nil {
 			fmt.Fprintf(h, " %x", k.Key.Bytes())
 		}
 	}
-	for _, a := range d.attachments {
-		fmt.Fprintf(h, " %q %x", a.Filename, sha256.Sum256(a.Content))
-	}
-	if d.thread != "" { // without a thread, the digest must stay as earlier releases computed it
-		fmt.Fprintf(h, " in %q", d.thread)
-	}
-	io.WriteString(h, d.salt)
+	h.Write(f.rest)
 	return [sha256.Size]byte(h.Sum(nil))
 }

@@ -1,6 +1,7 @@
 package sendcmd
 
 import (
+	"crypto/ecdh"
 	"os"
 	"reflect"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -108,7 +110,7 @@ func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
 	message := func(text, name, content string) draft {
 		return draft{text: text, attachments: []didcrypt.Attachment{{Filename: name, Content: []byte(content)}}}
 	}
-	first := message("hi", "a", "b").digest(ann, bob)
+	first := message("hi", "a", "b").fingerprint().digest(ann, bob)
 	for _, tt := range []struct {
 		name  string
 		draft draft
@@ -126,9 +128,19 @@ func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
 		{"another recipient", message("hi", "a", "b"), ann, did.Party{ID: ann}, false},
 		{"the recipient has a new key", message("hi", "a", "b"), ann, rekeyed, false},
 	} {
-		same := tt.draft.digest(tt.from, tt.to) == first
+		same := tt.draft.fingerprint().digest(tt.from, tt.to) == first
 		if same != tt.want {
 			t.Errorf("%s: same digest = %v, want %v", tt.name, same, tt.want)
 		}
+	}
+}
+
+func TestTheDigestIsThatOfRelease381a5649(t *testing.T) {
+	const want = "8605afb1b56941be2e75cff142a4c5a05f864d412e4da087b04ef752db52d82b"
+	key, err := ecdh.X25519().NewPublicKey(make([]byte, 32))
+	wallettest.WantError(t, err, "")
+	d := draft{text: "hi", thread: "7", salt: "s", attachments: []didcrypt.Attachment{{Filename: "a", Content: []byte("b")}, {Filename: "c"}}}
+	if got := outbox.ID(d.fingerprint().digest("did:x:ann", did.Party{ID: "did:x:bob", Agreement: []did.AgreementKey{{Key: key}}})); got != want {
+		t.Errorf("the digest is %s, want %s", got, want)
 	}
 }

@@ -44,6 +44,7 @@ type outgoing struct {
 	// leavesOthers means that the caller tries the letters to other recipients.
 	leavesOthers bool
 
+	hashed    fingerprint  // of the draft
 	at        entry        // the letter's location; only box and ID are set
 	slot      *outbox.Slot // nil if the outbox cannot be used
 	errSave   error        // why the envelope is not on the disk, or nil
@@ -59,6 +60,7 @@ type outgoing struct {
 // send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and newer ones last.
 // Letters to others are retried concurrently, so that neither waits for the other's relay.
 func (o *outgoing) send(ctx context.Context, p Retrier) error {
+	o.hashed = o.draft.fingerprint()
 	box, id := o.locate(p)
 	o.at = entry{Letter: outbox.Letter{ID: id}, box: box, warnings: o.Warnings}
 	o.slot, o.errSave = awaitSlot(ctx, box, id)
@@ -115,7 +117,7 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 // locate returns the outbox and id for the letter. A repeat uses the original letter's, even if the identity has been
 // replaced since.
 func (o *outgoing) locate(p Retrier) (outbox.Outbox, string) {
-	idFrom := func(from did.ID) string { return outbox.ID(o.draft.digest(from, did.Party{ID: o.to.DID})) }
+	idFrom := func(from did.ID) string { return outbox.ID(o.hashed.digest(from, did.Party{ID: o.to.DID})) }
 	own := outbox.In(string(o.mail))
 	for _, e := range p.entries() {
 		from := o.from()
@@ -221,7 +223,7 @@ func (o *outgoing) changeOptions(ctx context.Context, options outbox.Options, se
 	o.letterSender = c
 }
 
-func (o *outgoing) unsent() inbox.Unsent { return o.mail.Unsent(o.draft.digest(o.from(), o.party)) }
+func (o *outgoing) unsent() inbox.Unsent { return o.mail.Unsent(o.hashed.digest(o.from(), o.party)) }
 
 func (o *outgoing) save() {
 	switch {
