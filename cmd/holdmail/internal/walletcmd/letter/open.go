@@ -21,7 +21,7 @@ import (
 // A file costs a sender a few bytes, and the reader a block of the disk and two syncs.
 const (
 	maxFiles       = 100  // of one message
-	maxOfStrangers = 1000 // in an hour, of all messages that are not proved to be from a contact
+	maxOfStrangers = 1000 // written in an hour, of all messages that are not proved to be from a contact
 )
 
 // maxParties is how many senders an Opener keeps in memory.
@@ -212,38 +212,46 @@ func (l *Letter) setContent(m didcrypt.Message) {
 
 // attach lists the attachments, and either saves them or looks for their files. It returns the first error.
 func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, saves bool) (first error) {
-	if !o.AllFiles && !o.InMemory {
-		count := min(len(attachments), maxFiles)
-		if l.Contact == "" {
-			if time.Since(o.countedFrom) > time.Hour {
-				o.ofStrangers, o.countedFrom = 0, time.Now()
-			}
-			count = min(count, maxOfStrangers-o.ofStrangers)
-			o.ofStrangers += count
-		}
-		attachments, l.Omitted = attachments[:count], len(attachments)-count
+	isLimited := !o.AllFiles && !o.InMemory
+	if isLimited && len(attachments) > maxFiles {
+		attachments, l.Omitted = attachments[:maxFiles], len(attachments)-maxFiles
 	}
+	isCounted := isLimited && l.Contact == ""
+	folder := cmp.Or(o.Folder, o.Inbox.FilesOf(e))
 	for i, a := range attachments {
 		listed := Attachment{Name: a.Filename, MediaType: a.MediaType, Bytes: len(a.Content), Links: a.Links}
+		if a.Content != nil && !o.InMemory && (isCounted || !saves) {
+			listed.Path = inbox.FindAttachment(folder, a.Filename, a.Content, i)
+		}
 		switch {
-		case a.Content != nil && o.InMemory:
+		case a.Content == nil && len(a.Links) == 0:
+			listed.Error = "it is damaged"
+		case a.Content == nil || listed.Path != "": // there is nothing to save
+		case o.InMemory:
 			listed.Content = a.Content
-		case a.Content != nil && !saves:
-			listed.Path = inbox.FindAttachment(o.Inbox.FilesOf(e), a.Filename, a.Content, i)
-			if listed.Path == "" {
-				listed.Error = fmt.Sprintf(`"holdmail read %d" saves it`, e.Number)
-			}
-		case a.Content != nil:
-			path, err := inbox.SaveAttachment(cmp.Or(o.Folder, o.Inbox.FilesOf(e)), a.Filename, a.Content)
+		case !saves:
+			listed.Error = fmt.Sprintf(`"holdmail read %d" saves it`, e.Number)
+		case isCounted && !o.countFile():
+			l.Omitted++
+			continue
+		default:
+			path, err := inbox.SaveAttachment(folder, a.Filename, a.Content)
 			if err != nil {
 				listed.Error, first = err.Error(), cmp.Or(first, err)
 			} else {
 				listed.Path = path
 			}
-		case len(a.Links) == 0:
-			listed.Error = "it is damaged"
 		}
 		l.Attachments = append(l.Attachments, listed)
 	}
 	return first
+}
+
+// countFile counts a stranger's file that is to be written, and reports whether it is within maxOfStrangers.
+func (o *Opener) countFile() bool {
+	if time.Since(o.countedFrom) > time.Hour {
+		o.ofStrangers, o.countedFrom = 0, time.Now()
+	}
+	o.ofStrangers++
+	return o.ofStrangers <= maxOfStrangers
 }

@@ -1,7 +1,8 @@
 package letter
 
 import (
-	"slices"
+	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -10,27 +11,29 @@ import (
 )
 
 func TestStrangersCannotFillTheDiskWithSmallFiles(t *testing.T) {
-	o := Opener{Folder: t.TempDir()}
-	files := slices.Repeat([]didcrypt.Attachment{{Content: []byte("x")}}, 150)
-	saved := func(l Letter) int {
-		if err := o.attach(&l, inbox.Entry{}, files, true); err != nil || len(l.Attachments)+l.Omitted != len(files) {
-			t.Fatalf("%d files are saved and %d omitted: %v", len(l.Attachments), l.Omitted, err)
+	o := Opener{Folder: t.TempDir(), ofStrangers: 1000 - 5, countedFrom: time.Now()}
+	stranger, contact := Letter{}, Letter{Contact: "ann"}
+	want := func(what string, l Letter, from, to int, saves bool, listed, inFolder int) {
+		t.Helper()
+		var files []didcrypt.Attachment
+		for n := from; n < to; n++ {
+			files = append(files, didcrypt.Attachment{Filename: fmt.Sprint(n), Content: fmt.Append(nil, n)})
 		}
-		return len(l.Attachments)
+		err := o.attach(&l, inbox.Entry{}, files, saves)
+		saved, _ := os.ReadDir(o.Folder)
+		if err != nil || len(l.Attachments) != listed || l.Omitted != len(files)-listed || len(saved) != inFolder {
+			t.Errorf("%s: %d are listed, %d omitted and %d in the folder, %v; want %d listed and %d in the folder",
+				what, len(l.Attachments), l.Omitted, len(saved), err, listed, inFolder)
+		}
 	}
-	sum := 0
-	for range 12 {
-		sum += saved(Letter{})
-	}
-	ofContact := saved(Letter{Contact: "ann"})
-	o.countedFrom = o.countedFrom.Add(-2 * time.Hour)
-	later := saved(Letter{})
-	if later != 100 {
-		t.Errorf("saved %d of a stranger two hours later, want 100", later)
-	}
+	want("new files", stranger, 10, 13, true, 3, 3)
+	want("the same again", stranger, 10, 13, true, 3, 3)
+	want("files that stay removed", stranger, 20, 30, false, 10, 3)
+	want("up to the limit", stranger, 13, 20, true, 2, 5)
+	want("saved files beyond the limit", stranger, 0, 20, true, 5, 5)
+	want("a contact's files", contact, 0, 105, true, 100, 100)
 	o.AllFiles = true
-	onRequest := saved(Letter{})
-	if sum != 1000 || ofContact != 100 || onRequest != 150 {
-		t.Errorf("saved %d of strangers, %d of a contact and %d on request; want 1000, 100 and 150", sum, ofContact, onRequest)
-	}
+	want("on request", stranger, 0, 105, true, 105, 105)
+	o.AllFiles, o.countedFrom = false, o.countedFrom.Add(-2*time.Hour)
+	want("two hours later", stranger, 10, 120, true, 100, 110)
 }
