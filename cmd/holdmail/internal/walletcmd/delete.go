@@ -46,6 +46,7 @@ func (d Delete) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	folder.PruneSummaries()
 	end := time.Now().Add(-time.Duration(d.OlderThan.Age))
 	entries, err := d.choose(ctx, owner, folder, end)
 	if err == nil {

@@ -60,7 +60,7 @@ func (in Inbox) recordDurably() error {
 	return cmp.Or(f.Sync(), f.Close(), paths.SyncFolder(string(in)))
 }
 
-// removeTraces removes the late copies, the marks and the senders' keys of the entries with these ids.
+// removeTraces removes the late copies, the marks, the summaries and the senders' keys of the entries with these ids.
 func (in Inbox) removeTraces(ids map[string]bool) (err error) {
 	const idLength = 36
 	for _, folder := range []string{newFolder, unopenedFolder, formerFolder, sendersFolder} {

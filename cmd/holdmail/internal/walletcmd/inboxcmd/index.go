@@ -68,7 +68,7 @@ type gist struct {
 	claimed    string
 	id, thread string
 	words      string          // what a search looks at, or "" if that is too long
-	lookup     <-chan struct{} // from Mailbox.Open
+	lookup     <-chan struct{} // from Mailbox.Outline
 }
 
 // begin starts a step, and reads the folder again if it has changed.
@@ -156,7 +156,7 @@ func (x *index) open(it *item) (words string, ok bool) {
 	if !x.hasTime() {
 		return "", false
 	}
-	l, lookup := x.mailbox.Open(it.Entry)
+	l, lookup := x.mailbox.Outline(it.Entry)
 	if errors.Is(l.Cause, fs.ErrNotExist) && !paths.IsTaken(it.Path) { // another command has numbered or deleted it
 		x.received.Reset()
 		return "", false

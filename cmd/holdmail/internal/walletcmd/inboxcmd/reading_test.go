@@ -2,15 +2,19 @@ package inboxcmd
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -214,4 +218,21 @@ func TestAReplacedIdentityEndsTheCommand(t *testing.T) {
 	_, other := wallettest.SavedIdentity(t, o.relay.URL)
 	must(t, durable.Rename(other, o.flags.Identity))
 	wallettest.WantError(t, o.ended(), "so this inbox ends")
+}
+
+func TestASummaryServesOnlyRowsAndSearches(t *testing.T) {
+	o := newOwner(t)
+	id := o.get(anonymous, "", withBody(`{"content":"greetings","name":"May"}`), withFile("harbour.jpg", strings.Repeat("x", 50_000)))
+	first := o.state("").Rows[0]
+	want(t, "the bytes of the file", o.open(id).Files[0].Bytes, 50_000)
+
+	envelope, orphan := filepath.Join(string(o.mail), "new", id), o.mail.SummaryFile(inbox.Entry{ID: uuid.NewString()})
+	must(t, errors.Join(os.WriteFile(envelope, make([]byte, 100_000), 0o600), os.WriteFile(orphan, nil, 0o600)))
+	again := newOwner(t, func(f *readcmd.FetchFlags) { *f = o.flags })
+	want(t, "the search", again.list("may harbour greetings"), describe(first))
+	got := again.state("").Rows[0]
+	got.Arrived = first.Arrived
+	want(t, "the row", got, first)
+	want(t, "the sender of the damaged message", again.open(id).Row.Sender, unopened)
+	want(t, "a summary without an envelope is left", paths.Exists(orphan), false)
 }

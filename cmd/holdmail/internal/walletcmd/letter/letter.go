@@ -28,7 +28,7 @@ type Letter struct {
 	Contact string `json:"contact,omitempty"` // the name of From
 	Claimed string `json:"claimed,omitempty"` // the sender that is not proved
 	Weak    bool   `json:"weak,omitempty"`    // it is from Claimed, or from one of its relays or recipients
-	// Name is what a sender that is not proved has typed into the form. It is set only with Opener.InMemory.
+	// Name is what a sender that is not proved has typed into the form. It is set only with Opener.InMemory, and by Outline.
 	Name string `json:"-"`
 
 	// Former is the name of the contact that once had the DID in From. It is set only in a conversation and on the page.

@@ -52,52 +52,68 @@ type Opener struct {
 
 // Open returns the letter in an entry, and saves its attachments. An envelope that does not open is a letter with Error.
 // The letter is valid with an error too, which says that something could not be saved.
-func (o *Opener) Open(e inbox.Entry) (Letter, error) {
-	return o.OpenIf(e, func(Letter) bool { return true })
-}
-
-// OpenIf is like Open if wanted returns true for the letter, and otherwise like Peek.
-func (o *Opener) OpenIf(e inbox.Entry, wanted func(Letter) bool) (Letter, error) {
-	l, m, lookedUp := o.read(e)
-	if l.Error != "" || !wanted(l) {
-		return l, nil
-	}
-	if o.InMemory && !l.Proved {
-		l.Name = m.Name()
-	}
-	// The keys of a sender are looked up only until the message has opened.
-	saves := !o.OnlyFirst || e.IsNew() || len(lookedUp) > 0 || o.Inbox.IsUnopened(e)
-	err := o.keepSenders(e, lookedUp)
-	return l, cmp.Or(o.attach(&l, e, m.Attachments, saves), err)
-}
+func (o *Opener) Open(e inbox.Entry) (Letter, error) { return o.save(e, o.read(e)) }
 
 // Peek is like Open, but saves nothing, and lists no attachments.
-func (o *Opener) Peek(e inbox.Entry) Letter {
-	l, _, _ := o.read(e)
+func (o *Opener) Peek(e inbox.Entry) Letter { return o.read(e).Letter }
+
+// reading is a letter without its attachments, and what it was made from. With an Error, it has only the letter.
+type reading struct {
+	Letter
+	opened    didcrypt.Opened
+	lookedUp  []did.Party // the senders for which it has needed Lookup
+	isSummary bool        // the attachments of opened lack their contents
+}
+
+// read opens the envelope of an entry.
+func (o *Opener) read(e inbox.Entry) reading {
+	envelope, err := readFile(e.Path, o.MaxBytes)
+	if err != nil {
+		return reading{Letter: unopened(e, err)}
+	}
+	opened, lookedUp, err := o.decrypt(e, envelope)
+	if err != nil {
+		return reading{Letter: unopened(e, err)}
+	}
+	return reading{Letter: o.letterOf(e, opened), opened: opened, lookedUp: lookedUp}
+}
+
+// save saves the attachments of a letter and the keys of its senders, and returns the letter with its attachments.
+func (o *Opener) save(e inbox.Entry, r reading) (Letter, error) {
+	if r.Error != "" {
+		return r.Letter, nil
+	}
+	if o.InMemory && !r.Proved {
+		r.Name = r.opened.Message.Name()
+	}
+	// The keys of a sender are looked up only until the message has opened.
+	saves := !o.OnlyFirst || e.IsNew() || len(r.lookedUp) > 0 || o.Inbox.IsUnopened(e)
+	errKeys := o.keepSenders(e, r.lookedUp)
+	errFiles := o.attach(&r.Letter, e, r.opened.Message.Attachments, saves)
+	return r.Letter, cmp.Or(errFiles, errKeys)
+}
+
+// outside returns what is known of an entry without opening it.
+func outside(e inbox.Entry) Letter {
+	return Letter{Number: e.Number, New: e.IsNew(), Arrived: e.Arrived.UTC().Truncate(time.Millisecond), Envelope: e.SeenAt}
+}
+
+// unopened returns the letter of an entry that does not open.
+func unopened(e inbox.Entry, err error) Letter {
+	l := outside(e)
+	l.Error, l.Cause = err.Error(), err
+	if unknown, ok := errors.AsType[*didcrypt.SenderError](err); ok {
+		l.Claimed = string(unknown.Sender)
+		l.Error = "it needs the key of its sender: " + WhyUnopened(e.Number, unknown.Sender, unknown.Err)
+	}
 	return l
 }
 
-// read returns the letter in an entry without its attachments, its message, and the senders for which it has needed Lookup.
-func (o *Opener) read(e inbox.Entry) (Letter, didcrypt.Message, []did.Party) {
-	l := Letter{Number: e.Number, New: e.IsNew(), Arrived: e.Arrived.UTC().Truncate(time.Millisecond), Envelope: e.SeenAt}
-	envelope, err := readFile(e.Path, o.MaxBytes)
-	if err != nil {
-		l.Error, l.Cause = err.Error(), err
-		return l, didcrypt.Message{}, nil
-	}
-	opened, lookedUp, err := o.decrypt(e, envelope)
-	l.Cause = err
-	if unknown, ok := errors.AsType[*didcrypt.SenderError](err); ok {
-		l.Claimed = string(unknown.Sender)
-		err = errors.New("it needs the key of its sender: " + WhyUnopened(e.Number, unknown.Sender, unknown.Err))
-	}
-	if err != nil {
-		l.Error = err.Error()
-		return l, didcrypt.Message{}, nil
-	}
+func (o *Opener) letterOf(e inbox.Entry, opened didcrypt.Opened) Letter {
+	l := outside(e)
 	o.setSender(&l, opened)
 	l.setContent(opened.Message)
-	return l, opened.Message, lookedUp
+	return l
 }
 
 // IsBasic reports whether the envelope of an entry has a basic message. The error says why it does not open. IsBasic saves

@@ -67,6 +67,7 @@ func (r Read) printConversation(ctx context.Context, owner *identity.Identity, f
 	if err != nil {
 		return err
 	}
+	folder.PruneSummaries()
 	c := r.newCollector(ctx, owner, folder)
 	defer c.senders.close()
 	v := r.newConversation(ctx, c, p)
@@ -169,7 +170,7 @@ func (v *conversation) pass(ctx context.Context) error {
 	}
 }
 
-// newFromPartner returns the new entries that are from the partner. It checks the others for announcements, and saves nothing.
+// newFromPartner returns the new entries that are from the partner. It checks the others for announcements.
 func (v *conversation) newFromPartner(ctx context.Context) (fresh []inbox.Entry, err error) {
 	entries, err := v.inbox.NewExcept(v.notNew)
 	if err != nil {
@@ -177,7 +178,7 @@ func (v *conversation) newFromPartner(ctx context.Context) (fresh []inbox.Entry,
 	}
 	v.opener.Lookup = v.anySender
 	for _, e := range entries {
-		l := v.opener.Peek(e)
+		l := v.opener.Skim(e)
 		switch {
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
@@ -290,7 +291,7 @@ func (v *conversation) keepLast(count int) {
 			continue
 		}
 		i--
-		if v.partner.wrote(v.opener.Peek(v.received[i])) {
+		if v.partner.wrote(v.opener.Skim(v.received[i])) {
 			count--
 		}
 	}
@@ -353,8 +354,8 @@ func (v *conversation) showReceived(ctx context.Context, end time.Time) error {
 	return nil
 }
 
-// showEntry prints an entry after the copies that precede it, if it is from the partner. Otherwise it saves nothing, and
-// returns inbox.ErrLater for a new entry.
+// showEntry prints an entry after the copies that precede it, if it is from the partner. Otherwise it saves no attachment,
+// and returns inbox.ErrLater for a new entry.
 func (v *conversation) showEntry(ctx context.Context, e inbox.Entry) error {
 	v.opener.OnlyFirst = v.savesOnlyFirst(e)
 	l, err := v.opener.OpenIf(e, v.partner.wrote)

@@ -37,6 +37,7 @@ func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
 	if err != nil {
 		return nil, err
 	}
+	folder.PruneSummaries()
 	c := Read{FetchFlags: f}.newCollector(ctx, owner, folder)
 	c.source.command, c.source.known = "inbox", &knownFiles{losses: new(sync.Map)}
 	m := &Mailbox{c: c, opener: c.opener(), rotations: newRotations(ctx, c.read, c.directory)}
@@ -134,6 +135,15 @@ func (m *Mailbox) NamedSender(e inbox.Entry) did.ID {
 // Open returns the letter in an entry, which stays new. It waits for no lookup: while one runs, the letter has an error,
 // and lookup is closed when another call can do better. Otherwise lookup is nil.
 func (m *Mailbox) Open(e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) {
+	return m.openWith(m.opener.Open, e)
+}
+
+// Outline is like Open for a row of a list. It may use a summary, and has only the names of the attachments.
+func (m *Mailbox) Outline(e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) {
+	return m.openWith(m.opener.Outline, e)
+}
+
+func (m *Mailbox) openWith(open func(inbox.Entry) (letter.Letter, error), e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.opener.Lookup = func(id did.ID) (did.Party, error) {
@@ -144,7 +154,7 @@ func (m *Mailbox) Open(e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) 
 		}
 		return party, err
 	}
-	l, _ = m.opener.Open(e) // MarkRead tries again to save the sender's keys, and reports the error
+	l, _ = open(e) // MarkRead tries again to save the sender's keys, and reports the error
 	if c, ok := m.opener.Contacts.ByFormer(l.From); ok && l.Proved {
 		l.Former, l.AfterChange = c.Name, l.New || m.c.inbox.IsFormer(e)
 	}

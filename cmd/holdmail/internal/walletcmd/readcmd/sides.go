@@ -91,9 +91,9 @@ func (c collector) earlierParts(p partner, book contacts.Book, name string) (not
 	return notices
 }
 
-// hasPart reports whether an old identity has a letter to or from the partner in a folder. It uses no network, and saves
-// nothing.
+// hasPart reports whether an old identity has a letter to or from the partner in a folder. It uses no network.
 func (c collector) hasPart(old wallet.OldIdentity, mail string, p partner, book contacts.Book) bool {
+	inbox.Inbox(mail).PruneSummaries()
 	if copies, _ := sent.In(mail).List(old.DID(), p.dids...); len(copies) > 0 {
 		return true
 	}
@@ -104,7 +104,7 @@ func (c collector) hasPart(old wallet.OldIdentity, mail string, p partner, book 
 		if !p.mayHaveWritten(o, e) {
 			return false
 		}
-		l := o.Peek(e)
+		l := o.Skim(e)
 		return p.wrote(l) || l.Error != "" && p.has(did.ID(l.Claimed))
 	})
 }

@@ -1,0 +1,52 @@
+package inbox
+
+import (
+	"cmp"
+	"os"
+	"strings"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
+)
+
+const summarySuffix = ".summary"
+
+// SummaryFile returns the path of an entry's summary. It is among the senders' keys, so that each release's Delete removes it.
+func (in Inbox) SummaryFile(e Entry) string { return in.path(sendersFolder, e.ID+summarySuffix) }
+
+// KeepSummary replaces the summary of an entry, if it can. It syncs nothing, so a reader must detect a damaged one.
+func (in Inbox) KeepSummary(e Entry, sealed []byte) {
+	path := in.SummaryFile(e)
+	owned.Mkdir(in.path(sendersFolder))
+	owned.RemoveAll(path)
+	f, err := owned.OpenFile(path, os.O_WRONLY|os.O_EXCL)
+	if err != nil {
+		return
+	}
+	// Delete removes the envelope first. So either that is gone by now, or Delete will find this file.
+	if _, err = os.Lstat(e.Path); err == nil {
+		_, err = f.Write(sealed)
+	}
+	if cmp.Or(err, f.Close()) != nil {
+		owned.RemoveAll(path)
+	}
+}
+
+// PruneSummaries removes the summaries without an envelope, as far as it can.
+func (in Inbox) PruneSummaries() {
+	orphans := map[string]bool{}
+	files, _ := os.ReadDir(in.path(sendersFolder)) // most inboxes lack it
+	for _, f := range files {
+		if id, ok := strings.CutSuffix(f.Name(), summarySuffix); ok {
+			orphans[id] = true
+		}
+	}
+	if len(orphans) == 0 {
+		return
+	}
+	found := func(e Entry) bool { delete(orphans, e.ID); return false }
+	in.waitingIf(found) // the new entries come first, so that one that moves is in one of the lists
+	in.SeenIf(found)    // after an error, some summaries have to be made anew
+	for id := range orphans {
+		owned.RemoveAll(in.SummaryFile(Entry{ID: id}))
+	}
+}
