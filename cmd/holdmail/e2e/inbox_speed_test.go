@@ -22,7 +22,16 @@ func BenchmarkInbox(b *testing.B) {
 	for _, kind := range []string{"read", "new"} {
 		b.Run(kind, func(b *testing.B) {
 			_, ann, ben := annAndBen(b)
-			fillMailFolder(b, ann, ben, kind == "read")
+			photo := didcrypt.Attachment{Filename: "photo.jpg", Content: append(phonePhoto(b, 400, 300), noiseOf(500_000)...)[:500_000]}
+			fillMailFolder(b, ann, 10_000, kind == "read", func(i int) (from *penPal, files []didcrypt.Attachment) {
+				if i%100 == 99 {
+					files = []didcrypt.Attachment{photo, photo, photo}
+				}
+				if i%10 == 0 {
+					from = ben
+				}
+				return from, files
+			})
 			page := openTab(b, nil, "chromium")
 			pid := page.openInbox(b, ann).Process.Pid
 			var before time.Duration
@@ -58,20 +67,19 @@ func BenchmarkInbox(b *testing.B) {
 	}
 }
 
-func fillMailFolder(b *testing.B, to, friend *penPal, isRead bool) {
+// fillMailFolder saves short texts, with the senders and files that choose returns. A nil sender is anonymous.
+func fillMailFolder(b *testing.B, to *penPal, count int, isRead bool, choose func(i int) (from *penPal, files []didcrypt.Attachment)) {
 	party, err := to.DID.Party()
 	folder := inbox.Inbox(to.path("identity.mail"))
-	store, key, start := folder.Store(), friend.secret(b), time.Now().Add(-24*time.Hour)
-	photo := didcrypt.Attachment{Filename: "photo.jpg", Content: append(phonePhoto(b, 400, 300), noiseOf(500_000)...)[:500_000]}
-	for i := 0; i < 10_000 && err == nil; i++ {
+	store, start := folder.Store(), time.Now().Add(-24*time.Hour)
+	for i := 0; i < count && err == nil; i++ {
+		from, files := choose(i)
 		m := didcrypt.Basic("", to.DID, fmt.Sprintf("text %d is about as long as a greeting with a question", i), start)
-		if i%100 == 99 {
-			m.Attachments = []didcrypt.Attachment{photo, photo, photo}
-		}
+		m.Attachments = files
 		envelope, unsealed := didcrypt.Anoncrypt(m, party)
-		if i%10 == 0 {
-			m.From = string(friend.DID)
-			envelope, unsealed = didcrypt.Authcrypt(m, key, party)
+		if from != nil {
+			m.From = string(from.DID)
+			envelope, unsealed = didcrypt.Authcrypt(m, from.secret(b), party)
 		}
 		err = errors.Join(unsealed, store.Save(client.Message{Envelope: string(envelope), Received: start.Add(time.Duration(i) * time.Second)}))
 	}
