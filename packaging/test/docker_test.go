@@ -180,6 +180,11 @@ func pullsForAnApp(relay guest) {
 	hook := regexp.MustCompile(`https://\S+/hooks/\S+`).FindString(g.run(examples[1]))
 	g.run("far curl -fsS -A the-sender -d hello "+hook+"; soon sh -c 'docker compose logs app | grep the-sender'; docker compose ps pull", "(healthy)")
 
+	recipes := g.docs(dockerPage, "Set it up")
+	g.run("docker build --tag own - <<'END'\nFROM debian:stable-slim\nENV HOME=/home/app\n" + recipes[len(recipes)-1] + "\nEND")
+	g.run("docker run --rm --volume holdmail-pull_home:/data own pair --show", code)
+	g.run("for flag in '' --show; do docker run --rm --volume fresh:/data own pair $flag; done")
+
 	s := g.login()
 	for _, page := range []string{examples[2], "docker compose exec pull holdmail hook page"} {
 		s.press(page + "\n")
