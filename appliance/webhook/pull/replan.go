@@ -77,15 +77,19 @@ func (d *pending) retarget(now []string) bool {
 	isReplaced := func(t journal.Target) bool {
 		return t.State == journal.Waiting && !t.Extra && !slices.Contains(now, t.To)
 	}
-	i := slices.IndexFunc(d.entry.Targets, isReplaced)
-	if i < 0 {
+	replaced := slices.DeleteFunc(slices.Clone(d.entry.Targets), func(t journal.Target) bool { return !isReplaced(t) })
+	if len(replaced) == 0 {
 		return false // all that it waits for are still targets of the hook
 	}
-	old := d.entry.Targets[i]
+	old := replaced[0]
 	d.entry.Targets = slices.DeleteFunc(d.entry.Targets, isReplaced)
 	for _, to := range now {
 		if !slices.ContainsFunc(d.entry.Targets, func(t journal.Target) bool { return t.To == to }) {
-			d.entry.Targets = append(d.entry.Targets, journal.Target{To: to, State: journal.Waiting, Chosen: old.Chosen, Superseded: old.Superseded, Retry: old.Retry})
+			next := journal.Target{To: to, State: journal.Waiting, Chosen: old.Chosen, Superseded: old.Superseded, Retry: old.Retry}
+			if len(replaced) > 0 { // a replay of an accepted event remains one at the corrected target
+				next.Known, replaced = replaced[0].Known, replaced[1:]
+			}
+			d.entry.Targets = append(d.entry.Targets, next)
 		}
 	}
 	return true

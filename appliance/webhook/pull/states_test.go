@@ -40,16 +40,25 @@ func readStateTable(t *testing.T) stateTable {
 	return table
 }
 
-// story is a history of two events at two targets. The id of a delivery begins with the letter of its event.
+// story is a history of two events at one or two targets, of which the first may change. The id of a delivery begins with
+// the letter of its event.
 type story struct {
 	*home
 	table  stateTable
 	random *rand.Rand
 	sender string // "" sends no ids
 
-	before, log []journal.Entry    // before and after the last step
+	moves    []string // the names that the first target has yet to get
+	unmarked bool     // after a move or --to, the ledger may have an event without a mark for a target
+	to       string   // the --to of the present step
+
+	before, log []journal.Entry    // before and after the last step, with the targets in the hook's order
+	elsewhere   map[string]int     // counts the tries of each event that wait for otherProgram
 	accepted    [2]map[string]bool // has the events that each target has ever accepted
+	reruns      [2]map[string]bool // has the deliveries that were replayed at each target after that
 }
+
+const secondTarget, otherProgram = "http://b", "http://other"
 
 func TestRandomHistoriesFollowTheTable(t *testing.T) {
 	seed, _ := strconv.ParseUint(os.Getenv("RAPID_SEED"), 10, 64)
@@ -60,10 +69,18 @@ func TestRandomHistoriesFollowTheTable(t *testing.T) {
 			t.Run(hook+order, func(t *testing.T) {
 				t.Parallel()
 				sender, options, _ := strings.Cut(hook+order, " ")
-				for range 2 {
-					s := story{home: newHome(t), table: table, random: random, sender: sender, accepted: [2]map[string]bool{{}, {}}}
-					s.setOptions(options + " to=http://a to=http://b")
-					steps := []func(){s.send, s.send, s.send, s.send, s.result, s.result, s.result, s.drop, s.replayAll, s.replayByID, s.age}
+				for _, single := range []bool{false, true} {
+					s := story{home: newHome(t), table: table, random: random, sender: sender}
+					s.accepted, s.reruns = [2]map[string]bool{{}, {}}, [2]map[string]bool{{}, {}}
+					s.now, s.moves = time.Now().Truncate(time.Second), []string{"http://c", "http://d"}
+					s.setOptions(options + " to=http://a to=" + secondTarget)
+					if single {
+						s.hooks[0].To, s.moves[0] = s.hooks[0].To[:1], ""
+					}
+					steps := []func(){
+						s.send, s.send, s.send, s.send, s.result, s.result, s.result, s.result, s.drop,
+						s.replayAll, s.replayByID, s.replayByID, s.replayElsewhere, s.move, s.age,
+					}
 					s.send()
 					for range 25 {
 						steps[random.IntN(len(steps))]()
@@ -94,18 +111,25 @@ func (s *story) tries(log []journal.Entry, of journal.Entry, target int, states 
 // step does something, and checks each delivery against a column of the table. only is the number of the one delivery that may
 // change, or 0.
 func (s *story) step(column string, only uint64, do func(*pull.Pull, *history.Log) error) {
+	s.now = s.now.Add(time.Second)
 	p, j := s.newPull(s.handler)
 	defer j.Close()
 	if err := do(p, &history.Log{Journal: j, Change: history.ChangeClosed(j), Hooks: p.Hooks}); err != nil {
 		s.Fatal(err)
 	}
-	s.before, s.log = s.log, nil
+	s.before, s.log, s.elsewhere = s.log, nil, map[string]int{}
 	var states []string
 	for e, err := range j.Oldest() {
 		if err != nil {
 			s.Fatal(err)
 		}
-		s.log, states = append(s.log, e), append(states, fmt.Sprintf("%s:%s/%s", e.ID, e.Targets[0].State, e.Targets[1].State))
+		for _, t := range e.Targets {
+			states = append(states, fmt.Sprintf("%s@%s:%s", e.ID, strings.TrimPrefix(t.To, "http://"), t.State))
+			if t.To == otherProgram && t.State == journal.Waiting {
+				s.elsewhere[s.event(e)]++
+			}
+		}
+		s.log = append(s.log, inHookOrder(e))
 	}
 	s.Log(column, states)
 	for i, e := range s.before {
@@ -115,7 +139,8 @@ func (s *story) step(column string, only uint64, do func(*pull.Pull, *history.Lo
 				from = journal.Waiting
 			}
 			want := s.table[from][column]
-			if want == nil || only != 0 && only != e.Number {
+			isMeant := (only == 0 || only == e.Number) && (s.to == "" || s.to == was.To)
+			if want == nil || !isMeant {
 				want = []journal.State{from}
 			}
 			if s.hooks[0].Order == "latest" {
@@ -127,9 +152,57 @@ func (s *story) step(column string, only uint64, do func(*pull.Pull, *history.Lo
 			if !slices.Contains(want, got) {
 				s.Fatalf("%s is %s at %s, want one of %v", e.ID, got, was.To, want)
 			}
+			if got == journal.Waiting && s.accepted[at][s.event(e)] {
+				s.reruns[at][e.ID] = true
+			}
 			s.accepted[at][s.event(e)] = s.accepted[at][s.event(e)] || got == journal.Accepted
 			if len(s.tries(s.log, e, at, journal.Waiting)) > 1 {
 				s.Fatalf("%s waits more than once for %s", s.event(e), was.To)
+			}
+		}
+	}
+	s.checkOwed(j)
+}
+
+// inHookOrder returns a delivery with only the targets of its hook, in their order.
+func inHookOrder(e journal.Entry) journal.Entry {
+	ordered := make([]journal.Target, 1)
+	for _, t := range e.Targets {
+		if t.To == secondTarget {
+			ordered = append(ordered, t)
+		} else if !t.Extra {
+			ordered[0] = t // a later name replaces an earlier one
+		}
+	}
+	e.Targets = ordered
+	return e
+}
+
+// isOwed reports whether a delivery has failed at a target, and no other try makes up for that.
+func (s *story) isOwed(log []journal.Entry, e journal.Entry, at int) bool {
+	t := e.Targets[at]
+	isRerun := s.reruns[at][e.ID] || t.Known
+	return hasFailed(t) && !slices.ContainsFunc(log, func(try journal.Entry) bool {
+		switch other := try.Targets[at]; {
+		case s.event(try) != s.event(e):
+			return false
+		case other.State == journal.Waiting:
+			return true
+		case isRerun:
+			return other.State == journal.Accepted && other.LastTry.After(t.LastTry)
+		default:
+			return s.accepted[at][s.event(e)] || other.Known
+		}
+	})
+}
+
+// checkOwed compares the failures that doctor gets with those that are owed.
+func (s *story) checkOwed(j *journal.Journal) {
+	for _, shown := range s.listOwed(j) {
+		e := s.log[shown.Number-1]
+		for at, t := range inHookOrder(shown).Targets {
+			if got, want := hasFailed(t), s.isOwed(s.log, e, at); got != want {
+				s.Fatalf("%s is reported at %s: %v, want %v", e.ID, t.To, got, want)
 			}
 		}
 	}
@@ -147,7 +220,10 @@ func (s *story) runWith(column string, statuses ...int) {
 	s.step(column, 0, func(p *pull.Pull, _ *history.Log) error {
 		p.Once = true
 		p.Targets = func(to string) (pull.Handler, error) {
-			answer := webhook.Response{Status: statuses[slices.Index(s.hooks[0].To, to)]}
+			answer := webhook.Response{Status: statuses[max(0, slices.Index(s.hooks[0].To, to))]}
+			if to == otherProgram {
+				answer.Status = 200
+			}
 			return &handler{answer: func(pull.Delivery) (webhook.Response, error) { return answer, nil }}, nil
 		}
 		return p.Run(s.Context())
@@ -157,7 +233,6 @@ func (s *story) runWith(column string, statuses ...int) {
 func (s *story) restart() { s.runWith("restart", 500, 500) }
 
 func (s *story) send() {
-	s.now = s.now.Add(time.Second)
 	event, request := []string{"a", "a", "b"}[s.random.IntN(3)], post("ring")
 	if s.sender != "" {
 		request = eventOf(s.sender, event, s.now)
@@ -174,6 +249,9 @@ func (s *story) send() {
 					want = append(want, journal.Repeat)
 				}
 			}
+		}
+		if want != nil && s.unmarked { // such a target has had what any other has had
+			want = append(want, journal.Repeat, journal.Waiting)
 		}
 		if s.accepted[at][s.event(retry)] || s.tries(s.before, retry, at, journal.Waiting) != nil {
 			want = []journal.State{journal.Repeat}
@@ -206,27 +284,57 @@ func (s *story) drop() {
 	s.restart()
 }
 
-func (s *story) again(column string, only uint64, selection history.Selection) {
+func (s *story) again(column string, only uint64, selection history.Selection, to string) {
+	s.to, s.unmarked = to, s.unmarked || to != ""
+	defer func() { s.to = "" }()
 	s.step(column, only, func(_ *pull.Pull, log *history.Log) error {
-		_, err := log.Again(s.Context(), selection, "")
+		_, err := log.Again(s.Context(), selection, to)
 		return err
 	})
 }
 
+// move gives the first target another name. "" is the default target.
+func (s *story) move() {
+	if len(s.moves) == 0 {
+		return
+	}
+	to := slices.Concat(s.moves[:1], s.hooks[0].To[min(1, len(s.hooks[0].To)):])
+	s.hooks[0].To = slices.DeleteFunc(to, func(to string) bool { return to == "" })
+	s.moves, s.unmarked = s.moves[1:], true
+	s.restart()
+}
+
 func (s *story) replayByID() {
 	e := s.log[s.random.IntN(len(s.log))]
-	if s.tries(s.log, e, 0, journal.Waiting) == nil && s.tries(s.log, e, 1, journal.Waiting) == nil { // otherwise the owner wants two runs
-		s.again("replay by id", e.Number, history.Selection{IDs: []string{e.ID}})
-		s.restart()
+	for at := range e.Targets {
+		if s.tries(s.log, e, at, journal.Waiting) != nil { // the owner would want two runs
+			return
+		}
 	}
+	s.again("replay by id", e.Number, history.Selection{IDs: []string{e.ID}}, []string{"", secondTarget}[s.random.IntN(len(e.Targets))])
+	s.restart()
+}
+
+// replayElsewhere replays the failures to another program, which must get each owed event once.
+func (s *story) replayElsewhere() {
+	s.again("replay --failed", 0, history.Selection{Failed: true}, otherProgram)
+	for _, e := range s.before {
+		for at := range e.Targets {
+			mustRun := s.isOwed(s.before, e, at)
+			if got := s.elsewhere[s.event(e)]; got > 1 || (got == 0 && mustRun) {
+				s.Fatalf("%d tries of %s wait for the other program, want 1", got, s.event(e))
+			}
+		}
+	}
+	s.restart()
 }
 
 func (s *story) replayAll() {
 	failed, selected := s.random.IntN(3) > 0, []journal.State{journal.Refused, journal.SetAside}
 	if failed {
-		s.again("replay --failed", 0, history.Selection{Failed: true})
+		s.again("replay --failed", 0, history.Selection{Failed: true}, "")
 	} else {
-		s.again("replay --since", 0, history.Selection{Since: s.log[0].Received})
+		s.again("replay --since", 0, history.Selection{Since: s.log[0].Received}, "")
 		selected = append(selected, journal.Accepted)
 	}
 	for _, e := range s.log {
@@ -235,11 +343,9 @@ func (s *story) replayAll() {
 			if s.hooks[0].Order != "strict" {
 				slices.Reverse(candidates)
 			}
-			if want == nil && candidates != nil {
-				best := s.before[candidates[0]].Targets[at]
-				if isRerun := best.Known && !best.Chosen; !failed || isRerun || s.tries(s.before, e, at, journal.Accepted) == nil {
-					want = candidates[:1]
-				}
+			candidates = slices.DeleteFunc(candidates, func(i int) bool { return failed && !s.isOwed(s.before, s.before[i], at) })
+			if want == nil && len(candidates) > 0 {
+				want = candidates[:1]
 			}
 			if got := s.tries(s.log, e, at, journal.Waiting); !slices.Equal(got, want) {
 				s.Fatalf("the tries %v of %s wait for %s, want %v", got, s.event(e), t.To, want)

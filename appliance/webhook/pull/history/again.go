@@ -20,8 +20,8 @@ const maxChanges = 10_000
 // ids, the filter and the order of a hook apply as they do to a new event. Only one delivery of each event is then
 // requeued, and the other failed ones become repeats.
 func (l *Log) Again(ctx context.Context, s Selection, to string) (numbers []uint64, err error) {
-	r := newReplay(s, to, l.Hooks)
-	if err := r.read(ctx, l); err != nil {
+	r := newReplay(l, s, to, l.Hooks)
+	if err := r.read(); err != nil {
 		return nil, err
 	}
 	return l.changeAll(ctx, r.choose(), r.apply)
@@ -100,6 +100,9 @@ func (r *replay) apply(e *journal.Entry) {
 		if isMeant && yields && hasFailed(t) {
 			e.Targets[i].State, e.Targets[i].Marked = journal.Repeat, true
 			e.Targets[i].Error = fmt.Sprintf("withheld: delivery %d is another try of the same event", other)
+			if other == 0 {
+				e.Targets[i].Error = "withheld: the ledger has another try of the same event"
+			}
 		}
 		if !isMeant || yields || !runs {
 			e.Targets[i].Chosen = t.Chosen || byID && waits && to == ""

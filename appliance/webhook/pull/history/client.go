@@ -9,6 +9,7 @@ import (
 	"iter"
 	"net/http"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -21,7 +22,7 @@ type Client struct {
 
 // List is Log.List.
 func (c Client) List(ctx context.Context, s Selection) entries {
-	return found(c.ask(ctx, listPath, question{Selection: s}))
+	return found(c.ask(ctx, listPath, question{Selection: s, Owed: ctx.Value(owed.Key{}) != nil}))
 }
 
 // Follow is like Log.Follow. It first yields an entry without a Number, and then every result

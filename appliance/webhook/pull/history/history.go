@@ -17,6 +17,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -65,7 +66,14 @@ type Log struct {
 type entries = iter.Seq2[journal.Entry, error]
 
 // List yields deliveries in the order in which they came, or in the order of the ids, or as Newest says.
-func (l *Log) List(_ context.Context, s Selection) entries {
+func (l *Log) List(ctx context.Context, s Selection) entries {
+	if hooks, ok := ctx.Value(owed.Key{}).(func() ([]pull.Hook, error)); ok {
+		return l.listOwed(s, hooks)
+	}
+	return l.list(s)
+}
+
+func (l *Log) list(s Selection) entries {
 	return func(yield func(journal.Entry, error) bool) {
 		all := l.Journal.Oldest()
 		switch {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -83,6 +85,30 @@ type deliveries interface {
 func both(t *testing.T, test func(t *testing.T, log *history.Log, d deliveries)) {
 	t.Run("log", func(t *testing.T) { log := newLog(t); test(t, log, log) })
 	t.Run("client", func(t *testing.T) { log := newLog(t); test(t, log, serve(t, log)) })
+}
+
+func TestOnlyDoctorSeesASettledFailureAsARepeat(t *testing.T) {
+	both(t, func(t *testing.T, log *history.Log, d deliveries) {
+		for _, state := range []journal.State{journal.Refused, journal.Accepted} {
+			e := journal.Entry{ID: string(state), Event: [32]byte{1}, Digests: [][32]byte{{1}}, Sealed: []byte("sealed"), Targets: []journal.Target{{State: state}}}
+			if err := log.Journal.Save(time.Now(), &e); err != nil {
+				t.Fatal(err)
+			}
+		}
+		ofDoctor := context.WithValue(t.Context(), owed.Key{}, func() ([]pull.Hook, error) { return nil, nil })
+		var got []journal.State
+		for _, ctx := range []context.Context{ofDoctor, t.Context()} {
+			for e, err := range d.List(ctx, history.Selection{IDs: []string{"refused"}}) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				got = append(got, e.Targets[0].State)
+			}
+		}
+		if want := []journal.State{journal.Repeat, journal.Refused}; !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
 }
 
 // list returns the ids of a selection, and the error at the end.

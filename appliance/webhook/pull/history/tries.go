@@ -1,7 +1,6 @@
 package history
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -16,17 +15,20 @@ import (
 // of the event. docs/dev/home.md has the rules.
 type replay struct {
 	Selection
+	log   *Log
 	to    string
 	hooks map[string]pull.Hook // the keys are hashes of hooks; nil if the hooks are unknown
 
 	events    map[event][]try  // the oldest try comes first
+	markers   map[[32]byte]int // counts the deliveries of each event for which try.marks holds
 	runs      map[uint64]bool  // the numbers of the deliveries to requeue for some target
-	preferred map[place]uint64 // maps each try that is passed over to the number of the preferred one
+	preferred map[place]uint64 // maps each try that is passed over to the number of the preferred one, or to 0
 }
 
 // event names an event at one target.
 type event struct {
 	digest [32]byte
+	number uint64 // set only for a delivery without a digest, which is an event by itself
 	strict bool
 	to     string
 }
@@ -41,15 +43,17 @@ type place struct {
 type try struct {
 	place
 	id                                string
-	stale                             bool // pull does not renew its signature, which is too old for most programs
+	ran                               time.Time // the end of its last attempt, or zero
+	stale                             bool      // pull does not renew its signature, which is too old for most programs
 	selected, waits, accepted, failed bool
 	known                             bool // the target has had the event, whatever becomes of another try
-	rerun                             bool // a replay without ids has chosen it although the event was accepted, and it has failed
+	inLedger                          bool // it has failed, and the ledger has its event
+	marks                             bool // mayMark holds for some target of its delivery
 	unfit                             bool // it is too old, or would also go to targets that the hook has got since
 }
 
-func newReplay(s Selection, to string, read func() ([]pull.Hook, error)) *replay {
-	r := &replay{Selection: s, to: to, events: map[event][]try{}, runs: map[uint64]bool{}, preferred: map[place]uint64{}}
+func newReplay(l *Log, s Selection, to string, read func() ([]pull.Hook, error)) *replay {
+	r := &replay{Selection: s, log: l, to: to, events: map[event][]try{}, markers: map[[32]byte]int{}, runs: map[uint64]bool{}, preferred: map[place]uint64{}}
 	if read == nil {
 		return r
 	}
@@ -63,10 +67,10 @@ func newReplay(s Selection, to string, read func() ([]pull.Hook, error)) *replay
 }
 
 // read reads the selected deliveries, and the rest of the log if their other tries matter.
-func (r *replay) read(ctx context.Context, l *Log) error {
+func (r *replay) read() error {
 	listed, byID := map[uint64]bool{}, len(r.IDs) > 0
 	digests := map[[32]byte]bool{}
-	for e, err := range l.List(ctx, r.Selection) {
+	for e, err := range r.log.list(r.Selection) {
 		if err != nil {
 			return err
 		}
@@ -75,14 +79,19 @@ func (r *replay) read(ctx context.Context, l *Log) error {
 		if byID || !hasEvent && slices.ContainsFunc(e.Targets, r.selects) {
 			r.runs[e.Number] = true
 		}
-		if hasEvent && (!byID || l.mayHaveAcceptedTry(e)) {
+		if hasEvent && (!byID || r.mayHaveAcceptedTry(&e)) {
 			digests[e.Event] = true
 		}
 	}
+	return r.readTries(digests, listed)
+}
+
+// readTries reads all tries of the events with these digests.
+func (r *replay) readTries(digests map[[32]byte]bool, listed map[uint64]bool) error {
 	if len(digests) == 0 {
 		return nil
 	}
-	for e, err := range l.Journal.Oldest() {
+	for e, err := range r.log.Journal.Oldest() {
 		if err != nil {
 			return err
 		}
@@ -93,12 +102,10 @@ func (r *replay) read(ctx context.Context, l *Log) error {
 	return nil
 }
 
-// mayHaveAcceptedTry reports whether the ledger knows an event at a target for another reason than this try.
-func (l *Log) mayHaveAcceptedTry(e journal.Entry) bool {
-	return slices.ContainsFunc(e.Targets, func(t journal.Target) bool {
-		had, err := l.Journal.Had(e.Event, t.To)
-		return (had || err != nil) && t.State != journal.Waiting && !t.Again().Known
-	})
+// mayHaveAcceptedTry reports whether a target may have had an event although this try does not show it.
+func (r *replay) mayHaveAcceptedTry(e *journal.Entry) bool {
+	seemsNew := func(t journal.Target) bool { return t.State != journal.Waiting && !t.Again().Known }
+	return (r.to != "" || slices.ContainsFunc(e.Targets, seemsNew)) && r.log.mayBeKnown(e)
 }
 
 // selects reports whether a replay without ids wants a target of a delivery that it has listed.
@@ -111,16 +118,27 @@ func (r *replay) selects(t journal.Target) bool {
 
 func (r *replay) add(e *journal.Entry, isListed bool) {
 	maxAge := r.hooks[e.HookHash].MaxAge
+	marks := slices.ContainsFunc(e.Targets, mayMark)
+	if marks {
+		r.markers[e.Event]++
+	}
 	removed, added := r.changedTargets(e)
 	for _, t := range e.Targets {
 		key, accepted := r.eventOf(e, t), t.State == journal.Accepted
+		tooOld := maxAge > 0 && time.Since(e.Received) > maxAge
+		reachesNewTargets := key.to != t.To && len(added) > len(removed)
+		var ran time.Time
+		if t.Tries > 0 { // otherwise LastTry may be from before a replay
+			ran = t.LastTry
+		}
 		r.events[key] = append(r.events[key], try{
 			place: place{e.Number, t.To}, selected: isListed && r.selects(t),
 			waits: t.State == journal.Waiting, accepted: accepted, failed: hasFailed(t),
-			id: e.ID, stale: isStale(e),
-			known: accepted || t.Known,
-			rerun: hasFailed(t) && t.Known && !t.Chosen,
-			unfit: maxAge > 0 && time.Since(e.Received) > maxAge || key.to != t.To && len(added) > len(removed),
+			id: e.ID, ran: ran, stale: isStale(e),
+			known:    accepted || t.Known,
+			inLedger: hasFailed(t) && r.log.isInLedger(e, t, key.to),
+			marks:    marks,
+			unfit:    tooOld || reachesNewTargets,
 		})
 	}
 }
@@ -142,7 +160,10 @@ func (r *replay) freshTry(e *journal.Entry, t journal.Target) (id string) {
 
 // eventOf returns the event of a try. A target that the hook no longer has counts as the one that has taken its place.
 func (r *replay) eventOf(e *journal.Entry, t journal.Target) event {
-	key := event{e.Event, r.hooks == nil || r.hooks[e.HookHash].Order == "strict", t.To}
+	key := event{digest: e.Event, strict: r.hooks == nil || r.hooks[e.HookHash].Order == "strict", to: t.To}
+	if e.Event == [32]byte{} {
+		key.number = e.Number
+	}
 	removed, added := r.changedTargets(e)
 	if i := slices.Index(removed, t.To); i >= 0 && i < len(added) {
 		key.to = added[i]
@@ -158,10 +179,18 @@ func (r *replay) changedTargets(e *journal.Entry) (removed, added []string) {
 		added = []string{""}
 	}
 	for _, t := range e.Targets {
+		if t.Extra { // the owner may have replayed to the target that replaces another
+			continue
+		}
 		if i := slices.Index(added, t.To); i >= 0 {
 			added = slices.Delete(added, i, i+1)
-		} else if !t.Extra {
+		} else {
 			removed = append(removed, t.To)
+		}
+	}
+	for _, t := range e.Targets {
+		if t.State == journal.Repeat && len(removed) > len(added) { // a retry that has taken over keeps the target that withheld it
+			removed = slices.DeleteFunc(removed, func(to string) bool { return to == t.To })
 		}
 	}
 	return removed, added
@@ -171,7 +200,7 @@ func (r *replay) changedTargets(e *journal.Entry) (removed, added []string) {
 func (r *replay) choose() (numbers []uint64) {
 	chosen := map[event][]uint64{}
 	for key, tries := range r.events {
-		best, found := r.best(tries, key.strict)
+		best, found := r.best(key)
 		if !found {
 			continue
 		}
@@ -182,7 +211,8 @@ func (r *replay) choose() (numbers []uint64) {
 			chosen[key] = append(chosen[key], best.number)
 		}
 		for _, t := range tries {
-			if t.number == best.number {
+			isMadeUp := t.failed && best.accepted // within one delivery, by the target that has replaced t's
+			if t.number == best.number && !isMadeUp {
 				continue
 			}
 			r.preferred[t.place] = best.number
@@ -201,18 +231,25 @@ func (r *replay) choose() (numbers []uint64) {
 	return slices.AppendSeq(numbers, maps.Keys(r.runs))
 }
 
-// best returns the preferred try of an event. found is false if none of its tries is selected.
-func (r *replay) best(tries []try, strict bool) (best try, found bool) {
+// best returns the preferred try of an event, or the zero try if nothing is owed and the log has no accepted one. found is
+// false if none of the tries is selected.
+func (r *replay) best(key event) (best try, found bool) {
+	tries, o := r.events[key], r.outcomeOf(key)
 	for _, t := range tries {
-		if t.selected && (!found || !strict || best.unfit) {
-			best, found = t, true
+		found = found || t.selected
+		mayRun := t.selected && !o.waits && (!r.Failed || o.owes(t))
+		if mayRun && (!best.selected || !key.strict || best.unfit) {
+			best = t
 		}
 	}
-	if i := slices.IndexFunc(tries, func(t try) bool { return t.waits }); i >= 0 {
+	if best.selected {
+		return best, found
+	}
+	if i := slices.IndexFunc(tries, func(t try) bool { return t.waits || o.owes(t) }); i >= 0 {
 		return tries[i], found
 	}
-	if i := slices.IndexFunc(tries, func(t try) bool { return t.accepted }); i >= 0 && r.Failed && !best.rerun {
+	if i := slices.IndexFunc(tries, func(t try) bool { return t.accepted }); i >= 0 {
 		return tries[i], found
 	}
-	return best, found
+	return try{}, found
 }

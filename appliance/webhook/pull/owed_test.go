@@ -1,0 +1,159 @@
+package pull_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
+
+func hasFailed(t journal.Target) bool {
+	return t.State == journal.Refused || t.State == journal.SetAside
+}
+
+// listOwed returns the failed deliveries as doctor gets them.
+func (h *home) listOwed(j *journal.Journal) (all []journal.Entry) {
+	log := history.Log{Journal: j}
+	for e, err := range log.List(context.WithValue(h.Context(), owed.Key{}, h.readHooks), history.Selection{Failed: true}) {
+		if err != nil {
+			h.Fatal(err)
+		}
+		all = append(all, e)
+	}
+	return all
+}
+
+// replayWith replays a delivery by its id a second later. It gets the status.
+func (h *home) replayWith(status int, id, to string) {
+	h.now = h.now.Add(time.Second)
+	h.answerWith(status, id)
+	h.replay(history.Selection{IDs: []string{id}}, to)
+	h.fail()
+}
+
+// useJournal calls use while pull is stopped.
+func (h *home) useJournal(use func(*journal.Journal) error) {
+	h.Helper()
+	_, j := h.newPull(nil)
+	defer j.Close()
+	if err := use(j); err != nil {
+		h.Fatal(err)
+	}
+}
+
+func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, tt := range []struct {
+		name, owed string
+		story      func(*home)
+	}{
+		{"only refused", "d1", func(h *home) { h.receiveTries("github", 400) }},
+		{"retry accepted", "", func(h *home) { h.receiveTries("github", 400, 200) }},
+		{"retry accepted by the default target", "", func(h *home) {
+			h.receiveTries("github", 400)
+			h.hooks[0].To = nil
+			h.receiveTries("github", 200)
+		}},
+		{"retry accepted by a corrected second target", "", func(h *home) {
+			h.hooks[0].To = []string{"http://a", "http://b"}
+			h.refuseAt("http://b")
+			h.hooks[0].To = []string{"http://c", "http://a"}
+			h.receiveTries("github", 200)
+			h.replayWith(200, "d2", "http://c")
+		}},
+		{"only the other target has accepted a withheld try", "d1", func(h *home) {
+			h.hooks[0].To = []string{"http://a", "http://b"}
+			h.receiveTries("github", 500, 500)
+			h.replayWith(400, "d1", "")
+			h.replayWith(200, "d2", "http://b")
+		}},
+		{"another try dropped", "d1", func(h *home) {
+			h.receiveTries("github", 400, 400)
+			h.dropStopped("d2")
+		}},
+		{"the ledger keeps refused bytes", "d1", func(h *home) {
+			h.setOptions("verify=stripe")
+			h.answerWith(400, "d1")
+			h.receive("d1", fromStripe(senderSecret, `{}`, h.now))
+		}},
+		{"failed rerun", "d1", func(h *home) {
+			h.receiveTries("github", 400, 400, 200)
+			h.replayWith(400, "d1", "")
+		}},
+		{"failed rerun at a changed target", "d2", func(h *home) {
+			h.receiveTries("github", 200, 200)
+			h.hooks[0].To = []string{"http://b"}
+			h.replayWith(400, "d2", "")
+		}},
+		{"later rerun accepted", "", func(h *home) {
+			h.receiveTries("github", 200, 200)
+			h.replayWith(400, "d2", "")
+			h.replayWith(200, "d1", "")
+		}},
+		{"no event id, and accepted with --to by the corrected target", "", func(h *home) {
+			h.answerWith(400, "d1")
+			h.receive("d1", post("ring"))
+			h.hooks[0].To = []string{"http://b"}
+			h.replayWith(200, "d1", "http://b")
+		}},
+		{"only the ledger remembers", "", func(h *home) {
+			h.receiveTries("github", 400, 400)
+			h.replayWith(200, "d1", "")
+			first := h.entry(1)
+			first.Arrived = h.now.Add(-8 * day)
+			h.useJournal(func(j *journal.Journal) error { return j.Save(h.now, &first) })
+			h.useJournal(func(j *journal.Journal) error { return j.Expire(h.now) })
+			h.expectStates("d2 refused")
+		}},
+		{"only the log remembers", "", func(h *home) {
+			h.now, h.limits.LogAge = h.now.Add(-10*day), 30*day
+			h.receiveTries("github", 400, 200)
+			h.useJournal(func(j *journal.Journal) error { return j.Expire(time.Now().Add(9 * day)) })
+		}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			h := newHome(t)
+			h.now = time.Now().Truncate(time.Second)
+			h.setOptions("to=http://a")
+			tt.story(h)
+			var reported []string
+			h.useJournal(func(j *journal.Journal) error {
+				for _, e := range h.listOwed(j) {
+					if e.Failed() {
+						reported = append(reported, e.ID)
+					}
+				}
+				return nil
+			})
+			before := len(h.handler.deliveredIDs())
+			h.replay(history.Selection{Failed: true}, "")
+			ran, want := h.handler.deliveredIDs()[before:], strings.Fields(tt.owed)
+			if !slices.Equal(reported, want) || !slices.Equal(ran, want) {
+				t.Errorf("doctor reports %v and the replay runs %v, want %v", reported, ran, want)
+			}
+		})
+	}
+}
+
+// dropStopped drops a delivery while pull is stopped.
+func (h *home) dropStopped(id string) {
+	h.useJournal(func(j *journal.Journal) error {
+		_, err := (&history.Log{Journal: j, Change: history.ChangeClosed(j)}).Drop(h.Context(), []string{id})
+		return err
+	})
+}
+
+func TestAnotherProgramGetsOneTryIfTheTargetsPreferDifferentOnes(t *testing.T) {
+	h := newSite(t, "to=http://a to=http://b")
+	h.receiveTries("github", 200, 200)
+	h.replayWith(400, "d1", "http://a")
+	h.replayWith(400, "d2", "http://b")
+	h.replay(history.Selection{Failed: true}, "http://other")
+	h.expectRuns("d1 d1 d1 d2 d2")
+}
