@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/timelimit"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -69,6 +70,10 @@ func kindOf(e journal.Entry, t journal.Target) failureKind {
 	}
 }
 
+func hasFailed(t journal.Target) bool {
+	return t.State == journal.Refused || t.State == journal.SetAside
+}
+
 func isRefusedForPath(t journal.Target) bool { return t.State == journal.Refused && t.Tries == 0 }
 
 // failedLog is a summary of the deliveries that have failed or are failing.
@@ -90,7 +95,7 @@ func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
 		}
 	}
 	var visits []journal.Entry // these may hold up others
-	err := h.Failed(ctx, func(e journal.Entry) {
+	err := h.Failed(context.WithValue(ctx, owed.Key{}, h.Hooks), func(e journal.Entry) {
 		l.addFailed(e)
 		if e.IsVisit() && e.Failing() && l.isStrict(e) {
 			visits = append(visits, e)
@@ -111,7 +116,8 @@ func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
 // addFailed counts a delivery if a target of its hook has refused it, or it was set aside.
 func (l *failedLog) addFailed(e journal.Entry) {
 	i := slices.IndexFunc(e.Targets, func(t journal.Target) bool {
-		return !t.Extra && (t.State == journal.Refused || t.State == journal.SetAside)
+		isOfHook := !t.Extra || slices.Contains(l.hooks[e.HookHash].To, t.To)
+		return isOfHook && hasFailed(t)
 	})
 	if i < 0 {
 		return
@@ -155,7 +161,7 @@ func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
 	what, do := key.words(h, l, found)
 	switch {
 	case hook.MaxAge > 0: // any other replay would skip it
-		do += fmt.Sprintf("; then run holdmail hook replay %d if it is not too late for that", found.entry.Number)
+		do += adviseReplay("; then run %s if it is not too late for that", found.entry, hasFailed)
 	case exists:
 		do += "; then run holdmail hook replay --failed --hook " + key.hook
 	default:
@@ -172,6 +178,21 @@ func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
 	default:
 		f.wrong(problemkind.HookFailed, do+", or clear this with holdmail doctor --dismiss", "%s", text).about(key.hook + " " + what).counting(int64(found.count)).lastAt(found.last)
 	}
+}
+
+// adviseReplay puts the command that replays a delivery by its id into format. The id alone reaches all targets of the hook,
+// so the command has --to unless each lacks the event. The result is "" if no target lacks it.
+func adviseReplay(format string, e journal.Entry, lacks func(journal.Target) bool) string {
+	command := fmt.Sprint("holdmail hook replay ", e.Number)
+	own := slices.DeleteFunc(slices.Clone(e.Targets), func(t journal.Target) bool { return t.Extra })
+	allLack := len(own) > 0 && !slices.ContainsFunc(own, func(t journal.Target) bool { return !lacks(t) })
+	switch {
+	case allLack:
+		return fmt.Sprintf(format, command)
+	case slices.ContainsFunc(e.Targets, lacks):
+		return fmt.Sprintf(format, command+toTarget) + " (name only the target that has missed it)"
+	}
+	return ""
 }
 
 // staleAfter is the age at which most programs refuse a signature.

@@ -102,8 +102,9 @@ func (f *findings) closedFilter(s *sample) {
 		if s.fields[field] == eventfilter.Nested {
 			was = "an object, a list or missing"
 		}
-		do := fmt.Sprintf("compare it with holdmail hook show --body %d, run holdmail hook set %s with the right --if for each condition, and then holdmail hook replay %[1]d if it should have run; "+
-			"if only other events have the field, clear this with holdmail doctor --dismiss", s.lastPush.Number, name)
+		replay := s.adviseReplay(", and then %s if it should have run", s.lastPush)
+		do := fmt.Sprintf("compare it with holdmail hook show --body %d, run holdmail hook set %s with the right --if for each condition%s; "+
+			"if only other events have the field, clear this with holdmail doctor --dismiss", s.lastPush.Number, name, replay)
 		f.wrong(problemkind.FieldMissing, do, "hook %s: the field %s of --if was %s in each of the last pushes, so no event passes the filter; the last, "+QuotedEvent+"%s",
 			name, field, was, s.lastPush.Number, s.lastPush.Received.Local().Format(time.DateTime)).about(name + " " + field).lastAt(s.lastPush.Received)
 		isWrong = true
@@ -111,7 +112,8 @@ func (f *findings) closedFilter(s *sample) {
 	if isWrong || s.reason == nil {
 		return
 	}
-	f.hint(fmt.Sprintf("if it should have run, see holdmail hook show --body %d, correct the filter with holdmail hook set %s, and run holdmail hook replay %[1]d", s.lastSkipped.Number, name),
+	replay := s.adviseReplay(", and run %s", s.lastSkipped)
+	f.hint(fmt.Sprintf("if it should have run, see holdmail hook show --body %d, correct the filter with holdmail hook set %s%s", s.lastSkipped.Number, name, replay),
 		"hook %s: its filter has skipped events, and passed none; the last, "+QuotedEvent+"%s: %v", name, s.lastSkipped.Number, s.lastSkipped.Received.Local().Format(time.DateTime), s.reason)
 }
 
@@ -149,8 +151,9 @@ const maxSamples = 10
 
 // sample is what the last real events of a hook show about its filter, which may have changed since they came.
 type sample struct {
-	hook   pull.Hook
-	passes bool // one of them passes, and the rest is incomplete
+	hook    pull.Hook
+	passes  bool // one of them passes, and the rest is incomplete
+	entries []journal.Entry
 
 	lastSkipped journal.Entry
 	reason      error // why that one does not pass; nil if none was skipped
@@ -182,12 +185,27 @@ func sampleOf(ctx context.Context, key seal.Key, log Deliveries, hook pull.Hook,
 
 func isSkipped(t journal.Target) bool { return t.State == journal.Skipped }
 
+// adviseReplay advises a replay of e for the targets that have accepted no sampled try of its event.
+func (s *sample) adviseReplay(format string, e journal.Entry) string {
+	accepted := map[string]bool{}
+	for _, other := range s.entries {
+		isTry := e.Event != [32]byte{} && other.Event == e.Event
+		for _, t := range other.Targets {
+			if isTry && (t.State == journal.Accepted || t.Known) {
+				accepted[t.To] = true
+			}
+		}
+	}
+	return adviseReplay(format, e, func(t journal.Target) bool { return (isSkipped(t) || hasFailed(t)) && !accepted[t.To] })
+}
+
 // add takes in an event, unless it is a ping or a challenge.
 func (s *sample) add(e journal.Entry, r webhook.Request) {
 	sender, _ := signature.Of(s.hook.Verify) // without a sender, events have no types
 	if sender.IsChallenge(r) || signature.IsPing(r) {
 		return
 	}
+	s.entries = append(s.entries, e)
 	types := sender.Types(r)
 	reason := filterOf(s.hook).Check(types, r.Body)
 	s.passes = reason == nil

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -119,7 +120,10 @@ func (h *home) check(t testing.TB) []doctor.Finding {
 		Pull:    func() (*doctor.PullStatus, error) { return h.pull, h.pullErr },
 		Pairing: h.pairing, MaxAge: h.maxAge, Secrets: func(pull.Hook) error { return h.secrets },
 		Log: func(_ context.Context, use func(doctor.Deliveries) error) error { return use(&h.log) },
-		Failed: func(_ context.Context, each func(journal.Entry)) error {
+		Failed: func(ctx context.Context, each func(journal.Entry)) error {
+			if _, ok := ctx.Value(owed.Key{}).(func() ([]pull.Hook, error)); !ok {
+				t.Error("the check asks for all failures, want those that are owed")
+			}
 			for _, e := range h.failed {
 				each(e)
 			}
@@ -522,6 +526,47 @@ func TestEachProblemOfAHookNamesItAndItsRemedy(t *testing.T) {
 			tt.breakIt(h)
 			wantOnly(t, h.check(t), tt.want, tt.do)
 		})
+	}
+}
+
+func TestAnAdvisedReplayByIDSparesTheOtherTargets(t *testing.T) {
+	for _, tt := range []struct {
+		other journal.Target
+		do    string
+	}{
+		{journal.Target{State: journal.Accepted}, "replay 7 --to TARGET if"},
+		{journal.Target{State: journal.Repeat}, "replay 7 --to TARGET if"},
+		{journal.Target{State: journal.Waiting}, "replay 7 --to TARGET if"},
+		{journal.Target{State: journal.SetAside}, "replay 7 if"},
+		{journal.Target{State: journal.Accepted, Extra: true}, "replay 7 if"},
+	} {
+		h := homeWith(t, "site site-id max-age=1h")
+		h.failed = []journal.Entry{entryOf("site", 7, journal.Target{State: journal.SetAside}, tt.other)}
+		wantOnly(t, h.check(t), "set aside: 1", tt.do)
+	}
+}
+
+func TestAFailedReplayToATargetOfTheHookIsAProblem(t *testing.T) {
+	program := porttest.NewServer(t, http.NotFoundHandler())
+	defer program.Close()
+	h := homeWith(t, "site site-id max-age=1h to="+program.URL)
+	h.failed = []journal.Entry{entryOf("site", 7, journal.Target{To: program.URL, State: journal.SetAside, Extra: true})}
+	wantOnly(t, h.check(t), "set aside: 1", "replay 7 --to TARGET")
+}
+
+func TestTheAdviceForAFilterReplaysNoAcceptedEvent(t *testing.T) {
+	for do, first := range map[string][2]journal.State{
+		"replay 2 if":             {journal.Skipped, journal.Skipped},
+		"replay 2 --to TARGET if": {journal.Accepted, journal.Skipped},
+		"each condition; if only": {journal.Accepted, journal.Accepted},
+	} {
+		h := homeWith(t, "site site-id verify=github on=push if=branch=main")
+		for _, states := range [][2]journal.State{first, {journal.Skipped, journal.Skipped}} {
+			h.addEvent(t, "push", `{"ref":"main"}`, func(e *journal.Entry) {
+				e.Event, e.Targets = [32]byte{1}, []journal.Target{{To: "a", State: states[0]}, {To: "b", State: states[1]}}
+			})
+		}
+		wantOnly(t, h.check(t), "the field branch", do)
 	}
 }
 
