@@ -104,6 +104,10 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 	}
 	var err error
 	if d.path, err = hook.route(path); err != nil {
+		if errors.Is(err, errOutside) && hook.Verify == "" { // with verify=, a replay identifies it
+			clean, _ := Hook{Paths: []string{"/"}}.route(path) // only the prefixes have refused it
+			identify(hook, clean, request).setEvent(&d.entry)
+		}
 		p.refusePath(d, hook, s.Live, err)
 		return taken // a refusal is a result too: the relay need not offer it again
 	}

@@ -95,6 +95,17 @@ func TestAReplayToAnotherProgramRunsOneTryAndLeavesTheFailures(t *testing.T) {
 	h.expectStates("d1 refused, d2 refused, d2 accepted")
 }
 
+func TestAReplayRunsNoEventThatWasAcceptedAfterItsPathWasAllowed(t *testing.T) {
+	h := newHome(t)
+	request := eventOf("github", "e1", h.now)
+	request.URL = "https://relay.example/hooks/secret-id/orders"
+	h.receive("d1", request)
+	h.setOptions("paths=/orders")
+	h.receive("d2", request)
+	h.replay(history.Selection{Failed: true}, "")
+	h.expectStates("d1 repeat, d2 accepted")
+}
+
 func TestAReplayGivesWayToARetryThatIsNotSavedYet(t *testing.T) {
 	h, finish := newSite(t, ""), make(chan struct{})
 	h.receiveTries("github", 400)

@@ -49,7 +49,8 @@ type Entry struct {
 	// Digests identify the request: the ledger remembers for each of them which targets had it.
 	Digests [][32]byte `json:"digests,omitempty"`
 	// Event is the element of Digests that proves deliveries to belong to one event, or zero. Verbatim means that the sender
-	// does not sign each retry anew, so that a retry looks like a copy.
+	// does not sign each retry anew, so that a retry looks like a copy. A delivery that was refused for its path may have an
+	// Event and no Digests.
 	Event    [32]byte `json:"event,omitzero"`
 	Verbatim bool     `json:"verbatim,omitempty"`
 	Targets  []Target `json:"targets"` // the first target's response goes to the sender
