@@ -13,7 +13,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
-	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/timelimit"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -95,7 +94,7 @@ func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
 		}
 	}
 	var visits []journal.Entry // these may hold up others
-	err := h.Failed(context.WithValue(ctx, owed.Key{}, h.Hooks), func(e journal.Entry) {
+	err := h.Failed(ctx, func(e journal.Entry) {
 		l.addFailed(e)
 		if e.IsVisit() && e.Failing() && l.isStrict(e) {
 			visits = append(visits, e)

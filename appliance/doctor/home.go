@@ -43,7 +43,7 @@ type HomeComputer struct {
 	// Secrets returns an error if a hook that names its sender has no good secrets. It may be nil.
 	Secrets func(pull.Hook) error
 	// Failed calls each for the deliveries in the log that were refused or set aside, or are failing now, oldest first.
-	// It may be nil.
+	// It should list them with history.Selection.Owed. It may be nil.
 	Failed func(ctx context.Context, each func(journal.Entry)) error
 	// Log calls use with the log, if there is one, and perhaps again if pull starts or stops meanwhile. It may be nil.
 	Log func(ctx context.Context, use func(Deliveries) error) error

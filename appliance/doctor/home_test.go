@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/doctor"
-	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -120,10 +119,7 @@ func (h *home) check(t testing.TB) []doctor.Finding {
 		Pull:    func() (*doctor.PullStatus, error) { return h.pull, h.pullErr },
 		Pairing: h.pairing, MaxAge: h.maxAge, Secrets: func(pull.Hook) error { return h.secrets },
 		Log: func(_ context.Context, use func(doctor.Deliveries) error) error { return use(&h.log) },
-		Failed: func(ctx context.Context, each func(journal.Entry)) error {
-			if _, ok := ctx.Value(owed.Key{}).(func() ([]pull.Hook, error)); !ok {
-				t.Error("the check asks for all failures, want those that are owed")
-			}
+		Failed: func(_ context.Context, each func(journal.Entry)) error {
 			for _, e := range h.failed {
 				each(e)
 			}

@@ -1,13 +1,11 @@
 package pull_test
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -18,8 +16,8 @@ func hasFailed(t journal.Target) bool {
 
 // listOwed returns the failed deliveries as doctor gets them.
 func (h *home) listOwed(j *journal.Journal) (all []journal.Entry) {
-	log := history.Log{Journal: j}
-	for e, err := range log.List(context.WithValue(h.Context(), owed.Key{}, h.readHooks), history.Selection{Failed: true}) {
+	log := history.Log{Journal: j, Hooks: h.readHooks}
+	for e, err := range log.List(h.Context(), history.Selection{Failed: true, Owed: true}) {
 		if err != nil {
 			h.Fatal(err)
 		}

@@ -20,7 +20,7 @@ const maxChanges = 10_000
 // ids, the filter and the order of a hook apply as they do to a new event. Only one delivery of each event is then
 // requeued, and the other failed ones become repeats.
 func (l *Log) Again(ctx context.Context, s Selection, to string) (numbers []uint64, err error) {
-	r := newReplay(l, s, to, l.Hooks)
+	r := newReplay(l, s, to)
 	if err := r.read(); err != nil {
 		return nil, err
 	}

@@ -9,7 +9,6 @@ import (
 	"iter"
 	"net/http"
 
-	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -22,7 +21,7 @@ type Client struct {
 
 // List is Log.List.
 func (c Client) List(ctx context.Context, s Selection) entries {
-	return found(c.ask(ctx, listPath, question{Selection: s, Owed: ctx.Value(owed.Key{}) != nil}))
+	return found(c.ask(ctx, listPath, question{Selection: s}))
 }
 
 // Follow is like Log.Follow. It first yields an entry without a Number, and then every result

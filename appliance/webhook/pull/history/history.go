@@ -17,7 +17,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -34,9 +33,11 @@ type Selection struct {
 	Before uint64 `json:"before,omitempty"`
 	// Samples has hashes of hooks, and makes List yield only their journal.Journal.Samples. A pull of 2f4cfdff or earlier ignores it.
 	Samples []string `json:"samples,omitempty"`
+	// Owed makes List show a failure as a repeat if another delivery has made up for it. A pull of 381a5649 or earlier ignores it.
+	Owed bool `json:"owed,omitempty"`
 }
 
-// has reports whether e matches s, ignoring IDs, Newest and Samples.
+// has reports whether e matches s, ignoring IDs, Newest, Samples and Owed.
 func (s Selection) has(e journal.Entry) bool {
 	return (s.Hook == "" || s.Hook == e.Hook) && (!s.Failed || e.Failed() || e.Failing()) && !e.Received.Before(s.Since) &&
 		(s.Before == 0 || e.Number < s.Before)
@@ -66,9 +67,9 @@ type Log struct {
 type entries = iter.Seq2[journal.Entry, error]
 
 // List yields deliveries in the order in which they came, or in the order of the ids, or as Newest says.
-func (l *Log) List(ctx context.Context, s Selection) entries {
-	if hooks, ok := ctx.Value(owed.Key{}).(func() ([]pull.Hook, error)); ok {
-		return l.listOwed(s, hooks)
+func (l *Log) List(_ context.Context, s Selection) entries {
+	if s.Owed {
+		return l.listOwed(s)
 	}
 	return l.list(s)
 }

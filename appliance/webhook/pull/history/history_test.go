@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/appliance/internal/hooks/owed"
-	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -95,10 +93,9 @@ func TestOnlyDoctorSeesASettledFailureAsARepeat(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		ofDoctor := context.WithValue(t.Context(), owed.Key{}, func() ([]pull.Hook, error) { return nil, nil })
 		var got []journal.State
-		for _, ctx := range []context.Context{ofDoctor, t.Context()} {
-			for e, err := range d.List(ctx, history.Selection{IDs: []string{"refused"}}) {
+		for _, owed := range []bool{true, false} {
+			for e, err := range d.List(t.Context(), history.Selection{IDs: []string{"refused"}, Owed: owed}) {
 				if err != nil {
 					t.Fatal(err)
 				}

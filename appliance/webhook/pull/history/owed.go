@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -51,9 +50,9 @@ func (o outcome) owes(t try) bool {
 }
 
 // listOwed is like List, but shows each failure that is not owed as a repeat. The journal stays as it is.
-func (l *Log) listOwed(s Selection, hooks func() ([]pull.Hook, error)) entries {
+func (l *Log) listOwed(s Selection) entries {
 	return func(yield func(journal.Entry, error) bool) {
-		r := newReplay(l, s, "", hooks)
+		r := newReplay(l, s, "")
 		settled, err := r.settledFailures()
 		if err != nil {
 			yield(journal.Entry{}, err)

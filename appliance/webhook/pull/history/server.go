@@ -31,9 +31,8 @@ const (
 // question is what a client sends.
 type question struct {
 	Selection
-	ID   string `json:"id,omitempty"`   // of the one delivery for requestPath
-	To   string `json:"to,omitempty"`   // for againPath
-	Owed bool   `json:"owed,omitempty"` // for listPath; a pull of 381a5649 or earlier ignores it
+	ID string `json:"id,omitempty"` // of the one delivery for requestPath
+	To string `json:"to,omitempty"` // for againPath
 }
 
 // line is a line of a response. The last one has Done or an error, so that the client can tell whether the response is complete.
@@ -75,9 +74,6 @@ func (s *Server) Serve(ctx context.Context, log *slog.Logger) {
 }
 
 func (s *Server) list(ctx context.Context, q question, out *output) error {
-	if q.Owed {
-		return out.entries(s.log.listOwed(q.Selection, s.log.Hooks))
-	}
 	return out.entries(s.log.List(ctx, q.Selection))
 }
 

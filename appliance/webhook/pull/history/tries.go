@@ -52,12 +52,12 @@ type try struct {
 	unfit                             bool // it is too old, or would also go to targets that the hook has got since
 }
 
-func newReplay(l *Log, s Selection, to string, read func() ([]pull.Hook, error)) *replay {
+func newReplay(l *Log, s Selection, to string) *replay {
 	r := &replay{Selection: s, log: l, to: to, events: map[event][]try{}, markers: map[[32]byte]int{}, runs: map[uint64]bool{}, preferred: map[place]uint64{}}
-	if read == nil {
+	if l.Hooks == nil {
 		return r
 	}
-	if hooks, err := read(); err == nil {
+	if hooks, err := l.Hooks(); err == nil {
 		r.hooks = map[string]pull.Hook{}
 		for _, hook := range hooks {
 			r.hooks[hookhash.Text(hook.ID)] = hook

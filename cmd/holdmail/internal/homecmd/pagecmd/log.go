@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 )
 
@@ -30,8 +32,9 @@ const (
 // logReader reads the log of a pull that runs, or else the journal. It writes nothing, and does not keep a pull from
 // starting. It is safe for concurrent use.
 type logReader struct {
-	folder string // of the state
-	key    seal.Key
+	folder    string // of the state
+	key       seal.Key
+	hooksFile string
 
 	answerTimeout time.Duration // is how long pull may take to begin an answer
 
@@ -97,7 +100,7 @@ func ask[T any](l *logReader, fromPull func(deliverylog.Log) (T, error), fromFil
 
 func (l *logReader) openFile() (deliverylog.Log, error) {
 	j, err := journal.OpenReadOnly(l.journal(), l.key)
-	return &history.Log{Journal: j}, err
+	return &history.Log{Journal: j, Hooks: func() ([]pull.Hook, error) { return hookfile.Read(l.hooksFile) }}, err
 }
 
 // listFile opens the journal only if it has changed since the last such query.

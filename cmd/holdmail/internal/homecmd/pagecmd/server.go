@@ -67,7 +67,8 @@ func newServer(ctx context.Context, f deliverylog.Flags) (*server, error) {
 	s := &server{
 		ctx: ctx, flags: f, page: operator.NewPage(document, "holdmail hook page"), hooksFile: hooksFile,
 		known: map[string]pull.Hook{}, ids: map[string]string{},
-		log: &logReader{folder: folder, key: key, answerTimeout: deliverylog.AnswerTimeout}, relay: &relayWatch{ask: askRelay(f.Settings, f.Key, f.State)},
+		log:   &logReader{folder: folder, key: key, hooksFile: hooksFile, answerTimeout: deliverylog.AnswerTimeout},
+		relay: &relayWatch{ask: askRelay(f.Settings, f.Key, f.State)},
 	}
 	s.checks.run = s.findings
 	return s, nil

@@ -51,7 +51,7 @@ func (c Pull) alertCheck(computer home.Computer, target string, report *statusRe
 	h := toCheck(c.Flags, computer, target)
 	h.Files.Settings, _ = c.SettingsFile() // as in the status
 	h.Pull = withSearchPath(c.Settings, report.status)
-	log := &history.Log{Journal: report.journal}
+	log := &history.Log{Journal: report.journal, Hooks: h.Hooks}
 	h.Log = func(_ context.Context, use func(doctor.Deliveries) error) error { return use(log) }
 	h.Failed = func(ctx context.Context, each func(journal.Entry)) error {
 		if usage := report.journal.Usage(); usage.Failed+usage.Waiting == 0 {

@@ -157,13 +157,16 @@ func useLog(ctx context.Context, h home.Computer, use func(doctor.Deliveries) er
 		return nil
 	}
 	return deliverylog.Flags{Key: h.KeyFile, State: h.State}.Use(ctx, func(log deliverylog.Log) error {
+		if file, ok := log.(*history.Log); ok { // the flags of doctor may name other hooks than the settings
+			file.Hooks = func() ([]pull.Hook, error) { return hookfile.Read(h.Hooks) }
+		}
 		return use(log)
 	})
 }
 
 // eachFailed calls each for the deliveries in the log that were refused or set aside, or are failing now.
 func eachFailed(ctx context.Context, log doctor.Deliveries, each func(journal.Entry)) error {
-	return deliverylog.Each(log.List(ctx, history.Selection{Failed: true}), func(e journal.Entry) error { each(e); return nil })
+	return deliverylog.Each(log.List(ctx, history.Selection{Failed: true, Owed: true}), func(e journal.Entry) error { each(e); return nil })
 }
 
 const (
