@@ -91,13 +91,11 @@ func (r *replay) readTries(digests map[[32]byte]bool, listed map[uint64]bool) er
 	if len(digests) == 0 {
 		return nil
 	}
-	for e, err := range r.log.Journal.Oldest() {
+	for e, err := range r.log.Journal.OfEvents(maps.Keys(digests)) {
 		if err != nil {
 			return err
 		}
-		if digests[e.Event] {
-			r.add(&e, listed[e.Number])
-		}
+		r.add(&e, listed[e.Number])
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"iter"
 	"time"
@@ -57,12 +58,30 @@ func (j *Journal) Waiting() iter.Seq2[Entry, error] {
 // Troubled is like Oldest for the deliveries that wait or have failed.
 func (j *Journal) Troubled() iter.Seq2[Entry, error] { return j.list(direction{only: head.isTroubled}) }
 
+// OfEvents is like Oldest for the deliveries with one of these values of Entry.Event. It decodes no others.
+func (j *Journal) OfEvents(events iter.Seq[[32]byte]) iter.Seq2[Entry, error] {
+	wanted := map[string]bool{}
+	for event := range events {
+		text, _ := json.Marshal(event) // cannot fail for an array
+		wanted[string(text)] = true
+	}
+	s := search{journal: j}
+	return j.list(direction{has: func(key, record []byte) bool {
+		if len(record) < headSize {
+			return false
+		}
+		_, rest, _ := bytes.Cut(s.decrypt(key, record), []byte(`,"event":`))
+		return wanted[string(rest[:bytes.IndexByte(rest, ']')+1])]
+	}})
+}
+
 func (h head) isTroubled() bool { return h.waits || h.failed }
 
 // direction says which entries to read in which order.
 type direction struct {
 	backwards bool
-	only      func(head) bool // nil means all
+	only      func(head) bool               // nil means all
+	has       func(key, record []byte) bool // like only, for what the head does not tell
 }
 
 func (j *Journal) list(d direction) iter.Seq2[Entry, error] {
@@ -96,7 +115,7 @@ func (j *Journal) page(d direction, last []byte) (page []Entry, _ []byte, err er
 		for left := maxWindow; key != nil && len(page) < pageEntries && left > 0; key, record = d.next(c) {
 			left--
 			last, record = append(last[:0], key...), recent.latest(key, record)
-			if d.only != nil && !d.only(parseHead(record)) {
+			if (d.only != nil && !d.only(parseHead(record))) || (d.has != nil && !d.has(key, record)) {
 				continue
 			}
 			e, err := j.unpack(key, record)

@@ -104,6 +104,19 @@ func TestTroubledAndSamplesDecodeNoOtherRecords(t *testing.T) {
 	}
 }
 
+func TestOfEventsDecodesOnlyTheirDeliveries(t *testing.T) {
+	f := newFixture(t)
+	for i, event := range []byte{1, 0, 0, 2, 3, 1} {
+		e := delivery(fmt.Sprint(i), journal.Accepted)
+		e.Event, e.Path = [32]byte{event}, `/?,"event":[]`
+		check(t, f.Save(start(), &e))
+	}
+	f.StoreFacts(t, 2, "no JSON")
+	if got, want := ids(t, f.OfEvents(slices.Values([][32]byte{{1}, {3}}))), "0 4 5"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestNoOtherKindHidesADeliveryFromTheSamples(t *testing.T) {
 	for name, change := range map[string]func(*journal.Entry){
 		"hook":    func(e *journal.Entry) { e.HookHash = "other" },
@@ -126,7 +139,7 @@ func TestNoOtherKindHidesADeliveryFromTheSamples(t *testing.T) {
 	}
 }
 
-// The checks of doctor read the troubled deliveries and the samples.
+// The checks of doctor read the troubled deliveries, the other deliveries of their events, and the samples.
 func BenchmarkReadingALargeLog(b *testing.B) {
 	f := newFixture(b)
 	f.limits.LogBytes = 256 << 20
@@ -136,6 +149,7 @@ func BenchmarkReadingALargeLog(b *testing.B) {
 	}
 	for name, entries := range map[string]iter.Seq2[journal.Entry, error]{
 		"all": f.Oldest(), "troubled": f.Troubled(), "a quiet hook": f.Samples([]string{"quiet"}), "a busy hook": f.Samples([]string{""}),
+		"one event": f.OfEvents(slices.Values([][32]byte{{1}})),
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
