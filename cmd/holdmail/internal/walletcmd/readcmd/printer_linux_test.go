@@ -43,7 +43,7 @@ func TestOnlyAReadAtATerminalRemindsOfAMessageThatWasGivenUp(t *testing.T) {
 	must(t, slot.Save(outbox.Letter{State: outbox.GivenUp, Since: time.Now(), To: "did:x:bob"}, nil))
 	slot.Unlock()
 	run := func() error { return read.Run(t.Context()) }
-	wantCount(t, wallettest.AtTerminal(t, 80, "", run), "holdmail outbox --cancel 01000000", 1)
+	wantCount(t, wallettest.AtTerminal(t, 80, "", run), "holdmail outbox --cancel given-up", 1)
 	_, said := wallettest.Printed(t, run)
 	wantCount(t, said, "outbox", 0)
 }

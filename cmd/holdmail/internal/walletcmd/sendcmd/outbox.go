@@ -21,7 +21,7 @@ import (
 
 // Outbox lists, sends and cancels the letters that send has not delivered.
 type Outbox struct {
-	Cancel []string `placeholder:"ID" help:"Cancel the message with this id. Repeat the flag for several, or give \"all\" to cancel every message that has not been sent."`
+	Cancel []string `placeholder:"ID" help:"Cancel the message with this id. Repeat the flag for several. \"all\" cancels every message that has not been sent, and \"given-up\" only those in that state."`
 	Send   bool     `help:"Try the waiting messages, and fetch no mail. This prints nothing if none waits, and exits with 75 while one still does."`
 	wallet.MailFlags
 }
@@ -120,13 +120,22 @@ func listLetters(entries []entry) error {
 	return table.Flush()
 }
 
+// allGivenUp names the letters that are given up. Their ids would also cancel those that the user has sent again since.
+const allGivenUp = "given-up"
+
 // cancel cancels the letters that --cancel names. If an id is unknown, it cancels none.
 func (o Outbox) cancel(ctx context.Context, entries []entry) error {
 	names := func(name string, e entry) bool {
-		return name == "all" && e.State != outbox.Sent || len(name) >= shortIDLength && strings.HasPrefix(e.ID, name)
+		switch name {
+		case "all":
+			return e.State != outbox.Sent
+		case allGivenUp:
+			return e.State == outbox.GivenUp
+		}
+		return len(name) >= shortIDLength && strings.HasPrefix(e.ID, name)
 	}
 	for _, name := range o.Cancel {
-		if name != "all" && !slices.ContainsFunc(entries, func(e entry) bool { return names(name, e) }) {
+		if name != "all" && name != allGivenUp && !slices.ContainsFunc(entries, func(e entry) bool { return names(name, e) }) {
 			return fmt.Errorf("no message has the id %s: \"holdmail outbox\" lists them", displayname.Quote(name))
 		}
 	}
@@ -151,6 +160,8 @@ func cancelLetter(ctx context.Context, e entry) error {
 		return fmt.Errorf("the message %s has left the outbox meanwhile, and may have been sent", e.ID[:shortIDLength])
 	case l.State == outbox.Sent:
 		return fmt.Errorf("the message %s cannot be cancelled: it was sent on %s", e.ID[:shortIDLength], dateOf(l.Since))
+	case e.State == outbox.GivenUp && l.IsOpen():
+		return fmt.Errorf("the message %s stays, because its command was repeated meanwhile", e.ID[:shortIDLength])
 	}
 	state := sent.Cancelled
 	if l.State == outbox.GivenUp {

@@ -53,21 +53,16 @@ func (p Retrier) damageText(e entry) string {
 
 // givenUpTexts returns one warning for all letters that outbox lists as given up, or none.
 func (p Retrier) givenUpTexts(entries []entry) []string {
-	var ids []string
-	var what string
-	for _, e := range entries {
-		if e.err == nil && e.State == outbox.GivenUp && !e.IsForgotten() {
-			ids, what = append(ids, e.ID[:shortIDLength]), "a message to "+e.recipient()+" was"
-		}
-	}
-	if len(ids) == 0 {
+	givenUp := slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return e.State != outbox.GivenUp || e.IsForgotten() })
+	if len(givenUp) == 0 {
 		return nil
 	}
-	if len(ids) > 1 {
-		what = fmt.Sprint(len(ids), " messages were")
+	what := "a message to " + givenUp[0].recipient() + " was"
+	if len(givenUp) > 1 {
+		what = fmt.Sprint(len(givenUp), " messages were")
 	}
 	return []string{fmt.Sprintf(`%s given up, and may not have arrived: see "holdmail outbox%s"; to end this warning, run: %s`,
-		what, p.outboxFlag(), p.CancelCommand(ids...))}
+		what, p.outboxFlag(), p.CancelCommand(allGivenUp))}
 }
 
 // withCancelAdvice adds the cancel command to the error of a waiting letter that may never be accepted.

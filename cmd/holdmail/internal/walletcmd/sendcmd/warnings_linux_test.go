@@ -109,25 +109,31 @@ func TestOnlyAPersonIsRemindedOfLettersThatWereGivenUp(t *testing.T) {
 		_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), true); return nil })
 		return said
 	}
-	put := func(n byte, state outbox.State, daysAgo int) string {
-		id := outbox.ID([32]byte{n})
-		slot, err := outbox.In(p.mail).Lock(id)
+	put := func(n byte, state outbox.State, daysAgo int) {
+		slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{n}))
 		wallettest.WantError(t, err, "")
 		defer slot.Unlock()
-		wallettest.WantError(t, slot.Save(outbox.Letter{State: state, Since: time.Now().AddDate(0, 0, -daysAgo), To: "did:x:bob"}, nil), "")
-		return id[:shortIDLength]
+		wallettest.WantError(t, slot.Save(outbox.Letter{State: state, Since: time.Now().AddDate(0, 0, -daysAgo), To: "did:x:bob"}, []byte("{}")), "")
 	}
-	first := put(1, outbox.GivenUp, 6)
+	put(1, outbox.GivenUp, 6)
 	wallettest.WantSaid(t, read(), "")
 	p.Attended = true
 	wallettest.WantSaid(t, read(), "a message to did:x:bob was given up")
 
 	put(2, outbox.GivenUp, 8)
 	put(3, outbox.Sent, 0)
-	ids := []string{first, put(4, outbox.GivenUp, 0)}
-	if said := read(); strings.Count(said, "\n") != 1 || !strings.HasSuffix(said, "run: "+p.CancelCommand(ids...)+"\n") {
-		t.Errorf("said %q, want one line that cancels %s", said, ids)
+	put(4, outbox.GivenUp, 0)
+	put(5, outbox.GivenUp, 0)
+	if said := read(); strings.Count(said, "\n") != 1 || !strings.Contains(said, "3 messages") || !strings.Contains(said, "--cancel given-up --mail ") {
+		t.Errorf("said %q, want one line that counts and cancels three messages", said)
 	}
-	wallettest.Printed(t, func() error { return Outbox{Cancel: ids}.cancel(t.Context(), p.entries()) })
-	wallettest.WantSaid(t, read(), "")
+
+	// The advice spares what the user sends again, also while the command runs.
+	put(4, outbox.Waiting, 0)
+	listed := p.entries()
+	put(5, outbox.Waiting, 0)
+	wallettest.WantError(t, Outbox{Cancel: []string{"given-up"}}.cancel(t.Context(), listed), "05000000 stays")
+	if got, want := statesIn(p), outbox.Sent+outbox.Waiting+outbox.Waiting; got != want {
+		t.Errorf("the states are %q, want %q", got, want)
+	}
 }
