@@ -105,7 +105,7 @@ func printRecovery(c config.Config) {
 		terminal.ShellWord(address))
 	fmt.Fprintln(os.Stderr, userFolderText(c))
 	if c.Webhook.On() {
-		fmt.Fprintln(os.Stderr, "If that key is lost, the relay accepts webhooks that nobody can open. Then pair again, replace the old code in "+
+		fmt.Fprintln(os.Stderr, "If a home computer's key is lost, the relay accepts webhooks that nobody can open. Then pair again, replace the old code in "+
 			"CONCH_RELAY_SETUP, and give the senders new URLs: see docs/webhooks-home.md#a-lost-key")
 	}
 }

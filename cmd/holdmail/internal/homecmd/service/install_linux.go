@@ -78,8 +78,10 @@ func installUserPull(ctx context.Context, account *user.User, program string) er
 	system, errSystem := findPullService(ctx, pullUnit())
 	own, errOwn := findUserPull(ctx, account)
 	switch err := cmp.Or(errSystem, errOwn); {
-	case err != nil:
+	case errors.As(err, new(*exec.ExitError)):
 		return fmt.Errorf("%w\nwithout D-Bus, only root can reach systemd: run sudo %s setup --pull %s", err, program, account.Username)
+	case err != nil:
+		return err
 	case system.isOn() && unitUser(system.text) == account.Username:
 		return keepSystemPull(ctx, system, own)
 	case !installed.UserManagerRuns(account):
