@@ -153,6 +153,8 @@ func (d Dismissed) Apply(all []Finding) (rest []Finding) {
 		case !f.Last.IsZero() && f.Last.UnixMilli() == last.UnixMilli():
 			// The times must be equal, because the clock may have been set back. A restart may drop fractions of a millisecond.
 			continue
+		case f.Kind == string(problemkind.HookFailed) && f.Last.Before(last) && last.Before(time.Now()):
+			continue // the newest of the dismissed failures is no longer owed
 		}
 		rest = append(rest, f)
 	}

@@ -589,3 +589,20 @@ func TestWithheldEventsTestsAndStraysAreNoProblems(t *testing.T) {
 		t.Errorf("got %s, want a hint about the test, and no replay", text)
 	}
 }
+
+func TestADismissalHoldsWhenItsNewestFailureIsSettled(t *testing.T) {
+	h, refused := homeWith(t, "site site-id"), journal.Target{State: journal.Refused, Status: 400, Tries: 1}
+	h.failed = []journal.Entry{entryOf("site", 1, refused), entryOf("site", 2, refused)}
+	dismissed := doctor.Dismiss(h.check(t))
+	h.failed = h.failed[:1]
+	if rest := wrong(dismissed.Apply(h.check(t))); len(rest) > 0 {
+		t.Errorf("got %+v, want nothing", rest)
+	}
+	h.failed = append(h.failed, entryOf("site", 3, refused))
+	wantOnly(t, dismissed.Apply(h.check(t)), "refused: 2", "hook drop 3")
+
+	h.failed[1].Received = time.Now().Add(time.Hour) // the clock was ahead
+	dismissed = doctor.Dismiss(h.check(t))
+	h.failed[1] = entryOf("site", 4, refused)
+	wantOnly(t, dismissed.Apply(h.check(t)), "refused: 2", "hook drop 4")
+}
