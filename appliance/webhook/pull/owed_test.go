@@ -74,6 +74,21 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 			h.receiveTries("github", 400, 400)
 			h.dropStopped("d2")
 		}},
+		{"a withheld try was replayed and dropped before the refusal", "d1", func(h *home) {
+			h.fail("d1", "d2")
+			h.receive("d1", eventOf("github", "e1", h.now))
+			h.receive("d2", eventOf("github", "e1", h.now))
+			h.replay(history.Selection{IDs: []string{"d2"}}, "")
+			h.dropStopped("d2")
+			h.answerWith(400, "d1")
+			h.mustPullOnce()
+			h.expectStates("d1 refused, d2 dropped")
+		}},
+		{"a failed rerun was dropped", "", func(h *home) {
+			h.receiveTries("github", 400, 200)
+			h.replayWith(400, "d2", "")
+			h.dropStopped("d2")
+		}},
 		{"the ledger keeps refused bytes", "d1", func(h *home) {
 			h.setOptions("verify=stripe")
 			h.answerWith(400, "d1")

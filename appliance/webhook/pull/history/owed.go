@@ -19,7 +19,10 @@ type outcome struct {
 func (r *replay) outcomeOf(key event) (o outcome) {
 	inLedger, otherMarkers := true, r.markers[key.digest]
 	for _, t := range r.events[key] {
-		o.waits, o.known = o.waits || t.waits, o.known || t.known
+		o.waits, o.known = o.waits || t.waits, o.known || t.accepted
+		if t.known && !o.known { // it may have been withheld for a try that has failed since
+			o.known, _ = r.log.Journal.Had(key.digest, key.to)
+		}
 		if t.accepted && t.ran.After(o.lastAccepted) {
 			o.lastAccepted = t.ran
 		}
