@@ -89,6 +89,14 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 			h.replayWith(400, "d2", "")
 			h.dropStopped("d2")
 		}},
+		{"refused twice for its path, and replayed once", "", func(h *home) {
+			request := eventOf("github", "e1", h.now)
+			request.URL = "https://relay.example/hooks/secret-id/orders"
+			h.receive("d1", request)
+			h.receive("d2", request)
+			h.setOptions("to=http://a paths=/orders")
+			h.replayWith(200, "d2", "")
+		}},
 		{"the ledger keeps refused bytes", "d1", func(h *home) {
 			h.setOptions("verify=stripe")
 			h.answerWith(400, "d1")

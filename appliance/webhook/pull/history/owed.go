@@ -100,11 +100,11 @@ func (r *replay) settledFailures() (map[place]bool, error) {
 	return settled, nil
 }
 
-// mayBeKnown reports whether the ledger has an event at any target, or may have forgotten it. Only then is it worth
-// searching the log for an accepted try.
+// mayBeKnown reports whether the ledger has an event at any target, or may have missed or forgotten it. Only then is it
+// worth searching the log for an accepted try.
 func (l *Log) mayBeKnown(e *journal.Entry) bool {
 	had, err := l.Journal.Had(e.Event, "any") // an unknown target has had what any other has had
-	return had || err != nil || time.Since(e.Received) > journal.Keep
+	return had || err != nil || len(e.Digests) == 0 || time.Since(e.Received) > journal.Keep
 }
 
 // isInLedger reports whether another try has put the event of a failure into the ledger, both for its target and for the
