@@ -8,8 +8,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -130,5 +132,25 @@ func TestFailingHooksAreOneAlertWithTheReleasedKey(t *testing.T) {
 	}
 	if p := wantPosted(t, a, "hook door: ", "expired")[0]; p.Key != released.Key || p.Count != 2 || !strings.Contains(p.Text, "hook site: ") {
 		t.Errorf("got %+v, want both hooks under the key %s", p, released.Key)
+	}
+}
+
+func TestAFailureThatFollowsASettledOneIsPosted(t *testing.T) {
+	var posts atomic.Int32
+	server := porttest.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { posts.Add(1) }))
+	defer server.Close()
+	a, _, _ := alertsOfHome(t)
+	w := Watch{AlertURL: server.URL, StateFile: filepath.Join(t.TempDir(), "alerts"), Check: a.check}
+	start := time.Now()
+	for day, failedOn := range []int{0, 1, 1} {
+		a.h.Failed = func(_ context.Context, each func(journal.Entry)) error {
+			refused := journal.Target{State: journal.Refused, Tries: 1, LastTry: start.AddDate(0, 0, failedOn)}
+			each(journal.Entry{Hook: "site", Method: "POST", Targets: []journal.Target{refused}})
+			return nil
+		}
+		err := w.watcher().Once(t.Context(), start.AddDate(0, 0, day))
+		if posted := posts.Swap(0) > 0; err != nil || posted != (failedOn == day) {
+			t.Errorf("day %d: posted = %v, %v; want a post only for a new failure", day, posted, err)
+		}
 	}
 }
