@@ -160,7 +160,7 @@ func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
 	what, do := key.words(h, l, found)
 	switch {
 	case hook.MaxAge > 0: // any other replay would skip it
-		do += adviseReplay("; then run %s if it is not too late for that", found.entry, hasFailed)
+		do += adviseReplay("; then run %s if it is not too late for that", hook, found.entry, hasFailed)
 	case exists:
 		do += "; then run holdmail hook replay --failed --hook " + key.hook
 	default:
@@ -181,10 +181,10 @@ func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
 
 // adviseReplay puts the command that replays a delivery by its id into format. The id alone reaches all targets of the hook,
 // so the command has --to unless each lacks the event. The result is "" if no target lacks it.
-func adviseReplay(format string, e journal.Entry, lacks func(journal.Target) bool) string {
+func adviseReplay(format string, hook pull.Hook, e journal.Entry, lacks func(journal.Target) bool) string {
 	command := fmt.Sprint("holdmail hook replay ", e.Number)
 	own := slices.DeleteFunc(slices.Clone(e.Targets), func(t journal.Target) bool { return t.Extra })
-	allLack := len(own) > 0 && !slices.ContainsFunc(own, func(t journal.Target) bool { return !lacks(t) })
+	allLack := len(own) >= max(1, len(hook.To)) && !slices.ContainsFunc(own, func(t journal.Target) bool { return !lacks(t) })
 	switch {
 	case allLack:
 		return fmt.Sprintf(format, command)

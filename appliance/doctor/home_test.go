@@ -606,3 +606,11 @@ func TestADismissalHoldsWhenItsNewestFailureIsSettled(t *testing.T) {
 	h.failed[1] = entryOf("site", 4, refused)
 	wantOnly(t, dismissed.Apply(h.check(t)), "refused: 2", "hook drop 4")
 }
+
+func TestAnAdvisedReplayByIDSparesTargetsThatTheHookHasGotSince(t *testing.T) {
+	program := porttest.NewServer(t, http.NotFoundHandler())
+	defer program.Close()
+	h := homeWith(t, "site site-id max-age=1h to="+program.URL+"/a to="+program.URL+"/b")
+	h.failed = []journal.Entry{entryOf("site", 7, journal.Target{To: program.URL, State: journal.SetAside})}
+	wantOnly(t, h.check(t), "set aside: 1", "replay 7 --to TARGET")
+}
