@@ -81,9 +81,6 @@ func (w Watch) check(ctx context.Context, _ time.Time, _ bool) (r alert.Result) 
 		switch {
 		case f.Wrong():
 			p := status.Problem{Kind: string(problemkind.Kind(f.Kind).OrOther(f.Last)), Subject: f.Subject, Text: f.Text, Remedy: f.Do, Count: f.Count, Last: f.Last}
-			if f.Kind == string(problemkind.HookFailed) {
-				p.Count = 0 // the time decides, because the count stays if one failure is settled and another comes
-			}
 			r.Problems = append(r.Problems, alert.Problem{Problem: p, Key: cmp.Or(f.Key, f.Text), Unsure: f.unsure})
 		case f.Key != "" && f.Hint != "":
 			r.Untested = append(r.Untested, f.Key)

@@ -142,14 +142,19 @@ func TestAFailureThatFollowsASettledOneIsPosted(t *testing.T) {
 	a, _, _ := alertsOfHome(t)
 	w := Watch{AlertURL: server.URL, StateFile: filepath.Join(t.TempDir(), "alerts"), Check: a.check}
 	start := time.Now()
-	for day, failedOn := range []int{0, 1, 1} {
+	for day, tt := range []struct {
+		lastDay, count int
+		isNews         bool
+	}{{0, 1, true}, {1, 1, true}, {1, 1, false}, {1, 2, true}, {1, 1, false}} {
 		a.h.Failed = func(_ context.Context, each func(journal.Entry)) error {
-			refused := journal.Target{State: journal.Refused, Tries: 1, LastTry: start.AddDate(0, 0, failedOn)}
-			each(journal.Entry{Hook: "site", Method: "POST", Targets: []journal.Target{refused}})
+			refused := journal.Target{State: journal.Refused, Tries: 1, LastTry: start.AddDate(0, 0, tt.lastDay)}
+			for range tt.count {
+				each(journal.Entry{Hook: "site", Method: "POST", Targets: []journal.Target{refused}})
+			}
 			return nil
 		}
 		err := w.watcher().Once(t.Context(), start.AddDate(0, 0, day))
-		if posted := posts.Swap(0) > 0; err != nil || posted != (failedOn == day) {
+		if posted := posts.Swap(0) > 0; err != nil || posted != tt.isNews {
 			t.Errorf("day %d: posted = %v, %v; want a post only for a new failure", day, posted, err)
 		}
 	}

@@ -138,7 +138,8 @@ func (r *record) hasRisen() bool {
 	if p.Count == 0 {
 		return !r.canEnd() && p.Last.After(r.Last)
 	}
-	return p.Count != r.Count
+	// The count of failed deliveries stays if one is settled and another fails.
+	return p.Count != r.Count || (r.Kind == problemkind.HookFailed && p.Last.After(r.Last))
 }
 
 // isNew reports whether the problem is present, and the URL does not know all of it.
