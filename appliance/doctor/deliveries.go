@@ -112,13 +112,16 @@ func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
 	return l
 }
 
-// addFailed counts a delivery if a target of its hook has refused it, or it was set aside.
+// addFailed counts a delivery if a target of its hook has refused it, or it was set aside. For a removed hook, an accepted
+// replay to any target settles it.
 func (l *failedLog) addFailed(e journal.Entry) {
 	i := slices.IndexFunc(e.Targets, func(t journal.Target) bool {
 		isOfHook := !t.Extra || slices.Contains(l.hooks[e.HookHash].To, t.To)
 		return isOfHook && hasFailed(t)
 	})
-	if i < 0 {
+	_, exists := l.hookOf(e)
+	standsIn := func(t journal.Target) bool { return !exists && t.Extra && t.State == journal.Accepted }
+	if i < 0 || slices.ContainsFunc(e.Targets, standsIn) {
 		return
 	}
 	t := e.Targets[i]

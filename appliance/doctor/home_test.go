@@ -614,3 +614,15 @@ func TestAnAdvisedReplayByIDSparesTargetsThatTheHookHasGotSince(t *testing.T) {
 	h.failed = []journal.Entry{entryOf("site", 7, journal.Target{To: program.URL, State: journal.SetAside})}
 	wantOnly(t, h.check(t), "set aside: 1", "replay 7 --to TARGET")
 }
+
+func TestTheAdvisedReplayForARemovedHookEndsItsReport(t *testing.T) {
+	program := porttest.NewServer(t, http.NotFoundHandler())
+	defer program.Close()
+	h := homeWith(t, "site site-id to="+program.URL)
+	for i, replay := range []journal.State{journal.Refused, journal.Accepted} {
+		e := entryOf("gone", 7, journal.Target{State: journal.SetAside})
+		e.Number, e.Targets = uint64(7+i), append(e.Targets, journal.Target{To: program.URL, Extra: true, State: replay})
+		h.failed = append(h.failed, e)
+	}
+	wantOnly(t, h.check(t), "set aside: 1", "replay 7 --to TARGET")
+}

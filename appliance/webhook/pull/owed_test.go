@@ -66,7 +66,9 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 		}},
 		{"only the other target has accepted a withheld try", "d1", func(h *home) {
 			h.hooks[0].To = []string{"http://a", "http://b"}
-			h.receiveTries("github", 500, 500)
+			h.fail("d1")
+			h.receive("d1", eventOf("github", "e1", h.now))
+			h.receive("d2", eventOf("github", "e1", h.now))
 			h.replayWith(400, "d1", "")
 			h.replayWith(200, "d2", "http://b")
 		}},
