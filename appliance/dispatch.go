@@ -93,7 +93,7 @@ func dispatchMemory(c config.Config) int64 {
 	if c.OpenPayload.On {
 		outboxes++
 	}
-	return envelopeMemory(c) + 5<<18 + outboxes*dispatch.IndexBytes
+	return envelopeMemory(c) + 2<<20 + outboxes*dispatch.IndexBytes
 }
 
 // policyReader reads policies for requests, which pay for large ones.

@@ -105,7 +105,7 @@ func memoryPerSource(c config.Config) int64 { return max(c.MemoryBudget/4, confi
 // requests, connections and tables need when all of them are full, and some garbage. Stored mail
 // is never on the heap: the memory engine keeps it in a file that exists only in memory.
 func heapLimit(c config.Config) int64 {
-	const base, connection, entry = 16 << 20, 32 << 10, 512
+	const base, connection, entry = 15 << 20, 32 << 10, 512
 	limit := base + c.MemoryBudget + dispatchMemory(c) + connection*int64(c.MaxConnections) + entry*int64(c.Caps.Challenges+c.MaxSources)
 	return limit + c.Webhook.SealedBytes() + int64(len(c.Webhook.Setups))*hooks.UploadMemory
 }

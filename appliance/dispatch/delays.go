@@ -75,7 +75,7 @@ func lookupFailure(err error) error {
 const (
 	firstRetry = 10 * time.Second
 
-	// maxDelays is how many delays are remembered, in less than a megabyte. A target whose delay is
+	// maxDelays is how many delays are remembered, in less than 1.5 MiB. A target whose delay is
 	// forgotten is tried too early.
 	maxDelays = 2048
 )

@@ -105,11 +105,12 @@ func (l socksListener) Accept() (net.Conn, error) {
 	return conn, nil
 }
 
-// The assembly counts on this when it sets the limit of the heap.
+// The assembly counts on 2 MiB when it sets the limit of the heap. The limit here is lower, because the map of the
+// delays grows by another 320 KiB after millions of keys.
 func TestFullTablesFitIntoTheirMemory(t *testing.T) {
 	before := heap()
 	d := newDelays(firstRetry)
-	for i := range 2 * maxDelays {
+	for i := range 20 * maxDelays { // a map grows while keys come and go
 		d.extend(queueKey{mailbox: uint64(i), target: 1}, unreachableBackoff, failure{envelope: uuid.NewString(), reason: fmt.Sprint(i, strings.Repeat("x", maxReasonBytes))}, 0, 0)
 	}
 	queues := map[queueKey]*queue{}
@@ -119,8 +120,8 @@ func TestFullTablesFitIntoTheirMemory(t *testing.T) {
 		}
 		queues[queueKey{mailbox: uint64(i), target: 1}] = q
 	}
-	if used := heap() - before; used > 5<<18 {
-		t.Errorf("the tables take %d bytes, want at most %d", used, 5<<18)
+	if used := heap() - before; used > 3<<19 {
+		t.Errorf("the tables take %d bytes, want at most %d", used, 3<<19)
 	}
 	if len(queues) != maxQueues || d.byKey.Len() != maxDelays {
 		t.Errorf("%d queues, %d delays", len(queues), d.byKey.Len())

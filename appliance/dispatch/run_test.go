@@ -263,6 +263,7 @@ func TestNothingIsSentAfterItsExpiry(t *testing.T) {
 
 func heap() int64 {
 	runtime.GC()
+	runtime.GC() // what a sync.Pool holds survives the first collection
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
