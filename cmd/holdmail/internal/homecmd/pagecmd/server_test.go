@@ -134,7 +134,8 @@ func TestThePageNeitherWritesNorReopensTheJournalOfAStoppedPull(t *testing.T) {
 	past := time.Now().Add(-time.Hour)
 	check(t, os.Chtimes(c.journal(), past, past))
 	v := c.visit()
-	v.state("")
+	// The checks read the log in the background. They must not see the journal between the write and the Chtimes below.
+	await(t, "the checks", func() bool { return !v.state("").Checked.IsZero() })
 	answerOf[part](v, "GET", "events/1/body")
 	if after, err := os.ReadFile(c.journal()); err != nil || !bytes.Equal(before, after) {
 		t.Errorf("the journal has changed, or cannot be read: %v", err)
