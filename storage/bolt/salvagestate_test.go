@@ -23,8 +23,28 @@ import (
 
 // moment is a store in use, between two commits.
 type moment struct {
-	file []byte
-	mail map[string][]byte // the bodies by id
+	pages [][]byte          // the first MiB of the file; moments share the pages that are equal
+	mail  map[string][]byte // the bodies by id
+}
+
+// file returns a copy of the pages.
+func (m moment) file() []byte { return slices.Concat(m.pages...) }
+
+// pagePool keeps each distinct page once, under its content.
+type pagePool map[string][]byte
+
+// read returns the pages in the first MiB of a file.
+func (p pagePool) read(t testing.TB, path string) (found [][]byte) {
+	t.Helper()
+	file, err := os.ReadFile(path)
+	must(t, err)
+	for page := range slices.Chunk(file[:min(len(file), 1<<20)], pageBytes) {
+		if p[string(page)] == nil {
+			p[string(page)] = bytes.Clone(page)
+		}
+		found = append(found, p[string(page)])
+	}
+	return found
 }
 
 // liveHistory returns a store after each of its deposits and removals. The seed also chooses the sizes, whether mail is
@@ -34,7 +54,7 @@ func liveHistory(t *testing.T, seed uint64) (all []moment) {
 	o.Clock = now
 	path := t.TempDir() + "/holdmail.db"
 	s := mustOpen(t, path, o)
-	mail, waiting := map[string][]byte{}, []string{}
+	mail, waiting, pool := map[string][]byte{}, []string{}, pagePool{}
 	for i := range 40 {
 		now.Advance(time.Duration(seed%2) * time.Millisecond)
 		if seed%3 == 0 && i > 10 && r.IntN(3) == 0 {
@@ -48,9 +68,7 @@ func liveHistory(t *testing.T, seed uint64) (all []moment) {
 			id := s.mustAdd(t, body, "ann")[0]
 			mail[id], waiting = body, append(waiting, id)
 		}
-		file, err := os.ReadFile(path)
-		must(t, err)
-		all = append(all, moment{file[:min(len(file), 1<<20)], maps.Clone(mail)})
+		all = append(all, moment{pool.read(t, path), maps.Clone(mail)})
 	}
 	return all
 }
@@ -76,7 +94,7 @@ func lacking(t *testing.T, s *Store, during []moment) (n int) {
 
 func TestACopyOfAStoreInUseIsDamagedAndSalvageHelps(t *testing.T) {
 	splice := func(first, rest moment) []byte {
-		return slices.Concat(first.file[:2*pageBytes], rest.file[2*pageBytes:])
+		return slices.Concat(first.file()[:2*pageBytes], rest.file()[2*pageBytes:])
 	}
 	for _, tt := range []struct {
 		name     string
@@ -87,10 +105,10 @@ func TestACopyOfAStoreInUseIsDamagedAndSalvageHelps(t *testing.T) {
 		{"old first pages", func(m []moment) []byte { return splice(m[0], m[len(m)-1]) }, true, false},
 		{"new first pages", func(m []moment) []byte { return splice(m[len(m)-1], m[0]) }, true, true},
 		{"each page later than the one before", func(m []moment) []byte {
-			file := bytes.Clone(m[len(m)-1].file)
+			file := m[len(m)-1].file()
 			used := len(bytes.TrimRight(file, "\x00")) / pageBytes
 			for page := range used {
-				copy(file[page*pageBytes:][:pageBytes], m[page*len(m)/used].file[page*pageBytes:])
+				copy(file[page*pageBytes:][:pageBytes], m[page*len(m)/used].pages[page])
 			}
 			return file
 		}, false, false},
@@ -141,12 +159,13 @@ func TestSalvageTrustsAWholeStore(t *testing.T) {
 func TestSalvageCopiesMailWithoutAnyRoot(t *testing.T) {
 	all := liveHistory(t, 1)
 	last := all[len(all)-1:]
-	for page := range slices.Chunk(last[0].file, pageBytes) {
+	file := last[0].file()
+	for page := range slices.Chunk(file, pageBytes) {
 		if bytes.Contains(page, secretKey) {
 			clear(page)
 		}
 	}
-	path := writeStore(t, last[0].file)
+	path := writeStore(t, file)
 	_, err := Salvage(t.Context(), path, path+".new", smallOptions(), func(string) {})
 	must(t, err)
 	if n := lacking(t, mustOpen(t, path+".new", smallOptions()), last); n > 0 {
@@ -167,7 +186,8 @@ func (r badStart) ReadAt(b []byte, at int64) (int, error) {
 func TestSalvageGoesOnWithoutAFirstPageThatTheDiskCannotRead(t *testing.T) {
 	all := liveHistory(t, 1)
 	last, to := all[len(all)-1:], t.TempDir()+"/new.db"
-	s := newSalvager(t.Context(), badStart{bytes.NewReader(last[0].file)}, int64(len(last[0].file)), smallOptions(), func(string) {})
+	file := last[0].file()
+	s := newSalvager(t.Context(), badStart{bytes.NewReader(file)}, int64(len(file)), smallOptions(), func(string) {})
 	must(t, s.findRoot())
 	s.findHead()
 	must(t, s.create(to, smallOptions()))
