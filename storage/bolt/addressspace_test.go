@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 // TestALargeStoreIn2GiB runs itself as a 32-bit program with 2 GiB of address space. That fills a store of 600 MiB, which
@@ -93,11 +93,9 @@ func saveCopy(t *testing.T, copyStore func() (*os.File, error)) (path string) {
 	from, err := copyStore()
 	must(t, err)
 	defer from.Close()
-	to, err := os.Create(filepath.Join(t.TempDir(), "backup.db"))
-	must(t, err)
-	_, err = io.Copy(to, from)
-	must(t, errors.Join(err, to.Close()))
-	return to.Name()
+	path = filepath.Join(t.TempDir(), "backup.db")
+	must(t, sparsetest.Copy(path, from))
+	return path
 }
 
 // The sizes are one that cannot be mapped, one that is negative in 32 bits, and one that is small in 32 bits.

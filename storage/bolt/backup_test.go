@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 func noProgress(int64) {}
@@ -29,14 +29,7 @@ func save(t testing.TB, f *os.File, err error) string {
 	}
 	defer f.Close()
 	path := filepath.Join(t.TempDir(), "backup")
-	to, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.Copy(to, f); err != nil {
-		t.Fatal(err)
-	}
-	if err := to.Close(); err != nil {
+	if err := sparsetest.Copy(path, f); err != nil {
 		t.Fatal(err)
 	}
 	return path

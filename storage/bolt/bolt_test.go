@@ -2,13 +2,13 @@ package bolt_test
 
 import (
 	"bytes"
-	"io"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 	"github.com/holdmail/holdmail/storage/storagetest"
 )
 
@@ -80,7 +80,7 @@ func durable(t testing.TB) storagetest.Durable {
 				t.Fatal(err)
 			}
 			raw = bytes.ReplaceAll(raw, []byte(text), make([]byte, len(text)))
-			if err := os.WriteFile(path, raw, 0o600); err != nil {
+			if err := sparsetest.WriteFile(path, raw); err != nil {
 				t.Fatal(err)
 			}
 		},
@@ -102,14 +102,7 @@ func replaceByCopy(t testing.TB, path string) {
 		t.Fatal(err)
 	}
 	defer from.Close()
-	to, err := os.Create(path + ".copy")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.Copy(to, from); err != nil {
-		t.Fatal(err)
-	}
-	if err := to.Close(); err != nil {
+	if err := sparsetest.Copy(path+".copy", from); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Rename(path+".copy", path); err != nil {

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 	"github.com/holdmail/holdmail/storage/storagetest"
 )
 
@@ -112,7 +113,7 @@ func TestCompactNeedsNoChmodAndKeepsTheStore(t *testing.T) {
 	}
 	empty, err := os.ReadFile(path)
 	must(t, err)
-	must(t, os.WriteFile(path+"-before", empty, 0o600))
+	must(t, sparsetest.WriteFile(path+"-before", empty))
 	s := mustOpen(t, path, smallOptions())
 	s.mustAdd(t, []byte("mail"), "ann")
 	must(t, withoutChmod(func() error {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 // wantOnly fails if the folder of the store has other files.
@@ -108,7 +110,7 @@ func TestCompactLosesNothingThatArrivesMeanwhile(t *testing.T) {
 func copyFolder(t testing.TB, path string) (copied string) {
 	t.Helper()
 	folder := t.TempDir()
-	if err := os.CopyFS(folder, os.DirFS(filepath.Dir(path))); err != nil {
+	if err := sparsetest.CopyFolder(folder, filepath.Dir(path)); err != nil {
 		t.Fatal(err)
 	}
 	return filepath.Join(folder, filepath.Base(path))

@@ -276,6 +276,9 @@ func TestNotesAndPoliciesCanBeRemovedWhenTheDiskIsFull(t *testing.T) {
 func TestUpgradeWorksWhenTheDiskIsFull(t *testing.T) {
 	disk := mountDisk(t, 16<<20)
 	path, o := unpack(t, "version1-crashed.db.gz", disk), smallOptions()
+	raw, err := os.ReadFile(path)
+	must(t, err)
+	must(t, os.WriteFile(path, raw, 0o600)) // a relay leaves no holes in its file
 	fillDisk(t, disk)
 	o.Clock = clock.NewFake(createdAt())
 	s := mustOpen(t, path, o)

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 // newFixture creates a store at path that is the same each time, because the secret and the clock are.
@@ -90,7 +91,7 @@ func writeFixture(t *testing.T, path string) (crashed string) {
 		t.Fatal(err)
 	}
 	crashed = path + "-crashed"
-	if err := os.WriteFile(crashed, raw, 0o600); err != nil {
+	if err := sparsetest.WriteFile(crashed, raw); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 func TestStoreWithoutWebhooksHasNoPagesForThem(t *testing.T) {
@@ -226,7 +227,7 @@ func TestDamagedPagesOfDeliveries(t *testing.T) {
 	for page := 2; page < 60; page++ {
 		damaged := bytes.Clone(raw)
 		copy(damaged[page*pageBytes:], make([]byte, pageBytes))
-		if err := os.WriteFile(bad, damaged, 0o600); err != nil {
+		if err := sparsetest.WriteFile(bad, damaged); err != nil {
 			t.Fatal(err)
 		}
 		s, err := Open(bad, smallOptions())

@@ -21,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 func smallOptions() Options {
@@ -62,7 +63,7 @@ func newStoreFile(t testing.TB, closed bool) string {
 		t.Fatal(err)
 	}
 	crashed := path + "-crashed"
-	if err := os.WriteFile(crashed, raw, 0o600); err != nil {
+	if err := sparsetest.WriteFile(crashed, raw); err != nil {
 		t.Fatal(err)
 	}
 	return crashed
@@ -72,7 +73,7 @@ func TestOpenRefuses(t *testing.T) {
 	write := func(raw []byte) func(*testing.T) string {
 		return func(t *testing.T) string {
 			path := filepath.Join(t.TempDir(), "holdmail.db")
-			if err := os.WriteFile(path, raw, 0o600); err != nil {
+			if err := sparsetest.WriteFile(path, raw); err != nil {
 				t.Fatal(err)
 			}
 			return path
@@ -153,7 +154,7 @@ func TestOpenOfDamagedPages(t *testing.T) {
 		for _, fill := range []byte{0, 0xff} {
 			bad := bytes.Clone(raw)
 			copy(bad[page*pageBytes:], bytes.Repeat([]byte{fill}, pageBytes))
-			if err := os.WriteFile(path, bad, 0o600); err != nil {
+			if err := sparsetest.WriteFile(path, bad); err != nil {
 				t.Fatal(err)
 			}
 			s, err := Open(path, smallOptions())
@@ -316,7 +317,7 @@ func damage(t testing.TB, path string, change func(raw []byte) []byte) {
 	t.Helper()
 	raw, err := os.ReadFile(path)
 	if err == nil {
-		err = os.WriteFile(path, change(raw), 0o600)
+		err = sparsetest.WriteFile(path, change(raw))
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 // backedUp returns a store with two messages for ann, and a backup of it from that moment.
@@ -107,7 +108,7 @@ func TestPrepareRestoreRefuses(t *testing.T) {
 	}
 	write := func(raw []byte) string {
 		path := filepath.Join(t.TempDir(), "bad")
-		if err := os.WriteFile(path, raw, 0o600); err != nil {
+		if err := sparsetest.WriteFile(path, raw); err != nil {
 			t.Fatal(err)
 		}
 		return path

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 func TestOpenVersion6(t *testing.T) {
@@ -28,7 +29,7 @@ func TestDamageInOneRowCostsOneRow(t *testing.T) {
 		t.Fatal(err)
 	}
 	raw, err := os.ReadFile(path)
-	if err := errors.Join(err, os.WriteFile(path, bytes.ReplaceAll(raw, []byte("second"), []byte("sec0nd")), 0o600)); err != nil {
+	if err := errors.Join(err, sparsetest.WriteFile(path, bytes.ReplaceAll(raw, []byte("second"), []byte("sec0nd")))); err != nil {
 		t.Fatal(err)
 	}
 	var lost []string

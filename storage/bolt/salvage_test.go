@@ -20,6 +20,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 var salvageOwners = []string{"ann", "bob", "cid"}
@@ -65,7 +66,7 @@ func newLetters(t *testing.T, closed bool) (path string, letters map[string][]by
 	raw, err := os.ReadFile(path)
 	if err == nil {
 		path += "-crashed"
-		err = os.WriteFile(path, raw, 0o600)
+		err = sparsetest.WriteFile(path, raw)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -242,7 +243,7 @@ func TestRandomDamage(t *testing.T) {
 	for _, seed := range damageSeeds() {
 		random := rand.New(rand.NewPCG(seed, 16))
 		path := filepath.Join(t.TempDir(), "holdmail.db")
-		if err := os.WriteFile(path, corrupt(random, bytes.Clone(raw), older), 0o600); err != nil {
+		if err := sparsetest.WriteFile(path, corrupt(random, bytes.Clone(raw), older)); err != nil {
 			t.Fatal(err)
 		}
 		tryDamaged(t, seed, path, letters)
@@ -392,7 +393,7 @@ func damageSeeds() (seeds []uint64) {
 func changed(t testing.TB, raw []byte) []byte {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "holdmail.db")
-	if err := os.WriteFile(path, raw, 0o600); err != nil {
+	if err := sparsetest.WriteFile(path, raw); err != nil {
 		t.Fatal(err)
 	}
 	s := mustOpen(t, path, smallOptions())

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 	"github.com/holdmail/holdmail/storage/table"
 )
 
@@ -69,7 +70,7 @@ func must(t testing.TB, err error) {
 func writeStore(t *testing.T, raw []byte) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "holdmail.db")
-	must(t, os.WriteFile(path, raw, 0o600))
+	must(t, sparsetest.WriteFile(path, raw))
 	return path
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 // unpack writes a file from testdata to folder. The holdmail of that version made each file at
@@ -36,7 +37,7 @@ func unpack(t *testing.T, name, folder string) (path string) {
 		t.Fatal(err)
 	}
 	path = filepath.Join(folder, "holdmail.db")
-	if err := os.WriteFile(path, raw, 0o600); err != nil {
+	if err := sparsetest.WriteFile(path, raw); err != nil {
 		t.Fatal(err)
 	}
 	return path

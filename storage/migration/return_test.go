@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 	"github.com/holdmail/holdmail/storage/migration"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 	"github.com/holdmail/holdmail/storage/table"
@@ -225,7 +226,7 @@ func TestADamagedPolicyStopsNothingElse(t *testing.T) {
 	id := from.deliver(t)
 	errClose := from.Close()
 	file, err := os.ReadFile(path)
-	if err := errors.Join(errClose, err, os.WriteFile(path, bytes.ReplaceAll(file, []byte("document of bob"), []byte("document of rob")), 0o600)); err != nil {
+	if err := errors.Join(errClose, err, sparsetest.WriteFile(path, bytes.ReplaceAll(file, []byte("document of bob"), []byte("document of rob")))); err != nil {
 		t.Fatal(err)
 	}
 

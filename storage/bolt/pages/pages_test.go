@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
+	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 // write returns a bbolt file with many keys, values of several pages, and buckets in a bucket.
@@ -238,7 +239,7 @@ func FuzzVerify(f *testing.F) {
 			return
 		}
 		path := filepath.Join(t.TempDir(), "db")
-		if err := os.WriteFile(path, raw, 0o600); err != nil {
+		if err := sparsetest.WriteFile(path, raw); err != nil {
 			t.Fatal(err)
 		}
 		db, err := bbolt.Open(path, 0o600, &bbolt.Options{PageSize: pages.Size, ReadOnly: true})
