@@ -84,12 +84,18 @@ func TestMailOfTheReferenceServiceMovesToAFile(t *testing.T) {
 
 func TestAKilledMigrationContinues(t *testing.T) {
 	t.Parallel()
-	server, ann, r := startRedis(t, "--appendonly", "no"), newWallet(t), newRelay(t)
-	var want []string
-	for n := range 2000 {
-		packed := envelope(8000, fmt.Sprint("envelope ", n), ann)
-		fileAsReference(t, server, ann, packed)
-		want = append(want, string(packed))
+	server, r := startRedis(t, "--appendonly", "no"), newRelay(t)
+	// Redis adopts a mailbox in one call. With all messages in one mailbox, that call times out on a busy machine.
+	const messages, mailboxes = 2000, 20
+	var owners [mailboxes]wallet
+	var want [mailboxes][]string
+	for i := range owners {
+		owners[i] = newWallet(t)
+		for n := range messages / mailboxes {
+			packed := envelope(8000, fmt.Sprint("envelope ", n), owners[i])
+			fileAsReference(t, server, owners[i], packed)
+			want[i] = append(want[i], string(packed))
+		}
 	}
 	size := func() int64 {
 		info, err := os.Stat(filepath.Join(r.Dir, "holdmail.db"))
@@ -98,9 +104,12 @@ func TestAKilledMigrationContinues(t *testing.T) {
 		}
 		return info.Size()
 	}
+	// The file grows when it is opened, and again before the first batch. Only the third kill must come after a commit.
 	killed := 0
 	for range 3 {
 		before, cmd := size(), r.command("migrate", "--from", server.URL, "--to", r.Dir)
+		var stderr strings.Builder
+		cmd.Stderr = &stderr
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -116,19 +125,23 @@ func TestAKilledMigrationContinues(t *testing.T) {
 		})
 		cmd.Process.Kill()
 		<-ended
-		if !cmd.ProcessState.Success() {
+		if !cmd.ProcessState.Exited() {
 			killed++
+		} else if !cmd.ProcessState.Success() {
+			t.Fatalf("migrate has failed before the kill: %v\n%s", cmd.ProcessState, &stderr)
 		}
 	}
 	out := mustRun(t, r.command("migrate", "--from", server.URL, "--to", r.Dir))
-	if killed == 0 || strings.Contains(out, fmt.Sprintf("new messages: %d ", len(want))) {
+	if killed == 0 || strings.Contains(out, fmt.Sprintf("new messages: %d ", messages)) {
 		t.Errorf("%d runs were killed, and the last one begins again:\n%s", killed, out)
 	}
-	if totals := checkRecount(t, r); totals.Messages != int64(len(want)) {
-		t.Errorf("the file has %d messages; want %d", totals.Messages, len(want))
+	if totals := checkRecount(t, r); totals.Messages != messages {
+		t.Errorf("the file has %d messages; want %d", totals.Messages, messages)
 	}
 	r.start(t)
-	wantEnvelopes(t, r, ann, want)
+	for i, owner := range owners {
+		wantEnvelopes(t, r, owner, want[i])
+	}
 }
 
 func TestARelayMovesToRedisAndBackWhileItRuns(t *testing.T) {
