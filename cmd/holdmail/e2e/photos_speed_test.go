@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,8 +32,9 @@ func compareTimes(b *testing.B, measured, yardstick func() time.Duration) {
 }
 
 // compareWithBaseline compares the processor times of a command. Without -baseline, both are those of this program.
-func compareWithBaseline(b *testing.B, p *penPal, wantCode int, args ...string) {
+func compareWithBaseline(b *testing.B, p *penPal, wantCode int, undo func(), args ...string) {
 	timeOf := func(program string) time.Duration {
+		defer undo()
 		cmd := p.command(args...)
 		cmd.Path = program
 		if _, said, code := outcomeOf(b, cmd); code != wantCode {
@@ -56,7 +58,7 @@ func BenchmarkPhotosBesideAConversation(b *testing.B) {
 		}
 		return cy, nil
 	})
-	compareWithBaseline(b, ann, 0, "read", "ben")
+	compareWithBaseline(b, ann, 0, func() {}, "read", "ben")
 }
 
 func BenchmarkPhotosBehindWaitingMessages(b *testing.B) {
@@ -68,7 +70,10 @@ func BenchmarkPhotosBehindWaitingMessages(b *testing.B) {
 	if err := os.WriteFile(ann.path("photo.jpg"), noiseOf(4_000_000), 0o600); err != nil {
 		b.Fatal(err)
 	}
-	compareWithBaseline(b, ann, 75, "send", "ben", "look", "--attach", ann.path("photo.jpg"), "--retry", "0", "--again")
+	cancelLast := func() {
+		ann.must(b, "outbox", "--cancel", strings.Fields(strings.Split(ann.must(b, "outbox"), "\n")[41])[0])
+	}
+	compareWithBaseline(b, ann, 75, cancelLast, "send", "ben", "look", "--attach", ann.path("photo.jpg"), "--retry", "0")
 }
 
 // This is the time from the start of the inbox to its complete list of 50 messages of 9 MB. The yardstick has 50 texts.
