@@ -12,7 +12,7 @@ func TestAShortLifetimeWithAnUnclearUnitGetsOnlyAWarning(t *testing.T) {
 		"HOLDMAIL_OWNER_TTL=30s": "", "HOLDMAIL_OWNER_TTL=12min": "", "HOLDMAIL_OWNER_TTL=60m": "", "HOLDMAIL_OWNER_TTL=1m30s": "",
 		"ARCHON_DIDCOMM_MESSAGE_TTL_MS=30": "", "HOLDMAIL_ROUTE_TIMEOUT=12m": "",
 	} {
-		_, warnings, err := Load(NewFlags(), []string{"HOLDMAIL_DATA=/data", "HOLDMAIL_MAILBOXES=/owners", setting})
+		_, warnings, err := Load(NewFlags(), []string{"HOLDMAIL_DATA=/data", "HOLDMAIL_MAILBOXES=did:web:ann.example", setting})
 		got := strings.Join(warnings, "\n")
 		if err != nil || !strings.Contains(got, want) || strings.Contains(got, "30d") != (want != "") {
 			t.Errorf("%s: got %q and %v, want %q", setting, got, err, want)

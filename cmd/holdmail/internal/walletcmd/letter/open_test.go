@@ -2,7 +2,7 @@ package letter
 
 import (
 	"fmt"
-	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -17,10 +17,10 @@ func TestStrangersCannotFillTheDiskWithSmallFiles(t *testing.T) {
 		t.Helper()
 		var files []didcrypt.Attachment
 		for n := from; n < to; n++ {
-			files = append(files, didcrypt.Attachment{Filename: fmt.Sprint(n), Content: fmt.Append(nil, n)})
+			files = append(files, didcrypt.Attachment{Filename: fmt.Sprint(n, ".jpg"), Content: fmt.Append(nil, n)})
 		}
 		err := o.attach(&l, inbox.Entry{}, files, saves)
-		saved, _ := os.ReadDir(o.Folder)
+		saved, _ := filepath.Glob(filepath.Join(o.Folder, "*.jpg")) // Wine keeps the mark of a download in a second file
 		if err != nil || len(l.Attachments) != listed || l.Omitted != len(files)-listed || len(saved) != inFolder {
 			t.Errorf("%s: %d are listed, %d omitted and %d in the folder, %v; want %d listed and %d in the folder",
 				what, len(l.Attachments), l.Omitted, len(saved), err, listed, inFolder)
