@@ -18,7 +18,7 @@ import (
 
 var (
 	// mention matches the words after holdmail, up to the end of a shell's command, a quotation or a clause.
-	mention  = regexp.MustCompile("^(?:[^\n`\"|;&()#,.:]|[,.:][^\\s`\"]|\"[^\\s\"][^\n\"]*\")*")
+	mention  = regexp.MustCompile("^(?: \"[^\\n\"]*\"|[^\\n`\"|;&()#,.:]|[,.:][^\\s`\"])*")
 	longFlag = regexp.MustCompile(`^--[a-z][a-z0-9-]*`)
 	model    = sync.OnceValue(func() *kong.Node { return newParser().Model.Node })
 )
@@ -55,6 +55,7 @@ func TestUnknownFlags(t *testing.T) {
 		"run: holdmail remove --archive --older-than 1d --relay http://a.example": "remove --relay",
 		`holdmail send ben "Done, at last" --again --often=2`:                     "send --often",
 		"holdmail policy archive --relay http://a.example:1 --all":                "policy archive --all",
+		`{"a":"start holdmail pull","b":"systemctl --user start"}`:                "",
 		"holdmail read --json | jq --unbuffered":                                  "",
 		"`holdmail read` lacks `--out`, and holdmail has no --out":                "",
 	} {
