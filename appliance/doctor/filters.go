@@ -185,13 +185,13 @@ func sampleOf(ctx context.Context, key seal.Key, log Deliveries, hook pull.Hook,
 
 func isSkipped(t journal.Target) bool { return t.State == journal.Skipped }
 
-// adviseReplay advises a replay of e for the targets that have accepted no sampled try of its event.
+// adviseReplay advises a replay of e for the targets that have accepted no sampled delivery of its event.
 func (s *sample) adviseReplay(format string, e journal.Entry) string {
 	accepted := map[string]bool{}
 	for _, other := range s.entries {
-		isTry := e.Event != [32]byte{} && other.Event == e.Event
+		isSameEvent := e.Event != [32]byte{} && other.Event == e.Event
 		for _, t := range other.Targets {
-			if isTry && (t.State == journal.Accepted || t.Known) {
+			if isSameEvent && (t.State == journal.Accepted || t.Known) {
 				accepted[t.To] = true
 			}
 		}

@@ -138,7 +138,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 	if full != nil && d.entry.Waits() && d.filtered.skip == nil && d.entry.Trial == "" && !p.replacesOne(d) {
 		return p.leaveAtRelay(s, d.supersedesOlder() && !d.entry.IsVisit(), full)
 	}
-	p.noteRetry(d)
+	p.noteResend(d)
 	p.addPending(d)
 	p.begin(d, s.Live)
 	return taken
@@ -176,8 +176,8 @@ func (p *Pull) settleAtOnce(d *pending, live bool, status int) {
 // The reasons shown for the state Repeat. They claim neither that the program received the earlier delivery, nor that the
 // bodies are equal.
 const (
-	withheldCopy  = "withheld: it is a copy of an earlier request, with the same id or signature"
-	withheldRetry = "withheld: it has the same id as an earlier event"
+	withheldCopy   = "withheld: it is a copy of an earlier request, with the same id or signature"
+	withheldResend = "withheld: it has the same id as an earlier event"
 )
 
 // initialTarget returns the state in which a new delivery begins at a target.
@@ -193,7 +193,7 @@ func (p *Pull) initialTarget(to string, id identity) (journal.Target, error) {
 		case had && id.provesRepeat && i == 0:
 			return journal.Target{To: to, State: journal.Repeat, Error: withheldCopy}, nil
 		case had && (id.provesRepeat || slices.Contains(id.event, digest)):
-			return journal.Target{To: to, State: journal.Repeat, Error: withheldRetry}, nil
+			return journal.Target{To: to, State: journal.Repeat, Error: withheldResend}, nil
 		case had:
 			t.Marked, t.Known = true, true
 		}

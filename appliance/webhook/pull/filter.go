@@ -103,7 +103,7 @@ func (p *Pull) skip(d *pending) {
 	skipped := false
 	for i := range d.entry.Targets {
 		t := &d.entry.Targets[i]
-		if t.State == journal.Waiting && !t.Chosen && !d.attempt(t.To).running {
+		if t.State == journal.Waiting && !t.Chosen && !d.progress(t.To).running {
 			skipTarget(t, d.filtered.skip.Error())
 			skipped = true
 		}

@@ -23,7 +23,7 @@ var ErrUnreachable = errors.New("the program cannot be reached")
 type Handler interface {
 	// Deliver hands over a delivery and returns the response for its sender.
 	//
-	// An error, a status of 500 or more, and a status that means "not now", such as 404 or 429, lead to another attempt later.
+	// An error, a status of 500 or more, and a status that means "not now", such as 404 or 429, lead to another try later.
 	// The header Retry-After can say when. Other statuses settle the delivery: the target has accepted it, or refused it with
 	// 400 or more. A redirect other than 303 sets it aside.
 	//
@@ -34,7 +34,7 @@ type Handler interface {
 
 // Delivery is a request that was sent to a hook.
 type Delivery struct {
-	ID       string // given by the relay; the same for each attempt
+	ID       string // given by the relay; the same for each try
 	Hook     Hook
 	Received time.Time // when the relay has received it, to the millisecond
 	Waited   bool      // it has waited for more than a minute, so the handler must measure a signature's age from Received
@@ -66,7 +66,7 @@ const waitedAfter = time.Minute
 // or the hook no longer accepts its path.
 var errUnusable = errors.New("the request cannot be handed over")
 
-// isUnusable reports whether an attempt has failed because of its request, so that another would fail too.
+// isUnusable reports whether a try has failed because of its request, so that another would fail too.
 func isUnusable(err error) bool {
 	return errors.Is(err, errUnusable) || errors.Is(err, eventfilter.ErrVariable)
 }

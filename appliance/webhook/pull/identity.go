@@ -28,14 +28,14 @@ type identity struct {
 	event [][sha256.Size]byte
 	// firstIsAmbiguous means that two events can have the same first digest, so that only the others prove a repeat.
 	firstIsAmbiguous bool
-	// neverResent means that the sender never sends these bytes twice, because it signs each retry with a new time. An equal
-	// request is therefore a replay, and is withheld even after a target has refused the first. That holds only for the first digest.
+	// neverResent means that the sender never sends these bytes twice, because it signs each resend with a new time. An equal
+	// request is therefore a copy, and is withheld even after a target has refused the first. That holds only for the first digest.
 	neverResent bool
 	// former are digests under which the ledger may have the request from an earlier release, or from before its hook
 	// named a sender.
 	former [][sha256.Size]byte
-	// retried is the digest that all of the sender's retries share, if it signs each one anew. Otherwise it is zero.
-	retried [sha256.Size]byte
+	// resent is the digest that an event shares with its resends, if the sender signs each one anew. Otherwise it is zero.
+	resent [sha256.Size]byte
 	// own are digests that this very delivery has put into the ledger before.
 	own [][sha256.Size]byte
 }
@@ -45,7 +45,7 @@ func identify(h Hook, path string, r webhook.Request) identity {
 	plain, proven := digest(h, path, r)
 	numbered := sha256.Sum256(append([]byte("numbered"), plain[:]...))
 	if proven {
-		return identity{digests: [][sha256.Size]byte{numbered}, provesRepeat: true, former: [][sha256.Size]byte{plain}}.withRetried(h, path, r)
+		return identity{digests: [][sha256.Size]byte{numbered}, provesRepeat: true, former: [][sha256.Size]byte{plain}}.withResent(h, path, r)
 	}
 	id := identity{digests: digestsWithHeaders(plain, r)}
 	if len(id.digests) == 0 {
@@ -57,9 +57,9 @@ func identify(h Hook, path string, r webhook.Request) identity {
 	return id
 }
 
-// withRetried adds a digest that all of the sender's retries share, if it signs each one anew and gives the event an id.
-func (id identity) withRetried(h Hook, path string, r webhook.Request) identity {
-	event, body := signature.RetryID(r)
+// withResent adds a digest that an event shares with its resends, if the sender gives it an id and signs each one anew.
+func (id identity) withResent(h Hook, path string, r webhook.Request) identity {
+	event, body := signature.ResendID(r)
 	if event == "" {
 		return id
 	}
@@ -68,8 +68,8 @@ func (id identity) withRetried(h Hook, path string, r webhook.Request) identity 
 		writeWithLength(d, s)
 	}
 	d.Write(body)
-	id.retried = [sha256.Size]byte(d.Sum(nil))
-	id.digests = append(id.digests, id.retried)
+	id.resent = [sha256.Size]byte(d.Sum(nil))
+	id.digests = append(id.digests, id.resent)
 	return id
 }
 
@@ -84,9 +84,9 @@ func (id *identity) addEventID(digest [sha256.Size]byte) {
 
 // setEvent sets e.Event to the digest that proves other deliveries to belong to the same event, if there is one.
 func (id identity) setEvent(e *journal.Entry) {
-	e.Event, e.Verbatim = id.retried, false
+	e.Event, e.Verbatim = id.resent, false
 	switch {
-	case id.retried != [sha256.Size]byte{}:
+	case id.resent != [sha256.Size]byte{}:
 	case len(id.event) > 0:
 		e.Event, e.Verbatim = id.event[0], true
 	case id.provesRepeat && !id.firstIsAmbiguous:
@@ -137,7 +137,7 @@ func identifySigned(h Hook, path string, r webhook.Request, proof signature.Proo
 	signed := [sha256.Size]byte(d.Sum(nil))
 	id := identity{digests: [][sha256.Size]byte{signed}, provesRepeat: true, firstIsAmbiguous: !proof.Timed, neverResent: proof.Timed}
 	if proof.Timed {
-		id = id.withRetried(h, path, r)
+		id = id.withResent(h, path, r)
 	}
 	if proof.ID != "" {
 		d.Reset()

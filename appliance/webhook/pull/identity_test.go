@@ -113,7 +113,7 @@ const senderSecret = "whsec_c2VjcmV0"
 
 func formType() [2]string { return [2]string{"Content-Type", "application/x-www-form-urlencoded"} }
 
-// eventOf returns an attempt of a sender at a time. Events differ only in their id, which is where the sender has it.
+// eventOf returns a request of a sender at a time. Events differ only in their id, which is where the sender has it.
 func eventOf(sender, id string, at time.Time) webhook.Request {
 	now, body := fmt.Sprint(at.Unix()), `{"action":"removed"}`
 	switch sender {
@@ -176,7 +176,7 @@ func (h *home) expectHanded(want string) {
 	}
 }
 
-// d1 is an event, d2 a copy of that request, d3 the sender's retry, d4 an equal second event, and d5 Slack's probe.
+// d1 is an event, d2 a copy of that request, d3 the sender's resend, d4 an equal second event, and d5 Slack's probe.
 func TestSequencesOfEachSender(t *testing.T) {
 	const usual = "d1 accepted, d2 repeat, d3 repeat, d4 accepted"
 	tests := []struct {
@@ -416,8 +416,8 @@ func TestSenderImpliesADeadlineUnlessTheHookHasOne(t *testing.T) {
 	}
 }
 
-// d2 and d3 are retries, each with a new time and signature.
-func TestARetryRunsUntilTheProgramHasAcceptedOne(t *testing.T) {
+// d2 and d3 are resends, each with a new time and signature.
+func TestAResendRunsUntilTheProgramHasAcceptedOne(t *testing.T) {
 	for _, sender := range []string{"stripe", "slack", "standard", "svix", "gitlab signing"} {
 		for _, verify := range []string{"", strings.Fields(sender)[0]} {
 			for first, prepare := range map[string]func(*home){
@@ -439,7 +439,7 @@ func TestARetryRunsUntilTheProgramHasAcceptedOne(t *testing.T) {
 	}
 }
 
-func TestOnlyItsIDMakesAnEventOfStripeARetry(t *testing.T) {
+func TestOnlyItsIDMakesAnEventOfStripeAResend(t *testing.T) {
 	h := newHomeFor(t, "stripe")
 	h.now = time.Now().Truncate(time.Second) // a test event has the real time
 	for i, body := range []string{`{"id":"e1","pending_webhooks":2}`, `{"id":"e1","pending_webhooks":1}`, `{}`, `{}`} {
@@ -454,7 +454,7 @@ func TestOnlyItsIDMakesAnEventOfStripeARetry(t *testing.T) {
 	h.expectHanded("d1 d3 d4 test")
 }
 
-func TestAnEventThatIsVerifiedLateIsNoRetryOfItself(t *testing.T) {
+func TestAnEventThatIsVerifiedLateIsNoResendOfItself(t *testing.T) {
 	h := newHomeFor(t, "")
 	h.fail("d1")
 	h.receive("d1", eventOf("stripe", "e1", h.now))
@@ -464,29 +464,29 @@ func TestAnEventThatIsVerifiedLateIsNoRetryOfItself(t *testing.T) {
 	h.expectStates("d1 accepted, d2 repeat")
 }
 
-// d2 and d3 are retries that come while d1 waits, and d4 is a copy of d1.
-func TestAWithheldRetryTakesThePlaceOfATryThatFails(t *testing.T) {
+// d2 and d3 are resends that come while d1 waits, and d4 is a copy of d1.
+func TestAWithheldResendTakesThePlaceOfADeliveryThatFails(t *testing.T) {
 	for _, options := range []string{"", "verify=stripe", "order=strict", "verify=stripe order=latest"} {
 		for status, handed := range map[int]string{200: "d1", 400: "d1 d3", 301: "d1 d3"} {
 			t.Run(fmt.Sprint(options, status), func(t *testing.T) {
 				h := newHome(t)
 				h.setOptions(options)
-				try := func(n time.Duration) webhook.Request { return eventOf("stripe", "e1", h.now.Add(n*time.Second)) }
+				sentAfter := func(n time.Duration) webhook.Request { return eventOf("stripe", "e1", h.now.Add(n*time.Second)) }
 				for i, n := range []time.Duration{0, 1, 2, 0} {
-					h.relay.add(h.seal(fmt.Sprint("d", i+1), h.now, try(n)))
+					h.relay.add(h.seal(fmt.Sprint("d", i+1), h.now, sentAfter(n)))
 				}
 				h.fail("d1")
 				h.mustPullOnce()
 				h.answerWith(status, "d1")
 				h.mustPullOnce()
-				h.receive("d5", try(3))
+				h.receive("d5", sentAfter(3))
 				h.expectHanded("d1 " + handed)
 			})
 		}
 	}
 }
 
-func TestTheRetryOfADroppedEventRuns(t *testing.T) {
+func TestTheResendOfADroppedEventRuns(t *testing.T) {
 	h := newHomeFor(t, "stripe")
 	h.answerWith(400, "d1")
 	h.receive("d1", eventOf("stripe", "e1", h.now))

@@ -148,7 +148,7 @@ func (p *Pull) keepLatest(d *pending) {
 	p.supersede(s)
 }
 
-// findNewest reads the sequences of a hook again if its newest event was dropped before its first attempt.
+// findNewest reads the sequences of a hook again if its newest event was dropped before its first try.
 func (p *Pull) findNewest(changed *pending) {
 	hash := changed.entry.HookHash
 	if h := p.latest[hash]; h == nil || changed.supersedesOlder() || !h.isNewest(changed) {
@@ -197,7 +197,7 @@ func (p *Pull) supersede(s *sequence) {
 }
 
 // supersedeOne marks d as superseded at each open target where it is not running. Where both were waiting and newest is
-// not running, it adds to newest's Superseded count. An event replayed by id gets one attempt first, and is then
+// not running, it adds to newest's Superseded count. An event replayed by id gets one try first, and is then
 // superseded only by a waiting event.
 func (p *Pull) supersedeOne(d, newest *pending) {
 	newest = p.pending[newest.entry.ID] // nil if it is settled
@@ -205,10 +205,10 @@ func (p *Pull) supersedeOne(d, newest *pending) {
 	for i := range d.entry.Targets {
 		t := &d.entry.Targets[i]
 		var next *journal.Target
-		if newest != nil && !newest.attempt(t.To).running {
+		if newest != nil && !newest.progress(t.To).running {
 			next = newest.target(t.To)
 		}
-		if !isOpenTarget(*t) || d.attempt(t.To).running || t.Chosen && (t.Tries == 0 || next == nil) {
+		if !isOpenTarget(*t) || d.progress(t.To).running || t.Chosen && (t.Tries == 0 || next == nil) {
 			continue
 		}
 		if next != nil && t.State == journal.Waiting {

@@ -89,7 +89,7 @@ func (p *Pull) expire(d *pending) {
 	reason := p.whyTooOld(&d.entry)
 	for i := range d.entry.Targets {
 		t := &d.entry.Targets[i]
-		if reason == "" || t.State != journal.Waiting || t.Chosen || d.attempt(t.To).running {
+		if reason == "" || t.State != journal.Waiting || t.Chosen || d.progress(t.To).running {
 			continue
 		}
 		if cause := failureOf(*t); cause != "" {
@@ -116,7 +116,7 @@ func failureOf(t journal.Target) string {
 }
 
 // noteOutage copies the error of an unreachable program to a waiting delivery, so that expire counts it as failed. During
-// an outage, only the first delivery of a queue gets an error from its own attempt.
+// an outage, only the first delivery of a queue gets an error from its own try.
 func (p *Pull) noteOutage(q *targetQueue, d *pending) {
 	if !q.down || p.hooks.served[q.hookHash].MaxAge == 0 {
 		return

@@ -16,7 +16,7 @@ const (
 )
 
 // outage rate-limits the error text of an ongoing failure. Each new text is logged and written to disk, and many errors
-// differ on each attempt: they include a port or a time, or several causes alternate. The zero value means no outage.
+// differ on each call: they include a port or a time, or several causes alternate. The zero value means no outage.
 type outage struct {
 	shown   string
 	changed time.Time

@@ -50,21 +50,21 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 		name, owed string
 		story      func(*home)
 	}{
-		{"only refused", "d1", func(h *home) { h.receiveTries("github", 400) }},
-		{"retry accepted", "", func(h *home) { h.receiveTries("github", 400, 200) }},
-		{"retry accepted by the default target", "", func(h *home) {
-			h.receiveTries("github", 400)
+		{"only refused", "d1", func(h *home) { h.receiveDeliveries("github", 400) }},
+		{"resend accepted", "", func(h *home) { h.receiveDeliveries("github", 400, 200) }},
+		{"resend accepted by the default target", "", func(h *home) {
+			h.receiveDeliveries("github", 400)
 			h.hooks[0].To = nil
-			h.receiveTries("github", 200)
+			h.receiveDeliveries("github", 200)
 		}},
-		{"retry accepted by a corrected second target", "", func(h *home) {
+		{"resend accepted by a corrected second target", "", func(h *home) {
 			h.hooks[0].To = []string{"http://a", "http://b"}
 			h.refuseAt("http://b")
 			h.hooks[0].To = []string{"http://c", "http://a"}
-			h.receiveTries("github", 200)
+			h.receiveDeliveries("github", 200)
 			h.replayWith(200, "d2", "http://c")
 		}},
-		{"only the other target has accepted a withheld try", "d1", func(h *home) {
+		{"only the other target has accepted a withheld delivery", "d1", func(h *home) {
 			h.hooks[0].To = []string{"http://a", "http://b"}
 			h.fail("d1")
 			h.receive("d1", eventOf("github", "e1", h.now))
@@ -72,11 +72,11 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 			h.replayWith(400, "d1", "")
 			h.replayWith(200, "d2", "http://b")
 		}},
-		{"another try dropped", "d1", func(h *home) {
-			h.receiveTries("github", 400, 400)
+		{"another delivery dropped", "d1", func(h *home) {
+			h.receiveDeliveries("github", 400, 400)
 			h.dropStopped("d2")
 		}},
-		{"a withheld try was replayed and dropped before the refusal", "d1", func(h *home) {
+		{"a withheld delivery was replayed and dropped before the refusal", "d1", func(h *home) {
 			h.fail("d1", "d2")
 			h.receive("d1", eventOf("github", "e1", h.now))
 			h.receive("d2", eventOf("github", "e1", h.now))
@@ -87,7 +87,7 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 			h.expectStates("d1 refused, d2 dropped")
 		}},
 		{"a failed rerun was dropped", "", func(h *home) {
-			h.receiveTries("github", 400, 200)
+			h.receiveDeliveries("github", 400, 200)
 			h.replayWith(400, "d2", "")
 			h.dropStopped("d2")
 		}},
@@ -105,16 +105,16 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 			h.receive("d1", fromStripe(senderSecret, `{}`, h.now))
 		}},
 		{"failed rerun", "d1", func(h *home) {
-			h.receiveTries("github", 400, 400, 200)
+			h.receiveDeliveries("github", 400, 400, 200)
 			h.replayWith(400, "d1", "")
 		}},
 		{"failed rerun at a changed target", "d2", func(h *home) {
-			h.receiveTries("github", 200, 200)
+			h.receiveDeliveries("github", 200, 200)
 			h.hooks[0].To = []string{"http://b"}
 			h.replayWith(400, "d2", "")
 		}},
 		{"later rerun accepted", "", func(h *home) {
-			h.receiveTries("github", 200, 200)
+			h.receiveDeliveries("github", 200, 200)
 			h.replayWith(400, "d2", "")
 			h.replayWith(200, "d1", "")
 		}},
@@ -125,7 +125,7 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 			h.replayWith(200, "d1", "http://b")
 		}},
 		{"only the ledger remembers", "", func(h *home) {
-			h.receiveTries("github", 400, 400)
+			h.receiveDeliveries("github", 400, 400)
 			h.replayWith(200, "d1", "")
 			first := h.entry(1)
 			first.Arrived = h.now.Add(-8 * day)
@@ -135,7 +135,7 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 		}},
 		{"only the log remembers", "", func(h *home) {
 			h.now, h.limits.LogAge = h.now.Add(-10*day), 30*day
-			h.receiveTries("github", 400, 200)
+			h.receiveDeliveries("github", 400, 200)
 			h.useJournal(func(j *journal.Journal) error { return j.Expire(time.Now().Add(9 * day)) })
 		}},
 	} {
@@ -172,9 +172,9 @@ func (h *home) dropStopped(id string) {
 	})
 }
 
-func TestAnotherProgramGetsOneTryIfTheTargetsPreferDifferentOnes(t *testing.T) {
+func TestAnotherProgramGetsOneDeliveryIfTheTargetsPreferDifferentOnes(t *testing.T) {
 	h := newSite(t, "to=http://a to=http://b")
-	h.receiveTries("github", 200, 200)
+	h.receiveDeliveries("github", 200, 200)
 	h.replayWith(400, "d1", "http://a")
 	h.replayWith(400, "d2", "http://b")
 	h.replay(history.Selection{Failed: true}, "http://other")

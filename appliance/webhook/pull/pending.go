@@ -21,7 +21,7 @@ type pending struct {
 	live      bool             // its sender waits for a response
 	answerBy  time.Time        // when the relay stops waiting for that response
 	changed   bool             // it has changed since it was saved
-	at        map[string]*attempt
+	at        map[string]*progress
 	filtered  filterResult
 	urgent    bool          // its sender was waiting when it came, as Pull.isUrgent decides
 	excluded  bool          // Pull.Only leaves it out, so it stays as it is
@@ -59,32 +59,32 @@ func (d *pending) visit() string {
 	return ""
 }
 
-// attempt is the state of a delivery at one target.
-type attempt struct {
+// progress is the unsaved state of a delivery at one target.
+type progress struct {
 	queued  bool          // it is in a queue, or with the handler
 	running bool          // the handler has it
-	paused  bool          // it waits for its next attempt in a queue with a strict order
-	failed  time.Duration // eventLoop.awake at the last failed attempt in this run, or 0
+	paused  bool          // it waits for its next try in a queue with a strict order
+	failed  time.Duration // eventLoop.awake at the last failed try in this run, or 0
 	hurry   func()        // ends the backoff early, but respects Retry-After; nil if there is none left to end, and with Once
 }
 
 // isRunning reports whether a handler has the delivery.
 func (d *pending) isRunning() bool {
-	for _, a := range d.at {
-		if a.running {
+	for _, at := range d.at {
+		if at.running {
 			return true
 		}
 	}
 	return false
 }
 
-// attempt returns the state at a target.
-func (d *pending) attempt(to string) *attempt {
+// progress returns the state at a target.
+func (d *pending) progress(to string) *progress {
 	if d.at == nil {
-		d.at = map[string]*attempt{}
+		d.at = map[string]*progress{}
 	}
 	if d.at[to] == nil {
-		d.at[to] = &attempt{}
+		d.at[to] = &progress{}
 	}
 	return d.at[to]
 }
@@ -181,7 +181,7 @@ func (p *Pull) removePending(d *pending) {
 // maxKeptBytes limits the decrypted requests that stay in memory although the journal has them.
 const maxKeptBytes = 4 << 20
 
-// keepRequest keeps the request of a delivery that was saved, if there is room, so that its first attempt need not decrypt
+// keepRequest keeps the request of a delivery that was saved, if there is room, so that its first try need not decrypt
 // it again.
 func (p *Pull) keepRequest(d *pending) {
 	if d.request == nil || d.keptBytes > 0 {
@@ -194,7 +194,7 @@ func (p *Pull) keepRequest(d *pending) {
 	}
 }
 
-// freeRequest frees the decrypted request of a delivery. The next attempt decrypts it again, and checks its path again.
+// freeRequest frees the decrypted request of a delivery. The next try decrypts it again, and checks its path again.
 func (p *Pull) freeRequest(d *pending) {
 	p.keptBytes -= d.keptBytes
 	d.request, d.keptBytes = nil, 0

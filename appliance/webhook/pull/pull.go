@@ -44,11 +44,11 @@ type Pull struct {
 	Once bool
 	// Only, if it is not nil, limits a Run without a Relay to the deliveries with these numbers, those that Again names, and
 	// those that the order "strict" puts before them. All others stay as they are. TryFor is then checked only after a
-	// delivery's first attempt, because any earlier attempts ran under another run's TryFor.
+	// delivery's first try, because any earlier tries ran under another run's TryFor.
 	Only []uint64
 	// Serial hands over one delivery at a time, whatever its hook, and the oldest first.
 	Serial bool
-	// Retries reports whether a response with this status leads to another attempt. New sets the rule that Handler describes.
+	// Retries reports whether a response with this status leads to another try. New sets the rule that Handler describes.
 	Retries func(status int) bool
 	// TryFor is how long a delivery is retried if its target fails, excluding the time in which the computer sleeps. New sets
 	// one hour.
@@ -103,7 +103,7 @@ type pauses struct {
 	poll    backoff // the backoff between polls of a relay that does not wait, or sends what cannot be kept
 	journal backoff // the backoff between attempts to write on a full disk
 	probe   backoff // the backoff between calls to a target that cannot be reached
-	retry   backoff // the backoff between attempts of a delivery
+	retry   backoff // the backoff between tries of a delivery
 
 	gathering time.Duration // it is maxGathering, except in tests
 }

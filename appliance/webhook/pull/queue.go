@@ -16,7 +16,7 @@ const (
 type queueKey struct{ hookHash, to string }
 
 // targetQueue hands the deliveries of one hook to one target: one at a time for each path, and the oldest first. A
-// delivery that waits for its next attempt is not in the queue, and does not stop the others, unless the order is strict.
+// delivery that waits for its next try is not in the queue, and does not stop the others, unless the order is strict.
 type targetQueue struct {
 	queueKey
 	order        string // the order of the hook, or "" for a target that the hook does not have
@@ -42,7 +42,7 @@ func (p *Pull) next(q *targetQueue) int {
 		switch {
 		case stopped[line{d.orderPath, ""}], stopped[line{d.orderPath, d.visit()}]:
 		case q.isBusyWith(d.orderPath), gathers && !d.filtered.challenge && !d.urgent:
-		case q.order == strict && d.attempt(q.to).paused:
+		case q.order == strict && d.progress(q.to).paused:
 			stopped[line{d.orderPath, d.visit()}] = true
 		default:
 			return i
@@ -112,21 +112,21 @@ func (p *Pull) enqueue(d *pending, to string) {
 	if d.target(to) == nil {
 		return
 	}
-	a, q := d.attempt(to), p.queueOf(d, to)
-	if !a.queued {
+	at, q := d.progress(to), p.queueOf(d, to)
+	if !at.queued {
 		i, _ := slices.BinarySearchFunc(q.ready, d, q.compare)
 		q.ready = slices.Insert(q.ready, i, d)
 	}
-	a.queued, a.paused = true, false
+	at.queued, at.paused = true, false
 	p.noteOutage(q, d)
 	p.schedule(q)
 }
 
 // dequeue takes a delivery out of the queues of the targets that it no longer waits for.
 func (p *Pull) dequeue(d *pending) {
-	for to, a := range d.at {
-		if a.queued && !a.running && d.target(to) == nil {
-			a.queued, a.paused = false, false
+	for to, at := range d.at {
+		if at.queued && !at.running && d.target(to) == nil {
+			at.queued, at.paused = false, false
 			q := p.queueOf(d, to)
 			q.ready = slices.DeleteFunc(q.ready, func(other *pending) bool { return other == d })
 			p.schedule(q)
@@ -208,15 +208,15 @@ func (p *Pull) startHandler(ctx context.Context, q *targetQueue, d *pending) {
 	if d.target(q.to) != nil {
 		p.verifyLate(d)
 		p.expire(d)
-		p.releaseRetry(d)
+		p.releaseResend(d)
 	}
 	t := d.target(q.to)
 	if _, served := p.hooks.served[q.hookHash]; t == nil || !served && !t.Extra { // the hooks have changed, or it is too old
-		d.attempt(q.to).queued = false
+		d.progress(q.to).queued = false
 		return
 	}
-	a := d.attempt(q.to)
-	a.running, a.hurry = true, nil
+	at := d.progress(q.to)
+	at.running, at.hurry = true, nil
 	q.busy = append(q.busy, d)
 	p.handling.last = q
 	size := d.entry.Size
@@ -238,7 +238,7 @@ func (p *Pull) startHandler(ctx context.Context, q *targetQueue, d *pending) {
 		return func() {
 			p.handling.deliveries--
 			p.handling.bytes -= size
-			a.queued, a.running = false, false
+			at.queued, at.running = false, false
 			p.endRun(d, q.to)
 			p.settle(ctx, q, d, r)
 		}
@@ -248,13 +248,13 @@ func (p *Pull) startHandler(ctx context.Context, q *targetQueue, d *pending) {
 // warnOfUntried logs the deliveries that a Pull with Once leaves untried behind one that has failed.
 func (p *Pull) warnOfUntried(ctx context.Context) {
 	for _, q := range p.queues {
-		first := slices.IndexFunc(q.ready, func(d *pending) bool { return d.attempt(q.to).paused })
+		first := slices.IndexFunc(q.ready, func(d *pending) bool { return d.progress(q.to).paused })
 		if ctx.Err() != nil || q.down || first < 0 {
 			continue
 		}
 		untried := 0
 		for _, d := range q.ready {
-			if !d.attempt(q.to).paused {
+			if !d.progress(q.to).paused {
 				untried++
 			}
 		}

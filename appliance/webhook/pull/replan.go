@@ -62,7 +62,7 @@ func (p *Pull) plan(d *pending) {
 	}
 	p.limitCutShort(d)
 	p.applyRules(d)
-	p.releaseRetry(d)
+	p.releaseResend(d)
 	p.dequeue(d)
 	for _, t := range d.entry.Targets {
 		if served || t.Extra {

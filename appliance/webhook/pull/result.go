@@ -29,7 +29,7 @@ type result struct {
 	cutShort       bool // a script has failed while Run was ending
 }
 
-// settle records the result of an attempt.
+// settle records the result of a try.
 func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result) {
 	switch {
 	case errors.Is(r.err, errStopped):
@@ -38,7 +38,7 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 		p.unreachable(q, d, r.err)
 		return
 	}
-	dropped := d.targetIn(journal.Dropped, q.to) // the owner may have dropped it during this attempt
+	dropped := d.targetIn(journal.Dropped, q.to) // the owner may have dropped it during this try
 	t := cmp.Or(d.target(q.to), dropped)
 	if t == nil { // the hook has got another target meanwhile
 		t = &journal.Target{To: q.to}
@@ -70,11 +70,11 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 	}
 	p.saveResult(ctx, q, d, r, *t)
 	p.limitCutShort(d)
-	p.applyRules(d) // a newer event or another filter may have come during the attempt
-	p.releaseRetry(d)
+	p.applyRules(d) // a newer event or another filter may have come during the try
+	p.releaseResend(d)
 }
 
-// saveResult saves the result of an attempt. After the commit, a sender that waits for this target gets the response, and
+// saveResult saves the result of a try. After the commit, a sender that waits for this target gets the response, and
 // the queue moves on to its next delivery.
 func (p *Pull) saveResult(ctx context.Context, q *targetQueue, d *pending, r result, t journal.Target) {
 	answers := d.answers(q.to)
@@ -107,13 +107,13 @@ func (p *Pull) reportResult(d *pending) {
 	}
 }
 
-// postpone plans the next attempt of a delivery, or sets it aside if its target has failed for too long.
+// postpone plans the next try of a delivery, or sets it aside if its target has failed for too long.
 func (p *Pull) postpone(q *targetQueue, d *pending, t *journal.Target, answer webhook.Response) {
-	a, now := d.attempt(q.to), p.awakeTime()
-	if a.failed != 0 && t.Tries > 1 {
-		t.Failing += now - a.failed
+	at, now := d.progress(q.to), p.awakeTime()
+	if at.failed != 0 && t.Tries > 1 {
+		t.Failing += now - at.failed
 	}
-	a.failed = now
+	at.failed = now
 	if t.Failing >= p.TryFor && (p.Only == nil || t.Tries == 1) {
 		t.State = journal.SetAside
 		return
@@ -126,19 +126,19 @@ func (p *Pull) postpone(q *targetQueue, d *pending, t *journal.Target, answer we
 	t.NextTry = p.Now().Add(pause)
 	if q.order == strict && !d.filtered.challenge {
 		p.enqueue(d, q.to)
-		a.paused = a.queued
+		at.paused = at.queued
 	}
 	if p.Once {
 		return
 	}
 	resume := func() {
-		if a.failed == now { // otherwise it was tried since
+		if at.failed == now { // otherwise it was tried since
 			p.enqueue(d, q.to)
 		}
 	}
 	p.after(pause, resume)
 	earliest := time.Now().Add(asked)
-	a.hurry = func() { p.after(time.Until(earliest), resume) }
+	at.hurry = func() { p.after(time.Until(earliest), resume) }
 }
 
 // logResult logs what went wrong, and shows it in the status.
@@ -171,7 +171,7 @@ func (p *Pull) logResult(q *targetQueue, d *pending, t journal.Target, err error
 	p.setProblem(q, problem)
 }
 
-// stateAfter returns what becomes of a delivery after an attempt. It waits for another one if the target failed, or if the
+// stateAfter returns what becomes of a delivery after a try. It waits for another one if the target failed, or if the
 // response means "not now".
 func (p *Pull) stateAfter(r result) journal.State {
 	switch {
@@ -200,7 +200,7 @@ func redirectText(answer webhook.Response) string {
 	return "the program redirects without a Location"
 }
 
-// isRetryable reports whether a later attempt may get a different status. A program that restarts, or whose owner has not
+// isRetryable reports whether a later try may get a different status. A program that restarts, or whose owner has not
 // published a workflow yet, does not know the address: 404, 410, 421.
 func isRetryable(status int) bool {
 	switch status {
@@ -238,7 +238,7 @@ func IsStray(e journal.Entry, t journal.Target) bool {
 // maxProbes is how often a Pull with Once tries a target that cannot be reached.
 const maxProbes = 4
 
-// unreachable marks a target as down, requeues the delivery, and schedules a probe. The probe is the next attempt of a
+// unreachable marks a target as down, requeues the delivery, and schedules a probe. The probe is the next try of a
 // queued delivery. Senders that wait for this target's response get a plain 200.
 func (p *Pull) unreachable(q *targetQueue, d *pending, err error) {
 	known := q.down // a concurrent delivery to another path may have failed first

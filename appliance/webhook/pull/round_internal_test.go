@@ -41,7 +41,7 @@ func TestHowLongAPollWaitsForItsRound(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p := idlePull(t)
 			batch, d := p.addBatch(tt.batch)
-			d.live, d.attempt("").running = tt.live, tt.running
+			d.live, d.progress("").running = tt.live, tt.running
 			p.polls.quickest, p.round.saving = tt.way, tt.saving
 			p.beginRound(batch)
 			p.round.saving = tt.saving
@@ -72,7 +72,7 @@ func TestTheAnswersOfARoundShareOneCall(t *testing.T) {
 			p.acknowledge(s.ID, &webhook.Response{Status: 200})
 			p.launch(t.Context())
 		}
-		last.attempt("").running = true
+		last.progress("").running = true
 		p.launch(t.Context())
 		if p.acks.calls != 1 || p.acks.waiting() {
 			t.Errorf("%d calls, and %d answers wait; want 1 and 0", p.acks.calls, len(p.acks.answers))

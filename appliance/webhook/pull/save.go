@@ -80,7 +80,7 @@ func (p *Pull) commit() {
 	}
 }
 
-// canSaveResults reports whether the disk has the space for the results of more attempts.
+// canSaveResults reports whether the disk has the space for the results of more tries.
 func (p *Pull) canSaveResults() bool {
 	if p.unsaved.stalled {
 		return false

@@ -8,7 +8,7 @@ import (
 )
 
 // script is a Handler that runs a child process. The child ends with pull, and may itself stop pull, so each run counts as
-// an attempt even if it leaves no result.
+// a try even if it leaves no result.
 type script interface {
 	// CheckStart returns nil if Deliver is likely to run the program. After an error, pull skips the commit that records the start.
 	CheckStart(Hook) error

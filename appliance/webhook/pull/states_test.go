@@ -25,7 +25,9 @@ func readStateTable(t *testing.T) stateTable {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows, quoted := regexp.MustCompile(`(?m)^\| .*`).FindAllString(string(text), -1), regexp.MustCompile("`(\\w+)`")
+	_, section, _ := strings.Cut(string(text), "\n## The states of an event\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	rows, quoted := regexp.MustCompile(`(?m)^\| .*`).FindAllString(section, -1), regexp.MustCompile("`(\\w+)`")
 	table, columns := stateTable{}, strings.Split(rows[0], "|")
 	for _, row := range rows[1:] {
 		cells, next := strings.Split(row, "|"), map[string][]journal.State{}
@@ -53,7 +55,7 @@ type story struct {
 	to       string   // the --to of the present step
 
 	before, log []journal.Entry    // before and after the last step, with the targets in the hook's order
-	elsewhere   map[string]int     // counts the tries of each event that wait for otherProgram
+	elsewhere   map[string]int     // counts the deliveries of each event that wait for otherProgram
 	accepted    [2]map[string]bool // has the events that each target has ever accepted
 	reruns      [2]map[string]bool // has the deliveries that were replayed at each target after that
 }
@@ -98,8 +100,8 @@ func (s *story) event(e journal.Entry) string {
 	return e.ID[:1]
 }
 
-// tries returns the indexes of the tries of an event that have one of the states at a target.
-func (s *story) tries(log []journal.Entry, of journal.Entry, target int, states ...journal.State) (found []int) {
+// deliveries returns the indexes of the deliveries of an event that have one of the states at a target.
+func (s *story) deliveries(log []journal.Entry, of journal.Entry, target int, states ...journal.State) (found []int) {
 	for i, e := range log {
 		if s.event(e) == s.event(of) && slices.Contains(states, e.Targets[target].State) {
 			found = append(found, i)
@@ -156,7 +158,7 @@ func (s *story) step(column string, only uint64, do func(*pull.Pull, *history.Lo
 				s.reruns[at][e.ID] = true
 			}
 			s.accepted[at][s.event(e)] = s.accepted[at][s.event(e)] || got == journal.Accepted
-			if len(s.tries(s.log, e, at, journal.Waiting)) > 1 {
+			if len(s.deliveries(s.log, e, at, journal.Waiting)) > 1 {
 				s.Fatalf("%s waits more than once for %s", s.event(e), was.To)
 			}
 		}
@@ -178,13 +180,13 @@ func inHookOrder(e journal.Entry) journal.Entry {
 	return e
 }
 
-// isOwed reports whether a delivery has failed at a target, and no other try makes up for that.
+// isOwed reports whether a delivery has failed at a target, and no other delivery makes up for that.
 func (s *story) isOwed(log []journal.Entry, e journal.Entry, at int) bool {
 	t := e.Targets[at]
 	isRerun := s.reruns[at][e.ID] || t.Known
-	return hasFailed(t) && !slices.ContainsFunc(log, func(try journal.Entry) bool {
-		switch other := try.Targets[at]; {
-		case s.event(try) != s.event(e):
+	return hasFailed(t) && !slices.ContainsFunc(log, func(delivery journal.Entry) bool {
+		switch other := delivery.Targets[at]; {
+		case s.event(delivery) != s.event(e):
 			return false
 		case other.State == journal.Waiting:
 			return true
@@ -208,10 +210,10 @@ func (s *story) checkOwed(j *journal.Journal) {
 	}
 }
 
-// takesOver reports whether a withheld retry has just taken the place of a try that has failed.
-func (s *story) takesOver(retry journal.Entry, at int) bool {
-	return retry.Targets[at].State == journal.Repeat && slices.ContainsFunc(s.tries(s.log, retry, at, journal.Refused, journal.SetAside, journal.Superseded), func(i int) bool {
-		return s.before[i].Targets[at].Retry == retry.ID && s.log[i].Targets[at].Retry == ""
+// takesOver reports whether a withheld resend has just taken the place of a delivery that has failed.
+func (s *story) takesOver(resend journal.Entry, at int) bool {
+	return resend.Targets[at].State == journal.Repeat && slices.ContainsFunc(s.deliveries(s.log, resend, at, journal.Refused, journal.SetAside, journal.Superseded), func(i int) bool {
+		return s.before[i].Targets[at].Retry == resend.ID && s.log[i].Targets[at].Retry == ""
 	})
 }
 
@@ -239,12 +241,12 @@ func (s *story) send() {
 	}
 	s.relay.add(s.seal(fmt.Sprint(event, len(s.log)+1), s.now, request))
 	s.restart()
-	retry := s.log[len(s.before)]
-	for at, t := range retry.Targets {
+	resend := s.log[len(s.before)]
+	for at, t := range resend.Targets {
 		var want []journal.State
 		for _, e := range s.before {
-			if earlier := e.Targets[at]; s.event(e) == s.event(retry) {
-				want = append(want, s.table[earlier.State]["sender's retry"]...)
+			if earlier := e.Targets[at]; s.event(e) == s.event(resend) {
+				want = append(want, s.table[earlier.State]["resend"]...)
 				if earlier.Known { // it was withheld before its replay
 					want = append(want, journal.Repeat)
 				}
@@ -253,13 +255,13 @@ func (s *story) send() {
 		if want != nil && s.unmarked { // such a target has had what any other has had
 			want = append(want, journal.Repeat, journal.Waiting)
 		}
-		if s.accepted[at][s.event(retry)] || s.tries(s.before, retry, at, journal.Waiting) != nil {
+		if s.accepted[at][s.event(resend)] || s.deliveries(s.before, resend, at, journal.Waiting) != nil {
 			want = []journal.State{journal.Repeat}
 		} else if want == nil {
 			want = []journal.State{journal.Waiting}
 		}
 		if !slices.Contains(want, t.State) {
-			s.Fatalf("%s is %s at %s, want one of %v", retry.ID, t.State, t.To, want)
+			s.Fatalf("%s is %s at %s, want one of %v", resend.ID, t.State, t.To, want)
 		}
 	}
 }
@@ -307,7 +309,7 @@ func (s *story) move() {
 func (s *story) replayByID() {
 	e := s.log[s.random.IntN(len(s.log))]
 	for at := range e.Targets {
-		if s.tries(s.log, e, at, journal.Waiting) != nil { // the owner would want two runs
+		if s.deliveries(s.log, e, at, journal.Waiting) != nil { // the owner would want two runs
 			return
 		}
 	}
@@ -322,7 +324,7 @@ func (s *story) replayElsewhere() {
 		for at := range e.Targets {
 			mustRun := s.isOwed(s.before, e, at)
 			if got := s.elsewhere[s.event(e)]; got > 1 || (got == 0 && mustRun) {
-				s.Fatalf("%d tries of %s wait for the other program, want 1", got, s.event(e))
+				s.Fatalf("%d deliveries of %s wait for the other program, want 1", got, s.event(e))
 			}
 		}
 	}
@@ -339,7 +341,7 @@ func (s *story) replayAll() {
 	}
 	for _, e := range s.log {
 		for at, t := range e.Targets {
-			want, candidates := s.tries(s.before, e, at, journal.Waiting), s.tries(s.before, e, at, selected...)
+			want, candidates := s.deliveries(s.before, e, at, journal.Waiting), s.deliveries(s.before, e, at, selected...)
 			if s.hooks[0].Order != "strict" {
 				slices.Reverse(candidates)
 			}
@@ -347,8 +349,8 @@ func (s *story) replayAll() {
 			if want == nil && len(candidates) > 0 {
 				want = candidates[:1]
 			}
-			if got := s.tries(s.log, e, at, journal.Waiting); !slices.Equal(got, want) {
-				s.Fatalf("the tries %v of %s wait for %s, want %v", got, s.event(e), t.To, want)
+			if got := s.deliveries(s.log, e, at, journal.Waiting); !slices.Equal(got, want) {
+				s.Fatalf("the deliveries %v of %s wait for %s, want %v", got, s.event(e), t.To, want)
 			}
 		}
 	}

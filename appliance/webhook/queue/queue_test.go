@@ -411,7 +411,7 @@ func TestDeliveryIsStoredAtLeastOnceWhenTheStoreFails(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		kept bool // the write happened; only its answer was lost
-		want int  // copies after the sender's second try: at least one
+		want int  // copies after the sender's resend: at least one
 	}{{"write failed", false, 1}, {"answer lost", true, 2}} {
 		t.Run(tt.name, func(t *testing.T) {
 			store := &storagetest.FaultyHooks{HookStore: newStore(t)}

@@ -34,7 +34,7 @@ func (h verifiedHome) attempt(t testing.TB, sender, path, id string, at time.Tim
 	}
 }
 
-// Each sender sends an event, its retry and an equal second event, and Slack its probe: first while pull is stopped, and
+// Each sender sends an event, its resend and an equal second event, and Slack its probe: first while pull is stopped, and
 // then while it runs. The program has the senders' own verifiers.
 func TestSequencesOfSendersWithHomeOffAndOn(t *testing.T) {
 	t.Parallel()

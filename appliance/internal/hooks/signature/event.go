@@ -41,9 +41,9 @@ func (s Sender) typeIn(body []byte) (field, name string) {
 	return "", ""
 }
 
-// RetryID returns what all tries of an event have in common, if the headers show a sender that signs each try anew: an id in
+// ResendID returns what an event and its resends have in common, if the headers show a sender that signs each anew: an id in
 // the body, or an id in a header together with the body. id is "" if there is none.
-func RetryID(r webhook.Request) (id string, body []byte) {
+func ResendID(r webhook.Request) (id string, body []byte) {
 	for _, s := range senders() {
 		signed, err := header(r, s.signedIDHeader)
 		if s.signedIDHeader == "" || err != nil {

@@ -38,7 +38,7 @@ type Sender struct {
 	idHeaders []string
 	// signedIDHeader differs between any two events, and the signature covers it. A sender that signs a time needs one.
 	signedIDHeader string
-	// idField has the id of an event in the JSON of the body, if signedIDHeader differs between its tries too.
+	// idField has the id of an event in the JSON of the body, if signedIDHeader differs in its resends too.
 	idField string
 	// isProbe recognises the unsigned requests with which the sender tests a URL. It is nil if there are none.
 	isProbe func(r webhook.Request) bool
@@ -59,7 +59,7 @@ type Sender struct {
 // senders returns the table. docs/dev/architecture.md says how to add a row.
 func senders() []Sender {
 	return []Sender{
-		// The id is in the body, and a retry has a new time. Stripe names no limit for ordinary events.
+		// The id is in the body, and a resend has a new time. Stripe names no limit for ordinary events.
 		// Sources: docs.stripe.com/webhooks, and the npm package stripe.
 		{
 			Name: "stripe", keys: stripeKeys, read: readStripe, sign: signStripe, signNew: signedBy(signStripe),
@@ -129,7 +129,7 @@ func senders() []Sender {
 			},
 		},
 
-		// The first id is that of Cloud, and the second that of Data Center. Neither promises that a retry keeps it.
+		// The first id is that of Cloud, and the second that of Data Center. Neither promises that a resend keeps it.
 		// Sources: support.atlassian.com/bitbucket-cloud/docs/manage-webhooks, and "Event payload" for Data Center.
 		{
 			Name: "bitbucket", keys: plainKeys, read: readHub("X-Hub-Signature"), signNew: newHub("X-Hub-Signature"),

@@ -45,7 +45,7 @@ type claim struct {
 // Proof is what a valid signature covers. A token covers nothing, and its Proof has the body to tell events apart.
 type Proof struct {
 	Signed [][]byte // the parts of the signed text. Where one ends and the next begins is not signed.
-	Timed  bool     // the text has the time at which it was sent, so that each attempt of a sender has another
+	Timed  bool     // the text has the time at which it was sent, so that each resend has another
 	ID     string   // of the event, if the sender has it in a header that is not signed; otherwise ""
 }
 

@@ -109,13 +109,13 @@ func (r *replay) apply(e *journal.Entry) {
 			continue
 		}
 		next := t.Again()
-		next.Known = next.Known || slices.ContainsFunc(r.events[r.eventOf(e, t)], func(other try) bool { return other.known })
-		next.Retry = cmp.Or(next.Retry, r.freshTry(e, t))
+		next.Known = next.Known || slices.ContainsFunc(r.events[r.eventOf(e, t)], func(other delivery) bool { return other.known })
+		next.Retry = cmp.Or(next.Retry, r.freshResend(e, t))
 		next.Chosen = byID || t.Chosen && (waits || t.Extra)
 		if t.State == journal.Accepted && !byID { // if it is withheld now, the log can still show that it was accepted before
 			next.LastTry = t.LastTry
 		}
-		if waits && (s.Failed || t.Tries == 0) && to == "" { // this only brings the next attempt forward, so it is not a repeat
+		if waits && (s.Failed || t.Tries == 0) && to == "" { // this only brings the next try forward, so it is not a repeat
 			next.Marked = t.Marked
 		}
 		if !e.Fetched.IsZero() && !byID && (hasFailed(t) || isFailing(t)) {

@@ -7,29 +7,29 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// outcome sums up the tries of an event at one target.
+// outcome sums up the deliveries of an event at one target.
 type outcome struct {
 	waits        bool
 	known        bool // the target has had the event
 	lastAccepted time.Time
 }
 
-// outcomeOf goes by the log, and by the ledger for an accepted try that has left the log. The ledger also records drops,
+// outcomeOf goes by the log, and by the ledger for an accepted delivery that has left the log. The ledger also records drops,
 // and lets one target stand in for an unknown one, so it counts only if no other delivery in the log explains its record.
 func (r *replay) outcomeOf(key event) (o outcome) {
 	inLedger, otherMarkers := true, r.markers[key.digest]
-	for _, t := range r.events[key] {
-		o.waits, o.known = o.waits || t.waits, o.known || t.accepted
-		if t.known && !o.known { // it may have been withheld for a try that has failed since
+	for _, d := range r.events[key] {
+		o.waits, o.known = o.waits || d.waits, o.known || d.accepted
+		if d.known && !o.known { // it may have been withheld for a delivery that has failed since
 			o.known, _ = r.log.Journal.Had(key.digest, key.to)
 		}
-		if t.accepted && t.ran.After(o.lastAccepted) {
-			o.lastAccepted = t.ran
+		if d.accepted && d.ran.After(o.lastAccepted) {
+			o.lastAccepted = d.ran
 		}
-		if t.failed {
-			inLedger = inLedger && t.inLedger
+		if d.failed {
+			inLedger = inLedger && d.inLedger
 		}
-		if t.failed && t.marks {
+		if d.failed && d.marks {
 			otherMarkers--
 		}
 	}
@@ -40,14 +40,14 @@ func (r *replay) outcomeOf(key event) (o outcome) {
 // mayMark reports whether a delivery's state at a target may have left a mark in the ledger.
 func mayMark(t journal.Target) bool { return t.Known || (!hasFailed(t) && t.State != journal.Repeat) }
 
-// owes reports whether t is a failure that no other try makes up for. Doctor reports only these, and a replay of the
+// owes reports whether d is a failure that no other delivery makes up for. Doctor reports only these, and a replay of the
 // failed deliveries runs only these.
-func (o outcome) owes(t try) bool {
-	if !t.failed || o.waits {
+func (o outcome) owes(d delivery) bool {
+	if !d.failed || o.waits {
 		return false
 	}
-	if t.known { // the owner has replayed an accepted event
-		return t.ran.IsZero() || !o.lastAccepted.After(t.ran)
+	if d.known { // the owner has replayed an accepted event
+		return d.ran.IsZero() || !o.lastAccepted.After(d.ran)
 	}
 	return !o.known
 }
@@ -87,27 +87,27 @@ func (r *replay) settledFailures() (map[place]bool, error) {
 			digests[e.Event] = true
 		}
 	}
-	if err := r.readTries(digests, nil); err != nil {
+	if err := r.readEvents(digests, nil); err != nil {
 		return nil, err
 	}
 	settled := map[place]bool{}
-	for key, tries := range r.events {
+	for key, deliveries := range r.events {
 		o := r.outcomeOf(key)
-		for _, t := range tries {
-			settled[t.place] = t.failed && !o.owes(t)
+		for _, d := range deliveries {
+			settled[d.place] = d.failed && !o.owes(d)
 		}
 	}
 	return settled, nil
 }
 
 // mayBeKnown reports whether the ledger has an event at any target, or may have missed or forgotten it. Only then is it
-// worth searching the log for an accepted try.
+// worth searching the log for an accepted delivery.
 func (l *Log) mayBeKnown(e *journal.Entry) bool {
 	had, err := l.Journal.Had(e.Event, "any") // an unknown target has had what any other has had
 	return had || err != nil || len(e.Digests) == 0 || time.Since(e.Received) > journal.Keep
 }
 
-// isInLedger reports whether another try has put the event of a failure into the ledger, both for its target and for the
+// isInLedger reports whether another delivery has put the event of a failure into the ledger, both for its target and for the
 // one that it counts as now.
 func (l *Log) isInLedger(e *journal.Entry, t journal.Target, now string) bool {
 	had := func(to string) bool {

@@ -19,7 +19,7 @@ const (
 	followPath  = "/follow"  // sends their results as they come
 	requestPath = "/request" // sends one delivery with its request
 	againPath   = "/again"   // requeues deliveries, and sends their numbers
-	dropPath    = "/drop"    // ends the attempts of deliveries, and sends their numbers
+	dropPath    = "/drop"    // ends the tries of deliveries, and sends their numbers
 	reloadPath  = "/reload"  // has the hooks read and registered
 
 	hooksVersion = 2 // the highest pull.Hook.Version

@@ -19,7 +19,7 @@ import (
 type State string
 
 const (
-	Waiting  State = "waiting"  // it waits for its turn, or for the next attempt
+	Waiting  State = "waiting"  // it waits for its turn, or for the next try
 	Accepted State = "accepted" // the target has accepted it
 	Refused  State = "refused"  // the target has refused it permanently
 	SetAside State = "aside"    // the target has failed for too long or redirected it, its signature is wrong, or its hook is gone
@@ -27,7 +27,7 @@ const (
 
 	Skipped    State = "skipped"    // it is withheld, because it does not pass the filter of its hook, or is too old for it
 	Superseded State = "superseded" // a newer event has replaced it, since its hook wants only the latest
-	Dropped    State = "dropped"    // the owner has ended its attempts
+	Dropped    State = "dropped"    // the owner has ended its tries
 )
 
 // MaxDigests is how many digests a delivery may have.
@@ -49,7 +49,7 @@ type Entry struct {
 	// Digests identify the request: the ledger remembers for each of them which targets had it.
 	Digests [][32]byte `json:"digests,omitempty"`
 	// Event is the element of Digests that proves deliveries to belong to one event, or zero. Verbatim means that the sender
-	// does not sign each retry anew, so that a retry looks like a copy. A delivery that was refused for its path may have an
+	// does not sign each resend anew, so that a resend looks like a copy. A delivery that was refused for its path may have an
 	// Event and no Digests.
 	Event    [32]byte `json:"event,omitzero"`
 	Verbatim bool     `json:"verbatim,omitempty"`
@@ -79,19 +79,19 @@ type Target struct {
 	To      string        `json:"to"` // a URL, perhaps with a password; "" is the default target of pull
 	State   State         `json:"state"`
 	Status  int           `json:"status,omitempty"` // the status of the last response; 0 before the first
-	Error   string        `json:"error,omitempty"`  // the error of the last attempt
+	Error   string        `json:"error,omitempty"`  // the error of the last try
 	Answer  string        `json:"answer,omitempty"` // the start of the last response, unless the target accepted the delivery
 	Tries   int           `json:"tries,omitempty"`
 	LastTry time.Time     `json:"lastTry,omitzero"`
 	NextTry time.Time     `json:"nextTry,omitzero"`  // the time is approximate
-	Took    time.Duration `json:"took,omitempty"`    // how long the last attempt took
-	Failing time.Duration `json:"failing,omitempty"` // the time since the first failed attempt, without the time in which pull did not run
+	Took    time.Duration `json:"took,omitempty"`    // how long the last try took
+	Failing time.Duration `json:"failing,omitempty"` // the time since the first failed try, without the time in which pull did not run
 	Marked  bool          `json:"marked,omitempty"`  // it is handed over as a repeat; with the state Repeat, a replay has preferred another delivery
 	Extra   bool          `json:"extra,omitempty"`   // the hook lacks this target, and the owner chose it for this delivery
 	// Known means that the target had this request or an equal one before. It stays known if the
 	// target refuses it this time.
 	Known bool `json:"known,omitempty"`
-	// Alike means that if the target refuses this event, only the first digest stays known, so that the sender's retry can get
+	// Alike means that if the target refuses this event, only the first digest stays known, so that the sender's resend can get
 	// through. It is set if the target had another event with that digest, or if the sender never repeats these signed bytes.
 	Alike bool `json:"alike,omitempty"`
 	// Chosen means that the owner has replayed the delivery by its id, so that it is handed over even if it is old or does
@@ -99,21 +99,21 @@ type Target struct {
 	Chosen bool `json:"chosen,omitempty"`
 	// Superseded counts the older events that this one has taken the place of.
 	Superseded int `json:"superseded,omitempty"`
-	// Stderr is the end of what the program wrote to its standard error in the last attempt.
+	// Stderr is the end of what the program wrote to its standard error in the last try.
 	Stderr string `json:"stderr,omitempty"`
 	// Stdout is the same for its standard output, unless the delivery was accepted in time for the sender to get that output.
 	Stdout string `json:"stdout,omitempty"`
-	// Running is when the current attempt began, as set by Journal.SetRunning. It is not saved.
+	// Running is when the current try began, as set by Journal.SetRunning. It is not saved.
 	Running time.Time `json:"running,omitzero"`
 	// Started is saved before a script runs, and cleared with its result. If it is still set when the journal is reopened, the
-	// run is reported as an interrupted attempt.
+	// run is reported as an interrupted try.
 	Started time.Time `json:"started,omitzero"`
-	// CutShort counts the most recent consecutive attempts that were interrupted because pull stopped or was killed.
+	// CutShort counts the most recent consecutive tries that were interrupted because pull stopped or was killed.
 	CutShort int `json:"cutShort,omitempty"`
-	// Failure is the error from before a replay, for a delivery with an Age. If the delivery is too old for another attempt,
+	// Failure is the error from before a replay, for a delivery with an Age. If the delivery is too old for another try,
 	// it is set aside with this cause instead of being skipped.
 	Failure string `json:"failure,omitempty"`
-	// Retry is the id of the sender's latest retry that was withheld while this delivery waited.
+	// Retry is the id of the sender's latest resend that was withheld while this delivery waited.
 	Retry string `json:"retry,omitempty"`
 }
 
@@ -154,7 +154,7 @@ func (e *Entry) targetsOf(digest [32]byte) []Target {
 	targets := slices.Clone(e.Targets)
 	for i, t := range targets {
 		targets[i].Known = t.Known || t.Alike && digest == e.Digests[0]
-		if t.State == Dropped && digest == e.Event && !e.Verbatim { // the owner dropped only this delivery, so a newly signed retry may run
+		if t.State == Dropped && digest == e.Event && !e.Verbatim { // the owner dropped only this delivery, so a newly signed resend may run
 			targets[i].State = Refused
 		}
 	}

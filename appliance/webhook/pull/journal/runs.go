@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// runs has the attempts that are under way in this process.
+// runs has the tries that are under way in this process.
 type runs struct {
 	mu     sync.Mutex // guards the rest
 	began  map[run]time.Time
@@ -15,7 +15,7 @@ type runs struct {
 
 type run struct{ id, to string }
 
-// SetRunning records, in memory only, when the running attempt of delivery id at a target began. The zero time clears it.
+// SetRunning records, in memory only, when the running try of delivery id at a target began. The zero time clears it.
 func (j *Journal) SetRunning(id, to string, since time.Time) {
 	j.runs.mu.Lock()
 	defer j.runs.mu.Unlock()

@@ -23,7 +23,7 @@ import (
 
 // Exit codes of a program that Exec runs, from sysexits.h. Each other code above 0 is a failure.
 const (
-	exitRefused = 65 // EX_DATAERR: the request is wrong, and another attempt would not help
+	exitRefused = 65 // EX_DATAERR: the request is wrong, and another try would not help
 	exitNotNow  = 75 // EX_TEMPFAIL
 )
 

@@ -15,7 +15,7 @@ import (
 // Headers that HTTP adds to a request. It removes the sender's own headers with the same
 // prefix.
 const (
-	HeaderID       = "Holdmail-Delivery-Id"  // the same for each attempt
+	HeaderID       = "Holdmail-Delivery-Id"  // the same for each try
 	HeaderURL      = "Holdmail-Original-Url" // the URL that the sender called, which some senders sign
 	HeaderReceived = "Holdmail-Received-At"  // the time of receipt in RFC 3339, if the delivery waited for more than a minute
 	HeaderRepeat   = "Holdmail-Repeat"       // "true" if pull.Delivery.Repeat is set

@@ -48,7 +48,7 @@ func NewHTTP(url string, timeout time.Duration) (*HTTP, error) {
 }
 
 // dialTimeout is shorter than the timeout of a request, so that a computer that is asleep counts as unreachable and not as
-// a failed attempt.
+// a failed try.
 func dialTimeout(timeout time.Duration) time.Duration { return min(timeout/2, maxDialTimeout) }
 
 func newClient(timeout time.Duration) *http.Client {
@@ -161,7 +161,7 @@ func (h *HTTP) Request(ctx context.Context, d pull.Delivery) (*http.Request, err
 	return r, nil
 }
 
-// maxRedirects is how many redirects one attempt follows.
+// maxRedirects is how many redirects one try follows.
 const maxRedirects = 5
 
 // redirect returns where the request goes after a response from a URL, or nil. It goes on only if the response asks for

@@ -106,7 +106,7 @@ func (p *process) close() {
 // watch returns where the standard error of the program goes.
 func (p *process) watch(log io.Writer) io.Writer { return io.MultiWriter(&p.policy, log) }
 
-// explain adds the cause to a failure if it is the execution policy. It still counts as a failed attempt, since a script
+// explain adds the cause to a failure if it is the execution policy. It still counts as a failed try, since a script
 // that echoes its input could print the same text.
 func (p *process) explain(failure error) error {
 	if p.kind == runnable.PowerShell && p.policy.refused.Load() {

@@ -114,7 +114,7 @@ func At(all []journal.Entry, to string) []journal.Entry {
 }
 
 // Withheld counts the deliveries that have ended without going to a program, and without a failure. It leaves out those for
-// which the replay has preferred another try.
+// which the replay has preferred another delivery.
 func Withheld(all []journal.Entry) (n int) {
 	for _, e := range all {
 		done := slices.ContainsFunc(e.Targets, func(t journal.Target) bool {

@@ -12,17 +12,17 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 )
 
-// tryOf returns the next try of the event e1.
-func (h *home) tryOf(sender string, n int) delivery {
+// deliveryOf returns the next delivery of the event e1.
+func (h *home) deliveryOf(sender string, n int) delivery {
 	d := h.seal(fmt.Sprint("d", n), h.now, eventOf(sender, "e1", h.now.Add(time.Duration(n)*time.Second)))
 	d.Live = true
 	return d
 }
 
-// receiveTries has pull fetch tries of one event, which get these statuses.
-func (h *home) receiveTries(sender string, statuses ...int) {
+// receiveDeliveries has pull fetch deliveries of one event, which get these statuses.
+func (h *home) receiveDeliveries(sender string, statuses ...int) {
 	for _, status := range statuses {
-		d := h.tryOf(sender, len(h.relay.ackedIDs())+1)
+		d := h.deliveryOf(sender, len(h.relay.ackedIDs())+1)
 		h.answerWith(status, d.ID)
 		h.relay.add(d)
 		h.mustPullOnce()
@@ -30,18 +30,18 @@ func (h *home) receiveTries(sender string, statuses ...int) {
 	h.fail()
 }
 
-func TestARetryEndsTheBackoff(t *testing.T) {
+func TestAResendEndsTheBackoff(t *testing.T) {
 	for _, hook := range []string{"stripe", "stripe verify=stripe order=strict", "github", "github verify=github order=latest"} {
 		for _, failure := range []error{errors.New("broken"), pull.ErrUnreachable} {
 			h := newHome(t)
 			sender, options, _ := strings.Cut(hook, " ")
 			h.setOptions(options)
 			h.handler.answer = func(pull.Delivery) (webhook.Response, error) { return webhook.Response{}, failure }
-			h.relay.add(h.tryOf(sender, 1))
+			h.relay.add(h.deliveryOf(sender, 1))
 			log, stop := h.start(func(p *pull.Pull) { p.SetProbePause(time.Hour) })
 			h.awaitFailing(log, 1)
 			h.fail()
-			h.relay.add(h.tryOf(sender, 2))
+			h.relay.add(h.deliveryOf(sender, 2))
 			h.awaitRuns(2)
 			stop()
 			h.expectStates("d1 accepted, d2 repeat")
@@ -52,15 +52,15 @@ func TestARetryEndsTheBackoff(t *testing.T) {
 	}
 }
 
-func TestARetryDoesNotEndRetryAfter(t *testing.T) {
+func TestAResendDoesNotEndRetryAfter(t *testing.T) {
 	h := newSite(t, "")
 	h.handler.answer = func(pull.Delivery) (webhook.Response, error) {
 		return webhook.Response{Status: 429, Headers: [][2]string{{"Retry-After", "600"}}}, nil
 	}
-	h.relay.add(h.tryOf("github", 1))
+	h.relay.add(h.deliveryOf("github", 1))
 	log, stop := h.start(nil)
 	h.awaitFailing(log, 1)
-	h.relay.add(h.tryOf("github", 2))
+	h.relay.add(h.deliveryOf("github", 2))
 	h.awaitAcks(2)
 	h.push("other")
 	h.awaitFailing(log, 3)
@@ -72,25 +72,25 @@ func TestAReplayRunsOneTryForEachSender(t *testing.T) {
 	for _, sender := range []string{"stripe", "slack", "standard", "svix", "gitlab", "gitlab signing", "github", "bitbucket", "shopify", "twilio"} {
 		t.Run(sender, func(t *testing.T) {
 			h := newHomeFor(t, strings.Fields(sender)[0])
-			h.receiveTries(sender, 400, 400)
+			h.receiveDeliveries(sender, 400, 400)
 			h.replay(history.Selection{Failed: true}, "")
 			h.expectStates("d1 repeat, d2 accepted")
 		})
 	}
 }
 
-func TestAReplayKnowsTheTryThatACorrectedTargetHasAccepted(t *testing.T) {
+func TestAReplayKnowsTheDeliveryThatACorrectedTargetHasAccepted(t *testing.T) {
 	h := newSite(t, "to=http://wrong")
-	h.receiveTries("github", 400)
+	h.receiveDeliveries("github", 400)
 	h.hooks[0].To = []string{"http://right"}
-	h.receiveTries("github", 200)
+	h.receiveDeliveries("github", 200)
 	h.replay(history.Selection{Failed: true}, "")
 	h.expectStates("d1 repeat, d2 accepted")
 }
 
-func TestAReplayToAnotherProgramRunsOneTryAndLeavesTheFailures(t *testing.T) {
+func TestAReplayToAnotherProgramRunsOneDeliveryAndLeavesTheFailures(t *testing.T) {
 	h := newSite(t, "")
-	h.receiveTries("github", 400, 400)
+	h.receiveDeliveries("github", 400, 400)
 	h.replay(history.Selection{Failed: true}, "http://other")
 	h.expectStates("d1 refused, d2 refused, d2 accepted")
 }
@@ -106,14 +106,14 @@ func TestAReplayRunsNoEventThatWasAcceptedAfterItsPathWasAllowed(t *testing.T) {
 	h.expectStates("d1 repeat, d2 accepted")
 }
 
-func TestAReplayGivesWayToARetryThatIsNotSavedYet(t *testing.T) {
+func TestAReplayGivesWayToAResendThatIsNotSavedYet(t *testing.T) {
 	h, finish := newSite(t, ""), make(chan struct{})
-	h.receiveTries("github", 400)
+	h.receiveDeliveries("github", 400)
 	h.handler.answer = func(pull.Delivery) (webhook.Response, error) {
 		<-finish
 		return webhook.Response{Status: 200}, nil
 	}
-	h.relay.add(h.tryOf("github", 2))
+	h.relay.add(h.deliveryOf("github", 2))
 	log, stop := h.start(nil)
 	h.awaitRuns(2)
 	if _, err := log.Again(t.Context(), history.Selection{Failed: true}, ""); err != nil {
@@ -124,12 +124,12 @@ func TestAReplayGivesWayToARetryThatIsNotSavedYet(t *testing.T) {
 	h.expectStates("d1 repeat, d2 accepted")
 }
 
-func TestAReplayRunsOneTryIfAnotherHadAWrongSecret(t *testing.T) {
+func TestAReplayRunsOneDeliveryIfAnotherHadAWrongSecret(t *testing.T) {
 	h := newSite(t, "")
 	h.hooks[0].Secrets = []string{"mistyped"}
-	h.receiveTries("github", 200)
+	h.receiveDeliveries("github", 200)
 	h.hooks[0].Secrets = []string{senderSecret}
-	h.receiveTries("github", 400)
+	h.receiveDeliveries("github", 400)
 	log, stop := h.start(nil)
 	if _, err := log.Again(t.Context(), history.Selection{Failed: true}, ""); err != nil {
 		t.Fatal(err)
@@ -139,7 +139,7 @@ func TestAReplayRunsOneTryIfAnotherHadAWrongSecret(t *testing.T) {
 	h.expectStates("d1 repeat, d2 accepted")
 }
 
-func TestADropLetsNoRetryRunThatWasWithheld(t *testing.T) {
+func TestADropLetsNoResendRunThatWasWithheld(t *testing.T) {
 	for _, tt := range []struct {
 		sender   string
 		statuses []int
@@ -149,29 +149,29 @@ func TestADropLetsNoRetryRunThatWasWithheld(t *testing.T) {
 		{"stripe", []int{400, 200}, "d1 dropped, d2 accepted, d3 repeat"},
 	} {
 		h := newHomeFor(t, tt.sender)
-		h.receiveTries(tt.sender, tt.statuses...)
+		h.receiveDeliveries(tt.sender, tt.statuses...)
 		log, stop := h.start(nil)
 		if _, err := log.Drop(t.Context(), []string{"1"}); err != nil {
 			t.Fatal(err)
 		}
 		stop()
-		h.receiveTries(tt.sender, 200)
+		h.receiveDeliveries(tt.sender, 200)
 		h.expectStates(tt.want)
 	}
 }
 
-func TestAFailedReplayOfAnotherTryLeavesAnEventAccepted(t *testing.T) {
+func TestAFailedReplayOfAnotherDeliveryLeavesAnEventAccepted(t *testing.T) {
 	h := newHomeFor(t, "stripe")
-	h.receiveTries("stripe", 400, 200)
+	h.receiveDeliveries("stripe", 400, 200)
 	h.answerWith(400, "d1")
 	h.replay(history.Selection{IDs: []string{"d1"}}, "")
-	h.receiveTries("stripe", 200)
+	h.receiveDeliveries("stripe", 200)
 	h.expectStates("d1 refused, d2 accepted, d3 repeat")
 }
 
-// refuseAt has pull fetch a try of GitHub that only one target refuses.
+// refuseAt has pull fetch a delivery of GitHub that only one target refuses.
 func (h *home) refuseAt(refusing string) {
-	h.relay.add(h.tryOf("github", len(h.relay.ackedIDs())+1))
+	h.relay.add(h.deliveryOf("github", len(h.relay.ackedIDs())+1))
 	p, j := h.newPull(nil)
 	defer j.Close()
 	p.Once, p.Targets = true, func(to string) (pull.Handler, error) {
@@ -193,7 +193,7 @@ func TestOneTargetDoesNotSettleAnotherAfterBothHaveMoved(t *testing.T) {
 	h.expectRuns("d1")
 }
 
-func TestAStrictReplayPassesOverATryThatWouldReachAnAddedTarget(t *testing.T) {
+func TestAStrictReplayPassesOverADeliveryThatWouldReachAnAddedTarget(t *testing.T) {
 	h := newSite(t, "order=strict to=http://old")
 	h.refuseAt("http://old")
 	h.hooks[0].To = []string{"http://a", "http://b"}
@@ -202,12 +202,12 @@ func TestAStrictReplayPassesOverATryThatWouldReachAnAddedTarget(t *testing.T) {
 	h.expectRuns("d2")
 }
 
-func TestAStrictReplayPassesOverATryThatIsTooOld(t *testing.T) {
+func TestAStrictReplayPassesOverADeliveryThatIsTooOld(t *testing.T) {
 	h := newSite(t, "order=strict")
 	h.now = time.Now().Truncate(time.Second).Add(-2 * time.Hour)
-	h.receiveTries("github", 400)
+	h.receiveDeliveries("github", 400)
 	h.now = h.now.Add(2 * time.Hour)
-	h.receiveTries("github", 400)
+	h.receiveDeliveries("github", 400)
 	h.hooks[0].MaxAge = time.Hour
 	h.replay(history.Selection{Failed: true}, "")
 	h.expectStates("d1 repeat, d2 accepted")
@@ -215,7 +215,7 @@ func TestAStrictReplayPassesOverATryThatIsTooOld(t *testing.T) {
 
 func TestAFailedRerunOfAnAcceptedEventIsReplayed(t *testing.T) {
 	h := newSite(t, "order=strict")
-	h.receiveTries("github", 400, 200)
+	h.receiveDeliveries("github", 400, 200)
 	h.answerWith(400, "d1")
 	h.replay(history.Selection{Since: h.now}, "")
 	h.fail()
@@ -223,14 +223,14 @@ func TestAFailedRerunOfAnAcceptedEventIsReplayed(t *testing.T) {
 	h.expectStates("d1 accepted, d2 accepted")
 }
 
-func TestAFreshTryFollowsTheStaleOneThatAStrictReplayHasChosen(t *testing.T) {
+func TestAFreshDeliveryFollowsTheStaleOneThatAStrictReplayHasChosen(t *testing.T) {
 	for status, want := range map[int]string{200: "d1 accepted, d2 repeat", 400: "d1 refused, d2 accepted"} {
 		h := newHome(t)
 		h.setOptions("order=strict")
 		h.now = time.Now().Truncate(time.Second).Add(-time.Hour)
-		h.receiveTries("stripe", 400)
+		h.receiveDeliveries("stripe", 400)
 		h.now = h.now.Add(time.Hour)
-		h.receiveTries("stripe", 400)
+		h.receiveDeliveries("stripe", 400)
 		h.answerWith(status, "d1")
 		h.replay(history.Selection{Failed: true}, "")
 		h.expectStates(want)

@@ -11,18 +11,18 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// replay chooses which deliveries to requeue. A sender may have sent an event several times; each such delivery is a try
-// of the event. docs/dev/home.md has the rules.
+// replay chooses which deliveries to requeue. An event has several deliveries if its sender has resent it.
+// docs/dev/home.md has the rules.
 type replay struct {
 	Selection
 	log   *Log
 	to    string
 	hooks map[string]pull.Hook // the keys are hashes of hooks; nil if the hooks are unknown
 
-	events    map[event][]try  // the oldest try comes first
-	markers   map[[32]byte]int // counts the deliveries of each event for which try.marks holds
-	runs      map[uint64]bool  // the numbers of the deliveries to requeue for some target
-	preferred map[place]uint64 // maps each try that is passed over to the number of the preferred one, or to 0
+	events    map[event][]delivery // the oldest delivery comes first
+	markers   map[[32]byte]int     // counts the deliveries of each event for which delivery.marks holds
+	runs      map[uint64]bool      // the numbers of the deliveries to requeue for some target
+	preferred map[place]uint64     // maps each delivery that is passed over to the number of the preferred one, or to 0
 }
 
 // event names an event at one target.
@@ -39,21 +39,21 @@ type place struct {
 	to     string
 }
 
-// try is the state of one delivery of an event at one target.
-type try struct {
+// delivery is the state of a delivery at one target.
+type delivery struct {
 	place
 	id                                string
-	ran                               time.Time // the end of its last attempt, or zero
+	ran                               time.Time // the end of its last try, or zero
 	stale                             bool      // pull does not renew its signature, which is too old for most programs
 	selected, waits, accepted, failed bool
-	known                             bool // the target has had the event, whatever becomes of another try
+	known                             bool // the target has had the event, whatever becomes of another delivery
 	inLedger                          bool // it has failed, and the ledger has its event
-	marks                             bool // mayMark holds for some target of its delivery
+	marks                             bool // mayMark holds for one of its targets
 	unfit                             bool // it is too old, or would also go to targets that the hook has got since
 }
 
 func newReplay(l *Log, s Selection, to string) *replay {
-	r := &replay{Selection: s, log: l, to: to, events: map[event][]try{}, markers: map[[32]byte]int{}, runs: map[uint64]bool{}, preferred: map[place]uint64{}}
+	r := &replay{Selection: s, log: l, to: to, events: map[event][]delivery{}, markers: map[[32]byte]int{}, runs: map[uint64]bool{}, preferred: map[place]uint64{}}
 	if l.Hooks == nil {
 		return r
 	}
@@ -66,7 +66,7 @@ func newReplay(l *Log, s Selection, to string) *replay {
 	return r
 }
 
-// read reads the selected deliveries, and the rest of the log if their other tries matter.
+// read reads the selected deliveries, and the rest of the log if their events may have other deliveries that matter.
 func (r *replay) read() error {
 	listed, byID := map[uint64]bool{}, len(r.IDs) > 0
 	digests := map[[32]byte]bool{}
@@ -79,15 +79,15 @@ func (r *replay) read() error {
 		if byID || !hasEvent && slices.ContainsFunc(e.Targets, r.selects) {
 			r.runs[e.Number] = true
 		}
-		if hasEvent && (!byID || r.mayHaveAcceptedTry(&e)) {
+		if hasEvent && (!byID || r.mayHideAcceptance(&e)) {
 			digests[e.Event] = true
 		}
 	}
-	return r.readTries(digests, listed)
+	return r.readEvents(digests, listed)
 }
 
-// readTries reads all tries of the events with these digests.
-func (r *replay) readTries(digests map[[32]byte]bool, listed map[uint64]bool) error {
+// readEvents reads all deliveries of the events with these digests.
+func (r *replay) readEvents(digests map[[32]byte]bool, listed map[uint64]bool) error {
 	if len(digests) == 0 {
 		return nil
 	}
@@ -100,8 +100,8 @@ func (r *replay) readTries(digests map[[32]byte]bool, listed map[uint64]bool) er
 	return nil
 }
 
-// mayHaveAcceptedTry reports whether a target may have had an event although this try does not show it.
-func (r *replay) mayHaveAcceptedTry(e *journal.Entry) bool {
+// mayHideAcceptance reports whether a target may have had an event although this delivery does not show it.
+func (r *replay) mayHideAcceptance(e *journal.Entry) bool {
 	seemsNew := func(t journal.Target) bool { return t.State != journal.Waiting && !t.Again().Known }
 	return (r.to != "" || slices.ContainsFunc(e.Targets, seemsNew)) && r.log.mayBeKnown(e)
 }
@@ -129,7 +129,7 @@ func (r *replay) add(e *journal.Entry, isListed bool) {
 		if t.Tries > 0 { // otherwise LastTry may be from before a replay
 			ran = t.LastTry
 		}
-		r.events[key] = append(r.events[key], try{
+		r.events[key] = append(r.events[key], delivery{
 			place: place{e.Number, t.To}, selected: isListed && r.selects(t),
 			waits: t.State == journal.Waiting, accepted: accepted, failed: hasFailed(t),
 			id: e.ID, ran: ran, stale: isStale(e),
@@ -145,9 +145,9 @@ func isStale(e *journal.Entry) bool {
 	return e.Verified == "" && !e.Verbatim && time.Since(e.Received) > signature.Tolerance
 }
 
-// freshTry returns the id of a newer try with a fresh signature that was passed over for the stale e. It replaces e if the
+// freshResend returns the id of a resend with a fresh signature that was passed over for the stale e. It replaces e if the
 // program refuses e. The result is "" if there is none.
-func (r *replay) freshTry(e *journal.Entry, t journal.Target) (id string) {
+func (r *replay) freshResend(e *journal.Entry, t journal.Target) (id string) {
 	for _, other := range r.events[r.eventOf(e, t)] {
 		if isStale(e) && !other.stale && other.failed && other.number > e.Number && r.preferred[other.place] == e.Number {
 			id = other.id
@@ -156,7 +156,7 @@ func (r *replay) freshTry(e *journal.Entry, t journal.Target) (id string) {
 	return id
 }
 
-// eventOf returns the event of a try. A target that the hook no longer has counts as the one that has taken its place.
+// eventOf returns the event of a delivery. A target that the hook no longer has counts as the one that has taken its place.
 func (r *replay) eventOf(e *journal.Entry, t journal.Target) event {
 	key := event{digest: e.Event, strict: r.hooks == nil || r.hooks[e.HookHash].Order == "strict", to: t.To}
 	if e.Event == [32]byte{} {
@@ -187,35 +187,35 @@ func (r *replay) changedTargets(e *journal.Entry) (removed, added []string) {
 		}
 	}
 	for _, t := range e.Targets {
-		if t.State == journal.Repeat && len(removed) > len(added) { // a retry that has taken over keeps the target that withheld it
+		if t.State == journal.Repeat && len(removed) > len(added) { // a resend that has taken over keeps the target that withheld it
 			removed = slices.DeleteFunc(removed, func(to string) bool { return to == t.To })
 		}
 	}
 	return removed, added
 }
 
-// choose decides which tries run, and returns the numbers of all deliveries that change.
+// choose decides which deliveries run, and returns the numbers of all deliveries that change.
 func (r *replay) choose() (numbers []uint64) {
 	chosen := map[event][]uint64{}
-	for key, tries := range r.events {
+	for key, deliveries := range r.events {
 		best, found := r.best(key)
 		if !found {
 			continue
 		}
-		if r.to != "" { // each original target may prefer a different try, but r.to must get only one
+		if r.to != "" { // each original target may prefer a different delivery, but r.to must get only one
 			key.to = r.to
 		}
 		if best.selected {
 			chosen[key] = append(chosen[key], best.number)
 		}
-		for _, t := range tries {
-			isMadeUp := t.failed && best.accepted // within one delivery, by the target that has replaced t's
-			if t.number == best.number && !isMadeUp {
+		for _, d := range deliveries {
+			isMadeUp := d.failed && best.accepted // within one delivery, by the target that has replaced d's
+			if d.number == best.number && !isMadeUp {
 				continue
 			}
-			r.preferred[t.place] = best.number
-			if t.failed && (r.to == "" || r.to == t.to) {
-				numbers = append(numbers, t.number)
+			r.preferred[d.place] = best.number
+			if d.failed && (r.to == "" || r.to == d.to) {
+				numbers = append(numbers, d.number)
 			}
 		}
 	}
@@ -229,25 +229,25 @@ func (r *replay) choose() (numbers []uint64) {
 	return slices.AppendSeq(numbers, maps.Keys(r.runs))
 }
 
-// best returns the preferred try of an event, or the zero try if nothing is owed and the log has no accepted one. found is
-// false if none of the tries is selected.
-func (r *replay) best(key event) (best try, found bool) {
-	tries, o := r.events[key], r.outcomeOf(key)
-	for _, t := range tries {
-		found = found || t.selected
-		mayRun := t.selected && !o.waits && (!r.Failed || o.owes(t))
+// best returns the preferred delivery of an event, or the zero delivery if nothing is owed and the log has no accepted one. found is
+// false if none of the deliveries is selected.
+func (r *replay) best(key event) (best delivery, found bool) {
+	deliveries, o := r.events[key], r.outcomeOf(key)
+	for _, d := range deliveries {
+		found = found || d.selected
+		mayRun := d.selected && !o.waits && (!r.Failed || o.owes(d))
 		if mayRun && (!best.selected || !key.strict || best.unfit) {
-			best = t
+			best = d
 		}
 	}
 	if best.selected {
 		return best, found
 	}
-	if i := slices.IndexFunc(tries, func(t try) bool { return t.waits || o.owes(t) }); i >= 0 {
-		return tries[i], found
+	if i := slices.IndexFunc(deliveries, func(d delivery) bool { return d.waits || o.owes(d) }); i >= 0 {
+		return deliveries[i], found
 	}
-	if i := slices.IndexFunc(tries, func(t try) bool { return t.accepted }); i >= 0 {
-		return tries[i], found
+	if i := slices.IndexFunc(deliveries, func(d delivery) bool { return d.accepted }); i >= 0 {
+		return deliveries[i], found
 	}
-	return try{}, found
+	return delivery{}, found
 }

@@ -6,23 +6,23 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// A sender's retry is withheld while an earlier delivery of the same event waits, and the sender then stops retrying. The
-// program may still refuse the earlier delivery, for example because its signature is too old. The latest retry then
+// A sender's resend is withheld while an earlier delivery of the same event waits, and the sender then stops resending. The
+// program may still refuse the earlier delivery, for example because its signature is too old. The latest resend then
 // replaces it.
 
-// noteRetry handles a new delivery that is withheld as a repeat. If an earlier delivery of the event still waits,
-// noteRetry ends its backoff, and records a newly signed retry as its fallback.
-func (p *Pull) noteRetry(retry *pending) {
-	for _, withheld := range retry.entry.Targets {
+// noteResend handles a new delivery that is withheld as a repeat. If an earlier delivery of the event still waits,
+// noteResend ends its backoff, and records a newly signed resend as its fallback.
+func (p *Pull) noteResend(resend *pending) {
+	for _, withheld := range resend.entry.Targets {
 		if withheld.State != journal.Repeat {
 			continue
 		}
 		for _, d := range p.pending {
-			if !d.waitsWithEventOf(retry, withheld.To) {
+			if !d.waitsWithEventOf(resend, withheld.To) {
 				continue
 			}
-			if withheld.Error != withheldCopy && !retry.entry.Verbatim { // equal bytes would fare no better
-				d.target(withheld.To).Retry = retry.entry.ID
+			if withheld.Error != withheldCopy && !resend.entry.Verbatim { // equal bytes would fare no better
+				d.target(withheld.To).Retry = resend.entry.ID
 				p.save(d, func() {})
 			}
 			p.endPause(d, withheld.To)
@@ -37,50 +37,50 @@ func (d *pending) waitsWithEventOf(other *pending, to string) bool {
 
 // endPause ends the backoff of a delivery, and that of a target which could not be reached.
 func (p *Pull) endPause(d *pending, to string) {
-	if a := d.attempt(to); a.hurry != nil {
-		a.hurry()
-		a.hurry = nil
+	if at := d.progress(to); at.hurry != nil {
+		at.hurry()
+		at.hurry = nil
 	}
 	if !p.Once {
 		p.retryNow(p.queueOf(d, to))
 	}
 }
 
-// yieldToUnsaved withholds a replayed delivery if a sender's retry of the same event is pending but unsaved. The replay
-// reads only the journal, so it could not see that retry.
+// yieldToUnsaved withholds a replayed delivery if a sender's resend of the same event is pending but unsaved. The replay
+// reads only the journal, so it could not see that resend.
 func (p *Pull) yieldToUnsaved(d *pending) {
-	for retry := range p.unsavedNew {
+	for resend := range p.unsavedNew {
 		for i, t := range d.entry.Targets {
-			if t.State == journal.Waiting && !t.Chosen && !d.attempt(t.To).running && retry.waitsWithEventOf(d, t.To) {
+			if t.State == journal.Waiting && !t.Chosen && !d.progress(t.To).running && resend.waitsWithEventOf(d, t.To) {
 				d.entry.Targets[i].State, d.entry.Targets[i].Error = journal.Repeat, "withheld: another try of this event is running"
 			}
 		}
 	}
 }
 
-// releaseRetry hands over the withheld retry of a delivery that is refused or set aside.
-func (p *Pull) releaseRetry(d *pending) {
+// releaseResend hands over the withheld resend of a delivery that is refused or set aside.
+func (p *Pull) releaseResend(d *pending) {
 	for i, t := range d.entry.Targets {
 		if t.Retry == "" || t.Known || t.State != journal.Refused && t.State != journal.SetAside {
 			continue
 		}
 		d.entry.Targets[i].Retry = ""
-		retry := p.findLater(d, t.Retry)
-		if retry == nil {
+		resend := p.findLater(d, t.Retry)
+		if resend == nil {
 			continue
 		}
 		waiting := journal.Target{To: t.To, State: journal.Waiting, Marked: t.Marked, Alike: t.Alike}
-		if withheld := retry.targetIn(journal.Repeat, t.To); withheld != nil {
+		if withheld := resend.targetIn(journal.Repeat, t.To); withheld != nil {
 			*withheld = waiting
-		} else if !slices.ContainsFunc(retry.entry.Targets, func(other journal.Target) bool { return other.To == t.To }) {
-			retry.entry.Targets = append(retry.entry.Targets, waiting) // the hook has got this target since
+		} else if !slices.ContainsFunc(resend.entry.Targets, func(other journal.Target) bool { return other.To == t.To }) {
+			resend.entry.Targets = append(resend.entry.Targets, waiting) // the hook has got this target since
 		}
-		if p.pending[retry.entry.ID] == nil {
-			p.addPending(retry)
+		if p.pending[resend.entry.ID] == nil {
+			p.addPending(resend)
 		}
 		p.markChanged(d)
-		p.save(retry, func() {})
-		p.plan(retry)
+		p.save(resend, func() {})
+		p.plan(resend)
 	}
 }
 
