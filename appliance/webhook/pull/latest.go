@@ -40,11 +40,11 @@ func (h *latestHook) sequence(path string) *sequence {
 // supersedesOlder reports whether an event supersedes older ones: it is genuine, new to its targets, passes the filter, and has gone
 // to a target of its hook or will.
 func (d *pending) supersedesOlder() bool {
-	isRepeat := func(t journal.Target) bool { return t.State == journal.Repeat && !t.Marked } // a repeat on arrival, not one that a replay passed over
+	withheldOnArrival := func(t journal.Target) bool { return t.State == journal.Repeat && !t.Marked }
 	goes := func(t journal.Target) bool { return !t.Extra && (t.State == journal.Waiting || t.Tries > 0) }
 	e := &d.entry
 	return e.Trial == "" && !e.Unverified && d.filtered.skip == nil && !d.filtered.challenge &&
-		!slices.ContainsFunc(e.Targets, isRepeat) && slices.ContainsFunc(e.Targets, goes)
+		!slices.ContainsFunc(e.Targets, withheldOnArrival) && slices.ContainsFunc(e.Targets, goes)
 }
 
 // isOpen reports whether a newer event can supersede an event. One with a wrong signature stays a failure, since the owner
@@ -54,7 +54,8 @@ func (d *pending) isOpen() bool {
 }
 
 func isOpenTarget(t journal.Target) bool {
-	return !t.Extra && (t.State == journal.Waiting || t.State == journal.SetAside || t.State == journal.Refused && t.Tries > 0)
+	refusedByTarget := t.State == journal.Refused && t.Tries > 0
+	return !t.Extra && (t.State == journal.Waiting || t.State == journal.SetAside || refusedByTarget)
 }
 
 // readSequences reads the settled events of the hooks that have the order "latest", and are new or changed.
@@ -208,7 +209,8 @@ func (p *Pull) supersedeOne(d, newest *pending) {
 		if newest != nil && !newest.progress(t.To).running {
 			next = newest.target(t.To)
 		}
-		if !isOpenTarget(*t) || d.progress(t.To).running || t.Chosen && (t.Tries == 0 || next == nil) {
+		keptForOwner := t.Chosen && (t.Tries == 0 || next == nil)
+		if !isOpenTarget(*t) || d.progress(t.To).running || keptForOwner {
 			continue
 		}
 		if next != nil && t.State == journal.Waiting {

@@ -51,7 +51,8 @@ func (p *Pull) endPause(d *pending, to string) {
 func (p *Pull) yieldToUnsaved(d *pending) {
 	for resend := range p.unsavedNew {
 		for i, t := range d.entry.Targets {
-			if t.State == journal.Waiting && !t.Chosen && !d.progress(t.To).running && resend.waitsWithEventOf(d, t.To) {
+			mayYield := t.State == journal.Waiting && !t.Chosen && !d.progress(t.To).running
+			if mayYield && resend.waitsWithEventOf(d, t.To) {
 				d.entry.Targets[i].State, d.entry.Targets[i].Error = journal.Repeat, "withheld: another try of this event is running"
 			}
 		}
@@ -61,7 +62,8 @@ func (p *Pull) yieldToUnsaved(d *pending) {
 // releaseResend hands over the withheld resend of a delivery that is refused or set aside.
 func (p *Pull) releaseResend(d *pending) {
 	for i, t := range d.entry.Targets {
-		if t.Retry == "" || t.Known || t.State != journal.Refused && t.State != journal.SetAside {
+		failed := t.State == journal.Refused || t.State == journal.SetAside
+		if !failed || t.Known || t.Retry == "" {
 			continue
 		}
 		d.entry.Targets[i].Retry = ""

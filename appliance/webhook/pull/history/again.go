@@ -79,51 +79,71 @@ func isWithheld(t journal.Target) bool {
 
 // apply requeues a delivery, except at targets where another delivery of its event is preferred.
 func (r *replay) apply(e *journal.Entry) {
-	s, to, byID := r.Selection, r.to, len(r.IDs) > 0
-	runs := r.runs[e.Number]
-	if runs && to != "" && !slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.To == to }) {
-		e.Targets = append(e.Targets, journal.Target{To: to, Extra: true})
+	runs, toOwnTargets := r.runs[e.Number], r.to == ""
+	if runs && !toOwnTargets && !slices.ContainsFunc(e.Targets, r.concerns) {
+		e.Targets = append(e.Targets, journal.Target{To: r.to, Extra: true})
 	}
 	for i, t := range e.Targets {
-		waits := t.State == journal.Waiting
-		var isMeant bool
+		preferred, passedOver := r.preferred[place{e.Number, t.To}]
+		yields := passedOver && (toOwnTargets || !runs)
 		switch {
-		case to != "":
-			isMeant = t.To == to
-		case s.Failed:
-			isMeant = hasFailed(t) || isFailing(t)
-		default:
-			isMeant = !t.Extra && (!waits || isFailing(t)) && (byID || !isWithheld(t))
+		case r.concerns(t) && runs && !yields:
+			e.Targets[i] = r.requeued(e, t)
+		case r.concerns(t) && yields && hasFailed(t):
+			e.Targets[i] = withheldFor(preferred, t)
+		case r.isByID() && toOwnTargets && t.State == journal.Waiting:
+			e.Targets[i].Chosen = true
 		}
-		other, yields := r.preferred[place{e.Number, t.To}]
-		yields = yields && (to == "" || !runs)
-		if isMeant && yields && hasFailed(t) {
-			e.Targets[i].State, e.Targets[i].Marked = journal.Repeat, true
-			e.Targets[i].Error = fmt.Sprintf("withheld: delivery %d is another try of the same event", other)
-			if other == 0 {
-				e.Targets[i].Error = "withheld: the ledger has another try of the same event"
-			}
-		}
-		if !isMeant || yields || !runs {
-			e.Targets[i].Chosen = t.Chosen || byID && waits && to == ""
-			continue
-		}
-		next := t.Again()
-		next.Known = next.Known || slices.ContainsFunc(r.events[r.eventOf(e, t)], func(other delivery) bool { return other.known })
-		next.Retry = cmp.Or(next.Retry, r.freshResend(e, t))
-		next.Chosen = byID || t.Chosen && (waits || t.Extra)
-		if t.State == journal.Accepted && !byID { // if it is withheld now, the log can still show that it was accepted before
-			next.LastTry = t.LastTry
-		}
-		if waits && (s.Failed || t.Tries == 0) && to == "" { // this only brings the next try forward, so it is not a repeat
-			next.Marked = t.Marked
-		}
-		if !e.Fetched.IsZero() && !byID && (hasFailed(t) || isFailing(t)) {
-			next.Failure = cmp.Or(t.Error, fmt.Sprint("status ", t.Status))
-			next.Stdout, next.Stderr = t.Stdout, t.Stderr
-		}
-		e.Targets[i] = next
 	}
+}
+
+// concerns reports whether the replay may change the state of a delivery at a target.
+func (r *replay) concerns(t journal.Target) bool {
+	switch {
+	case r.to != "":
+		return t.To == r.to
+	case r.Failed:
+		return hasFailed(t) || isFailing(t)
+	case t.Extra:
+		return false
+	case t.State == journal.Waiting:
+		return isFailing(t)
+	}
+	return r.isByID() || !isWithheld(t)
+}
+
+// requeued returns the target with e waiting for it.
+func (r *replay) requeued(e *journal.Entry, t journal.Target) journal.Target {
+	waits := t.State == journal.Waiting
+	staysChosen := t.Chosen && (waits || t.Extra)
+	onlyEndsBackoff := waits && r.to == "" && (r.Failed || t.Tries == 0)
+	mayExpire := !e.Fetched.IsZero() && !r.isByID()
+
+	next := t.Again()
+	next.Known = next.Known || slices.ContainsFunc(r.events[r.eventOf(e, t)], func(d delivery) bool { return d.known })
+	next.Retry = cmp.Or(next.Retry, r.freshResend(e, t))
+	next.Chosen = r.isByID() || staysChosen
+	if t.State == journal.Accepted && !r.isByID() { // if it is withheld now, the log can still show that it was accepted before
+		next.LastTry = t.LastTry
+	}
+	if onlyEndsBackoff {
+		next.Marked = t.Marked
+	}
+	if mayExpire && (hasFailed(t) || isFailing(t)) {
+		next.Failure = cmp.Or(t.Error, fmt.Sprint("status ", t.Status))
+		next.Stdout, next.Stderr = t.Stdout, t.Stderr
+	}
+	return next
+}
+
+// withheldFor returns the target as a repeat of the preferred delivery. That number is 0 if only the ledger has the event.
+func withheldFor(preferred uint64, t journal.Target) journal.Target {
+	t.State, t.Marked = journal.Repeat, true
+	t.Error = fmt.Sprintf("withheld: delivery %d is another try of the same event", preferred)
+	if preferred == 0 {
+		t.Error = "withheld: the ledger has another try of the same event"
+	}
+	return t
 }
 
 // ChangeClosed changes deliveries in a journal while pull does not run.

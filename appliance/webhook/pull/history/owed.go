@@ -33,7 +33,8 @@ func (r *replay) outcomeOf(key event) (o outcome) {
 			otherMarkers--
 		}
 	}
-	o.known = o.known || (inLedger && otherMarkers == 0)
+	acceptedHasLeftLog := inLedger && otherMarkers == 0
+	o.known = o.known || acceptedHasLeftLog
 	return o
 }
 

@@ -66,9 +66,11 @@ func newReplay(l *Log, s Selection, to string) *replay {
 	return r
 }
 
+func (r *replay) isByID() bool { return len(r.IDs) > 0 }
+
 // read reads the selected deliveries, and the rest of the log if their events may have other deliveries that matter.
 func (r *replay) read() error {
-	listed, byID := map[uint64]bool{}, len(r.IDs) > 0
+	listed, byID := map[uint64]bool{}, r.isByID()
 	digests := map[[32]byte]bool{}
 	for e, err := range r.log.list(r.Selection) {
 		if err != nil {
@@ -76,7 +78,8 @@ func (r *replay) read() error {
 		}
 		hasEvent := e.Event != [32]byte{}
 		listed[e.Number] = !byID
-		if byID || !hasEvent && slices.ContainsFunc(e.Targets, r.selects) {
+		isSelectedAlone := !hasEvent && slices.ContainsFunc(e.Targets, r.selects)
+		if byID || isSelectedAlone {
 			r.runs[e.Number] = true
 		}
 		if hasEvent && (!byID || r.mayHideAcceptance(&e)) {
@@ -149,7 +152,9 @@ func isStale(e *journal.Entry) bool {
 // program refuses e. The result is "" if there is none.
 func (r *replay) freshResend(e *journal.Entry, t journal.Target) (id string) {
 	for _, other := range r.events[r.eventOf(e, t)] {
-		if isStale(e) && !other.stale && other.failed && other.number > e.Number && r.preferred[other.place] == e.Number {
+		isFresher := other.number > e.Number && isStale(e) && !other.stale
+		passedOver := other.failed && r.preferred[other.place] == e.Number
+		if isFresher && passedOver {
 			id = other.id
 		}
 	}
@@ -236,7 +241,8 @@ func (r *replay) best(key event) (best delivery, found bool) {
 	for _, d := range deliveries {
 		found = found || d.selected
 		mayRun := d.selected && !o.waits && (!r.Failed || o.owes(d))
-		if mayRun && (!best.selected || !key.strict || best.unfit) {
+		olderComesFirst := key.strict && best.selected && !best.unfit
+		if mayRun && !olderComesFirst {
 			best = d
 		}
 	}

@@ -128,8 +128,16 @@ func (t Target) killed() Target {
 
 // Again returns the target with the delivery waiting for it once more, marked as a repeat.
 func (t Target) Again() Target {
-	known := t.Known || t.State == Accepted || t.State == Repeat && !t.Marked || t.State == Superseded
-	return Target{To: t.To, State: Waiting, Marked: true, Known: known, Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded, Started: t.Started, Retry: t.Retry}
+	return Target{
+		To: t.To, State: Waiting, Marked: true, Known: t.hasHadEvent(),
+		Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded, Started: t.Started, Retry: t.Retry,
+	}
+}
+
+// hasHadEvent reports whether the target has had the event, or a newer one in its place.
+func (t Target) hasHadEvent() bool {
+	withheldOnArrival := t.State == Repeat && !t.Marked
+	return t.Known || t.State == Accepted || t.State == Superseded || withheldOnArrival
 }
 
 // IsVisit reports whether a browser or a link preview may have made the request: it is a GET, HEAD or OPTIONS without a
@@ -152,9 +160,11 @@ func (e *Entry) Failing() bool {
 // targetsOf returns the targets as the ledger records them for one of the digests.
 func (e *Entry) targetsOf(digest [32]byte) []Target {
 	targets := slices.Clone(e.Targets)
+	sharedWithResends := digest == e.Event && !e.Verbatim
 	for i, t := range targets {
-		targets[i].Known = t.Known || t.Alike && digest == e.Digests[0]
-		if t.State == Dropped && digest == e.Event && !e.Verbatim { // the owner dropped only this delivery, so a newly signed resend may run
+		outlastsFailure := t.Alike && digest == e.Digests[0]
+		targets[i].Known = t.Known || outlastsFailure
+		if t.State == Dropped && sharedWithResends { // the owner dropped only this delivery, so a newly signed resend may run
 			targets[i].State = Refused
 		}
 	}

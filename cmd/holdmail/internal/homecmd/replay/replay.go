@@ -118,7 +118,8 @@ func At(all []journal.Entry, to string) []journal.Entry {
 func Withheld(all []journal.Entry) (n int) {
 	for _, e := range all {
 		done := slices.ContainsFunc(e.Targets, func(t journal.Target) bool {
-			return t.State == journal.Accepted || t.State == journal.Repeat && t.Marked
+			passedOver := t.State == journal.Repeat && t.Marked
+			return t.State == journal.Accepted || passedOver
 		})
 		if !done && !e.Waits() && !e.Failed() {
 			n++
