@@ -20,12 +20,18 @@ var guesses = map[string]func() string{
 	"restart": func() string {
 		return relayOrPull("to restart", relayHere().Service("restart"), service.RestartCommand(), status.ByHand.Service("restart"))
 	},
-	"logs": func() string {
-		const byHand = "look at its output, where you started it"
-		return relayOrPull("to see the log of", cmp.Or(relayHere().Log(), byHand), pullLog(), byHand)
+	"stop": func() string {
+		return relayOrPull("to stop", relayHere().Service("stop"), service.TurnOffCommand(), status.ByHand.Service("stop"))
+	},
+	"log":  func() string { return logAdvice() + "\nto see the webhooks that have arrived: holdmail hook log" },
+	"logs": logAdvice,
+	"link": func() string {
+		return "to see the link with which anybody can write to you: holdmail identity show --link"
 	},
 	"whoami":      func() string { return "to see your address: holdmail identity show" },
 	"upgrade":     upgrade.Linked{Version: version, CommitTime: commitTime}.Advice,
+	"update":      upgrade.Linked{Version: version, CommitTime: commitTime}.Advice,
+	"uninstall":   upgrade.Removal,
 	"hook add":    func() string { return "to create a hook: holdmail hook new NAME" },
 	"config list": func() string { return "to see the settings: " + relayHere().Command("config show") },
 }
@@ -39,6 +45,11 @@ func explainGuess(args []string) error {
 		}
 	}
 	return nil
+}
+
+func logAdvice() string {
+	const byHand = "look at its output, where you started it"
+	return relayOrPull("to see the log of", cmp.Or(relayHere().Log(), byHand), pullLog(), byHand)
 }
 
 // relayOrPull returns a line of advice for the relay, for holdmail pull or for both, depending on what this machine runs.

@@ -24,18 +24,22 @@ func TestAGuessGetsTheCommandsOfThisInstallation(t *testing.T) {
 		{"the machine's service", []string{systemd, system, "/etc/holdmail/holdmail.env"}, advice{
 			"start": {": sudo systemctl start holdmail"}, "restart": {": sudo systemctl restart holdmail"},
 			"logs -f": {": sudo journalctl -u holdmail"}, "config list": {": sudo holdmail config show"},
+			"stop": {": sudo systemctl stop holdmail"}, "log": {": sudo journalctl -u holdmail", ": holdmail hook log"},
 		}},
 		{"a user's relay and pull", []string{systemd, user, userPull, "/home/.config/holdmail/holdmail.env"}, advice{
 			"restart":     {": systemctl --user restart holdmail", ": systemctl --user restart holdmail-pull"},
 			"logs":        {": journalctl --user-unit holdmail", ": journalctl --user-unit holdmail-pull"},
+			"stop":        {": systemctl --user stop holdmail", ": systemctl --user stop holdmail-pull"},
 			"config list": {": holdmail config show"},
 		}},
 		{"a home computer", []string{systemd, systemPull}, advice{
 			"start": {": sudo systemctl restart holdmail-pull"}, "logs": {": sudo journalctl -u holdmail-pull"},
+			"stop": {": sudo systemctl stop holdmail-pull"},
 		}},
 		{"no service", []string{systemd}, advice{"start": {"with its service: sudo systemctl start holdmail", ": holdmail pull"}}},
 		{"no systemd", nil, advice{
 			"start": {"holdmail serve, with your usual flags", ": holdmail pull"},
+			"stop":  {"relay: Ctrl-C or kill", "receiver: Ctrl-C or kill"},
 			"logs":  {"relay: look at its output, where you started it", "receiver: look at its output, where you started it"},
 		}},
 	} {

@@ -35,5 +35,8 @@ func TestAGoodGuessGetsTheRightCommand(t *testing.T) {
 	wantAdvice(t, "whoami", ": holdmail identity show")
 	wantAdvice(t, "hook add site --to 3000", ": holdmail hook new NAME")
 	wantAdvice(t, "upgrade", "upgrading.md")
+	wantAdvice(t, "update", "upgrading.md")
+	wantAdvice(t, "uninstall", "install.md#remove")
+	wantAdvice(t, "link", ": holdmail identity show --link")
 	wantAdvice(t, "hook start")
 }

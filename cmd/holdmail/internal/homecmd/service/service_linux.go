@@ -69,6 +69,9 @@ func StartCommand() string {
 	return cli.ProgramName() + " pull"
 }
 
+// TurnOffCommand returns the command that stops the service.
+func TurnOffCommand() string { return kind().Service("stop") + "-pull" }
+
 // unitUser returns the name of the user in the text of a unit, or "".
 func unitUser(text string) (name string) {
 	for _, line := range config.Variables(text) {

@@ -1,4 +1,4 @@
-// Package upgrade finds out whether this program is old, and says how to upgrade it.
+// Package upgrade finds out whether this program is old, and says how to upgrade or remove it.
 //
 // It reads only the program's own build information and local files. It does not know whether a newer version exists.
 package upgrade
@@ -28,6 +28,12 @@ func (l Linked) Hint(now time.Time) []doctor.Finding { return l.program().hint(n
 
 // Advice says how to upgrade this program, in the way in which it was installed.
 func (l Linked) Advice() string { return l.program().advice() }
+
+// Removal says how to remove this program, in the way in which it was installed.
+func Removal() string {
+	_, steps := Linked{}.program().steps()
+	return "to uninstall, " + steps + "; see " + docsURL + "install.md#remove"
+}
 
 func (l Linked) program() program {
 	p := program{Linked: l, system: runtime.GOOS, processor: runtime.GOARCH, root: "/", getenv: os.Getenv}
@@ -72,7 +78,8 @@ func (p program) hint(now time.Time) []doctor.Finding {
 }
 
 func (p program) advice() string {
-	return "to upgrade, " + p.steps() + "; first read what has changed: " + docsURL + "upgrading.md"
+	steps, _ := p.steps()
+	return "to upgrade, " + steps + "; first read what has changed: " + docsURL + "upgrading.md"
 }
 
 // pseudoVersion matches the end of a version that contains the time of its commit: https://go.dev/ref/mod#pseudo-versions

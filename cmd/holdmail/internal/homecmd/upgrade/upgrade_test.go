@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -82,17 +83,18 @@ func TestTheStepsFitTheInstallation(t *testing.T) {
 		name, system, path string
 		file, token, sum   string
 		want               string
+		removal            string // by default, the owner deletes the file
 	}{
-		{name: "the machine's relay", path: "usr/local/bin/holdmail", file: "etc/holdmail/holdmail.env", want: "run sudo sh install.sh there"},
-		{name: "a machine without a relay", path: "usr/local/bin/holdmail", want: "run sudo sh install.sh --prefix /usr/local there"},
-		{name: "a user's relay", path: "ann/.local/bin/holdmail", file: "xdg/holdmail.env", want: "run sh install.sh there"},
-		{name: "a user's relay, under sudo", path: "ann/.local/bin/holdmail", file: "ann/.config/holdmail/holdmail.env", want: "run sh install.sh there"},
-		{name: "a home computer", path: "ann/.local/bin/holdmail", want: "run sh install.sh --pull there"},
+		{name: "the machine's relay", path: "usr/local/bin/holdmail", file: "etc/holdmail/holdmail.env", want: "run sudo sh install.sh there", removal: "run sudo sh install.sh --uninstall"},
+		{name: "a machine without a relay", path: "usr/local/bin/holdmail", want: "run sudo sh install.sh --prefix /usr/local there", removal: "run sudo sh install.sh --uninstall"},
+		{name: "a user's relay", path: "ann/.local/bin/holdmail", file: "xdg/holdmail.env", want: "run sh install.sh there", removal: "run sh install.sh --uninstall"},
+		{name: "a user's relay, under sudo", path: "ann/.local/bin/holdmail", file: "ann/.config/holdmail/holdmail.env", want: "run sh install.sh there", removal: "run sh install.sh --uninstall"},
+		{name: "a home computer", path: "ann/.local/bin/holdmail", want: "run sh install.sh --pull there", removal: "run sh install.sh --uninstall"},
 		{name: "a prefix", path: "opt/bin/holdmail", file: "opt/share/man/man1/holdmail.1", want: "run sh install.sh --prefix "},
-		{name: "Debian", path: "usr/bin/holdmail", file: "var/lib/dpkg/info/holdmail.list", want: "sudo apt install ./holdmail_armhf.deb"},
-		{name: "Home Assistant", path: "usr/bin/holdmail", token: "set", want: "Home Assistant"},
-		{name: "Docker", path: "holdmail", want: "docker compose up"},
-		{name: "YunoHost", path: "var/www/holdmail__2/holdmail", file: "etc/yunohost/apps/holdmail__2/settings.yml", want: "yunohost app upgrade holdmail__2"},
+		{name: "Debian", path: "usr/bin/holdmail", file: "var/lib/dpkg/info/holdmail.list", want: "sudo apt install ./holdmail_armhf.deb", removal: "sudo apt remove holdmail"},
+		{name: "Home Assistant", path: "usr/bin/holdmail", token: "set", want: "Home Assistant", removal: "Home Assistant"},
+		{name: "Docker", path: "holdmail", want: "docker compose up", removal: "docker compose down;"},
+		{name: "YunoHost", path: "var/www/holdmail__2/holdmail", file: "etc/yunohost/apps/holdmail__2/settings.yml", want: "yunohost app upgrade holdmail__2", removal: "app remove holdmail__2"},
 		{name: "go install", path: "ann/go/bin/holdmail", sum: "h1:x", want: "run " + goInstall},
 		{name: "make build", path: "ann/holdmail/bin/holdmail", want: "with a newer build"},
 		{name: "a Mac", system: "darwin", path: "usr/local/bin/holdmail", want: "holdmail-macos-arm.tar.gz"},
@@ -112,8 +114,12 @@ func TestTheStepsFitTheInstallation(t *testing.T) {
 			if tt.file != "" {
 				create(t, filepath.Join(root, tt.file))
 			}
-			if got := p.steps(); !strings.Contains(got, tt.want) {
-				t.Errorf("got %q, want it to contain %q", got, tt.want)
+			upgrade, removal := p.steps()
+			if !strings.Contains(upgrade, tt.want) {
+				t.Errorf("got %q, want it to contain %q", upgrade, tt.want)
+			}
+			if want := cmp.Or(tt.removal, "delete "+p.path); !strings.Contains(removal, want) {
+				t.Errorf("got %q, want it to contain %q", removal, want)
 			}
 		})
 	}
