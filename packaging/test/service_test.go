@@ -73,7 +73,7 @@ func TestARelayRestartsAfterAFailedSync(t *testing.T) {
 	install(t, b)
 	deposit(t, b)
 	b.run(t, `systemd-run --quiet --unit disk strace --quiet=all --output /root/calls --follow-forks --trace fdatasync \
-	--inject fdatasync:error=EIO --attach "$(systemctl show --value -p MainPID holdmail)"`)
+	--inject fdatasync:error=EIO:syscall=getpid --attach "$(systemctl show --value -p MainPID holdmail)"`)
 	b.await(t, recovery, "! "+selftest)
 	b.await(t, recovery, "systemctl show -p NRestarts holdmail | grep -v =0; "+selftest)
 	fetch(t, b, "")
@@ -145,8 +145,10 @@ func TestTheUnitAllowsRecoveryCompactionAndBackup(t *testing.T) {
 			deposit(t, b)
 			const logged = "journalctl --unit holdmail | grep "
 
+			// By default, strace replaces the call with an invalid one. If strace ends at that moment, the relay gets the
+			// EPERM of the unit's filter.
 			b.run(t, `systemd-run --quiet --unit disk strace --quiet=all --output /root/calls --follow-forks --trace fdatasync \
-	--inject fdatasync:error=EIO --attach "$(systemctl show --value -p MainPID holdmail)"`)
+	--inject fdatasync:error=EIO:syscall=getpid --attach "$(systemctl show --value -p MainPID holdmail)"`)
 			b.await(t, recovery, `curl -s http://127.0.0.1:4236/api/v1/messages \
 	-d '{"protected":"e30","ciphertext":"'$(date +%N)000'","recipients":[{"header":{"kid":"did:cid:bob#1"}}]}' | grep 'failed write'
 pkill strace`)
