@@ -26,7 +26,7 @@ import (
 // accept by default, and it must fit into the memory of a small board several times.
 const maxDraftBytes = 16 << 20
 
-var errDraftSize = errors.New("the message is too large: text and files are limited to 16 MiB in total, and most relays accept less than 3 MiB")
+var errDraftSize = errors.New("the message is too large: text and files are limited to 16 MiB in total, and most relays accept only 2.9 MB")
 
 // draft is a message that is not encrypted yet.
 type draft struct {

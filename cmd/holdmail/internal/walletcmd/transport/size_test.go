@@ -20,7 +20,7 @@ func TestARefusalSaysWhatFits(t *testing.T) {
 		overLimit = `{"error":"body is over the limit of 1048576 bytes"}`
 		passed413 = `{"error":"delivery to a.example failed: 413"}`
 		passed429 = `{"error":"delivery to a.example failed: 429"}`
-		oneMiB    = "files of up to 573 KiB in total fit"
+		oneMiB    = "files of up to 587 kB in total fit"
 	)
 	for _, tt := range []struct {
 		name            string
@@ -32,13 +32,13 @@ func TestARefusalSaysWhatFits(t *testing.T) {
 		want            string
 	}{
 		{"the upload limit", false, 2 << 20, 0, 413, "", overLimit, 1, oneMiB + ", and its operator can raise ARCHON_DIDCOMM_UPLOAD_LIMIT"},
-		{"behind a mediator", false, 2 << 20, 3 << 19, 413, "", overLimit, 1, "up to 429 KiB"},
+		{"behind a mediator", false, 2 << 20, 3 << 19, 413, "", overLimit, 1, "up to 440 kB"},
 		{"a policy", false, 2 << 20, 0, 413, "policy=1048576", "", 1, oneMiB + ", and the recipient can raise"},
 		{"a tiny limit", false, 9000, 0, 413, "policy=100", "", 1, "at most a short text"},
 		{"a policy at an older relay", false, 9000, 0, 413, "", `{"code":"envelope_too_large"}`, 1, "names no size: try smaller files, or the recipient"},
 		{"a limit that is not the cause", false, 9000, 0, 413, "", overLimit, 1, "names no size: try smaller files"},
 		{"a proxy", false, 2 << 20, 0, 413, "", "<html>", 1, oneMiB + ", and the operator can raise client_max_body_size"},
-		{"a proxy or another relay", false, 6 << 20, 0, 413, "", "<html>", 1, "by default, files of up to 2.8 MiB"},
+		{"a proxy or another relay", false, 6 << 20, 0, 413, "", "<html>", 1, "by default, files of up to 2.9 MB"},
 		{"the sender's relay", true, 2 << 20, 0, 413, "", overLimit, 1, oneMiB},
 		{"passed on", true, 2 << 20, 0, 502, "upload=1048576", passed413, 1, oneMiB + ", and its operator"},
 		{"a full mailbox", false, 9000, 0, 429, "", `{"error":"mailbox full"}`, 75, "until the recipient reads"},
