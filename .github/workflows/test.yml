@@ -17,12 +17,15 @@ jobs:
         command:
           - sh .ci/test -timeout 10m # names a test that hangs, before the job ends
           - bash .ci/run lint javascript
+          - sudo apt-get update && sudo apt-get install -y redis-server && bash .ci/run race
+          - bash .ci/run compatible
           - go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
     runs-on: ubuntu-24.04 # has the shellcheck of Debian 12; a later one may have other rules
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v7
         with:
+          fetch-depth: 0 # the step compatible reads the releases from the history
           persist-credentials: false
       - uses: actions/setup-go@v7
         with:
