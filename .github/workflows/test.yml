@@ -17,7 +17,7 @@ jobs:
         command:
           - sh .ci/test -timeout 10m # names a test that hangs, before the job ends
           - bash .ci/run lint javascript
-          - sudo apt-get update && sudo apt-get install -y redis-server && bash .ci/run race
+          - sudo apt-get update && sudo apt-get install -y redis-server && sudo env "PATH=$PATH" bash .ci/run race
           - bash .ci/run compatible
           - go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
     runs-on: ubuntu-24.04 # has the shellcheck of Debian 12; a later one may have other rules
