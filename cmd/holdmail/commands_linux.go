@@ -60,6 +60,9 @@ func commandGroups() kong.Groups {
 // pullLog returns the command that shows the log of holdmail pull, or "" if pull has no service.
 func pullLog() string { return service.LogCommand() }
 
+// pullStop returns the command that stops the service of holdmail pull.
+func pullStop() string { return service.TurnOffCommand() }
+
 // withDefaults adds the value that a flag has if it is given without one.
 func withDefaults(args []string) []string {
 	if slices.Equal(args, []string{"setup", "--pull"}) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/atlogin"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
@@ -48,6 +49,11 @@ func commandGroups() kong.Groups {
 
 // pullLog returns the command that shows the log of holdmail pull, or "" if pull has no service.
 func pullLog() string { return homecmd.LogCommand() }
+
+// pullStop also names the way back, because on Windows the service stays off after the next login.
+func pullStop() string {
+	return service.TurnOffCommand() + "\nto turn it on again: " + service.RestartCommand()
+}
 
 func withDefaults(args []string) []string { return args }
 

@@ -21,7 +21,7 @@ var guesses = map[string]func() string{
 		return relayOrPull("to restart", relayHere().Service("restart"), service.RestartCommand(), status.ByHand.Service("restart"))
 	},
 	"stop": func() string {
-		return relayOrPull("to stop", relayHere().Service("stop"), service.TurnOffCommand(), status.ByHand.Service("stop"))
+		return relayOrPull("to stop", relayHere().Service("stop"), pullStop(), status.ByHand.Service("stop"))
 	},
 	"log":  func() string { return logAdvice() + "\nto see the webhooks that have arrived: holdmail hook log" },
 	"logs": logAdvice,

@@ -21,7 +21,7 @@ func TestAGuessGetsOnlyTheCommandsOfPull(t *testing.T) {
 	wallettest.WantError(t, err, "")
 	writeUnit(t, file, "")
 	wantAdvice(t, "restart", service.RestartCommand())
-	wantAdvice(t, "stop", service.TurnOffCommand())
+	wantAdvice(t, "stop", service.TurnOffCommand(), service.RestartCommand())
 	wantAdvice(t, "logs", pullLog())
 	if !strings.Contains(pullLog(), "pull.log") {
 		t.Errorf("got the command %q, want one with pull.log", pullLog())
