@@ -68,7 +68,7 @@ func TestAResendDoesNotEndRetryAfter(t *testing.T) {
 	h.expectRuns("d1 other")
 }
 
-func TestAReplayRunsOneTryForEachSender(t *testing.T) {
+func TestAReplayRunsOneDeliveryForEachSender(t *testing.T) {
 	for _, sender := range []string{"stripe", "slack", "standard", "svix", "gitlab", "gitlab signing", "github", "bitbucket", "shopify", "twilio"} {
 		t.Run(sender, func(t *testing.T) {
 			h := newHomeFor(t, strings.Fields(sender)[0])
