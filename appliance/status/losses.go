@@ -23,7 +23,7 @@ func (l Loss) Plus(more Loss) Loss {
 // Losses count what has not reached its recipients. A message for several recipients counts for each.
 type Losses struct {
 	Expired Loss `json:"expired"` // messages that were accepted, and never fetched
-	Refused Loss `json:"refused"` // messages that found no room; each try of a sender counts
+	Refused Loss `json:"refused"` // messages that found no room; each resend counts
 	// Left is mail that has expired after a wallet had fetched it and left it at the relay. It is no loss.
 	Left Loss `json:"left,omitzero"`
 }

@@ -132,7 +132,7 @@ func TestReleasedTryThatWasPassedOverIsNotKnownToItsTarget(t *testing.T) {
 	})
 }
 
-// If the sender had signed each try anew, its next try would run.
+// If the sender had signed each resend anew, the next one would run.
 func TestReleasedEventWithholdsItsCopiesOnceItIsDropped(t *testing.T) {
 	forReleasesWith(t, "tries.tar.gz", func(t *testing.T, h releasedHome) {
 		h.unpack(t, "tries.tar.gz")

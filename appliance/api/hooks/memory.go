@@ -15,7 +15,7 @@ import (
 
 const (
 	// maxMemoryWait is how long a delivery may wait for memory before its body is read. A
-	// short wait is better for the sender than another try.
+	// short wait is better for the sender than a resend.
 	maxMemoryWait = 5 * time.Second
 	// busyRetryAfter is the Retry-After for senders of deliveries that got no memory.
 	busyRetryAfter = 2 * time.Second

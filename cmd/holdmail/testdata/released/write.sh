@@ -712,7 +712,7 @@ write_options() {
 
 # write_runs leaves three state folders, each named after its hook:
 #
-#     shop     an event has failed under a restricted service, and its sender's retry is withheld
+#     shop     an event has failed under a restricted service, and its sender's resend is withheld
 #     restart  the script has killed pull twice
 #     garage   two events with a maximum age have failed, and their replay was killed before it reached the second
 write_runs() {
@@ -767,13 +767,13 @@ write_behind() {
 	pack behind.tar.gz .local data original.db stale.db
 }
 
-# post_push HOOK ID BODY plays GitHub, whose tries of an event have the same bytes.
+# post_push HOOK ID BODY plays GitHub, whose resends have the same bytes.
 post_push() {
 	call "$(hook "$1")" -d "$3" -H 'X-GitHub-Event: push' -H "X-GitHub-Delivery: 00000000-0000-4000-8000-00000000000$2" \
 		-H "X-Hub-Signature-256: sha256=$(printf %s "$3" | openssl dgst -sha256 -hmac secret -r | cut -d ' ' -f 1)"
 }
 
-# write_tries leaves three deliveries. 1 and 2 are refused tries of one event, and a replay has passed over 1. 3 is large,
+# write_tries leaves three deliveries. 1 and 2 are refused deliveries of one event, and a replay has passed over 1. 3 is large,
 # and was accepted with an output that no sender has got.
 write_tries() {
 	new_home
