@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
@@ -126,25 +127,30 @@ func notifyReady(log *slog.Logger) {
 // errStopped means that pull was told to stop while it waited for the journal.
 var errStopped = errors.New("stopped")
 
-// awaitJournal opens the journal. If another pull has it, it may wait for the end of that.
+// commandWait is how long pull waits for a process that has the journal and no socket, such as hook log.
+const commandWait = 30 * time.Second
+
+// awaitJournal opens the journal. If another process has it, it may wait for the end of that.
 func (c Pull) awaitJournal(ctx context.Context, computer home.Computer, log *slog.Logger) (*journal.Journal, error) {
-	for isFirst, waited := true, ""; ; isFirst = false {
+	for began, waited := time.Now(), ""; ; {
 		j, err := c.openJournal(computer) // waits a second
 		if !errors.Is(err, journal.ErrInUse) {
 			return j, err
 		}
 		other := c.worthWaitingFor(computer.State)
 		switch {
-		case other == "" && waited == "": // a replay changes the status before it closes the journal
-			return nil, fmt.Errorf("only one pull can run at a time, and one is running already, perhaps as a service: %w", err)
 		case ctx.Err() != nil:
 			return nil, errStopped
-		case isFirst:
+		case waited != "": // a replay changes the status before it closes the journal
+			began = time.Now()
+		case other != "":
 			log.Info("waiting for the end of " + other)
 			if !c.Once { // the wait may be longer than the service manager allows for a start
 				_ = service.NotifyStatus("waiting for the end of " + other) // notifyReady logs the same error
 				notifyReady(log)
 			}
+		case operator.Listens(filepath.Join(computer.State, settings.SocketName)), time.Since(began) > commandWait:
+			return nil, fmt.Errorf("only one pull can run at a time, and one is running already, perhaps as a service: %w", err)
 		}
 		waited = other
 	}

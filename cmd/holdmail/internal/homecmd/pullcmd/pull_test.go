@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -161,5 +162,28 @@ func TestTheStatusIsReplacedAfterAReaderHasLeft(t *testing.T) {
 	}
 	if s, err := home.ReadStatus(r.path); err != nil || s.Trouble != "new" {
 		t.Errorf("status %+v, %v; want the new one", s, err)
+	}
+}
+
+// A command such as hook log opens the journal of a stopped pull, and has no socket.
+func TestPullWaitsAWhileForACommandThatHasTheJournal(t *testing.T) {
+	for held, want := range map[time.Duration]error{10 * time.Second: nil, time.Hour: journal.ErrInUse} {
+		f, k := pairedHome(t)
+		synctest.Test(t, func(t *testing.T) {
+			c, computer := Pull{Flags: f}, home.Computer{Key: k, State: f.State}
+			other, err := c.openJournal(computer)
+			if err != nil {
+				t.Fatal(err)
+			}
+			closed := make(chan error)
+			time.AfterFunc(held, func() { closed <- other.Close() })
+			j, err := c.awaitJournal(t.Context(), computer, slog.New(slog.DiscardHandler))
+			if err == nil {
+				err = j.Close()
+			}
+			if err = errors.Join(err, <-closed); !errors.Is(err, want) {
+				t.Errorf("with a command that takes %v: got %v, want %v", held, err, want)
+			}
+		})
 	}
 }
