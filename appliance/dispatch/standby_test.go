@@ -29,6 +29,24 @@ func TestAStandbyIsUsedWithinAMinute(t *testing.T) {
 	})
 }
 
+// The target is down for another mailbox. Then its proxy answers the large envelope, which says nothing about the small one.
+func TestASmallEnvelopeWaitsForAStandbyOnlyOnce(t *testing.T) {
+	inOutage(t, "behind a large one", forwardTo("a.example", "b.example"), func(o *outage) {
+		const other = "did:web:other.example"
+		o.setPlan(other, forwardTo("a.example"), nil)
+		o.answer(down, "a")
+		for i := range 12 { // the pause for all mailboxes grows to minutes
+			o.deposit(other, fmt.Sprint(i), mailbox.Labels{})
+		}
+		o.pass(o.service.RouteTimeout + time.Second) // the target has just had its last try
+		o.answer(http.StatusBadGateway, "a")
+		large := strings.Repeat("x", 2000)
+		o.mail(week, large, "one")
+		o.pass(time.Minute)
+		o.wantAt("b", large, "one")
+	})
+}
+
 func TestTheWaitForAStandbySurvivesRestarts(t *testing.T) {
 	inOutage(t, "every 20 seconds", forwardTo("a.example", "b.example"), func(o *outage) {
 		o.answer(down, "a")

@@ -46,16 +46,20 @@ func (j job) waitRuleFor(i int) waitRule {
 	return p
 }
 
-// waitFor returns how long the plan of an entry waits for a target that has failed since a time.
-func (s *Service) waitFor(e *entry, since time.Time) time.Duration {
-	restart := min(s.RouteTimeout, scaled(restartTime, s.delays.unit))
+// waitFor returns how long the plan of an entry waits for a target, from the start of its queue's own delay.
+func (s *Service) waitFor(e *entry, w *queueDelays) time.Duration {
+	restart, received := min(s.RouteTimeout, scaled(restartTime, s.delays.unit)), time.UnixMicro(e.receivedMicros)
+	remainder := func(began time.Time) time.Duration { return restart - min(max(w.own.since.Sub(began), 0), restart) }
 	switch e.skipWhen {
 	case skipAfterTimeout:
 		return s.RouteTimeout
 	case skipAfterRestart:
-		return restart
+		if w.all.since.IsZero() {
+			return restart
+		}
+		return remainder(later(received, w.all.since)) // the queue's delay may have begun anew while the entry waited
 	case skipAfterRemainder:
-		return restart - min(max(since.Sub(time.UnixMicro(e.receivedMicros)), 0), restart)
+		return remainder(received)
 	}
 	return 0
 }
@@ -118,7 +122,7 @@ func (s *Service) timingOf(w *queueDelays, e *entry, expires time.Time) timing {
 		// An envelope that expires soon keeps half of its time for its recipient to fetch it here, and shares the rest among
 		// the targets that are left.
 		t.skipAt = own.since.Add(expires.Sub(own.since) / 2 / (1 + time.Duration(e.untried)))
-		if over := own.since.Add(s.waitFor(e, own.since)); w.wouldHaveFailed(over, e) {
+		if over := own.since.Add(s.waitFor(e, w)); w.wouldHaveFailed(over, e) {
 			t.skipAt = earlier(t.skipAt, over)
 		} else {
 			t.tryAt = earlier(t.tryAt, over)
