@@ -17,6 +17,7 @@ func TestNoPacketLeavesWithoutRealTor(t *testing.T) {
 	for _, f := range allFeatures() {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
+			tornet.AvoidRotation()
 			f.countPackets(t, newHousehold(t, o, torRuns, startTor))
 		})
 	}

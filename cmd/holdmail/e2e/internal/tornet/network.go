@@ -41,6 +41,16 @@ func (n *Network) Await(t testing.TB) {
 	poll.Until(t, 2*time.Minute, n.Ready)
 }
 
+// AvoidRotation returns at a time from which the onion services keep their descriptors for a minute. A test network
+// rotates them once in 24 votes, in the middle of that period, and a connection can fail just afterwards.
+func AvoidRotation() {
+	const period, before, after = 24 * 10 * time.Second, time.Minute, 30 * time.Second
+	now := time.Now()
+	if rotation := now.Truncate(period).Add(period / 2); now.After(rotation.Add(-before)) {
+		time.Sleep(time.Until(rotation.Add(after)))
+	}
+}
+
 // Start creates the authorities, which every node must know, and starts all nodes in dir. findPort returns another
 // free port at each call. The caller calls Stop, also after an error.
 func (n *Network) Start(dir string, findPort func() (string, error)) error {
