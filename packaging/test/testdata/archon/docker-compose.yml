@@ -4,10 +4,14 @@ include: [relay.yml]
 x-stand-in: &stand-in
   image: stand-in
   stop_grace_period: 0s
+
+# A check starts a process, which is slow in the guest. So only the services that the relay waits for have one.
+x-checked: &checked
+  <<: *stand-in
   healthcheck: {test: [CMD, "true"], interval: 10s}
 
 services:
-  gatekeeper: {<<: *stand-in, command: "caddy respond --listen :4224 true"}
-  redis: {<<: *stand-in, command: "redis-server --protected-mode no"}
+  gatekeeper: {<<: *checked, command: "caddy respond --listen :4224 true"}
+  redis: {<<: *checked, command: "redis-server --protected-mode no"}
   tor: {<<: *stand-in, command: "tor --SocksPort 0.0.0.0:9050 --DataDirectory /data/tor"}
-  drawbridge: {<<: *stand-in, command: "caddy reverse-proxy --from :4222 --to didcomm:4236", ports: ["127.0.0.1:4222:4222"]}
+  drawbridge: {<<: *stand-in, volumes: ["./Caddyfile:/etc/caddy/Caddyfile:ro"], ports: ["127.0.0.1:4222:4222"]}
