@@ -13,17 +13,29 @@ const (
 	readMail   = "/mnt/holdmail read"
 )
 
-// Each part begins without containers and volumes.
-func TestDocker(t *testing.T) {
-	machine := bootGuest(t)
-	for _, part := range []struct {
-		name string
-		test func(guest)
-	}{
+func TestDockerAlone(t *testing.T) {
+	runInGuest(t, []guestPart{
 		{"start", startsFromAClone}, {"upgrade", keepsItsVolume}, {"data", movesAndRestoresItsData}, {"network", seesItsClients},
 		{"release", startsWithoutAClone}, {"unnamed", namesItsVolume},
+	})
+}
+
+func TestDockerBesideOthers(t *testing.T) {
+	runInGuest(t, []guestPart{
 		{"tor", runsBesideTor}, {"pull", pullsForAnApp}, {"archon", replacesArchonsRelay}, {"several", runsSeveralRelays},
-	} {
+	})
+}
+
+type guestPart struct {
+	name string
+	test func(guest)
+}
+
+// runInGuest runs the parts in turn on a new machine. Each part begins without containers and volumes.
+func runInGuest(t *testing.T, parts []guestPart) {
+	t.Parallel() // a machine uses only one core
+	machine := bootGuest(t)
+	for _, part := range parts {
 		t.Run(part.name, func(t *testing.T) {
 			g := guest{t, machine.disk, "/holdmail/packaging/docker"}
 			defer g.run(`for id in $(docker ps --all --quiet); do docker logs --tail 15 $id; docker rm --force $id; done
