@@ -59,6 +59,38 @@ func TestReleasedEncryptedBackupIsRestored(t *testing.T) {
 	})
 }
 
+// A short link is no route of api.Router, so names.txt lacks it.
+func TestReleasedShortLinksLeadToTheirForms(t *testing.T) {
+	forReleasesWith(t, "links.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "links.tar.gz")
+		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory", "HOLDMAIL_MAILBOXES="+h.path+"/owners")
+		for _, name := range []string{"ann", "bob-2"} {
+			want := h.recordedLines(t, "links.json", name)[0]
+			for _, path := range []string{"/to/" + name, "/didcomm/to/" + name} {
+				if got := redirectOf(t, relay+path); got != want {
+					t.Errorf("%s leads to %q; want %q", path, got, want)
+				}
+			}
+			page := request(t, "GET", relay+strings.TrimPrefix(want, releasedURL), "", http.Header{"Accept": {"text/html"}})
+			if !bytes.Contains(page, []byte("data-offer=")) {
+				t.Errorf("the long link of %s gives a page of %d bytes without an offer; want the form", name, len(page))
+			}
+		}
+	})
+}
+
+// redirectOf returns the URL to which a GET is redirected, or "". It does not call that URL.
+func redirectOf(t testing.TB, url string) string {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), "GET", url, nil)
+	must(t, err)
+	req.Close = true
+	res, err := http.DefaultTransport.RoundTrip(req)
+	must(t, err)
+	defer res.Body.Close()
+	return res.Header.Get("Location")
+}
+
 // wantRestoredFiles compares the files of a restored relay with those in whole.tar.gz, and returns its settings.
 func (h releasedHome) wantRestoredFiles(t testing.TB) []string {
 	t.Helper()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -154,6 +155,24 @@ func TestReleasedDismissalOfAMissingFieldHolds(t *testing.T) {
 		report, stderr, _ := h.try(t, "doctor", "home", "--relay", relay, "--exec", "/bin/cat", "--any-computer") // it finds problems
 		if !bytes.Contains(report, []byte("hook blog: the field")) || bytes.Contains(report, []byte("hook site: the field")) {
 			t.Errorf("doctor:\n%s%s\nwant the missing field of the hook blog, and not the dismissed one of site", report, stderr)
+		}
+	})
+}
+
+// The refused delivery has an event and no digests. If it were owed, a replay of the failures would run its event again.
+func TestReleasedRefusalForAPathIsSettledByItsResend(t *testing.T) {
+	forReleasesWith(t, "path.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "path.tar.gz")
+		h.wantRecorded(t, "path.json", "log", h.run(t, "hook", "log", "--json"))
+		log := history.Log{Journal: h.openJournal(t, ".local/state/holdmail")}
+		defer log.Journal.Close()
+		var got []journal.State
+		for e, err := range log.List(t.Context(), history.Selection{Failed: true, Owed: true}) {
+			must(t, err)
+			got = append(got, e.Targets[0].State)
+		}
+		if want := []journal.State{journal.Repeat}; !slices.Equal(got, want) {
+			t.Errorf("states of the failures = %q; want %q", got, want)
 		}
 	})
 }

@@ -12,15 +12,20 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/proxytest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 func TestReleasedPhraseGivesTheSameIdentity(t *testing.T) {
@@ -375,4 +380,68 @@ func TestReleasedMessageOfTheFormOpens(t *testing.T) {
 		h.wantRecorded(t, "form.json", "read", h.run(t, "read", "1", "--offline", "--json"))
 		wantFile(t, menu, "Soup of the day\n")
 	})
+}
+
+func TestReleasedMessageOfTheFormHasItsName(t *testing.T) {
+	forReleasesWith(t, "form.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "form.tar.gz")
+		want := "Zoë"
+		if filepath.Base(h.release) == "381a5649" { // its form sends no body.name
+			want = ""
+		}
+		if got := h.onlyRow(t).Name; got != want {
+			t.Errorf("name = %q; want %q", got, want)
+		}
+	})
+}
+
+// A summary is only a cache. A later release may make it anew, but must not misread it.
+func TestReleasedSummaryGivesTheSameAsItsEnvelope(t *testing.T) {
+	forReleasesWith(t, "summary.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "summary.tar.gz")
+		summary, got := h.onlySummary(t), h.onlyRow(t)
+		h.wantRecorded(t, "summary.json", "bob", h.run(t, "read", "bob", "--offline", "--json"))
+		must(t, os.Remove(summary))
+		if want := h.onlyRow(t); !reflect.DeepEqual(got, want) {
+			t.Errorf("row with the summary = %+v; want %+v\nraise summaryVersion in package didcrypt", got, want)
+		}
+	})
+}
+
+// The summary has the text of the message.
+func TestReleasedSummaryIsDeletedWithItsMessage(t *testing.T) {
+	forReleasesWith(t, "summary.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "summary.tar.gz")
+		summary := h.onlySummary(t)
+		h.run(t, "delete", "1")
+		if _, err := os.Stat(summary); !os.IsNotExist(err) {
+			t.Errorf("Stat(%s) = %v; want that the file is gone", summary, err)
+		}
+	})
+}
+
+// onlySummary returns the path of the only summary in the mail folder.
+func (h releasedHome) onlySummary(t testing.TB) string {
+	t.Helper()
+	files, err := filepath.Glob(h.config("identity.mail/senders/*.summary"))
+	if err != nil || len(files) != 1 {
+		t.Fatalf("summaries = %v, %v; want one", files, err)
+	}
+	return files[0]
+}
+
+// onlyRow returns the only message in the mail folder, as holdmail inbox lists it.
+func (h releasedHome) onlyRow(t testing.TB) letter.Letter {
+	t.Helper()
+	owner, err := identity.Open(h.config("identity.json"))
+	must(t, err)
+	opener := letter.Opener{Inbox: inbox.Inbox(h.config("identity.mail")), Secrets: wallet.SecretsOf(owner), MaxBytes: 1 << 20}
+	entries, err := opener.Inbox.Seen()
+	if err != nil || len(entries) != 1 {
+		t.Fatalf("entries = %+v, %v; want one", entries, err)
+	}
+	row, err := opener.Outline(entries[0])
+	must(t, err)
+	must(t, row.Cause)
+	return row
 }

@@ -4,9 +4,11 @@
 #     sudo bash write.sh PROGRAM FOLDER [home] [redis] [database] [whole] [wallet] [used] [results] [moved] [sentinels] [nightly]
 #                                       [paused] [failed] [lost] [hidden] [copies] [filters]
 #                                       [fallback] [again] [marks] [options] [runs] [behind] [tries] [field] [archive] [form]
+#                                       [links] [summary] [path]
 #
 # The parts from wallet on need release 9e60005 or later, those from paused on 3b302049, those from lost on e30bfcc2,
-# those from copies on 7f3a7dca, those from fallback on 2f4cfdff, and those from tries on 381a5649.
+# those from copies on 7f3a7dca, those from fallback on 2f4cfdff, those from tries on 381a5649, and those from links
+# on 30decd75.
 # The part nightly needs the recovery key of whole, and form needs Node.js 20 or later.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
@@ -767,9 +769,9 @@ write_behind() {
 	pack behind.tar.gz .local data original.db stale.db
 }
 
-# post_push HOOK ID BODY plays GitHub, whose resends have the same bytes.
+# post_push HOOK ID BODY [PATH] plays GitHub, whose resends have the same bytes.
 post_push() {
-	call "$(hook "$1")" -d "$3" -H 'X-GitHub-Event: push' -H "X-GitHub-Delivery: 00000000-0000-4000-8000-00000000000$2" \
+	call "$(hook "$1")${4-}" -d "$3" -H 'X-GitHub-Event: push' -H "X-GitHub-Delivery: 00000000-0000-4000-8000-00000000000$2" \
 		-H "X-Hub-Signature-256: sha256=$(printf %s "$3" | openssl dgst -sha256 -hmac secret -r | cut -d ' ' -f 1)"
 }
 
@@ -830,7 +832,7 @@ write_archive() {
 }
 
 # write_form leaves a message that the script of the relay's form has encrypted. Node.js stands for the browser, and runs
-# the part of the script that comes before deposit.js.
+# the part of the script that comes before deposit.js. From 30decd75 on, draftBody adds the sender's name.
 write_form() {
 	local link
 	new_home
@@ -840,16 +842,68 @@ write_form() {
 	call -H 'Accept: text/html' "$url${link#"$public"}" >form.html
 	node - >envelope <<-'END'
 		const page = require('fs').readFileSync('form.html', 'utf8');
-		require('vm').runInThisContext(page.match(/<script.*?>(.*?)\/\/ Posts an envelope/s)[1]);
+		const vm = require('vm');
+		vm.runInThisContext(page.match(/<script.*?>(.*?)\/\/ Posts an envelope/s)[1]);
+		const ui = { text: { value: 'Grüße from a browser' }, name: { value: 'Zoë' } };
+		const draftBody = page.match(/^function draftBody.*?^}/ms);
+		const body = draftBody ? vm.runInNewContext(`(${draftBody[0]})()`, { ui }) : { content: ui.text.value };
 		const menu = { id: '1', filename: 'menu.txt', media_type: 'text/plain', data: { base64: toBase64URL(utf8('Soup of the day\n')) } };
 		const offer = JSON.parse(atob(page.match(/data-offer="(.*?)"/)[1]));
-		seal({ body: { content: 'Grüße from a browser' }, attachments: [menu] }, offer).then((text) => process.stdout.write(text));
+		seal({ body, attachments: [menu] }, offer).then((text) => process.stdout.write(text));
 	END
 	holdmail deposit --file envelope $url
 	holdmail read --relay $url
 	stop "$relay"
 	record form.json read holdmail read 1 --offline --json
 	pack form.tar.gz .config/holdmail/identity.mail
+}
+
+# write_links leaves a list of owners with the names ann and bob-2, and records where their short links lead. The line of
+# bob-2 also has a notification URL and a comment.
+write_links() {
+	local bob name
+	new_home
+	bob=$(holdmail identity new --relay $public --file bob.json)
+	echo "$bob # next door" >owners
+	holdmail mailbox allow --file owners "$(holdmail identity show)" --name Ann
+	holdmail mailbox allow --file owners "$bob" --name bob-2 --notify https://ntfy.example/bob
+	ARCHON_DIDCOMM_DB=memory HOLDMAIL_MAILBOXES=~/owners HOLDMAIL_PUBLIC_URL=$public start
+	for name in ann bob-2; do
+		record links.json $name lines <(call -w '%{redirect_url}\n' $url/to/$name)
+	done
+	stop "$relay"
+	pack links.tar.gz owners
+}
+
+# write_summary leaves a large message from bob, with the summary that read NAME has kept.
+write_summary() {
+	new_home
+	ARCHON_DIDCOMM_DB=memory HOLDMAIL_PUBLIC_URL=$public start
+	holdmail contact add bob "$(holdmail identity new --relay $public --file bob.json)"
+	head -c 40000 /dev/zero >photo
+	holdmail send --identity bob.json "$(holdmail identity show)" 'Grüße with a photo' --attach photo
+	holdmail read
+	stop "$relay"
+	record summary.json bob holdmail read bob --offline --json
+	test -s "$config"/identity.mail/senders/*.summary
+	pack summary.tar.gz .config/holdmail/{contacts,identity.mail}
+}
+
+# write_path leaves two deliveries of one event. 1 was refused for its path, and 2 was accepted once the hook allowed that path.
+write_path() {
+	local pull=(holdmail pull --relay "$url" --exec /bin/cat --once)
+	new_home
+	holdmail hook new site
+	CONCH_RELAY_SETUP=$(holdmail pair --show) ARCHON_DIDCOMM_DB=memory start
+	"${pull[@]}"
+	post_push site a '{"ref":"main"}' /orders
+	"${pull[@]}" || true
+	holdmail hook set site --paths /orders
+	post_push site a '{"ref":"main"}' /orders
+	"${pull[@]}"
+	stop "$relay"
+	record path.json log holdmail hook log --json
+	pack path.tar.gz .config/holdmail/hooks .local/state/holdmail/pull-ledger.db
 }
 
 python3 -c 'import ctypes; exit(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512)) != 5)' ||
