@@ -259,8 +259,8 @@ func (v *conversation) listEarlier() error {
 	}
 	v.written = nil
 	for _, e := range copies {
-		endsSoon := v.flags.Follow && e.State == sent.Sending // A later pass prints it with its result.
-		v.isComplete = v.isComplete && !endsSoon              // No file changes if its command is killed.
+		endsSoon := v.read.Follow && e.State == sent.Sending // A later pass prints it with its result.
+		v.isComplete = v.isComplete && !endsSoon             // No file changes if its command is killed.
 		if !v.printed[e.Name] && !endsSoon {
 			v.written = append(v.written, &ownLetter{Entry: e})
 		}
@@ -274,7 +274,7 @@ func (v *conversation) listEarlier() error {
 
 // warnOnce prints an error during --follow, which does not return it.
 func (v *conversation) warnOnce(err error) {
-	if v.flags.Follow && !v.noted[err.Error()] {
+	if v.read.Follow && !v.noted[err.Error()] {
 		v.noted[err.Error()] = true
 		cli.Warn("%v", err)
 	}

@@ -40,7 +40,7 @@ func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
 	folder.PruneSummaries()
 	c := Read{FetchFlags: f}.newCollector(ctx, owner, folder)
 	c.source.command, c.source.known = "inbox", &knownFiles{losses: new(sync.Map)}
-	m := &Mailbox{c: c, opener: c.opener(), rotations: newRotations(ctx, c.read, c.directory)}
+	m := &Mailbox{c: c, opener: c.opener(), rotations: newRotations(ctx, f, c.directory)}
 	m.opener.InMemory = true
 	return m, nil
 }
@@ -171,20 +171,24 @@ func (m *Mailbox) ForgetLookups() { m.c.senders.forget(nil) }
 // MarkRead does for the entries that the owner has seen what read does when it prints them. It numbers the new ones,
 // oldest first, and warns of what they announce. An entry that may open later stays new, so that it keeps its order.
 func (m *Mailbox) MarkRead(ctx context.Context, entries []inbox.Entry) error {
-	d := m.c.read.newDisplay(ctx, m.c, nil)
-	d.out.discards, d.opener.InMemory, d.advised = true, true, true
-	defer d.finish(ctx)
-	senders := d.senders.asker(0)
+	marks := m.c.newMarker(ctx)
+	defer marks.close(ctx)
+	marks.opener.InMemory, marks.opener.Lookup = true, m.c.senders.asker(0).party
 	var sender contacts.Contact
 	mark := func(e inbox.Entry) error {
 		m.mu.Lock()
-		l := d.open(e, senders)
+		l, err := marks.opener.Open(e)
 		m.mu.Unlock()
-		if isTemporary(l.Cause) {
+		marks.noteUnsaved(e, err)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case isTemporary(l.Cause), errors.Is(l.Cause, errRunning):
 			return inbox.ErrLater
 		}
-		sender, _ = d.opener.Contacts.Of(l.From)
-		return d.present(ctx, e, l)
+		sender, _ = marks.opener.Contacts.Of(l.From)
+		marks.end(marks.begin(e, l))
+		return nil
 	}
 	for _, e := range entries {
 		if !e.IsNew() {
@@ -192,11 +196,11 @@ func (m *Mailbox) MarkRead(ctx context.Context, entries []inbox.Entry) error {
 		}
 	}
 	err := m.number(ctx, entries, mark)
-	d.remindOfMove(sender)
+	marks.remindOfMove(sender)
 	if errors.Is(err, inbox.ErrBusy) {
 		return errors.New("the message stays new, because a read is still printing: stop it, and open the message again")
 	}
-	return d.withUnsaved(err)
+	return marks.withUnsaved(err)
 }
 
 // number calls Inbox.ShowNew for the new ones among the entries.

@@ -18,8 +18,7 @@ import (
 
 // printer writes letters to standard output.
 type printer struct {
-	asJSON   bool
-	discards bool // a page shows the letters instead
+	asJSON bool
 
 	// isSearch means that a person pipes earlier mail into a program such as grep, which may drop the new messages.
 	isSearch bool
@@ -52,10 +51,7 @@ type printable interface {
 
 func (p *printer) print(l printable) error {
 	defer cli.HideTransfers()()
-	switch {
-	case p.discards:
-		return nil
-	case p.asJSON:
+	if p.asJSON {
 		return l.WriteJSON(os.Stdout)
 	}
 	err := l.Print(os.Stdout, time.Local, cli.Columns(os.Stdout))

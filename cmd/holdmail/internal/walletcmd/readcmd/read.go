@@ -164,14 +164,6 @@ func (r Read) print(ctx context.Context) error {
 	return d.withUnsaved(err)
 }
 
-// withUnsaved returns the error of a read. An attachment that cannot be saved decides its exit code, whatever a relay does.
-func (d *display) withUnsaved(err error) error {
-	if err != nil && d.unsaved != nil {
-		return fmt.Errorf("%v; %w", err, d.unsaved)
-	}
-	return cmp.Or(err, d.unsaved)
-}
-
 // newCollector returns the collector of a read. The caller must close its senders.
 func (r Read) newCollector(ctx context.Context, owner *identity.Identity, folder inbox.Inbox) collector {
 	c := collector{Network: wallet.NetworkOf(owner, r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer), source: r.source()}
@@ -294,13 +286,7 @@ func (r Read) name() string {
 }
 
 // folderFlags returns the flags with which another command finds the same mail folder.
-func (r Read) folderFlags() string { return flag("identity", r.Identity) + flag("mail", r.Mail) }
-
-// command returns a read of the same mail, which reveals no more than this one.
-func (r Read) command(arguments string) string {
-	return strings.TrimSpace("holdmail read "+arguments) + r.folderFlags() + flag("contacts", r.Contacts) +
-		flag("socks", r.Socks) + flag("gatekeeper", r.Gatekeeper)
-}
+func (f FetchFlags) folderFlags() string { return flag("identity", f.Identity) + flag("mail", f.Mail) }
 
 // flag returns a flag for a shell with a space before it, or "" if the value is empty.
 func flag(name, value string) string {
@@ -308,4 +294,10 @@ func flag(name, value string) string {
 		return ""
 	}
 	return " --" + name + " " + terminal.ShellWord(value)
+}
+
+// command returns a read of the same mail, which reveals no more than this one.
+func (f FetchFlags) command(arguments string) string {
+	return strings.TrimSpace("holdmail read "+arguments) + f.folderFlags() + flag("contacts", f.Contacts) +
+		flag("socks", f.Socks) + flag("gatekeeper", f.Gatekeeper)
 }

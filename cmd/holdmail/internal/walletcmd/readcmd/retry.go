@@ -95,9 +95,10 @@ func (r *round) show(ctx context.Context) error {
 		case l.Cause != nil:
 			return cli.WarnEach([]string{fmt.Sprintf("message %d is not tried again: %s", u.Number, whyGivenUp(u, l.Cause))})
 		}
-		l.New = true
 		r.display.cursors.expire(time.Now())
-		return r.display.print(u.Entry, l)
+		k := r.display.begin(u.Entry, l)
+		k.unmarks = false // ShowUnopened removes the mark
+		return r.display.print(k)
 	})
 }
 

@@ -45,7 +45,7 @@ func displayWithUnopened(t *testing.T, node *downNode, method string, count int)
 	wallettest.WantError(t, errors.Join(store.Sync(), in.ShowNew(t.Context(), func(e inbox.Entry) error {
 		return in.MarkUnopened(e, did.ID(fmt.Sprintf("did:%s:s%d", method, e.Number)))
 	})), "")
-	return &display{inbox: in, out: &printer{}, senders: &lookups{finder: node}, rotations: newRotations(t.Context(), Read{}, node)}
+	return &display{marker: &marker{inbox: in, rotations: newRotations(t.Context(), FetchFlags{}, node)}, out: &printer{}, senders: &lookups{finder: node}}
 }
 
 // tryAll makes the round of a read, and returns how long that takes.

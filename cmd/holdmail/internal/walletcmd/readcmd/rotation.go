@@ -55,7 +55,7 @@ type claim struct {
 // rotations checks the header from_prior of letters (DIDComm Messaging v2.1, "DID Rotation"), and tells the user what it
 // finds. It changes no contact, and never fails a read.
 type rotations struct {
-	flags Read
+	flags FetchFlags
 	// parties is apart from the lookups of senders, so that strangers cannot use up its time.
 	parties *lookups
 
@@ -76,8 +76,8 @@ type finding struct {
 }
 
 // newRotations returns rotations that the caller must close.
-func newRotations(ctx context.Context, r Read, f finder) *rotations {
-	return &rotations{flags: r, parties: newLookups(ctx, f, maxSenders), valid: map[[sha256.Size]byte]bool{}, found: map[[sha256.Size]byte]bool{}}
+func newRotations(ctx context.Context, flags FetchFlags, f finder) *rotations {
+	return &rotations{flags: flags, parties: newLookups(ctx, f, maxSenders), valid: map[[sha256.Size]byte]bool{}, found: map[[sha256.Size]byte]bool{}}
 }
 
 func (r *rotations) close() { r.parties.close() }

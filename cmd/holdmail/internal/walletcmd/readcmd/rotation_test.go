@@ -129,7 +129,7 @@ func TestOnlyAContactsDIDIsLookedUp(t *testing.T) {
 
 func TestEachPassLooksUpTheSignerOfAHeaderAgain(t *testing.T) {
 	node := &downNode{}
-	r := newRotations(t.Context(), Read{}, node)
+	r := newRotations(t.Context(), FetchFlags{}, node)
 	defer r.close()
 	for range 2 {
 		<-r.parties.start("did:cid:ann").done

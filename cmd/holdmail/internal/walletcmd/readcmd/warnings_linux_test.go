@@ -11,7 +11,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -72,7 +71,7 @@ func TestFollowSaysOnceThatItLeavesOutTheUsersOwnLetters(t *testing.T) {
 	r.get(r.meet("ann"), "hello")
 	r.block("sent")
 	v := conversationOf(t, r, "ann")
-	v.flags.Follow = true
+	v.read.Follow = true
 	_, said := wallettest.Printed(t, func() error { return v.follow(t.Context()) })
 	r.get(nil, "news")
 	_, again := wallettest.Printed(t, func() error { return v.follow(t.Context()) })
@@ -93,7 +92,7 @@ func TestReadWarnsOnceOfAttachmentsThatOthersCanRead(t *testing.T) {
 	photo := wallettest.WriteFile(t, "photo.jpg", "")
 	must(t, os.Chmod(photo, 0o644)) // A disk without permissions gives each file such a mode.
 	l := letter.Letter{Attachments: []letter.Attachment{{Path: photo}, {Path: photo}}}
-	_, said := wallettest.Printed(t, func() error { return conversationOf(t, r, "ann").print(inbox.Entry{}, l) })
+	_, said := wallettest.Printed(t, func() error { return conversationOf(t, r, "ann").print(marking{Letter: l}) })
 	wallettest.WantSaid(t, said, "photo.jpg is readable by other users")
 }
 
