@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/upgrade"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/fetchcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/identitycmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inboxcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/policycmd"
@@ -36,7 +37,7 @@ type clientCommands struct {
 	Policy   policycmd.Policies     `cmd:"" group:"owner" help:"Have your relay copy, forward, archive or refuse your mail."`
 	Deposit  walletcmd.Deposit      `cmd:"" group:"owner" summary:"For scripts: hand a relay an encrypted message." help:"For scripts: hand a relay an envelope, which is a message that is already encrypted."`
 	Deliver  walletcmd.Deliver      `cmd:"" group:"owner" summary:"For scripts: have one relay pass a message to another." help:"For scripts: ask a relay to pass an envelope on to another relay."`
-	Fetch    walletcmd.Fetch        `cmd:"" group:"owner" summary:"For scripts: collect your mail without decrypting it." help:"For scripts: download your envelopes without decrypting them, and remove them from the relay."`
+	Fetch    fetchcmd.Fetch         `cmd:"" group:"owner" summary:"For scripts: collect your mail without decrypting it." help:"For scripts: download your envelopes without decrypting them, and remove them from the relay."`
 	Pair     homecmd.Pair           `cmd:"" group:"home" summary:"Pair this computer with a relay." help:"Create this computer's key for webhook deliveries, and print the setup code for the relay."`
 	Hook     hookcmd.Hooks          `cmd:"" group:"home" summary:"Create webhook URLs, see what arrived, and replay it." help:"Create and list webhook URLs, see what arrived, and replay it."`
 	Pull     pullcmd.Pull           `cmd:"" group:"home" summary:"Fetch webhooks, and pass them to your program." help:"Fetch webhook deliveries from a relay, and pass them to a program on this computer."`

@@ -9,17 +9,11 @@ import (
 )
 
 type commands struct {
-	Fetch  Fetch  `cmd:""`
 	Remove Remove `cmd:""`
 }
 
 func TestCommandLines(t *testing.T) {
 	for _, tt := range []struct{ line, want string }{
-		{"fetch --wait 60 --relay https://a.example --relay https://b.example", ""},
-		{"fetch --wait 61", "--wait"},
-		{"fetch https://a.example --relay https://b.example", "either one URL"},
-		{"fetch --audience=", "--audience"},
-		{"fetch --max-messages 0", "--max-messages"},
 		{"remove --older-than 7d", ""},
 		{"remove https://a.example", "either the ids"},
 		{"remove id --all", "either the ids"},

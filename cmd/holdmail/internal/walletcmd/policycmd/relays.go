@@ -3,7 +3,6 @@ package policycmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -17,9 +16,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
-
-// maxUnread limits the places that are named for one policy, which may come from a hostile relay.
-const maxUnread = 4
 
 // addRelay makes read look at the target of a forward. New mail is only there, so it is listed even if read then fails at
 // the old relay.
@@ -42,13 +38,13 @@ func (c policyCopyTo) addRelay(ctx context.Context, a account, target policy.Tar
 	file, _ := wallet.IdentityFile(c.Identity) // it has been opened
 	inUse := c.relaysInUse(a)
 	if err := c.checkNames(ctx, a, address); err != nil {
-		cli.Warn("read will not look for the copies, because %v. With that corrected, run: %s", err, listCommand(file, append(slices.Clone(inUse), address)))
+		cli.Warn("read will not look for the copies, because %v. With that corrected, run: %s", err, wallet.ListCommand(file, append(slices.Clone(inUse), address)))
 		cli.Tell("until then, this gets the copies: %s", readCommand(file, address))
 	} else if c.list(a, address) {
 		if status.KindOf(address) != status.Onion {
 			cli.Tell("without Tor, that relay sees your IP address at each read")
 		}
-		cli.Tell("to take it off the list, run: %s", listCommand(file, inUse))
+		cli.Tell("to take it off the list, run: %s", wallet.ListCommand(file, inUse))
 	}
 }
 
@@ -65,7 +61,7 @@ func (f policyFlags) unlisted(ctx context.Context, a account, name string, targe
 	}
 	if strings.HasPrefix(name, "did:") && !f.isRelay(ctx, a.owner, address) {
 		file, _ := wallet.IdentityFile(f.Identity) // it has been opened
-		cli.Warn("your mail goes to %s", UnreadText(name, file, inUse))
+		cli.Warn("your mail goes to %s", wallet.UnreadText(name, file, inUse))
 		return ""
 	}
 	return address
@@ -81,7 +77,7 @@ func (f policyFlags) list(a account, address string) (added bool) {
 	case err == nil:
 		cli.Tell("added %s to \"holdmail identity relays\", so read and fetch call it too", terminal.Line(address))
 	case len(inUse) >= wallet.MaxRelays:
-		cli.Warn("your mail goes to %s", UnreadText(address, file, inUse))
+		cli.Warn("your mail goes to %s", wallet.UnreadText(address, file, inUse))
 	default:
 		cli.Warn("read will not look at %s, which cannot be added to \"holdmail identity relays\" (%v); to get that mail, run: %s", address, err, readCommand(file, address))
 	}
@@ -149,101 +145,12 @@ func addToList(file string, owner did.ID, inUse []string, address string) error 
 func (f policyFlags) warnOfUnread(a account, p *policy.Policy) {
 	file, _ := wallet.IdentityFile(f.Identity) // it has been opened
 	inUse := f.relaysInUse(a)
-	for _, place := range UnreadPlaces(p, append(slices.Clone(inUse), a.address, a.relay.Audience)) {
-		cli.Warn("this policy sends mail to %s", UnreadText(place, file, inUse))
+	for _, place := range wallet.UnreadPlaces(p, append(slices.Clone(inUse), a.address, a.relay.Audience)) {
+		cli.Warn("this policy sends mail to %s", wallet.UnreadText(place, file, inUse))
 	}
-}
-
-// UnreadPlaces returns where a policy, which may be nil, may leave mail that is at none of the relays. A place is a URL,
-// or else the id of a service.
-func UnreadPlaces(p *policy.Policy, relays []string) (places []string) {
-	if p == nil {
-		return nil
-	}
-	isRead := func(t policy.Target) bool {
-		return t.ServiceDID == policy.Here || wallet.IsListed(relays, t.Describe())
-	}
-	for _, rule := range p.Rules {
-		if slices.ContainsFunc(rule.Action.Steps, func(s policy.Step) bool { return storesAt(s, isRead) && isAlwaysTaken(rule.Action, s.ID) }) {
-			continue
-		}
-		for _, step := range rule.Action.Steps {
-			if step.Type == policy.Archive || storesAt(step, isRead) {
-				continue
-			}
-			for _, t := range step.Targets {
-				if place := t.Describe(); !isRead(t) && !slices.Contains(places, place) && len(places) < maxUnread {
-					places = append(places, place)
-				}
-			}
-		}
-	}
-	return places
-}
-
-// isAlwaysTaken reports whether a plan takes a step for each message.
-func isAlwaysTaken(plan policy.Action, step string) bool {
-	for range plan.Steps {
-		i := slices.IndexFunc(plan.Transitions, func(t policy.Transition) bool { return t.To == step && t.Trigger == policy.Always })
-		if i < 0 {
-			break
-		}
-		step = plan.Transitions[i].From
-	}
-	return step == plan.Entry
-}
-
-// storesAt reports whether a step stores each message at one of the wanted targets, unless that fails.
-func storesAt(s policy.Step, wanted func(policy.Target) bool) bool {
-	if s.Type != policy.Store || s.Placement == nil {
-		return false
-	}
-	return slices.ContainsFunc(s.Targets, func(t policy.Target) bool {
-		rivals := 0
-		for _, other := range s.Targets {
-			if !wanted(other) && other.Priority >= t.Priority {
-				rivals++
-			}
-		}
-		return wanted(t) && rivals < s.Placement.Desired
-	})
-}
-
-// UnreadText names a place that is not among the relays of the identity in a file, and says how to add it.
-func UnreadText(place, file string, relays []string) string {
-	added := place
-	if !cli.IsHTTP(place) {
-		added = "URL"
-	}
-	if len(relays) == 0 {
-		local, _ := cli.RelayFlags{}.Address() // it has answered
-		relays = []string{local}
-	}
-	command := listCommand(file, append(slices.Clone(relays), added))
-	if len(relays) >= wallet.MaxRelays {
-		return fmt.Sprintf("%s, where read will not look; an identity has at most %d relays, so leave one out of: %s", place, wallet.MaxRelays, command)
-	}
-	return fmt.Sprintf("%s, where read will not look; if you have a mailbox there, run: %s", place, command)
-}
-
-// listCommand returns the command that sets the relays of the identity in a file.
-func listCommand(file string, relays []string) string {
-	command := "holdmail identity relays" + fileFlag("--file", file)
-	for _, relay := range relays {
-		command += " " + terminal.ShellWord(relay)
-	}
-	return command
 }
 
 // readCommand returns the command that reads at one relay.
 func readCommand(file, relay string) string {
-	return "holdmail read --relay " + terminal.ShellWord(relay) + fileFlag("--identity", file)
-}
-
-// fileFlag returns a flag that names an identity file, after a space, or "" for the default file.
-func fileFlag(flag, file string) string {
-	if usual, _ := wallet.IdentityFile(""); file == usual || file == "" {
-		return ""
-	}
-	return " " + flag + " " + terminal.ShellWord(file)
+	return "holdmail read --relay " + terminal.ShellWord(relay) + wallet.FileFlag("--identity", file)
 }

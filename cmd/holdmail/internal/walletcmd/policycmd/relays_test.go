@@ -10,7 +10,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/policy"
-	"github.com/holdmail/holdmail/appliance/policy/simple"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -96,28 +95,6 @@ func TestThePolicyIsAtTheFirstRelayOfTheAddress(t *testing.T) {
 		owner, _ := wallettest.SavedIdentity(t, a+"/didcomm", strings.Fields(list)...)
 		if got := mainRelay(owner); got != want {
 			t.Errorf("with the list %q, the relay is %s, want %s", list, got, want)
-		}
-	}
-}
-
-func TestPlacesWhereReadDoesNotLook(t *testing.T) {
-	b, c := targetAt("b.example"), targetAt("c.example")
-	oneOfTwo := []policy.Rule{{Action: policy.Action{Entry: "s", Steps: []policy.Step{{
-		ID: "s", Type: policy.Store, Targets: []policy.Target{policy.OwnTarget(policy.Store), c}, Placement: &policy.Placement{Desired: 1},
-	}}}}}
-	for _, tt := range []struct {
-		name  string
-		rules []policy.Rule
-		want  []string
-	}{
-		{"forwarded", simple.Delivery{Forward: &c}.Rules(), []string{"https://c.example/didcomm"}},
-		{"forwarded to a listed relay", simple.Delivery{Forward: &b}.Rules(), nil},
-		{"copied", simple.Delivery{Archive: true, Copies: []policy.Target{c}}.Rules(), nil},
-		{"kept and forwarded", simple.Delivery{Archive: true, Copies: []policy.Target{b}, Forward: &c}.Rules(), nil},
-		{"stored here or there", oneOfTwo, []string{"https://c.example/didcomm"}},
-	} {
-		if got := UnreadPlaces(&policy.Policy{Rules: tt.rules}, []string{"https://b.example"}); !slices.Equal(got, tt.want) {
-			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
 }

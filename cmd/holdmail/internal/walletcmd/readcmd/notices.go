@@ -18,7 +18,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/policycmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -59,7 +58,7 @@ func (c collector) notices(ctx context.Context, address string) (notices []strin
 	if err == nil && !c.source.fixedRelays {
 		for _, target := range c.unread(ctx, record.Policy) {
 			notices = append(notices, fmt.Sprintf("%s says that your policy sends mail to %s", relayName(address),
-				policycmd.UnreadText(target, c.source.file, c.relays)))
+				wallet.UnreadText(target, c.source.file, c.relays)))
 		}
 	}
 	asking.Wait()
@@ -129,7 +128,7 @@ func (c collector) askByName(ctx context.Context, relay *client.Client, address 
 
 // unread returns the places where a policy may leave mail, and that are none of the owner's relays by any name.
 func (c collector) unread(ctx context.Context, p *policy.Policy) []string {
-	places := policycmd.UnreadPlaces(p, c.relays)
+	places := wallet.UnreadPlaces(p, c.relays)
 	for _, address := range c.relays {
 		if len(places) == 0 {
 			break

@@ -1,6 +1,6 @@
 //go:build unix
 
-package walletcmd
+package fetchcmd
 
 import (
 	"fmt"

@@ -1,6 +1,6 @@
 //go:build !unix
 
-package walletcmd
+package fetchcmd
 
 // checkOwnerOfMail returns nil, because new files inherit the rights of their folder.
 func checkOwnerOfMail(string) error { return nil }

@@ -1,4 +1,7 @@
-package walletcmd
+// Package fetchcmd has the command fetch, which downloads envelopes for a script.
+//
+// It opens no envelope.
+package fetchcmd
 
 import (
 	"cmp"

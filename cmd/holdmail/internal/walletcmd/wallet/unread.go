@@ -1,0 +1,102 @@
+package wallet
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+)
+
+// maxUnread limits the places that are named for one policy, which may come from a hostile relay.
+const maxUnread = 4
+
+// UnreadPlaces returns where a policy, which may be nil, may leave mail that is at none of the relays. A place is a URL,
+// or else the id of a service.
+func UnreadPlaces(p *policy.Policy, relays []string) (places []string) {
+	if p == nil {
+		return nil
+	}
+	isRead := func(t policy.Target) bool {
+		return t.ServiceDID == policy.Here || IsListed(relays, t.Describe())
+	}
+	for _, rule := range p.Rules {
+		if slices.ContainsFunc(rule.Action.Steps, func(s policy.Step) bool { return storesAt(s, isRead) && isAlwaysTaken(rule.Action, s.ID) }) {
+			continue
+		}
+		for _, step := range rule.Action.Steps {
+			if step.Type == policy.Archive || storesAt(step, isRead) {
+				continue
+			}
+			for _, t := range step.Targets {
+				if place := t.Describe(); !isRead(t) && !slices.Contains(places, place) && len(places) < maxUnread {
+					places = append(places, place)
+				}
+			}
+		}
+	}
+	return places
+}
+
+// isAlwaysTaken reports whether a plan takes a step for each message.
+func isAlwaysTaken(plan policy.Action, step string) bool {
+	for range plan.Steps {
+		i := slices.IndexFunc(plan.Transitions, func(t policy.Transition) bool { return t.To == step && t.Trigger == policy.Always })
+		if i < 0 {
+			break
+		}
+		step = plan.Transitions[i].From
+	}
+	return step == plan.Entry
+}
+
+// storesAt reports whether a step stores each message at one of the wanted targets, unless that fails.
+func storesAt(s policy.Step, wanted func(policy.Target) bool) bool {
+	if s.Type != policy.Store || s.Placement == nil {
+		return false
+	}
+	return slices.ContainsFunc(s.Targets, func(t policy.Target) bool {
+		rivals := 0
+		for _, other := range s.Targets {
+			if !wanted(other) && other.Priority >= t.Priority {
+				rivals++
+			}
+		}
+		return wanted(t) && rivals < s.Placement.Desired
+	})
+}
+
+// UnreadText names a place that is not among the relays of the identity in a file, and says how to add it.
+func UnreadText(place, file string, relays []string) string {
+	added := place
+	if !cli.IsHTTP(place) {
+		added = "URL"
+	}
+	if len(relays) == 0 {
+		local, _ := cli.RelayFlags{}.Address() // it has answered
+		relays = []string{local}
+	}
+	command := ListCommand(file, append(slices.Clone(relays), added))
+	if len(relays) >= MaxRelays {
+		return fmt.Sprintf("%s, where read will not look; an identity has at most %d relays, so leave one out of: %s", place, MaxRelays, command)
+	}
+	return fmt.Sprintf("%s, where read will not look; if you have a mailbox there, run: %s", place, command)
+}
+
+// ListCommand returns the command that sets the relays of the identity in a file.
+func ListCommand(file string, relays []string) string {
+	command := "holdmail identity relays" + FileFlag("--file", file)
+	for _, relay := range relays {
+		command += " " + terminal.ShellWord(relay)
+	}
+	return command
+}
+
+// FileFlag returns a flag that names an identity file, after a space, or "" for the default file.
+func FileFlag(flag, file string) string {
+	if usual, _ := IdentityFile(""); file == usual || file == "" {
+		return ""
+	}
+	return " " + flag + " " + terminal.ShellWord(file)
+}
