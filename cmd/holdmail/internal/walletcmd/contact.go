@@ -12,7 +12,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -104,7 +104,7 @@ func (a contactAdd) report(before contacts.Book, c contacts.Contact) {
 func (a contactAdd) waitingFor(former did.ID) string {
 	var ids, commands []string
 	for _, flags := range slices.Compact([]wallet.MailFlags{a.MailFlags, {}}) {
-		outbox := sendcmd.NewRetrier(wallet.CorrespondentFlags{MailFlags: flags})
+		outbox := sending.NewRetrier(wallet.CorrespondentFlags{MailFlags: flags})
 		found := slices.DeleteFunc(outbox.OpenLettersTo(former), func(id string) bool { return slices.Contains(ids, id) })
 		if len(found) > 0 {
 			ids = append(ids, found...)

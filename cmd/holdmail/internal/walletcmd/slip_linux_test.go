@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -101,7 +102,7 @@ func TestAPersonHasTenSecondsToStopASlip(t *testing.T) {
 			if left, _ := mail.Seen(); len(left) != tt.left || errors.Is(err, context.DeadlineExceeded) != (tt.left == 2) {
 				t.Errorf("%d messages are left, with the error %v; want %d", len(left), err, tt.left)
 			}
-			if sendcmd.HasOpenLetters("identity.json") {
+			if sending.HasOpenLetters("identity.json") {
 				t.Error("the outbox has a letter, want none")
 			}
 			if paths.Exists("contacts") {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -50,7 +50,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 		if replaced != nil {
 			adviseOnOldLink(ctx, replaced.DID(), created.DID(), n.Socks)
 		}
-		if command := sendcmd.AnnounceCommand(file, n.File, n.Socks); command != "" {
+		if command := sending.AnnounceCommand(file, n.File, n.Socks); command != "" {
 			cli.Tell("to tell your friends of the new address, run: %s", command)
 		}
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -24,7 +23,7 @@ type Identities struct {
 	New      identityNew      `cmd:"" help:"Create an identity, save its key in a new file, and print its DID."`
 	Import   identityImport   `cmd:"" help:"Recover or import an existing identity, from its recovery phrase, its key, or a copy of its file."`
 	Show     identityShow     `cmd:"" help:"Print the DID of an identity, or its recovery phrase."`
-	Announce sendcmd.Announce `cmd:"" help:"Tell your contacts your new address. Your old identity signs the announcement."`
+	Announce identityAnnounce `cmd:"" help:"Tell your contacts your new address. Your old identity signs the announcement."`
 	Relays   identityRelays   `cmd:"" help:"Set or print the list of relays from which \"holdmail read\" and \"holdmail fetch\" get your mail."`
 }
 

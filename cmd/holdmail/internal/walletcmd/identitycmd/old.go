@@ -12,7 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -46,7 +46,7 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 		} else {
 			cli.WarnEach(adviceFor(old, relays, socks))
 		}
-		if sendcmd.HasOpenLetters(old.File) {
+		if sending.HasOpenLetters(old.File) {
 			cli.Warn("messages of the old address are still in its outbox; if you move its files, only a command that names the moved identity with --identity sends them. "+
 				"To list them, run: holdmail outbox --identity %s", terminal.ShellWord(old.File))
 		}

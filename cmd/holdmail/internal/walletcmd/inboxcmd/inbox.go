@@ -1,7 +1,7 @@
 // Package inboxcmd is holdmail inbox, which shows the owner's mail in a browser.
 //
 // It decides what the browser gets, and keeps plain text only in memory. It names a message by the id of its envelope,
-// because a new one has no number. The rules of proof, order, sending and deleting are in readcmd and sendcmd.
+// because a new one has no number. The rules of proof, order, sending and deleting are in readcmd and sending.
 package inboxcmd
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/ownpage"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -74,7 +74,7 @@ func (s *server) serve(ctx context.Context, l net.Listener) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	s.ctx = ctx
-	retrier := sendcmd.NewRetrier(s.flags.CorrespondentFlags)
+	retrier := sending.NewRetrier(s.flags.CorrespondentFlags)
 	retrier.Attended = true
 	if s.flags.Offline {
 		retrier.RetryAll(ctx, true)

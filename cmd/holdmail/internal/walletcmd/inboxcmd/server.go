@@ -14,11 +14,12 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/operator"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 )
 
 var (
@@ -47,7 +48,7 @@ type server struct {
 	flags   readcmd.FetchFlags
 	page    *operator.Page
 	mailbox *readcmd.Mailbox
-	writer  sendcmd.Writer
+	writer  sending.Writer
 	index   index
 	fetches fetches
 	notices notices
@@ -70,9 +71,10 @@ func newServer(ctx context.Context, f readcmd.FetchFlags) (s *server, err error)
 	s = &server{flags: f, page: operator.NewPage(document(), "holdmail inbox"), sends: map[string]func() outcome{}}
 	s.flags.Warnings.Keep = s.notices.add
 	s.fetches.requests = make(chan struct{}, 1)
-	if s.writer, err = sendcmd.NewWriter(s.flags.CorrespondentFlags); err != nil {
+	if err := cli.Parse(&s.writer.LetterFlags, "--retry=0"); err != nil { // this reads the environment variables of send
 		return nil, err
 	}
+	s.writer.CorrespondentFlags = s.flags.CorrespondentFlags
 	if s.mailbox, err = readcmd.OpenMailbox(ctx, s.flags); err != nil {
 		return nil, err
 	}

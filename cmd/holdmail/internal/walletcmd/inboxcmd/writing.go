@@ -6,7 +6,9 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 )
 
@@ -20,7 +22,7 @@ type draft struct {
 	Text    string `json:"text"`
 }
 
-// outcome is the result of sendcmd.Writer for a draft.
+// outcome is the result of sending.Writer for a draft.
 type outcome struct {
 	State  sent.State `json:"state"`
 	Reason string     `json:"reason"`
@@ -39,17 +41,30 @@ func (s *server) send(d draft) (outcome, error) {
 }
 
 func (s *server) write(d draft) (sent.State, error) {
-	switch {
-	case s.flags.Offline:
+	if s.flags.Offline {
 		return sent.NotSent, errOffline
-	case d.ReplyTo == "":
-		return s.writer.Send(s.ctx, d.Contact, d.Text)
+	}
+	to, thread, err := s.recipientOf(d)
+	if err != nil {
+		return sent.NotSent, err
+	}
+	return s.writer.Submit(s.ctx, to, sending.Draft{Text: d.Text, Thread: thread})
+}
+
+// recipientOf returns the recipient of a draft, and its thread if it is a reply.
+func (s *server) recipientOf(d draft) (to contacts.Contact, thread string, err error) {
+	if d.ReplyTo == "" {
+		to, err = s.writer.Recipient(d.Contact)
+		return to, "", err
 	}
 	_, l, err := s.open(d.ReplyTo)
 	if err := cmp.Or(err, l.Cause); err != nil {
-		return sent.NotSent, err
+		return to, "", err
 	}
-	return s.writer.Reply(s.ctx, l, d.Text)
+	if to, err = s.writer.SenderOf(l); err != nil {
+		return to, "", err
+	}
+	return to, s.writer.BeginReply(l, to), nil
 }
 
 // report warns of a failed send, and returns its outcome.

@@ -2,7 +2,7 @@
 // prints the conversation with one contact, and tells of the new addresses that letters announce. Mailbox gives the
 // inbox page the same rules.
 //
-// It leaves the letters in the outbox to sendcmd.
+// It leaves the letters in the outbox to sending.
 package readcmd
 
 import (
@@ -23,7 +23,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -101,7 +101,7 @@ func (r Read) Validate() error {
 func (r Read) Run(ctx context.Context) error {
 	debug.SetGCPercent(wallet.FrugalGC)
 	ctx = cli.ShowTransfers(ctx)
-	p := sendcmd.NewRetrier(r.CorrespondentFlags)
+	p := sending.NewRetrier(r.CorrespondentFlags)
 	p.Attended = wallet.IsTerminal(os.Stderr)
 	if r.Follow {
 		var running sync.WaitGroup

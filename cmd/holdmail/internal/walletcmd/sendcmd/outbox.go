@@ -5,17 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"runtime/debug"
-	"slices"
-	"strings"
 	"text/tabwriter"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -50,126 +46,34 @@ func (o Outbox) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	p := NewRetrier(wallet.CorrespondentFlags{MailFlags: o.MailFlags})
-	entries := p.entries()
-	for _, e := range entries {
-		if e.ID == "" {
-			return e.err
-		}
+	p := sending.NewRetrier(wallet.CorrespondentFlags{MailFlags: o.MailFlags})
+	switch {
+	case o.Send:
+		debug.SetGCPercent(wallet.FrugalGC)
+		return cli.Interrupted(ctx, p.SendWaiting(cli.ShowTransfers(ctx)))
+	case len(o.Cancel) > 0:
+		return p.Cancel(ctx, o.Cancel)
 	}
-	if o.Send {
-		return cli.Interrupted(ctx, p.sendWaiting(ctx))
+	letters, err := p.List()
+	if err != nil {
+		return err
 	}
-	if len(o.Cancel) > 0 {
-		return o.cancel(ctx, entries)
-	}
-	return listLetters(slices.DeleteFunc(entries, func(e entry) bool { return e.err == nil && e.IsForgotten() }))
+	return printLetters(letters)
 }
 
-// sendWaiting tries the waiting letters, and returns a temporary error if one still waits. It leaves the warning of an
-// interrupted letter to send and read, so that a timer does not repeat it for a week.
-func (p Retrier) sendWaiting(ctx context.Context) error {
-	debug.SetGCPercent(wallet.FrugalGC)
-	p.onlySends = true
-	wasOpen := map[string]bool{}
-	for _, e := range p.entries() {
-		wasOpen[e.ID] = e.IsOpen()
-	}
-	p.retry(cli.ShowTransfers(ctx), func(l outbox.Letter) bool { return l.Unattended().State != outbox.Started })
-	waits := func(e entry) bool { return e.State == outbox.Waiting || e.Again && isInterrupted(e) }
-	switch left := p.entries(); {
-	case slices.ContainsFunc(left, waits):
-		return cli.Temporary(errors.New("mail still waits in the outbox"))
-	case slices.ContainsFunc(left, func(e entry) bool { return wasOpen[e.ID] && e.State == outbox.GivenUp }):
-		return errors.New(`mail was given up; "holdmail outbox" lists it`)
-	}
-	return nil
-}
-
-func listLetters(entries []entry) error {
-	if len(entries) == 0 {
+func printLetters(letters []sending.Listed) error {
+	if len(letters) == 0 {
 		fmt.Fprintln(os.Stderr, "the outbox is empty")
 		return nil
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ID\tSTATE\tSINCE\tTO\tREASON")
-	for _, e := range entries {
-		isSending := e.State == outbox.Started && e.box.IsBusy(e.ID)
-		if !isSending {
-			e.Letter = e.Unattended()
+	for _, l := range letters {
+		var since string
+		if !l.Since.IsZero() {
+			since = l.Since.Format("2006-01-02 15:04")
 		}
-		state := string(e.State)
-		since := e.Since.Format("2006-01-02 15:04")
-		reason := e.Reason
-		switch {
-		case e.err != nil:
-			state = "damaged"
-			since = ""
-			reason = e.err.Error()
-		case e.State == outbox.Waiting && e.IsExpired():
-			state = "expired"
-			reason = "it gets one more try; at first, " + reason
-		case isSending:
-			state = "sending"
-		case e.State == outbox.Started:
-			state = "interrupted"
-			reason = "it goes only if you repeat its command"
-		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", e.ID[:shortIDLength], state, since, displayname.Line(e.recipient()), displayname.Line(reason))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", l.ID, l.State, since, displayname.Line(l.To), displayname.Line(l.Reason))
 	}
 	return table.Flush()
-}
-
-// allGivenUp names the letters that are given up. Their ids would also cancel those that the user has sent again since.
-const allGivenUp = "given-up"
-
-// cancel cancels the letters that --cancel names. If an id is unknown, it cancels none.
-func (o Outbox) cancel(ctx context.Context, entries []entry) error {
-	names := func(name string, e entry) bool {
-		switch name {
-		case "all":
-			return e.State != outbox.Sent
-		case allGivenUp:
-			return e.State == outbox.GivenUp
-		}
-		return len(name) >= shortIDLength && strings.HasPrefix(e.ID, name)
-	}
-	for _, name := range o.Cancel {
-		if name != "all" && name != allGivenUp && !slices.ContainsFunc(entries, func(e entry) bool { return names(name, e) }) {
-			return fmt.Errorf("no message has the id %s: \"holdmail outbox\" lists them", displayname.Quote(name))
-		}
-	}
-	var errs []error
-	for _, e := range entries {
-		if slices.ContainsFunc(o.Cancel, func(name string) bool { return names(name, e) }) {
-			errs = append(errs, cancelLetter(ctx, e))
-		}
-	}
-	return cli.Interrupted(ctx, errors.Join(errs...))
-}
-
-func cancelLetter(ctx context.Context, e entry) error {
-	slot, err := awaitSlot(ctx, e.box, e.ID)
-	if err != nil {
-		return err
-	}
-	defer slot.Unlock()
-	l, err := e.box.Letter(e.ID)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("the message %s has left the outbox meanwhile, and may have been sent", e.ID[:shortIDLength])
-	case l.State == outbox.Sent:
-		return fmt.Errorf("the message %s cannot be cancelled: it was sent on %s", e.ID[:shortIDLength], dateOf(l.Since))
-	case e.State == outbox.GivenUp && l.IsOpen():
-		return fmt.Errorf("the message %s stays, because its command was repeated meanwhile", e.ID[:shortIDLength])
-	}
-	state := sent.Cancelled
-	if l.State == outbox.GivenUp {
-		state = sent.GivenUp
-	}
-	if err := removeLetter(slot, e, state); err != nil {
-		return err
-	}
-	_, err = fmt.Println("cancelled", e.ID[:shortIDLength])
-	return err
 }

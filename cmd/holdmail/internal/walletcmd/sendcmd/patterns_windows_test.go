@@ -29,7 +29,7 @@ func TestAttachExpandsPatternsOnWindows(t *testing.T) {
 	} {
 		d, err := readDraft(t.Context(), new("look"), []string{pattern})
 		var got []string
-		for _, a := range d.attachments {
+		for _, a := range d.Attachments {
 			got = append(got, a.Filename)
 		}
 		if err != nil {

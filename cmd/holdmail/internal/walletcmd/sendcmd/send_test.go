@@ -2,65 +2,78 @@ package sendcmd
 
 import (
 	"cmp"
-	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed/installedtest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
-func TestRecipientOfSend(t *testing.T) {
-	ann := contacts.Contact{Name: "Ann Lee", DID: "did:web:ann.example", Private: true}
-	list := wallettest.WriteFile(t, "contacts", ann.String()+"\n")
-	damaged := wallettest.WriteFile(t, "contacts", "ann\n")
-	for _, tt := range []struct {
-		name, file, to string
-		want           contacts.Contact
-		err, warning   string
-	}{
-		{"a name in another case", list, "ann lee", ann, "", ""},
-		{"the DID of a contact", list, " did:web:ann.example\n", ann, "", ""},
-		{"the DID of a stranger", list, "did:web:bob.example", contacts.Contact{DID: "did:web:bob.example"}, "", ""},
-		{"an unknown name", list, "bob", contacts.Contact{}, "neither a DID nor a contact", ""},
-		{"two names", list, "ann lee,bob", contacts.Contact{}, "a message has one recipient", ""},
-		{"a key id", list, "did:web:ann.example#key", contacts.Contact{}, "is not a DID", ""},
-		{"a DID needs no contacts", damaged, "did:web:bob.example", contacts.Contact{DID: "did:web:bob.example"}, "", "line 1"},
-		{"a name needs the contacts", damaged, "ann", contacts.Contact{}, "line 1", ""},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			s := Send{To: tt.to}
-			s.Contacts = tt.file
-			var got contacts.Contact
-			var err error
-			_, said := wallettest.Printed(t, func() error { got, err = s.recipient(); return nil })
-			wallettest.WantError(t, err, tt.err)
-			wallettest.WantSaid(t, said, tt.warning)
-			if got != tt.want {
-				t.Errorf("recipient = %+v, want %+v", got, tt.want)
-			}
-		})
+func TestMain(m *testing.M) { installedtest.Main(m) }
+
+// user has an identity, its mail and contacts.
+type user struct {
+	MessageFlags
+	self *identity.Identity
+}
+
+func newUser(t *testing.T) (u user) {
+	u.self, u.Identity = wallettest.SavedIdentity(t, "http://127.0.0.1:1/didcomm")
+	u.Contacts = filepath.Join(t.TempDir(), "contacts")
+	return u
+}
+
+// friend is a recipient whose relay opens what it gets.
+type friend struct {
+	*identity.Identity
+	got chan didcrypt.Message
+}
+
+// meet returns a new friend, and adds or changes the contact.
+func (u user) meet(t *testing.T, name string) *friend {
+	f := &friend{got: make(chan didcrypt.Message, 8)}
+	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		envelope, _ := io.ReadAll(r.Body)
+		opened, err := didcrypt.Open(envelope, wallet.SecretsOf(f.Identity), did.ID.Party)
+		wallettest.WantError(t, err, "")
+		f.got <- opened.Message
+		w.WriteHeader(http.StatusAccepted)
+	}))
+	t.Cleanup(relay.Close)
+	f.Identity = wallettest.NewAddress(t, relay.URL+"/didcomm")
+	wallettest.WantError(t, contacts.Replace(u.Contacts, contacts.Contact{Name: name, DID: f.DID(), Private: true}), "")
+	return f
+}
+
+// receive gives the user a message from a friend, as a read that has shown it. Without isProved it only claims its sender.
+func (u user) receive(t *testing.T, from *friend, id string, isProved bool) {
+	t.Helper()
+	to, err := u.self.DID().Party()
+	m := didcrypt.Basic(from.DID(), to.ID, "hello", time.Now())
+	m.ID = id
+	envelope, packErr := didcrypt.Anoncrypt(m, to)
+	if isProved {
+		envelope, packErr = didcrypt.Authcrypt(m, wallet.SecretsOf(from.Identity)[0], to)
 	}
+	mail, _ := u.Inbox()
+	store := mail.Store()
+	wallettest.WantError(t, cmp.Or(err, packErr, store.Save(client.Message{Envelope: string(envelope)}), store.Sync()), "")
+	wallettest.WantError(t, mail.ShowNew(t.Context(), func(inbox.Entry) error { return nil }), "")
 }
 
 func TestSendWarnsOfATextThatLooksLikeAnotherArgument(t *testing.T) {
-	u := newUser(t, deadRelay)
+	u := newUser(t)
 	ann, lee := u.meet(t, "ann"), u.meet(t, "Ann Lee")
 	file := wallettest.WriteFile(t, "photo.jpg", "")
 	for text, want := range map[string]string{
@@ -71,22 +84,15 @@ func TestSendWarnsOfATextThatLooksLikeAnotherArgument(t *testing.T) {
 		"Ann Lee":         "is a contact, but is taken as the text",
 		string(lee.DID()): "is a DID, but is taken as the text",
 	} {
-		wallettest.WantSaid(t, u.send(t, "ann", text), want)
-		if got, _ := ann.take(t, 1)[0].Text(); got != text {
+		_, said := wallettest.Printed(t, func() error { return Send{"ann", &text, u.MessageFlags}.Run(t.Context()) })
+		wallettest.WantSaid(t, said, want)
+		if len(ann.got) != 1 {
+			t.Fatalf("ann has got %d messages, want 1", len(ann.got))
+		}
+		if got, _ := (<-ann.got).Text(); got != text {
 			t.Errorf("ann has got %q, want %q", got, text)
 		}
 	}
-}
-
-func TestSendWarnsOfAFormerAddress(t *testing.T) {
-	u := newUser(t, deadRelay)
-	former := u.meet(t, "ben")
-	u.meet(t, "ben")
-	u.Private = true
-	wallettest.WantSaid(t, u.send(t, string(former.DID()), "hi"), "the message goes to a former DID of ben")
-	wallettest.WantError(t, os.WriteFile(u.Contacts+".former", []byte("damaged\n"), 0o600), "")
-	wallettest.WantSaid(t, u.send(t, string(former.DID()), "hi"), "contacts.former")
-	former.take(t, 2)
 }
 
 func TestCommandLinesOfSend(t *testing.T) {
@@ -106,195 +112,31 @@ func TestCommandLinesOfSend(t *testing.T) {
 	}
 }
 
-func TestTheAdviceForAMissingEndpointFitsTheDID(t *testing.T) {
-	for id, want := range map[did.ID]string{
-		"did:key:z6Mk":        "holdmail identity new",
-		"did:peer:2.Ez6LS":    "holdmail identity new",
-		"did:cid:ann":         "Archon's wallet",
-		"did:web:ann.example": "did.json",
-		"did:foo:ann":         "the document of the DID",
-	} {
-		wallettest.WantError(t, checkRoutes(did.Party{ID: id}), want)
-	}
-}
-
-// friend is a recipient with a relay that opens what it stores.
-type friend struct {
-	*identity.Identity
-	answer atomic.Value
-
-	mu  sync.Mutex // guards got
-	got []didcrypt.Message
-}
-
-func newFriend(t *testing.T) *friend {
-	f := &friend{}
-	f.answer.Store(stored)
-	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		envelope, _ := io.ReadAll(r.Body)
-		a := f.answer.Load().(answer)
-		if a == stored {
-			opened, err := didcrypt.Open(envelope, wallet.SecretsOf(f.Identity), did.ID.Party)
-			wallettest.WantError(t, err, "")
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			f.got = append(f.got, opened.Message)
-		}
-		if json.Valid([]byte(a.body)) {
-			w.Header().Set("Content-Type", "application/json")
-		}
-		w.WriteHeader(a.status)
-		io.WriteString(w, a.body)
-	}))
-	t.Cleanup(relay.Close)
-	f.Identity, _ = wallettest.SavedIdentity(t, relay.URL+"/didcomm")
-	return f
-}
-
-// take returns the messages since the last call, and fails the test unless there are that many.
-func (f *friend) take(t *testing.T, count int) []didcrypt.Message {
-	t.Helper()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	got := f.got
-	f.got = nil
-	if len(got) != count {
-		t.Fatalf("the friend has got %d messages, want %d", len(got), count)
-	}
-	return got
-}
-
-// user has an identity, its mail and contacts.
-type user struct{ LetterFlags }
-
-const deadRelay = "http://127.0.0.1:1/didcomm"
-
-func newUser(t *testing.T, endpoint string) (u user) {
-	_, u.Identity = wallettest.SavedIdentity(t, endpoint)
-	u.Contacts = filepath.Join(t.TempDir(), "contacts")
-	return u
-}
-
-func (u user) self(t *testing.T) *identity.Identity {
-	self, err := identity.Open(u.Identity)
-	wallettest.WantError(t, err, "")
-	return self
-}
-
-// meet returns a new friend, and adds or changes the contact. The mark private allows the friend's relay.
-func (u user) meet(t *testing.T, name string) *friend {
-	f := newFriend(t)
-	wallettest.WantError(t, contacts.Replace(u.Contacts, contacts.Contact{Name: name, DID: f.DID(), Private: true}), "")
-	return f
-}
-
-// receive gives the user a message from a friend, as a read that has shown it. Without isProved it only claims its sender.
-func (u user) receive(t *testing.T, from *friend, id, thread string, isProved bool) {
-	t.Helper()
-	to, err := u.self(t).DID().Party()
-	m := didcrypt.Basic(from.DID(), to.ID, "hello", time.Now())
-	m.ID, m.Thread = id, thread
-	envelope, packErr := didcrypt.Anoncrypt(m, to)
-	if isProved {
-		envelope, packErr = didcrypt.Authcrypt(m, wallet.SecretsOf(from.Identity)[0], to)
-	}
-	mail, _ := u.Inbox()
-	store := mail.Store()
-	wallettest.WantError(t, cmp.Or(err, packErr, store.Save(client.Message{Envelope: string(envelope)}), store.Sync()), "")
-	wallettest.WantError(t, mail.ShowNew(t.Context(), func(inbox.Entry) error { return nil }), "")
-}
-
-// send sends a letter that must arrive, and returns the standard error of the command.
-func (u user) send(t *testing.T, to, text string) (said string) {
-	t.Helper()
-	_, said = wallettest.Printed(t, func() error { return Send{to, &text, u.LetterFlags}.Run(t.Context()) })
-	return said
-}
-
-func (u user) reply(t *testing.T, number int) (err error) {
-	wallettest.Printed(t, func() error {
-		err = Reply{wallet.Number(number), new("yes"), u.LetterFlags}.Run(t.Context())
-		return nil
-	})
-	return err
-}
-
-func TestAReplyGoesToTheSenderInTheThread(t *testing.T) {
-	u := newUser(t, deadRelay)
-	ben := u.meet(t, "ben")
-	for i, tt := range []struct{ id, thread, want, warning string }{
-		{"first", "", "first", ""},
-		{"second", "first", "first", ""},
-		{"third", "\x1b[2J\"\n", "\x1b[2J\"\n", ""},
-		{"fourth", strings.Repeat("x", maxThreadBytes+1), "", "the reply names no thread"},
-	} {
-		u.receive(t, ben, tt.id, tt.thread, true)
-		_, said := wallettest.Printed(t, func() error { return Reply{wallet.Number(i + 1), new("yes"), u.LetterFlags}.Run(t.Context()) })
-		wallettest.WantSaid(t, said, tt.warning)
-		if got := ben.take(t, 1)[0].Thread; got != tt.want {
-			t.Errorf("the reply to the %s message has the thread %.40q, want %q", tt.id, got, tt.want)
-		}
-	}
-}
-
 func TestAReplyWarnsOfWhatItsWriterMayNotMean(t *testing.T) {
-	u := newUser(t, deadRelay)
-	u.receive(t, u.meet(t, "ben"), "1", "", true)
+	u := newUser(t)
+	u.receive(t, u.meet(t, "ben"), "1", true)
 	u.Anonymous = true
 	file := wallettest.WriteFile(t, "photo.jpg", "")
-	_, said := wallettest.Printed(t, func() error { return Reply{1, &file, u.LetterFlags}.Run(t.Context()) })
+	_, said := wallettest.Printed(t, func() error { return Reply{1, &file, u.MessageFlags}.Run(t.Context()) })
 	wallettest.WantSaid(t, said, "names the thread of message 1, from which its reader can tell that it is yours")
 	wallettest.WantSaid(t, said, "is the name of a file")
 }
 
 func TestAReplyNeedsAProvedAndPresentSender(t *testing.T) {
-	u := newUser(t, deadRelay)
+	u := newUser(t)
 	ben := u.meet(t, "Uncle Ben")
-	u.receive(t, ben, "1", "", false)
-	u.receive(t, ben, "2", "", true)
+	u.receive(t, ben, "1", false)
+	u.receive(t, ben, "2", true)
 	next := u.meet(t, "Uncle Ben")
-	wallettest.WantError(t, u.reply(t, 1), "not proved")
-	wallettest.WantError(t, u.reply(t, 2), "holdmail send ")
-	wallettest.WantError(t, u.reply(t, 3), "no message has the number 3")
-	ben.take(t, 0)
-	next.take(t, 0)
-}
-
-func TestTheSameTextInAnotherThreadIsNoRepeat(t *testing.T) {
-	u := newUser(t, deadRelay)
-	ben := u.meet(t, "ben")
-	u.receive(t, ben, "1", "", true)
-	u.receive(t, ben, "2", "", true)
-	ben.answer.Store(relayOff)
-	for _, number := range []int{1, 2, 1} {
-		wallettest.WantTemporary(t, u.reply(t, number), true)
-	}
-	ben.answer.Store(stored)
-	wallettest.WantError(t, run(t, Send{"ben", new("yes"), u.LetterFlags}), "")
-	if got := ben.take(t, 3); got[0].Thread != "1" || got[1].Thread != "2" || got[2].Thread != "" {
-		t.Errorf("the threads are %q, %q and %q; want 1, 2 and none", got[0].Thread, got[1].Thread, got[2].Thread)
+	wallettest.WantError(t, Reply{1, new("yes"), u.MessageFlags}.Run(t.Context()), "not proved")
+	wallettest.WantError(t, Reply{2, new("yes"), u.MessageFlags}.Run(t.Context()), "holdmail send ")
+	wallettest.WantError(t, Reply{3, new("yes"), u.MessageFlags}.Run(t.Context()), "no message has the number 3")
+	if got := len(ben.got) + len(next.got); got != 0 {
+		t.Errorf("%d replies were sent, want none", got)
 	}
 }
 
-// Release e30bfcc2 has given this id to its letter.
-func TestALetterWithoutAThreadKeepsItsID(t *testing.T) {
-	const want = "e44b677a48868b25be2e8815faf676c002097ba9e024063c4a18b165167ec5f8"
-	d := draft{id: "1", fromPrior: "a.b.c", text: "hi"}
-	if got := outbox.ID(d.fingerprint().digest("", did.Party{ID: "did:peer:2.Ez6LSbysY2xFMRpGMhb7tFTLMpeuPRaqaWM1yECx2AtzE3KCc.SeyJ0IjoiZG0iLCJzIjp7InVyaSI6Imh0dHA6Ly8xMjcuMC4wLjE6MSJ9fQ"})); got != want {
-		t.Errorf("the id is %s, want %s", got, want)
-	}
-}
-
-func TestASealedDraftKeepsItsHeaders(t *testing.T) {
-	ben := newFriend(t)
-	to, _ := ben.DID().Party()
-	c := newLetterSender(t.Context(), outbox.Options{}, newUser(t, deadRelay).self(t), cli.Warnings{})
-	sealed, err := c.seal(draft{id: "1", thread: "2", fromPrior: "a.b.c", text: "hi"})
-	wallettest.WantError(t, err, "")
-	envelope, err := c.reseal(sealed, to)
-	wallettest.WantError(t, err, "")
-	opened, err := didcrypt.Open(envelope, wallet.SecretsOf(ben.Identity), did.ID.Party)
-	if m := opened.Message; err != nil || m.ID != "1" || m.Thread != "2" || m.FromPrior != "a.b.c" || opened.Proof != didcrypt.Proved {
-		t.Errorf("got %+v, %v; want a proved message with the headers of its draft", opened, err)
-	}
+func TestOutboxEitherSendsOrCancels(t *testing.T) {
+	_, err := wallettest.Parse[Outbox](t, "--send --cancel all")
+	wallettest.WantError(t, err, "either --send or --cancel")
 }

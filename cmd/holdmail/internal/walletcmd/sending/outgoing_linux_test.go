@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"os"
@@ -16,10 +16,10 @@ import (
 func TestAStartedCopyGivesItsRoomToTheLetter(t *testing.T) {
 	p := newPenPals(t, stored)
 	wallettest.WantError(t, p.try(t, stored), "") // makes the folders
-	o, err := p.letter(1).address(t.Context(), contacts.Contact{DID: did.ID(p.To), Private: true})
+	o, err := p.writer().address(t.Context(), contacts.Contact{DID: did.ID(p.To), Private: true})
 	wallettest.WantError(t, err, "")
 	o.at = entry{Letter: outbox.Letter{ID: outbox.ID([32]byte{})}, box: outbox.In(p.Mail)}
-	o.draft, o.isPacked = draft{id: "1", text: "hi"}, true
+	o.draft, o.isPacked = Draft{id: "1", Text: "hi"}, true
 	wantFiles := func(want int) {
 		t.Helper()
 		if files, err := os.ReadDir(filepath.Join(string(sent.In(p.Mail)), "pending")); len(files) != want {

@@ -1,11 +1,10 @@
-package sendcmd
+package sending
 
 import (
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,11 +13,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed/installedtest"
 )
 
-func TestMain(m *testing.M) {
-	// Send lets the heap grow by only a fraction between collections. This memory, which is never touched, makes them rare.
-	defer runtime.KeepAlive(make([]byte, 64<<20))
-	installedtest.Main(m)
-}
+func TestMain(m *testing.M) { installedtest.Main(m) }
 
 // onionEndpoint has the form of an onion address, but no service.
 const onionEndpoint = "http://p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion/didcomm"

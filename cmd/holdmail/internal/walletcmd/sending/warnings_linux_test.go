@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"errors"
@@ -18,16 +18,6 @@ import (
 )
 
 func TestAPersonAtATerminalIsToldWhatSendWaitsFor(t *testing.T) {
-	var d draft
-	shown := wallettest.AtTerminal(t, 80, "hello\n\x04", func() (err error) {
-		d, err = readDraft(t.Context(), nil, nil)
-		return err
-	})
-	wallettest.WantSaid(t, shown, "Type the message, and end it with Ctrl-D on a line of its own.")
-	if d.text != "hello" {
-		t.Errorf("the text is %q, want hello", d.text)
-	}
-
 	wait := func() error { return pause(t.Context(), time.Millisecond, errors.New("the relay is off")) }
 	wallettest.WantSaid(t, wallettest.AtTerminal(t, 80, "", wait), "the relay is off; retrying in 1ms")
 	_, logged := wallettest.Printed(t, wait)
@@ -82,9 +72,9 @@ func TestACopyThatKeepsAWrongStateIsNamed(t *testing.T) {
 
 func TestOnAFullDiskTheCopyMakesRoomForItsLetter(t *testing.T) {
 	p := newPenPals(t, stored)
-	to, err := p.recipient()
+	to, err := p.writer().Recipient(p.To)
 	wallettest.WantError(t, err, "")
-	o, err := p.address(t.Context(), to)
+	o, err := p.writer().address(t.Context(), to)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +122,7 @@ func TestOnlyAPersonIsRemindedOfLettersThatWereGivenUp(t *testing.T) {
 	put(4, outbox.Waiting, 0)
 	listed := p.entries()
 	put(5, outbox.Waiting, 0)
-	wallettest.WantError(t, Outbox{Cancel: []string{"given-up"}}.cancel(t.Context(), listed), "05000000 stays")
+	wallettest.WantError(t, cancel(t.Context(), listed, []string{"given-up"}), "05000000 stays")
 	if got, want := statesIn(p), outbox.Sent+outbox.Waiting+outbox.Waiting; got != want {
 		t.Errorf("the states are %q, want %q", got, want)
 	}

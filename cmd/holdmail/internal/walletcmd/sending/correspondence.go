@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"cmp"
@@ -177,19 +177,6 @@ func (c correspondence) header(ctx context.Context, folder string, to contacts.C
 		return "", announcements.Heard(told)
 	}
 	return header, err
-}
-
-// noteHeard records that the recipient of a reply has written, so that addHeader need not search the mail. Errors are
-// ignored, because addHeader then falls back to the search.
-func (r Reply) noteHeard(to contacts.Contact) {
-	file, _ := wallet.IdentityFile(r.Identity) // these three calls have already succeeded for this reply
-	mail, _ := r.Inbox()
-	book, _ := r.ReadBook()
-	if self, err := identity.Open(file); err == nil {
-		for _, id := range append(book.FormerOf(to), to.DID) {
-			sent.AnnouncementsOf(self.DID(), string(mail)).Heard(id)
-		}
-	}
 }
 
 // addHeader adds a from_prior header if the recipient still needs to learn the sender's new address. A failure is only a warning.

@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"context"
@@ -53,7 +53,7 @@ func (p penPals) try(t *testing.T, a answer) error {
 }
 
 func (p penPals) cancelAll(t *testing.T) {
-	wallettest.Printed(t, func() error { return Outbox{Cancel: []string{"all"}, MailFlags: p.MailFlags}.Run(t.Context()) })
+	wallettest.Printed(t, func() error { return p.retrier().Cancel(t.Context(), []string{"all"}) })
 }
 
 func TestARepeatedCommandHasOneCopy(t *testing.T) {

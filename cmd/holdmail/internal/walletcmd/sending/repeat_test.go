@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"strings"

@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"net/http"
@@ -10,11 +10,14 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
-// sendOutbox runs outbox --send, and checks whether a letter still waits. It returns all that the command has printed.
+// sendOutbox does what outbox --send does, and checks whether a letter still waits. It returns all that the command has printed.
 func sendOutbox(t *testing.T, f wallet.MailFlags, stillWaits bool) string {
 	t.Helper()
 	var err error
-	stdout, stderr := wallettest.Printed(t, func() error { err = Outbox{Send: true, MailFlags: f}.Run(t.Context()); return nil })
+	stdout, stderr := wallettest.Printed(t, func() error {
+		err = NewRetrier(wallet.CorrespondentFlags{MailFlags: f}).SendWaiting(t.Context())
+		return nil
+	})
 	wallettest.WantTemporary(t, err, stillWaits)
 	if !stillWaits {
 		wallettest.WantError(t, err, "")
@@ -68,13 +71,11 @@ func TestOutboxFailsOnceForALetterThatItGivesUp(t *testing.T) {
 	l.Since = time.Now().Add(-outbox.TTL - time.Hour)
 	putLetter(t, Retrier{mail: f.Mail}, l)
 	var err error
-	wallettest.Printed(t, func() error { err = Outbox{Send: true, MailFlags: f}.Run(t.Context()); return nil })
+	wallettest.Printed(t, func() error {
+		err = NewRetrier(wallet.CorrespondentFlags{MailFlags: f}).SendWaiting(t.Context())
+		return nil
+	})
 	wallettest.WantError(t, err, "given up")
 	wallettest.WantTemporary(t, err, false)
 	wallettest.WantSaid(t, sendOutbox(t, f, false), "")
-}
-
-func TestOutboxEitherSendsOrCancels(t *testing.T) {
-	_, err := wallettest.Parse[Outbox](t, "--send --cancel all")
-	wallettest.WantError(t, err, "either --send or --cancel")
 }

@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"bytes"
@@ -82,7 +82,7 @@ func (c letterSender) from() did.ID {
 }
 
 // encrypt packs a draft with the creation time written: as authcrypt, or as anoncrypt for an anonymous letter.
-func (c letterSender) encrypt(d draft, written time.Time, to did.Party) ([]byte, error) {
+func (c letterSender) encrypt(d Draft, written time.Time, to did.Party) ([]byte, error) {
 	m := d.message(c.from(), to.ID, written)
 	if c.options.Anonymous {
 		return didcrypt.Anoncrypt(m, to)
@@ -95,7 +95,7 @@ func (c letterSender) encrypt(d draft, written time.Time, to did.Party) ([]byte,
 }
 
 // seal encrypts a draft for its own sender, so that it can wait on the disk until the recipient's keys are known.
-func (c letterSender) seal(d draft) ([]byte, error) {
+func (c letterSender) seal(d Draft) ([]byte, error) {
 	return sent.Seal(d.message("", "", time.Now()), c.Identity)
 }
 

@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"cmp"
@@ -31,7 +31,7 @@ const (
 // command sends the same bytes, even after a crash. The recipient drops duplicate envelopes.
 type outgoing struct {
 	letterSender
-	draft      draft
+	draft      Draft
 	to         contacts.Contact
 	party      did.Party
 	errLookup  error // why party cannot be looked up at the moment, or nil
@@ -106,7 +106,7 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 		o.slot.Unlock()
 	}
 	// Free this letter's memory before loading others.
-	o.draft = draft{}
+	o.draft = Draft{}
 	o.envelope = nil
 	if newerMayGo {
 		others.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && isForRecipient(l) && !isOlder(l) })
@@ -376,13 +376,13 @@ func (o *outgoing) dueCopy() (c sent.Copy, isDue bool) {
 	if o.noCopy || o.noOutbox || o.options.Anonymous || o.earlier.State == outbox.Sent {
 		return c, false
 	}
-	c = sent.Copy{Thread: o.draft.thread, Text: o.draft.text}
+	c = sent.Copy{Thread: o.draft.Thread, Text: o.draft.Text}
 	if o.isPacked {
 		c.ID = o.draft.id
 	} else if o.at.copy().HasCopy() {
 		return c, false
 	}
-	for _, a := range o.draft.attachments {
+	for _, a := range o.draft.Attachments {
 		c.Files = append(c.Files, sent.File{Name: a.Filename, MediaType: a.MediaType, Bytes: len(a.Content)})
 	}
 	return c, true

@@ -1,7 +1,6 @@
-package sendcmd
+package sending
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,37 +28,25 @@ const announcementText = `I have a new address:
 Please confirm that with me in another way, and then save it in place of my old one:
 %s`
 
-// Announce tells contacts that an identity has replaced another.
-type Announce struct {
-	Names []string `arg:"" optional:"" name:"name" help:"The contacts to tell."`
-	All   bool     `help:"Tell all contacts with whom the old identity has exchanged messages, and list the others."`
-	From  string   `placeholder:"FILE" help:"File of the old identity; the default is the one that \"holdmail identity new --replace\" has kept."`
-	File  string   `placeholder:"FILE" help:"The same as --identity."`
+// Announcement tells contacts that an identity has replaced another.
+type Announcement struct {
+	Names []string // of the contacts to tell
+	All   bool     // chooses the contacts in the mail of the old identity instead
+	From  string   // the file of the old identity, or "" for the one that was set aside
 	DeliveryFlags
-}
-
-func (a Announce) Validate() error {
-	switch {
-	case a.All == (len(a.Names) > 0):
-		return errors.New("want either the names of contacts, or --all")
-	case a.File != "" && a.Identity != "":
-		return errors.New("want either --file or --identity")
-	}
-	return a.DeliveryFlags.Validate()
 }
 
 // move is a change from an old identity to the present one.
 type move struct {
-	Announce
+	Announcement
 	self   *identity.Identity
 	old    wallet.OldIdentity
 	asides []wallet.OldIdentity // the replaced identities from which old is chosen, newest first
 	book   contacts.Book
 }
 
-// Run prints a line for each contact once their relay has the letter. It sends nothing if a name is not a contact.
-func (a Announce) Run(ctx context.Context) error {
-	a.Identity = cmp.Or(a.Identity, a.File)
+// Send prints a line for each contact once their relay has the letter. It sends nothing if a name is not a contact.
+func (a Announcement) Send(ctx context.Context) error {
 	m, err := a.open()
 	if err != nil {
 		return err
@@ -85,8 +72,8 @@ func (a Announce) Run(ctx context.Context) error {
 }
 
 // open opens both identities and the contacts.
-func (a Announce) open() (m move, err error) {
-	m.Announce = a
+func (a Announcement) open() (m move, err error) {
+	m.Announcement = a
 	file, err := wallet.IdentityFile(a.Identity)
 	if err != nil {
 		return m, err
@@ -294,12 +281,11 @@ func (m move) tell(ctx context.Context, p Retrier, c contacts.Contact, told sent
 	if err := told.Tell(c.DID, header); err != nil {
 		return err
 	}
-	s := Send{LetterFlags: LetterFlags{DeliveryFlags: m.DeliveryFlags}}
-	o, err := s.address(ctx, c)
+	o, err := Writer{LetterFlags{DeliveryFlags: m.DeliveryFlags}}.address(ctx, c)
 	if err != nil {
 		return err
 	}
-	o.draft = draft{text: fmt.Sprintf(announcementText, m.self.DID(), m.old.DID()), fromPrior: header}
+	o.draft = Draft{Text: fmt.Sprintf(announcementText, m.self.DID(), m.old.DID()), fromPrior: header}
 	o.leavesOthers = true
 	return o.send(ctx, p)
 }

@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"cmp"
@@ -37,13 +37,13 @@ func (u user) moveTo(t *testing.T, endpoint string) wallet.OldIdentity {
 }
 
 // announce runs the command with the user's flags, and returns its standard error.
-func (u user) announce(t *testing.T, a Announce) (said string, err error) {
+func (u user) announce(t *testing.T, a Announcement) (said string, err error) {
 	a.DeliveryFlags = u.DeliveryFlags
-	_, said = wallettest.Printed(t, func() error { err = a.Run(t.Context()); return nil })
+	_, said = wallettest.Printed(t, func() error { err = a.Send(t.Context()); return nil })
 	return said, err
 }
 
-func (u user) mustAnnounce(t *testing.T, a Announce, wantSaid string) {
+func (u user) mustAnnounce(t *testing.T, a Announcement, wantSaid string) {
 	t.Helper()
 	if said, err := u.announce(t, a); err != nil || !strings.Contains(said, wantSaid) {
 		t.Fatalf("announce has said %q, with the error %v; want %q and no error", said, err, wantSaid)
@@ -81,7 +81,7 @@ func TestLettersCarryTheHeaderUntilTheContactHasWritten(t *testing.T) {
 	u := newUser(t, deadRelay)
 	ben, cat := u.meet(t, "ben"), u.meet(t, "cat")
 	old := u.moveTo(t, deadRelay)
-	u.mustAnnounce(t, Announce{Names: []string{"ben", "BEN"}}, "")
+	u.mustAnnounce(t, Announcement{Names: []string{"ben", "BEN"}}, "")
 	m := ben.take(t, 1)[0]
 	wantRotation(t, m, partyOf(t, old))
 
@@ -99,7 +99,7 @@ func TestLettersCarryTheHeaderUntilTheContactHasWritten(t *testing.T) {
 	u.receive(t, ben, "from his new DID", "", true)
 	u.wantHeader(t, "ben", ben, "")
 
-	u.mustAnnounce(t, Announce{Names: []string{"cat"}}, "")
+	u.mustAnnounce(t, Announcement{Names: []string{"cat"}}, "")
 	if got := cat.take(t, 1)[0].FromPrior; got != m.FromPrior {
 		t.Errorf("the second announcement has the header %q, want %q", got, m.FromPrior)
 	}
@@ -125,7 +125,7 @@ func TestASendFindsAnAnswerThatWasPutBackAfterItsSearch(t *testing.T) {
 	u := newUser(t, deadRelay)
 	ben := u.meet(t, "ben")
 	u.moveTo(t, deadRelay)
-	u.mustAnnounce(t, Announce{Names: []string{"ben"}}, "")
+	u.mustAnnounce(t, Announcement{Names: []string{"ben"}}, "")
 	header := ben.take(t, 1)[0].FromPrior
 	mail, _ := u.Inbox()
 	u.receive(t, ben, "the answer", "", true)
@@ -173,7 +173,7 @@ func TestASendSearchesOnlyTheMailThatHasComeSinceTheLastSearch(t *testing.T) {
 	u := newUser(t, deadRelay)
 	ben, cat, dan := u.meet(t, "ben"), u.meet(t, "cat"), u.meet(t, "dan")
 	u.moveTo(t, deadRelay)
-	u.mustAnnounce(t, Announce{Names: []string{"ben", "cat", "dan"}}, "")
+	u.mustAnnounce(t, Announcement{Names: []string{"ben", "cat", "dan"}}, "")
 	header := ben.take(t, 1)[0].FromPrior
 	cat.take(t, 1)
 	dan.take(t, 1)
@@ -225,7 +225,7 @@ func TestAllMeansTheContactsInTheOldMail(t *testing.T) {
 		u.moveTo(t, deadRelay)
 		u.receive(t, claimed, "to the new identity", "", true)
 
-		u.mustAnnounce(t, Announce{All: true}, "only if you name them: claimed anonymous refused\n")
+		u.mustAnnounce(t, Announcement{All: true}, "only if you name them: claimed anonymous refused\n")
 		for f, count := range map[*friend]int{writer: 1, reader: 1, moved: 1, claimed: 0, anonymous: 0, refused: 0} {
 			f.take(t, count)
 		}
@@ -236,16 +236,16 @@ func TestOneRecipientThatFailsHoldsUpNoOther(t *testing.T) {
 	u := newUser(t, deadRelay)
 	ben, cat, dan := u.meet(t, "ben"), u.meet(t, "cat"), u.meet(t, "dan")
 	old := u.moveTo(t, deadRelay)
-	_, err := u.announce(t, Announce{Names: []string{"cat", "nobody"}})
+	_, err := u.announce(t, Announcement{Names: []string{"cat", "nobody"}})
 	wallettest.WantError(t, err, "not a contact")
 	cat.take(t, 0)
 
 	ben.answer.Store(relayOff)
-	_, err = u.announce(t, Announce{Names: []string{"ben", "cat"}})
+	_, err = u.announce(t, Announcement{Names: []string{"ben", "cat"}})
 	wallettest.WantTemporary(t, err, true)
 	cat.take(t, 1)
 	dan.answer.Store(closed)
-	said, err := u.announce(t, Announce{Names: []string{"dan", "ben"}})
+	said, err := u.announce(t, Announcement{Names: []string{"dan", "ben"}})
 	wallettest.WantSaid(t, said, "warning: dan: ")
 	wallettest.WantSaid(t, said, "warning: ben: ")
 	wallettest.WantError(t, err, "has not reached dan, ben")
@@ -260,26 +260,26 @@ func TestASecondMoveNeedsAChoice(t *testing.T) {
 	u := newUser(t, deadRelay)
 	ben := u.meet(t, "ben")
 	names := []string{"ben"}
-	_, err := u.announce(t, Announce{Names: names})
+	_, err := u.announce(t, Announcement{Names: names})
 	wallettest.WantError(t, err, "no identity was set aside")
 	first := u.moveTo(t, deadRelay)
-	u.mustAnnounce(t, Announce{Names: names}, "")
+	u.mustAnnounce(t, Announcement{Names: names}, "")
 	ben.take(t, 1)
 	second := u.moveTo(t, deadRelay)
 	u.wantHeader(t, "ben", ben, "")
 
-	_, err = u.announce(t, Announce{Names: names})
+	_, err = u.announce(t, Announcement{Names: names})
 	wallettest.WantError(t, err, "several identities")
 	wallettest.WantSaid(t, AnnounceCommand(u.Identity, "", ""), " --from "+terminal.ShellWord(second.File))
-	_, err = u.announce(t, Announce{Names: names, From: u.Identity})
+	_, err = u.announce(t, Announcement{Names: names, From: u.Identity})
 	wallettest.WantError(t, err, "the present identity")
-	u.mustAnnounce(t, Announce{Names: names, From: second.File}, "may still have the address before it")
+	u.mustAnnounce(t, Announcement{Names: names, From: second.File}, "may still have the address before it")
 	wantRotation(t, ben.take(t, 1)[0], partyOf(t, second))
 
 	between := u
 	between.Identity = second.File
 	between.receive(t, ben, "1", "", true)
-	u.mustAnnounce(t, Announce{Names: names, From: first.File}, "has written to a later address")
+	u.mustAnnounce(t, Announcement{Names: names, From: first.File}, "has written to a later address")
 	m := ben.take(t, 1)[0]
 	wantRotation(t, m, partyOf(t, first))
 	u.wantHeader(t, "ben", ben, m.FromPrior)
@@ -291,9 +291,9 @@ func TestAMoveBetweenAnOnionAndAPublicAddressNeedsNames(t *testing.T) {
 		ben := u.meet(t, "ben")
 		u.receive(t, ben, "1", "", true)
 		u.moveTo(t, to)
-		_, err := u.announce(t, Announce{All: true})
+		_, err := u.announce(t, Announcement{All: true})
 		wallettest.WantError(t, err, "--all is refused")
-		u.mustAnnounce(t, Announce{Names: []string{"ben"}}, "will know both")
+		u.mustAnnounce(t, Announcement{Names: []string{"ben"}}, "will know both")
 		ben.take(t, 1)
 	}
 }
@@ -302,9 +302,9 @@ func TestAnIdentityThatOnlySignsCanAnnounce(t *testing.T) {
 	u := newUser(t, "")
 	ben := u.meet(t, "ben")
 	old := u.moveTo(t, deadRelay)
-	_, err := u.announce(t, Announce{All: true})
+	_, err := u.announce(t, Announcement{All: true})
 	wallettest.WantError(t, err, "no contact appears")
-	u.mustAnnounce(t, Announce{Names: []string{"ben"}}, "")
+	u.mustAnnounce(t, Announcement{Names: []string{"ben"}}, "")
 	wantRotation(t, ben.take(t, 1)[0], partyOf(t, old))
 }
 
@@ -322,7 +322,7 @@ func TestAnOldDIDAtANodeIsLookedUpOnce(t *testing.T) {
 	wallettest.WantError(t, err, "")
 	u := newUser(t, deadRelay)
 	ben := u.meet(t, "ben")
-	a := Announce{Names: []string{"ben"}, From: u.Identity + ".old"}
+	a := Announcement{Names: []string{"ben"}, From: u.Identity + ".old"}
 	wallettest.WantError(t, old.Save(a.From), "")
 
 	u.Gatekeeper = "http://" + porttest.Closed(t)

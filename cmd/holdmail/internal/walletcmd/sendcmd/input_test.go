@@ -1,15 +1,13 @@
 package sendcmd
 
 import (
-	"crypto/ecdh"
 	"os"
 	"reflect"
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -56,8 +54,8 @@ func TestTextOfADraft(t *testing.T) {
 			setStdin(t, tt.stdin)
 			got, err := readDraft(t.Context(), tt.argument, nil)
 			wallettest.WantError(t, err, tt.err)
-			if err == nil && got.text != tt.want {
-				t.Errorf("text = %q, want %q", got.text, tt.want)
+			if err == nil && got.Text != tt.want {
+				t.Errorf("text = %q, want %q", got.Text, tt.want)
 			}
 		})
 	}
@@ -75,13 +73,13 @@ func TestAttachmentsOfADraft(t *testing.T) {
 		{Filename: "photo.txt", MediaType: "image/png", Content: []byte(png)},
 		{Filename: "café.txt", MediaType: "text/plain", Content: []byte("hi")},
 	}
-	if err != nil || !reflect.DeepEqual(got.attachments, want) {
-		t.Errorf("attachments = %+v, %v; want %+v", got.attachments, err, want)
+	if err != nil || !reflect.DeepEqual(got.Attachments, want) {
+		t.Errorf("attachments = %+v, %v; want %+v", got.Attachments, err, want)
 	}
 }
 
 func TestLimitsOfADraft(t *testing.T) {
-	almostFull, twoBytes := wallettest.WriteFile(t, "large", strings.Repeat("x", maxDraftBytes-1)), wallettest.WriteFile(t, "small", "xx")
+	almostFull, twoBytes := wallettest.WriteFile(t, "large", strings.Repeat("x", sending.MaxDraftBytes-1)), wallettest.WriteFile(t, "small", "xx")
 	for _, tt := range []struct {
 		name, text, stdin string
 		files             []string
@@ -99,48 +97,5 @@ func TestLimitsOfADraft(t *testing.T) {
 			_, err := readDraft(t.Context(), &tt.text, tt.files)
 			wallettest.WantError(t, err, tt.err)
 		})
-	}
-}
-
-func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
-	const ann = "did:web:ann.example"
-	bob := did.Party{ID: "did:web:bob.example"}
-	other, _ := wallettest.SavedIdentity(t, "https://relay.example")
-	rekeyed := did.Party{ID: bob.ID, Agreement: []did.AgreementKey{{Key: other.AgreementKey().PublicKey()}}}
-	message := func(text, name, content string) draft {
-		return draft{text: text, attachments: []didcrypt.Attachment{{Filename: name, Content: []byte(content)}}}
-	}
-	first := message("hi", "a", "b").fingerprint().digest(ann, bob)
-	for _, tt := range []struct {
-		name  string
-		draft draft
-		from  did.ID
-		to    did.Party
-		want  bool
-	}{
-		{"the same", message("hi", "a", "b"), ann, bob, true},
-		{"another text", message("ho", "a", "b"), ann, bob, false},
-		{"another file name", message("hi", "c", "b"), ann, bob, false},
-		{"another file content", message("hi", "a", "c"), ann, bob, false},
-		{"no file", draft{text: "hi"}, ann, bob, false},
-		{"in a thread", draft{thread: "1", text: "hi", attachments: message("hi", "a", "b").attachments}, ann, bob, false},
-		{"anonymous", message("hi", "a", "b"), "", bob, false},
-		{"another recipient", message("hi", "a", "b"), ann, did.Party{ID: ann}, false},
-		{"the recipient has a new key", message("hi", "a", "b"), ann, rekeyed, false},
-	} {
-		same := tt.draft.fingerprint().digest(tt.from, tt.to) == first
-		if same != tt.want {
-			t.Errorf("%s: same digest = %v, want %v", tt.name, same, tt.want)
-		}
-	}
-}
-
-func TestTheDigestIsThatOfRelease381a5649(t *testing.T) {
-	const want = "8605afb1b56941be2e75cff142a4c5a05f864d412e4da087b04ef752db52d82b"
-	key, err := ecdh.X25519().NewPublicKey(make([]byte, 32))
-	wallettest.WantError(t, err, "")
-	d := draft{text: "hi", thread: "7", salt: "s", attachments: []didcrypt.Attachment{{Filename: "a", Content: []byte("b")}, {Filename: "c"}}}
-	if got := outbox.ID(d.fingerprint().digest("did:x:ann", did.Party{ID: "did:x:bob", Agreement: []did.AgreementKey{{Key: key}}})); got != want {
-		t.Errorf("the digest is %s, want %s", got, want)
 	}
 }

@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"cmp"
@@ -79,10 +79,10 @@ func TestThePauseGrowsWithTheWait(t *testing.T) {
 func TestASlowLookupPausesTheLetterOfASend(t *testing.T) {
 	p := newPenPals(t, relayOff)
 	s := p.letter(1)
-	to, _ := s.recipient()
-	c, err := s.letterSender(t.Context(), to)
+	to, _ := s.writer().Recipient(s.To)
+	c, err := s.writer().letterSender(t.Context(), to)
 	wallettest.WantError(t, err, "")
-	o := outgoing{letterSender: c, to: to, draft: draft{text: "hello"}, mail: inbox.Inbox(s.Mail), lookupTime: longSilence}
+	o := outgoing{letterSender: c, to: to, draft: Draft{Text: "hello"}, mail: inbox.Inbox(s.Mail), lookupTime: longSilence}
 	o.party, o.errLookup = c.party(to.DID)
 	wallettest.WantTemporary(t, o.send(t.Context(), p.retrier()), true)
 	p.theirs.takePosts()
@@ -257,16 +257,16 @@ func fateIn(p Retrier, err error) fate {
 // leave puts the letter of a command into the outbox, as after an outage.
 func leave(t *testing.T, s Send) {
 	t.Helper()
-	to, err := s.recipient()
-	c, senderErr := s.letterSender(t.Context(), to)
-	slot, slotErr := outbox.In(s.Mail).Lock(outbox.ID(draft{text: *s.Text}.fingerprint().digest(c.from(), did.Party{ID: to.DID})))
+	to, err := s.writer().Recipient(s.To)
+	c, senderErr := s.writer().letterSender(t.Context(), to)
+	slot, slotErr := outbox.In(s.Mail).Lock(outbox.ID(Draft{Text: *s.Text}.fingerprint().digest(c.from(), did.Party{ID: to.DID})))
 	if err := cmp.Or(err, senderErr, slotErr); err != nil {
 		t.Fatal(err)
 	}
 	defer slot.Unlock()
 	party, err := c.party(to.DID)
 	wallettest.WantError(t, err, "")
-	envelope, err := c.encrypt(draft{text: *s.Text}, time.Now(), party)
+	envelope, err := c.encrypt(Draft{Text: *s.Text}, time.Now(), party)
 	wallettest.WantError(t, err, "")
 	l := outbox.Letter{State: outbox.Waiting, Since: time.Now(), Identity: c.Identity.DID(), To: to.DID, Options: c.options}
 	wallettest.WantError(t, slot.Save(l, envelope), "")

@@ -1,4 +1,4 @@
-package sendcmd
+package sending
 
 import (
 	"context"
@@ -287,7 +287,7 @@ func TestWithTorDownAnAnnouncementWarnsOnce(t *testing.T) {
 	for _, name := range names[:2] {
 		wallettest.WantTemporary(t, run(t, Send{name, new("hi"), u.LetterFlags}), true)
 	}
-	said, err := u.announce(t, Announce{Names: names})
+	said, err := u.announce(t, Announcement{Names: names})
 	wallettest.WantTemporary(t, err, true)
 	wallettest.WantError(t, err, "has not reached ben, cat, dan: ")
 	wallettest.WantError(t, err, "needs Tor")

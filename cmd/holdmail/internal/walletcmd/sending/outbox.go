@@ -1,0 +1,152 @@
+package sending
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+)
+
+// Listed is a letter of the outbox as its sender sees it.
+type Listed struct {
+	ID     string // the beginning of its id
+	State  string
+	Since  time.Time // zero if the letter is damaged
+	To     string    // a name, or else a DID
+	Reason string
+}
+
+// List returns the letters that the outbox remembers, oldest first.
+func (p Retrier) List() (letters []Listed, err error) {
+	entries, err := p.allEntries()
+	for _, e := range entries {
+		if e.err != nil || !e.IsForgotten() {
+			letters = append(letters, e.listed())
+		}
+	}
+	return letters, err
+}
+
+// allEntries is like entries, but fails if an outbox cannot be read.
+func (p Retrier) allEntries() ([]entry, error) {
+	entries := p.entries()
+	for _, e := range entries {
+		if e.ID == "" {
+			return nil, e.err
+		}
+	}
+	return entries, nil
+}
+
+func (e entry) listed() Listed {
+	isSending := e.State == outbox.Started && e.box.IsBusy(e.ID)
+	if !isSending {
+		e.Letter = e.Unattended()
+	}
+	l := Listed{ID: e.ID[:shortIDLength], State: string(e.State), Since: e.Since, To: e.recipient(), Reason: e.Reason}
+	switch {
+	case e.err != nil:
+		l.State, l.Since, l.Reason = "damaged", time.Time{}, e.err.Error()
+	case e.State == outbox.Waiting && e.IsExpired():
+		l.State, l.Reason = "expired", "it gets one more try; at first, "+e.Reason
+	case isSending:
+		l.State = "sending"
+	case e.State == outbox.Started:
+		l.State, l.Reason = "interrupted", "it goes only if you repeat its command"
+	}
+	return l
+}
+
+// SendWaiting tries the waiting letters, and returns a temporary error if one still waits. It leaves the warning of an
+// interrupted letter to send and read, so that a timer does not repeat it for a week.
+func (p Retrier) SendWaiting(ctx context.Context) error {
+	entries, err := p.allEntries()
+	if err != nil {
+		return err
+	}
+	p.onlySends = true
+	wasOpen := map[string]bool{}
+	for _, e := range entries {
+		wasOpen[e.ID] = e.IsOpen()
+	}
+	p.retry(ctx, func(l outbox.Letter) bool { return l.Unattended().State != outbox.Started })
+	waits := func(e entry) bool { return e.State == outbox.Waiting || e.Again && isInterrupted(e) }
+	switch left := p.entries(); {
+	case slices.ContainsFunc(left, waits):
+		return cli.Temporary(errors.New("mail still waits in the outbox"))
+	case slices.ContainsFunc(left, func(e entry) bool { return wasOpen[e.ID] && e.State == outbox.GivenUp }):
+		return errors.New(`mail was given up; "holdmail outbox" lists it`)
+	}
+	return nil
+}
+
+// allGivenUp names the letters that are given up. Their ids would also cancel those that the user has sent again since.
+const allGivenUp = "given-up"
+
+// Cancel cancels letters, and prints a line for each. A name is an id as List gives it, "all" or "given-up". If an id is
+// unknown, it cancels none.
+func (p Retrier) Cancel(ctx context.Context, names []string) error {
+	entries, err := p.allEntries()
+	if err != nil {
+		return err
+	}
+	return cancel(ctx, entries, names)
+}
+
+func cancel(ctx context.Context, entries []entry, names []string) error {
+	means := func(name string, e entry) bool {
+		switch name {
+		case "all":
+			return e.State != outbox.Sent
+		case allGivenUp:
+			return e.State == outbox.GivenUp
+		}
+		return len(name) >= shortIDLength && strings.HasPrefix(e.ID, name)
+	}
+	for _, name := range names {
+		if name != "all" && name != allGivenUp && !slices.ContainsFunc(entries, func(e entry) bool { return means(name, e) }) {
+			return fmt.Errorf("no message has the id %s: \"holdmail outbox\" lists them", displayname.Quote(name))
+		}
+	}
+	var errs []error
+	for _, e := range entries {
+		if slices.ContainsFunc(names, func(name string) bool { return means(name, e) }) {
+			errs = append(errs, cancelLetter(ctx, e))
+		}
+	}
+	return cli.Interrupted(ctx, errors.Join(errs...))
+}
+
+func cancelLetter(ctx context.Context, e entry) error {
+	slot, err := awaitSlot(ctx, e.box, e.ID)
+	if err != nil {
+		return err
+	}
+	defer slot.Unlock()
+	l, err := e.box.Letter(e.ID)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("the message %s has left the outbox meanwhile, and may have been sent", e.ID[:shortIDLength])
+	case l.State == outbox.Sent:
+		return fmt.Errorf("the message %s cannot be cancelled: it was sent on %s", e.ID[:shortIDLength], dateOf(l.Since))
+	case e.State == outbox.GivenUp && l.IsOpen():
+		return fmt.Errorf("the message %s stays, because its command was repeated meanwhile", e.ID[:shortIDLength])
+	}
+	state := sent.Cancelled
+	if l.State == outbox.GivenUp {
+		state = sent.GivenUp
+	}
+	if err := removeLetter(slot, e, state); err != nil {
+		return err
+	}
+	_, err = fmt.Println("cancelled", e.ID[:shortIDLength])
+	return err
+}

@@ -1,0 +1,137 @@
+package sending
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// OneRecipient is the advice for a user who has named several.
+const OneRecipient = "a message has one recipient, so run holdmail send once for each"
+
+// UnknownError is the error for a recipient that is neither a DID nor a contact.
+type UnknownError struct {
+	Name   string
+	Advice string // says what to do about it
+}
+
+func (e *UnknownError) Error() string {
+	return fmt.Sprintf("%s is neither a DID nor a contact: %s", displayname.Quote(e.Name), e.Advice)
+}
+
+// Recipient returns the contact that a name or a DID stands for. For a DID it may have no name. The error may be an UnknownError.
+func (w Writer) Recipient(name string) (contacts.Contact, error) {
+	list, err := w.ReadContacts()
+	if contacts.IsDID(name) {
+		if err != nil {
+			w.Warnings.Warn("%v", err)
+		}
+		id, err := cli.ParseDID(name)
+		if known, ok := list.Of(id); ok && err == nil && (known.DID == id || id.IsShort()) {
+			return known, nil
+		}
+		return contacts.Contact{DID: id}, err
+	}
+	known, ok := list.Named(name)
+	if err == nil && !ok {
+		err = &UnknownError{name, recipientAdvice(name, list)}
+	}
+	return known, err
+}
+
+func recipientAdvice(name string, list contacts.List) string {
+	if _, _, err := contacts.ParseDID(name); errors.Is(err, contacts.ErrShortLink) {
+		return contacts.ErrShortLink.Error()
+	}
+	first, _, _ := strings.Cut(name, ",")
+	if _, ok := list.Named(first); ok {
+		return OneRecipient
+	}
+	return `"holdmail contact add NAME DID" adds one`
+}
+
+// SenderOf returns the recipient of a reply: the contact that has written a letter, or an unnamed one for a stranger. It
+// refuses a sender that is not proved, and a contact's former DID, whose key may have been stolen.
+func (w Writer) SenderOf(l letter.Letter) (contacts.Contact, error) {
+	if !l.Proved {
+		return contacts.Contact{}, errors.New("the sender is not proved, so somebody else may have written the message")
+	}
+	book, err := w.ReadBook()
+	if err != nil {
+		return contacts.Contact{}, err
+	}
+	if c, ok := book.ByFormer(l.From); ok {
+		return c, fmt.Errorf("message %d is from a former DID of %s, so no reply is sent; to write to the present one, run: holdmail send %s%s",
+			l.Number, c.Name, terminal.ShellWord(c.Name), fileFlags(w.CorrespondentFlags))
+	}
+	if c, ok := book.Of(l.From); ok {
+		return c, nil
+	}
+	return contacts.Contact{DID: l.From}, nil
+}
+
+// maxThreadBytes is the size limit of a thread's id. A stranger chooses it, and DIDComm asks for at most 32.
+const maxThreadBytes = 1024
+
+// BeginReply records that the sender of a letter has written, and returns the thread of the reply, or "".
+func (w Writer) BeginReply(l letter.Letter, sender contacts.Contact) (thread string) {
+	w.noteHeard(sender)
+	thread = cmp.Or(l.Thread, l.ID)
+	if len(thread) > maxThreadBytes {
+		w.Warnings.Warn("the reply names no thread, because the id of that thread has %d bytes, and the limit is %d", len(thread), maxThreadBytes)
+		return ""
+	}
+	if w.Anonymous && thread != "" {
+		w.Warnings.Warn("the reply names the thread of message %d, from which its reader can tell that it is yours", l.Number)
+	}
+	return thread
+}
+
+// noteHeard records that the recipient of a reply has written, so that addHeader need not search the mail. Errors are
+// ignored, because addHeader then falls back to the search.
+func (w Writer) noteHeard(to contacts.Contact) {
+	file, _ := wallet.IdentityFile(w.Identity) // these three calls have already succeeded for this reply
+	mail, _ := w.Inbox()
+	book, _ := w.ReadBook()
+	if self, err := identity.Open(file); err == nil {
+		for _, id := range append(book.FormerOf(to), to.DID) {
+			sent.AnnouncementsOf(self.DID(), string(mail)).Heard(id)
+		}
+	}
+}
+
+// checkRoutes returns an error unless the recipient has an endpoint for DIDComm v2.
+func checkRoutes(to did.Party) error {
+	advice := endpointAdvice(to.ID)
+	switch {
+	case len(to.Routes) > 0:
+		return nil
+	case to.HasV1Service:
+		return errors.New("this DID has only a DIDComm v1 service, and holdmail sends DIDComm v2: " + advice)
+	}
+	return errors.New("this DID has no endpoint, so no relay is known for it: " + advice)
+}
+
+// endpointAdvice says how the owner of a DID gets an endpoint. A DID that contains its document cannot be changed.
+func endpointAdvice(id did.ID) string {
+	switch id.Method() {
+	case "key", "jwk", "peer":
+		return `it cannot be changed, so ask the recipient for a DID that has an endpoint, such as one from "holdmail identity new --relay URL"`
+	case "cid":
+		return "ask the recipient to publish an endpoint: in Archon's wallet, that is More, DIDComm, Endpoint, Publish"
+	case "web":
+		return "ask the recipient to add a service of the type DIDCommMessaging to the did.json at their host"
+	}
+	return "ask the recipient to add a service of the type DIDCommMessaging to the document of the DID"
+}
