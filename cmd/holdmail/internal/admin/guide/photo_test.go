@@ -20,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/proxytest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
 )
 
@@ -61,7 +62,7 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 				t.Errorf("photo %d is accepted, want that the share of one network is full", tt.photos+1)
 			}
 
-			read := readcmd.Read{FetchFlags: readcmd.FetchFlags{MaxAnswer: 64 * mib}, Attachments: filepath.Join(folder, "saved")}
+			read := readcmd.Read{FetchFlags: receiving.FetchFlags{MaxAnswer: 64 * mib}, Attachments: filepath.Join(folder, "saved")}
 			read.Identity = send.Identity
 			must(t, read.Run(t.Context()))
 			saved, err := filepath.Glob(filepath.Join(read.Attachments, "*.jpg"))

@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -33,7 +33,7 @@ func (f Fetch) saveForRead(pickups []pickup.Pickup) (tell func()) {
 	owner := pickups[0].Owner
 	copiers := make([]*copier, len(pickups))
 	for i, p := range pickups {
-		store := readcmd.StoreForFetch(owner, file, f.Socks)
+		store := receiving.StoreForFetch(owner, file, f.Socks)
 		if err := checkOwnerOfMail(file); err != nil {
 			store.Guard = func(func() error) error { return err }
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
 )
 
 // conversationQuery asks for the last turns of a conversation, and for all that are unread.
@@ -80,7 +80,7 @@ func (x *index) conversation(q conversationQuery) (conversation, error) {
 
 // oldestUnread returns the position of the oldest unread item of a conversation, or -1. ok is false if that is left for
 // another step.
-func (x *index) oldestUnread(exchange readcmd.Exchange) (oldest int, ok bool) {
+func (x *index) oldestUnread(exchange receiving.Exchange) (oldest int, ok bool) {
 	oldest = -1
 	for i, it := range x.items {
 		if !it.unread {
@@ -98,7 +98,7 @@ func (x *index) oldestUnread(exchange readcmd.Exchange) (oldest int, ok bool) {
 
 // belongs reports whether an item is part of a conversation. ok is false if that is left for another step. It opens no
 // envelope whose header names somebody else, unless it is unread: that may be the partner at a new address.
-func (x *index) belongs(it *item, exchange readcmd.Exchange) (belongs, ok bool) {
+func (x *index) belongs(it *item, exchange receiving.Exchange) (belongs, ok bool) {
 	if !it.unread && it.gist == nil && it.named == nil && x.hasTime() {
 		it.named = new(did.ID(strings.Clone(string(x.mailbox.NamedSender(it.Entry)))))
 	}
@@ -113,7 +113,7 @@ func (x *index) belongs(it *item, exchange readcmd.Exchange) (belongs, ok bool) 
 	return exchange.Includes(it.letter()), true
 }
 
-// letter returns what a readcmd.Exchange needs to know of an item.
+// letter returns what a receiving.Exchange needs to know of an item.
 func (it *item) letter() letter.Letter {
 	return letter.Letter{New: it.unread, Arrived: it.Arrived, Proved: it.from != "", From: it.from, Claimed: it.claimed, ID: it.id, Thread: it.thread}
 }

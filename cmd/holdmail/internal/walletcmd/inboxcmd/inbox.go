@@ -1,7 +1,7 @@
 // Package inboxcmd is holdmail inbox, which shows the owner's mail in a browser.
 //
 // It decides what the browser gets, and keeps plain text only in memory. It names a message by the id of its envelope,
-// because a new one has no number. The rules of proof, order, sending and deleting are in readcmd and sending.
+// because a new one has no number. The rules of proof, order, sending and deleting are in receiving and sending.
 package inboxcmd
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/ownpage"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -30,7 +30,7 @@ const pollInterval = 2 * time.Second
 // Inbox serves the page.
 type Inbox struct {
 	Port int `placeholder:"NUMBER" help:"Port on 127.0.0.1, for a tunnel with ssh; the default is another one each time."`
-	readcmd.FetchFlags
+	receiving.FetchFlags
 }
 
 // Help is shown below the summary of the command.

@@ -17,7 +17,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
 )
 
 const (
@@ -37,7 +37,7 @@ var errGone = errors.New("the message is no longer in the mail folder")
 // index has the rows of all messages. It opens an envelope only when a call needs its row, and follows the changes that
 // other commands make. It is safe for concurrent use.
 type index struct {
-	mailbox  *readcmd.Mailbox
+	mailbox  *receiving.Mailbox
 	stepTime time.Duration
 
 	mu        sync.Mutex // guards the rest, for the length of a step

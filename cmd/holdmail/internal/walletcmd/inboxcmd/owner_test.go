@@ -22,7 +22,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -55,7 +55,7 @@ func await(t *testing.T, what string, isDone func() bool) {
 type owner struct {
 	*identity.Identity
 	t     *testing.T
-	flags readcmd.FetchFlags
+	flags receiving.FetchFlags
 	relay *wallettest.LossyRelay
 	mail  inbox.Inbox
 	now   time.Time
@@ -63,7 +63,7 @@ type owner struct {
 	ended func() error // waits for the end of the command
 }
 
-func newOwner(t *testing.T, changes ...func(*readcmd.FetchFlags)) *owner {
+func newOwner(t *testing.T, changes ...func(*receiving.FetchFlags)) *owner {
 	o := &owner{t: t, relay: wallettest.NewLossyRelay(t, nil), now: time.Now().Add(-time.Hour)}
 	o.Identity, o.flags.Identity = wallettest.SavedIdentity(t, o.relay.URL)
 	o.flags.Contacts, o.flags.MaxAnswer = filepath.Join(t.TempDir(), "contacts"), 64<<20

@@ -21,7 +21,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -143,7 +143,7 @@ func TestChoosingAMessageLooksItsSenderUpAgain(t *testing.T) {
 			id, base64.RawURLEncoding.EncodeToString(key.Key.PublicKey().Bytes()))
 	}))
 	defer node.Close()
-	o := newOwner(t, func(f *readcmd.FetchFlags) { f.Gatekeeper = node.URL })
+	o := newOwner(t, func(f *receiving.FetchFlags) { f.Gatekeeper = node.URL })
 	junk, alarm, clear := o.save("junk"), o.get(key, "alarm"), o.get(key, "clear")
 	wallettest.WantSaid(t, o.open(clear).Error, `"holdmail read" opens`)
 	o.change("mark", junk, clear)
@@ -228,7 +228,7 @@ func TestASummaryServesOnlyRowsAndSearches(t *testing.T) {
 
 	envelope, orphan := filepath.Join(string(o.mail), "new", id), o.mail.SummaryFile(inbox.Entry{ID: uuid.NewString()})
 	must(t, errors.Join(os.WriteFile(envelope, make([]byte, 100_000), 0o600), os.WriteFile(orphan, nil, 0o600)))
-	again := newOwner(t, func(f *readcmd.FetchFlags) { *f = o.flags })
+	again := newOwner(t, func(f *receiving.FetchFlags) { *f = o.flags })
 	want(t, "the search", again.list("may harbour greetings"), describe(first))
 	got := again.state("").Rows[0]
 	got.Arrived = first.Arrived

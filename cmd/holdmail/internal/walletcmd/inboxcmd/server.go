@@ -18,7 +18,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 )
 
@@ -45,9 +45,9 @@ const maxRequestBytes = 20 << 20
 // server responds to the calls of the page.
 type server struct {
 	ctx     context.Context // ends with the command, so that closing a tab cancels no change
-	flags   readcmd.FetchFlags
+	flags   receiving.FetchFlags
 	page    *operator.Page
-	mailbox *readcmd.Mailbox
+	mailbox *receiving.Mailbox
 	writer  sending.Writer
 	index   index
 	fetches fetches
@@ -67,7 +67,7 @@ type attachments struct {
 }
 
 // newServer returns a server whose mailbox the caller must close.
-func newServer(ctx context.Context, f readcmd.FetchFlags) (s *server, err error) {
+func newServer(ctx context.Context, f receiving.FetchFlags) (s *server, err error) {
 	s = &server{flags: f, page: operator.NewPage(document(), "holdmail inbox"), sends: map[string]func() outcome{}}
 	s.flags.Warnings.Keep = s.notices.add
 	s.fetches.requests = make(chan struct{}, 1)
@@ -75,7 +75,7 @@ func newServer(ctx context.Context, f readcmd.FetchFlags) (s *server, err error)
 		return nil, err
 	}
 	s.writer.CorrespondentFlags = s.flags.CorrespondentFlags
-	if s.mailbox, err = readcmd.OpenMailbox(ctx, s.flags); err != nil {
+	if s.mailbox, err = receiving.OpenMailbox(ctx, s.flags); err != nil {
 		return nil, err
 	}
 	s.index.mailbox, s.index.stepTime = s.mailbox, stepTime

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/readcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -60,7 +60,7 @@ func TestADraftThatNeitherArrivesNorWaitsIsNotSent(t *testing.T) {
 		},
 	} {
 		t.Run(reason, func(t *testing.T) {
-			o := newOwner(t, func(f *readcmd.FetchFlags) { f.Offline = reason == "--offline" })
+			o := newOwner(t, func(f *receiving.FetchFlags) { f.Offline = reason == "--offline" })
 			ben, d := o.meet("ben"), draft{Contact: "ben", Text: "ok"}
 			spoil(o, ben, &d)
 			want(t, "state", o.send(d), sent.NotSent)

@@ -16,7 +16,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// printer writes letters to standard output.
+// printer is the receiving.Screen that writes letters to standard output.
 type printer struct {
 	asJSON bool
 
@@ -27,7 +27,7 @@ type printer struct {
 	brokenPipe chan os.Signal
 }
 
-// newPrinter returns the printer of a read. The caller must call finish.
+// newPrinter returns the printer of a read. The caller must call Finish.
 func (r Read) newPrinter() *printer {
 	p := &printer{asJSON: r.JSON}
 	listsEarlier := (r.All || r.Last > 0) && !r.JSON && !r.Follow
@@ -56,14 +56,17 @@ func (p *printer) print(l printable) error {
 	}
 	err := l.Print(os.Stdout, time.Local, cli.Columns(os.Stdout))
 	if err != nil && p.isSearch {
-		p.finish()
+		p.Finish()
 		fmt.Println() // now the broken pipe ends this process without an error message, as it ends any other read
 	}
 	return err
 }
 
-// printLetter is like print, and notes a new letter for finish.
-func (p *printer) printLetter(l letter.Letter) error {
+// ShowOwn prints a copy.
+func (p *printer) ShowOwn(c letter.Copy) error { return p.print(c) }
+
+// Show prints a letter, and notes a new one for Finish.
+func (p *printer) Show(l letter.Letter) error {
 	err := p.print(l)
 	if err == nil && l.New && p.isSearch {
 		p.piped = append(p.piped, l.Number)
@@ -71,8 +74,8 @@ func (p *printer) printLetter(l letter.Letter) error {
 	return err
 }
 
-// finish names the new messages that a search has marked as read.
-func (p *printer) finish() {
+// Finish names the new messages that a search has marked as read.
+func (p *printer) Finish() {
 	if !p.isSearch {
 		return
 	}

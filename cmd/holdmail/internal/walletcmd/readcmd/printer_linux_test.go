@@ -23,7 +23,7 @@ func TestASearchNamesTheNewMessagesThatItPipes(t *testing.T) {
 		defer in.Close()
 		search := func() error {
 			os.Stdout = in // the caller restores it
-			return r.command(t, arguments+" --offline").print(t.Context())
+			return r.command(t, arguments+" --offline").Run(t.Context())
 		}
 		wantCount(t, wallettest.AtTerminal(t, 80, "", search), "now count as read: 2 3\n", want)
 		wantCount(t, wallettest.AtTerminal(t, 80, "", search), "count as read", 0)

@@ -1,64 +1,50 @@
 package readcmd
 
 import (
-	"crypto/sha256"
-	"encoding/json"
-	"fmt"
-	"os"
+	"cmp"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
-func must(t testing.TB, err error) {
+func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-func partyOf(t testing.TB, i *identity.Identity) did.Party {
+func wantCount(t *testing.T, text, part string, want int) {
 	t.Helper()
-	party, err := i.DID().Party()
-	must(t, err)
-	return party
+	if got := strings.Count(text, part); got != want {
+		t.Errorf("%q occurs %d times, want %d, in:\n%s", part, got, want, text)
+	}
 }
 
-// reader is an identity with contacts and a mail folder. Each letter of its tests is a minute later than the last.
+// reader is an identity with contacts and a mail folder.
 type reader struct {
 	*identity.Identity
-	t        testing.TB
-	file     string
-	contacts string
-	now      time.Time
+	t              *testing.T
+	party          did.Party
+	file, contacts string
+	now            time.Time // the time of the last letter
 }
 
-func newReader(t testing.TB) *reader {
-	folder := t.TempDir()
-	r := &reader{Identity: wallettest.NewAddress(t, "https://own.example"), t: t, now: time.Now().Add(-time.Hour),
-		file: filepath.Join(folder, "identity.json"), contacts: filepath.Join(folder, "my contacts")}
-	must(t, r.Save(r.file))
+func newReader(t *testing.T) *reader {
+	r := &reader{t: t, contacts: filepath.Join(t.TempDir(), "contacts"), now: time.Now().Add(-time.Hour)}
+	r.Identity, r.file = wallettest.SavedIdentity(t, "https://own.example")
+	r.party, _ = r.DID().Party()
 	return r
-}
-
-func (r *reader) mail() string { return wallet.MailOf(r.file) }
-
-func (r *reader) tick() time.Time {
-	r.now = r.now.Add(time.Minute)
-	return r.now
 }
 
 // meet adds a contact with a new address.
@@ -68,110 +54,26 @@ func (r *reader) meet(name string) *identity.Identity {
 	return friend
 }
 
-func (r *reader) replace(name string, id did.ID) {
-	must(r.t, contacts.Replace(r.contacts, contacts.Contact{Name: name, DID: id}))
-}
-
-// seal returns a letter to the reader. It is anonymous if from is nil.
-func (r *reader) seal(from *identity.Identity, text string, changes ...func(*didcrypt.Message)) []byte {
-	m := didcrypt.Basic("", r.DID(), text, r.now)
-	if from != nil {
-		m.From = string(from.DID())
-	}
-	for _, change := range changes {
-		change(&m)
-	}
-	var envelope []byte
-	var err error
-	if from == nil {
-		envelope, err = didcrypt.Anoncrypt(m, partyOf(r.t, r.Identity))
-	} else {
-		envelope, err = didcrypt.Authcrypt(m, didcrypt.Secret{KeyID: m.From + did.AddressKey, Key: from.AgreementKey()}, partyOf(r.t, r.Identity))
-	}
-	must(r.t, err)
-	return envelope
-}
-
 // get saves a new letter, as a fetch does.
-func (r *reader) get(from *identity.Identity, text string, changes ...func(*didcrypt.Message)) {
-	r.put(filepath.Join("new", uuid.NewString()), r.seal(from, text, changes...))
-}
-
-func (r *reader) put(name string, envelope []byte) {
-	path := filepath.Join(r.mail(), name)
-	must(r.t, os.MkdirAll(filepath.Dir(path), 0o700))
-	must(r.t, os.WriteFile(path, envelope, 0o600))
-	must(r.t, os.Chtimes(path, r.tick(), r.now))
-}
-
-// write keeps a copy as send does, with the reader's clock.
-func (r *reader) write(to did.ID, c sent.Copy, state sent.State) {
-	must(r.t, os.MkdirAll(r.mail(), 0o700))
-	folder := sent.In(r.mail())
-	slot := folder.Slot(outbox.ID(sha256.Sum256([]byte(c.Text))))
-	must(r.t, slot.Keep(c, r.Identity, to))
-	must(r.t, slot.Close(state))
-	all, err := folder.List(r.DID(), to)
-	must(r.t, err)
-	e := all[len(all)-1]
-	must(r.t, os.Rename(e.Path, strings.Replace(e.Path, fmt.Sprint(e.Written.UnixMicro()), fmt.Sprint(r.tick().UnixMicro()), 1)))
+func (r *reader) get(from *identity.Identity, text string) {
+	r.now = r.now.Add(time.Minute)
+	envelope, err := didcrypt.Authcrypt(didcrypt.Basic(from.DID(), r.DID(), text, r.now), wallet.SecretsOf(from)[0], r.party)
+	store := inbox.Inbox(wallet.MailOf(r.file)).Store()
+	must(r.t, cmp.Or(err, store.Save(client.Message{Envelope: string(envelope), Received: r.now}), store.Sync()))
 }
 
 // command returns a read of the reader's files.
 func (r *reader) command(t *testing.T, arguments string) Read {
 	t.Helper()
-	parsed, err := wallettest.Parse[struct {
-		Read Read `cmd:""`
-	}](t, "read "+arguments)
+	read, err := wallettest.Parse[Read](t, arguments)
 	must(t, err)
-	parsed.Read.Identity, parsed.Read.Contacts = r.file, r.contacts
-	return parsed.Read
+	read.Identity, read.Contacts = r.file, r.contacts
+	return read
 }
 
-// read runs a read without the network.
-func (r *reader) read(t *testing.T, arguments string) (stdout, stderr string) {
+// read runs a read without the network, and returns its standard output.
+func (r *reader) read(t *testing.T, arguments string) string {
 	t.Helper()
-	return wallettest.Printed(t, func() error { return r.command(t, arguments+" --offline").print(t.Context()) })
-}
-
-// wantTexts runs a read, compares the texts that it prints, and returns its standard error.
-func (r *reader) wantTexts(t *testing.T, arguments, want string) (stderr string) {
-	t.Helper()
-	stdout, stderr := r.read(t, arguments)
-	if got := textsIn(stdout); got != want {
-		t.Errorf("read %s prints %q, want %q", arguments, got, want)
-	}
-	return stderr
-}
-
-func textsIn(printed string) string {
-	var texts []string
-	for _, found := range regexp.MustCompile(`(?m)^  \| (.*)$`).FindAllStringSubmatch(printed, -1) {
-		texts = append(texts, found[1])
-	}
-	return strings.Join(texts, " ")
-}
-
-// jsonLine has the members by which a script tells the letters of a conversation apart.
-type jsonLine struct {
-	Direction, Contact, Former, State, Text string
-	AfterChange                             bool
-}
-
-func (r *reader) readJSON(t *testing.T, arguments string) (lines []jsonLine) {
-	t.Helper()
-	stdout, _ := r.read(t, arguments+" --json")
-	for text := range strings.Lines(stdout) {
-		var l jsonLine
-		must(t, json.Unmarshal([]byte(text), &l))
-		lines = append(lines, l)
-	}
-	return lines
-}
-
-func wantCount(t *testing.T, text, part string, want int) {
-	t.Helper()
-	if got := strings.Count(text, part); got != want {
-		t.Errorf("%q occurs %d times, want %d, in:\n%s", part, got, want, text)
-	}
+	stdout, _ := wallettest.Printed(t, func() error { return r.command(t, arguments+" --offline").Run(t.Context()) })
+	return stdout
 }

@@ -7,7 +7,8 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sendcmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -28,10 +29,12 @@ func TestTheOutboxDoesNotWaitForTheRelayThatAFetchHasFoundSilent(t *testing.T) {
 	}
 	r := newReader(t)
 	read := r.command(t, "--private --relay "+relays[0])
-	send := sendcmd.Send{To: string(did.PeerAddress(r.AgreementKey().PublicKey(), []byte(partyOf(t, r.Identity).Signing[0].Key.Point), relays...)), Text: new("alarm")}
-	send.CorrespondentFlags = read.CorrespondentFlags
+	to := contacts.Contact{DID: did.PeerAddress(r.AgreementKey().PublicKey(), []byte(r.party.Signing[0].Key.Point), relays...)}
+	var writer sending.Writer
+	writer.CorrespondentFlags = read.CorrespondentFlags
+	alarm := func() (sending.Draft, error) { return sending.Draft{Text: "alarm"}, nil }
 	_, said := wallettest.Printed(t, func() error {
-		wallettest.WantTemporary(t, send.Run(t.Context()), true)
+		wallettest.WantTemporary(t, writer.Send(t.Context(), to, alarm), true)
 		deposits[0].Store(0)
 		statuses[1].Store(http.StatusAccepted)
 		wallettest.WantTemporary(t, read.Run(t.Context()), true)

@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"context"
@@ -45,7 +45,7 @@ func displayWithUnopened(t *testing.T, node *downNode, method string, count int)
 	wallettest.WantError(t, errors.Join(store.Sync(), in.ShowNew(t.Context(), func(e inbox.Entry) error {
 		return in.MarkUnopened(e, did.ID(fmt.Sprintf("did:%s:s%d", method, e.Number)))
 	})), "")
-	return &display{marker: &marker{inbox: in, rotations: newRotations(t.Context(), FetchFlags{}, node)}, out: &printer{}, senders: &lookups{finder: node}}
+	return &display{marker: &marker{inbox: in, rotations: newRotations(t.Context(), FetchFlags{}, node)}, screen: plainScreen{}, senders: &lookups{finder: node}}
 }
 
 // tryAll makes the round of a read, and returns how long that takes.
@@ -116,7 +116,7 @@ func TestNoLetterEndsWithoutALastTry(t *testing.T) {
 }
 
 func TestOfflinePutsOffEverySender(t *testing.T) {
-	offline := directory{flags: Read{FetchFlags: FetchFlags{Offline: true}}}
+	offline := directory{flags: FetchFlags{Offline: true}}
 	for _, id := range []did.ID{"did:cid:ann", "did:web:ann.example"} {
 		if err := offline.refusal(id); !isTemporary(err) {
 			t.Errorf("%s gets %v, want an error that marks its letter", id, err)

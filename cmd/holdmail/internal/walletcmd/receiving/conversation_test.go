@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"context"
@@ -90,15 +90,6 @@ func TestOtherMessagesStayNew(t *testing.T) {
 	wantCount(t, said, "message 3 may be from ann", 1)
 }
 
-func TestDigitsMeanAMessage(t *testing.T) {
-	r := newReader(t)
-	r.get(r.meet("ann"), "first")
-	r.get(r.meet("1"), "second")
-	r.read(t, "")
-	r.wantTexts(t, "1", "first")
-	wallettest.WantError(t, r.command(t, "bob").print(t.Context()), `"bob" is neither a contact`)
-}
-
 func TestAConversationOpensNoEarlierEnvelopeOfOthers(t *testing.T) {
 	r := newReader(t)
 	ann, cat := r.meet("ann"), r.meet("cat")
@@ -121,7 +112,7 @@ func conversationOf(t *testing.T, r *reader, name string) *conversation {
 	must(t, err)
 	c := flags.newCollector(t.Context(), r.Identity, folder)
 	t.Cleanup(c.senders.close)
-	return flags.newConversation(t.Context(), c, p)
+	return flags.newConversation(t.Context(), c, plainScreen{}, p)
 }
 
 func TestEachPassOfFollowPrintsWhatHasHappenedSince(t *testing.T) {
@@ -241,7 +232,7 @@ func TestNumbersNeedTheFlagsOfTheirFolder(t *testing.T) {
 		_, said := r.read(t, arguments)
 		wantCount(t, said, notice, 1)
 	}
-	if got := (Read{}).folderFlags(); got != "" {
+	if got := (Reading{}).folderFlags(); got != "" {
 		t.Errorf("the default folder needs %q", got)
 	}
 }
@@ -263,19 +254,19 @@ func BenchmarkTenThousandMessages(b *testing.B) {
 	defer null.Close()
 	for _, tt := range []struct {
 		name string
-		read Read
+		read Reading
 	}{
-		{"all", Read{All: true}},
-		{"100 of them", Read{Which: []argument{"ann"}}},
-		{"9900 of them", Read{Which: []argument{"cat"}}},
-		{"the last 10 of 9900", Read{Which: []argument{"cat"}, Last: 10}},
+		{"all", Reading{All: true}},
+		{"100 of them", Reading{With: "ann"}},
+		{"9900 of them", Reading{With: "cat"}},
+		{"the last 10 of 9900", Reading{With: "cat", Last: 10}},
 	} {
 		b.Run(tt.name, func(b *testing.B) {
 			tt.read.Offline, tt.read.MaxAnswer, tt.read.Identity, tt.read.Contacts = true, 64<<20, r.file, r.contacts
 			defer func(out, errs *os.File) { os.Stdout, os.Stderr = out, errs }(os.Stdout, os.Stderr)
 			os.Stdout, os.Stderr = null, null
 			for b.Loop() {
-				must(b, tt.read.Run(b.Context()))
+				must(b, tt.read.print(b.Context()))
 			}
 		})
 	}

@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"cmp"
@@ -52,7 +52,7 @@ func (s source) asides() []wallet.OldIdentity {
 	return s.known.asides.Of(s.file)
 }
 
-func (r Read) source() source {
+func (r Reading) source() source {
 	file, _ := wallet.IdentityFile(r.Identity) // it has been opened
 	return source{file: file, socks: r.Socks, fixedRelays: len(r.Relay) > 0}
 }

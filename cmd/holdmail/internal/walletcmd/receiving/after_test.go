@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"os"
@@ -45,7 +45,7 @@ func TestAfterFollowsWhatAnotherReadShows(t *testing.T) {
 	folder, _ := flags.Inbox()
 	c := flags.newCollector(t.Context(), r.Identity, folder)
 	defer c.senders.close()
-	f := follower{display: flags.newDisplay(t.Context(), c, nil)}
+	f := follower{display: flags.newDisplay(t.Context(), c, plainScreen{}, nil)}
 	defer f.rotations.close()
 	must(t, f.showEarlier(t.Context()))
 	for range 2 {

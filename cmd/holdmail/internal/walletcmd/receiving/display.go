@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"cmp"
@@ -14,8 +14,8 @@ import (
 // display prints messages. A message whose sender is slow to look up lets the others pass, and a later pass prints it.
 type display struct {
 	*marker
-	read     Read
-	out      *printer
+	read     Reading
+	screen   Screen
 	senders  *lookups
 	cursors  *cursors
 	unopened paths.Cache[[]inbox.Unopened]
@@ -31,10 +31,10 @@ type display struct {
 }
 
 // newDisplay returns the display of a read. The caller must call finish.
-func (r Read) newDisplay(ctx context.Context, c collector, earlier []inbox.Entry) *display {
-	d := &display{marker: c.newMarker(ctx), read: r, out: r.newPrinter(), senders: c.senders, cursors: c.cursors, earlier: earlier}
+func (r Reading) newDisplay(ctx context.Context, c collector, screen Screen, earlier []inbox.Entry) *display {
+	d := &display{marker: c.newMarker(ctx), read: r, screen: screen, senders: c.senders, cursors: c.cursors, earlier: earlier}
 	d.opener.Folder = r.Attachments
-	d.opener.AllFiles = len(r.numbers()) > 0
+	d.opener.AllFiles = len(r.Numbers) > 0
 	if r.After != nil {
 		d.sequence = &sequence{printed: int(*r.After), fresh: map[string]bool{}}
 	}
@@ -56,7 +56,7 @@ func (d *display) tell() {
 
 // finish prints the remaining notices, once their lookups have ended.
 func (d *display) finish(ctx context.Context) {
-	d.out.finish()
+	d.screen.Finish()
 	d.tell()
 	d.marker.close(ctx)
 }
@@ -138,7 +138,7 @@ func (d *display) open(e inbox.Entry, senders *asker) letter.Letter {
 // savesOnlyFirst returns Opener.OnlyFirst for an entry.
 func (d *display) savesOnlyFirst(e inbox.Entry) bool {
 	r := d.read
-	return len(r.numbers()) == 0 && r.After == nil && r.Attachments == "" && !r.JSON && !d.inbox.IsUnopened(errorMark(e))
+	return len(r.Numbers) == 0 && r.After == nil && r.Attachments == "" && !r.JSON && !d.inbox.IsUnopened(errorMark(e))
 }
 
 // hasLookups reports whether a later pass has to use the results of lookups.
@@ -152,7 +152,7 @@ func (d *display) print(k marking) error {
 		d.warnedOfReadable = d.warnedOfReadable || a.Path != "" && cli.WarnIfReadable(a.Path)
 	}
 	d.shown++
-	if err := d.out.printLetter(k.Letter); err != nil {
+	if err := d.screen.Show(k.Letter); err != nil {
 		return err
 	}
 	d.end(k)

@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"cmp"
@@ -38,7 +38,7 @@ func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
 		return nil, err
 	}
 	folder.PruneSummaries()
-	c := Read{FetchFlags: f}.newCollector(ctx, owner, folder)
+	c := Reading{FetchFlags: f}.newCollector(ctx, owner, folder)
 	c.source.command, c.source.known = "inbox", &knownFiles{losses: new(sync.Map)}
 	m := &Mailbox{c: c, opener: c.opener(), rotations: newRotations(ctx, f, c.directory)}
 	m.opener.InMemory = true

@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"cmp"
@@ -105,7 +105,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 			if err == nil {
 				err = c.fetch(ctx, c.withLosses(relay, address), c.inbox.Store(), 0)
 			}
-			c.read.silences.Note(address, err, time.Since(start))
+			c.read.Silences.Note(address, err, time.Since(start))
 			sortAgain := err == nil && !c.unsorted.isEmpty()
 			done <- struct{}{} // the mail is shown while slower questions go on
 			if sortAgain && c.senders.wait(ctx) {
@@ -146,7 +146,7 @@ const (
 
 // fetchState is what all fetches of one read share.
 type fetchState struct {
-	read      Read
+	read      Reading
 	cursors   *cursors // may be nil
 	directory *directory
 	senders   *lookups  // looks up the senders of new mail

@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"cmp"
@@ -56,23 +56,23 @@ type conversation struct {
 }
 
 // newConversation returns a conversation before its first pass. The caller must call finish.
-func (r Read) newConversation(ctx context.Context, c collector, p partner) *conversation {
-	return &conversation{display: r.newDisplay(ctx, c, nil), partner: p, self: c.owner.DID(), last: r.Last,
+func (r Reading) newConversation(ctx context.Context, c collector, screen Screen, p partner) *conversation {
+	return &conversation{display: r.newDisplay(ctx, c, screen, nil), partner: p, self: c.owner.DID(), last: r.Last,
 		printed: map[string]bool{}, notSeen: map[string]bool{}, notNew: map[string]bool{}, noted: map[string]bool{}}
 }
 
-// printConversation fetches the mail, and prints the conversation with a contact or a DID.
-func (r Read) printConversation(ctx context.Context, owner *identity.Identity, folder inbox.Inbox, name string) error {
-	p, err := r.findPartner(name)
+// showConversation fetches the mail, and prints the conversation with a contact or a DID.
+func (r Reading) showConversation(ctx context.Context, owner *identity.Identity, folder inbox.Inbox, screen Screen) error {
+	p, err := r.findPartner(r.With)
 	if err != nil {
 		return err
 	}
 	folder.PruneSummaries()
 	c := r.newCollector(ctx, owner, folder)
 	defer c.senders.close()
-	v := r.newConversation(ctx, c, p)
+	v := r.newConversation(ctx, c, screen, p)
 	defer v.finish(ctx)
-	v.remarks = c.earlierParts(p, v.opener.Contacts, name)
+	v.remarks = c.earlierParts(p, v.opener.Contacts, r.With)
 	if r.Follow {
 		c.headStart = conversationHeadStart
 		return c.follow(ctx, v.isDue, func() error { return v.follow(ctx) })
@@ -395,7 +395,7 @@ func (v *conversation) showWritten(ctx context.Context, isDue func(*ownLetter) b
 		v.written[0], v.written = nil, v.written[1:] // This frees its text.
 		c := own.open(v.opener.Secrets)
 		c.Name = v.partner.Name
-		if err := v.out.print(c); err != nil {
+		if err := v.screen.ShowOwn(c); err != nil {
 			return err
 		}
 		v.copies++

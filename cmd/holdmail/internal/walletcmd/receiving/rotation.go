@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"cmp"

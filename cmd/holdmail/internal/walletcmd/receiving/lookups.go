@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"context"
@@ -260,13 +260,13 @@ func isTemporary(err error) bool {
 
 // directory looks up senders as the flags of a read allow. It is safe for concurrent use.
 type directory struct {
-	flags   Read
+	flags   FetchFlags
 	network transport.Network
 	relays  atomic.Pointer[[]string] // the owner's relays, which may change during --follow
 }
 
-func (r Read) newDirectory(c collector) *directory {
-	d := &directory{flags: r, network: c.Network}
+func (r Reading) newDirectory(c collector) *directory {
+	d := &directory{flags: r.FetchFlags, network: c.Network}
 	d.relays.Store(&c.relays)
 	return d
 }

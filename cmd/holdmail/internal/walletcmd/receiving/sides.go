@@ -1,4 +1,4 @@
-package readcmd
+package receiving
 
 import (
 	"cmp"
@@ -35,7 +35,7 @@ func partnerOf(book contacts.Book, c contacts.Contact) partner {
 }
 
 // findPartner returns the partner that a name or a DID stands for.
-func (r Read) findPartner(name string) (partner, error) {
+func (r Reading) findPartner(name string) (partner, error) {
 	book, err := r.ReadBook()
 	if contacts.IsDID(name) {
 		id, err := cli.ParseDID(name)
