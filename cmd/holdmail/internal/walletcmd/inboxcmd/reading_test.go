@@ -130,6 +130,16 @@ func TestAFormerAddressKeepsItsWarningAndGetsNoReply(t *testing.T) {
 	want(t, "turns", o.turns(ben.DID(), 9), "after#2 before#1")
 }
 
+func TestBothAddressesOfAContactLeadToOneConversation(t *testing.T) {
+	o := newOwner(t)
+	old := o.meet("ben")
+	o.change("mark", o.get(old.key, "before"))
+	ben := o.meet("ben")
+	o.get(ben.key, "after")
+	want(t, "turns of the former address", o.turns(old.DID(), 9), "after* before#1")
+	want(t, "turns of the present address", o.turns(ben.DID(), 9), "after* before#1")
+}
+
 func TestChoosingAMessageLooksItsSenderUpAgain(t *testing.T) {
 	const id = "did:cid:bagaaieradidcs4hohalzexldr5mdmbmt553tqq3ifqd56mvhifppvyfdc32q"
 	key := didcrypt.Secret{KeyID: id + "#k", Key: wallettest.NewAddress(t, "https://unused.example").AgreementKey()}
