@@ -124,12 +124,20 @@ func checkImport(from, imported string) error {
 	if other.name != "" && other.name != own.name && !slices.Contains(strings.Fields(own.mayImport), other.name) {
 		return fmt.Errorf("%s may not import %s, but only: %s", own.name, other.name, strings.TrimSpace(own.name+" "+own.mayImport))
 	}
+	if matches(commands+"walletcmd/...", from) && isFront(imported) {
+		return errors.New("a front of the wallet has no rule that another part of the wallet needs")
+	}
 	for _, b := range bans {
 		if isIn(from, b.from) && isIn(imported, b.imports) && !isIn(from, b.except) && !isIn(imported, b.except) {
 			return errors.New(b.rule)
 		}
 	}
 	return nil
+}
+
+// isFront reports whether a package is walletcmd, or a package with commands below it.
+func isFront(folder string) bool {
+	return matches(commands+"walletcmd/...", folder) && strings.HasSuffix(folder, "cmd")
 }
 
 // partOf returns the part of a package. For a package of the standard library's net, the part has no name.
@@ -218,6 +226,10 @@ func TestWrongImportsAreRefused(t *testing.T) {
 		{"appliance/status storage", "foundations may not import storage"},
 		{"appliance/did appliance/outgoing", "a format makes no connection"},
 		{wallet + "/inbox " + home + "/settings", "the wallet knows no home computer"},
+		{wallet + "/inboxcmd " + wallet + "/sendcmd", "a front of the wallet"},
+		{wallet + " " + wallet + "/readcmd", "a front of the wallet"},
+		{wallet + "/fetchcmd " + wallet, "a front of the wallet"},
+		{wallet + "/readcmd " + wallet + "/receiving " + wallet + "/policycmd", "a front of the wallet"},
 		{commands + "shared/cli " + wallet + "/inbox", "what the commands share"},
 		{home + " " + wallet + "/inbox", "a home computer knows no wallet"},
 
