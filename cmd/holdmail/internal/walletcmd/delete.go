@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -46,16 +46,18 @@ func (d Delete) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	folder.PruneSummaries()
+	folder.Prune()
 	end := time.Now().Add(-time.Duration(d.OlderThan.Age))
-	entries, err := d.choose(ctx, owner, folder, end)
+	book, _ := d.ReadBook() // a message that needs a contact's keys then does not open
+	opener := wallet.OfflineOpener(owner, folder, book)
+	entries, err := d.choose(ctx, opener, end)
 	if err == nil {
 		err = d.guard(ctx, len(entries))
 	}
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}
-	messages, err := folder.Delete(ctx, entries)
+	messages, err := opener.Delete(ctx, entries)
 	if errors.Is(err, inbox.ErrBusy) {
 		return cli.Temporary(inbox.ErrNotDeleted)
 	}
@@ -76,12 +78,11 @@ func (d Delete) guard(ctx context.Context, count int) error {
 }
 
 // choose returns the entries with the numbers, or else those that have arrived before end and have opened.
-func (d Delete) choose(ctx context.Context, owner *identity.Identity, folder inbox.Inbox, end time.Time) (chosen []inbox.Entry, err error) {
+func (d Delete) choose(ctx context.Context, opener *letter.Opener, end time.Time) (chosen []inbox.Entry, err error) {
+	folder := opener.Inbox
 	if len(d.Numbers) > 0 {
 		return wallet.Numbered(folder, d.Numbers...)
 	}
-	book, _ := d.ReadBook() // a message that needs a contact's keys then stays
-	opener := wallet.OfflineOpener(owner, folder, book)
 	seen, err := folder.Seen()
 	var spared []string
 	for _, e := range seen {

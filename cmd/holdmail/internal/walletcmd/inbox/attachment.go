@@ -15,31 +15,41 @@ import (
 )
 
 const (
+	filesFolder = "files"
+
 	maxStem      = 150 // bytes of a file's name before its extension
 	maxExtension = 16  // bytes
 	maxNamesakes = 1000
 )
 
 // FilesOf returns the default folder for the attachments of an entry.
-func (in Inbox) FilesOf(e Entry) string { return in.path("files", strconv.Itoa(e.Number)) }
+func (in Inbox) FilesOf(e Entry) string { return in.path(filesFolder, strconv.Itoa(e.Number)) }
 
 // SaveAttachment writes content to a file in folder, and returns its path. The name is a harmless form of the one that
 // the sender wants. It replaces no file and follows no link: if the name is in use for other content, it gets a number.
 // The disk decides whether a name is in use, so that also holds where it ignores case or the Unicode normalization form.
 func SaveAttachment(folder, wanted string, content []byte) (string, error) {
+	return saveNamesake(folder, wanted, hasContent(content), func(path string) error { return createDownload(path, content) })
+}
+
+// holdsFunc reports whether a file has the content of an attachment.
+type holdsFunc func(path string, stat fs.FileInfo) bool
+
+// saveNamesake returns the first name that holds the attachment, or at which create makes it.
+func saveNamesake(folder, wanted string, holds holdsFunc, create func(path string) error) (string, error) {
 	if err := owned.MakeFolder(folder); err != nil {
 		return "", err
 	}
 	for n := 1; n <= maxNamesakes; n++ {
 		path := filepath.Join(folder, namesake(wanted, n))
 		stat, err := os.Lstat(path)
-		if err == nil && holds(path, stat, content) {
+		if err == nil && holds(path, stat) {
 			return path, nil
 		}
 		if err == nil {
 			continue
 		}
-		if err := createDownload(path, content); !errors.Is(err, fs.ErrExist) {
+		if err := create(path); !errors.Is(err, fs.ErrExist) {
 			return path, err
 		}
 	}
@@ -49,10 +59,14 @@ func SaveAttachment(folder, wanted string, content []byte) (string, error) {
 // FindAttachment returns the path of the file that SaveAttachment has written, or "" if it is gone or changed. before is the
 // number of earlier attachments of the message, each of which may have had the same name.
 func FindAttachment(folder, wanted string, content []byte, before int) string {
+	return findNamesake(folder, wanted, before, hasContent(content))
+}
+
+func findNamesake(folder, wanted string, before int, holds holdsFunc) string {
 	for n := 1; ; n++ {
 		path := filepath.Join(folder, namesake(wanted, n))
 		switch stat, err := os.Lstat(path); {
-		case err == nil && holds(path, stat, content):
+		case err == nil && holds(path, stat):
 			return path
 		case err != nil && n > before:
 			return ""
@@ -73,12 +87,14 @@ func namesake(wanted string, n int) string {
 	return stem + extension
 }
 
-func holds(path string, stat fs.FileInfo, content []byte) bool {
-	if !stat.Mode().IsRegular() || stat.Size() != int64(len(content)) {
-		return false
+func hasContent(content []byte) holdsFunc {
+	return func(path string, stat fs.FileInfo) bool {
+		if !stat.Mode().IsRegular() || stat.Size() != int64(len(content)) {
+			return false
+		}
+		held, err := os.ReadFile(path)
+		return err == nil && bytes.Equal(held, content)
 	}
-	held, err := os.ReadFile(path)
-	return err == nil && bytes.Equal(held, content)
 }
 
 // harmless returns a name without folders, which is not hidden, is no flag, and has nothing that a terminal or a shell

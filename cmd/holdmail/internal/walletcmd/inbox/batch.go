@@ -29,6 +29,7 @@ type batch []pending
 
 // pending is an envelope of a batch.
 type pending struct {
+	folder   string
 	id       string // of its entry
 	relayID  string
 	envelope string
@@ -43,13 +44,13 @@ func (b batch) isFull() bool {
 	return len(b) >= maxBatchFiles || bytes >= maxBatchBytes
 }
 
-// write gives each envelope a file in folder. The files get their names in their order, once all are on the disk. It
-// returns those that have got no file, which follow an error. It does not sync the folder.
-func (b batch) write(folder string) (rest batch, err error) {
+// write gives each envelope a file in its folder. The files get their names in their order, once all are on the disk. It
+// returns those that have got no file, which follow an error. It syncs no folder.
+func (b batch) write() (rest batch, err error) {
 	var files []*os.File
 	for _, p := range b {
 		var f *os.File
-		if f, err = p.create(folder); err != nil {
+		if f, err = p.create(); err != nil {
 			break
 		}
 		files = append(files, f)
@@ -58,7 +59,7 @@ func (b batch) write(folder string) (rest batch, err error) {
 	written := 0
 	for i, f := range files {
 		if failed == nil {
-			failed = b[i].rename(f.Name(), folder)
+			failed = b[i].rename(f.Name())
 		}
 		if failed != nil {
 			durable.Remove(f.Name())
@@ -70,9 +71,9 @@ func (b batch) write(folder string) (rest batch, err error) {
 }
 
 // create writes the envelope to a file with a temporary name, and leaves it open.
-func (p pending) create(folder string) (*os.File, error) {
+func (p pending) create() (*os.File, error) {
 	// O_NONBLOCK changes nothing for a regular file, and saves package os four system calls.
-	f, err := owned.OpenFile(filepath.Join(folder, "."+p.id+unfinishedMark+rand.Text()), os.O_WRONLY|os.O_EXCL|syscall.O_NONBLOCK)
+	f, err := owned.OpenFile(filepath.Join(p.folder, "."+p.id+unfinishedMark+rand.Text()), os.O_WRONLY|os.O_EXCL|syscall.O_NONBLOCK)
 	if err != nil {
 		return nil, err
 	}
@@ -88,11 +89,11 @@ func (p pending) create(folder string) (*os.File, error) {
 }
 
 // rename gives the closed file of the envelope its name.
-func (p pending) rename(unfinished, folder string) error {
+func (p pending) rename(unfinished string) error {
 	if closeSetsTime {
 		os.Chtimes(unfinished, p.arrived, p.arrived) // as in create
 	}
-	return durable.Rename(unfinished, filepath.Join(folder, p.id))
+	return durable.Rename(unfinished, filepath.Join(p.folder, p.id))
 }
 
 // syncAndClose syncs all files at the same time, so that the file system can commit them together. One syncfs would

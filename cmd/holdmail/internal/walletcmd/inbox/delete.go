@@ -4,18 +4,21 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"os"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 )
 
 // ErrNotDeleted explains ErrBusy to a user who wants to delete.
 var ErrNotDeleted = errors.New("nothing is deleted, because a read is still printing: stop it, and delete again")
 
-// Delete removes entries that were shown, with their folders in files/, and returns how many are gone. Their numbers are
-// never used again, and a copy does not bring them back. It returns ErrBusy if another process shows entries for long.
-func (in Inbox) Delete(ctx context.Context, entries []Entry) (deleted int, err error) {
+// Delete removes entries that were shown, with their parts and their folders in files/, and returns how many are gone.
+// Their numbers are never used again, and a copy does not bring them back. linksOf returns the argument of Claim for an
+// entry. Delete returns ErrBusy if another process shows entries for long.
+func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry) [][]didcrypt.PartLink) (deleted int, err error) {
 	if len(entries) == 0 {
 		return 0, nil
 	}
@@ -27,12 +30,16 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry) (deleted int, err e
 	if err := in.recordDurably(); err != nil {
 		return 0, err
 	}
-	gone := map[string]bool{}
+	removeUnjoined(in.path(filesFolder))
+	gone, parts := map[string]bool{}, partSet{}
 	for _, e := range entries {
 		if ctx.Err() != nil {
 			break
 		}
 		failed := owned.RemoveAll(in.FilesOf(e)) // the envelope goes last, so that another try finds the number
+		if failed == nil {
+			failed = in.removeParts(e, linksOf(e), parts)
+		}
 		if failed == nil {
 			failed = owned.RemoveAll(e.Path)
 		}
@@ -41,7 +48,11 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry) (deleted int, err e
 		}
 		err = cmp.Or(err, failed)
 	}
-	return len(gone), cmp.Or(err, context.Cause(ctx), in.syncNames(), in.removeTraces(gone))
+	deleted = len(gone)
+	for id := range parts {
+		gone[id] = true
+	}
+	return deleted, cmp.Or(err, context.Cause(ctx), in.syncNames(), in.removeTraces(gone), in.remember(parts))
 }
 
 // recordDurably returns nil once recordFile is on the disk, with all entries of seen/.
@@ -60,10 +71,10 @@ func (in Inbox) recordDurably() error {
 	return cmp.Or(f.Sync(), f.Close(), paths.SyncFolder(string(in)))
 }
 
-// removeTraces removes the late copies, the marks, the summaries and the senders' keys of the entries with these ids.
+// removeTraces removes the late copies, the marks, the summaries and the senders' keys of the envelopes with these ids.
 func (in Inbox) removeTraces(ids map[string]bool) (err error) {
 	const idLength = 36
-	for _, folder := range []string{newFolder, unopenedFolder, formerFolder, sendersFolder} {
+	for _, folder := range []string{newFolder, partsFolder, unopenedFolder, formerFolder, sendersFolder} {
 		files, _ := os.ReadDir(in.path(folder)) // most inboxes lack some of them
 		for _, f := range files {
 			if name := f.Name(); ids[name[:min(len(name), idLength)]] {
@@ -72,4 +83,22 @@ func (in Inbox) removeTraces(ids map[string]bool) (err error) {
 		}
 	}
 	return err
+}
+
+// Prune removes the summaries and the claimed parts without an envelope, as far as it can.
+func (in Inbox) Prune() {
+	orphans := withSuffix(in.path(sendersFolder), summarySuffix)
+	maps.Copy(orphans, withSuffix(in.path(sendersFolder), partsSuffix))
+	if len(orphans) == 0 {
+		return
+	}
+	found := func(e Entry) bool { delete(orphans, e.ID); return false }
+	_, errNew := in.waitingIf(found) // the new entries come first, so that one that moves is in one of the lists
+	if _, errSeen := in.SeenIf(found); errNew != nil || errSeen != nil {
+		return
+	}
+	for id := range orphans {
+		owned.RemoveAll(in.SummaryFile(Entry{ID: id}))
+		owned.RemoveAll(in.partsOf(Entry{ID: id}))
+	}
 }

@@ -38,7 +38,7 @@ func TestNumbersAreOnTheDiskBeforeTheyAreUsed(t *testing.T) {
 		Want: []string{"seen", "shown", ".", "seen"},
 		Prepare: withOne(func(t *testing.T, in inbox.Inbox) error {
 			seen, _ := in.Seen()
-			_, err := in.Delete(t.Context(), seen)
+			_, err := in.Delete(t.Context(), seen, noLinks)
 			return err
 		}),
 	})

@@ -4,6 +4,8 @@
 // and its name gets a number. The time of its file is when it arrived at the relay, and the file shown keeps that time.
 // The package opens no envelope, so nothing that a sender writes into one can hide another.
 // An envelope that may open only later also has a mark in unopened/.
+//
+// An envelope whose header says that it is a part of a file is no entry. It waits in parts/ until a letter claims it.
 package inbox
 
 import (
@@ -52,6 +54,8 @@ type Entry struct {
 	Path    string // of its file
 	SeenAt  string // the path that its file has once it was shown
 	Arrived time.Time
+
+	bytes int64
 }
 
 // IsNew reports whether the entry has not been shown before.
@@ -226,7 +230,7 @@ func (in Inbox) list(folder string, parse func(name string) (Entry, bool)) (entr
 			continue
 		}
 		if stat, err := f.Info(); err == nil { // another process may have moved it
-			e.Path, e.Arrived = in.path(folder, f.Name()), stat.ModTime()
+			e.Path, e.Arrived, e.bytes = in.path(folder, f.Name()), stat.ModTime(), stat.Size()
 			entries = append(entries, e)
 		}
 	}
@@ -258,9 +262,10 @@ func (in Inbox) lock(ctx context.Context) (*pickup.Folder, error) {
 	}
 }
 
-// Folders returns the folders in which a name changes when an entry arrives, is shown, or gets or loses its mark as unopened.
+// Folders returns the folders in which a name changes when an entry or a part arrives, and when an entry is shown, or gets
+// or loses its mark as unopened.
 func (in Inbox) Folders() []string {
-	return []string{in.path(newFolder), in.path(seenFolder), in.path(unopenedFolder)}
+	return []string{in.path(newFolder), in.path(seenFolder), in.path(unopenedFolder), in.PartsFolder()}
 }
 
 func (in Inbox) path(names ...string) string {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 )
 
@@ -132,7 +133,7 @@ func TestDeleteRecordsWhatAKilledReadHasNot(t *testing.T) {
 	if err := cmp.Or(err, os.Remove(filepath.Join(string(in), "shown")), in.MarkUnopened(seen[0], "")); err != nil {
 		t.Fatal(err)
 	}
-	if deleted, err := in.Delete(t.Context(), seen); deleted != 1 || err != nil || in.HasNew() {
+	if deleted, err := in.Delete(t.Context(), seen, noLinks); deleted != 1 || err != nil || in.HasNew() {
 		t.Errorf("Delete = %d, %v; want 1, and no mark", deleted, err)
 	}
 	save(t, in, "a", "b")
@@ -146,7 +147,7 @@ func TestDeleteWaitsForARead(t *testing.T) {
 	seen, _ := in.Seen()
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	err := in.ShowNew(t.Context(), func(inbox.Entry) error { _, err := in.Delete(ctx, seen); return err })
+	err := in.ShowNew(t.Context(), func(inbox.Entry) error { _, err := in.Delete(ctx, seen, noLinks); return err })
 	if !errors.Is(err, context.DeadlineExceeded) || !paths.Exists(seen[0].Path) {
 		t.Errorf("Delete during a read = %v, want that it waits and deletes nothing", err)
 	}
@@ -166,3 +167,5 @@ func TestAnEntryWithoutAWholeArrivalHasTheTimeOfItsFile(t *testing.T) {
 		}
 	}
 }
+
+func noLinks(inbox.Entry) [][]didcrypt.PartLink { return nil }

@@ -3,8 +3,12 @@ package inbox
 import (
 	"cmp"
 	"crypto/sha256"
+	"errors"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -12,6 +16,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 )
 
 // Store returns a store for one pickup. It takes no lock, so neither a slow relay nor a slow reader holds up another
@@ -21,7 +27,7 @@ func (in Inbox) Store() *Store {
 }
 
 // Store is a pickup.Store that saves envelopes as new entries. It gives each a file, with the time at which it arrived at
-// the relay. It is not safe for concurrent use.
+// the relay. It saves a part as a loose part instead. It is not safe for concurrent use.
 type Store struct {
 	// Guard runs each write to the inbox, or refuses it with an error.
 	Guard func(write func() error) error
@@ -29,6 +35,7 @@ type Store struct {
 	inbox   Inbox
 	shown   record          // as it was at the first message
 	added   map[string]bool // ids; nil before the first message
+	claimed map[string]bool // the ids of claimed parts; nil before the first part
 	used    bool
 	batch   batch
 	written int       // files since the last Sync
@@ -57,14 +64,20 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 	if s.shown.has(e.ID) || s.added[e.ID] {
 		return e, false, nil
 	}
+	folder, arrival := s.inbox.path(newFolder), s.arrival
+	if didcrypt.IsPart(strings.NewReader(m.Envelope)) {
+		if err := s.beginParts(); err != nil || s.claimed[e.ID] {
+			return e, false, err
+		}
+		folder, arrival = s.inbox.PartsFolder(), func(client.Message) time.Time { return time.Now() }
+	}
 	s.unsure = true // also if another process has written the file
-	path := s.inbox.path(newFolder, e.ID)
-	if stat, err := os.Lstat(path); err == nil && stat.Mode().IsRegular() && stat.Size() == int64(len(m.Envelope)) {
+	if stat, err := os.Lstat(filepath.Join(folder, e.ID)); err == nil && stat.Mode().IsRegular() && stat.Size() == int64(len(m.Envelope)) {
 		return e, false, nil
 	}
 	s.added[e.ID] = true
 	s.used = true
-	s.batch = append(s.batch, pending{e.ID, m.ID, m.Envelope, s.arrival(m)})
+	s.batch = append(s.batch, pending{folder, e.ID, m.ID, m.Envelope, arrival(m)})
 	// Batches start small and double, so that a slow relay's first messages can be shown before its answer ends.
 	if s.batch.isFull() || len(s.batch) > s.written {
 		s.failed = s.Guard(s.writeBatch)
@@ -79,7 +92,7 @@ func (s *Store) Sync() error {
 		if s.failed == nil {
 			s.failed = s.Guard(s.writeBatch)
 		}
-		s.damaged = s.Guard(s.inbox.syncNames)
+		s.damaged = s.Guard(s.syncNames)
 		s.unsure = false
 		s.written = 0
 	}
@@ -97,13 +110,27 @@ func (s *Store) Sync() error {
 }
 
 func (s *Store) writeBatch() error {
-	if err := owned.MakeFolder(s.inbox.path(newFolder)); err != nil {
-		return err
+	err := owned.MakeFolder(s.inbox.path(newFolder))
+	if err == nil && s.claimed != nil {
+		err = owned.MakeFolder(s.inbox.PartsFolder())
 	}
-	s.written += len(s.batch)
-	rest, err := s.batch.write(s.inbox.path(newFolder))
-	s.batch = slices.Clone(rest) // frees the others
-	return err
+	if err == nil {
+		s.written += len(s.batch)
+		var rest batch
+		rest, err = s.batch.write()
+		s.batch = slices.Clone(rest) // frees the others
+	}
+	return s.inbox.withLooseParts(err)
+}
+
+// syncNames makes the names of the saved envelopes durable.
+func (s *Store) syncNames() error {
+	if s.claimed != nil {
+		if err := paths.SyncFolder(s.inbox.PartsFolder()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return s.inbox.syncNames()
 }
 
 // begin prepares for the first message.
@@ -118,6 +145,15 @@ func (s *Store) begin() error {
 	}
 	s.shown, s.added = recorded, map[string]bool{}
 	return nil
+}
+
+// beginParts prepares for the first part.
+func (s *Store) beginParts() (err error) {
+	if s.claimed == nil {
+		removeAbandoned(s.inbox.PartsFolder(), time.Now())
+		s.claimed, err = s.inbox.claimed()
+	}
+	return err
 }
 
 // arrival returns the time for the file of m.
@@ -135,7 +171,8 @@ func (s *Store) arrival(m client.Message) time.Time {
 }
 
 // idOf returns the name of an envelope. It ignores the id that a relay has chosen, which could be another message's.
-func idOf(envelope string) string {
-	sum := sha256.Sum256([]byte(envelope))
+func idOf(envelope string) string { return idOfDigest(sha256.Sum256([]byte(envelope))) }
+
+func idOfDigest(sum [sha256.Size]byte) string {
 	return uuid.NewHash(sha256.New(), uuid.Nil, sum[:], 8).String()
 }

@@ -108,7 +108,7 @@ func TestAGuardCanRefuseEachWrite(t *testing.T) {
 func TestOnlyOldUnfinishedFilesAreRemoved(t *testing.T) {
 	in := Inbox(t.TempDir())
 	check(t, in.Store().Save(client.Message{Envelope: "a", Received: time.UnixMilli(1e12)}))
-	unfinished, err := pending{id: idOf("b"), envelope: "b", arrived: time.UnixMilli(1e12)}.create(in.path(newFolder))
+	unfinished, err := pending{folder: in.path(newFolder), id: idOf("b"), envelope: "b", arrived: time.UnixMilli(1e12)}.create()
 	check(t, err)
 	check(t, unfinished.Close())
 	for age, want := range []int{2, 1} {

@@ -3,7 +3,6 @@ package inbox
 import (
 	"cmp"
 	"os"
-	"strings"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
 )
@@ -28,25 +27,5 @@ func (in Inbox) KeepSummary(e Entry, sealed []byte) {
 	}
 	if cmp.Or(err, f.Close()) != nil {
 		owned.RemoveAll(path)
-	}
-}
-
-// PruneSummaries removes the summaries without an envelope, as far as it can.
-func (in Inbox) PruneSummaries() {
-	orphans := map[string]bool{}
-	files, _ := os.ReadDir(in.path(sendersFolder)) // most inboxes lack it
-	for _, f := range files {
-		if id, ok := strings.CutSuffix(f.Name(), summarySuffix); ok {
-			orphans[id] = true
-		}
-	}
-	if len(orphans) == 0 {
-		return
-	}
-	found := func(e Entry) bool { delete(orphans, e.ID); return false }
-	in.waitingIf(found) // the new entries come first, so that one that moves is in one of the lists
-	in.SeenIf(found)    // after an error, some summaries have to be made anew
-	for id := range orphans {
-		owned.RemoveAll(in.SummaryFile(Entry{ID: id}))
 	}
 }

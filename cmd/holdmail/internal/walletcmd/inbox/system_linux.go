@@ -15,5 +15,7 @@ func lastUsed(file fs.FileInfo) time.Time { return time.Unix(file.Sys().(*syscal
 
 func allowedStem(stem, _ string) string { return stem }
 
-// createDownload sets no mark, because Linux has none.
+// markDownload sets no mark, because Linux has none.
+func markDownload(string) error { return nil }
+
 func createDownload(path string, content []byte) error { return owned.CreateDocument(path, content) }

@@ -21,6 +21,8 @@ const (
 	unopenedFolder = "unopened"
 	// waitedFile in unopenedFolder has the time at which a reader last waited long in vain.
 	waitedFile = "waited"
+	// completedMark stands in place of the sender if late parts have completed a file of the entry.
+	completedMark = "completed"
 )
 
 // Unopened is an entry that was listed without its content, for a reason that may pass.
@@ -28,11 +30,15 @@ type Unopened struct {
 	Entry
 	Sender did.ID // whose keys it needs; "" if that is unknown
 	Since  time.Time
+	// IsCompleted means that the entry has opened before, and that late parts have completed one of its files since.
+	IsCompleted bool
 }
 
 // MarkUnopened records that an entry needs another try. It changes nothing if the entry has a mark. ShowNew makes the mark
 // durable before the entry's move.
-func (in Inbox) MarkUnopened(e Entry, sender did.ID) error {
+func (in Inbox) MarkUnopened(e Entry, sender did.ID) error { return in.mark(e, string(sender)) }
+
+func (in Inbox) mark(e Entry, content string) error {
 	if err := owned.MakeFolder(in.path(unopenedFolder)); err != nil {
 		return err
 	}
@@ -43,7 +49,7 @@ func (in Inbox) MarkUnopened(e Entry, sender did.ID) error {
 	if err != nil {
 		return err
 	}
-	f.WriteString(string(sender)) // it only saves work, so a mark that a full disk or a crash has left empty counts too
+	f.WriteString(content) // it only saves work, so a mark that a full disk or a crash has left empty counts too
 	f.Close()
 	return nil
 }
@@ -88,7 +94,7 @@ func (in Inbox) Unopened() (unopened []Unopened, err error) {
 		case !e.IsNew():
 			text, _ := os.ReadFile(mark.Path) // without it, the sender is unknown
 			sender, _ := did.Parse(string(text))
-			unopened = append(unopened, Unopened{e, sender, mark.Arrived})
+			unopened = append(unopened, Unopened{e, sender, mark.Arrived, string(text) == completedMark})
 		}
 	}
 	slices.SortFunc(unopened, func(a, b Unopened) int { return cmp.Compare(a.Number, b.Number) })

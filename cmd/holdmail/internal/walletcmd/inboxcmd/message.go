@@ -20,6 +20,9 @@ const (
 	maxFileName = 200
 )
 
+// maxPictureBytes is the size up to which the page shows a picture that has come in parts.
+const maxPictureBytes = 16 << 20
+
 // row is a message in the list or in a conversation. All its texts are short and escaped.
 type row struct {
 	ID      string    `json:"id"`
@@ -89,7 +92,7 @@ type message struct {
 type file struct {
 	Name    string `json:"name"`
 	SaveAs  string `json:"saveAs"`
-	Bytes   int    `json:"bytes"`
+	Bytes   int64  `json:"bytes"`
 	Picture string `json:"picture"` // the media type that its bytes have, if the page may show it
 	Problem string `json:"problem"` // why there is no download
 }
@@ -109,16 +112,31 @@ func messageOf(it item, l letter.Letter) message {
 }
 
 func fileOf(a letter.Attachment) file {
-	f := file{SaveAs: inbox.HarmlessName(a.Name), Bytes: a.Bytes, Problem: a.Error}
+	f := file{SaveAs: inbox.HarmlessName(a.Name), Bytes: a.Bytes, Problem: problemOf(a)}
 	f.Name = cmp.Or(line(a.Name, maxFileName), f.SaveAs)
-	if a.Content == nil && len(a.Links) > 0 {
-		f.Problem = "it is a link, which is not fetched: " + displayname.Line(a.Links[0])
+	start := a.Content
+	if a.Parts != nil {
+		if a.Bytes > maxPictureBytes {
+			return f
+		}
+		var err error
+		if start, err = a.Parts.Open(0); err != nil {
+			f.Problem = displayname.Line(err.Error())
+		}
 	}
-	switch mediaType := http.DetectContentType(a.Content); mediaType {
+	switch mediaType := http.DetectContentType(start); mediaType {
 	case "image/jpeg", "image/png", "image/gif", "image/webp":
 		f.Picture = mediaType
 	}
 	return f
+}
+
+// problemOf says why an attachment has no content, or returns "".
+func problemOf(a letter.Attachment) string {
+	if a.Content == nil && len(a.Links) > 0 {
+		return "it is a link, which is not fetched: " + displayname.Line(a.Links[0])
+	}
+	return a.Error
 }
 
 // ownMessage is the owner's copy of a message.

@@ -96,7 +96,7 @@ func TestTheBytesOfAFileDecideWhetherItIsAPicture(t *testing.T) {
 		id := o.get(anonymous, "", withFile("../a b.png", content))
 		res, body := wallettest.Post(t, o.page, "file", fileQuery{ID: id})
 		want(t, "download", res.Header.Get("Content-Type")+string(body), "application/octet-stream"+content)
-		want(t, content, o.open(id).Files[0], file{Name: "../a b.png", SaveAs: "a_b.png", Bytes: len(content), Picture: picture})
+		want(t, content, o.open(id).Files[0], file{Name: "../a b.png", SaveAs: "a_b.png", Bytes: int64(len(content)), Picture: picture})
 	}
 }
 

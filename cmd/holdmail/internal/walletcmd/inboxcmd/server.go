@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io/fs"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -88,7 +89,7 @@ func (s *server) handler() http.Handler {
 		"POST /state":        call(s, s.state),
 		"POST /fetch":        call(s, s.fetch),
 		"POST /message":      call(s, s.message),
-		"POST /file":         respond(s, s.file, sendBytes),
+		"POST /file":         respond(s, s.file, s.sendFile),
 		"POST /conversation": call(s, s.index.conversation),
 		"POST /mark":         call(s, s.change(s.mailbox.MarkRead)),
 		"POST /delete":       call(s, s.change(s.delete)),
@@ -129,11 +130,6 @@ func respond[In, Out any](s *server, do func(In) (Out, error), send func(http.Re
 		}
 		send(w, out)
 	}
-}
-
-func sendBytes(w http.ResponseWriter, content []byte) {
-	w.Header().Set("Content-Type", "application/octet-stream")
-	_, _ = w.Write(content) // fails if the browser has gone
 }
 
 // state is all that the page keeps up to date.
@@ -218,20 +214,43 @@ type fileQuery struct {
 	Index uint   `json:"index"`
 }
 
-func (s *server) file(q fileQuery) ([]byte, error) {
+func (s *server) file(q fileQuery) (a letter.Attachment, err error) {
 	last := s.lastFiles.Load()
 	if last == nil || last.id != q.ID {
 		_, l, err := s.open(q.ID)
 		if err := cmp.Or(err, l.Cause); err != nil {
-			return nil, err
+			return a, err
 		}
 		last = &attachments{q.ID, l.Attachments}
 		s.lastFiles.Store(last)
 	}
 	if q.Index >= uint(len(last.files)) {
-		return nil, errors.New("the message has no such file")
+		return a, errors.New("the message has no such file")
 	}
-	return last.files[q.Index].Content, nil
+	a = last.files[q.Index]
+	if problem := problemOf(a); problem != "" {
+		return a, errors.New(problem)
+	}
+	return a, nil
+}
+
+// sendFile streams a file. After a wrong part the response is shorter than it has said, so the browser saves nothing.
+func (s *server) sendFile(w http.ResponseWriter, a letter.Attachment) {
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Content-Length", strconv.FormatInt(a.Bytes, 10))
+	if a.Parts == nil {
+		_, _ = w.Write(a.Content) // fails if the browser has gone
+		return
+	}
+	_, err := a.Parts.WriteTo(w)
+	_, onDisk := errors.AsType[*fs.PathError](err)
+	if onDisk || errors.Is(err, letter.ErrIncomplete) {
+		s.flags.Warnings.Warn("the file %s is not downloaded: %v", inbox.HarmlessName(a.Name), err)
+	}
+	if err != nil {
+		_ = http.NewResponseController(w).Flush() // the page must tell this from a command that has ended
+		panic(http.ErrAbortHandler)
+	}
 }
 
 // change returns a call that applies do to messages, and reports whether it has worked. A failure becomes a warning,

@@ -62,11 +62,12 @@ const (
 type Attachment struct {
 	Name      string   `json:"name"` // as the sender has written it
 	MediaType string   `json:"mediaType,omitempty"`
-	Bytes     int      `json:"bytes"`
+	Bytes     int64    `json:"bytes"`
 	Path      string   `json:"path,omitempty"`  // where it is saved
 	Links     []string `json:"links,omitempty"` // which are not fetched
 	Error     string   `json:"error,omitempty"` // why it is not saved
 	Content   []byte   `json:"-"`               // only with Opener.InMemory
+	Parts     *Parts   `json:"-"`               // stands in for Content if the file has come in parts, and none is missing
 }
 
 // WriteJSON writes the letter as one line of JSON in ASCII.

@@ -18,12 +18,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 )
 
-// A file costs a sender a few bytes, and the reader a block of the disk and two syncs.
-const (
-	maxFiles       = 100  // of one message
-	maxOfStrangers = 1000 // written in an hour, of all messages that are not proved to be from a contact
-)
-
 // maxParties is how many senders an Opener keeps in memory.
 const maxParties = 32
 
@@ -44,13 +38,15 @@ type Opener struct {
 	OnlyFirst bool
 	// InMemory saves no attachments, and returns all of them with their content. It still saves the keys of senders.
 	InMemory bool
+	// OfArchive means that the mail is fetched from an archive, which may lack parts that the mailbox has.
+	OfArchive bool
 
 	ofStrangers int // files in the hour from countedFrom
 	countedFrom time.Time
 	parties     map[did.ID]did.Party // of the last senders
 }
 
-// Open returns the letter in an entry, and saves its attachments. An envelope that does not open is a letter with Error.
+// Open returns the letter in an entry, claims its parts, and saves its attachments. An envelope that does not open is a letter with Error.
 // The letter is valid with an error too, which says that something could not be saved.
 func (o *Opener) Open(e inbox.Entry) (Letter, error) { return o.save(e, o.read(e)) }
 
@@ -86,11 +82,12 @@ func (o *Opener) save(e inbox.Entry, r reading) (Letter, error) {
 	if o.InMemory && !r.Proved {
 		r.Name = r.opened.Message.Name()
 	}
+	parts, errParts := o.claim(e, r.opened.Message.Attachments)
 	// The keys of a sender are looked up only until the message has opened.
 	saves := !o.OnlyFirst || e.IsNew() || len(r.lookedUp) > 0 || o.Inbox.IsUnopened(e)
 	errKeys := o.keepSenders(e, r.lookedUp)
-	errFiles := o.attach(&r.Letter, e, r.opened.Message.Attachments, saves)
-	return r.Letter, cmp.Or(errFiles, errKeys)
+	errFiles := o.attach(&r.Letter, e, r.opened.Message.Attachments, parts, saves)
+	return r.Letter, cmp.Or(errParts, errFiles, errKeys)
 }
 
 // outside returns what is known of an entry without opening it.
@@ -224,50 +221,4 @@ func (l *Letter) setContent(m didcrypt.Message) {
 	} else if json.Valid(m.Body) {
 		l.Body = m.Body
 	}
-}
-
-// attach lists the attachments, and either saves them or looks for their files. It returns the first error.
-func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, saves bool) (first error) {
-	isLimited := !o.AllFiles && !o.InMemory
-	if isLimited && len(attachments) > maxFiles {
-		attachments, l.Omitted = attachments[:maxFiles], len(attachments)-maxFiles
-	}
-	isCounted := isLimited && l.Contact == ""
-	folder := cmp.Or(o.Folder, o.Inbox.FilesOf(e))
-	for i, a := range attachments {
-		listed := Attachment{Name: a.Filename, MediaType: a.MediaType, Bytes: len(a.Content), Links: a.Links}
-		if a.Content != nil && !o.InMemory && (isCounted || !saves) {
-			listed.Path = inbox.FindAttachment(folder, a.Filename, a.Content, i)
-		}
-		switch {
-		case a.Content == nil && len(a.Links) == 0:
-			listed.Error = "it is damaged"
-		case a.Content == nil || listed.Path != "": // there is nothing to save
-		case o.InMemory:
-			listed.Content = a.Content
-		case !saves:
-			listed.Error = fmt.Sprintf(`"holdmail read %d" saves it`, e.Number)
-		case isCounted && !o.countFile():
-			l.Omitted++
-			continue
-		default:
-			path, err := inbox.SaveAttachment(folder, a.Filename, a.Content)
-			if err != nil {
-				listed.Error, first = err.Error(), cmp.Or(first, err)
-			} else {
-				listed.Path = path
-			}
-		}
-		l.Attachments = append(l.Attachments, listed)
-	}
-	return first
-}
-
-// countFile counts a stranger's file that is to be written, and reports whether it is within maxOfStrangers.
-func (o *Opener) countFile() bool {
-	if time.Since(o.countedFrom) > time.Hour {
-		o.ofStrangers, o.countedFrom = 0, time.Now()
-	}
-	o.ofStrangers++
-	return o.ofStrangers <= maxOfStrangers
 }

@@ -19,7 +19,7 @@ func TestStrangersCannotFillTheDiskWithSmallFiles(t *testing.T) {
 		for n := from; n < to; n++ {
 			files = append(files, didcrypt.Attachment{Filename: fmt.Sprint(n, ".jpg"), Content: fmt.Append(nil, n)})
 		}
-		err := o.attach(&l, inbox.Entry{}, files, saves)
+		err := o.attach(&l, inbox.Entry{}, files, nil, saves)
 		saved, _ := filepath.Glob(filepath.Join(o.Folder, "*.jpg")) // Wine keeps the mark of a download in a second file
 		if err != nil || len(l.Attachments) != listed || l.Omitted != len(files)-listed || len(saved) != inFolder {
 			t.Errorf("%s: %d are listed, %d omitted and %d in the folder, %v; want %d listed and %d in the folder",

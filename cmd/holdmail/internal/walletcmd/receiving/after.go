@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 )
 
@@ -55,8 +53,8 @@ func (d *display) showSequence(ctx context.Context) error {
 	}
 	for _, e := range entries {
 		l := d.open(e, d.asker)
-		if errors.Is(l.Cause, fs.ErrNotExist) && !paths.IsTaken(e.Path) {
-			continue // it was deleted meanwhile
+		if isGone(e, l) {
+			continue
 		}
 		l.New = d.sequence.fresh[e.ID]
 		switch err := d.present(ctx, e, l); {
@@ -74,5 +72,9 @@ func (d *display) showSequence(ctx context.Context) error {
 // skipsRetry reports whether read --after leaves a marked entry alone. A higher number waits for its turn, and one that
 // only lacks its printing waits for a plain read.
 func (d *display) skipsRetry(u inbox.Unopened) bool {
-	return d.sequence != nil && (u.Number > d.sequence.printed || u.Sender == "" && !d.inbox.IsUnopened(errorMark(u.Entry)))
+	if d.sequence == nil {
+		return false
+	}
+	onlyUnprinted := u.Sender == "" && !u.IsCompleted && !d.inbox.IsUnopened(errorMark(u.Entry))
+	return u.Number > d.sequence.printed || onlyUnprinted
 }

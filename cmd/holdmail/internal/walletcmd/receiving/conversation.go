@@ -67,7 +67,7 @@ func (r Reading) showConversation(ctx context.Context, owner *identity.Identity,
 	if err != nil {
 		return err
 	}
-	folder.PruneSummaries()
+	folder.Prune()
 	c := r.newCollector(ctx, owner, folder)
 	defer c.senders.close()
 	v := r.newConversation(ctx, c, screen, p)
@@ -115,6 +115,13 @@ func (v *conversation) follow(ctx context.Context) error {
 	defer v.tell()
 	defer v.summarize()
 	v.reloadPartner()
+	marked, _ := v.inbox.Unopened() // a plain read warns of the error
+	for _, u := range marked {
+		if u.IsCompleted && v.printed[u.ID] {
+			delete(v.printed, u.ID)
+			delete(v.notSeen, u.ID)
+		}
+	}
 	if len(v.again) > 0 && time.Now().After(v.retryAt) {
 		for _, id := range v.again {
 			delete(v.notSeen, id)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
@@ -69,16 +70,24 @@ func (d *display) showEarlier(ctx context.Context) error {
 	}
 	var late []inbox.Entry
 	for len(d.earlier) > 0 {
-		switch err := d.show(ctx, d.earlier[0]); {
-		case errors.Is(err, inbox.ErrLater):
-			late = append(late, d.earlier[0])
-		case err != nil:
-			return err
+		e := d.earlier[0]
+		if l := d.open(e, d.asker); !isGone(e, l) {
+			switch err := d.present(ctx, e, l); {
+			case errors.Is(err, inbox.ErrLater):
+				late = append(late, e)
+			case err != nil:
+				return err
+			}
 		}
 		d.earlier = d.earlier[1:]
 	}
 	d.earlier = late
 	return nil
+}
+
+// isGone reports whether an entry was deleted since it was listed, or was a part that a letter has claimed.
+func isGone(e inbox.Entry, l letter.Letter) bool {
+	return errors.Is(l.Cause, fs.ErrNotExist) && !paths.IsTaken(e.Path)
 }
 
 // showAll makes a pass over the earlier and the new messages.

@@ -96,6 +96,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	done := make(chan struct{})
 	notices := make([][]string, len(addresses))
 	c.losses = &lossQueue{}
+	drained := time.Now()
 	var running sync.WaitGroup
 	for i, address := range addresses {
 		running.Go(func() {
@@ -122,6 +123,10 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 		}
 	}
 	running.Wait()
+	if errors.Join(errs...) != nil {
+		drained = time.Time{}
+	}
+	c.gather(ctx, drained)
 	c.losses.warn()
 	c.Warnings.WarnEach(append(slices.Concat(notices...), c.savedForOld()...))
 	switch {
@@ -149,7 +154,8 @@ type fetchState struct {
 	read      Reading
 	cursors   *cursors // may be nil
 	directory *directory
-	senders   *lookups  // looks up the senders of new mail
+	senders   *lookups // looks up the senders of new mail
+	gatherer  *gatherer
 	unsorted  *unsorted // nil unless the mailbox is a wallet's, and read removes mail from it
 }
 

@@ -55,10 +55,14 @@ func (c collector) followList(ctx context.Context, isDue func() bool, show func(
 	fetched := make(chan struct{}, 1)
 	fetched <- struct{}{} // this shows what an earlier read has saved
 	asked := make(chan struct{}, len(addresses))
-	for _, address := range addresses {
+	drained := drains{times: make([]time.Time, len(addresses))}
+	for i, address := range addresses {
 		first := sync.OnceFunc(func() { asked <- struct{}{} })
 		running.Go(func() {
-			c.watch(ctx, address, func() {
+			c.watch(ctx, address, func(began time.Time, err error) {
+				if err == nil {
+					drained.note(i, began)
+				}
 				first()
 				select {
 				case fetched <- struct{}{}:
@@ -80,6 +84,7 @@ func (c collector) followList(ctx context.Context, isDue func() bool, show func(
 				return next, err
 			}
 		case <-fetched:
+			c.gather(ctx, drained.oldest())
 		}
 		if !isDue() {
 			continue
@@ -103,7 +108,7 @@ func (c collector) awaitFirstFetches(ctx context.Context, asked chan struct{}) {
 }
 
 // watch fetches from one relay until ctx ends, and calls fetched at the end of each call.
-func (c collector) watch(ctx context.Context, address string, fetched func()) {
+func (c collector) watch(ctx context.Context, address string, fetched func(began time.Time, err error)) {
 	var relay *client.Client
 	var err error       // the error of the last call
 	var asked time.Time // when the relay was last asked for losses
@@ -135,7 +140,7 @@ func (c collector) watch(ctx context.Context, address string, fetched func()) {
 		if ctx.Err() != nil {
 			return
 		}
-		fetched()
+		fetched(start, err)
 		if errors.Is(err, errReplaced) {
 			return
 		}

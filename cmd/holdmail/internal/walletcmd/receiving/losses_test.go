@@ -14,7 +14,7 @@ import (
 
 func collectorOf(t *testing.T, relays ...string) collector {
 	owner, _ := wallettest.SavedIdentity(t, "")
-	return collector{fetchState: fetchState{directory: &directory{}}, owner: owner, inbox: inbox.Inbox(t.TempDir()), relays: relays, maxAnswer: 1 << 20}
+	return collector{fetchState: fetchState{directory: &directory{}, gatherer: &gatherer{}}, owner: owner, inbox: inbox.Inbox(t.TempDir()), relays: relays, maxAnswer: 1 << 20}
 }
 
 func TestReadWarnsOfEachLossOnce(t *testing.T) {
@@ -92,7 +92,7 @@ func TestReadWarnsOnceOfLossesAtAnOldAddress(t *testing.T) {
 	_, file := wallettest.SavedIdentity(t, relay.URL)
 	present := wallettest.NewIdentity(t)
 	wallettest.WantError(t, wallet.ReplaceIdentity(present, file), "")
-	c := collector{owner: present, inbox: inbox.Inbox(wallet.MailOf(file)), relays: []string{relay.URL}, maxAnswer: 1 << 20, source: source{file: file}}
+	c := collector{fetchState: fetchState{gatherer: &gatherer{}}, owner: present, inbox: inbox.Inbox(wallet.MailOf(file)), relays: []string{relay.URL}, maxAnswer: 1 << 20, source: source{file: file}}
 	for _, want := range []int{1, 0} {
 		_, got := wallettest.Printed(t, func() error { return c.collect(t.Context(), func() error { return nil }) })
 		if strings.Count(got, "3 messages expired at "+relay.URL+" for an old address of yours") != want {

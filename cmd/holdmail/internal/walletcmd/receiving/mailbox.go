@@ -37,7 +37,8 @@ func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
 	if err != nil {
 		return nil, err
 	}
-	folder.PruneSummaries()
+	folder.Prune()
+	folder.SortOutParts()
 	c := Reading{FetchFlags: f}.newCollector(ctx, owner, folder)
 	c.source.command, c.source.known = "inbox", &knownFiles{losses: new(sync.Map)}
 	m := &Mailbox{c: c, opener: c.opener(), rotations: newRotations(ctx, f, c.directory)}
@@ -80,7 +81,7 @@ func (m *Mailbox) Fetch(ctx context.Context) error {
 	}
 	c := m.c.read.newCollector(ctx, owner, m.c.inbox)
 	defer c.senders.close()
-	c.source = m.c.source
+	c.source, c.gatherer = m.c.source, m.c.gatherer
 	m.c.directory.relays.Store(&c.relays)
 	if err := c.collect(ctx, func() error { return nil }); err != nil {
 		return err
@@ -224,7 +225,8 @@ func (m *Mailbox) Delete(ctx context.Context, entries []inbox.Entry) error {
 		entries, err = m.c.inbox.SeenIf(oneOf(entries))
 	}
 	if err == nil {
-		_, err = m.c.inbox.Delete(ctx, entries)
+		book, _ := m.c.read.ReadBook() // ReloadContacts warns of the error
+		_, err = wallet.OfflineOpener(m.c.owner, m.c.inbox, book).Delete(ctx, entries)
 	}
 	if errors.Is(err, inbox.ErrBusy) {
 		return inbox.ErrNotDeleted

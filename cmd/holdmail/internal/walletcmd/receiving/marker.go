@@ -110,7 +110,7 @@ func (m *marker) remindOfMove(c contacts.Contact) {
 
 // opener returns an Opener for the owner's mail, without contacts and without a Lookup.
 func (c collector) opener() letter.Opener {
-	return letter.Opener{Inbox: c.inbox, Secrets: wallet.SecretsOf(c.owner), MaxBytes: c.maxAnswer}
+	return letter.Opener{Inbox: c.inbox, Secrets: wallet.SecretsOf(c.owner), MaxBytes: c.maxAnswer, OfArchive: c.read.Archive}
 }
 
 // mark has a later read try a letter again.

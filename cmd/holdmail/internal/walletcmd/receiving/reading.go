@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
@@ -81,6 +82,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 	if err != nil {
 		return err
 	}
+	folder.SortOutParts()
 	if r.With != "" {
 		return r.showConversation(ctx, owner, folder, screen)
 	}
@@ -125,7 +127,7 @@ func (r Reading) newCollector(ctx context.Context, owner *identity.Identity, fol
 	if len(c.relays) == 0 {
 		c.relays = wallet.RelaysOf(owner)
 	}
-	c.fetchState = fetchState{read: r, cursors: &cursors{}, directory: r.newDirectory(c)}
+	c.fetchState = fetchState{read: r, cursors: &cursors{}, gatherer: &gatherer{}, directory: r.newDirectory(c)}
 	c.senders = newLookups(ctx, c.directory, maxSenders)
 	if !r.Keep && !r.Archive && isOfWallet(owner) {
 		c.unsorted = &unsorted{ids: map[string]bool{}}
@@ -144,7 +146,9 @@ func (c collector) readOnce(ctx context.Context, d *display) error {
 	}
 	show := func() error { err = d.showAll(ctx); return err }
 	var unfetched error // a relay that fails holds up no mail that is saved
-	if !c.read.Offline {
+	if c.read.Offline {
+		c.gather(ctx, time.Time{})
+	} else {
 		unfetched = c.collect(ctx, show)
 	}
 	for again := c.read.Offline || c.unsorted != nil || d.isWaiting(); again && err == nil; again = d.isWaiting() {
@@ -152,6 +156,7 @@ func (c collector) readOnce(ctx context.Context, d *display) error {
 		err = cmp.Or(context.Cause(ctx), c.withInbox(show))
 	}
 	if err == nil {
+		retries.addCompleted()
 		err = retries.finish(ctx, func() error { return c.withInbox(func() error { return retries.show(ctx) }) })
 	}
 	if err == nil {

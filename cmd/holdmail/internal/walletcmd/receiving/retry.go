@@ -67,6 +67,16 @@ func (d *display) startRound(ctx context.Context) *round {
 	return r
 }
 
+// addCompleted adds the letters that late parts have completed since the start of the round.
+func (r *round) addCompleted() {
+	marked, _ := r.display.inbox.Unopened() // startRound has warned of the error
+	for _, u := range marked {
+		if u.IsCompleted && !slices.ContainsFunc(r.letters, func(known inbox.Unopened) bool { return known.ID == u.ID }) {
+			r.letters = append(r.letters, u)
+		}
+	}
+}
+
 func (r *round) close() { r.senders.close() }
 
 // show prints the letters that open with the answers so far. It waits for no lookup.

@@ -93,7 +93,7 @@ func (c collector) earlierParts(p partner, book contacts.Book, name string) (not
 
 // hasPart reports whether an old identity has a letter to or from the partner in a folder. It uses no network.
 func (c collector) hasPart(old wallet.OldIdentity, mail string, p partner, book contacts.Book) bool {
-	inbox.Inbox(mail).PruneSummaries()
+	inbox.Inbox(mail).Prune()
 	if copies, _ := sent.In(mail).List(old.DID(), p.dids...); len(copies) > 0 {
 		return true
 	}
@@ -143,7 +143,7 @@ func (own *ownLetter) open(secrets []didcrypt.Secret) letter.Copy {
 		c.ID, c.Thread, c.Text, c.Cut = kept.ID, kept.Thread, &kept.Text, kept.Cut
 	}
 	for _, f := range kept.Files {
-		c.Attachments = append(c.Attachments, letter.Attachment{Name: f.Name, MediaType: f.MediaType, Bytes: f.Bytes})
+		c.Attachments = append(c.Attachments, letter.Attachment{Name: f.Name, MediaType: f.MediaType, Bytes: int64(f.Bytes)})
 	}
 	own.opened = &c
 	return c

@@ -73,13 +73,24 @@ func (w Writer) Send(ctx context.Context, to contacts.Contact, compose func() (D
 	}
 	typing := time.Now()
 	if o.draft, err = compose(); err != nil {
-		return err
+		return withLinkAdvice(err, to.DID)
 	}
 	if w.Again {
 		o.draft.salt = rand.Text()
 	}
 	o.Until = o.Until.Add(time.Since(typing)) // the time to write the message does not count
-	return o.send(ctx, NewRetrier(w.CorrespondentFlags))
+	return withLinkAdvice(o.send(ctx, NewRetrier(w.CorrespondentFlags)), to.DID)
+}
+
+// withLinkAdvice names the recipient's form, which sends files in parts, in the error of a message that is too large.
+func withLinkAdvice(err error, to did.ID) error {
+	if !errors.Is(err, ErrDraftSize) && !transport.FailureIn(err).TooLarge {
+		return err
+	}
+	if _, noForm := to.FormEndpoints(); noForm != nil {
+		return err
+	}
+	return fmt.Errorf("%w; in a browser, the recipient's link may take more", err)
 }
 
 // Submit sends a draft as a new message, as with --again. The caller must run Retrier.Follow meanwhile. The state is

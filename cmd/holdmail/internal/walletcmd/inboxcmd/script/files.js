@@ -53,11 +53,21 @@ function headOf(file, save) {
 }
 
 /**
+ * Returns all of a file, or throws.
+ * @param {Calls['file'][0]} place
+ * @param {AbortSignal} [signal]
+ */
+async function contentOf(place, signal) {
+  const response = await request('file', place, signal);
+  return response.blob().catch(() => { throw new Error('The file has come incomplete, so nothing is saved or shown.'); });
+}
+
+/**
  * @param {Attachment} file
  * @param {Calls['file'][0]} place
  */
 async function download(file, place) {
-  const href = URL.createObjectURL(await (await request('file', place)).blob());
+  const href = URL.createObjectURL(await contentOf(place));
   element('a', { href, download: file.saveAs }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
@@ -70,7 +80,7 @@ async function download(file, place) {
  * @returns {Promise<HTMLImageElement>}
  */
 async function loadPicture(file, place, signal) {
-  const bytes = await (await request('file', place, signal)).arrayBuffer();
+  const bytes = await contentOf(place, signal);
   return new Promise((resolve, reject) => {
     const onerror = () => reject(new Error('This browser cannot show the picture.'));
     const image = element('img', { alt: `Enlarge the picture ${file.name}`, onerror });

@@ -10,6 +10,7 @@
  * @property {AbortController} closer
  * @property {Message} [message]
  * @property {ConversationView} [conversation]
+ * @property {number} [version] of the state at which the files were last asked for
  */
 
 const readingUI = {
@@ -207,6 +208,22 @@ function updateView(id) {
     showHead(message);
   }
   conversation?.update(state.version);
+  updateFiles(view).catch(() => {}); // the next poll reports a command that has ended
+}
+
+/**
+ * Offers the files of the open message that late parts have completed.
+ * @param {View} opened
+ */
+async function updateFiles(opened) {
+  const { message, closer: { signal } } = opened;
+  if (!message?.files.some((file) => file.problem) || opened.version === state.version) return;
+  opened.version = state.version;
+  const { files } = await ask('message', opened.id, signal);
+  if (files.every((file, i) => file.problem === message.files[i]?.problem)) return;
+  message.files = files;
+  clearFiles();
+  showFiles(message, signal);
 }
 
 /** Never chooses a recipient, because the owner may be typing. */

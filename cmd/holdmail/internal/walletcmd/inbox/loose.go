@@ -1,0 +1,131 @@
+package inbox
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
+)
+
+const (
+	// partsFolder has the loose parts, which no letter has claimed. The time of each file is when this computer saved it.
+	partsFolder = "parts"
+	// reportedFile has the size of the loose parts that the owner knows of, in bytes.
+	reportedFile = "parts-reported"
+)
+
+// LooseParts are the parts that no letter has claimed, oldest first.
+type LooseParts []LoosePart
+
+// LoosePart is a file in parts/.
+type LoosePart struct {
+	ID    string
+	Saved time.Time
+	Bytes int64
+}
+
+// Bytes returns the size of the files.
+func (parts LooseParts) Bytes() (sum int64) {
+	for _, p := range parts {
+		sum += p.Bytes
+	}
+	return sum
+}
+
+// Size describes the size of the files, rounded up.
+func (parts LooseParts) Size() string { return fmt.Sprint((parts.Bytes()+1e6-1)/1e6, " MB") }
+
+// PartsFolder returns the folder of the loose parts.
+func (in Inbox) PartsFolder() string { return in.path(partsFolder) }
+
+// Loose returns the loose parts. It first removes the copies of claimed parts, which a second relay may have brought.
+func (in Inbox) Loose() (parts LooseParts, err error) {
+	entries, err := in.looseIf(func(Entry) bool { return true })
+	if err != nil || len(entries) == 0 {
+		return nil, err
+	}
+	claimed, err := in.claimed()
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if claimed[e.ID] {
+			owned.RemoveAll(e.Path) // the next call tries again
+		} else {
+			parts = append(parts, LoosePart{e.ID, e.Arrived, e.bytes})
+		}
+	}
+	slices.SortFunc(parts, func(a, b LoosePart) int { return cmp.Or(a.Saved.Compare(b.Saved), cmp.Compare(a.ID, b.ID)) })
+	return parts, nil
+}
+
+func (in Inbox) looseIf(wanted func(Entry) bool) ([]Entry, error) {
+	return in.list(partsFolder, func(name string) (Entry, bool) { return Entry{ID: name}, wanted(Entry{ID: name}) })
+}
+
+// RemoveLoose removes loose parts, and returns those that are gone. It does not remember them, because another relay may
+// still bring them with their letter.
+func (in Inbox) RemoveLoose(parts LooseParts) (removed LooseParts, err error) {
+	for _, p := range parts {
+		if failed := owned.RemoveAll(in.path(partsFolder, p.ID)); failed != nil {
+			err = cmp.Or(err, failed)
+		} else {
+			removed = append(removed, p)
+		}
+	}
+	return removed, err
+}
+
+// SortOutParts moves the parts that an older release has saved as new entries to the loose parts, as far as it can.
+func (in Inbox) SortOutParts() {
+	var parts []Entry
+	in.waitingIf(func(e Entry) bool {
+		e.Path = in.path(newFolder, e.ID)
+		if uuid.Validate(e.ID) == nil && isPart(e) {
+			parts = append(parts, e)
+		}
+		return false
+	})
+	if len(parts) == 0 || owned.MakeFolder(in.PartsFolder()) != nil {
+		return
+	}
+	for _, e := range parts {
+		if os.Chtimes(e.Path, time.Now(), time.Now()) == nil {
+			durable.Rename(e.Path, in.path(partsFolder, e.ID))
+		}
+	}
+}
+
+// ReportedBytes returns the size that KeepReportedBytes has saved, or 0.
+func (in Inbox) ReportedBytes() int64 {
+	text, _ := os.ReadFile(in.path(reportedFile))
+	bytes, _ := strconv.ParseInt(string(text), 10, 64)
+	return bytes
+}
+
+// KeepReportedBytes saves the size of the loose parts that the owner knows of. After a failure, they are reported again.
+func (in Inbox) KeepReportedBytes(bytes int64) {
+	if bytes == 0 {
+		owned.RemoveAll(in.path(reportedFile))
+	} else {
+		owned.ReplaceFile(in.path(reportedFile), strconv.AppendInt(nil, bytes, 10))
+	}
+}
+
+// withLooseParts adds to the error of a full disk how much of it the loose parts take.
+func (in Inbox) withLooseParts(err error) error {
+	if !durable.IsFull(err) {
+		return err
+	}
+	if parts, _ := in.Loose(); len(parts) > 0 {
+		return fmt.Errorf("%w; parts of files that wait for their message take %s in %s", err, parts.Size(), in.PartsFolder())
+	}
+	return err
+}

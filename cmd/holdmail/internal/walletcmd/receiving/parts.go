@@ -1,0 +1,173 @@
+package receiving
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// Anybody can send parts, and never send their letter.
+const (
+	looseLifetime = 7 * 24 * time.Hour
+	maxLooseBytes = 1 << 30
+	minLooseBytes = 64 << 10 // what a smaller part counts as
+)
+
+// gatherer is what a command remembers about loose parts. It is safe for concurrent use.
+type gatherer struct {
+	mu        sync.Mutex // guards the rest, for the length of a call of gather
+	files     paths.Watch
+	linkless  map[string]bool // the ids of the entries that link to no part
+	hasTold   bool            // the user was told of loose parts, and there have been some ever since
+	hasWarned bool            // the user was warned of the present failure
+}
+
+// gather lets the letters claim the loose parts. Unless the read is offline, it then removes the parts that have waited too
+// long or take too much room, and reports the rest. drained is a time at which all relays had no further mail, or zero. A
+// failure is only a warning.
+func (c collector) gather(ctx context.Context, drained time.Time) {
+	g := c.gatherer
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if c.read.Archive || c.read.Keep || c.source.fixedRelays { // the letter may be where this read does not take it from
+		drained = time.Time{}
+	}
+	err := c.withInbox(func() error { return c.sortLoose(ctx, drained) })
+	if err != nil && !g.hasWarned && ctx.Err() == nil && !errors.Is(err, errReplaced) {
+		c.Warnings.Warn("the parts of files in %s stay as they are: %v", c.inbox.PartsFolder(), err)
+	}
+	if g.hasWarned = err != nil; g.hasWarned {
+		g.files.Reset()
+	}
+}
+
+func (c collector) sortLoose(ctx context.Context, drained time.Time) error {
+	loose, err := c.inbox.Loose()
+	if len(loose) > 0 && c.gatherer.files.Changed(c.inbox.Folders()...) {
+		loose, err = c.offer(ctx, loose, c.inbox.Incomplete)
+	}
+	if err != nil || c.read.Offline {
+		return err
+	}
+	if old, excess := dueParts(loose, drained); old+excess > 0 {
+		if loose, err = c.offer(ctx, loose, c.inbox.Seen); err != nil {
+			return err
+		}
+	}
+	old, excess := dueParts(loose, drained)
+	errOld := c.removeLoose(loose[:old], "their message has not come in a week")
+	errExcess := c.removeLoose(loose[old:old+excess], "such parts may take 1 GiB, and these were the oldest")
+	c.tellOfLoose(loose[old+excess:])
+	return cmp.Or(errOld, errExcess)
+}
+
+// offer lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose.
+func (c collector) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error)) (inbox.LooseParts, error) {
+	isLoose := make(map[string]bool, len(loose))
+	for _, p := range loose {
+		isLoose[p.ID] = true
+	}
+	g := c.gatherer
+	if g.linkless == nil {
+		g.linkless = map[string]bool{}
+	}
+	book, _ := c.read.ReadBook() // the display warns of the error
+	opener := wallet.OfflineOpener(c.owner, c.inbox, book)
+	fresh := func() ([]inbox.Entry, error) { return c.inbox.NewExcept(g.linkless) }
+	for _, list := range []func() ([]inbox.Entry, error){fresh, seen} { // in this order, a letter that moves is in one of the lists
+		entries, err := list()
+		for _, e := range entries {
+			if err == nil && !g.linkless[e.ID] {
+				err = cmp.Or(context.Cause(ctx), g.claim(opener, e, isLoose))
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	left, err := c.inbox.Loose()
+	return slices.DeleteFunc(left, func(p inbox.LoosePart) bool { return !isLoose[p.ID] }), err // no letter was asked about newer ones
+}
+
+// claim lets a letter claim if it links to a loose part.
+func (g *gatherer) claim(opener *letter.Opener, e inbox.Entry, isLoose map[string]bool) error {
+	files, err := opener.Links(e)
+	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if files == nil {
+		g.linkless[e.ID] = err == nil
+		return nil
+	}
+	if !slices.ContainsFunc(slices.Concat(files...), func(link didcrypt.PartLink) bool { return isLoose[inbox.PartID(link)] }) {
+		return nil
+	}
+	_, err = opener.Inbox.Claim(e, files)
+	return err
+}
+
+// dueParts returns how many of the oldest parts have waited too long, and how many after these exceed maxLooseBytes.
+func dueParts(loose inbox.LooseParts, drained time.Time) (old, excess int) {
+	for old < len(loose) && drained.Sub(loose[old].Saved) > looseLifetime {
+		old++
+	}
+	var counted int64
+	for _, p := range slices.Backward(loose[old:]) {
+		if counted += max(p.Bytes, minLooseBytes); counted > maxLooseBytes {
+			excess++
+		}
+	}
+	return old, excess
+}
+
+func (c collector) removeLoose(parts inbox.LooseParts, reason string) error {
+	removed, err := c.inbox.RemoveLoose(parts)
+	if len(removed) > 0 {
+		c.Warnings.Warn("removed %s of parts of files without a message from %s, because %s", removed.Size(), c.inbox.PartsFolder(), reason)
+	}
+	return err
+}
+
+// tellOfLoose says how much waits, if that is more than the user knows. A command says it only once during an upload.
+func (c collector) tellOfLoose(loose inbox.LooseParts) {
+	g, bytes, reported := c.gatherer, loose.Bytes(), c.inbox.ReportedBytes()
+	g.hasTold = g.hasTold && len(loose) > 0
+	if bytes == reported || (bytes > reported && g.hasTold) {
+		return
+	}
+	if bytes > reported {
+		g.hasTold = true
+		c.Warnings.Tell("%s of parts of files wait in %s for their message: an upload is still running, or was given up; they are kept for a week",
+			loose.Size(), c.inbox.PartsFolder())
+	}
+	c.inbox.KeepReportedBytes(bytes)
+}
+
+// drains has the time at which the last complete fetch from each relay has begun. It is safe for concurrent use.
+type drains struct {
+	mu    sync.Mutex // guards times
+	times []time.Time
+}
+
+func (d *drains) note(relay int, began time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.times[relay] = began
+}
+
+// oldest returns the argument of gather.
+func (d *drains) oldest() time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.MinFunc(d.times, time.Time.Compare)
+}
