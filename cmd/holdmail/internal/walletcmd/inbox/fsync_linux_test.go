@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 	"github.com/holdmail/holdmail/storage/fsynctest"
 )
 
@@ -16,6 +17,14 @@ func TestSyncSyncsEachEnvelopeAndThenTheNames(t *testing.T) {
 		Prepare: func(t *testing.T, folder string) func() error {
 			store := inbox.Inbox(folder).Store()
 			return func() error { return errors.Join(store.Save(client.Message{Envelope: "mail"}), store.Sync()) }
+		},
+	}, fsynctest.Case{
+		Name: "a part",
+		Want: []string{"parts/.*.new-*", "parts", "new"},
+		Prepare: func(t *testing.T, folder string) func() error {
+			parts, _ := wallettest.InParts(t, wallettest.NewAddress(t, "https://a.example").DID(), "a", []byte("b"), 1)
+			store := inbox.Inbox(folder).Store()
+			return func() error { return errors.Join(store.Save(client.Message{Envelope: parts[0]}), store.Sync()) }
 		},
 	})
 }

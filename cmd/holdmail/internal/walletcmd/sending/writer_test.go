@@ -268,3 +268,25 @@ func TestASealedDraftKeepsItsHeaders(t *testing.T) {
 		t.Errorf("got %+v, %v; want a proved message with the headers of its draft", opened, err)
 	}
 }
+
+func TestAMessageThatIsTooLargeNamesTheLinkOfARecipientWithAForm(t *testing.T) {
+	const advice = "the recipient's link may take more"
+	p := newPenPals(t, stored)
+	p.limitTo(1)
+	wallettest.WantError(t, run(t, p.letter(2)), advice)
+	p.theirs.answer.Store(relayOff)
+	wantNone := func(err error) {
+		t.Helper()
+		if err == nil || strings.Contains(err.Error(), advice) {
+			t.Errorf("error = %v, want one without the link", err)
+		}
+	}
+	p.Text = new("short")
+	wantNone(run(t, p.Send))
+	sendTooMuch := func(endpoint string) error {
+		to := contacts.Contact{DID: wallettest.NewAddress(t, endpoint).DID()}
+		return p.writer().Send(t.Context(), to, func() (Draft, error) { return Draft{}, ErrDraftSize })
+	}
+	wallettest.WantError(t, sendTooMuch("https://relay.example"), advice)
+	wantNone(sendTooMuch("http://192.168.1.2:4236")) // a browser encrypts only behind HTTPS
+}

@@ -1,0 +1,71 @@
+package inboxcmd
+
+import (
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+const photo = "\xff\xd8\xff and the rest of a photo"
+
+func withAttachment(a didcrypt.Attachment) func(*didcrypt.Message) {
+	return func(m *didcrypt.Message) { m.Attachments = append(m.Attachments, a) }
+}
+
+func TestAFileIsOfferedOnceItsLastPartHasCome(t *testing.T) {
+	o := newOwner(t)
+	parts, attachment := wallettest.InParts(t, o.DID(), "a.jpg", []byte(photo), 20)
+	o.save(parts[0])
+	wallettest.Ask[none](t, o.page, "fetch", none{})
+	o.awaitNotice("1 MB of parts of files wait")
+	want(t, "list", o.list(""), "")
+
+	id := o.get(anonymous, "look", withAttachment(attachment))
+	want(t, "problem", strings.HasPrefix(o.open(id).Files[0].Problem, "it is incomplete"), true)
+	res, _ := wallettest.Post(t, o.page, "file", fileQuery{ID: id})
+	want(t, "status of the download", res.StatusCode, http.StatusConflict)
+	o.change("mark", id)
+
+	o.save(parts[1])
+	wallettest.Ask[none](t, o.page, "fetch", none{})
+	want(t, "list", o.list(""), "look#1*")
+	want(t, "file", o.open(id).Files[0], file{Name: "a.jpg", SaveAs: "a.jpg", Bytes: int64(len(photo)), Picture: "image/jpeg"})
+	_, body := wallettest.Post(t, o.page, "file", fileQuery{ID: id})
+	want(t, "download", string(body), photo)
+	o.change("mark", id)
+	want(t, "list", o.list(""), "look#1")
+}
+
+func TestAWrongPartAbortsTheDownload(t *testing.T) {
+	o := newOwner(t)
+	parts, attachment := wallettest.InParts(t, o.DID(), "a.jpg", []byte(photo), 20)
+	attachment.Links[1] = wallettest.PartLink(parts[1], maxPictureBytes)
+	o.save(parts[0])
+	o.save(parts[1])
+	id := o.get(anonymous, "look", withAttachment(attachment))
+	want(t, "picture", o.open(id).Files[0].Picture, "")
+	request, err := http.NewRequest(http.MethodPost, o.page.URL+"file", strings.NewReader(`{"id":"`+id+`"}`))
+	must(t, err)
+	request.Header.Set("Authorization", "Bearer "+o.page.Secret)
+	res, err := http.DefaultClient.Do(request)
+	must(t, err)
+	defer res.Body.Close()
+	_, err = io.ReadAll(res.Body)
+	want(t, "error", err, io.ErrUnexpectedEOF)
+	o.awaitNotice("a.jpg is not downloaded: it is incomplete, because part 2 of 2 is damaged")
+}
+
+func TestDeletingAnUnopenedMessageLeavesNoPart(t *testing.T) {
+	o := newOwner(t)
+	parts, attachment := wallettest.InParts(t, o.DID(), "a.jpg", []byte(photo), 100)
+	o.save(parts[0])
+	o.change("delete", o.get(anonymous, "look", withAttachment(attachment)))
+	left, err := filepath.Glob(filepath.Join(string(o.mail), "[ps]*", "*-*"))
+	must(t, err)
+	want(t, "files", strings.Join(left, " "), "")
+}

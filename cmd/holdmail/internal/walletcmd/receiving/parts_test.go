@@ -1,0 +1,385 @@
+package receiving
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+)
+
+const scan = "one..two..three"
+
+// upload returns the three parts of a scan, and the attachment that links to them.
+func (r *reader) upload() ([]string, didcrypt.Attachment) {
+	return wallettest.InParts(r.t, r.DID(), "scan.pdf", []byte(scan), 5)
+}
+
+func with(files ...didcrypt.Attachment) func(*didcrypt.Message) {
+	return func(m *didcrypt.Message) { m.Attachments = files }
+}
+
+func (r *reader) letterWith(files ...didcrypt.Attachment) string {
+	return string(r.seal(nil, "look", with(files...)))
+}
+
+// save saves envelopes as a fetch does.
+func (r *reader) save(envelopes ...string) {
+	store := inbox.Inbox(r.mail()).Store()
+	for _, envelope := range envelopes {
+		must(r.t, store.Save(client.Message{Envelope: envelope, Received: r.tick()}))
+	}
+	must(r.t, store.Sync())
+}
+
+// saveAsMessages saves envelopes as releases without parts do, and numbers them from first on unless that is 0.
+func (r *reader) saveAsMessages(first int, envelopes ...string) {
+	for i, envelope := range envelopes {
+		id := inbox.PartID(didcrypt.Attachment{Links: []string{wallettest.PartLink(envelope, 0)}}.Parts()[0])
+		if first == 0 {
+			r.put("new/"+id, []byte(envelope))
+		} else {
+			r.put(fmt.Sprintf("seen/%06d-%s", first+i, id), []byte(envelope))
+			r.put(fmt.Sprintf("files/%d/piece", first+i), nil)
+		}
+	}
+}
+
+// relayWith returns the flag for a relay that has these envelopes at each fetch.
+func relayWith(t *testing.T, envelopes ...string) string {
+	relay, _ := pagelessRelay(t, func(int64) []client.Message {
+		mail := []client.Message{}
+		for i, envelope := range envelopes {
+			mail = append(mail, client.Message{ID: fmt.Sprint(i), Envelope: envelope})
+		}
+		return mail
+	})
+	return " --relay " + relay.URL()
+}
+
+// fetch runs a read with the network.
+func (r *reader) fetch(t *testing.T, arguments string) (stdout, stderr string) {
+	t.Helper()
+	return wallettest.Printed(t, func() error { return r.command(t, arguments).print(t.Context()) })
+}
+
+// filesIn describes the letters of read --json: each number, and the content or the error of each attachment.
+func filesIn(t *testing.T, stdout string) string {
+	var all []string
+	for line := range strings.Lines(stdout) {
+		var l letter.Letter
+		must(t, json.Unmarshal([]byte(line), &l))
+		all = append(all, fmt.Sprint("#", l.Number))
+		for _, a := range l.Attachments {
+			content, _ := os.ReadFile(a.Path)
+			problem, _, _ := strings.Cut(a.Error, ";")
+			all = append(all, cmp.Or(problem, string(content), strings.Join(a.Links, " ")))
+		}
+	}
+	return strings.Join(all, " ")
+}
+
+func (r *reader) wantFiles(t *testing.T, arguments, want string) {
+	t.Helper()
+	stdout, _ := r.read(t, arguments+" --json")
+	if got := filesIn(t, stdout); got != want {
+		t.Errorf("read %s gives %q, want %q", arguments, got, want)
+	}
+}
+
+func (r *reader) wantNames(t *testing.T, pattern string, want int) {
+	t.Helper()
+	if got := r.files(pattern); len(got) != want {
+		t.Errorf("%s matches %q, want %d names", pattern, got, want)
+	}
+}
+
+// wantEmpty fails the test if the mail folder has an envelope, a part or an attachment.
+func (r *reader) wantEmpty(t *testing.T) {
+	t.Helper()
+	r.wantNames(t, "*/*-*-*", 0)
+	r.wantNames(t, "files/*", 0)
+}
+
+func (r *reader) delete(t *testing.T, numbers ...wallet.Number) {
+	t.Helper()
+	entries, err := wallet.Numbered(inbox.Inbox(r.mail()), numbers...)
+	must(t, err)
+	_, err = wallet.OfflineOpener(r.Identity, inbox.Inbox(r.mail()), contacts.Book{}).Delete(t.Context(), entries)
+	must(t, err)
+}
+
+const oneMissing = "it is incomplete, with 1 of 3 parts missing"
+
+func TestPartsAndTheirLetterAreOneMessage(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	relay := relayWith(t, append(parts, r.letterWith(file))...)
+	stdout, said := r.fetch(t, "--json --keep"+relay)
+	if got := filesIn(t, stdout); got != "#1 "+scan || strings.Contains(said, "parts") {
+		t.Errorf("got %q and the notice %q, want one whole file and no word of parts", got, said)
+	}
+	r.wantFiles(t, "--all", "#1 "+scan)
+	r.wantNames(t, "files/1/*", 1)
+
+	r.delete(t, 1)
+	stdout, _ = r.fetch(t, "--json --keep"+relay)
+	wallettest.WantSaid(t, stdout, "")
+	r.wantEmpty(t)
+}
+
+func TestAWrongPartSavesNoFile(t *testing.T) {
+	const damaged = "it is incomplete, because part 2 of 3 is damaged"
+	for name, tt := range map[string]struct {
+		change func(r *reader, parts []string, file *didcrypt.Attachment)
+		want   string
+	}{
+		"a wrong size": {func(_ *reader, parts []string, f *didcrypt.Attachment) { f.Links[1] = wallettest.PartLink(parts[1], 6) }, damaged},
+		"other bytes on the disk": {func(r *reader, _ []string, f *didcrypt.Attachment) {
+			others, _ := r.upload()
+			r.put("parts/"+inbox.PartID(f.Parts()[1]), []byte(others[0]))
+		}, damaged},
+		"a part for somebody else": {func(r *reader, _ []string, f *didcrypt.Attachment) {
+			others, file := newReader(t).upload()
+			r.save(others[1])
+			f.Links[1] = file.Links[1]
+		}, damaged},
+		"one part twice":    {func(_ *reader, _ []string, f *didcrypt.Attachment) { f.Links[1] = f.Links[0] }, oneMissing},
+		"a link of the web": {func(_ *reader, _ []string, f *didcrypt.Attachment) { f.Links = []string{"https://a.example"} }, "https://a.example"},
+		"a negative size":   {func(_ *reader, _ []string, f *didcrypt.Attachment) { f.Links = []string{"part:AA:-1"} }, "part:AA:-1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newReader(t)
+			parts, file := r.upload()
+			otherParts, other := r.upload()
+			r.save(slices.Concat(parts, otherParts)...)
+			tt.change(r, parts, &file)
+			r.save(r.letterWith(file, other))
+			r.wantFiles(t, "", "#1 "+tt.want+" "+scan)
+			r.wantNames(t, "files/*", 1)
+			r.wantNames(t, "files/1/*", 1)
+		})
+	}
+}
+
+func TestAPartBelongsToOneLetter(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	const allMissing = "it is incomplete, with 3 of 3 parts missing"
+	r.save(append(parts, r.letterWith(file, file), r.letterWith(file))...)
+	r.wantFiles(t, "", "#1 "+scan+" "+allMissing+" #2 "+allMissing)
+	for i, link := range file.Parts() { // a second relay was faster than the record of claims
+		r.put("parts/"+inbox.PartID(link), []byte(parts[i]))
+	}
+	r.wantFiles(t, "2", "#2 "+allMissing)
+	r.delete(t, 2)
+	r.wantFiles(t, "--all", "#1 "+scan+" "+allMissing)
+	r.wantNames(t, "parts/*", 0)
+}
+
+func TestALetterTakesNoOtherMail(t *testing.T) {
+	r := newReader(t)
+	_, file := r.upload()
+	victim := func() string { return string(r.seal(nil, "mine", with(didcrypt.Attachment{Content: []byte("mine")}))) }
+	seen, fresh := victim(), victim()
+	file.Links = []string{wallettest.PartLink(seen, 4), wallettest.PartLink(fresh, 4)}
+	r.save(seen, r.letterWith(file))
+	r.wantFiles(t, "", "#1 mine #2 it is incomplete, with 2 of 2 parts missing")
+	r.save(fresh)
+	r.delete(t, 2)
+	r.wantFiles(t, "--all", "#1 mine #3 mine")
+}
+
+func TestALatePartPrintsItsMessageAgain(t *testing.T) {
+	for _, arguments := range []string{"", "--after 1", "--keep"} {
+		r := newReader(t)
+		parts, file := r.upload()
+		r.save(parts[0], r.letterWith(file))
+		r.read(t, "")
+		for i, want := range []string{"", "#1 " + scan, ""} {
+			stdout, _ := r.fetch(t, arguments+" --json"+relayWith(t, parts[min(i+1, 2)]))
+			if got := filesIn(t, stdout); got != want {
+				t.Errorf("read %s, fetch %d: got %q, want %q", arguments, i+1, got, want)
+			}
+		}
+	}
+}
+
+func TestCopiedPartsJoinAFileOffline(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	r.save(parts[0], parts[1], r.letterWith(file))
+	stdout, _ := r.read(t, "")
+	wallettest.WantSaid(t, stdout, oneMissing+"; parts may be late, or on another computer\n")
+	stdout, _ = r.fetch(t, "--all --archive"+relayWith(t))
+	wallettest.WantSaid(t, stdout, "or in your mailbox")
+	r.put("parts/"+inbox.PartID(file.Parts()[2]), []byte(parts[2]))
+	r.wantFiles(t, "", "#1 "+scan)
+	r.wantNames(t, "unopened/*", 0)
+}
+
+func TestAFollowedConversationPrintsACompletedMessageAgain(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	r.save(parts[0], parts[1], string(r.seal(r.meet("ann"), "look", with(file))))
+	v := conversationOf(t, r, "ann")
+	follow := func() error { return v.follow(t.Context()) }
+	wallettest.Printed(t, follow)
+	r.save(parts[2])
+	seen, err := v.inbox.Seen()
+	must(t, err)
+	_, err = v.inbox.Claim(seen[0], [][]didcrypt.PartLink{file.Parts()})
+	must(t, err)
+	for _, want := range []int{1, 0} {
+		stdout, _ := wallettest.Printed(t, follow)
+		wantCount(t, stdout, "scan.pdf (15 bytes)", want)
+	}
+}
+
+func TestAListDecryptsNoPart(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	r.save(append(parts, r.letterWith(file))...)
+	r.read(t, "")
+	for _, link := range file.Parts() {
+		must(t, os.WriteFile(r.files("senders/*.parts/" + inbox.PartID(link))[0], nil, 0o600))
+	}
+	r.wantFiles(t, "--all", "#1 "+scan)
+	must(t, os.Remove(r.files("files/1/scan.pdf")[0]))
+	stdout, _ := r.read(t, "--all")
+	wallettest.WantSaid(t, stdout, `"holdmail read 1" saves it`)
+}
+
+func TestALetterTakesThePartsThatAnOlderReleaseHasSaved(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	r.saveAsMessages(1, r.letterWith(file), parts[0], parts[1])
+	r.saveAsMessages(0, parts[2])
+	r.wantFiles(t, "--all", "#1 "+scan)
+	r.get(nil, "next")
+	r.wantFiles(t, "", "#4")
+	r.delete(t, 1, 4)
+	r.wantEmpty(t)
+}
+
+func TestDeletingAnUnopenedLetterRemovesItsParts(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	r.saveAsMessages(1, parts[0], r.letterWith(file))
+	r.saveAsMessages(0, parts[1])
+	r.save(parts[2])
+	r.delete(t, 2)
+	r.save(parts...)
+	r.wantEmpty(t)
+}
+
+func TestPartsWithoutTheirEnvelopeArePruned(t *testing.T) {
+	r := newReader(t)
+	for range 2 {
+		parts, file := r.upload()
+		r.save(append(parts, r.letterWith(file))...)
+	}
+	r.read(t, "")
+	must(t, os.Remove(r.files("seen/000001-*")[0]))
+	inbox.Inbox(r.mail()).Prune()
+	r.wantNames(t, "senders/*.parts", 1)
+}
+
+func TestTheNextSaveRemovesWhatAKilledOneHasLeft(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	r.save(append(parts, r.letterWith(file))...)
+	r.put("files/.holdmail-joining-KILLED", []byte("one"))
+	r.put("files/1/scan.pdf", []byte("one..two..other"))
+	r.wantFiles(t, "", "#1 "+scan)
+	r.wantNames(t, "files/*", 1)
+	r.wantNames(t, "files/1/*", 2)
+}
+
+// age makes the loose parts older than a week.
+func (r *reader) age() {
+	for _, path := range r.files("parts/*") {
+		must(r.t, os.Chtimes(path, time.Time{}, time.Now().Add(-looseLifetime-time.Minute)))
+	}
+}
+
+// useRelays sets the relays of the reader's identity, given their flags.
+func (r *reader) useRelays(flags ...string) {
+	must(r.t, identity.SetRelays(r.file, strings.Fields(strings.ReplaceAll(strings.Join(flags, ""), "--relay", ""))))
+}
+
+func TestLoosePartsAreReportedOnceAndRemovedAfterAWeek(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	empty := relayWith(t)
+	r.useRelays(empty)
+	r.save(parts...)
+	for _, want := range []int{1, 0} {
+		_, said := r.fetch(t, "")
+		wantCount(t, said, "1 MB of parts of files wait in "+filepath.Join(r.mail(), "parts"), want)
+	}
+	r.age()
+	for _, arguments := range []string{"--keep", "--archive", "--offline", empty} {
+		r.fetch(t, arguments)
+	}
+	r.useRelays(empty, " http://127.0.0.1:1")
+	wallettest.Printed(t, func() error { r.command(t, "").print(t.Context()); return nil })
+	r.wantNames(t, "parts/*", 3)
+
+	r.useRelays(empty)
+	_, said := r.fetch(t, "")
+	wantCount(t, said, "removed 1 MB of parts of files", 1)
+	r.wantNames(t, "parts*", 1)
+	r.wantNames(t, "parts/*", 0)
+	r.save(append(parts, r.letterWith(file))...) // another relay may still have them
+	r.wantFiles(t, "", "#1 "+scan)
+}
+
+func TestEveryLetterClaimsBeforeARemoval(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	r.useRelays(relayWith(t))
+	r.saveAsMessages(1, r.letterWith(file))
+	r.save(parts...)
+	r.age()
+	stdout, said := r.fetch(t, "--json")
+	if got := filesIn(t, stdout); got != "#1 "+scan || strings.Contains(said, "removed") {
+		t.Errorf("got %q and the notice %q, want the whole file and no removal", got, said)
+	}
+}
+
+func TestTheOldestLoosePartsGoAboveAGibibyte(t *testing.T) {
+	now := time.Now()
+	partsOf := func(count int, bytes int64, age time.Duration) inbox.LooseParts {
+		return slices.Repeat(inbox.LooseParts{{Bytes: bytes, Saved: now.Add(-age)}}, count)
+	}
+	for _, tt := range []struct {
+		name        string
+		loose       inbox.LooseParts
+		drained     time.Time
+		old, excess int
+	}{
+		{"exactly the limit", partsOf(1024, 1<<20, 0), now, 0, 0},
+		{"above it", partsOf(1026, 1<<20, 0), time.Time{}, 0, 2},
+		{"small parts", partsOf(16_385, 1, 0), now, 0, 1},
+		{"old parts leave room", slices.Concat(partsOf(2, 1<<20, 8*24*time.Hour), partsOf(1025, 1<<20, 6*24*time.Hour)), now, 2, 1},
+		{"a fetch from before the computer slept", partsOf(1, 1, 8*24*time.Hour), now.Add(-2 * 24 * time.Hour), 0, 0},
+	} {
+		if old, excess := dueParts(tt.loose, tt.drained); old != tt.old || excess != tt.excess {
+			t.Errorf("%s: %d old and %d excess parts, want %d and %d", tt.name, old, excess, tt.old, tt.excess)
+		}
+	}
+}
