@@ -13,6 +13,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
 type letter struct {
@@ -74,6 +78,39 @@ func TestALetterWithAFileGoesEachWay(t *testing.T) {
 		if again := way.to.run("read", "--json"); again != "" {
 			t.Errorf("%s reads it again: %s", way.receiver, again)
 		}
+	}
+}
+
+func TestAFileInPartsIsJoinedLateAndDeleted(t *testing.T) {
+	r := newRelay(t).start(t)
+	ann, ben := friends(t, r)
+	to, content := did.ID(strings.TrimSpace(ben.run("identity", "show"))), bytes.Repeat([]byte("\x00\r\n\x1a\xff"), 300_000)
+	parts, file := wallettest.InParts(t, to, "scan.pdf", content, 512<<10)
+	m := didcrypt.Basic("", to, "my scan", time.Now())
+	m.Attachments = []didcrypt.Attachment{file}
+	party, err := to.Party()
+	must(t, err)
+	envelope, err := didcrypt.Anoncrypt(m, party)
+	must(t, err)
+	readAfter := func(envelopes ...string) string {
+		for _, e := range envelopes {
+			ann.run("deposit", r.url, "--file", ann.write(ann.folder+"envelope", []byte(e)))
+		}
+		got := lettersIn(t, ben.run("read", "--json"))
+		if len(got) != 1 || len(got[0].Attachments) != 1 {
+			t.Fatalf("read prints %+v, want one message with a file", got)
+		}
+		return got[0].Attachments[0].Path
+	}
+	if path := readAfter(parts[0], parts[1], string(envelope)); path != "" {
+		t.Fatalf("an incomplete file is saved as %s", path)
+	}
+	if saved, err := os.ReadFile(ben.here(readAfter(parts[2]))); !bytes.Equal(saved, content) {
+		t.Errorf("the file has %d bytes, want %d; error: %v", len(saved), len(content), err)
+	}
+	ben.run("delete", "1")
+	if left, _ := filepath.Glob(filepath.Join(ben.here(ben.folder), "identity.mail", "*", "*-*")); len(left) > 0 {
+		t.Errorf("delete has left %q", left)
 	}
 }
 
