@@ -18,22 +18,22 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
-// upload is a message with one file in parts, for a person at a relay with room.
-type upload struct {
+// partedMail is a message with one file in parts, for a person at a relay with room.
+type partedMail struct {
 	relay *relay
 	to    *penPal
 	parts []string
 	file  didcrypt.Attachment
 }
 
-func newUpload(t testing.TB, name string, content []byte) upload {
-	u := upload{relay: startRelay(t, "ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb", "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=1024mb")}
+func newPartedMail(t testing.TB, name string, content []byte) partedMail {
+	u := partedMail{relay: startRelay(t, "ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb", "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=1024mb")}
 	u.to = newPenPal(t).at(t, u.relay.URL)
 	u.parts, u.file = wallettest.InParts(t, u.to.DID, name, content, 512<<10)
 	return u
 }
 
-func (u upload) post(t testing.TB, parts ...string) {
+func (u partedMail) post(t testing.TB, parts ...string) {
 	t.Helper()
 	c, err := client.New(u.relay.URL)
 	for _, part := range parts {
@@ -46,7 +46,7 @@ func (u upload) post(t testing.TB, parts ...string) {
 	}
 }
 
-func (u upload) postLetter(t testing.TB) {
+func (u partedMail) postLetter(t testing.TB) {
 	t.Helper()
 	m := didcrypt.Basic("", u.to.DID, "the holiday", time.Now())
 	m.Attachments = []didcrypt.Attachment{u.file}
@@ -54,7 +54,7 @@ func (u upload) postLetter(t testing.TB) {
 }
 
 // namesIn returns the paths in the mail folder that match a pattern.
-func (u upload) namesIn(pattern string) []string {
+func (u partedMail) namesIn(pattern string) []string {
 	found, _ := filepath.Glob(filepath.Join(u.to.path("identity.mail"), pattern)) // the patterns are valid
 	return found
 }
@@ -62,7 +62,7 @@ func (u upload) namesIn(pattern string) []string {
 func TestAKilledReadLosesNoPartAndSavesNoHalfFile(t *testing.T) {
 	t.Parallel()
 	video := noiseOf(sized(20_000_000, 140_000_000))
-	u := newUpload(t, "video.mp4", video)
+	u := newPartedMail(t, "video.mp4", video)
 	u.post(t, u.parts...)
 	u.postLetter(t)
 	for _, moment := range []string{"parts/*-*", "senders/*.parts/*", "files/.*"} {
@@ -93,7 +93,7 @@ func TestAKilledReadLosesNoPartAndSavesNoHalfFile(t *testing.T) {
 
 func TestAFullDiskNamesThePartsAndStillDeletes(t *testing.T) {
 	t.Parallel()
-	u := newUpload(t, "scan.pdf", noiseOf(2_000_000))
+	u := newPartedMail(t, "scan.pdf", noiseOf(2_000_000))
 	disk := mountTmpfs(t)
 	mail := []string{"--mail", filepath.Join(disk, "mail")}
 	u.post(t, u.parts[0])
@@ -118,7 +118,7 @@ func TestTheInboxOffersOnlyWholeFiles(t *testing.T) {
 	inEachBrowser(t, func(t *testing.T, browser string) {
 		b := openTab(t, nil, browser)
 		photo := append(phonePhoto(t, 400, 300), noiseOf(1_200_000)...)
-		u := newUpload(t, "photo.jpg", photo)
+		u := newPartedMail(t, "photo.jpg", photo)
 		u.post(t, u.parts[1:]...)
 		u.postLetter(t)
 		b.openInbox(t, u.to)
@@ -128,7 +128,7 @@ func TestTheInboxOffersOnlyWholeFiles(t *testing.T) {
 
 		u.post(t, u.parts[0])
 		b.do(t, "click", "#fetch")
-		b.finds(t, "document.images[0]?.naturalWidth", "400")
+		b.finds(t, "document.images[0]?.naturalWidth", "300") // the photo is upright
 		b.do(t, "click", "#files button")
 		eventually(t, time.Minute, func() (bool, string) {
 			got, err := os.ReadFile(filepath.Join(b.downloads, "photo.jpg"))
@@ -151,7 +151,7 @@ func TestTheInboxOffersOnlyWholeFiles(t *testing.T) {
 // BenchmarkReading140MB reports the peak RSS of read, and of the inbox with its fetch and the download.
 func BenchmarkReading140MB(b *testing.B) {
 	video := noiseOf(140_000_000)
-	u := newUpload(b, "video.mp4", video)
+	u := newPartedMail(b, "video.mp4", video)
 	for b.Loop() {
 		u.post(b, u.parts...)
 		u.postLetter(b)
@@ -166,11 +166,11 @@ func BenchmarkReading140MB(b *testing.B) {
 		if _, got := wallettest.Post(b, p, "file", rows[0]); !bytes.Equal(got, video) {
 			b.Fatalf("the download has %d bytes, want %d", len(got), len(video))
 		}
-		b.ReportMetric(mebibytes(statusBytes(page.Process.Pid, "VmHWM")), "inbox-MiB")
+		b.ReportMetric(peakMiB(page.Process.Pid), "inbox-MiB")
 
 		read := u.to.follows(b)
 		read.prints(b, "video.mp4 (140000000 bytes)")
-		b.ReportMetric(mebibytes(statusBytes(read.Process.Pid, "VmHWM")), "read-MiB")
+		b.ReportMetric(peakMiB(read.Process.Pid), "read-MiB")
 		b.ReportMetric(processorTime(b, read.Process.Pid).Seconds(), "read-s")
 		read.Process.Kill()
 		if err := os.RemoveAll(u.to.path("identity.mail")); err != nil {
