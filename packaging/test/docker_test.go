@@ -81,7 +81,7 @@ func startsFromAClone(g guest) {
 	for _, step := range [][2]string{
 		{"Choose 2 to 4", "3"}, {"Public URL", "https://mail.example.org"}, {"IP address of the proxy", ""}, {"Create an identity", "y"},
 		{"Close the relay?", "y"}, {"your own identity", ""}, {"Another owner", strings.TrimSpace(g.run("/mnt/holdmail identity show 2>/dev/null"))},
-		{"Another owner", ""}, {"for 90 days?", ""}, {"Use the offered limits?", "y"}, {"Name for your link", "ann"},
+		{"Another owner", ""}, {"for 90 days?", ""}, {"Use the offered limits?", "y"}, {"larger envelope?", "y"}, {"Name for your link", "ann"},
 		{"Save the recovery phrase", ""}, {"URL of ntfy", ""}, {"URL of a check", ""},
 	} {
 		s.answer(step[0], step[1])

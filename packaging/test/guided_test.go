@@ -228,6 +228,7 @@ func answerTheQuestions(t *testing.T, s session) (readEarlier string) {
 	s.answer("Another owner", "")
 	s.answer("for 90 days?", "")
 	s.answer("Use the offered limits?", "y")
+	s.answer("larger envelope?", "y")
 	s.answer("Folder on another disk", "/mnt/usb/backups")
 	if shown := s.answer("Save the recovery key", ""); !recoveryKey.MatchString(shown) || !recoveryPhrase.MatchString(shown) {
 		t.Errorf("the recovery key and the phrase are not both shown:\n%s", shown)

@@ -39,8 +39,8 @@ dpkg -i $DIST/holdmail_amd64.deb; holdmail config set HOLDMAIL_PUBLIC_URL=http:/
 
 	s := order()
 	for _, step := range [][2]string{
-		{"Create a new identity?", ""}, {"Close the relay?", ""}, {"your own identity", ""}, {"for 90 days?", ""}, {"Name for your link", "ann"},
-		{"Folder on another disk", ""}, {"Save the recovery phrase", ""}, {"URL of ntfy", "https://ntfy.sh/topic"}, {"Ring there", ""}, {"URL of a check", ""},
+		{"Create a new identity?", ""}, {"Close the relay?", ""}, {"your own identity", ""}, {"for 90 days?", ""}, {"Use the offered limits? [y/N]", ""},
+		{"Name for your link", "ann"}, {"Folder on another disk", ""}, {"Save the recovery phrase", ""}, {"URL of ntfy", "https://ntfy.sh/topic"}, {"Ring there", ""}, {"URL of a check", ""},
 	} {
 		s.answer(step[0], step[1])
 	}

@@ -51,15 +51,15 @@ echo "PS1='[\$?] ann$ '" >>/home/ann/.profile`)
 	s.press("sudo holdmail setup\n")
 	for _, step := range [][2]string{
 		{"Choose 1 to 4", "3"}, {"Public URL", "https://mail.example.org"}, {"IP address of the proxy", ""}, {"Create an identity", "y"},
-		{"Close the relay?", "y"}, {"your own identity", ""}, {"Another owner", ""}, {"for 90 days?", ""}, {"Use the offered limits?", "y"},
-		{"Name for your link", "ann"}, {"Folder on another disk", ""}, {"Save the recovery phrase", ""}, {"URL of ntfy", ""}, {"URL of a check", ""},
+		{"Close the relay? [Y/n]", ""}, {"your own identity", ""}, {"Another owner", ""}, {"for 90 days?", ""}, {"Use the offered limits? [Y/n]", ""},
+		{"larger envelope? [y/N]", "y"}, {"Name for your link", "ann"}, {"Folder on another disk", ""}, {"Save the recovery phrase", ""}, {"URL of ntfy", ""}, {"URL of a check", ""},
 	} {
 		s.answer(step[0], step[1])
 	}
 	setting := regexp.MustCompile(`client_max_body_size \w+`).FindString(s.until("Try again?"))
 	b.run(t, "echo '"+setting+";' >/etc/nginx/conf.d/size.conf; systemctl restart nginx")
 	s.press("y\n")
-	lines := printed(s.healthy("--largest https://mail.example.org/didcomm\n\ntesting https://mail.example.org/didcomm: PASS\n"))
+	lines := printed(s.healthy("--largest https://mail.example.org/didcomm\n\ntesting https://mail.example.org/didcomm: PASS\n", "MB in the form of your link"))
 	b.run(t, "holdmail status | grep '^messages  *0 of'")
 	b.runAs(t, "bob", strings.Join(lines[len(lines)-3:], "\n"))
 	s.run("holdmail read", "  | Hello\n")

@@ -113,7 +113,7 @@ func (d *dialogue) showInvitation(s state) {
 	d.say(`    holdmail send %s "Hello"`, name)
 }
 
-// showReading says how long the user's mail waits, and how to read it.
+// showReading says how long the user's mail waits, how large it can be, and how to read it.
 func (d *dialogue) showReading(s state) {
 	d.heading("Your mail")
 	lifetime := s.MessageTTL
@@ -121,6 +121,7 @@ func (d *dialogue) showReading(s state) {
 		lifetime = cmp.Or(s.OwnerTTL, lifetime)
 	}
 	d.say("New mail waits for %s, and is deleted if nobody has fetched it by then.", timeSpan(lifetime))
+	d.showSizes(s)
 	if s.inContainer { // a browser cannot reach its loopback
 		d.say("To read it in a browser, bring your identity to your own computer, and run holdmail inbox there: see docs/messages.md#a-second-computer.")
 		return

@@ -55,6 +55,7 @@ type dialogue struct {
 
 	newIdentity bool // this dialogue has created or recovered the user's identity
 	newPhrase   bool // it has created the identity
+	closesNew   bool // the user has agreed to close a relay that was new
 	lackedKey   bool // it has run setup --backups when there was no recovery key
 	changed     bool // it has run a command for the relay
 	refused     bool // the last test of the public URL has failed
@@ -78,7 +79,7 @@ func (d *dialogue) run(ctx context.Context) (err error) {
 	d.say("You can leave with Ctrl-C, and run this again to go on.")
 	// An identity contains the relay's address, and the list of owners needs the identity.
 	for _, topic := range []func(context.Context, state) error{
-		d.risks, d.reach, d.identity, d.owners, d.lifetime, d.limits, d.name, d.backups, d.secrets, d.alerts, d.ring, d.heartbeat, d.prove,
+		d.risks, d.reach, d.identity, d.owners, d.lifetime, d.room, d.envelope, d.name, d.backups, d.secrets, d.alerts, d.ring, d.heartbeat, d.prove,
 	} {
 		if err := d.repeat(ctx, topic); err != nil {
 			return err

@@ -12,10 +12,12 @@ import (
 const (
 	friend = "did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK"
 	longer = "config set HOLDMAIL_OWNER_TTL=90d"
-	family = "config set ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=256mb " +
-		"ARCHON_DIDCOMM_UPLOAD_LIMIT=20mb HOLDMAIL_MEMORY_BUDGET=96mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=128mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=64mb"
+	room   = "config set ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=1024mb " +
+		"ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=128mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=64mb"
+	roomWithTor = room + " HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES=128mb"
+	larger      = "config set ARCHON_DIDCOMM_UPLOAD_LIMIT=20mb HOLDMAIL_MEMORY_BUDGET=96mb"
 	// everything answers each question of a new relay. /proc stands for another disk.
-	everything = "1|y|y||" + friend + "|||y|ann|/proc/backups||https://ntfy.example/secret||https://ping.example/secret"
+	everything = "1|y|y||" + friend + "|||y|y|ann|/proc/backups||https://ntfy.example/secret||https://ping.example/secret"
 )
 
 func TestAnswersBecomeCommands(t *testing.T) {
@@ -34,7 +36,7 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			name: "a new user gets an address, an identity and a closed relay, in this order", answers: everything,
 			want: []string{
 				"tor --write", "identity new --relay " + onion, "setup --close ME", "mailbox allow " + friend,
-				longer, family + " HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES=128mb", "mailbox allow ME --name ann", "setup --backups /proc/backups",
+				longer, roomWithTor, larger, "mailbox allow ME --name ann", "setup --backups /proc/backups",
 				"setup --alerts https://ntfy.example/secret", "mailbox allow ME --notify https://ntfy.example/secret",
 				"config set HOLDMAIL_HEARTBEAT_URL=https://ping.example/secret",
 			},
@@ -59,10 +61,10 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			want: []string{"config set ARCHON_BIND_ADDRESS=0.0.0.0", "setup --https mail.example.org --accept-terms"},
 		},
 		{
-			name: "a proxy on this machine must accept photos too", answers: "3|mail.example.org|https://mail.example.org||n|y|" + friend + "||n|y|||",
+			name: "a proxy on this machine must accept photos too", answers: "3|mail.example.org|https://mail.example.org||n|y|" + friend + "||n|y|y|||",
 			want: []string{
 				"config set HOLDMAIL_PUBLIC_URL=https://mail.example.org HOLDMAIL_TRUSTED_PROXIES=127.0.0.1,::1 ARCHON_BIND_ADDRESS=127.0.0.1",
-				"setup --close " + friend, family,
+				"setup --close " + friend, room, larger,
 			},
 			says: []string{"begins with https://"},
 		},

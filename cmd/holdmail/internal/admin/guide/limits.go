@@ -12,16 +12,22 @@ const (
 	ownerTTL   = "HOLDMAIL_OWNER_TTL"
 	messageTTL = "ARCHON_DIDCOMM_MESSAGE_TTL_MS"
 
+	uploadLimit  = "ARCHON_DIDCOMM_UPLOAD_LIMIT"
+	mailboxLimit = "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES"
+	totalLimit   = "ARCHON_DIDCOMM_MAX_TOTAL_BYTES"
+	memoryLimit  = "HOLDMAIL_MEMORY_BUDGET"
+	sourceLimit  = "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES"
+	commonLimit  = "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES"
+
 	mib = 1 << 20
 
 	// photoUpload holds a file of 10 MiB, which grows to 17.8 MiB: it is in base64 in the message, and the encrypted
 	// message is in base64 again.
 	photoUpload = 20 * mib
 	photoMemory = 96 * mib // for two uploads of photoUpload at once; the form does not retry one that is cut off
-	// One network may fill at least a quarter of a mailbox. Of familyMailbox that is three photos, for which sourceBudget pays at once.
-	familyMailbox = 256 * mib
-	sourceBudget  = 64 * mib
-	commonBudget  = 2 * sourceBudget // a quarter of it is reserved for small senders
+
+	sourceBudget = 64 * mib         // pays for three uploads of photoUpload at once
+	commonBudget = 2 * sourceBudget // a quarter of it is reserved for small senders
 
 	// Mail gets one of diskParts of the free disk: the database can take 2.2 times its mail, and an upgrade copies it.
 	diskParts   = 5
@@ -49,72 +55,107 @@ func (d *dialogue) lifetime(ctx context.Context, s state) error {
 	return d.step(ctx, "config", "set", ownerTTL+"=90d")
 }
 
-// limits offers a closed relay limits that suit a family.
-func (d *dialogue) limits(ctx context.Context, s state) error {
-	o := familyLimits(s)
-	if !s.closed || len(o.set) == 0 {
+// room offers room for large files to a closed relay, and to a user on the list of an open one.
+func (d *dialogue) room(ctx context.Context, s state) error {
+	o := roomOffer(s)
+	isOwner := s.closed || s.list.Names(s.identity.id)
+	if !isOwner || len(o.set) == 0 {
 		return nil
 	}
-	d.heading("Limits for a family")
-	d.say("%-22s%12s%12s", "", "current", "offered")
-	d.say("%-22s%12s%12s", "files in a message", size(s.UploadLimit*9/16), size(o.UploadLimit*9/16))
-	d.say("%-22s%12s%12s", "one mailbox", size(s.Caps.RecipientBytes), size(o.Caps.RecipientBytes))
-	d.say("%-22s%12s%12s", "all mail", size(s.Caps.TotalBytes), size(o.Caps.TotalBytes))
+	d.heading("Room for scans, albums and videos")
+	const row = "%-32s%12s%12s"
+	d.say(row, "", "current", "offered")
+	d.say(row, "a friend can send in the form", fileSize(s.formBytes()), fileSize(o.formBytes()))
+	d.say(row, "one mailbox", size(s.Caps.RecipientBytes), size(o.Caps.RecipientBytes))
+	d.say(row, "all mail", size(s.Caps.TotalBytes), size(o.Caps.TotalBytes))
+	if s.RateLimit {
+		d.say(row, "the rate limit for one sender", size(s.DepositPerSource), size(o.DepositPerSource))
+	}
 	if s.freeBytes >= 0 {
 		d.say("The disk has %s free.", size(s.freeBytes))
 	}
-	if o.UploadLimit < photoUpload {
-		d.say("A photo of 10 MB will not fit, because the disk or a limit that you have set is too small: see docs/setup.md.")
+	d.say("Each backup can be as large as all mail.")
+	if !s.closed {
+		d.say("The relay is open, so strangers can use this room too.")
 	}
-	if yes, err := d.confirm(ctx, "Use the offered limits?", false); !yes {
+	return d.propose(ctx, o, "Use the offered limits?", d.closesNew && s.closed)
+}
+
+// envelope offers a closed relay an envelope that holds a photo. Enter never accepts it, because a proxy may refuse it.
+func (d *dialogue) envelope(ctx context.Context, s state) error {
+	o := envelopeOffer(s)
+	if !s.closed || len(o.set) == 0 {
+		return nil
+	}
+	d.heading("Larger files from wallets")
+	d.say("The form sends a large file in parts. A wallet, such as holdmail send, must fit it into one envelope.")
+	d.say("An envelope holds %s of files, and a larger one would hold %s.", fileSize(s.envelopeBytes()), fileSize(o.envelopeBytes()))
+	d.say("If a proxy is in front of the relay, it must then accept uploads of %s.", size(o.UploadLimit))
+	return d.propose(ctx, o, "Allow the larger envelope?", false)
+}
+
+// propose asks whether to accept an offer, and sets its limits.
+func (d *dialogue) propose(ctx context.Context, o offer, question string, usual bool) error {
+	if yes, err := d.confirm(ctx, question, usual); !yes {
 		return err
 	}
 	return d.step(ctx, append([]string{"config", "set"}, o.set...)...)
 }
 
-func familyLimits(s state) offer {
+func roomOffer(s state) offer {
 	o := offer{state: s}
-	if s.freeBytes >= 0 && s.freeBytes < diskParts*photoUpload+s.DiskFloor {
+	if s.isDiskFull() {
 		return o
 	}
 	o.fitTotal()
-	o.raise("ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES", &o.Caps.RecipientBytes, min(familyMailbox, o.Caps.TotalBytes/2))
-	if o.hasRoomForPhoto() {
-		o.raise("ARCHON_DIDCOMM_UPLOAD_LIMIT", &o.UploadLimit, photoUpload)
-	}
-	if o.UploadLimit > s.UploadLimit && config.MinMemory(o.Config) <= photoMemory {
-		o.raise("HOLDMAIL_MEMORY_BUDGET", &o.MemoryBudget, photoMemory)
-	}
-	if o.UploadLimit >= photoUpload && o.RateLimit {
+	o.raise(mailboxLimit, &o.Caps.RecipientBytes, o.Caps.TotalBytes/2)
+	if o.RateLimit {
 		o.raiseBudgets()
 	}
 	return o
 }
 
+func envelopeOffer(s state) offer {
+	o := offer{state: s}
+	if s.isDiskFull() || !s.hasRoomForPhoto() {
+		return o
+	}
+	o.raise(uploadLimit, &o.UploadLimit, photoUpload)
+	if o.UploadLimit > s.UploadLimit && config.MinMemory(o.Config) <= photoMemory {
+		o.raise(memoryLimit, &o.MemoryBudget, photoMemory)
+	}
+	return o
+}
+
+// isDiskFull reports whether the part of the disk that mail gets is too small for one photo.
+func (s state) isDiskFull() bool {
+	return s.freeBytes >= 0 && s.freeBytes < diskParts*photoUpload+s.DiskFloor
+}
+
 // fitTotal fits the cap of all mail to the disk. The cap stays if the new one would leave too little room for the mail
 // that waits, or for a mailbox.
 func (o *offer) fitTotal() {
-	const name = "ARCHON_DIDCOMM_MAX_TOTAL_BYTES"
 	total := min(max(o.freeBytes/diskParts/totalStep, 1)*totalStep, familyTotal)
 	if o.is32Bit {
 		total = min(total, total32Bit)
 	}
-	if o.freeBytes >= 0 && !o.isSet(name) && total != o.Caps.TotalBytes && total >= max(2*o.running.Store.Bytes, o.Caps.RecipientBytes) {
-		o.change(name, &o.Caps.TotalBytes, total)
+	if o.freeBytes >= 0 && !o.isSet(totalLimit) && total != o.Caps.TotalBytes && total >= max(2*o.running.Store.Bytes, o.Caps.RecipientBytes) {
+		o.change(totalLimit, &o.Caps.TotalBytes, total)
 	}
 }
 
 // hasRoomForPhoto reports whether the mailbox and the memory budget allow photoUpload.
-func (o *offer) hasRoomForPhoto() bool {
-	c := o.Config
+func (s state) hasRoomForPhoto() bool {
+	c := s.Config
 	c.UploadLimit = photoUpload
-	return c.Caps.RecipientBytes >= photoUpload && (!o.isSet("HOLDMAIL_MEMORY_BUDGET") || c.MemoryBudget >= config.MinMemory(c))
+	hasMemory := !s.isSet(memoryLimit) || c.MemoryBudget >= config.MinMemory(c)
+	return hasMemory && c.Caps.RecipientBytes >= photoUpload
 }
 
-// raiseBudgets lets a sender deposit several photos in a row.
+// raiseBudgets lets a sender deposit several photos in a row, or a video with few pauses.
 func (o *offer) raiseBudgets() {
-	o.raise("ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES", &o.DepositGlobal, commonBudget)
-	o.raise("ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES", &o.DepositPerSource, min(sourceBudget, o.DepositGlobal))
+	o.raise(commonLimit, &o.DepositGlobal, commonBudget)
+	o.raise(sourceLimit, &o.DepositPerSource, min(sourceBudget, o.DepositGlobal))
 	if o.OnionName != "" || o.Onion.Listen != "" {
 		o.raise("HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES", &o.Onion.DepositGlobal, commonBudget)
 	}

@@ -3,22 +3,30 @@ package guide
 import (
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/control"
 )
 
-// offered returns the offer for a machine, and makes it the machine's settings.
-func offered(t *testing.T, f *fake) (offer, state) {
+// offered accepts the offers for a machine, one after the other. It returns what they set, and the state after them.
+func offered(t *testing.T, f *fake, offers ...func(state) offer) (set []string, after state) {
 	t.Helper()
-	before, err := f.State(t.Context())
+	after, err := f.State(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := familyLimits(before)
-	f.settings = append(f.settings, o.set...)
-	after, err := f.State(t.Context())
-	if err != nil {
-		t.Fatalf("the relay refuses %q: %v", o.set, err)
+	limits := func(s state) [3]int64 { return [3]int64{s.UploadLimit, s.Caps.RecipientBytes, s.Caps.TotalBytes} }
+	for _, offerFor := range offers {
+		o := offerFor(after)
+		f.settings, set = append(f.settings, o.set...), append(set, o.set...)
+		if after, err = f.State(t.Context()); err != nil {
+			t.Fatalf("the relay refuses %q: %v", o.set, err)
+		}
+		if limits(o.state) != limits(after) {
+			t.Errorf("%q is shown as %d, and gives %d", o.set, limits(o.state), limits(after))
+		}
 	}
-	return o, after
+	return set, after
 }
 
 func TestLimitsFitTheDiskAndWhatIsSet(t *testing.T) {
@@ -28,38 +36,47 @@ func TestLimitsFitTheDiskAndWhatIsSet(t *testing.T) {
 		is32Bit                bool
 		upload, mailbox, total int64 // MiB
 	}{
-		{name: "a large disk", free: 500_000, upload: 20, mailbox: 256, total: 2048},
-		{name: "an SD card", free: 4000, upload: 20, mailbox: 256, total: 768},
+		{name: "a large disk", free: 500_000, upload: 20, mailbox: 1024, total: 2048},
+		{name: "an SD card", free: 4000, upload: 20, mailbox: 384, total: 768},
 		{name: "a 32-bit board", free: 500_000, is32Bit: true, upload: 20, mailbox: 192, total: 384},
 		{name: "a small disk", free: 300, upload: 20, mailbox: 32, total: 64},
 		{name: "a small disk with much mail", free: 300, stored: 100, upload: 20, mailbox: 128, total: 256},
 		{name: "a full disk", free: 100, upload: 5, mailbox: 16, total: 256},
 		{name: "no disk", free: -1, upload: 20, mailbox: 128, total: 256},
-		{name: "an upload limit", setting: "ARCHON_DIDCOMM_UPLOAD_LIMIT=1mb", free: 4000, upload: 1, mailbox: 256, total: 768},
+		{name: "an upload limit", setting: "ARCHON_DIDCOMM_UPLOAD_LIMIT=1mb", free: 4000, upload: 1, mailbox: 384, total: 768},
 		{name: "a mailbox", setting: "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=8mb", free: 4000, upload: 5, mailbox: 8, total: 768},
 		{name: "a total", setting: "ARCHON_DIDCOMM_MAX_TOTAL_BYTES=100mb", free: 4000, upload: 20, mailbox: 50, total: 100},
-		{name: "a memory budget", setting: "HOLDMAIL_MEMORY_BUDGET=32mb", free: 4000, upload: 5, mailbox: 256, total: 768},
-		{name: "a common budget", setting: "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=48mb", free: 4000, upload: 20, mailbox: 256, total: 768},
+		{name: "a memory budget", setting: "HOLDMAIL_MEMORY_BUDGET=32mb", free: 4000, upload: 5, mailbox: 384, total: 768},
+		{name: "a common budget", setting: "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=48mb", free: 4000, upload: 20, mailbox: 384, total: 768},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFake(t, append(strings.Fields(tt.setting), "HOLDMAIL_MAILBOXES="+friend)...)
 			f.state.freeBytes, f.state.running.Store.Bytes, f.state.is32Bit = tt.free*mib, tt.stored*mib, tt.is32Bit
-			o, after := offered(t, f)
+			set, after := offered(t, f, roomOffer, envelopeOffer)
 			want := [3]int64{tt.upload * mib, tt.mailbox * mib, tt.total * mib}
-			for _, s := range []state{o.state, after} { // as shown, and as in force
-				if got := [3]int64{s.UploadLimit, s.Caps.RecipientBytes, s.Caps.TotalBytes}; got != want {
-					t.Errorf("%q gives %d, want %d", o.set, got, want)
-				}
+			if got := [3]int64{after.UploadLimit, after.Caps.RecipientBytes, after.Caps.TotalBytes}; got != want {
+				t.Errorf("%q gives %d, want %d", set, got, want)
 			}
-			if name, _, ok := strings.Cut(tt.setting, "="); ok && strings.Contains(strings.Join(o.set, " "), name) {
-				t.Errorf("%q changes %s", o.set, name)
+			if name, _, ok := strings.Cut(tt.setting, "="); ok && strings.Contains(strings.Join(set, " "), name) {
+				t.Errorf("%q changes %s", set, name)
 			}
 			if after.MemoryBudget > 96*mib {
 				t.Errorf("the memory budget is %d, want at most 96 MiB for a small board", after.MemoryBudget)
 			}
-			if again := familyLimits(after).set; again != nil {
+			if again, _ := offered(t, f, roomOffer, envelopeOffer); again != nil {
 				t.Errorf("a second run offers %q, want nothing", again)
 			}
 		})
+	}
+}
+
+func TestAnOfferFitsTheLimitsInTheUnit(t *testing.T) {
+	_, s := offered(t, newFake(t, "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=16mb"))
+	s.addOutsideSettings([]control.Setting{
+		{Name: totalLimit, Value: "64mb", From: config.FromFlag},
+		{Name: commonLimit, Value: "33554432", From: config.FromEnvironment},
+	})
+	if got, want := strings.Join(roomOffer(s).set, " "), mailboxLimit+"=32mb"; got != want {
+		t.Errorf("got the offer %q, want %q", got, want)
 	}
 }

@@ -15,18 +15,30 @@ func (d *dialogue) owners(ctx context.Context, s state) error {
 	d.say("The relay is %s.", status.Access{Open: !s.closed, Owners: s.list.Len()}.Summary())
 	if !s.closed {
 		d.say("Once closed, it takes new mail only for a list of owners. Anyone can still write to them. Mail that is already waiting stays.")
-		d.say("Closing also allows larger files, because this set-up then offers higher limits.")
-		switch yes, err := d.confirm(ctx, "Close the relay?", false); {
+		isNew := d.isNewRelay(s)
+		switch yes, err := d.confirm(ctx, "Close the relay?", isNew); {
 		case err != nil:
 			return err
 		case !yes:
 			return d.addUserAndStayOpen(ctx, s)
 		}
+		d.closesNew = isNew
 	}
 	if err := d.addUser(ctx, s); err != nil {
 		return err
 	}
 	return d.addOthers(ctx)
+}
+
+// isNewRelay reports whether this run has created the user's identity, and nothing shows that others use the relay.
+// The users of an Archon node get mail without an address of the relay, and are on no list.
+func (d *dialogue) isNewRelay(s state) bool {
+	before := d.start
+	hadAddress := before.address() != "" || before.running.Endpoint != ""
+	hadList := before.closed || before.isSet("HOLDMAIL_MAILBOXES")
+	servesNode := s.isSet("ARCHON_GATEKEEPER_URL") || s.isSet("HOLDMAIL_NODE_URL")
+	isEmpty := s.hasCountedMail() && !s.holdsMail() && !before.holdsMail() // a restart empties a store in memory
+	return d.newPhrase && isEmpty && !hadAddress && !hadList && !servesNode
 }
 
 // addUserAndStayOpen offers to list the user's identity beside *.

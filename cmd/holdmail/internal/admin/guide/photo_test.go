@@ -33,24 +33,13 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 	}{{"three in a row", 4000, 3, false}, {"one on the smallest disk", 132, 1, true}} {
 		t.Run(tt.name, func(t *testing.T) {
 			folder := t.TempDir()
-			proxy := httptest.NewUnstartedServer(nil)
-			defer proxy.Close()
-			owner, err := identity.NewAddress("http://" + proxy.Listener.Addr().String() + "/didcomm")
-			must(t, err)
-			must(t, owner.Save(filepath.Join(folder, "identity.json")))
-			f := newFake(t, "HOLDMAIL_DATA="+folder, "HOLDMAIL_MAILBOXES="+string(owner.DID()), "HOLDMAIL_TRUSTED_PROXIES=127.0.0.1")
+			f := newFake(t)
 			f.state.freeBytes = tt.free * mib
-			_, s := offered(t, f)
-			relay := proxytest.To(serve(t, s.Config).String())
-			proxy.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				r.RemoteAddr = "93.184.216.34:1234" // budgets and shares apply only to public addresses
-				relay.ServeHTTP(w, r)
-			})
-			proxy.Start()
+			s := servePublicly(t, f, folder, roomOffer, envelopeOffer)
 
 			photo := make([]byte, 10*mib)
 			rand.Read(photo)
-			send := sendcmd.Send{To: string(owner.DID()), Text: new("Look")}
+			send := sendcmd.Send{To: string(s.identity.id), Text: new("Look")}
 			send.Attach = []string{filepath.Join(folder, "photo.jpg")}
 			send.Identity = filepath.Join(folder, "identity.json")
 			for n := range tt.photos {
@@ -76,6 +65,48 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheFigureForTheFormIsWhatTheRelayTakesFromOneNetwork(t *testing.T) {
+	for name, offers := range map[string][]func(state) offer{"the share of a mailbox": nil, "the share of all mail": {roomOffer}} {
+		t.Run(name, func(t *testing.T) {
+			folder, f := t.TempDir(), newFake(t)
+			f.state.freeBytes = 640 * mib
+			s := servePublicly(t, f, folder, offers...)
+			const piece = 256 << 10
+			send := sendcmd.Send{To: string(s.identity.id), Text: new("Look")}
+			send.Attach, send.Identity = []string{filepath.Join(folder, "piece")}, s.identity.file
+			must(t, os.WriteFile(send.Attach[0], make([]byte, piece), 0o600))
+			var taken int64
+			for send.Run(t.Context()) == nil {
+				taken += piece
+			}
+			if said := s.formBytes(); taken < said-piece || taken > said*11/10 {
+				t.Errorf("the relay takes %d bytes of files, want about the %d that the set-up names", taken, said)
+			}
+		})
+	}
+}
+
+// servePublicly runs a closed relay with the offered limits, to which all requests come from one public address. It
+// saves the owner's identity in folder.
+func servePublicly(t *testing.T, f *fake, folder string, offers ...func(state) offer) state {
+	t.Helper()
+	proxy := httptest.NewUnstartedServer(nil)
+	t.Cleanup(proxy.Close)
+	owner, err := identity.NewAddress("http://" + proxy.Listener.Addr().String() + "/didcomm")
+	must(t, err)
+	f.state.identity = savedIdentity{file: filepath.Join(folder, "identity.json"), id: owner.DID()}
+	must(t, owner.Save(f.state.identity.file))
+	f.settings = append(f.settings, "HOLDMAIL_DATA="+folder, "HOLDMAIL_MAILBOXES="+string(owner.DID()), "HOLDMAIL_TRUSTED_PROXIES=127.0.0.1")
+	_, s := offered(t, f, offers...)
+	relay := proxytest.To(serve(t, s.Config).String())
+	proxy.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.RemoteAddr = "93.184.216.34:1234" // budgets and shares apply only to public addresses
+		relay.ServeHTTP(w, r)
+	})
+	proxy.Start()
+	return s
 }
 
 // serve runs a relay on a free port until the test ends.

@@ -90,12 +90,24 @@ func isSecure(address string) bool {
 	return strings.HasPrefix(address, "https:") || status.KindOf(address) == status.Onion
 }
 
+// hasCountedMail reports whether the relay runs, and its figures include all mail.
+func (s state) hasCountedMail() bool {
+	return !s.running.Time.IsZero() && !s.running.Store.Failing && !s.running.Store.Partial
+}
+
+// holdsMail reports whether the relay has reported any mail.
+func (s state) holdsMail() bool {
+	hasPayloads := s.running.OpenPayload != nil && s.running.OpenPayload.Bytes > 0
+	return s.running.Store.Messages > 0 || hasPayloads
+}
+
 // isSet reports whether the owner has given a setting a value.
 func (s state) isSet(name string) bool {
 	return slices.ContainsFunc(s.Settings, func(v config.Setting) bool { return v.Name == name && v.From != config.FromDefault })
 }
 
-// addOutsideSettings counts what the running relay has from its unit or its flags as set, and takes the lifetimes from there.
+// addOutsideSettings counts what the running relay has from its unit or its flags as set, and takes the lifetimes
+// and the limits from there.
 func (s *state) addOutsideSettings(inForce []control.Setting) {
 	parse := func(text, bareUnit string) time.Duration {
 		var d config.Duration
@@ -103,6 +115,10 @@ func (s *state) addOutsideSettings(inForce []control.Setting) {
 			_ = d.UnmarshalText([]byte(text + bareUnit)) // the relay has accepted it
 		}
 		return time.Duration(d)
+	}
+	limits := map[string]*int64{
+		uploadLimit: &s.UploadLimit, mailboxLimit: &s.Caps.RecipientBytes, totalLimit: &s.Caps.TotalBytes,
+		memoryLimit: &s.MemoryBudget, sourceLimit: &s.DepositPerSource, commonLimit: &s.DepositGlobal,
 	}
 	for _, v := range inForce {
 		if v.From != config.FromFlag && v.From != config.FromEnvironment {
@@ -114,6 +130,9 @@ func (s *state) addOutsideSettings(inForce []control.Setting) {
 			s.OwnerTTL = parse(v.Value, "s")
 		case messageTTL:
 			s.MessageTTL = parse(v.Value, "ms")
+		}
+		if limit := limits[v.Name]; limit != nil {
+			_ = (*config.Size)(limit).UnmarshalText([]byte(v.Value)) // the relay has accepted it
 		}
 	}
 }
