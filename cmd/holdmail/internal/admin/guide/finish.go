@@ -113,15 +113,15 @@ func (d *dialogue) showInvitation(s state) {
 	d.say(`    holdmail send %s "Hello"`, name)
 }
 
-// showReading says how long the user's mail waits, how large it can be, and how to read it.
+// showReading says how large the user's mail can be, how long it waits, and how to read it.
 func (d *dialogue) showReading(s state) {
 	d.heading("Your mail")
+	d.showSizes(s)
 	lifetime := s.MessageTTL
 	if s.closed || s.list.Names(s.identity.id) {
 		lifetime = cmp.Or(s.OwnerTTL, lifetime)
 	}
 	d.say("New mail waits for %s, and is deleted if nobody has fetched it by then.", timeSpan(lifetime))
-	d.showSizes(s)
 	if s.inContainer { // a browser cannot reach its loopback
 		d.say("To read it in a browser, bring your identity to your own computer, and run holdmail inbox there: see docs/messages.md#a-second-computer.")
 		return
