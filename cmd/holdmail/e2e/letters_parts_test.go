@@ -151,8 +151,8 @@ func TestTheInboxOffersOnlyWholeFiles(t *testing.T) {
 // BenchmarkReading140MB reports the peak RSS of read, and of the inbox with its fetch and the download.
 func BenchmarkReading140MB(b *testing.B) {
 	video := noiseOf(140_000_000)
-	u := newPartedMail(b, "video.mp4", video)
 	for b.Loop() {
+		u := newPartedMail(b, "video.mp4", video)
 		u.post(b, u.parts...)
 		u.postLetter(b)
 		link, page := u.to.inbox(b, "--keep", "--mail", b.TempDir())
@@ -172,9 +172,5 @@ func BenchmarkReading140MB(b *testing.B) {
 		read.prints(b, "video.mp4 (140000000 bytes)")
 		b.ReportMetric(peakMiB(read.Process.Pid), "read-MiB")
 		b.ReportMetric(processorTime(b, read.Process.Pid).Seconds(), "read-s")
-		read.Process.Kill()
-		if err := os.RemoveAll(u.to.path("identity.mail")); err != nil {
-			b.Fatal(err)
-		}
 	}
 }
