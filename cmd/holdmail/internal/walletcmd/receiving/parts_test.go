@@ -2,6 +2,7 @@ package receiving
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -275,6 +276,13 @@ func TestALetterTakesThePartsThatAnOlderReleaseHasSaved(t *testing.T) {
 	r.wantEmpty(t)
 }
 
+func TestNewPartsOfAnOlderReleaseGetNoNumbers(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	r.saveAsMessages(0, append(parts, r.letterWith(file))...)
+	r.wantFiles(t, "", "#1 "+scan)
+}
+
 func TestDeletingAnUnopenedLetterRemovesItsParts(t *testing.T) {
 	r := newReader(t)
 	parts, file := r.upload()
@@ -346,6 +354,24 @@ func TestLoosePartsAreReportedOnceAndRemovedAfterAWeek(t *testing.T) {
 	r.wantNames(t, "parts/*", 0)
 	r.save(append(parts, r.letterWith(file))...) // another relay may still have them
 	r.wantFiles(t, "", "#1 "+scan)
+}
+
+func TestFollowRemovesOldParts(t *testing.T) {
+	r := newReader(t)
+	parts, _ := r.upload()
+	r.useRelays(relayWith(t), relayWith(t))
+	r.save(parts...)
+	r.age()
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	follow := r.command(t, "--follow")
+	follow.Warnings.Keep = func(text string, _ bool) {
+		if strings.Contains(text, "removed 1 MB") {
+			stop()
+		}
+	}
+	wallettest.Printed(t, func() error { return follow.print(ctx) })
+	r.wantNames(t, "parts/*", 0)
 }
 
 func TestEveryLetterClaimsBeforeARemoval(t *testing.T) {
