@@ -14,7 +14,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -135,7 +134,10 @@ func TestTheInboxOffersOnlyWholeFiles(t *testing.T) {
 			return bytes.Equal(got, photo), fmt.Sprintf("the download has %d bytes, %v", len(got), err)
 		})
 
-		last := u.namesIn("senders/*.parts/" + inbox.PartID(u.file.Parts()[2]))
+		last := slices.DeleteFunc(u.namesIn("senders/*.parts/*"), func(path string) bool {
+			saved, _ := os.ReadFile(path)
+			return string(saved) != u.parts[2]
+		})
 		if err := errors.Join(os.Truncate(last[0], 1000), os.Remove(filepath.Join(b.downloads, "photo.jpg"))); err != nil {
 			t.Fatal(err)
 		}

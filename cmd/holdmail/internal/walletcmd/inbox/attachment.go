@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
 
 const (
@@ -42,15 +43,13 @@ func saveNamesake(folder, wanted string, holds holdsFunc, create func(path strin
 	}
 	for n := 1; n <= maxNamesakes; n++ {
 		path := filepath.Join(folder, namesake(wanted, n))
-		stat, err := os.Lstat(path)
-		if err == nil && holds(path, stat) {
+		if !paths.IsTaken(path) {
+			if err := create(path); !errors.Is(err, fs.ErrExist) { // another command may be saving it too
+				return path, err
+			}
+		}
+		if stat, err := os.Lstat(path); err == nil && holds(path, stat) {
 			return path, nil
-		}
-		if err == nil {
-			continue
-		}
-		if err := create(path); !errors.Is(err, fs.ErrExist) {
-			return path, err
 		}
 	}
 	return "", fmt.Errorf("%s has too many files named like %s", folder, namesake(wanted, 1))

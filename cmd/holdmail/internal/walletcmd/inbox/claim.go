@@ -18,21 +18,32 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 )
 
-const (
-	// partsSuffix follows the id of a letter in two names. Its folder in senders/ has the parts that it has claimed, so that
-	// each release's Delete removes them. Its mark in unopened/ says that it lacks parts.
-	partsSuffix = ".parts"
-	// claimedFile lists the ids of all parts that letters have claimed. A copy of one is not saved, and belongs to no letter.
-	claimedFile = "claimed"
-)
+// partsSuffix follows the id of a letter in two names. Its folder in senders/ has the parts that it has claimed, so that
+// each release's Delete removes them. Its mark in unopened/ says that it lacks parts.
+const partsSuffix = ".parts"
+
+// maxSingleLookups is the number of links up to which looking for each is cheaper than listing the loose parts.
+const maxSingleLookups = 1000
+
+// Claims finds the parts of letters, in a time that depends on their links and not on the size of the inbox. It is not safe
+// for concurrent use.
+type Claims struct {
+	inbox   Inbox
+	claimed claimedIDs
+	// messages has the entries as they were at the first search. Only an older release adds a part to them.
+	messages partSet
+}
+
+// Claims returns the Claims for one pass over some letters.
+func (in Inbox) Claims() *Claims { return &Claims{inbox: in} }
 
 // Claim moves the parts that a letter links to into its folder, and returns the path of each part that it has. files has
 // the links of each attachment. A part belongs to one letter and to one link, so that a small letter cannot stand for
 // large files. The path for any other link is "". The paths are valid with an error too.
 //
 // If the parts complete a file that may have been shown without them, the letter gets a mark as unopened.
-func (in Inbox) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]string, err error) {
-	ids := idsOf(files)
+func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]string, err error) {
+	in, ids := c.inbox, idsOf(files)
 	held := in.heldBy(letter)
 	lacking := idsWithout(ids, held)
 	if len(lacking) == 0 {
@@ -40,12 +51,12 @@ func (in Inbox) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]str
 		return placesOf(ids, held), nil
 	}
 	wasListed := !letter.IsNew() || in.IsUnopened(lackMark(letter))
-	found, err := in.unclaimed(lacking)
+	found, err := c.unclaimed(lacking)
 	if len(found) > 0 && wasListed && completesFile(ids, held, found) {
 		err = in.mark(letter, completedMark) // this comes first, because a later claim would find nothing new
 	}
 	if err == nil {
-		err = in.take(letter, found)
+		err = c.take(letter, found)
 	}
 	held = in.heldBy(letter) // another process may have claimed some for the same letter
 	if len(idsWithout(ids, held)) == 0 {
@@ -58,13 +69,18 @@ func (in Inbox) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]str
 
 func lackMark(letter Entry) Entry { return Entry{ID: letter.ID + partsSuffix} }
 
-// Incomplete returns the entries that were shown, and lacked parts at their last Claim.
+// Incomplete returns the entries that were shown, and may lack parts: those that did at their last Claim, and those after
+// NoteSearched, which an older release may have shown.
 func (in Inbox) Incomplete() ([]Entry, error) {
-	lacks := withSuffix(in.path(unopenedFolder), partsSuffix)
-	if len(lacks) == 0 {
-		return nil, nil
+	lacks, searched := withSuffix(in.path(unopenedFolder), partsSuffix), in.readCount(searchedFile)
+	return in.SeenIf(func(e Entry) bool { return lacks[e.ID] || int64(e.Number) > searched })
+}
+
+// NoteSearched records that all letters up to a number have claimed their parts.
+func (in Inbox) NoteSearched(number int) {
+	if int64(number) > in.readCount(searchedFile) {
+		in.keepCount(searchedFile, int64(number))
 	}
-	return in.SeenIf(func(e Entry) bool { return lacks[e.ID] })
 }
 
 // withSuffix returns the names in a folder that have a suffix, without it.
@@ -86,16 +102,13 @@ func idsOf(files [][]didcrypt.PartLink) [][]string {
 	for i, links := range files {
 		ids[i] = make([]string, len(links))
 		for j, link := range links {
-			if id := PartID(link); !isUsed[id] {
+			if id := idOfDigest(link.Digest); !isUsed[id] {
 				ids[i][j], isUsed[id] = id, true
 			}
 		}
 	}
 	return ids
 }
-
-// PartID returns the id of the envelope that a link names.
-func PartID(link didcrypt.PartLink) string { return idOfDigest(link.Digest) }
 
 // partSet has parts by their ids. A part has a number if an older release has shown it as a message.
 type partSet map[string]Entry
@@ -152,23 +165,65 @@ func (in Inbox) heldBy(letter Entry) partSet {
 
 // unclaimed returns those of the wanted parts that no letter has claimed. It also looks among the messages, where older
 // releases put parts. An envelope there counts only with the header of a part, so that no letter can take other mail.
-func (in Inbox) unclaimed(wanted map[string]bool) (partSet, error) {
-	isWanted := func(e Entry) bool { return wanted[e.ID] }
-	fresh, errNew := in.waitingIf(isWanted)
-	loose, errLoose := in.looseIf(isWanted)
-	seen, errSeen := in.SeenIf(isWanted)
-	candidates := slices.Concat(loose, slices.DeleteFunc(slices.Concat(fresh, seen), func(e Entry) bool { return !isPart(e) }))
-	if err := cmp.Or(errNew, errLoose, errSeen); err != nil || len(candidates) == 0 {
+func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
+	if err := c.listMessages(); err != nil {
 		return nil, err
 	}
-	claimed, err := in.claimed()
+	found, err := c.inbox.looseAmong(wanted)
 	if err != nil {
 		return nil, err
 	}
+	for id := range wanted {
+		if c.messages.has(id) && isPart(c.messages[id]) {
+			found[id] = c.messages[id]
+		}
+	}
+	if len(found) == 0 {
+		return nil, nil
+	}
+	if err := c.claimed.update(c.inbox); err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(found, func(id string, _ Entry) bool { return c.claimed.has[id] })
+	return found, nil
+}
+
+// listMessages reads the names of the entries, unless it has done so before.
+func (c *Claims) listMessages() error {
+	if c.messages != nil {
+		return nil
+	}
+	messages := partSet{}
+	_, errNew := c.inbox.waitingIf(func(e Entry) bool {
+		messages[e.ID] = Entry{ID: e.ID, Path: c.inbox.path(newFolder, e.ID)}
+		return false
+	})
+	_, errSeen := c.inbox.SeenIf(func(e Entry) bool {
+		e.Path = c.inbox.path(seenFolder, e.seenName())
+		messages[e.ID] = e
+		return false
+	})
+	if err := cmp.Or(errNew, errSeen); err != nil {
+		return err
+	}
+	c.messages = messages
+	return nil
+}
+
+// looseAmong returns the loose parts that have one of the ids.
+func (in Inbox) looseAmong(ids map[string]bool) (partSet, error) {
 	found := partSet{}
-	for _, e := range candidates {
-		if !claimed[e.ID] {
+	if len(ids) > maxSingleLookups {
+		loose, err := in.looseIf(func(e Entry) bool { return ids[e.ID] })
+		for _, e := range loose {
 			found[e.ID] = e
+		}
+		return found, err
+	}
+	for id := range ids {
+		path := in.path(partsFolder, id)
+		if stat, err := os.Lstat(path); err == nil && stat.Mode().IsRegular() {
+			found[id] = Entry{ID: id, Path: path}
 		}
 	}
 	return found, nil
@@ -185,17 +240,17 @@ func isPart(e Entry) bool {
 }
 
 // take moves parts into the folder of a letter, and remembers them.
-func (in Inbox) take(letter Entry, parts partSet) error {
+func (c *Claims) take(letter Entry, parts partSet) error {
 	if len(parts) == 0 {
 		return nil
 	}
-	folder := in.partsOf(letter)
+	folder := c.inbox.partsOf(letter)
 	if err := owned.MakeFolder(folder); err != nil {
 		return err
 	}
 	hasNumber := func(e Entry) bool { return e.Number > 0 }
 	if slices.ContainsFunc(slices.Collect(maps.Values(parts)), hasNumber) {
-		if err := in.recordDurably(); err != nil { // the number stays used
+		if err := c.inbox.recordDurably(); err != nil { // the number stays used
 			return err
 		}
 	}
@@ -208,65 +263,5 @@ func (in Inbox) take(letter Entry, parts partSet) error {
 	if err := paths.SyncFolder(folder); err != nil {
 		return err
 	}
-	return in.remember(parts)
-}
-
-// claimed reads claimedFile, which may be missing.
-func (in Inbox) claimed() (map[string]bool, error) {
-	saved, err := os.ReadFile(in.path(claimedFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	ids := map[string]bool{}
-	for id := range strings.FieldsSeq(string(saved)) {
-		ids[id] = true
-	}
-	return ids, nil
-}
-
-// remember adds to claimedFile the parts that it lacks.
-func (in Inbox) remember(parts partSet) error {
-	if len(parts) == 0 {
-		return nil
-	}
-	claimed, err := in.claimed()
-	var lines []byte
-	for id := range parts {
-		if !claimed[id] {
-			lines = append(lines, "\n"+id...) // a full disk may have cut the line before
-		}
-	}
-	if err != nil || len(lines) == 0 {
-		return err
-	}
-	f, err := owned.OpenFile(in.path(claimedFile), os.O_WRONLY|os.O_APPEND)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(lines)
-	return cmp.Or(err, f.Sync(), f.Close())
-}
-
-// removeParts removes the parts of a letter, and those that it could claim. It adds them to removed. It needs no free space.
-func (in Inbox) removeParts(letter Entry, files [][]didcrypt.PartLink, removed partSet) error {
-	parts := in.heldBy(letter)
-	if len(files) > 0 {
-		found, err := in.unclaimed(idsWithout(idsOf(files), nil))
-		if err != nil {
-			return err
-		}
-		maps.Copy(parts, found)
-	}
-	for id, part := range parts {
-		if part.Number > 0 {
-			if err := owned.RemoveAll(in.FilesOf(part)); err != nil {
-				return err
-			}
-		}
-		if err := owned.RemoveAll(part.Path); err != nil {
-			return err
-		}
-		removed[id] = part
-	}
-	return owned.RemoveAll(in.partsOf(letter))
+	return c.claimed.add(c.inbox, parts)
 }

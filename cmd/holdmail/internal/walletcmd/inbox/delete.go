@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"os"
+	"strings"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
@@ -30,15 +31,15 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry)
 	if err := in.recordDurably(); err != nil {
 		return 0, err
 	}
-	removeUnjoined(in.path(filesFolder))
-	gone, parts := map[string]bool{}, partSet{}
+	in.removeUnjoined(in.path(filesFolder))
+	gone, parts, claims := map[string]bool{}, partSet{}, in.Claims()
 	for _, e := range entries {
 		if ctx.Err() != nil {
 			break
 		}
 		failed := owned.RemoveAll(in.FilesOf(e)) // the envelope goes last, so that another try finds the number
 		if failed == nil {
-			failed = in.removeParts(e, linksOf(e), parts)
+			failed = claims.removeParts(e, linksOf(e), parts)
 		}
 		if failed == nil {
 			failed = owned.RemoveAll(e.Path)
@@ -52,7 +53,31 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry)
 	for id := range parts {
 		gone[id] = true
 	}
-	return deleted, cmp.Or(err, context.Cause(ctx), in.syncNames(), in.removeTraces(gone), in.remember(parts))
+	return deleted, cmp.Or(err, context.Cause(ctx), in.syncNames(), in.removeTraces(gone), claims.claimed.add(in, parts))
+}
+
+// removeParts removes the parts of a letter, and those that it could claim. It adds them to removed. It needs no free space.
+func (c *Claims) removeParts(letter Entry, files [][]didcrypt.PartLink, removed partSet) error {
+	parts := c.inbox.heldBy(letter)
+	if len(files) > 0 {
+		found, err := c.unclaimed(idsWithout(idsOf(files), nil))
+		if err != nil {
+			return err
+		}
+		maps.Copy(parts, found)
+	}
+	for id, part := range parts {
+		if part.Number > 0 {
+			if err := owned.RemoveAll(c.inbox.FilesOf(part)); err != nil {
+				return err
+			}
+		}
+		if err := owned.RemoveAll(part.Path); err != nil {
+			return err
+		}
+		removed[id] = part
+	}
+	return owned.RemoveAll(c.inbox.partsOf(letter))
 }
 
 // recordDurably returns nil once recordFile is on the disk, with all entries of seen/.
@@ -77,8 +102,12 @@ func (in Inbox) removeTraces(ids map[string]bool) (err error) {
 	for _, folder := range []string{newFolder, partsFolder, unopenedFolder, formerFolder, sendersFolder} {
 		files, _ := os.ReadDir(in.path(folder)) // most inboxes lack some of them
 		for _, f := range files {
-			if name := f.Name(); ids[name[:min(len(name), idLength)]] {
-				err = cmp.Or(err, owned.RemoveAll(in.path(folder, name)))
+			name := f.Name()
+			if folder == partsFolder { // a killed fetch leaves an unfinished copy of a part
+				name = strings.TrimPrefix(name, ".")
+			}
+			if ids[name[:min(len(name), idLength)]] {
+				err = cmp.Or(err, owned.RemoveAll(in.path(folder, f.Name())))
 			}
 		}
 	}

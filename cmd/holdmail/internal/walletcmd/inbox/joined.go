@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -52,19 +53,22 @@ func (j Joined) Save(folder string) (string, error) {
 	if folder == j.Inbox.FilesOf(j.Letter) { // a new letter may get another number at the next try
 		staging = j.Inbox.path(filesFolder)
 	}
-	removeUnjoined(staging)
+	j.Inbox.removeUnjoined(staging)
 	if path := j.Find(folder); path != "" {
 		return path, nil
 	}
 	if err := owned.MakeFolder(staging); err != nil {
 		return "", err
 	}
-	f, err := owned.OpenFile(filepath.Join(staging, joiningPrefix+rand.Text()[:10]), os.O_RDWR|os.O_EXCL)
+	if lock, err := j.Inbox.openJoinLock(); err == nil {
+		defer lock.Close()
+		filelock.Wait(lock, filelock.Shared) // on a disk without locks, another command may make this one fail
+	}
+	f, err := owned.OpenFile(filepath.Join(staging, joiningPrefix+rand.Text()[:10]), os.O_WRONLY|os.O_EXCL)
 	if err != nil {
 		return "", err
 	}
-	defer durable.Remove(f.Name())      // this does nothing once the file is renamed
-	filelock.Try(f, filelock.Exclusive) // on a disk without locks, another command may make this one fail
+	defer durable.Remove(f.Name()) // this does nothing once the file is renamed
 	hash := sha256.New()
 	_, err = j.Content.WriteTo(io.MultiWriter(f, hash))
 	if err == nil {
@@ -94,22 +98,23 @@ func hasDigest(size int64, digest []byte) holdsFunc {
 	}
 }
 
-// removeUnjoined removes the unfinished files in a folder that no command is writing.
-func removeUnjoined(folder string) {
+// openJoinLock opens the file that each command locks while it joins a file. It is missing until a letter has claimed parts.
+func (in Inbox) openJoinLock() (*os.File, error) { return filelock.OpenFolder(in.path(sendersFolder)) }
+
+// removeUnjoined removes the unfinished files in a folder, unless a command is joining one.
+func (in Inbox) removeUnjoined(folder string) {
 	files, _ := os.ReadDir(folder) // what stays only takes up space
-	for _, file := range files {
-		path := filepath.Join(folder, file.Name())
-		if strings.HasPrefix(file.Name(), joiningPrefix) && file.Type().IsRegular() && !isLocked(path) {
-			owned.RemoveAll(path)
+	files = slices.DeleteFunc(files, func(f fs.DirEntry) bool { return !strings.HasPrefix(f.Name(), joiningPrefix) })
+	if len(files) == 0 {
+		return
+	}
+	if lock, err := in.openJoinLock(); err == nil {
+		defer lock.Close()
+		if errors.Is(filelock.Try(lock, filelock.Exclusive), filelock.ErrBusy) {
+			return
 		}
 	}
-}
-
-func isLocked(path string) bool {
-	f, err := durable.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		return false
+	for _, f := range files {
+		owned.RemoveAll(filepath.Join(folder, f.Name()))
 	}
-	defer f.Close()
-	return errors.Is(filelock.Try(f, filelock.Exclusive), filelock.ErrBusy)
 }

@@ -19,6 +19,8 @@ const (
 	partsFolder = "parts"
 	// reportedFile has the size of the loose parts that the owner knows of, in bytes.
 	reportedFile = "parts-reported"
+	// searchedFile has the number up to which each letter that lacks parts has a mark.
+	searchedFile = "parts-searched"
 )
 
 // LooseParts are the parts that no letter has claimed, oldest first.
@@ -45,18 +47,20 @@ func (parts LooseParts) Size() string { return fmt.Sprint((parts.Bytes()+1e6-1)/
 // PartsFolder returns the folder of the loose parts.
 func (in Inbox) PartsFolder() string { return in.path(partsFolder) }
 
-// Loose returns the loose parts. It first removes the copies of claimed parts, which a second relay may have brought.
+// Loose returns the loose parts. It first removes the copies of claimed parts, which a second relay may have brought,
+// and what killed fetches have left.
 func (in Inbox) Loose() (parts LooseParts, err error) {
+	removeAbandoned(in.PartsFolder(), time.Now())
 	entries, err := in.looseIf(func(Entry) bool { return true })
 	if err != nil || len(entries) == 0 {
 		return nil, err
 	}
-	claimed, err := in.claimed()
-	if err != nil {
+	var claimed claimedIDs
+	if err := claimed.update(in); err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
-		if claimed[e.ID] {
+		if claimed.has[e.ID] {
 			owned.RemoveAll(e.Path) // the next call tries again
 		} else {
 			parts = append(parts, LoosePart{e.ID, e.Arrived, e.bytes})
@@ -104,18 +108,24 @@ func (in Inbox) SortOutParts() {
 }
 
 // ReportedBytes returns the size that KeepReportedBytes has saved, or 0.
-func (in Inbox) ReportedBytes() int64 {
-	text, _ := os.ReadFile(in.path(reportedFile))
-	bytes, _ := strconv.ParseInt(string(text), 10, 64)
-	return bytes
+func (in Inbox) ReportedBytes() int64 { return in.readCount(reportedFile) }
+
+// KeepReportedBytes saves the size of the loose parts that the owner knows of.
+func (in Inbox) KeepReportedBytes(bytes int64) { in.keepCount(reportedFile, bytes) }
+
+// readCount returns the number in a file, or 0 if that is missing or damaged.
+func (in Inbox) readCount(name string) int64 {
+	text, _ := os.ReadFile(in.path(name))
+	count, _ := strconv.ParseInt(string(text), 10, 64)
+	return count
 }
 
-// KeepReportedBytes saves the size of the loose parts that the owner knows of. After a failure, they are reported again.
-func (in Inbox) KeepReportedBytes(bytes int64) {
-	if bytes == 0 {
-		owned.RemoveAll(in.path(reportedFile))
+// keepCount saves a number in a file, if it can. A failure only repeats a search or a notice.
+func (in Inbox) keepCount(name string, count int64) {
+	if count == 0 {
+		owned.RemoveAll(in.path(name))
 	} else {
-		owned.ReplaceFile(in.path(reportedFile), strconv.AppendInt(nil, bytes, 10))
+		owned.ReplaceFile(in.path(name), strconv.AppendInt(nil, count, 10))
 	}
 }
 

@@ -32,17 +32,18 @@ type Store struct {
 	// Guard runs each write to the inbox, or refuses it with an error.
 	Guard func(write func() error) error
 
-	inbox   Inbox
-	shown   record          // as it was at the first message
-	added   map[string]bool // ids; nil before the first message
-	claimed map[string]bool // the ids of claimed parts; nil before the first part
-	used    bool
-	batch   batch
-	written int       // files since the last Sync
-	last    time.Time // of the last file
-	unsure  bool      // a name may not be on the disk yet
-	failed  error     // of the first write; the envelopes that stay in batch must not be acknowledged
-	damaged error     // of a sync of names; no envelope may be acknowledged
+	inbox    Inbox
+	shown    record          // as it was at the first message
+	added    map[string]bool // ids; nil before the first message
+	claimed  claimedIDs      // as it was at the last part
+	hasParts bool            // a part has come that no letter has claimed
+	used     bool
+	batch    batch
+	written  int       // files since the last Sync
+	last     time.Time // of the last file
+	unsure   bool      // a name may not be on the disk yet
+	failed   error     // of the first write; the envelopes that stay in batch must not be acknowledged
+	damaged  error     // of a sync of names; no envelope may be acknowledged
 }
 
 // Used reports whether the Store has saved an envelope that the inbox did not have.
@@ -66,9 +67,10 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 	}
 	folder, arrival := s.inbox.path(newFolder), s.arrival
 	if didcrypt.IsPart(strings.NewReader(m.Envelope)) {
-		if err := s.beginParts(); err != nil || s.claimed[e.ID] {
+		if err := s.claimed.update(s.inbox); err != nil || s.claimed.has[e.ID] {
 			return e, false, err
 		}
+		s.hasParts = true
 		folder, arrival = s.inbox.PartsFolder(), func(client.Message) time.Time { return time.Now() }
 	}
 	s.unsure = true // also if another process has written the file
@@ -111,7 +113,7 @@ func (s *Store) Sync() error {
 
 func (s *Store) writeBatch() error {
 	err := owned.MakeFolder(s.inbox.path(newFolder))
-	if err == nil && s.claimed != nil {
+	if err == nil && s.hasParts {
 		err = owned.MakeFolder(s.inbox.PartsFolder())
 	}
 	if err == nil {
@@ -125,7 +127,7 @@ func (s *Store) writeBatch() error {
 
 // syncNames makes the names of the saved envelopes durable.
 func (s *Store) syncNames() error {
-	if s.claimed != nil {
+	if s.hasParts {
 		if err := paths.SyncFolder(s.inbox.PartsFolder()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -145,15 +147,6 @@ func (s *Store) begin() error {
 	}
 	s.shown, s.added = recorded, map[string]bool{}
 	return nil
-}
-
-// beginParts prepares for the first part.
-func (s *Store) beginParts() (err error) {
-	if s.claimed == nil {
-		removeAbandoned(s.inbox.PartsFolder(), time.Now())
-		s.claimed, err = s.inbox.claimed()
-	}
-	return err
 }
 
 // arrival returns the time for the file of m.

@@ -43,6 +43,7 @@ type Opener struct {
 
 	ofStrangers int // files in the hour from countedFrom
 	countedFrom time.Time
+	claims      *inbox.Claims        // nil before the first letter with parts
 	parties     map[did.ID]did.Party // of the last senders
 }
 

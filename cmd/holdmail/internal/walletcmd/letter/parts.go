@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -96,7 +97,10 @@ func (o *Opener) claim(e inbox.Entry, attachments []didcrypt.Attachment) (map[in
 	if files == nil {
 		return nil, nil
 	}
-	places, err := o.Inbox.Claim(e, files)
+	if o.claims == nil {
+		o.claims = o.Inbox.Claims()
+	}
+	places, err := o.claims.Claim(e, files)
 	parts := map[int]*Parts{}
 	for i, links := range files {
 		if links != nil {
@@ -106,16 +110,19 @@ func (o *Opener) claim(e inbox.Entry, attachments []didcrypt.Attachment) (map[in
 	return parts, err
 }
 
-// Links returns the argument of Inbox.Claim for an entry, or nil if it has no parts. The error says why it does not open.
-func (o *Opener) Links(e inbox.Entry) ([][]didcrypt.PartLink, error) {
+// Claim only has a letter claim its parts. isLinkless means that it has opened, and links to none. The error is one of the disk.
+func (o *Opener) Claim(e inbox.Entry) (isLinkless bool, err error) {
 	r := o.skim(e)
-	return linksIn(r.opened.Message.Attachments), r.Cause
+	if _, onDisk := errors.AsType[*fs.PathError](r.Cause); onDisk && !errors.Is(r.Cause, fs.ErrNotExist) {
+		return false, r.Cause
+	}
+	parts, err := o.claim(e, r.opened.Message.Attachments)
+	return parts == nil && r.Cause == nil, err
 }
 
 // Delete is Inbox.Delete with the parts that the letters link to.
 func (o *Opener) Delete(ctx context.Context, entries []inbox.Entry) (deleted int, err error) {
 	return o.Inbox.Delete(ctx, entries, func(e inbox.Entry) [][]didcrypt.PartLink {
-		files, _ := o.Links(e) // the parts of a letter that does not open expire as loose parts
-		return files
+		return linksIn(o.skim(e).opened.Message.Attachments) // the parts of a letter that does not open expire as loose parts
 	})
 }

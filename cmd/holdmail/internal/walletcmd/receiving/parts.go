@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -73,47 +71,41 @@ func (c collector) sortLoose(ctx context.Context, drained time.Time) error {
 
 // offer lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose.
 func (c collector) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error)) (inbox.LooseParts, error) {
-	isLoose := make(map[string]bool, len(loose))
-	for _, p := range loose {
-		isLoose[p.ID] = true
+	book, _ := c.read.ReadBook() // the display warns of the error
+	opener := wallet.OfflineOpener(c.owner, c.inbox, book)
+	fresh, err := c.inbox.NewExcept(c.gatherer.linkless)
+	if err := cmp.Or(err, c.gatherer.claim(ctx, opener, fresh)); err != nil {
+		return nil, err
 	}
-	g := c.gatherer
+	earlier, err := seen() // a letter that has moved meanwhile is in this list
+	if err := cmp.Or(err, c.gatherer.claim(ctx, opener, earlier)); err != nil {
+		return nil, err
+	}
+	if len(earlier) > 0 {
+		c.inbox.NoteSearched(earlier[len(earlier)-1].Number)
+	}
+	wasOffered := make(map[string]bool, len(loose))
+	for _, p := range loose {
+		wasOffered[p.ID] = true
+	}
+	left, err := c.inbox.Loose()
+	return slices.DeleteFunc(left, func(p inbox.LoosePart) bool { return !wasOffered[p.ID] }), err
+}
+
+// claim lets each of the letters claim, unless it is known to have no parts.
+func (g *gatherer) claim(ctx context.Context, opener *letter.Opener, entries []inbox.Entry) (err error) {
 	if g.linkless == nil {
 		g.linkless = map[string]bool{}
 	}
-	book, _ := c.read.ReadBook() // the display warns of the error
-	opener := wallet.OfflineOpener(c.owner, c.inbox, book)
-	fresh := func() ([]inbox.Entry, error) { return c.inbox.NewExcept(g.linkless) }
-	for _, list := range []func() ([]inbox.Entry, error){fresh, seen} { // in this order, a letter that moves is in one of the lists
-		entries, err := list()
-		for _, e := range entries {
-			if err == nil && !g.linkless[e.ID] {
-				err = cmp.Or(context.Cause(ctx), g.claim(opener, e, isLoose))
-			}
+	for _, e := range entries {
+		if !g.linkless[e.ID] {
+			g.linkless[e.ID], err = opener.Claim(e)
 		}
-		if err != nil {
-			return nil, err
+		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+			return err
 		}
 	}
-	left, err := c.inbox.Loose()
-	return slices.DeleteFunc(left, func(p inbox.LoosePart) bool { return !isLoose[p.ID] }), err // no letter was asked about newer ones
-}
-
-// claim lets a letter claim if it links to a loose part.
-func (g *gatherer) claim(opener *letter.Opener, e inbox.Entry, isLoose map[string]bool) error {
-	files, err := opener.Links(e)
-	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if files == nil {
-		g.linkless[e.ID] = err == nil
-		return nil
-	}
-	if !slices.ContainsFunc(slices.Concat(files...), func(link didcrypt.PartLink) bool { return isLoose[inbox.PartID(link)] }) {
-		return nil
-	}
-	_, err = opener.Inbox.Claim(e, files)
-	return err
+	return nil
 }
 
 // dueParts returns how many of the oldest parts have waited too long, and how many after these exceed maxLooseBytes.

@@ -46,10 +46,19 @@ func (r *reader) save(envelopes ...string) {
 	must(r.t, store.Sync())
 }
 
+// idOf returns the name that the inbox gives an envelope.
+func (r *reader) idOf(envelope string) string {
+	store := inbox.Inbox(r.mail()).Store()
+	store.Guard = func(func() error) error { return nil } // it writes nothing
+	e, _, err := store.Add(client.Message{Envelope: envelope})
+	must(r.t, err)
+	return e.ID
+}
+
 // saveAsMessages saves envelopes as releases without parts do, and numbers them from first on unless that is 0.
 func (r *reader) saveAsMessages(first int, envelopes ...string) {
 	for i, envelope := range envelopes {
-		id := inbox.PartID(didcrypt.Attachment{Links: []string{wallettest.PartLink(envelope, 0)}}.Parts()[0])
+		id := r.idOf(envelope)
 		if first == 0 {
 			r.put("new/"+id, []byte(envelope))
 		} else {
@@ -149,9 +158,9 @@ func TestAWrongPartSavesNoFile(t *testing.T) {
 		want   string
 	}{
 		"a wrong size": {func(_ *reader, parts []string, f *didcrypt.Attachment) { f.Links[1] = wallettest.PartLink(parts[1], 6) }, damaged},
-		"other bytes on the disk": {func(r *reader, _ []string, f *didcrypt.Attachment) {
+		"other bytes on the disk": {func(r *reader, parts []string, _ *didcrypt.Attachment) {
 			others, _ := r.upload()
-			r.put("parts/"+inbox.PartID(f.Parts()[1]), []byte(others[0]))
+			r.put("parts/"+r.idOf(parts[1]), []byte(others[0]))
 		}, damaged},
 		"a part for somebody else": {func(r *reader, _ []string, f *didcrypt.Attachment) {
 			others, file := newReader(t).upload()
@@ -182,8 +191,8 @@ func TestAPartBelongsToOneLetter(t *testing.T) {
 	const allMissing = "it is incomplete, with 3 of 3 parts missing"
 	r.save(append(parts, r.letterWith(file, file), r.letterWith(file))...)
 	r.wantFiles(t, "", "#1 "+scan+" "+allMissing+" #2 "+allMissing)
-	for i, link := range file.Parts() { // a second relay was faster than the record of claims
-		r.put("parts/"+inbox.PartID(link), []byte(parts[i]))
+	for _, part := range parts { // a second relay was faster than the record of claims
+		r.put("parts/"+r.idOf(part), []byte(part))
 	}
 	r.wantFiles(t, "2", "#2 "+allMissing)
 	r.delete(t, 2)
@@ -227,7 +236,7 @@ func TestCopiedPartsJoinAFileOffline(t *testing.T) {
 	wallettest.WantSaid(t, stdout, oneMissing+"; parts may be late, or on another computer\n")
 	stdout, _ = r.fetch(t, "--all --archive"+relayWith(t))
 	wallettest.WantSaid(t, stdout, "or in your mailbox")
-	r.put("parts/"+inbox.PartID(file.Parts()[2]), []byte(parts[2]))
+	r.put("parts/"+r.idOf(parts[2]), []byte(parts[2]))
 	r.wantFiles(t, "", "#1 "+scan)
 	r.wantNames(t, "unopened/*", 0)
 }
@@ -242,7 +251,7 @@ func TestAFollowedConversationPrintsACompletedMessageAgain(t *testing.T) {
 	r.save(parts[2])
 	seen, err := v.inbox.Seen()
 	must(t, err)
-	_, err = v.inbox.Claim(seen[0], [][]didcrypt.PartLink{file.Parts()})
+	_, err = v.inbox.Claims().Claim(seen[0], [][]didcrypt.PartLink{file.Parts()})
 	must(t, err)
 	for _, want := range []int{1, 0} {
 		stdout, _ := wallettest.Printed(t, follow)
@@ -255,8 +264,8 @@ func TestAListDecryptsNoPart(t *testing.T) {
 	parts, file := r.upload()
 	r.save(append(parts, r.letterWith(file))...)
 	r.read(t, "")
-	for _, link := range file.Parts() {
-		must(t, os.WriteFile(r.files("senders/*.parts/" + inbox.PartID(link))[0], nil, 0o600))
+	for _, part := range parts {
+		must(t, os.WriteFile(r.files("senders/*.parts/" + r.idOf(part))[0], nil, 0o600))
 	}
 	r.wantFiles(t, "--all", "#1 "+scan)
 	must(t, os.Remove(r.files("files/1/scan.pdf")[0]))
@@ -276,6 +285,28 @@ func TestALetterTakesThePartsThatAnOlderReleaseHasSaved(t *testing.T) {
 	r.wantEmpty(t)
 }
 
+func TestLatePartsCompleteALetterThatAnOlderReleaseHasShown(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	strays, _ := r.upload()
+	r.saveAsMessages(1, parts[0], r.letterWith(file))
+	r.save(strays[0])
+	r.wantFiles(t, "", "")
+	r.save(parts[1:]...)
+	r.wantFiles(t, "", "#2 "+scan)
+}
+
+func TestALetterWithManyLinksFindsItsParts(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	var missing didcrypt.Attachment
+	for i := range 1000 {
+		missing.Links = append(missing.Links, wallettest.PartLink(fmt.Sprint(i), 1))
+	}
+	r.save(append(parts, r.letterWith(missing, file))...)
+	r.wantFiles(t, "", "#1 it is incomplete, with 1000 of 1000 parts missing "+scan)
+}
+
 func TestNewPartsOfAnOlderReleaseGetNoNumbers(t *testing.T) {
 	r := newReader(t)
 	parts, file := r.upload()
@@ -289,6 +320,7 @@ func TestDeletingAnUnopenedLetterRemovesItsParts(t *testing.T) {
 	r.saveAsMessages(1, parts[0], r.letterWith(file))
 	r.saveAsMessages(0, parts[1])
 	r.save(parts[2])
+	r.put("parts/."+r.idOf(parts[2])+".new-KILLED", nil)
 	r.delete(t, 2)
 	r.save(parts...)
 	r.wantEmpty(t)
@@ -350,7 +382,7 @@ func TestLoosePartsAreReportedOnceAndRemovedAfterAWeek(t *testing.T) {
 	r.useRelays(empty)
 	_, said := r.fetch(t, "")
 	wantCount(t, said, "removed 1 MB of parts of files", 1)
-	r.wantNames(t, "parts*", 1)
+	r.wantNames(t, "parts-reported", 0)
 	r.wantNames(t, "parts/*", 0)
 	r.save(append(parts, r.letterWith(file))...) // another relay may still have them
 	r.wantFiles(t, "", "#1 "+scan)
@@ -379,6 +411,7 @@ func TestEveryLetterClaimsBeforeARemoval(t *testing.T) {
 	parts, file := r.upload()
 	r.useRelays(relayWith(t))
 	r.saveAsMessages(1, r.letterWith(file))
+	inbox.Inbox(r.mail()).NoteSearched(1) // and its mark is lost
 	r.save(parts...)
 	r.age()
 	stdout, said := r.fetch(t, "--json")
