@@ -50,7 +50,8 @@ func (a *Appliance) newDispatch() *dispatch.Service {
 			a.waiters.Wake(mailboxes)
 			a.notifications.MailArrived(mailboxes)
 		},
-		Log: a.log,
+		PartArrived: a.waiters.Wake,
+		Log:         a.log,
 	}
 	if a.owners != nil {
 		o.Listed = func(mailbox string) bool { return a.owners.Names(did.ID(mailbox)) }

@@ -303,7 +303,7 @@ func importers() map[string][]string {
 		"github.com/coreos/go-systemd/v22":          {"systemd"},
 		"github.com/decred/dcrd/dcrec/secp256k1/v4": {"appliance/did", "appliance/auth", "appliance/client/identity", "cmd/holdmail/internal/walletcmd/didcrypt"},
 		"github.com/go-jose/go-jose/v4":             {"cmd/holdmail/internal/walletcmd/didcrypt", "cmd/holdmail/internal/walletcmd/wallettest"},
-		"github.com/go-json-experiment/json":        {"appliance/client", "appliance/mailbox", "appliance/api", "appliance/api/didcomm", "appliance/api/hooks", "appliance/dispatch", "appliance/webhook", "appliance/webhook/pull", "appliance/internal/hooks/eventfilter", "appliance/policy", "appliance/openpayload", "appliance/openpayload/directory", "appliance/api/payloads", "storage/redis", "cmd/holdmail/internal/walletcmd/didcrypt", "cmd/holdmail/internal/homecmd/pagecmd"},
+		"github.com/go-json-experiment/json":        {"appliance/client", "appliance/mailbox", "appliance/api", "appliance/api/didcomm", "appliance/api/hooks", "appliance/dispatch", "appliance/internal/parts", "appliance/webhook", "appliance/webhook/pull", "appliance/internal/hooks/eventfilter", "appliance/policy", "appliance/openpayload", "appliance/openpayload/directory", "appliance/api/payloads", "storage/redis", "cmd/holdmail/internal/walletcmd/didcrypt", "cmd/holdmail/internal/homecmd/pagecmd"},
 		"github.com/gomodule/redigo":                {"storage/redis", "storage/redis/redistest"},
 		"github.com/google/uuid":                    {},
 		"github.com/hanwen/go-fuse/v2":              {"cmd/holdmail/e2e/internal/faultdisk"},

@@ -102,7 +102,7 @@ func (s *Service) outboxes() []Outbox {
 	return append([]Outbox{{s.Store, s.Directory, s.Sender, s.Arrived}}, s.Others...)
 }
 
-// Options configure a Service. All fields must be set, except Others, Personas, Listed, Rows and Peers.
+// Options configure a Service. All fields must be set, except Others, Personas, Listed, PartArrived, Rows and Peers.
 type Options struct {
 	Store     Store
 	Directory Directory
@@ -118,6 +118,8 @@ type Options struct {
 	Listed func(mailbox string) bool
 	// Arrived is called with mailboxes that have new mail. It must not block.
 	Arrived func(mailboxes []string)
+	// PartArrived is called in place of Arrived if the new mail is a part of a large file. Nil means Arrived.
+	PartArrived func(mailboxes []string)
 	// Rows keeps the failures of targets, and which envelopes may come back. With nil, a restart forgets the failures, and
 	// an envelope that comes back counts as a repeat.
 	Rows storage.Rows

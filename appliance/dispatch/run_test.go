@@ -85,6 +85,22 @@ func TestARefusedEnvelopeReturnsToTheMailboxWithTheReason(t *testing.T) {
 	}
 }
 
+func TestAPartThatReturnsIsAnnouncedAsAPart(t *testing.T) {
+	w, woken := newWorld(t, "new"), make(chan []string, 1)
+	w.others["new"].answer = answering(http.StatusForbidden)
+	w.open()
+	w.service.PartArrived = func(mailboxes []string) { woken <- mailboxes }
+	w.setPlan(ann, forwardTo("new"), nil)
+	w.run()
+	w.deposit(ann, `{"protected":"eyJob2xkbWFpbF9wYXJ0Ijp0cnVlfQ"}`, mailbox.Labels{})
+	w.eventually("the part is announced", func() bool { return len(woken) == 1 })
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if got := <-woken; !slices.Equal(got, []string{ann}) || len(w.arrived) > 0 {
+		t.Errorf("a part has arrived for %q and a message for %q, want only a part for %s", got, w.arrived, ann)
+	}
+}
+
 func testRefusedEnvelope(t *testing.T, plan policy.Action) {
 	w := newWorld(t, "new")
 	w.others["new"].answer = answering(http.StatusForbidden)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/parts"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -175,8 +176,8 @@ func (s *Service) changeNow(ctx context.Context, d delivery, result func(*plan),
 	if err := s.settle(ctx, d, settlement); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(settlement.Add, func(e storage.Envelope) bool { return e.Recipients[0] == j.Mailbox }) {
-		d.queue.outbox.Arrived([]string{j.Mailbox})
+	if i := slices.IndexFunc(settlement.Add, func(e storage.Envelope) bool { return e.Recipients[0] == j.Mailbox }); i >= 0 {
+		s.announce(d, j.Mailbox, settlement.Add[i].Body)
 	}
 	if slices.ContainsFunc(j.due(n.Left), func(i int) bool { return !slices.Contains(due, i) }) {
 		d.queue.outbox.index.markChanged(d.ID) // the scan must see the change
@@ -195,6 +196,15 @@ func (s *Service) changeNow(ctx context.Context, d delivery, result func(*plan),
 		s.StepsLeftOut(j.Mailbox)
 	}
 	return nil
+}
+
+// announce reports that a mailbox here has got an envelope.
+func (s *Service) announce(d delivery, name string, packed []byte) {
+	if s.PartArrived != nil && !d.queue.outbox.otherProtocol && parts.Is(packed) {
+		s.PartArrived([]string{name})
+		return
+	}
+	d.queue.outbox.Arrived([]string{name})
 }
 
 // settle stores a change. If it makes the copy in the outbox an extra one and that finds no room, the job ends.

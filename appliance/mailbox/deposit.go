@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/parts"
 	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/storage"
@@ -153,7 +154,7 @@ func (s *Service) store(ctx context.Context, packed []byte, all []copies) (ids [
 func (s *Service) storeBatch(ctx context.Context, b batch, all []copies) (ids []string, err error) {
 	stored, err := s.add(ctx, b.envelopes)
 	ids = b.ids(stored)
-	s.notify(all, ids)
+	s.notify(b.envelopes[0].Body, all, ids)
 	return ids, err
 }
 
@@ -175,7 +176,7 @@ func (s *Service) add(ctx context.Context, all []storage.Envelope) (ids [][]stri
 }
 
 // notify reports new mail and new jobs, for the copies that have an id. The others are not stored.
-func (s *Service) notify(all []copies, ids []string) {
+func (s *Service) notify(packed []byte, all []copies, ids []string) {
 	var mailboxes []string
 	jobs := false
 	for i, c := range all {
@@ -189,7 +190,7 @@ func (s *Service) notify(all []copies, ids []string) {
 	}
 	if len(mailboxes) > 0 {
 		s.Waiters.Wake(mailboxes)
-		if s.Arrived != nil {
+		if s.Arrived != nil && !parts.Is(packed) {
 			s.Arrived(mailboxes)
 		}
 	}
@@ -275,7 +276,7 @@ func (s *Service) depositOrdinary(ctx context.Context, packed []byte, labels Lab
 		}
 		ids, err := s.Ordinary.AddUnlessPolicy(ctx, b.envelopes[0])
 		if err == nil {
-			s.notify(all, ids)
+			s.notify(packed, all, ids)
 		}
 		s.countRefused(all, nil, err)
 		return ids, err

@@ -57,8 +57,8 @@ type Service struct {
 	// Confirm, if not nil, is called before a repeated envelope is answered without being stored. It returns an
 	// error unless the mail that is stored already is as safe as new mail would be.
 	Confirm func(ctx context.Context) error
-	// Arrived, if not nil, is called with the mailboxes that have new mail, once it is on the disk.
-	// It must not block.
+	// Arrived, if not nil, is called with the mailboxes that have new mail, once it is on the disk. It is not
+	// called for a part of a large file, because a message follows the parts. It must not block.
 	Arrived func(mailboxes []string)
 	// StepsLeftOut, if not nil, is called once an envelope with Decision.StepsLeftOut is stored for a mailbox. It must not
 	// block.

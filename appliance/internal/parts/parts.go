@@ -1,0 +1,51 @@
+// Package parts recognises the envelopes in which the form sends the pieces of a large file.
+//
+// It reads only the protected header, which any sender can write. It neither opens nor joins parts.
+package parts
+
+import (
+	"bytes"
+	"encoding/base64"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// maxHeaderBytes is the length of the longest protected header that Is decodes. The form writes about 300 bytes.
+const maxHeaderBytes = 8 << 10
+
+// Is reports whether the protected header of a packed envelope has "holdmail_part":true.
+func Is(packed []byte) bool {
+	text, err := base64.RawURLEncoding.DecodeString(protectedOf(packed))
+	if err != nil {
+		return false
+	}
+	var header struct {
+		Part bool `json:"holdmail_part"`
+	}
+	return json.Unmarshal(text, &header) == nil && header.Part
+}
+
+// protectedOf returns the encoded protected header of an envelope, or "". It stops at that member, which usually
+// comes before the ciphertext.
+func protectedOf(packed []byte) string {
+	// The decoder reads a bytes.Buffer in place. Its check for duplicate names would need many times the input's size.
+	in := jsontext.NewDecoder(bytes.NewBuffer(packed), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if first, err := in.ReadToken(); err != nil || first.Kind() != jsontext.KindBeginObject {
+		return ""
+	}
+	for {
+		name, err := in.ReadValue()
+		if err != nil {
+			return ""
+		}
+		isProtected := string(name) == `"protected"`
+		value, err := in.ReadValue()
+		if err != nil || (isProtected && len(value) > maxHeaderBytes) {
+			return ""
+		}
+		if isProtected {
+			return string(bytes.Trim(value, `"`))
+		}
+	}
+}
