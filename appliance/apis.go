@@ -73,14 +73,6 @@ func (a *Appliance) apis(budgets *admission.Admission) func(endpoint string, for
 	}
 }
 
-// form returns the handler that offers a form to the visitors of an invitation link, or nil if the form is off.
-func (a *Appliance) form() api.Handler {
-	if a.config.NoForm {
-		return nil
-	}
-	return invitation.Form{Owners: a.owners, UploadLimit: a.config.UploadLimit}.Serve
-}
-
 func (a *Appliance) newMailbox(budgets *admission.Admission) *mailbox.Service {
 	mail := &mailbox.Service{
 		Store:         a.stores.Mailbox,

@@ -1,7 +1,6 @@
 package appliance
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -123,11 +122,7 @@ func (a *Appliance) limitsFor(owner did.ID) policy.Constraints {
 	if a.openPayload != nil && owner.Method() == directory.Method {
 		return openpayload.Ceilings(a.config.OpenPayload.TTL)
 	}
-	ttl := a.config.MessageTTL
-	if a.owners != nil && a.owners.Names(owner) {
-		ttl = cmp.Or(a.config.OwnerTTL, ttl)
-	}
-	return policy.Constraints{CacheSeconds: max(int64(ttl/time.Second), 1), MaxEnvelopeBytes: a.config.UploadLimit}
+	return policy.Constraints{CacheSeconds: max(int64(a.lifetimeFor(owner)/time.Second), 1), MaxEnvelopeBytes: a.config.UploadLimit}
 }
 
 // noteStore is the store of dispatch's notes. An embedded dispatch.Notes would hide the method of the same name.

@@ -6,17 +6,21 @@
 package invitation
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"iter"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/storage"
 )
 
 // parameter matches the invitation in a query, without the punctuation that a chat may have added to the link. Package
@@ -37,6 +41,11 @@ type Owners interface {
 type Form struct {
 	Owners      Owners // nil without a list
 	UploadLimit int64  // of an envelope, in bytes
+	Room        int64  // for the unread mail of one sender in one mailbox, in bytes
+	// Lifetime returns how long the relay keeps the mail of an owner.
+	Lifetime func(owner did.ID) time.Duration
+	// Policies yields what an owner has set for itself and for its personas.
+	Policies func(ctx context.Context, owner did.ID) iter.Seq2[storage.PolicyRecord, error]
 }
 
 // offer tells the script whom it may write to. The script does not parse the link, so it cannot find another address
@@ -47,6 +56,8 @@ type offer struct {
 	Key         []byte   `json:"key"`       // the public X25519 key
 	Endpoints   []string `json:"endpoints"` // the script shows the form only at one of these URLs
 	UploadLimit int64    `json:"uploadLimit"`
+	Room        int64    `json:"room"`     // in bytes; 0 if the owner gets no parts
+	Lifetime    float64  `json:"lifetime"` // of mail, in seconds
 }
 
 // Serve answers a request for an invitation link with the form, or with the reason why the link has none.
@@ -63,8 +74,11 @@ func (f Form) Serve(w http.ResponseWriter, r *http.Request) error {
 	if len(endpoints) == 0 {
 		return ServeFixed(w)
 	}
-	key := party.Agreement[i]
-	return serveForm(w, offer{To: party.ID, KeyID: key.ID, Key: key.Key.Bytes(), Endpoints: endpoints, UploadLimit: f.UploadLimit})
+	key, owner := party.Agreement[i], party.ID.Canonical()
+	return serveForm(w, offer{
+		To: party.ID, KeyID: key.ID, Key: key.Key.Bytes(), Endpoints: endpoints,
+		UploadLimit: f.UploadLimit, Room: f.roomFor(r.Context(), owner), Lifetime: f.Lifetime(owner).Seconds(),
+	})
 }
 
 // allowedEndpoints leaves out the endpoints of mediators, which need a second envelope around the first.

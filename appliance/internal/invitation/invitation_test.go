@@ -1,10 +1,12 @@
 package invitation
 
 import (
+	"context"
 	"crypto/ecdh"
 	"crypto/ed25519"
 	"encoding/base64"
 	"encoding/json"
+	"iter"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -12,9 +14,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/owners"
+	"github.com/holdmail/holdmail/storage"
 )
 
 const (
@@ -41,6 +45,10 @@ func visit(t *testing.T, f Form, query string) (page *httptest.ResponseRecorder,
 	t.Helper()
 	page, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, local+"?"+query, nil)
 	r.RemoteAddr = "127.0.0.1:50000"
+	f.Lifetime = func(did.ID) time.Duration { return time.Hour }
+	if f.Policies == nil {
+		f.Policies = policies(nil)
+	}
 	if err := f.Serve(page, r); err != nil {
 		t.Fatal(err)
 	}
@@ -50,6 +58,52 @@ func visit(t *testing.T, f Form, query string) (page *httptest.ResponseRecorder,
 		}
 	}
 	return page, o
+}
+
+// policies returns a store that has these documents for each owner, and then fails with err unless that is nil.
+func policies(err error, documents ...string) func(context.Context, did.ID) iter.Seq2[storage.PolicyRecord, error] {
+	return func(context.Context, did.ID) iter.Seq2[storage.PolicyRecord, error] {
+		return func(yield func(storage.PolicyRecord, error) bool) {
+			for _, document := range documents {
+				if !yield(storage.PolicyRecord{Revision: 1, Document: []byte(document)}, nil) {
+					return
+				}
+			}
+			if err != nil {
+				yield(storage.PolicyRecord{}, err)
+			}
+		}
+	}
+}
+
+func TestPoliciesDecideTheRoom(t *testing.T) {
+	rule := func(more string) string {
+		return `{"policy":{"scope":{"type":"DID","did":"did:example:a"},"operator_did":"did:example:a","revision":1,"ruleset":[` +
+			`{"id":"r","priority":0,"conditions":[{"type":"TagEquals","tag":"x"}],"action":{"type":"BaseDidDelivery/v1"}` + more + `}]}}`
+	}
+	for _, tt := range []struct {
+		name      string
+		documents []string
+		err       error
+		want      int64
+	}{
+		{"no policy", nil, nil, 1000},
+		{"a cleared policy", []string{""}, nil, 1000},
+		{"a policy", []string{rule("")}, nil, 500},
+		{"policies for the owner and a persona", []string{rule(""), rule("")}, nil, 500},
+		{"a limit of copies", []string{`{"constraints":{"max_replicas":2}}`}, nil, 500},
+		{"a damaged policy", []string{`"damaged"`}, nil, 500},
+		{"a limit of envelopes", []string{`{"constraints":{"max_http_envelope_bytes":4000000}}`}, nil, 0},
+		{"a limit of messages", []string{`{"constraints":{"max_unchunked_message_bytes":4000000}}`}, nil, 0},
+		{"a lifetime for a persona", []string{"", `{"constraints":{"requested_cache_seconds":60}}`}, nil, 0},
+		{"a lifetime in a rule", []string{rule(`,"constraint_overrides":{"requested_cache_seconds":60}`)}, nil, 0},
+		{"a store that is away", nil, storage.ErrUnavailable, 0},
+	} {
+		_, got := visit(t, Form{Room: 1000, Policies: policies(tt.err, tt.documents...)}, queryOf(newAddress(t, local)))
+		if got.Room != tt.want || got.Lifetime != 3600 {
+			t.Errorf("%s: the offer has the room %d for %v seconds, want %d for 3600", tt.name, got.Room, got.Lifetime, tt.want)
+		}
+	}
 }
 
 func TestWhoGetsAForm(t *testing.T) {

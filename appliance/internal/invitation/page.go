@@ -23,10 +23,18 @@ var (
 	unknownHTML string
 	//go:embed script/x25519.js
 	x25519JS string
+	//go:embed script/encoding.js
+	encodingJS string
 	//go:embed script/envelope.js
 	envelopeJS string
 	//go:embed script/deposit.js
 	depositJS string
+	//go:embed script/parts.js
+	partsJS string
+	//go:embed script/transfer.js
+	transferJS string
+	//go:embed script/awake.js
+	awakeJS string
 	//go:embed script/photos.js
 	photosJS string
 	//go:embed script/files.js
@@ -41,10 +49,10 @@ var (
 	})
 	withForm = sync.OnceValue(func() string {
 		// The attribute keeps Cloudflare's Rocket Loader from replacing the element.
-		script := `<script data-cfasync="false">` + x25519JS + envelopeJS + depositJS + photosJS + filesJS + formJS + "</script>"
+		script := `<script data-cfasync="false">` + encodingJS + x25519JS + envelopeJS + depositJS + partsJS + transferJS + awakeJS + photosJS + filesJS + formJS + "</script>"
 		return strings.NewReplacer("{{form}}", formHTML, "{{script}}", script).Replace(localpage.Styled(pageHTML))
 	})
-	policy = sync.OnceValue(func() string { return localpage.PolicyOf(withForm()) })
+	formPolicy = sync.OnceValue(func() string { return localpage.PolicyOf(withForm()) })
 
 	unknown       = sync.OnceValue(func() string { return localpage.Styled(unknownHTML) })
 	unknownPolicy = sync.OnceValue(func() string { return localpage.PolicyOf(unknown()) })
@@ -84,7 +92,7 @@ func serveForm(w http.ResponseWriter, o offer) error {
 }
 
 func serve(w http.ResponseWriter, document string, why reason, offerJSON []byte) error {
-	setHeaders(w.Header(), policy())
+	setHeaders(w.Header(), formPolicy())
 	_, err := strings.NewReplacer("{{reason}}", string(why), "{{offer}}", base64.StdEncoding.EncodeToString(offerJSON)).WriteString(w, document)
 	return err
 }

@@ -53,7 +53,7 @@ func compareX25519(t *testing.T, b *tab) {
 
 func checkFormCopies(t *testing.T, b *tab) {
 	s, scan := newFormSite(t), noiseOf(1000)
-	files := []string{savedAs(t, "scan", scan), savedAs(t, "large.jpg", append(phonePhoto(t, 400, 300), noiseOf(3_000_000)...)), savedAs(t, "nothing", nil)}
+	files := []string{savedAs(t, "scan", scan), savedAs(t, "large.jpg", append(phonePhoto(t, 400, 300), noiseOf(3_500_000)...)), savedAs(t, "nothing", nil)}
 	b.write(t, s.link, "gone", files...)
 	b.sees(t, "form", "nothing\nempty", "Make photos smaller")
 	b.do(t, "evaluate", "Promise.all(attachments.map(({ file }) => copies.get(file)))")
@@ -129,12 +129,12 @@ func checkFormDrops(t *testing.T, b *tab) {
 }
 
 func checkFormPhotoAdvice(t *testing.T, b *tab) {
-	b.write(t, newFormSite(t).link, "", savedAs(t, "garden.HEIC", noiseOf(3_000_000)), savedAs(t, "a.jpg", phonePhoto(t, 1600, 1200)))
+	b.write(t, newFormSite(t).link, "", savedAs(t, "garden.HEIC", noiseOf(3_500_000)), savedAs(t, "a.jpg", phonePhoto(t, 1600, 1200)))
 	b.sees(t, "#size.over + div", "Make photos smaller")
 	b.click(t, "#shrink", "garden.HEIC", "screenshot")
 	b.click(t, "#send", "too large", "screenshot")
 	b.sees(t, "fieldset", "where it was taken")
-	b.do(t, "choose", savedAs(t, "video", noiseOf(3_000_000)))
+	b.do(t, "choose", savedAs(t, "video", noiseOf(3_500_000)))
 	b.click(t, "#send", "Choose smaller files")
 	b.click(t, "#attachments button")
 	if got := b.text(t, "fieldset"); strings.Contains(got, "where it was taken") || strings.Contains(got, "screenshot") {

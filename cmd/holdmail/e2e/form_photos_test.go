@@ -133,7 +133,7 @@ func TestTheFormOffersNoCopyFromAFalsifiedCanvas(t *testing.T) {
 				HTMLCanvasElement.prototype.toBlob = function (...args) { this.getContext('2d').clearRect(0, 0, 4, 9999); toBlob.apply(this, args); };
 			}`)
 		}
-		b.do(t, "choose", savedAs(t, "a.jpg", photo), savedAs(t, "b.jpg", noiseOf(3_000_000)))
+		b.do(t, "choose", savedAs(t, "a.jpg", photo), savedAs(t, "b.jpg", noiseOf(3_500_000)))
 		b.sees(t, "#size", "screenshot")
 		b.click(t, "#attachments li + li button")
 		if offer := b.text(t, "#shrink"); offer != "" {

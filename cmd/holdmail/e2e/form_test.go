@@ -124,7 +124,7 @@ func checkFormMessage(t *testing.T, b *tab) {
 	const text, name = " Grüße,\nthe word is swordfish ", "<b>Vertrag ü.pdf"
 	s, scan := newFormSite(t), noiseOf(2_900_000)
 	b.write(t, s.link, text, savedAs(t, name, scan), savedAs(t, "empty", nil))
-	b.sees(t, "body", "up to 2.9 MB", name, "whoever made this link", "No answer comes", "wallet")
+	b.sees(t, "body", "up to 3.4 MB", name, "whoever made this link", "No answer comes", "wallet")
 	b.do(t, "click", "#name")
 	b.do(t, "type", "Cleo")
 	b.click(t, "#send", "Sent", "expires without notice")
@@ -276,8 +276,11 @@ func checkFormDrafts(t *testing.T, b *tab) {
 	b.write(t, s.link, "", savedAs(t, "fits", noiseOf(55_000)))
 	b.click(t, "#send", "Sent")
 
-	b.write(t, newFormSite(t, "ARCHON_DIDCOMM_UPLOAD_LIMIT=64mb", "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=128mb").link, "")
-	b.sees(t, "form", "up to 16.7 MB")
+	s = newFormSite(t, "ARCHON_DIDCOMM_UPLOAD_LIMIT=64mb", "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=128mb")
+	b.write(t, s.link, "")
+	if got := b.do(t, "evaluate", "envelopeLimit(offer)"); got != fmt.Sprint(16<<20) {
+		t.Errorf("one envelope takes %s bytes, want 16 MiB", got)
+	}
 }
 
 func checkFormAbsence(t *testing.T, b *tab) {

@@ -33,6 +33,8 @@ type libraryAnswer struct {
 			Filename string
 			Data     struct {
 				Base64 string
+				Links  []string
+				Hash   string
 				JSON   json.RawMessage
 			}
 		}

@@ -7,6 +7,8 @@
  * @typedef {object} Outcome
  * @property {'stored' | 'refused' | 'unknown'} result
  * @property {string} advice what the sender should do
+ * @property {boolean} [isOverProxyLimit] a smaller envelope may pass
+ * @property {number} [pauseMS] after which the rate limit may let the envelope pass
  */
 
 // An attempt ends after this long without progress. Progress counts the bytes that have reached a buffer, such as Tor's,
@@ -14,14 +16,18 @@
 const SILENCE_MS = 60_000;
 const SLOW_BYTES_PER_MS = 10;
 
+const MIN_PAUSE_MS = 15_000; // each refusal wastes the upload of an envelope
+const MAX_PAUSE_MS = 600_000;
+
 /**
- * Makes one attempt at the page's own URL. It never retries, because the owner is told of each refusal as lost mail.
- * @param {string} envelope
+ * Makes one attempt at the page's own URL. It never retries, because the owner is told of each refusal for lack of room as lost mail.
+ * @param {Bytes} envelope
  * @param {(fraction: number) => void} onProgress
  * @param {AbortSignal} signal
  * @returns {Promise<Outcome>}
  */
-function deposit(envelope, onProgress, signal) {
+async function deposit(envelope, onProgress, signal) {
+  if (signal.aborted) return { result: 'refused', advice: 'You have stopped.' };
   return new Promise((resolve) => {
     const request = new XMLHttpRequest(); // fetch does not report the progress of an upload
     const abort = () => request.abort();
@@ -35,7 +41,8 @@ function deposit(envelope, onProgress, signal) {
     });
     request.addEventListener('loadend', () => {
       clearTimeout(timer);
-      resolve(signal.aborted ? { result: 'unknown', advice: 'You have stopped before the mailbox confirmed it.' } : outcomeOf(request.status, request.response ?? {}));
+      signal.removeEventListener('abort', abort); // or the signal would keep each envelope in memory
+      resolve(signal.aborted ? { result: 'unknown', advice: 'You have stopped before the mailbox confirmed it.' } : outcomeOfRequest(request));
     });
     request.open('POST', location.origin + location.pathname);
     request.responseType = 'json';
@@ -43,6 +50,23 @@ function deposit(envelope, onProgress, signal) {
     request.setRequestHeader('Accept', 'application/json');
     request.send(envelope);
   });
+}
+
+/**
+ * @param {XMLHttpRequest} request which has ended
+ * @returns {Outcome}
+ */
+function outcomeOfRequest(request) {
+  const body = request.response ?? {};
+  const outcome = outcomeOf(request.status, body);
+  if (request.status === 413) { // a gateway may drop the header, but passes on the code of a policy
+    outcome.isOverProxyLimit = !request.getResponseHeader('Holdmail-Refused-By') && body.code !== 'envelope_too_large';
+  }
+  if (request.status === 429 && body.error === 'Rate limit exceeded') {
+    const asked = 1000 * Number(request.getResponseHeader('Retry-After')) || 0;
+    outcome.pauseMS = Math.min(Math.max(asked, MIN_PAUSE_MS), MAX_PAUSE_MS);
+  }
+  return outcome;
 }
 
 /**
@@ -68,7 +92,7 @@ function outcomeOf(status, { ids, error }) {
  */
 function adviceForRefusal(status, error) {
   if (error === 'mailbox full') { // this lasts until the owner reads, whatever Retry-After says
-    return 'The mailbox is full. Ask the person to read their mail, and then try again.';
+    return 'The mailbox is full, so its owner must fetch first. Ask the person to read their mail, and then try again.';
   }
   switch (status) {
     case 408:

@@ -1,6 +1,7 @@
 // Encrypts a basic message without a sender (DIDComm Messaging v2.1, "anoncrypt").
 /* global agreeInScript */
-/* exported seal, fromBase64, toBase64URL */
+/* global utf8, fromBase64, toBase64URL, toJSON */
+/* exported seal */
 'use strict';
 
 /**
@@ -11,7 +12,7 @@
  *
  * @typedef {object} Content
  * @property {{content: string, name?: string}} body
- * @property {{id: string, filename: string, media_type: string, data: {base64: string}}[]} attachments
+ * @property {{id: string, filename: string, media_type: string, data: {base64: Uint8Array} | {links: string[], hash: string}}[]} attachments
  */
 
 const ENVELOPE_TYPE = 'application/didcomm-encrypted+json';
@@ -22,8 +23,9 @@ const TAG_BYTES = 16;
  * Returns the envelope of a new message, as a JWE in JSON.
  * @param {Content} content
  * @param {Recipient} recipient
+ * @param {object} [marks] further members of the protected header
  */
-async function seal(content, { to, kid, key }) {
+async function seal(content, { to, kid, key }, marks) {
   const { subtle } = crypto;
   const message = {
     id: crypto.randomUUID(),
@@ -36,18 +38,18 @@ async function seal(content, { to, kid, key }) {
   const { publicKey, secret } = await agreeInBrowser(key).catch(() => agreeInScript(fromBase64(key)));
   const epk = { kty: 'OKP', crv: 'X25519', x: toBase64URL(publicKey) };
   const apv = new Uint8Array(await subtle.digest('SHA-256', utf8(kid)));
-  const header = toBase64URL(utf8(JSON.stringify({ typ: ENVELOPE_TYPE, alg: KEY_AGREEMENT, enc: 'A256GCM', epk, apv: toBase64URL(apv) })));
+  const header = toBase64URL(utf8(JSON.stringify({ typ: ENVELOPE_TYPE, alg: KEY_AGREEMENT, enc: 'A256GCM', epk, apv: toBase64URL(apv), ...marks })));
 
   const contentKey = await subtle.generateKey({ name: 'AES-GCM', length: 256 }, true, ['encrypt']);
   const wrappedKey = await subtle.wrapKey('raw', contentKey, await deriveWrappingKey(secret, apv), 'AES-KW');
   const iv = crypto.getRandomValues(new Uint8Array(12));
-  const encrypted = await subtle.encrypt({ name: 'AES-GCM', iv, additionalData: utf8(header) }, contentKey, utf8(JSON.stringify(message)));
-  return JSON.stringify({
+  const encrypted = new Uint8Array(await subtle.encrypt({ name: 'AES-GCM', iv, additionalData: utf8(header) }, contentKey, toJSON(message)));
+  return toJSON({
     protected: header,
     recipients: [{ header: { kid }, encrypted_key: toBase64URL(wrappedKey) }],
     iv: toBase64URL(iv),
-    ciphertext: toBase64URL(encrypted.slice(0, -TAG_BYTES)),
-    tag: toBase64URL(encrypted.slice(-TAG_BYTES)),
+    ciphertext: encrypted.subarray(0, -TAG_BYTES),
+    tag: toBase64URL(encrypted.subarray(-TAG_BYTES)),
   });
 }
 
@@ -79,30 +81,4 @@ async function deriveWrappingKey(secret, apv) {
 /** @param {number} n */
 function uint32(n) {
   return [24, 16, 8, 0].map((shift) => (n >>> shift) & 0xff);
-}
-
-/** @param {string} text */
-function utf8(text) {
-  return new TextEncoder().encode(text);
-}
-
-/** @param {string} text */
-function fromBase64(text) {
-  return Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
-}
-
-/** @param {ArrayBuffer | Uint8Array} buffer */
-function toBase64(buffer) {
-  const bytes = new Uint8Array(buffer);
-  const chunk = 8192; // a call takes only a limited number of arguments
-  let binary = '';
-  for (let i = 0; i < bytes.length; i += chunk) {
-    binary += String.fromCharCode(...bytes.subarray(i, i + chunk));
-  }
-  return btoa(binary);
-}
-
-/** @param {ArrayBuffer | Uint8Array} buffer */
-function toBase64URL(buffer) {
-  return toBase64(buffer).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }

@@ -1,5 +1,5 @@
-// Takes the files that a sender drops or pastes, and keeps their contents.
-/* exported takeDropsAndPastes, copyOf */
+// Takes the files that a sender drops or pastes, and reads and keeps their contents.
+/* exported takeDropsAndPastes, copyOf, readRange */
 'use strict';
 
 /**
@@ -17,6 +17,28 @@ function copyOf(file) {
   copies.set(file, copy);
   copy.catch(() => copies.delete(file));
   return copy;
+}
+
+class UnreadableFile extends Error {
+  /** @param {File} file */
+  constructor(file) {
+    super();
+    this.file = file;
+  }
+}
+
+/**
+ * Returns a range of a file, from its copy if it has one. It throws an UnreadableFile unless it gets the whole range.
+ * @param {File} file
+ * @param {number} start
+ * @param {number} end
+ */
+async function readRange(file, start, end) {
+  const fromCopy = async () => new Uint8Array(await copyOf(file)).subarray(start, end);
+  const fromFile = async () => new Uint8Array(await file.slice(start, end).arrayBuffer());
+  const bytes = await (copies.has(file) || end - start === file.size ? fromCopy() : fromFile()).catch(() => undefined);
+  if (bytes?.length !== end - start) throw new UnreadableFile(file);
+  return bytes;
 }
 
 /**

@@ -1,5 +1,6 @@
 // Runs the form. The draft exists only in the memory of this page.
-/* global seal, utf8, fromBase64, toBase64, toBase64URL, deposit, isPhoto, isCanvasFaithful, shrink, copies, copyOf, takeDropsAndPastes */
+/* global seal, fromBase64, toBase64, Transfer, envelopeLimit, messageLimit, sizeOf, whileAwake, isPhoto, isCanvasFaithful, shrink */
+/* global copies, copyOf, UnreadableFile, takeDropsAndPastes */
 'use strict';
 
 /**
@@ -8,11 +9,6 @@
  * @property {File} file what is sent: the original, or a smaller copy
  * @property {boolean} [canShrink] is set only for a large photo
  * @property {string} [preview] the data URL of the copy
- *
- * @typedef {object} Sealed
- * @property {string} content in JSON
- * @property {string} envelope
- * @property {boolean} mayHaveArrived
  */
 
 const ui = {
@@ -39,11 +35,10 @@ const ui = {
   status: byID('status', HTMLElement),
 };
 
-/** @type {Recipient & {endpoints: string[], uploadLimit: number}} */
+/** @type {Offer & {endpoints: string[]}} */
 const offer = JSON.parse(new TextDecoder().decode(fromBase64(ui.writing.dataset.offer ?? '')));
 
-// A file is encoded in base64 twice, and the headers have the address twice. "holdmail send" also stops at 16 MiB.
-const MAX_BYTES = Math.min(offer.uploadLimit * 9 / 16 - 2 * offer.kid.length - 600, 16 << 20);
+const MAX_BYTES = messageLimit(offer);
 const MAX_FILES = 100; // "holdmail read" saves no more unless it is asked to
 const PHOTO_BYTES = Math.min(500_000, 0.9 * MAX_BYTES); // by default, five fit into a message, and into a sender's share
 const MAX_COPIED_BYTES = 100e6; // a phone ends a page that takes much memory
@@ -54,17 +49,8 @@ const SCREENSHOT = 'Replace each large photo with a screenshot of it';
 /** @type {Attachment[]} */
 let attachments = [];
 let lastID = 0;
-/** @type {Sealed | undefined} The last attempt. The recipient recognises a repeat only by its bytes. */
-let sealed;
-
-/** An error that tells the sender what to change. */
-class DraftError extends Error {
-  /** @param {...(string | Node)} advice */
-  constructor(...advice) {
-    super();
-    this.advice = advice;
-  }
-}
+/** @type {Transfer | undefined} It lasts from the first attempt until the receipt. */
+let transfer;
 
 async function start() {
   const obstacle = await findObstacle();
@@ -128,14 +114,18 @@ function draftBody() {
   return { content: [ui.text.value, name].filter(Boolean).join('\n'), name: name || undefined };
 }
 
+/** @returns {Draft} */
+function currentDraft() {
+  return { body: draftBody(), files: attachments.map(({ file }) => file) };
+}
+
 function draftBytes() {
-  const { content, name = '' } = draftBody();
-  return attachments.reduce((sum, { file }) => sum + file.size, utf8(content + name).length);
+  return sizeOf(currentDraft());
 }
 
 function draftChanged() {
   ui.empty.textContent = '';
-  if (!sealed) { // the advice after a failed attempt stays while the sender follows it
+  if (!transfer) { // the advice after a failed attempt stays while the sender follows it
     ui.status.replaceChildren();
   }
   showHints();
@@ -145,7 +135,7 @@ function draftChanged() {
 async function addFiles(files) {
   let room = attachments.reduce((rest, { original }) => rest - (copies.has(original) ? original.size : 0), MAX_COPIED_BYTES);
   for (const file of files) {
-    if (file.size <= room && (file.size <= MAX_BYTES || isPhoto(file))) {
+    if (file.size <= room && (file.size <= envelopeLimit(offer) || isPhoto(file))) {
       room -= file.size;
       copyOf(file); // Send reports a failure
     }
@@ -213,7 +203,11 @@ async function whileLocked(work) {
   try {
     await work();
   } catch (error) {
-    showStatus('bad', FAILED, ...error instanceof DraftError ? error.advice : ['This browser could not encrypt it. Try fewer files, or another device.']);
+    if (error instanceof UnreadableFile) {
+      showStatus('bad', FAILED, 'The file ', namesOf(error.file), ' cannot be read. It may be a folder, or have been moved or changed. Remove it here, and choose again.');
+    } else {
+      showStatus('bad', FAILED, 'This browser could not encrypt it. Try fewer files, or another device.');
+    }
   } finally {
     ui.draft.disabled = false;
     ui.send.removeAttribute('aria-disabled');
@@ -222,55 +216,56 @@ async function whileLocked(work) {
 }
 
 async function send() {
-  showStatus('', 'Encrypting…');
-  sealed = await sealDraft();
-  const { result, advice } = await upload(sealed.envelope);
-  sealed.mayHaveArrived ||= result === 'unknown';
+  const flaw = findFlaw();
+  if (flaw) {
+    showStatus('bad', FAILED, flaw);
+    return;
+  }
+  const draft = currentDraft();
+  const current = transfer ??= new Transfer(offer);
+  const { result, advice } = await whileAwake(() => upload(current, draft));
   if (result === 'stored') {
-    sealed = undefined;
+    transfer = undefined;
     attachments = [];
     ui.text.value = '';
     showAttachments();
-    showStatus('good', 'Sent', advice);
-  } else if (sealed.mayHaveArrived) {
-    const which = result === 'refused' ? 'An earlier attempt may have arrived, but this one did not' : 'Your message may have arrived';
-    showStatus('bad', which, `${advice} From this page, the same message will not arrive twice. A changed one counts as new.`);
+    showStatus('good', 'Sent', current.mayComeTwice ? `An earlier attempt may have arrived too, so it may come twice. ${advice}` : advice);
   } else {
-    showStatus('bad', FAILED, `${advice} Your draft stays while this page is open.`);
+    const refused = current.mayHaveArrived || current.mayComeTwice ? 'An earlier attempt may have arrived, but this one did not' : FAILED;
+    showStatus('bad', result === 'unknown' ? 'Your message may have arrived' : refused, `${advice} ${outlookOf(current, draft)}`);
   }
 }
 
-/** Returns the last envelope if the draft is unchanged, and otherwise a new one. */
-async function sealDraft() {
-  const otherwise = needsScreenshot() ? SCREENSHOT : 'Choose smaller files';
-  const remedy = largePhotos().length > 0 ? 'Make the photos smaller' : otherwise;
-  const tooLarge = new DraftError(`It is too large: the limit for one message is ${LIMIT}. ${remedy}, or send some files in another message.`);
-  if (draftBytes() > MAX_BYTES) throw tooLarge;
-  if (attachments.length > MAX_FILES) throw new DraftError(`One message can have ${MAX_FILES} files. Remove some, and try again.`);
-
-  const draft = { body: draftBody(), attachments: await Promise.all(attachments.map(readAttachment)) };
-  const content = JSON.stringify(draft);
-  if (sealed?.content === content) return sealed;
-  const envelope = await seal(draft, offer);
-  if (envelope.length > offer.uploadLimit) throw tooLarge; // the names of the files count too
-  return { content, envelope, mayHaveArrived: false };
+/** Returns what the sender must change before the draft can be sent, or ''. */
+function findFlaw() {
+  if (draftBytes() > MAX_BYTES) {
+    const otherwise = needsScreenshot() ? SCREENSHOT : 'Choose smaller files';
+    const remedy = largePhotos().length > 0 ? 'Make the photos smaller' : otherwise;
+    return `It is too large: the limit for one message is ${LIMIT}. ${remedy}, or send some files in another message.`;
+  }
+  return attachments.length > MAX_FILES ? `One message can have ${MAX_FILES} files. Remove some, and try again.` : '';
 }
 
 /**
- * @param {Attachment} attachment
- * @param {number} index
+ * Returns what another attempt would do after a failure.
+ * @param {Transfer} failed
+ * @param {Draft} draft
  */
-async function readAttachment({ file }, index) {
-  try {
-    const base64 = toBase64URL(await copyOf(file));
-    return { id: String(index + 1), filename: file.name, media_type: file.type || 'application/octet-stream', data: { base64 } };
-  } catch {
-    throw new DraftError('The file ', namesOf(file), ' cannot be read. It may be a folder, or have been moved or changed. Remove it here, and choose again.');
+function outlookOf(failed, draft) {
+  const twice = failed.mayComeTwice || (failed.mayHaveArrived && failed.isStale(draft)) ? ' Your message may come twice.' : '';
+  if (failed.isStale(draft)) return `The next attempt begins again.${twice}`;
+  if (failed.mayHaveArrived && !twice) {
+    return `From this page, the same message will not arrive twice${failed.hasParts(draft) ? ' if you try again soon' : ''}. A changed one counts as new.`;
   }
+  return `Your draft stays while this page is open.${failed.hasParts(draft) ? ' The next attempt goes on where this one has stopped.' : ''}${twice}`;
 }
 
-/** @param {string} envelope */
-async function upload(envelope) {
+/**
+ * Makes one attempt, with a progress bar and a button that stops it.
+ * @param {Transfer} current
+ * @param {Draft} draft
+ */
+async function upload(current, draft) {
   const stopper = new AbortController();
   ui.stop.onclick = () => {
     ui.send.focus();
@@ -278,10 +273,17 @@ async function upload(envelope) {
   };
   showProgress(0);
   ui.upload.hidden = false;
-  showStatus('', 'Sending…', 'Keep this page open.');
-  const outcome = await deposit(envelope, showProgress, stopper.signal);
-  ui.upload.hidden = true;
-  return outcome;
+  showSending(false);
+  try {
+    return await current.send(draft, { signal: stopper.signal, onProgress: showProgress, onPause: showSending });
+  } finally {
+    ui.upload.hidden = true;
+  }
+}
+
+/** @param {boolean} isPaused */
+function showSending(isPaused) {
+  showStatus('', 'Sending…', isPaused ? 'The server asks for a pause. Keep this page open, and it goes on by itself.' : 'Keep this page open.');
 }
 
 /** @param {number} fraction */

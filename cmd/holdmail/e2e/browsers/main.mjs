@@ -4,6 +4,7 @@
 //
 // Each line of standard input is a list with the name of a task and its arguments. It gets one line of standard
 // output, with {"value"} or {"error"}. The browser closes at the end of the input. It saves downloads in $DOWNLOADS.
+// Firefox connects through the proxy at $SOCKS, if that is set. With $MEASURING, the page keeps no record of its requests.
 
 import { createInterface } from 'node:readline';
 import axe from 'axe-core';
@@ -12,10 +13,12 @@ import puppeteer from 'puppeteer-core';
 const [executablePath, ...preferences] = process.argv.slice(2);
 const isFirefox = executablePath.includes('firefox');
 const timeout = 180_000;
+const [socksHost, socksPort] = process.env.SOCKS?.split(':') ?? [];
 const browser = await puppeteer.launch({
   executablePath,
   browser: isFirefox ? 'firefox' : 'chrome',
   acceptInsecureCerts: true,
+  networkEnabled: !process.env.MEASURING,
   timeout,
   pipe: !isFirefox,
   downloadBehavior: isFirefox ? undefined : { policy: 'allow', downloadPath: process.env.DOWNLOADS },
@@ -26,6 +29,10 @@ const browser = await puppeteer.launch({
   extraPrefsFirefox: {
     'network.dns.localDomains': 'mail.test', 'network.proxy.type': 0, 'network.manage-offline-status': false,
     'browser.download.folderList': 2, 'browser.download.dir': process.env.DOWNLOADS, 'browser.download.alwaysOpenPanel': false,
+    ...socksHost && {
+      'network.proxy.type': 1, 'network.proxy.socks': socksHost, 'network.proxy.socks_port': Number(socksPort),
+      'network.proxy.socks5_remote_dns': true, 'network.dns.blockDotOnion': false,
+    },
     ...Object.fromEntries(preferences.map((name) => [name, true])),
   },
 });
@@ -61,6 +68,13 @@ const tasks = {
 
   // The remaining tasks need Chromium, except resize without a scheme.
   throttle: (bytesPerSecond) => page.emulateNetworkConditions({ upload: Number(bytesPerSecond), download: -1, latency: 0 }),
+  // renderer returns the id of the page's process, which only a trace names.
+  async renderer() {
+    await page.tracing.start({ categories: ['blink.user_timing'] });
+    await page.evaluate('performance.mark("here"); 0');
+    const { traceEvents } = JSON.parse(new TextDecoder().decode(await page.tracing.stop()));
+    return String(traceEvents.find((/** @type {{name: string}} */ event) => event.name === 'here').pid);
+  },
   async resize(width, scheme) {
     await page.setViewport({ width: Number(width), height: 664, deviceScaleFactor: 1.5 });
     if (scheme) await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: scheme }]);
