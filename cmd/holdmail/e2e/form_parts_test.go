@@ -345,8 +345,8 @@ func checkPartsRateLimit(t *testing.T, b *tab) {
 	b.sees(t, "#status", "asks for a pause")
 	b.do(t, "evaluate", "goOn()")
 	b.sees(t, "#status", "Sent")
-	if got := b.do(t, "evaluate", "pauses"); got != "15000,40000" {
-		t.Errorf("the page pauses for %s ms, want 15000 and 40000", got)
+	if got := b.do(t, "evaluate", "pauses"); got != "20000,40000" {
+		t.Errorf("the page pauses for %s ms, want 20000 and 40000", got)
 	}
 	s.wantPosts(t, "p==ppm=")
 	s.ann.readsFiles(t, "patient", file)

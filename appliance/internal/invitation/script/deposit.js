@@ -16,7 +16,7 @@
 const SILENCE_MS = 60_000;
 const SLOW_BYTES_PER_MS = 10;
 
-const MIN_PAUSE_MS = 15_000; // each refusal wastes the upload of an envelope
+const MIN_PAUSE_MS = 20_000; // each refusal wastes the upload of an envelope
 const MAX_PAUSE_MS = 600_000;
 
 /**
