@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -30,14 +29,6 @@ func (b *tab) renderer(t testing.TB) int {
 		t.Fatal(err)
 	}
 	return pid
-}
-
-// statusBytes returns a size in the status of a process, or 0 if the process has ended.
-func statusBytes(pid int, name string) (bytes int64) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	_, rest, _ := strings.Cut(string(status), name+":")
-	fmt.Sscan(rest, &bytes)
-	return bytes << 10
 }
 
 // The sender has a public address, so the relay's rate limit makes it pause.

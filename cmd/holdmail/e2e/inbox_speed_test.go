@@ -5,9 +5,6 @@ package e2e
 import (
 	"errors"
 	"fmt"
-	"os"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -56,20 +53,12 @@ func BenchmarkInbox(b *testing.B) {
 			page.do(b, "type", "4")
 			page.sees(b, "#summary", "1 match")
 			report("next-search")
-			b.ReportMetric(peakMiB(pid), "peak-MiB")
+			b.ReportMetric(mebibytes(statusBytes(pid, "VmHWM")), "peak-MiB")
 			all := ann.command("read", "--all")
 			outcomeOf(b, all)
 			b.ReportMetric((all.ProcessState.UserTime() + all.ProcessState.SystemTime()).Seconds(), "read-all-s")
 		})
 	}
-}
-
-// peakMiB returns the highest RSS that a running process has had.
-func peakMiB(pid int) float64 {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	_, peak, _ := strings.Cut(string(status), "VmHWM:")
-	kiB, _ := strconv.ParseFloat(strings.Fields(peak)[0], 64)
-	return kiB / 1024
 }
 
 // fillMailFolder saves short texts, with the senders and files that choose returns. A nil sender is anonymous.

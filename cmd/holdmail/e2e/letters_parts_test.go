@@ -26,7 +26,7 @@ type partedMail struct {
 }
 
 func newPartedMail(t testing.TB, name string, content []byte) partedMail {
-	u := partedMail{relay: startRelay(t, "ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb", "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=1024mb")}
+	u := partedMail{relay: startRelay(t, roomOfTheGuide()...)}
 	u.to = newPenPal(t).at(t, u.relay.URL)
 	u.parts, u.file = wallettest.InParts(t, u.to.DID, name, content, 512<<10)
 	return u
@@ -168,11 +168,11 @@ func BenchmarkReading140MB(b *testing.B) {
 		if _, got := wallettest.Post(b, p, "file", rows[0]); !bytes.Equal(got, video) {
 			b.Fatalf("the download has %d bytes, want %d", len(got), len(video))
 		}
-		b.ReportMetric(peakMiB(page.Process.Pid), "inbox-MiB")
+		b.ReportMetric(mebibytes(statusBytes(page.Process.Pid, "VmHWM")), "inbox-MiB")
 
 		read := u.to.follows(b)
 		read.prints(b, "video.mp4 (140000000 bytes)")
-		b.ReportMetric(peakMiB(read.Process.Pid), "read-MiB")
+		b.ReportMetric(mebibytes(statusBytes(read.Process.Pid, "VmHWM")), "read-MiB")
 		b.ReportMetric(processorTime(b, read.Process.Pid).Seconds(), "read-s")
 	}
 }
