@@ -162,11 +162,3 @@ func peakDuring(b testing.TB, r *relay, work func()) (peak int64) {
 	work()
 	return peak
 }
-
-// statusBytes returns a size in the status of a process, or 0 if the process has ended.
-func statusBytes(pid int, name string) (bytes int64) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	_, rest, _ := strings.Cut(string(status), name+":")
-	fmt.Sscan(rest, &bytes)
-	return bytes << 10
-}

@@ -5,6 +5,8 @@ package e2e
 import (
 	"errors"
 	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -83,4 +85,12 @@ func fillMailFolder(b *testing.B, to *penPal, count int, isRead bool, choose fun
 	if err != nil {
 		b.Fatal(err)
 	}
+}
+
+// statusBytes returns a size in the status of a process, or 0 if the process has ended.
+func statusBytes(pid int, name string) (bytes int64) {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, rest, _ := strings.Cut(string(status), name+":")
+	fmt.Sscan(rest, &bytes)
+	return bytes << 10
 }

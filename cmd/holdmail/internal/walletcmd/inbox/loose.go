@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
 )
@@ -87,24 +85,21 @@ func (in Inbox) RemoveLoose(parts LooseParts) (removed LooseParts, err error) {
 	return removed, err
 }
 
-// SortOutParts moves the parts that an older release has saved as new entries to the loose parts, as far as it can.
+// SortOutParts calls SortOutPart for each new entry.
 func (in Inbox) SortOutParts() {
-	var parts []Entry
-	in.waitingIf(func(e Entry) bool {
-		e.Path = in.path(newFolder, e.ID)
-		if uuid.Validate(e.ID) == nil && isPart(e) {
-			parts = append(parts, e)
-		}
+	fresh, _ := in.waiting() // ShowNew reports the error
+	for _, e := range fresh {
+		in.SortOutPart(e)
+	}
+}
+
+// SortOutPart makes a new entry a loose part if it is a part that an older release has saved. It reports whether it has done so.
+func (in Inbox) SortOutPart(e Entry) bool {
+	if !isPart(e) || owned.MakeFolder(in.PartsFolder()) != nil {
 		return false
-	})
-	if len(parts) == 0 || owned.MakeFolder(in.PartsFolder()) != nil {
-		return
 	}
-	for _, e := range parts {
-		if os.Chtimes(e.Path, time.Now(), time.Now()) == nil {
-			durable.Rename(e.Path, in.path(partsFolder, e.ID))
-		}
-	}
+	os.Chtimes(e.Path, time.Now(), time.Now()) // after a failure, the week counts from its arrival at the relay
+	return durable.Rename(e.Path, in.path(partsFolder, e.ID)) == nil
 }
 
 // ReportedBytes returns the size that KeepReportedBytes has saved, or 0.

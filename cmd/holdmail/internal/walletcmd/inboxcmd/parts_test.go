@@ -3,6 +3,7 @@ package inboxcmd
 import (
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -68,4 +69,14 @@ func TestDeletingAnUnopenedMessageLeavesNoPart(t *testing.T) {
 	left, err := filepath.Glob(filepath.Join(string(o.mail), "[ps]*", "*-*"))
 	must(t, err)
 	want(t, "files", strings.Join(left, " "), "")
+}
+
+func TestAPartThatAnOlderReleaseHasSavedGetsNoRow(t *testing.T) {
+	o := newOwner(t)
+	parts, attachment := wallettest.InParts(t, o.DID(), "a.jpg", []byte(photo), 100)
+	part := o.save(parts[0])
+	must(t, os.Rename(filepath.Join(o.mail.PartsFolder(), part), filepath.Join(string(o.mail), "new", part)))
+	id := o.get(anonymous, "look", withAttachment(attachment))
+	want(t, "list", o.list(""), "look*")
+	want(t, "problem", o.open(id).Files[0].Problem, "")
 }

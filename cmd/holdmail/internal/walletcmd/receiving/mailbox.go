@@ -38,7 +38,6 @@ func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
 		return nil, err
 	}
 	folder.Prune()
-	folder.SortOutParts()
 	c := Reading{FetchFlags: f}.newCollector(ctx, owner, folder)
 	c.source.command, c.source.known = "inbox", &knownFiles{losses: new(sync.Map)}
 	m := &Mailbox{c: c, opener: c.opener(), rotations: newRotations(ctx, f, c.directory)}
@@ -155,7 +154,10 @@ func (m *Mailbox) openWith(open func(inbox.Entry) (letter.Letter, error), e inbo
 		}
 		return party, err
 	}
-	l, _ = open(e) // MarkRead tries again to save the sender's keys, and reports the error
+	l, _ = open(e)                                                    // MarkRead tries again to save the sender's keys, and reports the error
+	if l.New && len(l.Attachments) == 1 && m.c.inbox.SortOutPart(e) { // a look at each new entry would delay the first list
+		l, _ = open(e) // the entry is gone
+	}
 	if c, ok := m.opener.Contacts.ByFormer(l.From); ok && l.Proved {
 		l.Former, l.AfterChange = c.Name, l.New || m.c.inbox.IsFormer(e)
 	}
