@@ -89,10 +89,11 @@ func TestPoliciesDecideTheRoom(t *testing.T) {
 	}{
 		{"no policy", nil, nil, 1000},
 		{"a cleared policy", []string{""}, nil, 1000},
+		{"after policy none", []string{"{}"}, nil, 1000},
 		{"a policy", []string{rule("")}, nil, 500},
 		{"policies for the owner and a persona", []string{rule(""), rule("")}, nil, 500},
-		{"a limit of copies", []string{`{"constraints":{"max_replicas":2}}`}, nil, 500},
-		{"a damaged policy", []string{`"damaged"`}, nil, 500},
+		{"only a limit of copies", []string{`{"constraints":{"max_replicas":2}}`}, nil, 1000},
+		{"a damaged policy", []string{`"damaged"`}, nil, 1000},
 		{"a limit of envelopes", []string{`{"constraints":{"max_http_envelope_bytes":4000000}}`}, nil, 0},
 		{"a limit of messages", []string{`{"constraints":{"max_unchunked_message_bytes":4000000}}`}, nil, 0},
 		{"a lifetime for a persona", []string{"", `{"constraints":{"requested_cache_seconds":60}}`}, nil, 0},

@@ -22,14 +22,13 @@ func (f Form) roomFor(ctx context.Context, owner did.ID) int64 {
 		if err != nil {
 			return 0
 		}
-		if len(stored.Document) == 0 {
-			continue
-		}
-		// A damaged record limits nothing, because deposits ignore it too.
-		if record, err := policy.ParseRecord(stored.Document); err == nil && limitsMail(record) {
+		switch record, err := policy.ParseRecord(stored.Document); {
+		case err != nil: // deposits ignore an empty or a damaged record too
+		case limitsMail(record):
 			return 0
+		case record.Policy != nil:
+			room = f.Room / 2 // extra copies count too
 		}
-		room = f.Room / 2 // extra copies count too
 	}
 	return room
 }

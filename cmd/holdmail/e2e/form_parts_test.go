@@ -354,8 +354,12 @@ func checkPartsRateLimit(t *testing.T, b *tab) {
 
 func checkPartsFullMailbox(t *testing.T, b *tab) {
 	s, file := newFormSite(t, smallEnvelopes, "HOLDMAIL_MAX_RECIPIENT_MESSAGES=2"), noiseOf(threeParts)
-	b.write(t, s.link, "much", savedAs(t, "scan", file))
+	path := savedAs(t, "scan", file)
+	b.write(t, s.link, "much", path)
 	b.click(t, "#send", "owner must fetch first", "goes on where")
+	if err := os.Remove(path); err != nil { // the page has a copy
+		t.Fatal(err)
+	}
 	s.ann.reads(t, "")
 	b.click(t, "#send", "Sent")
 	s.wantPosts(t, "ppp=m")
@@ -363,7 +367,7 @@ func checkPartsFullMailbox(t *testing.T, b *tab) {
 }
 
 func checkPartsInVain(t *testing.T, b *tab) {
-	s, path := newFormSite(t, smallEnvelopes), savedAs(t, "video", noiseOf(threeParts))
+	s, path := newFormSite(t, append(roomOfTheGuide(), smallEnvelopes)...), savedAs(t, "video", make([]byte, 33_000_000)) // too large for a copy
 	b.write(t, s.link, "", path)
 	b.do(t, "evaluate", "document.querySelector('#text').value = 'x'.repeat(800000); 0")
 	b.click(t, "#send", "Shorten the text")
