@@ -356,10 +356,11 @@ func checkPartsFullMailbox(t *testing.T, b *tab) {
 	s, file := newFormSite(t, smallEnvelopes, "HOLDMAIL_MAX_RECIPIENT_MESSAGES=2"), noiseOf(threeParts)
 	path := savedAs(t, "scan", file)
 	b.write(t, s.link, "much", path)
-	b.click(t, "#send", "owner must fetch first", "goes on where")
+	b.do(t, "evaluate", "Promise.resolve(copies.get(attachments[0].file)).then(() => 0)")
 	if err := os.Remove(path); err != nil { // the page has a copy
 		t.Fatal(err)
 	}
+	b.click(t, "#send", "owner must fetch first", "goes on where")
 	s.ann.reads(t, "")
 	b.click(t, "#send", "Sent")
 	s.wantPosts(t, "ppp=m")

@@ -112,7 +112,8 @@ func (r *reader) wantFiles(t *testing.T, arguments, want string) {
 
 func (r *reader) wantNames(t *testing.T, pattern string, want int) {
 	t.Helper()
-	if got := r.files(pattern); len(got) != want {
+	isMark := func(path string) bool { return strings.HasSuffix(path, ":Zone.Identifier") } // Wine keeps a stream as a file
+	if got := slices.DeleteFunc(r.files(pattern), isMark); len(got) != want {
 		t.Errorf("%s matches %q, want %d names", pattern, got, want)
 	}
 }
