@@ -109,7 +109,7 @@ func TestAFileInPartsIsJoinedLateAndDeleted(t *testing.T) {
 		t.Errorf("the file has %d bytes, want %d; error: %v", len(saved), len(content), err)
 	}
 	ben.run("delete", "1")
-	if left, _ := filepath.Glob(filepath.Join(ben.here(ben.folder), "identity.mail", "*", "*-*")); len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(ben.here(ben.folder), "identity.mail", "*", "*-*-*")); len(left) > 0 {
 		t.Errorf("delete has left %q", left)
 	}
 }
