@@ -68,7 +68,7 @@ func checkFormCopies(t *testing.T, b *tab) {
 
 	read := b.do(t, "evaluate", `{
 		const read = [], add = (name, type, size) => addFiles([{ name, type, size, arrayBuffer: async () => read.push(name) }]);
-		add('video', 'video/mp4', 3e6);
+		add('video', 'video/mp4', 3.5e6);
 		add('first', 'image/jpeg', 60e6);
 		add('second', 'image/jpeg', 60e6);
 		add('text', 'text/plain', 1e6);
