@@ -1,4 +1,4 @@
-// Package disktest gives tests a small btrfs disk, and fills it. It needs root, loop devices and mkfs.btrfs.
+// Package disktest gives tests a small disk, and fills it. It needs root, loop devices and mkfs.
 package disktest
 
 import (
@@ -15,11 +15,16 @@ import (
 )
 
 // Btrfs mounts an empty btrfs until the test ends, and returns its folder.
-func Btrfs(t testing.TB) string {
+func Btrfs(t testing.TB) string { return mount(t, "mkfs.btrfs") }
+
+// Ext4 is like Btrfs for ext4, with the block size of a large disk.
+func Ext4(t testing.TB) string { return mount(t, "mkfs.ext4", "-b", "4096") }
+
+func mount(t testing.TB, mkfs string, flags ...string) string {
 	t.Helper()
 	image, folder := filepath.Join(t.TempDir(), "image"), t.TempDir()
 	Run(t, "truncate", "--size=256M", image)
-	Run(t, "mkfs.btrfs", "--quiet", image)
+	Run(t, mkfs, append(flags, "-q", image)...)
 	Run(t, "mount", "-o", "loop", image, folder)
 	t.Cleanup(func() {
 		if err := unix.Unmount(folder, unix.MNT_DETACH); err != nil {

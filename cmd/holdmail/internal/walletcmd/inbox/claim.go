@@ -248,9 +248,9 @@ func (c *Claims) take(letter Entry, parts partSet) error {
 	if err := owned.MakeFolder(folder); err != nil {
 		return err
 	}
-	hasNumber := func(e Entry) bool { return e.Number > 0 }
+	hasNumber := func(e Entry) bool { return parts[e.ID].Number > 0 }
 	if slices.ContainsFunc(slices.Collect(maps.Values(parts)), hasNumber) {
-		if err := c.inbox.recordDurably(); err != nil { // the number stays used
+		if err := c.inbox.recordDurably(hasNumber); err != nil { // the number stays used
 			return err
 		}
 	}

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
@@ -16,9 +19,9 @@ import (
 // ErrNotDeleted explains ErrBusy to a user who wants to delete.
 var ErrNotDeleted = errors.New("nothing is deleted, because a read is still printing: stop it, and delete again")
 
-// Delete removes entries that were shown, with their parts and their folders in files/, and returns how many are gone.
-// Their numbers are never used again, and a copy does not bring them back. linksOf returns the argument of Claim for an
-// entry. Delete returns ErrBusy if another process shows entries for long.
+// Delete removes entries with their parts and their folders in files/, and returns how many are gone. A new entry first gets
+// a number. The numbers are never used again, and a copy does not bring the entries back. linksOf returns the argument of
+// Claim for an entry. Delete works on a full disk. It returns ErrBusy if another process shows entries for long.
 func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry) [][]didcrypt.PartLink) (deleted int, err error) {
 	if len(entries) == 0 {
 		return 0, nil
@@ -28,19 +31,23 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry)
 		return 0, err
 	}
 	defer folder.Close()
-	if err := in.recordDurably(); err != nil {
+	in.removeUnjoined(in.path(filesFolder))
+	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, in.Claims()
+	removeFiles := func(e Entry) error {
+		if err := owned.RemoveAll(in.FilesOf(e)); err != nil {
+			return err
+		}
+		return claims.removeParts(e, linksOf(e), parts)
+	}
+	if err := in.rememberOrEmpty(isChosen, removeFiles); err != nil {
 		return 0, err
 	}
-	in.removeUnjoined(in.path(filesFolder))
-	gone, parts, claims := map[string]bool{}, partSet{}, in.Claims()
+	entries, err = in.SeenIf(isChosen)
 	for _, e := range entries {
 		if ctx.Err() != nil {
 			break
 		}
-		failed := owned.RemoveAll(in.FilesOf(e)) // the envelope goes last, so that another try finds the number
-		if failed == nil {
-			failed = claims.removeParts(e, linksOf(e), parts)
-		}
+		failed := removeFiles(e) // the envelope goes last, so that another try finds the number
 		if failed == nil {
 			failed = owned.RemoveAll(e.Path)
 		}
@@ -54,6 +61,47 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry)
 		gone[id] = true
 	}
 	return deleted, cmp.Or(err, context.Cause(ctx), in.syncNames(), in.removeTraces(gone), claims.claimed.add(in, parts))
+}
+
+// remember numbers the chosen entries that are new, and records all chosen entries durably.
+func (in Inbox) remember(isChosen func(Entry) bool) error {
+	fresh, err := in.waitingIf(isChosen)
+	if err != nil {
+		return err
+	}
+	if len(fresh) > 0 {
+		if _, err := in.number(context.Background(), fresh, func(Entry) error { return nil }); err != nil {
+			return err
+		}
+	}
+	return in.recordDurably(isChosen)
+}
+
+// rememberOrEmpty is like remember. On a full disk, it makes room by emptying the chosen envelopes, whose names keep the
+// numbers meanwhile. It calls removeFiles while an envelope still names its parts.
+func (in Inbox) rememberOrEmpty(isChosen func(Entry) bool, removeFiles func(Entry) error) error {
+	if err := in.remember(isChosen); !durable.IsFull(err) {
+		return err
+	}
+	fresh, errNew := in.waitingIf(isChosen)
+	seen, errSeen := in.SeenIf(isChosen)
+	if err := cmp.Or(errNew, errSeen); err != nil {
+		return err
+	}
+	for _, e := range append(fresh, seen...) {
+		if err := removeFiles(e); err != nil {
+			return err
+		}
+		f, err := owned.OpenFile(e.Path, os.O_WRONLY|os.O_TRUNC)
+		if err != nil {
+			return err
+		}
+		f.Close()
+	}
+	if err := in.remember(isChosen); err != nil {
+		return fmt.Errorf("the messages are emptied, but stay listed; delete them again with some more, or make other room: %w", err)
+	}
+	return nil
 }
 
 // removeParts removes the parts of a letter, and those that it could claim. It adds them to removed. It needs no free space.
@@ -80,13 +128,13 @@ func (c *Claims) removeParts(letter Entry, files [][]didcrypt.PartLink, removed 
 	return owned.RemoveAll(c.inbox.partsOf(letter))
 }
 
-// recordDurably returns nil once recordFile is on the disk, with all entries of seen/.
-func (in Inbox) recordDurably() error {
+// recordDurably returns nil once recordFile is on the disk, with the chosen entries of seen/.
+func (in Inbox) recordDurably(isChosen func(Entry) bool) error {
 	_, unrecorded, err := in.history()
 	if err != nil {
 		return err
 	}
-	if err := in.record(unrecorded); err != nil {
+	if err := in.record(slices.DeleteFunc(unrecorded, func(e Entry) bool { return !isChosen(e) })); err != nil {
 		return err
 	}
 	f, err := owned.OpenFile(in.path(recordFile), os.O_RDWR)

@@ -61,6 +61,15 @@ type Entry struct {
 // IsNew reports whether the entry has not been shown before.
 func (e Entry) IsNew() bool { return e.Path != e.SeenAt }
 
+// OneOf returns a function that reports whether an entry has the id of one of these.
+func OneOf(entries []Entry) func(Entry) bool {
+	ids := make(map[string]bool, len(entries))
+	for _, e := range entries {
+		ids[e.ID] = true
+	}
+	return func(e Entry) bool { return ids[e.ID] }
+}
+
 // Seen returns the entries that were shown, by their numbers. It writes nothing.
 func (in Inbox) Seen() ([]Entry, error) { return in.SeenIf(func(Entry) bool { return true }) }
 
@@ -176,9 +185,22 @@ func (in Inbox) ShowNew(ctx context.Context, show func(Entry) error) error {
 
 func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 	waiting, err := in.waiting()
-	known, moved, historyErr := in.history()
-	if err := cmp.Or(err, historyErr); err != nil {
+	if err != nil {
 		return err
+	}
+	unrecorded, err := in.number(ctx, waiting, show)
+	return cmp.Or(err, in.syncMarks(), in.record(unrecorded))
+}
+
+// number moves new entries to seen/, each once show has returned nil for it. It returns the entries of seen/ that are not
+// recorded, also with an error.
+func (in Inbox) number(ctx context.Context, waiting []Entry, show func(Entry) error) ([]Entry, error) {
+	if err := owned.MakeFolder(in.path(seenFolder)); err != nil {
+		return nil, err
+	}
+	known, moved, err := in.history()
+	if err != nil {
+		return nil, err
 	}
 	for _, e := range waiting {
 		if known.has(e.ID) { // a copy, or it was fetched again before its acknowledgement
@@ -201,7 +223,7 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 			break
 		}
 	}
-	return cmp.Or(err, in.syncMarks(), in.record(moved))
+	return moved, err
 }
 
 // waiting returns the new entries, oldest first and without numbers.
@@ -243,7 +265,7 @@ func isEnvelope(f fs.DirEntry, id string) bool {
 
 // lock waits until no other process shows new mail.
 func (in Inbox) lock(ctx context.Context) (*pickup.Folder, error) {
-	if err := cmp.Or(owned.MakeFolder(in.path(seenFolder)), owned.MakeFolder(in.path(newFolder))); err != nil {
+	if err := owned.MakeFolder(in.path(newFolder)); err != nil {
 		return nil, err
 	}
 	for start := time.Now(); ; {

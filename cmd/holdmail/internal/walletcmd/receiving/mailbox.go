@@ -211,7 +211,7 @@ func (m *Mailbox) number(ctx context.Context, entries []inbox.Entry, show func(i
 	if !slices.ContainsFunc(entries, inbox.Entry.IsNew) {
 		return nil
 	}
-	isChosen := oneOf(entries)
+	isChosen := inbox.OneOf(entries)
 	return m.c.inbox.ShowNew(ctx, func(e inbox.Entry) error {
 		if !isChosen(e) {
 			return inbox.ErrLater
@@ -220,27 +220,12 @@ func (m *Mailbox) number(ctx context.Context, entries []inbox.Entry, show func(i
 	})
 }
 
-// Delete removes entries as the command delete does. It first numbers the new ones, so that no fetch brings them back.
+// Delete removes entries as the command delete does. They may be new.
 func (m *Mailbox) Delete(ctx context.Context, entries []inbox.Entry) error {
-	err := m.number(ctx, entries, func(inbox.Entry) error { return nil })
-	if err == nil {
-		entries, err = m.c.inbox.SeenIf(oneOf(entries))
-	}
-	if err == nil {
-		book, _ := m.c.read.ReadBook() // ReloadContacts warns of the error
-		_, err = wallet.OfflineOpener(m.c.owner, m.c.inbox, book).Delete(ctx, entries)
-	}
+	book, _ := m.c.read.ReadBook() // ReloadContacts warns of the error
+	_, err := wallet.OfflineOpener(m.c.owner, m.c.inbox, book).Delete(ctx, entries)
 	if errors.Is(err, inbox.ErrBusy) {
 		return inbox.ErrNotDeleted
 	}
 	return err
-}
-
-// oneOf returns a function that reports whether an entry has the id of one of these.
-func oneOf(entries []inbox.Entry) func(inbox.Entry) bool {
-	ids := make(map[string]bool, len(entries))
-	for _, e := range entries {
-		ids[e.ID] = true
-	}
-	return func(e inbox.Entry) bool { return ids[e.ID] }
 }
