@@ -20,6 +20,9 @@ import (
 // openBrowser shows the page in the browser of the variable BROWSER, or else of the desktop. Every user can read the
 // arguments of that program, so it gets a link of its own, which only a connection of this user can spend.
 func openBrowser(page *operator.Page, host string) error {
+	if os.Getenv("WSL_DISTRO_NAME")+os.Getenv("WSL_INTEROP") != "" {
+		return nil // root carries the connections of a browser on Windows, so only the printed link works; it needs no tunnel
+	}
 	browser, _, _ := strings.Cut(os.Getenv("BROWSER"), ":")
 	if os.Getenv("SUDO_USER") != "" || browser == "" && os.Getenv("DISPLAY")+os.Getenv("WAYLAND_DISPLAY") == "" {
 		return errNoBrowser

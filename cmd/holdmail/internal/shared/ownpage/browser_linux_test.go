@@ -19,7 +19,7 @@ func TestTheBrowserGetsALinkThatWorksOnce(t *testing.T) {
 	pipe := filepath.Join(folder, "xdg-open.link")
 	check(t, syscall.Mkfifo(pipe, 0o600))
 	t.Setenv("PATH", folder)
-	for _, name := range []string{"BROWSER", "DISPLAY", "WAYLAND_DISPLAY", "SUDO_USER"} {
+	for _, name := range []string{"BROWSER", "DISPLAY", "WAYLAND_DISPLAY", "SUDO_USER", "WSL_DISTRO_NAME", "WSL_INTEROP"} {
 		t.Setenv(name, "")
 	}
 	page, server := operator.NewPage("", ""), httptest.NewUnstartedServer(nil)
@@ -38,6 +38,14 @@ func TestTheBrowserGetsALinkThatWorksOnce(t *testing.T) {
 		if got := spend(t, string(link)); got != want {
 			t.Errorf("got %d, want %d", got, want)
 		}
+	}
+}
+
+func TestUnderWSLNoBrowserStartsAndNoTunnelIsAdvised(t *testing.T) {
+	t.Setenv("WSL_DISTRO_NAME", "Debian")
+	for _, browser := range []string{"", "/no/such/browser"} {
+		t.Setenv("BROWSER", browser)
+		check(t, openBrowser(operator.NewPage("", ""), "127.0.0.1:1"))
 	}
 }
 
