@@ -54,6 +54,9 @@ async function call(method, path, secret) {
   return response.json();
 }
 
+/** @type {string | null} */
+let startedSession = null;
+
 // session returns the secret of the session. It exchanges the secret of the link, which also leaves the
 // address bar, so that it is not in a bookmark.
 async function session() {
@@ -61,9 +64,14 @@ async function session() {
   if (link) {
     history.replaceState(null, '', location.pathname);
     const answer = await call('POST', 'session', link);
-    if (answer) sessionStorage.setItem('session', answer.session);
+    if (answer) startedSession = answer.session;
   }
-  return sessionStorage.getItem('session');
+  try {
+    if (link && startedSession) sessionStorage.setItem('session', startedSession);
+    return startedSession ?? sessionStorage.getItem('session');
+  } catch {
+    return startedSession; // the browser blocks site data, so a reload ends the session
+  }
 }
 
 /**
