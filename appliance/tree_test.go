@@ -318,7 +318,7 @@ func importers() map[string][]string {
 		"golang.org/x/sync":                         {},
 		"golang.org/x/sys":                          {},
 		"golang.org/x/term":                         {"cmd/holdmail/internal/shared/cli"},
-		"golang.org/x/text":                         {"cmd/holdmail/internal/shared/contacts"},
+		"golang.org/x/text":                         {"cmd/holdmail/internal/shared/contacts", "cmd/holdmail/internal/walletcmd/inboxcmd", "cmd/holdmail/internal/walletcmd/letter"},
 		"golang.org/x/time":                         {"ratelimit", "appliance/resolve"},
 		"pgregory.net/rapid":                        {"storage/storagetest"},
 	}

@@ -17,6 +17,9 @@ import (
 // maxFile is the size limit of the file, in bytes.
 const maxFile = 8 << 20
 
+// ErrTaken is the error of Add for a name that belongs to another DID.
+var ErrTaken = errors.New("already has a different DID")
+
 // Read returns the contacts in the file at path. A missing file is an empty list.
 func Read(path string) (List, error) {
 	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
@@ -73,7 +76,7 @@ func (l List) adding(path string, c Contact) (change, error) {
 	old, known := l.Named(c.Name)
 	switch {
 	case known && !isSame(old.DID, c.DID):
-		return nil, fmt.Errorf("%s already has a different DID: add --replace if that person has a new address, or choose another name", old.Name)
+		return nil, fmt.Errorf("%s %w: add --replace if that person has a new address, or choose another name", old.Name, ErrTaken)
 	case known:
 		if c.DID.IsShort() { // only the long form has the keys and the endpoint
 			c.DID = old.DID

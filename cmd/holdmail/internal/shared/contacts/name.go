@@ -54,7 +54,7 @@ func singleSpaced(name string) string { return strings.Join(strings.Fields(name)
 // form, the kind of apostrophe or hyphen, and invisible characters.
 func sameName(a, b string) bool { return strings.EqualFold(plainName(a), plainName(b)) }
 
-// Fold returns a text without the differences that do not count between names, for a search.
+// Fold returns a text without the differences that do not count between names.
 func Fold(text string) string { return strings.ToLower(strings.ToUpper(plainName(text))) }
 
 func plainName(name string) string {

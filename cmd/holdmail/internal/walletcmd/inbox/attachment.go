@@ -77,13 +77,30 @@ func findNamesake(folder, wanted string, before int, holds holdsFunc) string {
 func HarmlessName(wanted string) string { return namesake(wanted, 1) }
 
 // namesake returns the name for the nth file of a folder that wants the same name.
-func namesake(wanted string, n int) string {
+func namesake(wanted string, n int) string { return numberedName(wanted, n, allowedStem) }
+
+// PortableName returns a name that is harmless on every system, for the nth file that wants the same name.
+func PortableName(wanted string, n int) string { return numberedName(wanted, n, windowsStem) }
+
+func numberedName(wanted string, n int, allowed func(stem, extension string) string) string {
 	stem, extension := harmless(wanted)
-	stem = allowedStem(stem, extension)
+	stem = allowed(stem, extension)
 	if n > 1 {
 		stem += "-" + strconv.Itoa(n)
 	}
 	return stem + extension
+}
+
+// windowsStem changes the stem of a harmless name if Windows would take the name for a device, or for the file with which
+// Explorer changes a folder. harmless has replaced the $ of CONIN$, the ~ of a short name and the colon of a stream.
+func windowsStem(stem, extension string) string {
+	if extension == "" {
+		stem = strings.TrimRight(stem, ".") // a long name may have been cut there
+	}
+	if name := stem + extension; paths.IsWindowsDevice(name) || strings.EqualFold(name, "desktop.ini") {
+		return "_" + stem
+	}
+	return stem
 }
 
 func hasContent(content []byte) holdsFunc {

@@ -1,6 +1,7 @@
 package letter
 
 import (
+	"cmp"
 	"os"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
@@ -23,6 +24,18 @@ func (o *Opener) Outline(e inbox.Entry) (Letter, error) {
 		r.Attachments = append(r.Attachments, Attachment{Name: a.Filename})
 	}
 	return r.Letter, o.keepSenders(e, r.lookedUp)
+}
+
+// ForMarking is like Open, but may use the summary, and neither saves nor lists attachments.
+func (o *Opener) ForMarking(e inbox.Entry) (Letter, error) {
+	envelope, err := openFile(e.Path) // a summary must not hide that the letter cannot be shown
+	if err != nil {
+		return unopened(e, err), nil
+	}
+	envelope.Close()
+	r := o.skim(e)
+	_, errParts := o.claim(e, r.opened.Message.Attachments)
+	return r.Letter, cmp.Or(errParts, o.keepSenders(e, r.lookedUp))
 }
 
 // OpenIf is like Open if wanted returns true for the letter, and otherwise like Skim.

@@ -6,6 +6,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/bidi"
+
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
 )
@@ -102,8 +104,30 @@ func firstCluster(line string) (size, columns int) {
 // Escaped returns a stranger's text as Print shows it, without the margin.
 func Escaped(text string) string { return visible(strings.ReplaceAll(text, "\r\n", "\n")) }
 
+// ForBrowser is like Escaped for the text of a message on a page. Line separators become line ends. A line with
+// right-to-left letters keeps its marks of direction, without which the groups of a number would change places.
+func ForBrowser(text string) string {
+	var b strings.Builder
+	for line := range strings.Lines(lineEnds.Replace(text)) {
+		b.WriteString(escape(line, strings.ContainsFunc(line, isRightToLeft)))
+	}
+	return b.String()
+}
+
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\u2028", "\n", "\u2029", "\n")
+
+func isRightToLeft(c rune) bool {
+	if c <= unicode.MaxASCII || !unicode.IsLetter(c) {
+		return false
+	}
+	p, _ := bidi.LookupRune(c)
+	return p.Class() == bidi.R || p.Class() == bidi.AL
+}
+
 // visible returns a line without the characters that set the direction of text. It escapes the others that are not text.
-func visible(line string) string {
+func visible(line string) string { return escape(line, false) }
+
+func escape(line string, keepsDirection bool) string {
 	var b strings.Builder
 	last := ' '
 	for line != "" {
@@ -116,8 +140,12 @@ func visible(line string) string {
 		switch {
 		case isText(c), c == joiner && (last > unicode.MaxASCII || line != "" && line[0] > unicode.MaxASCII):
 			b.WriteString(piece)
-		case c == '\ufeff', unicode.Is(unicode.Bidi_Control, c) && !strings.ContainsRune(overrides, c):
+		case c == '\ufeff':
+		case unicode.Is(unicode.Bidi_Control, c) && !strings.ContainsRune(overrides, c):
 			// Phones and browsers add these unasked, around names and numbers.
+			if keepsDirection {
+				b.WriteString(piece)
+			}
 		default:
 			b.WriteString(terminal.Text(piece))
 		}

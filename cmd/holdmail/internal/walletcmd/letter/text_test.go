@@ -60,3 +60,20 @@ func TestAWordThatFitsOnALineIsNotCut(t *testing.T) {
 		wantText(t, text, 12, want)
 	}
 }
+
+func TestABrowserGetsLineEndsAndTheMarksOfRightToLeftLines(t *testing.T) {
+	for text, want := range map[string]string{
+		"a\u2028b\u2029c\r\nd":                          "a\nb\nc\nd",
+		"קוד \u20661 2\u2069\u2028call \u202a1 2\u202c": "קוד \u20661 2\u2069\ncall 1 2",
+		"رقم \u200e+1\ufeff":                            "رقم \u200e+1",
+		"\u200f\u061c١٢ é":                              "١٢ é",
+		"קוד \u202eexe":                                 `קוד \u202eexe`,
+	} {
+		if got := letter.ForBrowser(text); got != want {
+			t.Errorf("ForBrowser(%+q) = %+q, want %+q", text, got, want)
+		}
+	}
+	if got, want := letter.Escaped("דן\u200f\u2028"), `דן\u2028`; got != want {
+		t.Errorf("a name is %+q, want %+q", got, want)
+	}
+}

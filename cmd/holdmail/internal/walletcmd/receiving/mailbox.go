@@ -138,7 +138,7 @@ func (m *Mailbox) Open(e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) 
 	return m.openWith(m.opener.Open, e)
 }
 
-// Outline is like Open for a row of a list. It may use a summary, and has only the names of the attachments.
+// Outline is like Open for a row or a turn. It may use a summary, and has only the names of the attachments.
 func (m *Mailbox) Outline(e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) {
 	return m.openWith(m.opener.Outline, e)
 }
@@ -168,6 +168,16 @@ func (m *Mailbox) openWith(open func(inbox.Entry) (letter.Letter, error), e inbo
 	return l, lookup
 }
 
+// Copies returns the owner's copies of the letters to these DIDs, oldest first. It opens none.
+func (m *Mailbox) Copies(to ...did.ID) ([]sent.Entry, error) {
+	return sent.In(string(m.c.inbox)).List(m.c.owner.DID(), to...)
+}
+
+// OpenCopy opens a copy. One that does not open has an error.
+func (m *Mailbox) OpenCopy(e sent.Entry) letter.Copy {
+	return (&ownLetter{Entry: e}).open(wallet.SecretsOf(m.c.owner))
+}
+
 // ForgetLookups makes Open look up senders again, because nodes recover and senders change their keys.
 func (m *Mailbox) ForgetLookups() { m.c.senders.forget(nil) }
 
@@ -176,11 +186,11 @@ func (m *Mailbox) ForgetLookups() { m.c.senders.forget(nil) }
 func (m *Mailbox) MarkRead(ctx context.Context, entries []inbox.Entry) error {
 	marks := m.c.newMarker(ctx)
 	defer marks.close(ctx)
-	marks.opener.InMemory, marks.opener.Lookup = true, m.c.senders.asker(0).party
+	marks.opener.Lookup = m.c.senders.asker(0).party
 	var sender contacts.Contact
 	mark := func(e inbox.Entry) error {
 		m.mu.Lock()
-		l, err := marks.opener.Open(e)
+		l, err := marks.opener.ForMarking(e)
 		m.mu.Unlock()
 		marks.noteUnsaved(e, err)
 		switch {

@@ -134,7 +134,7 @@ func (own *ownLetter) open(secrets []didcrypt.Secret) letter.Copy {
 	if own.opened != nil {
 		return *own.opened
 	}
-	c := letter.Copy{Direction: letter.Sent, To: own.To, Created: own.Written.UTC().Truncate(time.Millisecond), Path: own.Path,
+	c := letter.Copy{Direction: letter.Sent, To: own.To, Entry: own.Name, Created: own.Written.UTC().Truncate(time.Millisecond), Path: own.Path,
 		State: string(own.State), Reason: own.Reason, Remark: remarkOn(own.State)}
 	kept, err := own.Open(secrets)
 	if err != nil {

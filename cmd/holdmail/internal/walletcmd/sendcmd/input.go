@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 )
 
@@ -33,8 +31,7 @@ func readDraft(ctx context.Context, text *string, files []string) (d sending.Dra
 			return d, err
 		}
 		left -= len(content)
-		mediaType, _, _ := strings.Cut(http.DetectContentType(content), ";")
-		d.Attachments = append(d.Attachments, didcrypt.Attachment{Filename: filepath.Base(path), MediaType: mediaType, Content: content})
+		d.Attach(filepath.Base(path), content)
 	}
 	typing := cli.IsTerminal(os.Stdin)
 	switch {
@@ -55,7 +52,7 @@ func readDraft(ctx context.Context, text *string, files []string) (d sending.Dra
 		return d, sending.ErrDraftSize
 	case !utf8.ValidString(d.Text):
 		return d, errNotText
-	case strings.TrimSpace(d.Text) == "" && len(files) == 0:
+	case d.IsEmpty():
 		return d, errors.New("the message is empty: give a text, send one to standard input, or use --attach")
 	case text == nil && len(files) > 0 && d.Text != "":
 		// In a loop over a list of files, standard input is the rest of that list.

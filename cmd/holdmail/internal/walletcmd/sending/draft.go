@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net/http"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -27,6 +29,24 @@ type Draft struct {
 	id        string
 	fromPrior string // optional; not part of the digest that detects a repeat
 	salt      string // random with --again, so that the digest matches no earlier letter
+}
+
+// Attach adds a file, with the media type that its bytes have.
+func (d *Draft) Attach(name string, content []byte) {
+	mediaType, _, _ := strings.Cut(http.DetectContentType(content), ";")
+	d.Attachments = append(d.Attachments, didcrypt.Attachment{Filename: name, MediaType: mediaType, Content: content})
+}
+
+// IsEmpty reports whether the draft has neither a text nor a file.
+func (d Draft) IsEmpty() bool { return strings.TrimSpace(d.Text) == "" && len(d.Attachments) == 0 }
+
+// bytes returns the size that MaxDraftBytes limits.
+func (d Draft) bytes() int {
+	sum := len(d.Text)
+	for _, a := range d.Attachments {
+		sum += len(a.Content)
+	}
+	return sum
 }
 
 // message returns the draft as a message with the creation time written. from is "" for an anonymous one.

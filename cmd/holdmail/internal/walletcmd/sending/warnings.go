@@ -36,6 +36,15 @@ func (d delay) String() string {
 	return fmt.Sprintf("%d messages to %s wait in the outbox, the oldest until %s: %v", len(d.left), first.recipient(), dateOf(first.Until()), d.cause)
 }
 
+// WarnOfWaiting names the letters that still wait, for a command that ends. It tries none.
+func (p Retrier) WarnOfWaiting() {
+	cause := errors.New("nothing is sent while no command runs; for another attempt, run: holdmail outbox --send" + p.outboxFlag())
+	queues, _ := p.pruneAndQueueEntries(p.entries()) // the command has printed the other warnings
+	for _, q := range queues {
+		delay{left: q, cause: cause}.warn(p.warnings)
+	}
+}
+
 func (p Retrier) interruptionText(e entry) string {
 	command := "its command"
 	if e.Options.Proxied {

@@ -51,6 +51,9 @@ const (
 	Unknown State = "unknown"
 )
 
+// IsOpen reports whether a letter in this state may still be delivered.
+func (s State) IsOpen() bool { return s == Sending || s == Waiting || s == Expired || s == Interrupted }
+
 // Folder is the path of a folder with copies. Several processes may use it at the same time.
 type Folder string
 
@@ -75,6 +78,7 @@ type Entry struct {
 	Written time.Time
 	State   State
 	Reason  string // for the state, as long as the outbox has it; it may quote a relay
+	Letter  string // the id in the outbox, or ""
 
 	sealed []byte // the content of a pending copy, which another command may rename at any time
 }
@@ -187,7 +191,7 @@ func namesIn(folder string) (names []name, err error) {
 }
 
 func (n name) entry(folder string, to did.ID) Entry {
-	return Entry{Name: n.stem(), Path: filepath.Join(folder, n.String()), To: to, Written: n.written, State: n.state}
+	return Entry{Name: n.stem(), Path: filepath.Join(folder, n.String()), To: to, Written: n.written, State: n.state, Letter: n.letter}
 }
 
 // isFinal reports whether the state stays, whatever the outbox says of a letter with the same text.
