@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -61,6 +62,33 @@ func BenchmarkInbox(b *testing.B) {
 			b.ReportMetric((all.ProcessState.UserTime() + all.ProcessState.SystemTime()).Seconds(), "read-all-s")
 		})
 	}
+}
+
+// BenchmarkSecondClick measures the processor time of the command for a click in a conversation that it has shown before. Each
+// of its 40 messages has 300 characters, and two photos of 500 kB. The yardstick is -baseline.
+func BenchmarkSecondClick(b *testing.B) {
+	_, ann, ben := annAndBen(b)
+	photo := savedAs(b, "photo.jpg", append(phonePhoto(b, 400, 300), noiseOf(500_000)...)[:500_000])
+	for i := range 40 {
+		ben.must(b, "send", "Ann", fmt.Sprintf("day %02d %send of %02[1]d", i, strings.Repeat("la, ", 71)), "--attach", photo, "--attach", photo)
+		ann.must(b, "read")
+	}
+	clickIn := func(program string) func() time.Duration {
+		cmd, page := ann.command("inbox"), openTab(b, nil, "chromium")
+		cmd.Path = program
+		link, _ := startInbox(b, cmd)
+		page.do(b, "open", link)
+		page.do(b, "resize", "1200")
+		return func() time.Duration {
+			before := processorTime(b, cmd.Process.Pid)
+			page.chooseRow(b, "day 39")
+			page.sees(b, "#turns", "end of 00")
+			page.finds(b, "document.images.length", "2")
+			time.Sleep(time.Second) // the marking may still run
+			return processorTime(b, cmd.Process.Pid) - before
+		}
+	}
+	compareTimes(b, clickIn(tested), clickIn(cmp.Or(*baseline, tested)))
 }
 
 // fillMailFolder saves short texts, with the senders and files that choose returns. A nil sender is anonymous.

@@ -24,7 +24,12 @@ import (
 // inbox starts holdmail inbox, and returns its link.
 func (p *penPal) inbox(t testing.TB, flags ...string) (link string, f follower) {
 	t.Helper()
-	f = follower{p.command(append([]string{"inbox"}, flags...)...), &output{}}
+	return startInbox(t, p.command(append([]string{"inbox"}, flags...)...))
+}
+
+func startInbox(t testing.TB, cmd *exec.Cmd) (link string, f follower) {
+	t.Helper()
+	f = follower{cmd, &output{}}
 	f.Env = append(f.Env, "BROWSER=", "DISPLAY=", "WAYLAND_DISPLAY=")
 	f.Stdout, f.Stderr = f.printed, f.printed
 	if err := f.Start(); err != nil {
@@ -87,6 +92,10 @@ func TestTheInbox(t *testing.T) {
 		t.Run("answers once for each draft", func(t *testing.T) { checkInboxReplies(t, b) })
 		t.Run("keeps a draft with its contact", func(t *testing.T) { checkInboxContacts(t, b) })
 		t.Run("searches and deletes", func(t *testing.T) { checkInboxDeleting(t, b) })
+		t.Run("marks no later message", func(t *testing.T) { checkInboxMarking(t, b) })
+		t.Run("names a stranger and sends files", func(t *testing.T) { checkInboxAttaching(t, b) })
+		t.Run("saves a whole ZIP or none", func(t *testing.T) { checkInboxZIP(t, b) })
+		t.Run("says that it has lost the command", func(t *testing.T) { checkInboxLoss(t, b) })
 	})
 }
 
@@ -118,6 +127,9 @@ func checkInboxStranger(t *testing.T, b *tab) {
 	b.finds(t, widths, "8000,8000,30")
 }
 
+// loseResponse makes the page lose the response to its next send.
+const loseResponse = `(real => { fetch = async (...a) => { const r = await real(...a); if (a[0] !== 'send') return r; fetch = real; throw 0; }; })(fetch)`
+
 func checkInboxReplies(t *testing.T, b *tab) {
 	r, ann, ben := annAndBen(t)
 	long := "alarm " + strings.Repeat("la ", 200) + "end"
@@ -139,7 +151,6 @@ func checkInboxReplies(t *testing.T, b *tab) {
 	}
 	ann.reads(t, "later") // a conversation that was left open takes nothing from a bot
 
-	const loseResponse = `(real => { fetch = async (...a) => { const r = await real(...a); if (a[0] !== 'send') return r; fetch = real; throw 0; }; })(fetch)`
 	b.do(t, "evaluate", loseResponse)
 	b.do(t, "type", "once")
 	b.do(t, "click", "#send")
@@ -157,7 +168,16 @@ func checkInboxReplies(t *testing.T, b *tab) {
 	b.finds(t, "document.getElementById('draft').value", "")
 	ann.must(t, "outbox", "--cancel", "all")
 	b.sees(t, "#turns", "cancelled")
-	command.Process.Kill()
+	for _, text := range []string{"right", "wrong"} {
+		b.do(t, "type", text)
+		b.do(t, "click", "#send")
+		b.sees(t, "#outcome", "only while holdmail inbox")
+		b.sees(t, "#turns", text)
+	}
+	b.do(t, "evaluate", "document.querySelector('#turns button').click()")
+	b.sees(t, "#turns li", "cancelled")
+	command.Process.Signal(os.Interrupt)
+	command.prints(t, "run: holdmail outbox --send")
 	b.sees(t, "#problem", "does not respond")
 }
 
@@ -187,11 +207,11 @@ func checkInboxContacts(t *testing.T, b *tab) {
 func checkInboxDeleting(t *testing.T, b *tab) {
 	r, ann, _ := annAndBen(t)
 	b.openInbox(t, ann)
-	b.sees(t, "#empty", ann.link(t))
+	b.sees(t, "body", ann.link(t), "No mail here")
 	ann.getsBacklog(t, r, "keep", 2, 0)
 	ann.getsBacklog(t, r, "spam", 3, 0)
 	b.do(t, "click", "#fetch")
-	b.sees(t, "#summary", "5 messages, 5 new")
+	b.sees(t, "#tools", "5 messages", "5 new")
 	b.do(t, "click", "#all")
 	b.do(t, "click", "#search")
 	b.do(t, "type", "s")
@@ -202,7 +222,7 @@ func checkInboxDeleting(t *testing.T, b *tab) {
 	b.do(t, "press", "Backspace")
 	b.chooseRow(t, "keep0")
 	b.do(t, "click", "#delete")
-	b.sees(t, "main", "1 message, 1 new", "Choose a message")
+	b.sees(t, "main", "1 message", "1 new", "Choose a message")
 	if got := ann.reads(t, "keep1", "--all")[0]; got.Number != 5 || !got.New {
 		t.Errorf("read prints %+v, want the new message 5", got)
 	}
@@ -211,11 +231,18 @@ func checkInboxDeleting(t *testing.T, b *tab) {
 func TestTheInboxAtAFixedPortAdvisesNoTunnelAndRefusesATakenOne(t *testing.T) {
 	t.Parallel()
 	_, ann, _ := annAndBen(t)
+	ann.env = append(ann.env, "SSH_CONNECTION=", "SSH_TTY=")
 	port := freePort(t)
 	link, first := ann.inbox(t, "--port", port)
 	wallettest.OpenPage(t, link)
 	if stdout, stderr, code := outcomeOf(t, ann.command("inbox", "--port", port)); stdout != "" || code != 1 || !strings.Contains(stderr, "another --port") {
 		t.Errorf("at a taken port: got %q, %q and exit code %d; want only an error", stdout, stderr, code)
+	}
+	overSSH := ann.command("inbox", "--port", port)
+	overSSH.Env = append(overSSH.Env, "SSH_CONNECTION=test")
+	_, stderr, _ := outcomeOf(t, overSSH)
+	if free := regexp.MustCompile(`may still run.*Port (\d+) is free.*all three places`).FindStringSubmatch(stderr); free == nil || free[1] == port {
+		t.Errorf("under ssh: got %q, want a free port", stderr)
 	}
 	first.Process.Signal(os.Interrupt)
 	if err := first.Wait(); err != nil || !strings.Contains(link, "127.0.0.1:"+port) || strings.Contains(first.printed.String(), "ssh") {
@@ -284,7 +311,7 @@ func TestTheInboxIsAccessibleInEachState(t *testing.T) {
 		didcrypt.Attachment{Filename: "evening.png", Content: pngOf(t, landscape(color.NRGBA{240, 140, 90, 255}, 3.5))})
 	b.tabTo(t, "fetch")
 	b.do(t, "press", "Enter")
-	b.sees(t, "#summary", "4 messages, 2 new")
+	b.sees(t, "#tools", "4 messages", "2 new")
 	press := func(keys ...string) {
 		for _, key := range keys {
 			b.do(t, "press", key)
@@ -305,7 +332,7 @@ func TestTheInboxIsAccessibleInEachState(t *testing.T) {
 	r.stop(t)
 	b.tabTo(t, "draft")
 	b.do(t, "type", "Better at one")
-	press("Tab", "Enter")
+	press("Tab", "Tab", "Enter")
 	b.sees(t, "main", "waiting", "Dismiss")
 	look("conversation")
 	b.do(t, "click", "#notices button")
@@ -315,5 +342,13 @@ func TestTheInboxIsAccessibleInEachState(t *testing.T) {
 	look("stranger")
 	b.do(t, "click", "#write")
 	b.sees(t, "#turns", "Lunch")
+	b.do(t, "choose", savedAs(t, "directions.pdf", noiseOf(9000)))
 	look("write")
+	b.do(t, "click", "#uploads button")
+	b.do(t, "click", "#search")
+	b.do(t, "type", "ben")
+	b.sees(t, "#summary", "4 matches")
+	b.do(t, "click", "#rows ::-p-text(Since last)")
+	b.sees(t, "#reading", "You to Ben", "Lunch")
+	look("own")
 }

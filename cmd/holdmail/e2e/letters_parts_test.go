@@ -45,10 +45,10 @@ func (u partedMail) post(t testing.TB, parts ...string) {
 	}
 }
 
-func (u partedMail) postLetter(t testing.TB) {
+func (u partedMail) postLetter(t testing.TB, more ...didcrypt.Attachment) {
 	t.Helper()
 	m := didcrypt.Basic("", u.to.DID, "the holiday", time.Now())
-	m.Attachments = []didcrypt.Attachment{u.file}
+	m.Attachments = append([]didcrypt.Attachment{u.file}, more...)
 	u.to.gets(t, u.relay, m, didcrypt.Secret{})
 }
 
@@ -169,6 +169,14 @@ func BenchmarkReading140MB(b *testing.B) {
 			b.Fatalf("the download has %d bytes, want %d", len(got), len(video))
 		}
 		b.ReportMetric(mebibytes(statusBytes(page.Process.Pid, "VmHWM")), "inbox-MiB")
+		all := struct {
+			ID      string
+			Indexes []int
+		}{rows[0].ID, []int{0}}
+		if _, got := wallettest.Post(b, p, "zip", all); len(got) < len(video) {
+			b.Fatalf("the ZIP has %d bytes, want more than %d", len(got), len(video))
+		}
+		b.ReportMetric(mebibytes(statusBytes(page.Process.Pid, "VmHWM")), "zip-MiB")
 
 		read := u.to.follows(b)
 		read.prints(b, "video.mp4 (140000000 bytes)")

@@ -12,18 +12,21 @@ import (
 
 // conversationQuery asks for the last turns of a conversation, and for all that are unread.
 type conversationQuery struct {
-	With  did.ID `json:"with"`
-	Count int    `json:"count"`
+	With   did.ID `json:"with"`
+	Count  int    `json:"count"`
+	Open   string `json:"open"`   // the id of the open message, or ""
+	BackTo string `json:"backTo"` // the id of a message that the turns must reach, or ""
 }
 
 // conversation is the result of a step for a conversationQuery.
 type conversation struct {
-	Turns        []turn `json:"turns"` // newest first
-	HasAllUnread bool   `json:"hasAllUnread"`
-	IsComplete   bool   `json:"isComplete"`
-	HasEarlier   bool   `json:"hasEarlier"`
-	Doubtful     int    `json:"doubtful"` // the messages that may belong to it, and are left out
-	Problem      string `json:"problem"`
+	Turns        []turn   `json:"turns"`        // newest first
+	UnreadBefore []string `json:"unreadBefore"` // the ids of the unread messages that are older than the open one, oldest first
+	HasAllUnread bool     `json:"hasAllUnread"`
+	IsComplete   bool     `json:"isComplete"`
+	HasEarlier   bool     `json:"hasEarlier"`
+	Doubtful     int      `json:"doubtful"` // the messages that may belong to it, and are left out
+	Problem      string   `json:"problem"`
 }
 
 // turn has one of its two fields.
@@ -41,7 +44,8 @@ func (x *index) conversation(q conversationQuery) (conversation, error) {
 	}
 	exchange := x.mailbox.ExchangeWith(x.book, q.With)
 	oldestUnread, hasAllUnread := x.oldestUnread(exchange)
-	result := conversation{Turns: []turn{}, HasAllUnread: hasAllUnread, IsComplete: hasAllUnread}
+	result := conversation{Turns: []turn{}, UnreadBefore: []string{}, HasAllUnread: hasAllUnread, IsComplete: hasAllUnread}
+	oldest := max(oldestUnread, slices.Index(x.items, x.byID[q.BackTo]))
 	var items []*item
 	for i, it := range x.items {
 		belongs, ok := x.belongs(it, exchange)
@@ -53,14 +57,19 @@ func (x *index) conversation(q conversationQuery) (conversation, error) {
 			continue
 		}
 		items = append(items, it)
-		if len(items) > q.Count && i > oldestUnread { // the last item only tells that there are earlier turns
+		if len(items) > q.Count && i > oldest { // the last item only tells that there are earlier turns
 			break
 		}
 	}
 	slices.Reverse(items)
 	letters := make([]letter.Letter, len(items))
+	open := x.byID[q.Open]
 	for i, it := range items {
 		letters[i] = it.letter()
+		letters[i].New = it.unread || it.ID == q.BackTo
+		if it.unread && open != nil && newestFirst(open, it) < 0 {
+			result.UnreadBefore = append(result.UnreadBefore, it.ID)
+		}
 	}
 	turns, hasEarlier, err := exchange.Turns(letters, q.Count)
 	if err != nil {
@@ -115,5 +124,26 @@ func (x *index) belongs(it *item, exchange receiving.Exchange) (belongs, ok bool
 
 // letter returns what a receiving.Exchange needs to know of an item.
 func (it *item) letter() letter.Letter {
-	return letter.Letter{New: it.unread, Arrived: it.Arrived, Proved: it.from != "", From: it.from, Claimed: it.claimed, ID: it.id, Thread: it.thread}
+	return letter.Letter{Arrived: it.Arrived, Proved: it.from != "", From: it.from, Claimed: it.claimed, ID: it.id, Thread: it.thread}
+}
+
+// turnText is the text of a turn, for a row that has only its start.
+type turnText struct {
+	ID    string `json:"id"`
+	Text  string `json:"text"`
+	IsCut bool   `json:"isCut"`
+}
+
+// texts takes texts from the summaries, so that it decrypts no photo. It leaves out a message that has just moved or gone.
+func (s *server) texts(ids []string) ([]turnText, error) {
+	found, err := s.index.find(ids...)
+	texts := []turnText{}
+	for _, it := range found {
+		if l, _ := s.mailbox.Outline(it.Entry); l.Error == "" {
+			text := textOf(l)
+			start := shortened(text, maxTurn)
+			texts = append(texts, turnText{it.ID, letter.ForBrowser(start), start != text})
+		}
+	}
+	return texts, err
 }

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"os"
 	"runtime/debug"
 	"sync"
 	"time"
@@ -61,28 +62,50 @@ func (i Inbox) Run(ctx context.Context) error {
 	defer s.mailbox.Close()
 	l, err := ownpage.Launch(ctx, s.page, uint16(i.Port))
 	if err != nil {
-		return fmt.Errorf("%w; choose another --port, or end the program that has this one, such as an earlier holdmail inbox", err)
+		return withPortAdvice(err, i.Port)
 	}
 	return s.serve(ctx, l)
 }
 
+// withPortAdvice says what to do about a port that cannot be used. It prints no command, which could lack the owner's host or flags.
+func withPortAdvice(err error, port int) error {
+	if os.Getenv("SSH_CONNECTION")+os.Getenv("SSH_TTY") != "" {
+		if free, ok := freePortAbove(port); ok {
+			return fmt.Errorf("%w; an earlier holdmail inbox may still run, as after a lost connection. Port %d is free: "+
+				"connect with ssh again, and write it in all three places, twice after -L and once after --port", err, free)
+		}
+	}
+	return fmt.Errorf("%w; choose another --port, or end the program that has this one, such as an earlier holdmail inbox", err)
+}
+
+func freePortAbove(port int) (free int, ok bool) {
+	for free = port + 1; free <= math.MaxUint16; free++ {
+		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", free)); err == nil {
+			l.Close()
+			return free, true
+		}
+	}
+	return 0, false
+}
+
 // serve responds to the browser and retries the outbox, until ctx ends or the identity is replaced.
 func (s *server) serve(ctx context.Context, l net.Listener) error {
+	retrier := sending.NewRetrier(s.flags.CorrespondentFlags)
+	retrier.Attended = true
+	defer retrier.WarnOfWaiting()
 	defer s.calls.Lock() // a send must record its result
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	s.ctx = ctx
-	retrier := sending.NewRetrier(s.flags.CorrespondentFlags)
-	retrier.Attended = true
 	if s.flags.Offline {
 		retrier.RetryAll(ctx, true)
 	} else {
 		running.Go(func() { retrier.Follow(ctx) })
 		running.Go(func() { s.fetches.run(ctx, s.fetchOnce) })
 	}
-	running.Go(func() { operator.Serve(ctx, l, s.handler(), slog.Default()) })
+	running.Go(func() { operator.Serve(ctx, l, s.page.Handler(s.routes()), slog.Default()) })
 	for transport.Sleep(ctx, pollInterval) == nil {
 		if err := s.mailbox.Poll(); err != nil {
 			return err

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 )
 
 const (
@@ -46,6 +47,7 @@ type index struct {
 	version   int     // rises when a conversation may have changed
 	items     []*item // newest first
 	byID      map[string]*item
+	copies    copies
 	book      contacts.Book
 	wordBytes int
 	searches  map[string]map[string]bool // by search and id: whether a message without words matches
@@ -55,6 +57,7 @@ type index struct {
 // item is an entry, with what the index has read of it.
 type item struct {
 	inbox.Entry
+	own      *sent.Entry // nil for a received message; a copy's Entry has only ID and Arrived
 	unread   bool
 	listedIn int     // the version of the index that has last found the entry
 	named    *did.ID // the sender in its header; nil until that is read
@@ -93,6 +96,7 @@ func (x *index) reload() error {
 	x.version++
 	if book := x.mailbox.ReloadContacts(); x.byID == nil || !reflect.DeepEqual(book, x.book) { // the rows have the names of contacts
 		x.book, x.items, x.byID, x.searches = book, nil, map[string]*item{}, nil
+		x.copies = copies{}
 	}
 	changed, err := x.mailbox.List(func(e inbox.Entry) bool {
 		it := x.byID[e.ID]
@@ -115,18 +119,28 @@ func (x *index) reload() error {
 	}
 	x.items = slices.DeleteFunc(x.items, func(it *item) bool { return it.listedIn != x.version })
 	maps.DeleteFunc(x.byID, func(_ string, it *item) bool { return it.listedIn != x.version })
-	slices.SortFunc(x.items, func(a, b *item) int {
-		return cmp.Or(b.Arrived.Compare(a.Arrived), cmp.Compare(b.Number, a.Number), cmp.Compare(b.ID, a.ID))
-	})
+	slices.SortFunc(x.items, newestFirst)
 	isUnread := x.mailbox.Unread()
 	x.wordBytes = 0
 	for _, it := range x.items {
 		it.unread = isUnread(it.Entry)
-		if it.gist != nil {
-			x.wordBytes += len(it.words)
-		}
+		x.wordBytes += it.wordBytes()
+	}
+	for _, it := range x.copies.byID {
+		x.wordBytes += it.wordBytes()
 	}
 	return nil
+}
+
+func newestFirst(a, b *item) int {
+	return cmp.Or(b.Arrived.Compare(a.Arrived), cmp.Compare(b.Number, a.Number), cmp.Compare(b.ID, a.ID))
+}
+
+func (it *item) wordBytes() int {
+	if it.gist == nil {
+		return 0
+	}
+	return len(it.words)
 }
 
 // hasTime reports whether the step may read another file. It always may read one.
@@ -156,7 +170,7 @@ func (x *index) open(it *item) (words string, ok bool) {
 	if !x.hasTime() {
 		return "", false
 	}
-	l, lookup := x.mailbox.Outline(it.Entry)
+	l, lookup := x.outline(it)
 	if errors.Is(l.Cause, fs.ErrNotExist) && !paths.IsTaken(it.Path) { // another command has numbered or deleted it
 		x.received.Reset()
 		return "", false
@@ -183,6 +197,13 @@ func (x *index) open(it *item) (words string, ok bool) {
 	return words, true
 }
 
+func (x *index) outline(it *item) (l letter.Letter, lookup <-chan struct{}) {
+	if it.own != nil {
+		return x.outlineOfCopy(*it.own), nil
+	}
+	return x.mailbox.Outline(it.Entry)
+}
+
 // load is like open, but does nothing for an item that is current.
 func (x *index) load(it *item) (ok bool) {
 	if it.isCurrent() {
@@ -190,15 +211,6 @@ func (x *index) load(it *item) (ok bool) {
 	}
 	_, ok = x.open(it)
 	return ok
-}
-
-// wordsOf returns the text, the sender's name and the file names of a letter, for a search. The result is never "".
-func wordsOf(l letter.Letter) string {
-	parts := []string{textOf(l), cmp.Or(l.Contact, l.Former, l.Name)}
-	for _, a := range l.Attachments {
-		parts = append(parts, a.Name, inbox.HarmlessName(a.Name))
-	}
-	return contacts.Fold(strings.Join(parts, "\n"))
 }
 
 // retryUnopened makes later steps open the messages again that have not opened.

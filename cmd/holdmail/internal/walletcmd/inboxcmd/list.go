@@ -1,18 +1,16 @@
 package inboxcmd
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 )
 
 // listQuery asks for the newest messages that have all words of a search, which may be empty.
 type listQuery struct {
-	Search string `json:"search"`
-	Count  int    `json:"count"`
-	Open   string `json:"open"` // the id of the open message, or ""
+	Search  string `json:"search"`
+	OnlyNew bool   `json:"onlyNew"` // the open message stays, although it is read by now
+	Count   int    `json:"count"`
+	Open    string `json:"open"` // the id of the open message, or ""
 }
 
 // list is the result of a step for a listQuery.
@@ -26,6 +24,7 @@ type list struct {
 	OpenGone bool      `json:"openGone"`
 	Contacts []address `json:"contacts"`
 	Version  int       `json:"version"`
+	Problem  string    `json:"problem"`
 }
 
 type address struct {
@@ -40,15 +39,23 @@ func (x *index) list(q listQuery) (list, error) {
 		return list{}, err
 	}
 	result := list{Rows: []row{}, Total: len(x.items), Contacts: []address{}}
-	if it := x.byID[q.Open]; it == nil {
-		result.OpenGone = q.Open != ""
-	} else if x.load(it) {
-		result.Open = new(it.row.at(*it))
+	if q.Open != "" {
+		result.Open, result.OpenGone = x.openRow(q.Open)
+	}
+	items := x.items
+	if q.Search != "" {
+		own := x.currentCopies()
+		items = own.merged
+		if own.err != nil {
+			result.Problem = "The search leaves out your own messages: " + displayname.Line(own.err.Error())
+		}
 	}
 	match := x.matcher(q.Search)
-	for _, it := range x.items {
+	for _, it := range items {
 		if it.unread {
 			result.Unread++
+		} else if q.OnlyNew && it.ID != q.Open {
+			continue
 		}
 		matches, ok := match(it)
 		if matches {
@@ -68,39 +75,14 @@ func (x *index) list(q listQuery) (list, error) {
 	return result, nil
 }
 
-// matcher returns a function that reports whether an item has all words of a search. ok is false if that is left for
-// another step.
-func (x *index) matcher(search string) func(*item) (matches, ok bool) {
-	terms := strings.Fields(contacts.Fold(search))
-	if len(terms) == 0 {
-		return func(*item) (bool, bool) { return true, true }
+// openRow returns the row of a message or a copy, or nil if that is gone or left for another step.
+func (x *index) openRow(id string) (_ *row, isGone bool) {
+	it := x.byID[id]
+	if it == nil {
+		it = x.currentCopies().byID[id]
 	}
-	hasTerms := func(words string) bool {
-		return !slices.ContainsFunc(terms, func(term string) bool { return !strings.Contains(words, term) })
+	if it == nil || !x.load(it) {
+		return nil, it == nil
 	}
-	results := x.resultsOf(search)
-	return func(it *item) (bool, bool) {
-		if it.isCurrent() && it.words != "" {
-			return hasTerms(it.words), true
-		}
-		if matches, ok := results[it.ID]; ok {
-			return matches, true
-		}
-		words, ok := x.open(it)
-		matches := hasTerms(words)
-		if ok && it.words == "" {
-			results[it.ID] = matches
-		}
-		return matches, ok
-	}
-}
-
-func (x *index) resultsOf(search string) map[string]bool {
-	if x.searches[search] == nil {
-		if x.searches == nil || len(x.searches) == maxSearches {
-			x.searches = map[string]map[string]bool{}
-		}
-		x.searches[search] = map[string]bool{}
-	}
-	return x.searches[search]
+	return new(it.row.at(*it)), false
 }

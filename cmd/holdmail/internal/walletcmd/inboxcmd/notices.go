@@ -3,6 +3,7 @@ package inboxcmd
 import (
 	"slices"
 	"sync"
+	"time"
 )
 
 // A stranger's message can cause a warning, and a relay can choose a part of its text.
@@ -13,9 +14,10 @@ const (
 
 // notice is a warning, or news that is no warning.
 type notice struct {
-	ID        int    `json:"id"`
-	Text      string `json:"text"`
-	IsWarning bool   `json:"isWarning"`
+	ID        int       `json:"id"`
+	Text      string    `json:"text"`
+	IsWarning bool      `json:"isWarning"`
+	Time      time.Time `json:"time"` // when it last occurred
 }
 
 // notices keeps each notice until the owner dismisses it, also across reloads of the page. It is safe for concurrent use.
@@ -25,18 +27,24 @@ type notices struct {
 	lastID int
 }
 
-// add keeps a notice, unless one has the same text. It never drops an older one.
+// add keeps a notice, or renews the time of the one with the same text. It never drops an older one.
 func (n *notices) add(text string, isWarning bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	text = shortened(text, maxNoticeLength)
-	if len(n.kept) >= maxNotices {
+	if len(n.kept) >= maxNotices && n.indexOf(text) < 0 {
 		text, isWarning = "further warnings are only in the terminal, until you dismiss some", true
 	}
-	if !slices.ContainsFunc(n.kept, func(k notice) bool { return k.Text == text }) {
-		n.lastID++
-		n.kept = append(n.kept, notice{n.lastID, text, isWarning})
+	if i := n.indexOf(text); i >= 0 {
+		n.kept[i].Time = time.Now()
+		return
 	}
+	n.lastID++
+	n.kept = append(n.kept, notice{n.lastID, text, isWarning, time.Now()})
+}
+
+func (n *notices) indexOf(text string) int {
+	return slices.IndexFunc(n.kept, func(k notice) bool { return k.Text == text })
 }
 
 func (n *notices) dismiss(id int) {

@@ -150,19 +150,23 @@ func withFile(name, content string) func(*didcrypt.Message) {
 }
 
 // state repeats a search until nothing is left to open, look up or fetch.
-func (o *owner) state(search string) (s state) {
+func (o *owner) state(search string) state { return o.stateFor(listQuery{Search: search, Count: 50}) }
+
+func (o *owner) stateFor(q listQuery) (s state) {
 	o.t.Helper()
 	await(o.t, "the list", func() bool {
-		s = wallettest.Ask[state](o.t, o.page, "state", listQuery{Search: search, Count: 50})
+		s = wallettest.Ask[state](o.t, o.page, "state", q)
 		return s.Left == 0 && s.Fetch.Pending == 0 && !slices.ContainsFunc(s.Rows, func(r row) bool { return r.Sender == lookingUp })
 	})
 	return s
 }
 
 // list returns the first word of each row with its number, and * if it is unread.
-func (o *owner) list(search string) string {
+func (o *owner) list(search string) string { return describeRows(o.state(search)) }
+
+func describeRows(s state) string {
 	var rows []string
-	for _, r := range o.state(search).Rows {
+	for _, r := range s.Rows {
 		rows = append(rows, describe(r))
 	}
 	return strings.Join(rows, " ")
@@ -179,13 +183,17 @@ func describe(r row) string {
 	return text
 }
 
-// turns is like list for a conversation. An own message has its state, and ? stands for one that is left out.
-func (o *owner) turns(with did.ID, count int) string {
-	var c conversation
+func (o *owner) conversation(q conversationQuery) (c conversation) {
 	await(o.t, "the conversation", func() bool {
-		c = wallettest.Ask[conversation](o.t, o.page, "conversation", conversationQuery{with, count})
+		c = wallettest.Ask[conversation](o.t, o.page, "conversation", q)
 		return c.IsComplete
 	})
+	return c
+}
+
+// turns is like list for a conversation. An own message has its state, and ? stands for one that is left out.
+func (o *owner) turns(with did.ID, count int) string {
+	c := o.conversation(conversationQuery{With: with, Count: count})
 	var turns []string
 	for _, t := range c.Turns {
 		if t.Own != nil {

@@ -1,7 +1,10 @@
 package inboxcmd
 
 import (
+	"archive/zip"
+	"bytes"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -50,15 +53,40 @@ func TestAWrongPartAbortsTheDownload(t *testing.T) {
 	o.save(parts[1])
 	id := o.get(anonymous, "look", withAttachment(attachment))
 	want(t, "picture", o.open(id).Files[0].Picture, "")
-	request, err := http.NewRequest(http.MethodPost, o.page.URL+"file", strings.NewReader(`{"id":"`+id+`"}`))
+	wallettest.WantSaid(t, o.open(id).Files[0].Unshown, "larger than 16 MiB")
+	for call, warning := range map[string]string{"file": "a.jpg is not downloaded", "zip": "because of the file a.jpg"} {
+		request, err := http.NewRequest(http.MethodPost, o.page.URL+call, strings.NewReader(`{"id":"`+id+`","indexes":[0]}`))
+		must(t, err)
+		request.Header.Set("Authorization", "Bearer "+o.page.Secret)
+		res, err := http.DefaultClient.Do(request)
+		must(t, err)
+		_, err = io.ReadAll(res.Body)
+		res.Body.Close()
+		want(t, call, err, io.ErrUnexpectedEOF)
+		o.awaitNotice(warning + ": it is incomplete, because part 2 of 2 is damaged")
+	}
+}
+
+func TestAZIPHasHarmlessNamesThatDifferOnEachDisk(t *testing.T) {
+	o := newOwner(t)
+	parts, attachment := wallettest.InParts(t, o.DID(), "a.jpg", []byte(photo), 20)
+	o.save(parts[0])
+	o.save(parts[1])
+	files, indexes := []func(*didcrypt.Message){withAttachment(attachment)}, []uint{0}
+	for _, name := range []string{"a-2.jpg", "../A.JPG", `C:\nul.txt`, "é", "e\u0301", ""} {
+		indexes, files = append(indexes, uint(len(files))), append(files, withFile(name, photo))
+	}
+	_, body := wallettest.Post(t, o.page, "zip", filesQuery{o.get(anonymous, "", files...), indexes})
+	archive, err := zip.NewReader(bytes.NewReader(body), int64(len(body)))
 	must(t, err)
-	request.Header.Set("Authorization", "Bearer "+o.page.Secret)
-	res, err := http.DefaultClient.Do(request)
-	must(t, err)
-	defer res.Body.Close()
-	_, err = io.ReadAll(res.Body)
-	want(t, "error", err, io.ErrUnexpectedEOF)
-	o.awaitNotice("a.jpg is not downloaded: it is incomplete, because part 2 of 2 is damaged")
+	var names []string
+	for _, f := range archive.File {
+		content, err := fs.ReadFile(archive, f.Name)
+		must(t, err)
+		want(t, f.Name, string(content), photo)
+		names = append(names, f.Name)
+	}
+	want(t, "names", strings.Join(names, " "), "a.jpg a-2.jpg A-3.JPG _nul.txt é e\u0301-2 attachment")
 }
 
 func TestDeletingAnUnopenedMessageLeavesNoPart(t *testing.T) {

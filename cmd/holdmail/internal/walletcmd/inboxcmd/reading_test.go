@@ -28,7 +28,8 @@ import (
 
 func TestEachCallNeedsTheSession(t *testing.T) {
 	o := newOwner(t)
-	for name := range strings.FieldsSeq("state fetch message file conversation mark delete send dismiss") {
+	for route := range new(server).routes() {
+		name := strings.TrimPrefix(route, "POST /")
 		res, _ := wallettest.Post(t, wallettest.Page{URL: o.page.URL}, name, none{})
 		want(t, name, res.StatusCode, http.StatusUnauthorized)
 	}
@@ -49,20 +50,6 @@ func TestAMessageIsShownWhileAReadHasTheLockAndStaysNewUntilItIsMarked(t *testin
 
 	must(t, o.mail.ShowNew(t.Context(), func(inbox.Entry) error { return nil }))
 	want(t, "list after a read", o.list(""), "second#2 first#1")
-}
-
-func TestASearchFindsWholeTextsNamesAndFileNames(t *testing.T) {
-	o := newOwner(t)
-	o.get(o.meet("Ben").key, "lunch isn’t at NOON")
-	o.get(anonymous, "", withBody(`{"content":"form","name":"Zoë"}`), withFile("Mietvertrag u\u0308.pdf", "x"))
-	for range 2 {
-		o.get(anonymous, "long "+strings.Repeat("la ", maxWordBytes)+"quince")
-	}
-	for search, rows := range map[string]string{
-		"noon isn't": "lunch*", "ben": "lunch*", "ZOË": "form*", "ü.pdf": "form*", "quince": "long* long*", "quince noon": "",
-	} {
-		want(t, search, o.list(search), rows)
-	}
 }
 
 func TestTheListOpensOnlyTheRowsThatItShows(t *testing.T) {
@@ -96,7 +83,9 @@ func TestTheBytesOfAFileDecideWhetherItIsAPicture(t *testing.T) {
 		id := o.get(anonymous, "", withFile("../a b.png", content))
 		res, body := wallettest.Post(t, o.page, "file", fileQuery{ID: id})
 		want(t, "download", res.Header.Get("Content-Type")+string(body), "application/octet-stream"+content)
-		want(t, content, o.open(id).Files[0], file{Name: "../a b.png", SaveAs: "a_b.png", Bytes: int64(len(content)), Picture: picture})
+		f := o.open(id).Files[0]
+		want(t, content, f, file{Name: "../a b.png", SaveAs: "a_b.png", Bytes: int64(len(content)), Picture: picture, Unshown: f.Unshown})
+		want(t, "it says why it is not shown", f.Unshown != "", picture == "")
 	}
 }
 
@@ -112,6 +101,21 @@ func TestAConversationHasAllUnreadMessagesAndNumbersThemOldestFirst(t *testing.T
 	o.change("mark", clear, still, alarm)
 	want(t, "list", o.list(""), "clear#4 still#3 forged* other* alarm#2 old#1")
 	want(t, "turns", o.turns(ben.DID(), 1), "clear#4 …")
+}
+
+func TestOnlyEarlierMessagesAreMarkedAlongAndStayInTheConversation(t *testing.T) {
+	o := newOwner(t)
+	ben := o.meet("ben")
+	read := o.get(ben.key, "read")
+	o.change("mark", read)
+	a, b, c := o.get(ben.key, "a"), o.get(ben.key, "b"), o.get(ben.key, "c")
+	for open, earlier := range map[string][]string{"": nil, read: nil, a: nil, b: {a}, c: {a, b}} {
+		want(t, "before "+open, fmt.Sprint(o.conversation(conversationQuery{With: ben.DID(), Count: 1, Open: open}).UnreadBefore), fmt.Sprint(earlier))
+	}
+	o.change("mark", a, b)
+	want(t, "turns", len(o.conversation(conversationQuery{With: ben.DID(), Count: 1, BackTo: a}).Turns), 3)
+	want(t, "the filter", describeRows(o.stateFor(listQuery{OnlyNew: true, Count: 9, Open: b})), "c* b#3")
+	want(t, "the count during a search", o.state("read").Unread, 1)
 }
 
 func TestAFormerAddressKeepsItsWarningAndGetsNoReply(t *testing.T) {
@@ -222,6 +226,18 @@ func TestAFloodOfWarningsDropsNoEarlierOne(t *testing.T) {
 	want(t, "first texts", all[0].Text+all[1].Text, "01")
 }
 
+func TestAWarningHasItsLatestTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n notices
+		for i := range maxNotices {
+			n.add(fmt.Sprint(i), true)
+		}
+		time.Sleep(time.Hour)
+		n.add("0", true)
+		want(t, "ages", [2]time.Duration{time.Since(n.all()[0].Time), time.Since(n.all()[1].Time)}, [2]time.Duration{0, time.Hour})
+	})
+}
+
 func TestAReplacedIdentityEndsTheCommand(t *testing.T) {
 	t.Parallel()
 	o := newOwner(t)
@@ -230,7 +246,7 @@ func TestAReplacedIdentityEndsTheCommand(t *testing.T) {
 	wallettest.WantError(t, o.ended(), "so this inbox ends")
 }
 
-func TestASummaryServesOnlyRowsAndSearches(t *testing.T) {
+func TestASummaryServesAllButTheOpenMessage(t *testing.T) {
 	o := newOwner(t)
 	id := o.get(anonymous, "", withBody(`{"content":"greetings","name":"May"}`), withFile("harbour.jpg", strings.Repeat("x", 50_000)))
 	first := o.state("").Rows[0]
@@ -245,4 +261,7 @@ func TestASummaryServesOnlyRowsAndSearches(t *testing.T) {
 	want(t, "the row", got, first)
 	want(t, "the sender of the damaged message", again.open(id).Row.Sender, unopened)
 	want(t, "a summary without an envelope is left", paths.Exists(orphan), false)
+	want(t, "the texts", fmt.Sprint(wallettest.Ask[[]turnText](t, again.page, "texts", []string{id, "gone"})), fmt.Sprint([]turnText{{id, "greetings", false}}))
+	again.change("mark", id)
+	want(t, "marking has opened the envelope", o.mail.IsUnopened(inbox.Entry{ID: id + ".error"}), false)
 }

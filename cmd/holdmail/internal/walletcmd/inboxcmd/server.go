@@ -8,7 +8,6 @@ import (
 	"errors"
 	"io/fs"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -33,15 +32,15 @@ var (
 // document returns the page with its script.
 func document() string {
 	var script []byte
-	for _, name := range []string{"server", "elements", "list", "files", "conversation", "writing", "reading", "inbox"} {
+	for _, name := range []string{"server", "elements", "list", "files", "conversation", "writing", "message", "reading", "inbox"} {
 		part, _ := scripts.ReadFile("script/" + name + ".js") // the files are embedded
 		script = append(script, part...)
 	}
 	return strings.Replace(pageHTML, "{{script}}", string(script), 1)
 }
 
-// maxRequestBytes is more than the longest text that can be sent.
-const maxRequestBytes = 20 << 20
+// maxRequestBytes is more than the largest draft takes in JSON.
+const maxRequestBytes = 2 * sending.MaxDraftBytes
 
 // server responds to the calls of the page.
 type server struct {
@@ -61,12 +60,6 @@ type server struct {
 	sends map[string]func() outcome // by the token of the draft
 }
 
-// attachments are the files of one message, which the page asks for one by one.
-type attachments struct {
-	id    string
-	files []letter.Attachment
-}
-
 // newServer returns a server whose mailbox the caller must close.
 func newServer(ctx context.Context, f receiving.FetchFlags) (s *server, err error) {
 	s = &server{flags: f, page: operator.NewPage(document(), "holdmail inbox"), sends: map[string]func() outcome{}}
@@ -83,19 +76,24 @@ func newServer(ctx context.Context, f receiving.FetchFlags) (s *server, err erro
 	return s, nil
 }
 
-// handler takes all arguments in the body of a POST, so that no URL has the words of a search.
-func (s *server) handler() http.Handler {
-	return s.page.Handler(map[string]http.HandlerFunc{
+// routes take all arguments in the body of a POST, so that no URL has the words of a search.
+func (s *server) routes() map[string]http.HandlerFunc {
+	return map[string]http.HandlerFunc{
 		"POST /state":        call(s, s.state),
 		"POST /fetch":        call(s, s.fetch),
 		"POST /message":      call(s, s.message),
+		"POST /copy":         call(s, s.index.ownMessage),
 		"POST /file":         respond(s, s.file, s.sendFile),
+		"POST /zip":          respond(s, s.files, s.sendZIP),
 		"POST /conversation": call(s, s.index.conversation),
+		"POST /texts":        call(s, s.texts),
 		"POST /mark":         call(s, s.change(s.mailbox.MarkRead)),
 		"POST /delete":       call(s, s.change(s.delete)),
 		"POST /send":         call(s, s.send),
+		"POST /cancel":       call(s, s.cancel),
+		"POST /name":         call(s, s.name),
 		"POST /dismiss":      call(s, s.dismiss),
-	})
+	}
 }
 
 // none is the argument or the result of a call that has none.
@@ -139,7 +137,7 @@ type state struct {
 	Notices       []notice    `json:"notices"`
 	Offline       bool        `json:"offline"`
 	Link          string      `json:"link"`
-	AttachCommand string      `json:"attachCommand"`
+	MaxDraftBytes int         `json:"maxDraftBytes"`
 	ContactFlags  string      `json:"contactFlags"`
 }
 
@@ -147,7 +145,7 @@ func (s *server) state(q listQuery) (state, error) {
 	fetch := s.fetches.current() // before the list, which then has all mail of a finished fetch
 	list, err := s.index.list(q)
 	return state{list: list, Fetch: fetch, Notices: s.notices.all(), Offline: s.flags.Offline,
-		Link: s.mailbox.Link(), AttachCommand: s.writer.AttachCommand(), ContactFlags: s.mailbox.ContactFlags()}, err
+		Link: s.mailbox.Link(), MaxDraftBytes: sending.MaxDraftBytes, ContactFlags: s.mailbox.ContactFlags()}, err
 }
 
 func (s *server) fetch(none) (none, error) {
@@ -207,50 +205,6 @@ func (s *server) message(id string) (message, error) {
 		s.lastFiles.Store(&attachments{id, l.Attachments})
 	}
 	return messageOf(it, l), err
-}
-
-type fileQuery struct {
-	ID    string `json:"id"`
-	Index uint   `json:"index"`
-}
-
-func (s *server) file(q fileQuery) (a letter.Attachment, err error) {
-	last := s.lastFiles.Load()
-	if last == nil || last.id != q.ID {
-		_, l, err := s.open(q.ID)
-		if err := cmp.Or(err, l.Cause); err != nil {
-			return a, err
-		}
-		last = &attachments{q.ID, l.Attachments}
-		s.lastFiles.Store(last)
-	}
-	if q.Index >= uint(len(last.files)) {
-		return a, errors.New("the message has no such file")
-	}
-	a = last.files[q.Index]
-	if problem := problemOf(a); problem != "" {
-		return a, errors.New(problem)
-	}
-	return a, nil
-}
-
-// sendFile streams a file. After a wrong part the response is shorter than it has said, so the browser saves nothing.
-func (s *server) sendFile(w http.ResponseWriter, a letter.Attachment) {
-	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.FormatInt(a.Bytes, 10))
-	if a.Parts == nil {
-		_, _ = w.Write(a.Content) // fails if the browser has gone
-		return
-	}
-	_, err := a.Parts.WriteTo(w)
-	_, onDisk := errors.AsType[*fs.PathError](err)
-	if onDisk || errors.Is(err, letter.ErrIncomplete) {
-		s.flags.Warnings.Warn("the file %s is not downloaded: %v", inbox.HarmlessName(a.Name), err)
-	}
-	if err != nil {
-		_ = http.NewResponseController(w).Flush() // the page must tell this from a command that has ended
-		panic(http.ErrAbortHandler)
-	}
 }
 
 // change returns a call that applies do to messages, and reports whether it has worked. A failure becomes a warning,

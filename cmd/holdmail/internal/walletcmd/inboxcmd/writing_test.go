@@ -4,12 +4,15 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -47,6 +50,7 @@ func TestTheSameTextWaitsTwiceAndLeavesTheOutboxByItself(t *testing.T) {
 func TestADraftThatNeitherArrivesNorWaitsIsNotSent(t *testing.T) {
 	for reason, spoil := range map[string]func(*owner, *friend, *draft){
 		"too large": func(_ *owner, f *friend, _ *draft) { f.status.Store(http.StatusRequestEntityTooLarge) },
+		"16 MiB":    func(_ *owner, _ *friend, d *draft) { d.Files = []upload{{"a", make([]byte, sending.MaxDraftBytes-1)}} },
 		"neither":   func(_ *owner, _ *friend, d *draft) { d.Contact = "nobody" },
 		"empty":     func(_ *owner, _ *friend, d *draft) { d.Text = " \n" },
 		"--offline": func(*owner, *friend, *draft) {},
@@ -76,4 +80,51 @@ func TestThePageKeepsNoCopyIfSendKeepsNone(t *testing.T) {
 	ben := o.meet("ben")
 	want(t, "state", o.send(draft{Contact: "ben", Text: "ok"}), sent.Sent)
 	want(t, "turns", o.turns(ben.DID(), 9), "")
+}
+
+func TestFilesNeedNoText(t *testing.T) {
+	o := newOwner(t)
+	ben := o.meet("ben")
+	if state := o.send(draft{Contact: "ben", Files: []upload{{"a.jpg", []byte(photo)}}}); state != sent.Sent {
+		t.Fatalf("the message is %s", state)
+	}
+	got := (<-ben.got).Attachments[0]
+	want(t, "file", [3]string{got.Filename, got.MediaType, string(got.Content)}, [3]string{"a.jpg", "image/jpeg", photo})
+}
+
+func TestCancellingTakesOneMessageOrSaysThatItHasGone(t *testing.T) {
+	t.Parallel()
+	o := newOwner(t)
+	ben := o.meet("ben")
+	ben.status.Store(http.StatusServiceUnavailable)
+	for _, token := range []string{"1", "2"} {
+		o.send(draft{Token: token, Contact: "ben", Text: "ok"})
+	}
+	turns := o.conversation(conversationQuery{With: ben.DID(), Count: 9}).Turns
+	wallettest.Ask[none](t, o.page, "cancel", turns[1].Own)
+	ben.status.Store(http.StatusAccepted)
+	await(t, "the outbox", func() bool { return o.turns(ben.DID(), 9) == "ok:sent ok:cancelled" })
+	want(t, "messages", len(ben.got), 1)
+	_, body := wallettest.Post(t, o.page, "cancel", turns[0].Own)
+	wallettest.WantSaid(t, string(body), "has already left the outbox (sent)")
+	o.awaitNotice("too late")
+}
+
+func TestOnlyAProvedStrangerGetsANameAndOnlyAFreeOne(t *testing.T) {
+	o := newOwner(t)
+	old, ben := o.meet("Ben"), o.meet("Ben")
+	id := o.get(wallet.SecretsOf(wallettest.NewAddress(t, "https://a.example"))[0], "stranger")
+	for refusal, n := range map[string]naming{
+		"choose another name": {id, "BEN"},
+		"is not a name":       {id, "a # b"},
+		"not proved":          {o.get(anonymous, "hi"), "Cleo"},
+		"former DID":          {o.get(old.key, "hi"), "Cleo"},
+		"your contact Ben":    {o.get(ben.key, "hi"), "Ben"},
+	} {
+		_, body := wallettest.Post(t, o.page, "name", n)
+		wallettest.WantSaid(t, string(body), refusal)
+		want(t, "it advises --replace", strings.Contains(string(body), "--replace"), false)
+	}
+	wallettest.Ask[none](t, o.page, "name", naming{id, " Bén "})
+	want(t, "name", o.state("stranger").Rows[0].Name, "Bén")
 }

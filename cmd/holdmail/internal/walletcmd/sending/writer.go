@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -97,10 +96,10 @@ func withLinkAdvice(err error, to did.ID) error {
 // sent.Sent, or else sent.Waiting or sent.NotSent with the reason as the error.
 func (w Writer) Submit(ctx context.Context, to contacts.Contact, d Draft) (sent.State, error) {
 	switch {
-	case strings.TrimSpace(d.Text) == "":
+	case d.IsEmpty():
 		return sent.NotSent, errors.New("the message is empty")
-	case len(d.Text) > MaxDraftBytes:
-		return sent.NotSent, ErrDraftSize
+	case d.bytes() > MaxDraftBytes:
+		return sent.NotSent, withLinkAdvice(ErrDraftSize, to.DID)
 	}
 	o, err := w.address(ctx, to)
 	if err != nil {
@@ -116,12 +115,7 @@ func (w Writer) Submit(ctx context.Context, to contacts.Contact, d Draft) (sent.
 	case saved.IsOpen():
 		return sent.Waiting, err
 	}
-	return sent.NotSent, err
-}
-
-// AttachCommand returns the command that sends a file from the same identity.
-func (w Writer) AttachCommand() string {
-	return "holdmail send --attach FILE NAME" + fileFlags(w.CorrespondentFlags)
+	return sent.NotSent, withLinkAdvice(err, to.DID)
 }
 
 // address resolves the recipient, and returns a letter without its draft. It returns an error if the recipient cannot

@@ -1,30 +1,45 @@
 // Shows the conversation with a proved sender or a contact.
-/* global element, count, pause, part, setText, showItems, button, tag, textOf, fullDate, senderOf, ask, reasonOf, openMessage */
+/* global element, count, pause, part, setText, showItems, button, tag, stateTag, textOf, fullDate, senderOf, ask, reasonOf, refresh,
+  openMessage, RETRIES */
 /* exported ConversationView */
 'use strict';
 
 const conversationUI = {
   whole: part('conversation', HTMLElement),
+  others: part('others', HTMLElement),
   turns: part('turns', HTMLElement),
   status: part('turns-status', HTMLElement),
   earlier: part('earlier', HTMLButtonElement),
 };
 
+const LOOKING = 'Looking for earlier messages…';
+const CANCELLING = 'Cancelling…';
 const FIRST_TURNS = 50;
+const TEXTS_AT_ONCE = 50;
 // A stranger can choose characters that take a browser seconds to lay out.
-const MAX_TURN_LENGTH = 10_000;
 const MAX_STRANGER_LENGTH = 20_000; // of all whole texts
+
+/**
+ * The messages that were marked with a later one, oldest first. They keep the word "new" while the owner opens only messages of
+ * that group, because a turn leads to its files.
+ * @type {{group: Set<string>, unopened: Set<string>}}
+ */
+let markedAlong = { group: new Set(), unopened: new Set() };
 
 class ConversationView {
   count = FIRST_TURNS;
   /** The state's version that the turns show, or -1 if they may change at any time. */
   version = -1;
   isLoading = false;
-  /** @type {Map<string, string>} The texts that are longer than their rows, by the id of the message. */
+  /** @type {Map<string, TurnText>} The texts that are longer than their rows, by the id of the message. */
   texts = new Map();
   textLength = 0;
-  /** @type {((unread: string[]) => void) | undefined} Gets the unread messages once, when the first update has shown them all. */
+  /** @type {((unread: string[]) => void) | undefined} Gets the earlier unread messages once, when the first update has found them all. */
   onShown;
+  /** @type {Map<string, string>} What has become of each click on "Cancel", by the id of the message. */
+  cancellations = new Map();
+  /** @type {Conversation | undefined} */
+  result;
 
   /**
    * @param {string} did
@@ -35,12 +50,16 @@ class ConversationView {
     this.did = did;
     this.openID = openID;
     this.signal = signal;
+    if (!markedAlong.group.has(openID)) markedAlong = { group: new Set([openID]), unopened: new Set() };
+    markedAlong.unopened.delete(openID);
     signal.addEventListener('abort', () => {
       conversationUI.whole.hidden = true;
       conversationUI.turns.replaceChildren();
+      conversationUI.others.replaceChildren();
     });
     conversationUI.earlier.onclick = () => {
       this.count *= 2;
+      setText(conversationUI.status, LOOKING);
       this.update(-1);
     };
   }
@@ -66,59 +85,125 @@ class ConversationView {
   /** Shows what the command has found so far, and reports whether that is all. */
   async step() {
     const asked = this.count;
-    const result = await ask('conversation', { with: this.did, count: asked }, this.signal);
-    const rows = result.turns.flatMap(({ received }) => received ?? []);
-    this.show(result);
-    if (result.hasAllUnread) {
-      this.onShown?.(rows.filter(({ unread }) => unread).map(({ id }) => id));
+    const [backTo = ''] = markedAlong.unopened;
+    const result = await ask('conversation', { with: this.did, count: asked, open: this.openID, backTo }, this.signal);
+    this.result = result;
+    if (result.hasAllUnread && this.onShown) {
+      for (const id of result.unreadBefore) {
+        markedAlong.group.add(id);
+        markedAlong.unopened.add(id);
+      }
+      this.onShown(result.unreadBefore);
       this.onShown = undefined;
     }
-    for (const { id, isCut, sender } of rows) {
-      const hasRoom = sender === 'contact' || sender === 'earlier' || this.textLength < MAX_STRANGER_LENGTH;
-      if (isCut && hasRoom && !this.texts.has(id)) this.keepText(await ask('message', id, this.signal));
-    }
-    this.show(result);
+    this.show();
+    await this.loadTexts(result.turns.flatMap(({ received }) => received ?? []));
+    this.show();
     if (result.turns.some(({ own }) => own?.state === 'sending')) this.version = -1; // no file changes if its command is killed
     const wantsMore = this.count > asked;
     this.count = Math.max(this.count, result.turns.length); // the turns stay once they are read
     return result.isComplete && !wantsMore;
   }
 
-  /** @param {Message} message */
-  keepText({ row, text }) {
-    this.textLength += text.length;
-    this.texts.set(row.id, structuredClone(text.slice(0, MAX_TURN_LENGTH + 1))); // a slice alone would keep the whole text in memory
+  /** @param {Row[]} rows */
+  async loadTexts(rows) {
+    const missing = rows.filter(({ id, isCut }) => isCut && !this.texts.has(id));
+    const isTrusted = (/** @type {Row} */ { sender }) => sender === 'contact' || sender === 'earlier';
+    await this.loadUpTo(MAX_STRANGER_LENGTH, missing.filter((row) => !isTrusted(row)));
+    await this.loadUpTo(Infinity, missing.filter(isTrusted));
   }
 
-  /** @param {Conversation} result */
-  show({ turns, isComplete, hasEarlier, doubtful, problem }) {
+  /**
+   * @param {number} limit of the length of all texts
+   * @param {Row[]} rows
+   */
+  async loadUpTo(limit, rows) {
+    while (rows.length > 0 && this.textLength < limit) {
+      for (const whole of await ask('texts', rows.splice(0, TEXTS_AT_ONCE).map(({ id }) => id), this.signal)) {
+        if (this.textLength >= limit) return;
+        this.textLength += whole.text.length;
+        this.texts.set(whole.id, whole);
+      }
+    }
+  }
+
+  show() {
+    if (!this.result || this.signal.aborted) return;
+    const { turns, isComplete, hasEarlier, doubtful } = this.result;
+    let { problem } = this.result;
     if (doubtful > 0) problem += ` Only in the list: ${count(doubtful, 'message')} that may be from this sender, but could not be proved or opened.`;
-    const withTexts = turns.map((turn) => ({ turn, text: turn.received && this.texts.get(turn.received.id) }));
-    showItems(conversationUI.turns, withTexts, ({ turn, text }) => turn.own ? ownTurnOf(turn.own) : this.turnOf(turn.received, text));
-    setText(conversationUI.status, isComplete ? problem : 'Looking for earlier messages…');
+    const items = turns.map(({ received, own }) => ({ row: received && this.filledIn(received), own, cancellation: own && this.cancellations.get(own.id) }));
+    showItems(conversationUI.turns, items, ({ row, own, cancellation }) => own ? this.ownTurnOf(own, cancellation) : this.turnOf(/** @type {Row} */ (row)));
+    if (this.openID && !this.onShown) showItems(conversationUI.others, othersIn(items.flatMap(({ row }) => row ?? []), this.openID), pointerTo);
+    setText(conversationUI.status, isComplete ? problem : LOOKING);
     conversationUI.earlier.hidden = !hasEarlier;
     conversationUI.whole.hidden = isComplete && !problem && turns.every(({ received }) => received?.id === this.openID);
   }
 
+  /**
+   * Returns a row as its turn shows it.
+   * @param {Row} row
+   * @returns {Row}
+   */
+  filledIn(row) {
+    const { text, isCut } = this.texts.get(row.id) ?? { text: row.start, isCut: row.isCut };
+    return { ...row, start: text, isCut, unread: row.unread || markedAlong.unopened.has(row.id) };
+  }
+
   /** @param {Row} row */
-  turnOf(row, text = row.start) {
-    const item = element('li', {}, turnHead(row.arrived, ...senderOf(row), row.unread ? tag('new', 'new') : ''), textOf(text.slice(0, MAX_TURN_LENGTH)));
+  turnOf(row) {
+    const item = element('li', {}, turnHead(row.arrived, ...senderOf(row), row.unread ? tag('new', 'new') : ''), textOf(row.start));
     if (row.id === this.openID) return item;
     let label = row.number ? `Open message ${row.number}` : 'Open the message';
     if (row.files > 0) label += ` with ${count(row.files, 'file')}`;
-    if (text.length > MAX_TURN_LENGTH || (row.isCut && !this.texts.has(row.id))) label += ' for the rest of its text';
+    if (row.isCut) label += ' for the rest of its text';
     item.append(Object.assign(button(label, () => openMessage(row)), { id: `turn-${row.id}` }));
     return item;
   }
+
+  /** @param {OwnMessage} message */
+  ownTurnOf({ id, to, written, state, isOpen, remark, text, notes }, cancellation = '') {
+    const lines = [remark && `State: ${remark}`, ['waiting', 'expired'].includes(state) ? RETRIES : '', ...notes];
+    return element('li', { className: 'own' },
+      turnHead(written, element('span', { className: 'name' }, 'You'), stateTag(state)),
+      textOf(text),
+      ...lines.filter(Boolean).map((line) => element('p', { className: 'quiet', translate: false }, line)),
+      isOpen ? Object.assign(button('Cancel this message', () => this.cancel({ id, to })), { id: `cancel-${id}` }) : '',
+      cancellation && element('p', { className: 'box bad', role: 'alert' }, cancellation));
+  }
+
+  /** @param {Calls['cancel'][0]} message */
+  async cancel(message) {
+    if (this.cancellations.get(message.id) === CANCELLING) return;
+    this.cancellations.set(message.id, CANCELLING); // it waits for an attempt that is under way
+    this.show();
+    this.cancellations.set(message.id, await ask('cancel', message).then(() => '', reasonOf));
+    this.show();
+    refresh();
+  }
 }
 
-/** @param {OwnMessage} message */
-function ownTurnOf({ written, state, remark, text, notes }) {
-  const lines = remark ? [`State: ${remark}`, ...notes] : notes;
-  return element('li', { className: 'own' },
-    turnHead(written, element('span', { className: 'name' }, 'You'), tag(state, remark ? 'bad' : 'good')),
-    textOf(text),
-    ...lines.map((line) => element('p', { className: 'quiet', translate: false }, line)));
+/**
+ * Counts the new messages beside the open one, and names the oldest of each kind.
+ * @param {Row[]} rows newest first
+ * @param {string} openID
+ */
+function othersIn(rows, openID) {
+  const marked = rows.filter(({ id }) => markedAlong.unopened.has(id));
+  const unread = rows.filter(({ id, unread }) => unread && id !== openID && !markedAlong.unopened.has(id));
+  return [
+    { oldest: marked.at(-1)?.id, label: `${count(marked.length, 'other new message')} from this sender, now marked as read` },
+    { oldest: unread.at(-1)?.id, label: `${count(unread.length, 'more message')} from this sender, still new` },
+  ].filter(({ oldest }) => oldest);
+}
+
+/** @param {{oldest?: string, label: string}} others */
+function pointerTo({ oldest, label }) {
+  return button(`${label} ↓`, () => {
+    const opener = document.getElementById(`turn-${oldest}`);
+    opener?.focus({ preventScroll: true });
+    opener?.parentElement?.scrollIntoView({ block: 'nearest' });
+  });
 }
 
 /**

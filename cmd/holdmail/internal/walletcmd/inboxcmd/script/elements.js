@@ -1,6 +1,6 @@
 // Makes the elements that several parts of the page use. Whatever a sender has written stays text.
 /* global element */
-/* exported part, setText, showItems, button, tag, code, textOf, fullDate, shortDate, senderOf */
+/* exported part, setText, showItems, button, tag, stateTag, code, textOf, fullDate, shortDate, senderOf, dataURLOf */
 'use strict';
 
 /**
@@ -67,6 +67,11 @@ function tag(text, tone = '') {
   return element('span', { className: `tag ${tone}` }, text);
 }
 
+/** @param {string} state of the owner's message */
+function stateTag(state) {
+  return tag(state, state === 'sent' ? 'good' : 'bad');
+}
+
 /** @param {string} text */
 function code(text) {
   return element('code', { translate: false }, text);
@@ -98,7 +103,7 @@ function shortDate(time) {
  * Returns the name of a sender with its proof. The proof comes first if a stranger has chosen the name.
  * @param {Row} row
  */
-function senderOf({ sender, name }) {
+function senderOf({ sender, name, state = '' }) {
   const named = (/** @type {string} */ text) => element('bdi', { className: 'name', translate: false }, text);
   switch (sender) {
     case 'contact': return [named(name), tag('proved', 'good')];
@@ -108,5 +113,20 @@ function senderOf({ sender, name }) {
     case 'unproved': return [tag('not proved'), named(name ? `“${name}”` : 'Anonymous')];
     case 'unopened': return [tag('does not open', 'bad')];
     case 'lookingUp': return [tag('looking up its key…')];
+    case 'self': return [stateTag(state), named(`You to ${name}`)];
   }
+}
+
+/**
+ * @param {Blob} content
+ * @param {string} type
+ * @returns {Promise<string>}
+ */
+function dataURLOf(content, type) {
+  return new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(String(reader.result));
+    reader.onerror = () => reject(reader.error);
+    reader.readAsDataURL(new Blob([content], { type }));
+  });
 }

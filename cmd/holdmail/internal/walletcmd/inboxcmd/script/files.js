@@ -1,14 +1,17 @@
 // Lists the files of the open message, and shows its photos.
-/* global element, count, size, part, button, request, reasonOf */
+/* global element, count, size, part, button, dataURLOf, request, reasonOf, refresh */
 /* exported clearFiles, showFiles */
 'use strict';
 
-const filesUI = { list: part('files', HTMLElement), more: part('more-files', HTMLButtonElement) };
+const filesUI = { zip: part('zip', HTMLElement), list: part('files', HTMLElement), more: part('more-files', HTMLButtonElement) };
 
 const FILES_AT_ONCE = 100;
+const MAX_LEFT_OUT = 5; // names beside the button for the ZIP
+const DOWNLOADING = 'Downloading…';
 const MAX_PIXELS = 100e6; // of one message; a small file can decode to gigabytes
 
 function clearFiles() {
+  filesUI.zip.replaceChildren();
   filesUI.list.replaceChildren();
   filesUI.more.hidden = true;
 }
@@ -17,7 +20,9 @@ function clearFiles() {
  * @param {Message} message
  * @param {AbortSignal} signal ends the loading of photos
  */
-function showFiles({ row, files }, signal) {
+function showFiles(message, signal) {
+  const { row, files } = message;
+  offerZIP(message);
   const budget = { pixels: MAX_PIXELS };
   let loading = Promise.resolve(); // one photo at a time, in their order
   const listMore = () => {
@@ -26,7 +31,8 @@ function showFiles({ row, files }, signal) {
       const place = { id: row.id, index: start + i };
       const status = element('p', { className: 'quiet', role: 'status' }, file.problem);
       const fail = (/** @type {unknown} */ error) => { status.textContent = reasonOf(error); };
-      const item = element('li', { translate: false }, headOf(file, () => download(file, place).catch(fail)), status);
+      const item = element('li', { translate: false }, headOf(file, () => download(file.saveAs, status, () => request('file', place))), status);
+      if (file.unshown && !file.problem) item.append(element('p', { className: 'quiet' }, `The picture is not shown, because ${file.unshown}.`));
       filesUI.list.append(item);
       if (file.picture) loading = loading.then(async () => item.append(withinBudget(await loadPicture(file, place, signal), budget))).catch(fail);
     }
@@ -52,24 +58,47 @@ function headOf(file, save) {
   return element('div', { className: 'line' }, names, Object.assign(button('Download', save), { ariaLabel: `Download ${file.saveAs}` }));
 }
 
-/**
- * Returns all of a file, or throws.
- * @param {Calls['file'][0]} place
- * @param {AbortSignal} [signal]
- */
-async function contentOf(place, signal) {
-  const response = await request('file', place, signal);
-  return response.blob().catch(() => { throw new Error('The file has come incomplete, so nothing is saved or shown.'); });
+/** @param {Message} message */
+function offerZIP(message) {
+  const { row: { id }, files } = message;
+  const indexes = files.flatMap((file, i) => file.problem ? [] : i);
+  if (files.length < 2 || indexes.length === 0) return;
+  const status = element('p', { className: 'quiet', role: 'status' });
+  const save = () => download(`message-${message.row.number || 'new'}.zip`, status, () => request('zip', { id, indexes }));
+  filesUI.zip.append(button(`Get ${count(indexes.length, 'file')} as one ZIP`, save), status);
+  const leftOut = files.filter((file) => file.problem).map((file) => file.saveAs);
+  if (leftOut.length === 0) return;
+  const names = leftOut.slice(0, MAX_LEFT_OUT).join(', ') + (leftOut.length > MAX_LEFT_OUT ? ', …' : '');
+  filesUI.zip.append(element('p', { className: 'quiet file-name' }, `The ZIP leaves out ${count(leftOut.length, 'incomplete file')}: `, element('bdi', {}, names)));
 }
 
 /**
- * @param {Attachment} file
- * @param {Calls['file'][0]} place
+ * Returns all of a download, or throws.
+ * @param {Response} response
  */
-async function download(file, place) {
-  const href = URL.createObjectURL(await contentOf(place));
-  element('a', { href, download: file.saveAs }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+function contentOf(response) {
+  return response.blob().catch(() => {
+    refresh();
+    throw new Error('The file has come incomplete, so nothing is saved or shown. The top of the page names any damage.');
+  });
+}
+
+/**
+ * @param {string} name
+ * @param {HTMLElement} status
+ * @param {() => Promise<Response>} start
+ */
+async function download(name, status, start) {
+  if (status.textContent === DOWNLOADING) return;
+  status.textContent = DOWNLOADING;
+  try {
+    const href = URL.createObjectURL(await contentOf(await start()));
+    element('a', { href, download: name }).click();
+    setTimeout(() => URL.revokeObjectURL(href), 60_000);
+    status.textContent = '';
+  } catch (error) {
+    status.textContent = reasonOf(error);
+  }
 }
 
 /**
@@ -80,14 +109,11 @@ async function download(file, place) {
  * @returns {Promise<HTMLImageElement>}
  */
 async function loadPicture(file, place, signal) {
-  const bytes = await contentOf(place, signal);
+  const src = await dataURLOf(await contentOf(await request('file', place, signal)), file.picture);
   return new Promise((resolve, reject) => {
     const onerror = () => reject(new Error('This browser cannot show the picture.'));
-    const image = element('img', { alt: `Enlarge the picture ${file.name}`, onerror });
+    const image = element('img', { alt: `Enlarge the picture ${file.name}`, src, onerror });
     image.onload = () => resolve(image);
-    const reader = Object.assign(new FileReader(), { onerror });
-    reader.onload = () => { image.src = String(reader.result); };
-    reader.readAsDataURL(new Blob([bytes], { type: file.picture }));
   });
 }
 

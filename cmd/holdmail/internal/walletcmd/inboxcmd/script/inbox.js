@@ -14,27 +14,37 @@ const pageUI = {
   panes: part('panes', HTMLElement),
   idle: part('idle', HTMLElement),
   empty: part('empty', HTMLElement),
+  own: part('own', HTMLElement),
   link: part('link', HTMLElement),
   copy: part('copy', HTMLButtonElement),
   reading: part('reading', HTMLElement),
-  attach: part('attach', HTMLElement),
 };
+
+const POLL_MILLISECONDS = 2000;
+const SLOWEST_POLL_MILLISECONDS = 60_000; // ssh prints a line for each call that it cannot pass on
+const SILENCE_MILLISECONDS = 10_000;
+const SILENT = 'holdmail inbox does not respond, and the page is still waiting for it. Look at its terminal: the connection may be lost.';
 
 /** @type {State} The page shows no control before it has one. */
 let state;
 /** Ends the pause before the next update. */
 let wake = () => {};
+let failedPolls = 0;
+/** The command has not yet confirmed a request to fetch. */
+let asksForMail = false;
 
 async function start() {
   startList();
   startReading();
   startWriting();
   pageUI.fetch.addEventListener('click', fetchMail);
-  pageUI.copy.addEventListener('click', () => navigator.clipboard.writeText(state.link).then(() => setText(pageUI.copy, 'Copied'), showFailure));
-  await fetchMail();
+  pageUI.copy.addEventListener('click', () => copyLink().catch(showFailure));
+  addEventListener('click', resumePolls);
+  addEventListener('focus', resumePolls);
+  fetchMail();
   for (;;) {
     const woken = new Promise((resolve) => { wake = () => resolve(undefined); });
-    const milliseconds = await update().catch(showFailure) ?? 2000;
+    const milliseconds = await update().catch(backOff);
     if (milliseconds > 0) await Promise.race([woken, pause(milliseconds)]);
   }
 }
@@ -43,8 +53,38 @@ function refresh() {
   wake();
 }
 
-function fetchMail() {
-  return ask('fetch', {}).then(refresh, showFailure);
+/**
+ * Shows why a poll has failed, and returns the milliseconds until the next.
+ * @param {unknown} error
+ */
+function backOff(error) {
+  showFailure(error);
+  return Math.min(POLL_MILLISECONDS * 2 ** failedPolls++, SLOWEST_POLL_MILLISECONDS);
+}
+
+function resumePolls() {
+  if (failedPolls === 0) return;
+  failedPolls = 0;
+  refresh();
+}
+
+async function fetchMail() {
+  if (asksForMail) return;
+  asksForMail = true;
+  setText(pageUI.fetched, 'Fetching…');
+  await ask('fetch', {}).catch((error) => {
+    setText(pageUI.fetched, 'Nothing was fetched.');
+    showFailure(error);
+  });
+  asksForMail = false;
+  refresh();
+}
+
+async function copyLink() {
+  getSelection()?.selectAllChildren(pageUI.link); // the keyboard can then copy it if the browser refuses
+  await navigator.clipboard.writeText(state.link);
+  setText(pageUI.copy, 'Copied');
+  setTimeout(setText, 3000, pageUI.copy, 'Copy your link');
 }
 
 /**
@@ -59,28 +99,31 @@ function showFailure(error) {
 /** Shows the present state, and returns the milliseconds until the next update. */
 async function update() {
   const query = { ...listQuery, open: view?.id ?? '' };
-  const next = await ask('state', query);
-  if (query.search !== listQuery.search) return 0;
+  const wasAsking = asksForMail;
+  const silence = setTimeout(showFailure, SILENCE_MILLISECONDS, SILENT);
+  const next = await ask('state', query).finally(() => clearTimeout(silence));
+  failedPolls = 0;
+  setText(pageUI.problem, next.problem);
+  if (query.search !== listQuery.search || query.onlyNew !== listQuery.onlyNew) return 0;
   state = next;
   document.title = state.unread > 0 ? `Inbox (${state.unread})` : 'Inbox';
-  setText(pageUI.problem, '');
-  setText(pageUI.fetched, fetchText());
+  setText(pageUI.fetched, fetchText(wasAsking || asksForMail));
   setText(pageUI.link, state.link);
-  setText(pageUI.attach, state.attachCommand);
   pageUI.fetch.hidden = state.offline;
-  pageUI.actions.hidden = pageUI.panes.hidden = false;
+  pageUI.own.hidden = pageUI.actions.hidden = pageUI.panes.hidden = false;
   showItems(pageUI.notices, [...state.notices].reverse(), noticeOf);
   updateView(query.open);
   showList(state);
   showPanes();
   if (state.left > 0) return 0;
-  return state.fetch.pending > 0 || state.rows.some(({ sender }) => sender === 'lookingUp') ? 500 : 2000;
+  return state.fetch.pending > 0 || state.rows.some(({ sender }) => sender === 'lookingUp') ? 500 : POLL_MILLISECONDS;
 }
 
-function fetchText() {
+/** @param {boolean} isAsking */
+function fetchText(isAsking) {
   const { pending, succeeded, failed } = state.fetch;
   if (state.offline) return 'Offline: only the mail on this computer';
-  if (pending > 0) return 'Fetching…';
+  if (isAsking || pending > 0) return 'Fetching…';
   const last = succeeded ? `Last fetched ${fullDate(succeeded)}` : '';
   return failed ? `Fetching has failed, so mail may be missing. ${last}` : last;
 }
@@ -95,13 +138,16 @@ function showPanes() {
 }
 
 /** @param {Notice} notice */
-function noticeOf({ id, text, isWarning }) {
-  const words = element('p', { className: 'grow', id: `notice-${id}` }, isWarning ? element('strong', {}, 'Warning: ') : 'Note: ', text);
+function noticeOf({ id, text, isWarning, time }) {
+  const words = element('p', { className: 'grow', id: `notice-${id}` }, isWarning ? element('strong', {}, 'Warning: ') : 'Note: ', text,
+    element('time', {}, fullDate(time)));
   const box = element('div', { className: `box line ${isWarning ? 'bad' : 'good'}` }, words);
   const dismiss = button('Dismiss', () => {
     (box.nextElementSibling?.querySelector('button') ?? pageUI.write).focus();
-    ask('dismiss', id).then(refresh, showFailure);
+    dismiss.ariaDisabled = 'true';
+    ask('dismiss', id).then(refresh, showFailure).finally(() => { dismiss.ariaDisabled = null; });
   });
+  dismiss.id = `dismiss-${id}`;
   dismiss.setAttribute('aria-describedby', words.id);
   box.append(dismiss);
   return box;

@@ -7,6 +7,7 @@ const listUI = {
   search: part('search', HTMLInputElement),
   all: part('all', HTMLInputElement),
   summary: part('summary', HTMLElement),
+  onlyNew: part('only-new', HTMLButtonElement),
   delete: part('delete-selected', HTMLButtonElement),
   progress: part('progress', HTMLProgressElement),
   scroll: part('scroll', HTMLElement),
@@ -15,18 +16,14 @@ const listUI = {
 };
 
 const FIRST_ROWS = 50;
-const listQuery = { search: '', count: FIRST_ROWS };
+const listQuery = { search: '', onlyNew: false, count: FIRST_ROWS };
 
 function startList() {
-  listUI.search.addEventListener('input', () => {
-    Object.assign(listQuery, { search: listUI.search.value.trim(), count: FIRST_ROWS });
-    listUI.scroll.scrollTop = 0;
-    refresh();
-  });
+  listUI.search.addEventListener('input', () => changeQuery({ search: listUI.search.value.trim() }));
+  listUI.onlyNew.addEventListener('click', () => changeQuery({ onlyNew: !listQuery.onlyNew }));
   listUI.more.addEventListener('click', () => {
     listUI.rows.lastElementChild?.querySelector('button')?.focus();
-    listQuery.count *= 2;
-    refresh();
+    changeQuery({ count: 2 * listQuery.count });
   });
   listUI.all.addEventListener('change', () => {
     for (const box of checkboxes()) box.checked = listUI.all.checked;
@@ -39,6 +36,19 @@ function startList() {
   });
 }
 
+/** @param {Partial<typeof listQuery>} change */
+function changeQuery(change) {
+  Object.assign(listQuery, { count: FIRST_ROWS }, change);
+  if (!change.count) listUI.scroll.scrollTop = 0;
+  listUI.onlyNew.ariaPressed = String(listQuery.onlyNew);
+  setText(listUI.summary, busyText());
+  refresh();
+}
+
+function busyText() {
+  return listQuery.search ? 'Searching…' : 'Loading…';
+}
+
 /** @param {State} state */
 function showList(state) {
   const selected = new Set(selection());
@@ -46,16 +56,17 @@ function showList(state) {
   showItems(listUI.rows, dated, ({ row, date }) => rowOf(row, date, selected.has(row.id)));
   showSelection();
   setText(listUI.summary, summaryOf(state));
+  setText(listUI.onlyNew, count(state.unread, 'new', 'new'));
+  listUI.onlyNew.hidden = state.unread === 0 && !listQuery.onlyNew;
   listUI.more.hidden = state.matches <= listQuery.count;
   listUI.progress.hidden = !listQuery.search || state.left === 0;
   listUI.progress.value = 1 - state.left / Math.max(1, state.total);
 }
 
 /** @param {State} state */
-function summaryOf({ left, matches, total, unread }) {
-  if (listQuery.search) return left > 0 ? 'Searching…' : count(matches, 'match', 'matches');
-  if (left > 0) return 'Loading…';
-  return count(total, 'message') + (unread > 0 ? `, ${count(unread, 'new', 'new')}` : '');
+function summaryOf({ left, matches }) {
+  if (left > 0) return busyText();
+  return listQuery.search ? count(matches, 'match', 'matches') : count(matches, 'message');
 }
 
 /**
@@ -70,6 +81,7 @@ function rowOf(row, date, checked) {
       element('span', { className: 'start grow', dir: 'auto', translate: false }, row.start),
       row.files > 0 ? tag(count(row.files, 'file')) : '',
       row.unread ? tag('new', 'new') : ''));
+  if (row.sender === 'self') return element('li', {}, opener);
   const box = element('input', { type: 'checkbox', id: `select-${row.id}`, value: row.id, checked, ariaLabel: 'Select' });
   box.setAttribute('aria-labelledby', `${box.id} ${opener.id}`);
   return element('li', { className: row.unread ? 'unread' : '' }, element('label', {}, box), opener);
@@ -113,5 +125,6 @@ function moveFocus(event) {
   event.preventDefault();
   const row = event.target.closest('li');
   const next = event.key === 'ArrowDown' ? row?.nextElementSibling : row?.previousElementSibling;
-  next?.querySelector(event.target.matches('input') ? 'input' : 'button')?.focus();
+  const box = event.target.matches('input') ? next?.querySelector('input') : null;
+  (box ?? next?.querySelector('button'))?.focus();
 }

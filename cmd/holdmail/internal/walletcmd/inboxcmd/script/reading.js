@@ -1,12 +1,13 @@
 // Runs the pane beside the list, which has the open message or a new one.
-/* global element, count, part, setText, showItems, button, code, textOf, fullDate, senderOf, ask, reasonOf, refresh, showPanes,
-  showFailure, state, focusRow, clearFiles, showFiles, ConversationView, writeTo, hideWriting, moveDraft */
-/* exported view, startReading, openMessage, updateView, deleteMessages */
+/* global element, count, part, setText, showItems, code, ask, refresh, showPanes, showFailure, state, focusRow, clearFiles, showFiles,
+  ConversationView, writeTo, hideWriting, moveDraft, namingUI, nameSender, showHead, showOwnHead */
+/* exported view, startReading, updateView, deleteMessages */
 'use strict';
 
 /**
  * @typedef {object} View
  * @property {string} id of the message, or '' while the owner writes a new one
+ * @property {boolean} [isOwn] the message is the owner's
  * @property {AbortController} closer
  * @property {Message} [message]
  * @property {ConversationView} [conversation]
@@ -26,17 +27,14 @@ const readingUI = {
   advice: part('advice', HTMLElement),
 };
 
-// For some characters, the time to lay out a block grows with the square of its length. A block ends at a line or word if it can.
-const TEXT_BLOCK = /.{1,10000}$|.{0,9999}\n|.{0,9999} |.{1,10000}/gsu;
-const LAYOUT_MILLISECONDS = 500;
 const OFFLINE = 'Nothing can be sent, because holdmail inbox runs with --offline.';
 
 /** @type {View | undefined} */
 let view;
 /** @type {Map<string, string>} The keys are names. */
 let contactDIDs = new Map();
-/** Marking may wait for a read. One call at a time leaves the browser's other connections free. */
-let marking = Promise.resolve();
+/** The page has called history.back, which takes effect later. */
+let isGoingBack = false;
 
 function startReading() {
   part('write', HTMLButtonElement).addEventListener('click', () => {
@@ -50,14 +48,34 @@ function startReading() {
   });
   readingUI.contact.addEventListener('change', startMessage);
   readingUI.delete.addEventListener('click', () => view && deleteMessages([view.id]));
+  namingUI.form.addEventListener('submit', nameSender);
+  addEventListener('popstate', () => {
+    if (isGoingBack) {
+      isGoingBack = false;
+      updateHistory();
+    } else if (view) {
+      backToList();
+    }
+  });
+}
+
+/** Keeps one entry in the browser's history while the pane is open, so that Back leads to the list. The entry names no message. */
+function updateHistory() {
+  if (isGoingBack) return;
+  if (view && !history.state) history.pushState('pane', '');
+  isGoingBack = !view && Boolean(history.state);
+  if (isGoingBack) history.back();
 }
 
 /** @param {View | undefined} next */
 function changeView(next) {
   view?.closer.abort();
   view = next;
-  for (const used of [readingUI.details, readingUI.caution, readingUI.text, readingUI.advice]) used.replaceChildren();
-  readingUI.delete.hidden = !next?.id;
+  updateHistory();
+  for (const used of [readingUI.details, readingUI.caution, readingUI.text, readingUI.advice, namingUI.outcome]) used.replaceChildren();
+  namingUI.form.reset();
+  namingUI.form.hidden = true;
+  readingUI.delete.hidden = !next?.id || Boolean(next.isOwn);
   readingUI.recipient.hidden = next?.id !== '';
   clearFiles();
   hideWriting();
@@ -69,107 +87,6 @@ function backToList(isDeleted = false) {
   const hadFocus = readingUI.pane.contains(document.activeElement);
   changeView(undefined);
   if (hadFocus || !isDeleted) focusRow(id, isDeleted);
-}
-
-/**
- * Shows a message, and only then marks it as read. A proved sender's unread messages are marked together.
- * @param {Row} row
- */
-async function openMessage(row) {
-  /** @type {View} */
-  const opened = { id: row.id, closer: new AbortController() };
-  const { signal } = opened.closer;
-  changeView(opened);
-  readingUI.title.replaceChildren(...senderOf(row));
-  readingUI.details.textContent = 'Opening…';
-  readingUI.title.focus({ preventScroll: true });
-  scrollTo(0, 0);
-  try {
-    const message = await ask('message', row.id, signal);
-    opened.message = message;
-    showHead(message);
-    showText(message.text.match(TEXT_BLOCK) ?? []);
-    showFiles(message, signal);
-    if (message.from) {
-      opened.conversation = new ConversationView(message.from, row.id, signal);
-      opened.conversation.keepText(message);
-      opened.conversation.onShown = (unread) => markRead([row.id, ...unread]);
-      await opened.conversation.update(-1);
-    } else {
-      await markRead([row.id]);
-    }
-    if (message.error && !message.row.number) { // the advice in the error needs the number
-      message.error = (await ask('message', row.id, signal)).error || message.error;
-      showHead(message);
-    }
-  } catch (error) {
-    if (signal.aborted) return;
-    readingUI.details.textContent = '';
-    setText(readingUI.caution, reasonOf(error));
-  }
-}
-
-/** @param {string[]} ids */
-function markRead(ids) {
-  marking = marking.then(() => ask('mark', [...new Set(ids)])).then(refresh, showFailure);
-  return marking;
-}
-
-/**
- * Appends blocks of a text for as long as the browser lays them out quickly. A button appends more.
- * @param {string[]} blocks
- */
-function showText(blocks) {
-  const end = performance.now() + LAYOUT_MILLISECONDS;
-  while (blocks.length > 0 && performance.now() < end) {
-    readingUI.text.append(textOf(blocks.shift() ?? ''));
-    readingUI.text.getBoundingClientRect(); // this waits for the layout
-  }
-  if (blocks.length === 0) return;
-  const more = button('Show more of the text', () => {
-    more.remove();
-    showText(blocks);
-  });
-  readingUI.text.append(more);
-}
-
-/**
- * Shows the parts of a message that depend on its number and on the contacts.
- * @param {Message} message
- */
-function showHead(message) {
-  const { row, from, written } = message;
-  const date = written ? `${fullDate(written)} by the sender's clock, arrived ${fullDate(row.arrived)}` : fullDate(row.arrived);
-  readingUI.title.replaceChildren(...senderOf(row.sender === 'stranger' ? { ...row, name: 'Not a contact' } : row));
-  setText(readingUI.details, `${row.number ? `Message ${row.number}` : 'New message'} · ${date}`);
-  setText(readingUI.caution, cautionOf(message));
-  readingUI.advice.replaceChildren(...adviceOf(message));
-  if (row.sender !== 'contact' && row.sender !== 'stranger') hideWriting();
-  else if (state.offline) readingUI.advice.append(' ', OFFLINE);
-  else writeTo(from, { replyTo: row.id });
-}
-
-/** @param {Message} message */
-function cautionOf({ row, claim, error }) {
-  if (row.sender === 'former') {
-    return `This is from a former address of ${row.name}, and was first read after you changed that contact. Somebody else may have its key.`;
-  }
-  return [error && `Not opened: ${error}. Choose it again for another attempt.`, claim && `From: ${claim}`].filter(Boolean).join(' ');
-}
-
-/** @param {Message} message */
-function adviceOf({ row, from }) {
-  switch (row.sender) {
-    case 'unproved':
-      return ['You cannot answer here, because the sender is not proved. A message from the form has no address to reply to, and anybody can type any name.'];
-    case 'earlier':
-    case 'former':
-      return ['No reply goes to a former address. Use "Write" to reach the present one.'];
-    case 'stranger':
-      return ['The sender has the address ', code(from), ' To give it a name, run ', code(`holdmail contact add NAME ${row.number || from}${state.contactFlags}`)];
-    default:
-      return [];
-  }
 }
 
 /** Shows the box for a message to the chosen contact. It marks nothing as read, because the arrow keys pass each contact. */
@@ -207,6 +124,7 @@ function updateView(id) {
     message.row = row;
     showHead(message);
   }
+  if (view.isOwn && state.open) showOwnHead(state.open);
   conversation?.update(state.version);
   updateFiles(view).catch(() => {}); // the next poll reports a command that has ended
 }

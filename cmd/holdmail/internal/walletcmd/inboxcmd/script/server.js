@@ -1,36 +1,44 @@
-// Calls holdmail inbox. The Go types with the same names explain the members.
+// Calls holdmail inbox. The Go types with the same names explain the members, and a test compares them.
 /* global session */
 /* exported ask, request, reasonOf */
 'use strict';
 
 /**
- * @typedef {'contact' | 'earlier' | 'former' | 'stranger' | 'unproved' | 'unopened' | 'lookingUp'} Sender
+ * @typedef {'contact' | 'earlier' | 'former' | 'stranger' | 'unproved' | 'unopened' | 'lookingUp' | 'self'} Sender
  * @typedef {{id: string, number: number, unread: boolean, arrived: string, sender: Sender, name: string, start: string,
- *   isCut: boolean, files: number}} Row
- * @typedef {{name: string, saveAs: string, bytes: number, picture: string, problem: string}} Attachment
+ *   isCut: boolean, files: number, state?: string}} Row
+ * @typedef {{name: string, saveAs: string, bytes: number, picture: string, unshown: string, problem: string}} Attachment
  * @typedef {{row: Row, from: string, claim: string, written?: string, error: string, text: string, files: Attachment[]}} Message
- * @typedef {{written: string, state: string, remark: string, text: string, notes: string[]}} OwnMessage
- * @typedef {{received: Row, own?: undefined} | {own: OwnMessage, received?: undefined}} Turn
- * @typedef {{turns: Turn[], hasAllUnread: boolean, isComplete: boolean, hasEarlier: boolean, doubtful: number,
- *   problem: string}} Conversation
- * @typedef {{id: number, text: string, isWarning: boolean}} Notice
+ * @typedef {{id: string, to: string, written: string, state: string, isOpen: boolean, remark: string, text: string,
+ *   notes: string[]}} OwnMessage
+ * @typedef {{turns: {received?: Row, own?: OwnMessage}[], unreadBefore: string[], hasAllUnread: boolean, isComplete: boolean,
+ *   hasEarlier: boolean, doubtful: number, problem: string}} Conversation
+ * @typedef {{id: string, text: string, isCut: boolean}} TurnText
+ * @typedef {{id: number, text: string, isWarning: boolean, time: string}} Notice
  * @typedef {{rows: Row[], matches: number, left: number, total: number, unread: number, open: Row | null, openGone: boolean,
- *   contacts: {name: string, did: string}[], version: number, fetch: {pending: number, succeeded?: string, failed: boolean},
- *   notices: Notice[], offline: boolean, link: string, attachCommand: string, contactFlags: string}} State
- * @typedef {{contact: string} | {replyTo: string}} Recipient
+ *   contacts: {name: string, did: string}[], version: number, problem: string,
+ *   fetch: {pending: number, succeeded?: string, failed: boolean}, notices: Notice[], offline: boolean, link: string,
+ *   maxDraftBytes: number, contactFlags: string}} State
  *
  * @typedef {object} Calls The argument and the result of each call.
- * @property {[{search: string, count: number, open: string}, State]} state
+ * @property {[{search: string, onlyNew: boolean, count: number, open: string}, State]} state
  * @property {[{}, {}]} fetch
  * @property {[string, Message]} message
+ * @property {[string, OwnMessage]} copy
  * @property {[{id: string, index: number}, never]} file
- * @property {[{with: string, count: number}, Conversation]} conversation
+ * @property {[{id: string, indexes: number[]}, never]} zip
+ * @property {[{with: string, count: number, open: string, backTo: string}, Conversation]} conversation
+ * @property {[string[], TurnText[]]} texts
  * @property {[string[], boolean]} mark
  * @property {[string[], boolean]} delete
- * @property {[Recipient & {token: string, text: string}, {state: 'sent' | 'waiting' | 'not sent', reason: string}]} send
+ * @property {[{token: string, contact?: string, replyTo?: string, text: string, files: {name: string, content: string}[]},
+ *   {state: 'sent' | 'waiting' | 'not sent', reason: string}]} send
+ * @property {[{id: string, to: string}, {}]} cancel
+ * @property {[{id: string, name: string}, {}]} name
  * @property {[number, {}]} dismiss
  */
 
+const LOST = 'holdmail inbox does not respond. Look at its terminal: if it has ended, run it again, and open its new link.';
 const sessionSecret = session();
 
 /**
@@ -46,7 +54,7 @@ async function request(name, argument, signal) {
     const headers = { Authorization: `Bearer ${await sessionSecret}` };
     response = await fetch(name, { method: 'POST', headers, body: JSON.stringify(argument), signal });
   } catch {
-    throw new Error('holdmail inbox does not respond. Look at its terminal: if it has ended, run it again, and open its new link.');
+    throw new Error(LOST);
   }
   if (response.status === 401) throw new Error('This link is used up or too old. For a new one, press Enter where holdmail inbox runs, or run it again.');
   if (!response.ok) throw new Error(await response.text());
@@ -62,7 +70,7 @@ async function request(name, argument, signal) {
  * @returns {Promise<Calls[Name][1]>}
  */
 async function ask(name, argument, signal) {
-  const result = await (await request(name, argument, signal)).json();
+  const result = await (await request(name, argument, signal)).json().catch(() => { throw new Error(LOST); });
   signal?.throwIfAborted();
   return result;
 }
