@@ -332,7 +332,7 @@ func TestTheInboxIsAccessibleInEachState(t *testing.T) {
 	r.stop(t)
 	b.tabTo(t, "draft")
 	b.do(t, "type", "Better at one")
-	press("Tab", "Tab", "Enter")
+	press("Tab", "Enter")
 	b.sees(t, "main", "waiting", "Dismiss")
 	look("conversation")
 	b.do(t, "click", "#notices button")

@@ -163,11 +163,12 @@ class ConversationView {
 
   /** @param {OwnMessage} message */
   ownTurnOf({ id, to, written, state, isOpen, remark, text, notes }, cancellation = '') {
-    const lines = [remark && `State: ${remark}`, ['waiting', 'expired'].includes(state) ? RETRIES : '', ...notes];
+    if (state === 'waiting' || state === 'expired') remark += `, but ${RETRIES}`;
+    const lines = remark ? [`State: ${remark}`, ...notes] : notes;
     return element('li', { className: 'own' },
       turnHead(written, element('span', { className: 'name' }, 'You'), stateTag(state)),
       textOf(text),
-      ...lines.filter(Boolean).map((line) => element('p', { className: 'quiet', translate: false }, line)),
+      ...lines.map((line) => element('p', { className: 'quiet', translate: false }, line)),
       isOpen ? Object.assign(button('Cancel this message', () => this.cancel({ id, to })), { id: `cancel-${id}` }) : '',
       cancellation && element('p', { className: 'box bad', role: 'alert' }, cancellation));
   }

@@ -27,7 +27,7 @@ const writingUI = {
   outcome: part('outcome', HTMLElement),
 };
 
-const RETRIES = 'It is tried again only while holdmail inbox, read or send is running.';
+const RETRIES = 'only while holdmail inbox, read or send is running';
 
 /** @type {Map<string, Draft>} The keys are the DIDs of the recipients. */
 const drafts = new Map();
@@ -171,7 +171,7 @@ async function sendDraft(draft, recipient) {
     draft.attempt = undefined;
     Object.assign(draft, {
       'sent': { text: '', files: [], tone: 'good', outcome: 'Sent. The recipient\'s relay has your message.' },
-      'waiting': { text: '', files: [], tone: '', outcome: `The first attempt has failed, so the outbox has taken your message. ${RETRIES}` },
+      'waiting': { text: '', files: [], tone: '', outcome: `The first attempt has failed, so the outbox has taken your message. It is tried again ${RETRIES}.` },
       'not sent': { tone: 'bad', outcome: `Not sent: ${result.reason}` },
     }[result.state]);
   } catch (error) {
