@@ -5,6 +5,7 @@ package test
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestTheGuideGoesFromALANToAShortLink(t *testing.T) {
@@ -26,7 +27,8 @@ dpkg -i $DIST/holdmail_amd64.deb; holdmail config set HOLDMAIL_PUBLIC_URL=http:/
 	}
 
 	// The order hangs. The owner presses Ctrl-C, and the next time loses the connection.
-	await := func(condition string) { b.run(t, "timeout 300 sh -c 'until "+condition+"; do sleep 0.2; done'") }
+	// The set-up reloads systemd, which then garbles each semicolon in a script that is just starting.
+	await := func(condition string) { b.await(t, 5*time.Minute, condition) }
 	b.run(t, "pkill -STOP -x pebble")
 	for _, leave := range []func(session){func(s session) { s.press("\x03") }, func(session) { b.run(t, "pkill -HUP -f '^[^ ]*holdmail setup'") }} {
 		s := order()
