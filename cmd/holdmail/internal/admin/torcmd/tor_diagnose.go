@@ -17,19 +17,24 @@ import (
 
 // explainTimeout adds the likely reason to err, the last error before a timeout.
 func (s Setup) explainTimeout(ctx context.Context, site *Site, err error) error {
+	command := "sudo apt update && sudo apt install tor"
+	if installed.How() == status.Container {
+		command = "see docs/docker.md#run-an-onion-relay"
+	}
+	update := "if that does not help, update Tor (" + command + "), because its network drops old versions"
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case torhost.Offline():
-		return fmt.Errorf("timed out after %d seconds: %w; this machine has no network: connect it, then run holdmail tor --test", s.Wait, err)
+		return fmt.Errorf("timed out after %d seconds: %w; this machine has no network: connect it, then run holdmail tor --test; %s", s.Wait, err, update)
 	case torhost.ClockWrong(site.log(ctx)):
 		return fmt.Errorf("this machine's clock is wrong, so Tor does not start: set it (timedatectl), then restart Tor (sudo systemctl restart tor); %w", err)
 	case !(clock.System{}).Synced():
-		return fmt.Errorf("timed out after %d seconds: %w; this machine's clock is not synchronised, and Tor does not start if it is wrong: see timedatectl", s.Wait, err)
+		return fmt.Errorf("timed out after %d seconds: %w; this machine's clock is not synchronised, and Tor does not start if it is wrong: see timedatectl; %s", s.Wait, err, update)
 	case installed.How() == status.Container:
-		return fmt.Errorf("timed out after %d seconds: %w; see Tor's log (docker logs CONTAINER), and try restarting its container", s.Wait, err)
+		return fmt.Errorf("timed out after %d seconds: %w; see Tor's log (docker logs CONTAINER), and try restarting its container; %s", s.Wait, err, update)
 	default:
-		return fmt.Errorf("timed out after %d seconds: %w; see Tor's log (sudo journalctl -u %s), and try restarting Tor (sudo systemctl restart tor)", s.Wait, err, site.unitName())
+		return fmt.Errorf("timed out after %d seconds: %w; see Tor's log (sudo journalctl -u %s), and try restarting Tor (sudo systemctl restart tor); %s", s.Wait, err, site.unitName(), update)
 	}
 }
 
