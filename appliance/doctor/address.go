@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"net/netip"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -123,6 +125,9 @@ func otherRelay(s status.Snapshot, a status.Address) cause {
 // unreached explains the error of a call to an address.
 func (f *findings) unreached(s status.Snapshot, a status.Address, err error) {
 	c := routeOf(s, a).explain(err)
+	if statusOf(err) == http.StatusBadGateway && a.Kind != status.Onion {
+		c.more = dockerAdvice(s)
+	}
 	own := certificateFor(s, a)
 	switch {
 	case a.Kind == status.UnixSocket && errors.Is(err, fs.ErrPermission):
@@ -146,7 +151,17 @@ func (f *findings) fails(s status.Snapshot, a status.Address, c cause) {
 	if c.unconnected {
 		c.do += "; if it works from elsewhere, " + s.Installation.Command("doctor --dismiss") + " turns this check into a hint"
 	}
-	f.wrong(problemkind.AddressUnreachable, c.do+endingAdvice(s, hostOf(a)), format, a.URL, a.Kind, c.why).about(a.URL).Optional = c.unconnected
+	f.wrong(problemkind.AddressUnreachable, c.do+endingAdvice(s, hostOf(a)), format, a.URL, a.Kind, c.why).about(a.URL).adding(c.more).Optional = c.unconnected
+}
+
+// dockerAdvice says how to let a proxy in Docker in, if the relay listens only on the machine's loopback.
+func dockerAdvice(s status.Snapshot) string {
+	at, _ := netip.ParseAddrPort(s.Address) // the zero value is no loopback address
+	if !at.Addr().IsLoopback() || s.AddressOf(status.UnixSocket) != "" || container.IsIsolated() {
+		return ""
+	}
+	return fmt.Sprintf("a proxy in Docker cannot reach that address: let it call 172.17.0.1:%d, and run %s, which opens the port to your network",
+		at.Port(), s.Installation.Command("config set ARCHON_BIND_ADDRESS=0.0.0.0 HOLDMAIL_TRUSTED_PROXIES=172.16.0.0/12"))
 }
 
 // routeOf returns what is known about the way from an address to the relay.

@@ -263,3 +263,14 @@ func TestHooksThatAreNotTestedAreNoProblemAndStayDismissed(t *testing.T) {
 		}
 	}
 }
+
+func TestA502NamesDockerIfTheRelayListensOnLoopback(t *testing.T) {
+	for address, want := range map[string]bool{"127.0.0.1:5000": true, "[::1]:5000": true, "0.0.0.0:5000": false} {
+		s := at(serve(t, answers(http.StatusBadGateway, "")))
+		s.Address = address
+		got := doctor.Address(t.Context(), s)[0]
+		if strings.Contains(got.Plain, "172.17.0.1:5000") != want || got.Do != "see its log, and check that it can pass requests on to "+address {
+			t.Errorf("%s: got %+v; want Docker's address only in Plain: %t", address, got, want)
+		}
+	}
+}

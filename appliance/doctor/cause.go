@@ -23,8 +23,9 @@ import (
 // fits it.
 type cause struct {
 	why, do       string
-	unconnected   bool // there was no connection, which may be so from this machine only
-	ofCertificate bool // the server has no certificate that this machine accepts
+	more          string // follows do at a terminal
+	unconnected   bool   // there was no connection, which may be so from this machine only
+	ofCertificate bool   // the server has no certificate that this machine accepts
 }
 
 // route is what the caller knows about the way to a relay, in words for advice.

@@ -33,6 +33,9 @@ func (f *findings) certificates(s status.Snapshot) {
 		default:
 			f.ok("the certificate for %s is valid until %s, by its dates", domain, c.Expires.Format(time.DateOnly))
 		}
+		if c.File == "" && c.Failure != "" && !c.Unreached {
+			(*f)[len(*f)-1].adding(`Cloudflare's proxy also makes an order fail: set the domain's record there to "DNS only"`)
+		}
 	}
 }
 

@@ -18,3 +18,13 @@ func TestDoctorSaysHowToEndOnlyAFurtherDomain(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedOrderNamesCloudflareOnlyAtATerminal(t *testing.T) {
+	var f findings
+	f.certificates(status.Snapshot{Certificates: []status.Certificate{{Failure: "refused"}, {}, {Failure: "no route", Unreached: true}, {Failure: "damaged", File: "cert.pem"}}})
+	for i, got := range f {
+		if strings.Contains(got.Plain, "Cloudflare") != (i == 0) || strings.Contains(got.Do, "Cloudflare") {
+			t.Errorf("certificate %d: got %+v, want Cloudflare only in Plain of the first", i, got)
+		}
+	}
+}

@@ -112,6 +112,14 @@ func (f *Finding) plainly(advice string) *Finding {
 	return f
 }
 
+// adding gives a problem further advice, which only a terminal shows. advice may be "".
+func (f *Finding) adding(advice string) *Finding {
+	if advice != "" {
+		f.Plain = f.Do + "; " + advice
+	}
+	return f
+}
+
 // counting makes alerts post a problem again when n has risen.
 func (f *Finding) counting(n int64) *Finding {
 	f.Count = n

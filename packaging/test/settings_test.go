@@ -138,6 +138,7 @@ func TestCommonSetUpsNeedNoEditor(t *testing.T) {
 
 	// Nothing leads port 443 to the relay, so it returns to plain HTTP. Then something does.
 	b.fails(t, "holdmail setup --https mail.example.org --accept-terms", "the old settings are back")
+	b.fails(t, "holdmail setup --https mail.example.org --accept-terms", "Cloudflare's proxy")
 	b.run(t, "curl -fs http://127.0.0.1:4236/health; systemd-run --quiet /bin/busybox nc -ll -p 443 -e /bin/busybox nc 127.0.0.1 4236")
 	b.run(t, "holdmail setup --https mail.example.org --accept-terms | grep PASS; sed -i /mail.example.org/d /etc/hosts; holdmail health")
 

@@ -178,7 +178,8 @@ func (n names) test(ctx context.Context, relay installed.Relay, c config.Config,
 		err = fmt.Errorf("%w\nthe address %s works now, and would end: lead its domain to this relay, or give it up with %s", err, n.adopted, unsetPublicURL())
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nthe ACME server connects to port 443 of the domain, which must be forwarded to port %d of this machine", err, c.Port)
+		return fmt.Errorf("%w\nthe ACME server connects to port 443 of the domain, which must be forwarded to port %d of this machine\n"+
+			`Cloudflare's proxy also makes an order fail: set the domain's record there to "DNS only"`, err, c.Port)
 	}
 	if _, err := cli.SelftestHere(ctx, c, client.SelftestOptions{Largest: true}); err != nil {
 		return err
