@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/datacmd"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/linkcheck"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
@@ -37,6 +38,9 @@ func (c configCheck) Run(ctx context.Context) error {
 		loaded.Problems = append(loaded.Problems, namedFileProblems(loaded)...)
 		checkRestartKeepsMail(ctx, &loaded)
 		checkClosedWay(ctx, relay, &loaded)
+		for _, f := range linkcheck.Read(loaded.Config, relay.How()).Hints {
+			loaded.Warnings = append(loaded.Warnings, f.Text+"; "+f.Hint)
+		}
 	}
 	cli.WarnEach(loaded.Problems)
 	cli.WarnEach(loaded.Warnings)

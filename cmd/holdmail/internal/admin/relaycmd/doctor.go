@@ -96,7 +96,8 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 	if len(database) > 0 && strings.Contains(stopped.Failure, config.DatabaseName) { // the service has given the same verdict
 		stopped.Failure = ""
 	}
-	return relayReport{found: slices.Concat(fileProblems(loaded), database, doctor.InFile(relay.File, doctor.Stopped(stopped)), atBoot(relay))}, nil
+	names := readNames(relay, control.Settings{})
+	return relayReport{found: slices.Concat(fileProblems(loaded), database, doctor.InFile(relay.File, doctor.Stopped(stopped)), names.Hints, atBoot(relay))}, nil
 }
 
 const (
@@ -109,14 +110,14 @@ const (
 
 // unlessStuck returns the result of a check that reads files. If their disk hangs, it returns a problem in stuck that names
 // what was to be checked. Nothing can end the check then, so it is left behind.
-func unlessStuck[T any](what string, check func() []T) (found []T, stuck []doctor.Finding) {
-	result := make(chan []T, 1)
+func unlessStuck[T any](what string, check func() T) (found T, stuck []doctor.Finding) {
+	result := make(chan T, 1)
 	go func() { result <- check() }()
 	select {
 	case found = <-result:
 		return found, nil
 	case <-time.After(readLimit):
-		return nil, []doctor.Finding{{Text: what + " cannot be checked, because a disk does not answer", Do: "check that disk, and look for errors in the output of sudo dmesg"}}
+		return found, []doctor.Finding{{Text: what + " cannot be checked, because a disk does not answer", Do: "check that disk, and look for errors in the output of sudo dmesg"}}
 	}
 }
 
@@ -149,7 +150,9 @@ func (d Doctor) running(ctx context.Context, socket string, s status.Snapshot) r
 	s.Risks = append(s.Risks, risks...)
 	checks, torStuck := withTor(ctx, socket, s.Tor, checkRunning(ctx, s))
 	stuck = append(stuck, torStuck...)
-	found := slices.Concat(settings, checks, stuck)
+	inForce, _ := control.InForce(ctx, socket) // an older relay does not report its settings
+	names := readNames(relay, inForce)
+	found := slices.Concat(settings, checks, stuck, names.Hints, names.OpenOne(ctx, s.Endpoint, checks))
 	return relayReport{
 		found:     append(doctor.InFile(relay.File, found), atBoot(relay)...),
 		dismissed: s.Dismissed, socket: socket, old: s.Instance == "", partial: stuck != nil,

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/linkcheck"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
@@ -50,6 +51,19 @@ func checkSettings(ctx context.Context, relay installed.Relay, running control.S
 		all = append(all, doctor.Finding{Text: text, Do: restartAdvice(relay, running)})
 	}
 	return all
+}
+
+// readNames checks the names of the short links. The flags and the environment of a running relay override its file. Other
+// checks report invalid settings, and a disk that hangs.
+func readNames(relay installed.Relay, running control.Settings) linkcheck.Names {
+	names, _ := unlessStuck("the list of owners", func() linkcheck.Names {
+		loaded, err := relay.WithoutCallerEnv().Load()
+		if err != nil {
+			return linkcheck.Names{}
+		}
+		return linkcheck.Read(linkcheck.Overridden(loaded, running), relay.How())
+	})
+	return names
 }
 
 func unreadableSettings(file string) doctor.Finding {

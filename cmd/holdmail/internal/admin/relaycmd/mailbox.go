@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/linkcheck"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
@@ -135,7 +136,8 @@ func (d mailboxDeny) Run() error {
 // mailboxList prints the list.
 type mailboxList struct{ listFlags }
 
-// Run prints the file as it is, with its comments.
+// Run prints the file as it is, with its comments. A person also gets the short links, unless --file names a list that
+// may belong to another relay.
 func (l mailboxList) Run() error {
 	path, err := l.path()
 	if err != nil {
@@ -148,8 +150,21 @@ func (l mailboxList) Run() error {
 	for _, warning := range owners.Warnings(text) {
 		cli.Warn("%s: %s", path, warning)
 	}
-	_, err = os.Stdout.Write(text)
-	return err
+	atTerminal := cli.IsTerminal(os.Stdout) || cli.IsTerminal(os.Stderr)
+	if _, err := os.Stdout.Write(text); err != nil || !atTerminal || l.File != "" {
+		return err
+	}
+	loaded, err := l.Installation().Load()
+	if err != nil {
+		return err
+	}
+	for i, link := range linkcheck.Read(loaded.Config, l.Installation().How()).Links {
+		if i == 0 {
+			fmt.Fprintln(os.Stderr) // the file may lack its last line break
+		}
+		cli.Tell("short link: %s", strings.Join(link.URLs, " or "))
+	}
+	return nil
 }
 
 // resolveNames replaces the name of each contact with its DID, and prints which DID that is. It reads the contacts only if
