@@ -30,7 +30,7 @@ func (d *dialogue) alerts(ctx context.Context, s state) error {
 
 // ring offers notifications of the user's mail. It uses only a URL that the user has just typed, because the command is shown.
 func (d *dialogue) ring(ctx context.Context, s state) error {
-	if d.alertURL == "" || !s.list.Names(s.identity.id) || s.list.URL(string(s.identity.id.Canonical())) != "" {
+	if d.alertURL == "" || !s.list.Names(s.identity.id) || s.rings(s.identity) {
 		return nil
 	}
 	d.say("\nThat URL can also get the words \"You have mail.\" Whoever has your link can then make it ring, so do not use a pager.")

@@ -29,6 +29,9 @@ func TestAContainerIsOfferedWhatWorksThere(t *testing.T) {
 			if got := strings.Join(f.ran, "\n"); err != nil || got != tt.want || !strings.Contains(f.out.String(), tt.says) {
 				t.Errorf("got %v and the commands %q, want %q and the words %q:\n%s", err, got, tt.want, tt.says, &f.out)
 			}
+			if f.checked != nil {
+				t.Errorf("got a test of %q, want none before the restart", f.checked)
+			}
 		})
 	}
 }

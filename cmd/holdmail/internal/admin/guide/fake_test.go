@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/wholebackup"
@@ -30,7 +31,8 @@ type fake struct {
 	ran        []string
 	owners     []string // the lines of the list
 	onTerminal bool
-	isolated   bool // it gets no connection to the public URL
+	isolated   bool     // it gets no connection to the public URL
+	checked    []string // the URLs that CheckEndpoint has called
 	out        strings.Builder
 }
 
@@ -51,6 +53,15 @@ func (f *fake) State(context.Context) (s state, err error) {
 }
 
 func (f *fake) Connects(context.Context, string) bool { return !f.isolated }
+
+// CheckEndpoint fails for a URL with the word typo.
+func (f *fake) CheckEndpoint(_ context.Context, s state) doctor.Finding {
+	f.checked = append(f.checked, s.PublicURL)
+	if strings.Contains(s.PublicURL, "typo") {
+		return doctor.Finding{Text: "no such name", Do: "correct it", Plain: "correct the URL"}
+	}
+	return doctor.Finding{Text: "the relay answers"}
+}
 
 func (f *fake) Line(c command) string {
 	if c.asUser {
@@ -82,6 +93,8 @@ func (f *fake) apply(name string, args []string) {
 	switch name {
 	case "config set":
 		f.settings = append(f.settings, args...)
+	case "config unset":
+		f.settings = append(f.settings, args[0]+"=")
 	case "tor --write":
 		f.settings = append(f.settings, "HOLDMAIL_ONION_NAME="+onionName)
 	case "setup --https":
@@ -103,6 +116,9 @@ func (f *fake) apply(name string, args []string) {
 // allow adds a line for each owner. A later line of an owner has the URL, and a name counts on any line.
 func (f *fake) allow(args ...string) {
 	if len(args) == 3 && strings.HasPrefix(args[1], "--") {
+		for i, line := range f.owners { // a name moves
+			f.owners[i] = strings.TrimSuffix(line, " #/to/"+args[2])
+		}
 		args = []string{args[0] + map[string]string{"--name": " #/to/", "--notify": " "}[args[1]] + args[2]}
 	}
 	for _, line := range args {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -53,7 +54,6 @@ func (d *dialogue) finish(ctx context.Context) error {
 		return err
 	}
 	d.showAddress(s)
-	d.showEarlierMail(s)
 	if d.needsRestart(s) {
 		d.showInvitation(s)
 		d.heading("One step is left")
@@ -95,6 +95,8 @@ func (d *dialogue) showInvitation(s state) {
 	}
 	d.showLink(s)
 	d.showReading(s)
+	d.showEarlierMail(s)
+	d.showRinging(s)
 	d.heading("Three lines for a friend")
 	d.say("The program for Linux, macOS and Windows (PowerShell): %s", programURL)
 	if address.Kind == status.Onion || transport.IsAtHome(address.URL) {
@@ -167,4 +169,13 @@ func (d *dialogue) showEarlierMail(s state) {
 	if own := s.identity.relay(); own != "" && !s.isAddressed() && s.address() != "" {
 		d.say("Your DID leads to %s. To read its mail at this relay: %s", own, read())
 	}
+}
+
+// showRinging says how to ring for the user's mail, if only an earlier identity rings. The stored URL is a secret.
+func (d *dialogue) showRinging(s state) {
+	if !s.isAddressed() || s.rings(s.identity) || !slices.ContainsFunc(s.earlier, s.rings) {
+		return
+	}
+	d.say("Only mail for an earlier identity rings. This shows its URL: %s", d.machine.Line(command{args: []string{"mailbox", "list"}}))
+	d.say("To ring for your present one too: %s", d.machine.Line(command{args: []string{"mailbox", "allow", string(s.identity.id), "--notify", "URL"}}))
 }

@@ -13,6 +13,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
@@ -20,7 +21,7 @@ import (
 
 var (
 	errLeft = errors.New("the set-up is not finished: the completed steps stay; run holdmail setup again to go on")
-	// errFailed means that a command has failed, and has printed why.
+	// errFailed means that a command or a test has failed, and has printed why.
 	errFailed = errors.New("the command has failed")
 )
 
@@ -30,6 +31,8 @@ type machine interface {
 	State(ctx context.Context) (state, error)
 	// Connects reports whether this machine gets a connection to a URL, whatever answers there.
 	Connects(ctx context.Context, url string) bool
+	// CheckEndpoint returns doctor's finding about the public URL.
+	CheckEndpoint(ctx context.Context, s state) doctor.Finding
 	// Line returns a command as the user would type it.
 	Line(c command) string
 	// Run returns once the command has ended, even if ctx ends first. The command prints to the user's terminal.
@@ -53,6 +56,7 @@ type dialogue struct {
 	start    state  // what was set when the dialogue began
 	alertURL string // that the user has typed in this dialogue
 
+	savedProxy  bool // this dialogue has saved the URL of a proxy
 	newIdentity bool // this dialogue has created or recovered the user's identity
 	newPhrase   bool // it has created the identity
 	closesNew   bool // the user has agreed to close a relay that was new

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
+	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -110,6 +111,17 @@ func (host) Connects(ctx context.Context, url string) bool {
 	}
 	failed, ok := errors.AsType[*net.OpError](err)
 	return !ok || failed.Op != "dial"
+}
+
+// CheckEndpoint calls no other address in the network. The Unix socket stays in the snapshot, because the advice names it.
+func (h host) CheckEndpoint(ctx context.Context, s state) doctor.Finding {
+	relay := s.running
+	if relay.Time.IsZero() {
+		return doctor.Finding{Text: "the relay is not running, so it cannot answer at " + s.Endpoint(), Do: h.relay.RestartCommand()}
+	}
+	relay.Endpoint, relay.Webhooks = s.Endpoint(), nil
+	relay.Addresses = slices.DeleteFunc(slices.Clone(relay.Addresses), func(a status.Address) bool { return a.Kind != status.UnixSocket })
+	return doctor.Address(ctx, relay)[0]
 }
 
 // Line quotes the words for a shell.

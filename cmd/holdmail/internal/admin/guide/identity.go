@@ -36,6 +36,9 @@ func (d *dialogue) identity(ctx context.Context, s state) error {
 		d.say("An identity is a DID with the keys that open its mail.")
 	default:
 		d.say("Your DID leads senders to %s, and cannot be changed.", cmp.Or(s.identity.relay(), "no relay"))
+		if name := s.deadName(s.identity.id); name != "" {
+			d.say("Your short link /to/%s is dead: it leads nowhere until the relay has that address again, or a new identity gets the name.", name)
+		}
 		create.args = append(create.args, "--replace")
 		question = "Create a new identity? The old one is kept, with its mail."
 	}

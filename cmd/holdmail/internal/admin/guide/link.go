@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/owners"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -22,6 +24,19 @@ func (d *dialogue) name(ctx context.Context, s state) error {
 	d.heading("A link that you can say aloud")
 	d.say("With a name, your link is %s. Whoever guesses the name can write to you, and learns your DID.", examples[0])
 	allow := func(name string) []string { return []string{"mailbox", "allow", string(id), "--name", name} }
+	for _, old := range slices.Backward(s.earlier) {
+		name := s.deadName(old.id)
+		if name == "" {
+			continue
+		}
+		d.say("The short link /to/%s of your earlier identity leads nowhere.", name)
+		switch yes, err := d.confirm(ctx, "Move the name "+name+" to your present DID?", d.newIdentity); {
+		case err != nil:
+			return err
+		case yes:
+			return d.step(ctx, allow(name)...)
+		}
+	}
 	name, err := d.ask(ctx, "Name for your link, such as ann (Enter skips):", func(answer string) error {
 		name, err := owners.ParseName(answer)
 		if _, isTaken := s.list.Named(name); isTaken {
@@ -33,6 +48,15 @@ func (d *dialogue) name(ctx context.Context, s state) error {
 		return err
 	}
 	return d.step(ctx, allow(name)...)
+}
+
+// deadName returns an owner's name if it leads nowhere although the form is on, or else "".
+func (s state) deadName(owner did.ID) string {
+	name := s.list.NameOf(owner)
+	if _, err := appliance.ShortLinks(s.Config, owner, name); err == nil || s.NoForm {
+		return ""
+	}
+	return name
 }
 
 // shortLinks returns nil unless the user has a name that leads to a form.

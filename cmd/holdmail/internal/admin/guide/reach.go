@@ -16,7 +16,10 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
-const listenEverywhere = "ARCHON_BIND_ADDRESS=0.0.0.0"
+const (
+	listenEverywhere = "ARCHON_BIND_ADDRESS=0.0.0.0"
+	dockerPool       = "172.16.0.0/12"
+)
 
 // reach asks how others reach the relay.
 func (d *dialogue) reach(ctx context.Context, s state) error {
@@ -50,13 +53,34 @@ func (d *dialogue) reach(ctx context.Context, s state) error {
 		}
 		return nil
 	})
-	if answer == "" {
-		return err
+	switch {
+	case answer != "":
+		return ways[answer](ctx, s)
+	case err == nil && d.savedProxy && s.PublicURL != "": // the user may have corrected the proxy
+		return d.testProxy(ctx)
 	}
-	return ways[answer](ctx, s)
+	return err
 }
 
-func (d *dialogue) byTor(ctx context.Context, _ state) error { return d.step(ctx, "tor", "--write") }
+func (d *dialogue) byTor(ctx context.Context, s state) error {
+	if err := d.dropFailedURL(ctx, s); err != nil {
+		return err
+	}
+	return d.step(ctx, "tor", "--write")
+}
+
+// hasFailedURL reports whether the public URL is new in this run. The question about it returns only after a failed test.
+func (d *dialogue) hasFailedURL(s state) bool {
+	return d.savedProxy && s.PublicURL != "" && !transport.SameRelay(s.PublicURL, d.start.PublicURL)
+}
+
+// dropFailedURL keeps a failed URL from staying beside the address that the user has chosen instead.
+func (d *dialogue) dropFailedURL(ctx context.Context, s state) error {
+	if !d.hasFailedURL(s) {
+		return nil
+	}
+	return d.step(ctx, "config", "unset", "HOLDMAIL_PUBLIC_URL")
+}
 
 func (d *dialogue) byDomain(ctx context.Context, s state) error {
 	domain, err := d.ask(ctx, "Domain, such as mail.example.org (Enter skips):", func(answer string) error {
@@ -92,6 +116,9 @@ func (d *dialogue) byDomain(ctx context.Context, s state) error {
 			return err
 		}
 	}
+	if err := d.dropFailedURL(ctx, s); err != nil {
+		return err
+	}
 	return d.step(ctx, order...)
 }
 
@@ -126,18 +153,46 @@ func (d *dialogue) byProxy(ctx context.Context, s state) error {
 		d.say("Let the proxy pass requests on to port %d of this machine: docs/proxy.md has a recipe for each.", s.Port)
 	}
 	d.say("If you use Cloudflare, turn its Browser Integrity Check off. If you use Tailscale, turn this machine's key expiry off.")
+	d.savedProxy = true
+	return d.testProxy(ctx)
+}
+
+// testProxy calls the public URL before an identity gets it for good.
+func (d *dialogue) testProxy(ctx context.Context) error {
+	s, err := d.machine.State(ctx)
+	if err != nil || d.needsRestart(s) {
+		return err
+	}
+	d.say("\nTesting %s ...", s.Endpoint())
+	f := d.machine.CheckEndpoint(ctx, s)
+	switch {
+	case ctx.Err() != nil:
+		return errLeft
+	case f.Wrong():
+		d.say("WRONG %s\n      %s", f.Text, cmp.Or(f.Plain, f.Do))
+		d.say("If the URL is right, and the proxy comes later or answers only from outside, go on with Enter.")
+		return errFailed
+	case f.Hint != "":
+		d.say("hint  %s\n      %s", f.Text, cmp.Or(f.Plain, f.Hint))
+	default:
+		d.say("ok    %s", f.Text)
+	}
 	return nil
 }
 
 // proxySettings asks where the proxy is, and returns the settings that trust it.
 func (d *dialogue) proxySettings(ctx context.Context, s state) (set []string, err error) {
+	if s.containerNetworks == nil {
+		d.say("For a proxy in Docker, even on this machine, answer %s, and let it call http://172.17.0.1:%d.", dockerPool, s.Port)
+		d.say("That opens the relay's port to your network.")
+	}
 	question := "IP address of the proxy (Enter if it runs on this machine):"
 	if len(s.TrustedProxies) > 0 {
 		question = "IP address of the proxy (Enter keeps the trusted proxies):"
 	}
 	proxy, err := d.ask(ctx, question, func(answer string) error {
 		if config.CheckEntered("HOLDMAIL_TRUSTED_PROXIES", answer) != nil {
-			return errors.New("want an IP address such as 192.168.1.2, or a network such as Docker's 172.16.0.0/12")
+			return errors.New("want an IP address such as 192.168.1.2, or a network such as Docker's " + dockerPool)
 		}
 		return nil
 	})
@@ -159,7 +214,7 @@ func (d *dialogue) proxySettings(ctx context.Context, s state) (set []string, er
 // hostNetworks returns the networks from which a container sees its host and the containers beside it. Docker may give a
 // project another part of its pool after each docker compose down.
 func hostNetworks(own []netip.Prefix) string {
-	pool := netip.MustParsePrefix("172.16.0.0/12")
+	pool := netip.MustParsePrefix(dockerPool)
 	var all []string
 	for _, network := range own {
 		if pool.Overlaps(network) {
@@ -207,7 +262,7 @@ func (d *dialogue) byNetwork(ctx context.Context, s state) error {
 // mayReplace asks before another public URL takes the place of one that may have been given out.
 func (d *dialogue) mayReplace(ctx context.Context, s state, url string) (bool, error) {
 	old := cli.HostOf(s.PublicURL)
-	if s.PublicURL == "" || old == s.OnionName || cli.IsThisMachine(old) || transport.SameRelay(s.PublicURL, url) {
+	if s.PublicURL == "" || d.hasFailedURL(s) || old == s.OnionName || cli.IsThisMachine(old) || transport.SameRelay(s.PublicURL, url) {
 		return true, nil
 	}
 	d.say("The relay has only one public URL. DIDs and hooks that contain %s may stop working.", s.Endpoint())

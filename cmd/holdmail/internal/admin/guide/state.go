@@ -76,6 +76,9 @@ func (s state) endpointInDID() string {
 	return ""
 }
 
+// rings reports whether the list has a URL to call when mail for an identity arrives.
+func (s state) rings(i savedIdentity) bool { return s.list.URL(string(i.id.Canonical())) != "" }
+
 // hasGivenUp reports whether an endpoint was the relay's public URL, or a place where it listened, and no longer is.
 func (s state) hasGivenUp(endpoint string, before state) bool {
 	if transport.SameRelay(endpoint, before.Endpoint()) {
