@@ -101,13 +101,13 @@ func TestALinkIsOpenedThroughAProxy(t *testing.T) {
 		want  string
 	}{
 		{"", nil, works},
-		{"/to/ann", http.RedirectHandler("/didcomm/to/ann", 301).ServeHTTP, works},
+		{"/to/ann", http.RedirectHandler("/didcomm/to/ann", http.StatusMovedPermanently).ServeHTTP, works},
 		{"/to/ann", http.NotFound, "or give out"},
 		{"/to/ann", page, "does not redirect"},
-		{"/to/ann", http.RedirectHandler("/to/ann", 302).ServeHTTP, "does not redirect"},
-		{"/to/ann", http.RedirectHandler("/didcomm?_oob=other", 302).ServeHTTP, "does not redirect"},
-		{"/to/ann", http.RedirectHandler(elsewhere.URL, 302).ServeHTTP, "does not redirect"},
-		{"/to/ann", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(429) }, "not tested"},
+		{"/to/ann", http.RedirectHandler("/to/ann", http.StatusFound).ServeHTTP, "does not redirect"},
+		{"/to/ann", http.RedirectHandler("/didcomm?_oob=other", http.StatusFound).ServeHTTP, "does not redirect"},
+		{"/to/ann", http.RedirectHandler(elsewhere.URL, http.StatusFound).ServeHTTP, "does not redirect"},
+		{"/to/ann", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTooManyRequests) }, "not tested"},
 		{"/didcomm", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "cannot be opened"},
 		{"/didcomm", endless, "without the form"},
 	} {
