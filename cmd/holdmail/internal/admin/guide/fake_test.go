@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -94,7 +95,10 @@ func (f *fake) apply(name string, args []string) {
 	case "config set":
 		f.settings = append(f.settings, args...)
 	case "config unset":
-		f.settings = append(f.settings, args[0]+"=")
+		f.settings = slices.DeleteFunc(f.settings, func(setting string) bool {
+			name, _, _ := strings.Cut(setting, "=")
+			return slices.Contains(args, name)
+		})
 	case "tor --write":
 		f.settings = append(f.settings, "HOLDMAIL_ONION_NAME="+onionName)
 	case "setup --https":

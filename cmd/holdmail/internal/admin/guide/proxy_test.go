@@ -1,9 +1,12 @@
 package guide
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
 func TestAProxyIsTestedBeforeAnIdentityGetsItsURL(t *testing.T) {
@@ -21,7 +24,7 @@ func TestAProxyIsTestedBeforeAnIdentityGetsItsURL(t *testing.T) {
 		{"the URL is kept", "y", typo, "", []string{typo, typo}},
 		{"the proxy is in Docker", "y|" + byProxy + "|address of the proxy=172.16.0.0/12", right, "=172.16.0.0/12 " + listenEverywhere, []string{typo, right}},
 		{"Tor instead", "y|Choose=1", "http://" + onionName, unset, []string{typo}},
-		{"a domain instead", "y|" + byDomain + "|Open its port=y", right, unset, []string{typo}},
+		{"a domain instead", "y|" + byDomain, right, unset, []string{typo}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFake(t, "ARCHON_DIDCOMM_PORT=5000")
@@ -29,12 +32,58 @@ func TestAProxyIsTestedBeforeAnIdentityGetsItsURL(t *testing.T) {
 			if got := f.state.identity.relay(); got != tt.inDID+"/didcomm" || !slices.Equal(f.checked, tt.checked) || !strings.Contains(ran, tt.runs) {
 				t.Errorf("got a DID at %s, tests of %q, and the commands\n%s\nwant %s, %q and %q", got, f.checked, ran, tt.inDID, tt.checked, tt.runs)
 			}
-			for _, want := range []string{"no such name\n      correct the URL", "answer 172.16.0.0/12", "172.17.0.1:5000", "opens the relay's port"} {
+			for _, want := range []string{"no such name\n      correct the URL", "answer 172.16.0.0/12", "172.17.0.1:5000", "opens the relay's port", "answer y, and choose 3"} {
 				if !strings.Contains(f.out.String(), want) {
 					t.Errorf("the output lacks %q", want)
 				}
 			}
 		})
+	}
+}
+
+func TestAnotherWayTakesBackTheSettingsOfAFailedProxy(t *testing.T) {
+	const fail = "Choose=3|Public URL=https://typo.example|"
+	for _, tt := range []struct {
+		name, answers string
+		settings      []string
+	}{
+		{"on this machine", fail, nil},
+		{"in Docker", fail + "address of the proxy=172.16.0.0/12|", []string{"ARCHON_BIND_ADDRESS=127.0.0.1"}},
+		{"after another proxy", fail + "address up=y|address of the proxy=10.0.0.9|", []string{publicURL, "HOLDMAIL_TRUSTED_PROXIES=10.0.0.1,10.0.0.2"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := newFake(t, tt.settings...)
+			reach := func() string {
+				s, err := f.State(t.Context())
+				return fmt.Sprint(s.PublicURL, s.TrustedProxies, s.BindAddress, err)
+			}
+			want := reach()
+			f.changes(tt.answers + "Try again?=y|Choose=1")
+			if got := reach(); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+func TestAFailedURLThatIsInADIDEndsOnlyWithConsent(t *testing.T) {
+	const url = "https://typo.example" // its proxy answers only from outside
+	for holder, giveOut := range map[string]func(*fake){
+		"the user": func(f *fake) { f.createIdentity(url + "/didcomm") },
+		"an earlier identity": func(f *fake) {
+			f.createIdentity(url + "/didcomm")
+			f.createIdentity("https://other.example/didcomm")
+		},
+		"an owner": func(f *fake) { f.allow(string(wallettest.NewAddress(t, url+"/didcomm").DID())) },
+	} {
+		for _, way := range []string{"Choose=1", "Choose=4", byProxy} {
+			f := newFake(t)
+			giveOut(f)
+			f.changes("Choose=3|Public URL=" + url + "|Try again?=y|" + way)
+			if s, err := f.State(t.Context()); s.PublicURL != url {
+				t.Errorf("%s, %s: the URL is %q, %v; want it kept", holder, way, s.PublicURL, err)
+			}
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -53,6 +54,11 @@ func (d *dialogue) reach(ctx context.Context, s state) error {
 		}
 		return nil
 	})
+	if answer != "" && answer != "3" && d.hasFailedURL(s) {
+		if s, err = d.undoProxy(ctx, s); err != nil {
+			return err
+		}
+	}
 	switch {
 	case answer != "":
 		return ways[answer](ctx, s)
@@ -62,24 +68,33 @@ func (d *dialogue) reach(ctx context.Context, s state) error {
 	return err
 }
 
-func (d *dialogue) byTor(ctx context.Context, s state) error {
-	if err := d.dropFailedURL(ctx, s); err != nil {
-		return err
-	}
-	return d.step(ctx, "tor", "--write")
-}
+func (d *dialogue) byTor(ctx context.Context, _ state) error { return d.step(ctx, "tor", "--write") }
 
-// hasFailedURL reports whether the public URL is new in this run. The question about it returns only after a failed test.
+// hasFailedURL reports whether the public URL is new in this run, and in no known DID. The question about it returns only
+// after a failed test.
 func (d *dialogue) hasFailedURL(s state) bool {
-	return d.savedProxy && s.PublicURL != "" && !transport.SameRelay(s.PublicURL, d.start.PublicURL)
+	return d.savedProxy && s.PublicURL != "" && !transport.SameRelay(s.PublicURL, d.start.PublicURL) && !s.isGivenOut()
 }
 
-// dropFailedURL keeps a failed URL from staying beside the address that the user has chosen instead.
-func (d *dialogue) dropFailedURL(ctx context.Context, s state) error {
-	if !d.hasFailedURL(s) {
-		return nil
+// undoProxy restores the settings that byProxy has changed, and returns the new state.
+func (d *dialogue) undoProxy(ctx context.Context, s state) (state, error) {
+	changes := map[string][]string{}
+	for _, name := range []string{"HOLDMAIL_PUBLIC_URL", "HOLDMAIL_TRUSTED_PROXIES", "ARCHON_BIND_ADDRESS"} {
+		switch before := d.start.given(name); before {
+		case s.given(name):
+		case "":
+			changes["unset"] = append(changes["unset"], name)
+		default:
+			changes["set"] = append(changes["set"], name+"="+before)
+		}
 	}
-	return d.step(ctx, "config", "unset", "HOLDMAIL_PUBLIC_URL")
+	for _, verb := range slices.Sorted(maps.Keys(changes)) {
+		if err := d.step(ctx, append([]string{"config", verb}, changes[verb]...)...); err != nil {
+			return s, err
+		}
+	}
+	d.savedProxy = false
+	return d.machine.State(ctx)
 }
 
 func (d *dialogue) byDomain(ctx context.Context, s state) error {
@@ -115,9 +130,6 @@ func (d *dialogue) byDomain(ctx context.Context, s state) error {
 		if err := d.step(ctx, "config", "set", listenEverywhere); err != nil {
 			return err
 		}
-	}
-	if err := d.dropFailedURL(ctx, s); err != nil {
-		return err
 	}
 	return d.step(ctx, order...)
 }
@@ -170,7 +182,8 @@ func (d *dialogue) testProxy(ctx context.Context) error {
 		return errLeft
 	case f.Wrong():
 		d.say("WRONG %s\n      %s", f.Text, cmp.Or(f.Plain, f.Do))
-		d.say("If the URL is right, and the proxy comes later or answers only from outside, go on with Enter.")
+		d.say("To correct the URL or the proxy's address without leaving, answer y, and choose 3 again.")
+		d.say("If both are right, and the proxy comes later or answers only from outside, go on with Enter.")
 		return errFailed
 	case f.Hint != "":
 		d.say("hint  %s\n      %s", f.Text, cmp.Or(f.Plain, f.Hint))

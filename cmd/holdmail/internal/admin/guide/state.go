@@ -76,6 +76,15 @@ func (s state) endpointInDID() string {
 	return ""
 }
 
+// isGivenOut reports whether a DID of the user, or of an owner on the list, contains the public URL.
+func (s state) isGivenOut() bool {
+	ids := append(slices.Collect(s.list.All()), s.identity.id)
+	for _, old := range s.earlier {
+		ids = append(ids, old.id)
+	}
+	return slices.ContainsFunc(ids, func(id did.ID) bool { return wallet.IsListed(wallet.EndpointsIn(id), s.Endpoint()) })
+}
+
 // rings reports whether the list has a URL to call when mail for an identity arrives.
 func (s state) rings(i savedIdentity) bool { return s.list.URL(string(i.id.Canonical())) != "" }
 
@@ -107,6 +116,16 @@ func (s state) holdsMail() bool {
 // isSet reports whether the owner has given a setting a value.
 func (s state) isSet(name string) bool {
 	return slices.ContainsFunc(s.Settings, func(v config.Setting) bool { return v.Name == name && v.From != config.FromDefault })
+}
+
+// given returns the value that the settings file gives a setting, or "".
+func (s state) given(name string) (value string) {
+	for _, v := range s.Settings {
+		if v.Name == name && !slices.Contains([]string{config.FromDefault, config.FromFlag, config.FromEnvironment}, v.From) {
+			value = v.Value
+		}
+	}
+	return value
 }
 
 // addOutsideSettings counts what the running relay has from its unit or its flags as set, and takes the lifetimes
