@@ -36,9 +36,12 @@ func checkForm(link string, res *http.Response, page string) doctor.Finding {
 	for _, header := range res.Header.Values(policyHeader) {
 		policies = append(policies, strings.Split(header, ",")...)
 	}
+	const advice = "let the proxy neither add a policy nor change the script for this site; the relay sends a strict policy itself"
 	if slices.ContainsFunc(policies, func(policy string) bool { return !allowsScript(policy, keys) }) {
-		return hint("let the proxy neither add a policy nor change the script for this site; the relay sends a strict policy itself",
-			"the short link %s shows no form, because a %s forbids its script", link, policyHeader)
+		return hint(advice, "the short link %s shows no form, because a %s forbids its script", link, policyHeader)
+	}
+	if slices.ContainsFunc(policies, forbidsSending) {
+		return hint(advice, "the form of the short link %s cannot send, because a %s forbids that", link, policyHeader)
 	}
 	return doctor.Finding{Text: "the short link " + link + " leads to its form"}
 }
@@ -83,6 +86,14 @@ func allowsScript(policy string, keys []string) bool {
 	isNamed := slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(sources, key) })
 	allowsInline := hasKeyword(sources, "'unsafe-inline'") && !slices.ContainsFunc(sources, overridesInline().MatchString)
 	return !isSet || isNamed || allowsInline
+}
+
+// forbidsSending reports whether one policy stops the button of the form, or all of its requests. It trusts any host or scheme.
+func forbidsSending(policy string) bool {
+	flags, isSandboxed := directive(policy, "sandbox")
+	sources, isSet := directive(policy, "connect-src", "default-src")
+	isPlace := func(source string) bool { return strings.EqualFold(source, "'self'") || !strings.HasPrefix(source, "'") }
+	return isSandboxed && !hasKeyword(flags, "allow-forms") || isSet && !slices.ContainsFunc(sources, isPlace)
 }
 
 // directive returns the values of the first of the names that a policy has.

@@ -60,8 +60,8 @@ const (
 	works = "leads to its form"
 )
 
-func TestOnlyAPolicyThatForbidsTheScriptIsReported(t *testing.T) {
-	own := "default-src 'none'; script-src " + hashesOf([]byte(scriptMark))[0]
+func TestOnlyAPolicyThatStopsTheFormIsReported(t *testing.T) {
+	own := "default-src 'none'; connect-src 'self'; script-src " + hashesOf([]byte(scriptMark))[0]
 	const meta = `<META content="script-src &#39;self&#39;" http-equiv=content-security-policy>`
 	for _, tt := range []struct {
 		added, page string
@@ -77,6 +77,10 @@ func TestOnlyAPolicyThatForbidsTheScriptIsReported(t *testing.T) {
 		{"img-src *, script-src", form, true},
 		{"script-src 'unsafe-inline' 'nonce-n2'", form, true},
 		{"sandbox allow-forms", form, true},
+		{"sandbox allow-scripts", form, true},
+		{"sandbox allow-scripts allow-forms allow-same-origin; connect-src https:", form, false},
+		{"default-src 'none'; script-src 'unsafe-inline'", form, true},
+		{"default-src 'unsafe-inline'", form, true},
 	} {
 		header := http.Header{policyHeader: {own, tt.added}, policyHeader + "-Report-Only": {"default-src 'none'"}}
 		got := checkForm("link", &http.Response{Header: header}, tt.page)

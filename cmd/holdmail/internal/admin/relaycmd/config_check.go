@@ -38,7 +38,8 @@ func (c configCheck) Run(ctx context.Context) error {
 		loaded.Problems = append(loaded.Problems, namedFileProblems(loaded)...)
 		checkRestartKeepsMail(ctx, &loaded)
 		checkClosedWay(ctx, relay, &loaded)
-		for _, f := range linkcheck.Read(loaded.Config, relay.How()).Hints {
+		inForce, _ := relaycli.AskRelay(ctx, relay.Sockets(), control.InForce) // without it, the file alone counts
+		for _, f := range linkcheck.Read(linkcheck.Overridden(loaded, inForce), relay.How()).Hints {
 			loaded.Warnings = append(loaded.Warnings, f.Text+"; "+f.Hint)
 		}
 	}
