@@ -77,7 +77,7 @@ func (d Delete) guard(ctx context.Context, count int) error {
 	return d.GuardNumbers(ctx, "deletes message "+strings.ReplaceAll(strings.Trim(fmt.Sprint(d.Numbers), "[]"), " ", ", "), d.Numbers...)
 }
 
-// choose returns the entries with the numbers, or else those that have arrived before end and have opened.
+// choose returns the entries with the numbers, or else those that have arrived before end and have opened or are emptied.
 func (d Delete) choose(ctx context.Context, opener *letter.Opener, end time.Time) (chosen []inbox.Entry, err error) {
 	folder := opener.Inbox
 	if len(d.Numbers) > 0 {
@@ -90,7 +90,7 @@ func (d Delete) choose(ctx context.Context, opener *letter.Opener, end time.Time
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		case !e.Arrived.Before(end):
-		case folder.IsUnopened(e) || opener.Peek(e).Error != "":
+		case !e.IsEmptied() && (folder.IsUnopened(e) || opener.Peek(e).Error != ""):
 			spared = append(spared, strconv.Itoa(e.Number))
 		default:
 			chosen = append(chosen, e)

@@ -97,9 +97,10 @@ func (in Inbox) rememberOrEmpty(isChosen func(Entry) bool, removeFiles func(Entr
 			return err
 		}
 		f.Close()
+		os.Chtimes(e.Path, e.Arrived, e.Arrived) // this only matters if the entry stays
 	}
-	if err := in.remember(isChosen); err != nil {
-		return fmt.Errorf("the messages are emptied, but stay listed; delete them again with some more, or make other room: %w", err)
+	if err := in.remember(isChosen); err != nil { // the free blocks may have gone to root's reserve
+		return fmt.Errorf("the messages are emptied, but stay listed; make room on the disk, and delete them again: %w", err)
 	}
 	return nil
 }

@@ -9,7 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/disktest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
@@ -53,6 +55,31 @@ func TestDeleteWorksOnAFullDisk(t *testing.T) {
 			save(t, in, envelopes[kept:]...)
 			wantNew(t, in, strings.Join(envelopes[min(tt.shown, kept):kept], ""), 0)
 		})
+	}
+}
+
+// The blocks that a user frees go to root's reserve if root has used that. Files without blocks have the same effect.
+func TestMessagesThatAreEmptiedInVainKeepTheirArrival(t *testing.T) {
+	in := inbox.Inbox(disktest.Ext4(t))
+	save(t, in, "a", "b")
+	entries, err := in.NewExcept(nil)
+	arrived := time.Unix(1e9, 0)
+	for _, e := range entries {
+		err = errors.Join(err, os.Truncate(e.Path, 0), os.Truncate(e.Path, 9), os.Chtimes(e.Path, arrived, arrived))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	free := disktest.Fill(t, string(in))
+	if _, err := in.Delete(t.Context(), entries, noLinks); !durable.IsFull(err) || !strings.Contains(err.Error(), "make room") {
+		t.Fatalf("got %v, want a full disk, and the advice to make room", err)
+	}
+	free()
+	if left, err := in.NewExcept(nil); err != nil || len(left) != 2 || !left[0].Arrived.Equal(arrived) {
+		t.Errorf("got %+v, %v; want two entries of %v", left, err, arrived)
+	}
+	if deleted, err := in.Delete(t.Context(), entries, noLinks); deleted != 2 || err != nil {
+		t.Errorf("with room, Delete = %d, %v; want 2", deleted, err)
 	}
 }
 

@@ -61,6 +61,9 @@ type Entry struct {
 // IsNew reports whether the entry has not been shown before.
 func (e Entry) IsNew() bool { return e.Path != e.SeenAt }
 
+// IsEmptied reports whether the entry's file has no content, as after a Delete that has failed on a full disk.
+func (e Entry) IsEmptied() bool { return e.bytes == 0 }
+
 // OneOf returns a function that reports whether an entry has the id of one of these.
 func OneOf(entries []Entry) func(Entry) bool {
 	ids := make(map[string]bool, len(entries))
