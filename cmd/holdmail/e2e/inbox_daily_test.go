@@ -20,30 +20,36 @@ func checkInboxMarking(t *testing.T, b *tab) {
 	const newTurns = `[...document.querySelectorAll('#turns li:has(.new) .text')].map((e) => e.innerText)`
 	const rows = `[...document.querySelectorAll('#rows .start')].map((e) => e.innerText)`
 	_, ann, ben := annAndBen(t)
-	for _, text := range []string{"first", "second", "third", "fourth"} {
+	for _, text := range []string{"first", "second", "third", "fourth", "fifth"} {
 		ben.must(t, "send", "Ann", text)
 	}
 	b.openInbox(t, ann)
 	address := b.do(t, "evaluate", "location.href")
 	b.do(t, "click", "#only-new")
 	b.chooseRow(t, "third")
-	b.sees(t, "#others", "2 other new messages", "1 more message")
-	b.finds(t, rows, "fourth,third")
-	b.finds(t, newTurns, "fourth,second,first")
+	b.sees(t, "#others", "2 other new messages", "2 more messages")
+	b.finds(t, rows, "fifth,fourth,third")
+	b.finds(t, newTurns, "fifth,fourth,second,first")
 	b.sees(t, "#turns", "Open message 1")
 	b.do(t, "click", "#others button")
 	b.do(t, "press", "Enter")
 	b.sees(t, "#details", "Message 1")
-	b.finds(t, newTurns, "fourth,second")
+	b.finds(t, newTurns, "fifth,fourth,second")
+	// With no pause ending, only the owner's actions make the page ask for the list.
+	b.do(t, "evaluate", `(real => { setTimeout = (f, ms, ...a) => ms < 2000 && real(f, ms, ...a); })(setTimeout)`)
+	b.chooseRow(t, "fourth")
+	b.sees(t, "#details", "Message 4")
+	b.finds(t, newTurns, "fifth,second")
 	b.finds(t, "location.href", address)
 
 	b.do(t, "evaluate", "history.back()")
 	b.sees(t, "main", "Choose a message")
-	b.finds(t, rows, "fourth")
+	b.finds(t, rows, "fifth")
+	b.finds(t, "document.activeElement.innerText.includes('fifth')", "true")
 	b.do(t, "click", "#write")
 	b.do(t, "press", "Escape")
 	b.finds(t, "history.state", "null") // the next Back leaves the page
-	ann.reads(t, "fourth")
+	ann.reads(t, "fifth")
 }
 
 func checkInboxAttaching(t *testing.T, b *tab) {

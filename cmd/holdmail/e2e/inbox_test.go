@@ -176,6 +176,7 @@ func checkInboxReplies(t *testing.T, b *tab) {
 	}
 	b.do(t, "evaluate", "document.querySelector('#turns button').click()")
 	b.sees(t, "#turns li", "cancelled")
+	b.finds(t, "document.getElementById('outcome').innerText", "") // it has promised another try
 	command.Process.Signal(os.Interrupt)
 	command.prints(t, "run: holdmail outbox --send")
 	b.sees(t, "#problem", "does not respond")

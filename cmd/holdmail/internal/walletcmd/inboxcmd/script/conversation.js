@@ -1,6 +1,6 @@
 // Shows the conversation with a proved sender or a contact.
 /* global element, count, pause, part, setText, showItems, button, tag, stateTag, textOf, fullDate, senderOf, ask, reasonOf, refresh,
-  openMessage, RETRIES */
+  openMessage, clearOutcome, RETRIES */
 /* exported ConversationView */
 'use strict';
 
@@ -21,7 +21,7 @@ const MAX_STRANGER_LENGTH = 20_000; // of all whole texts
 
 /**
  * The messages that were marked with a later one, oldest first. They keep the word "new" while the owner opens only messages of
- * that group, because a turn leads to its files.
+ * the group that was new then, because a turn leads to its files.
  * @type {{group: Set<string>, unopened: Set<string>}}
  */
 let markedAlong = { group: new Set(), unopened: new Set() };
@@ -89,10 +89,8 @@ class ConversationView {
     const result = await ask('conversation', { with: this.did, count: asked, open: this.openID, backTo }, this.signal);
     this.result = result;
     if (result.hasAllUnread && this.onShown) {
-      for (const id of result.unreadBefore) {
-        markedAlong.group.add(id);
-        markedAlong.unopened.add(id);
-      }
+      for (const { received } of result.turns) if (received?.unread) markedAlong.group.add(received.id);
+      for (const id of result.unreadBefore) markedAlong.unopened.add(id);
       this.onShown(result.unreadBefore);
       this.onShown = undefined;
     }
@@ -178,7 +176,9 @@ class ConversationView {
     if (this.cancellations.get(message.id) === CANCELLING) return;
     this.cancellations.set(message.id, CANCELLING); // it waits for an attempt that is under way
     this.show();
-    this.cancellations.set(message.id, await ask('cancel', message).then(() => '', reasonOf));
+    const failure = await ask('cancel', message).then(() => '', reasonOf);
+    this.cancellations.set(message.id, failure);
+    if (!failure) clearOutcome(message.to);
     this.show();
     refresh();
   }
@@ -194,7 +194,7 @@ function othersIn(rows, openID) {
   const unread = rows.filter(({ id, unread }) => unread && id !== openID && !markedAlong.unopened.has(id));
   return [
     { oldest: marked.at(-1)?.id, label: `${count(marked.length, 'other new message')} from this sender, now marked as read` },
-    { oldest: unread.at(-1)?.id, label: `${count(unread.length, 'more message')} from this sender, still new` },
+    { oldest: unread.at(-1)?.id, label: `${count(unread.length, 'more message')} in this conversation, still new` },
   ].filter(({ oldest }) => oldest);
 }
 

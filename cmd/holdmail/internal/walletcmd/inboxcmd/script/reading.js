@@ -1,6 +1,6 @@
 // Runs the pane beside the list, which has the open message or a new one.
-/* global element, count, part, setText, showItems, code, ask, refresh, showPanes, showFailure, state, focusRow, clearFiles, showFiles,
-  ConversationView, writeTo, hideWriting, moveDraft, namingUI, nameSender, showHead, showOwnHead */
+/* global element, count, part, setText, showItems, code, ask, refresh, showPanes, showFailure, state, listQuery, focusRow, clearFiles,
+  showFiles, ConversationView, writeTo, hideWriting, moveDraft, namingUI, nameSender, showHead, showOwnHead */
 /* exported view, startReading, updateView, deleteMessages */
 'use strict';
 
@@ -80,13 +80,14 @@ function changeView(next) {
   clearFiles();
   hideWriting();
   showPanes();
+  if (listQuery.onlyNew) refresh(); // the row of the closed message must leave before the owner aims at the next
 }
 
 function backToList(isDeleted = false) {
   const id = view?.id ?? '';
   const hadFocus = readingUI.pane.contains(document.activeElement);
   changeView(undefined);
-  if (hadFocus || !isDeleted) focusRow(id, isDeleted);
+  if (hadFocus || !isDeleted) focusRow(id, isDeleted || listQuery.onlyNew);
 }
 
 /** Shows the box for a message to the chosen contact. It marks nothing as read, because the arrow keys pass each contact. */

@@ -1,6 +1,6 @@
 // Runs the box for a reply or a new message. Drafts exist only in the memory of this tab.
 /* global element, size, part, setText, showItems, button, dataURLOf, state, ask, reasonOf, refresh */
-/* exported startWriting, writeTo, hideWriting, moveDraft, RETRIES */
+/* exported startWriting, writeTo, hideWriting, moveDraft, clearOutcome, RETRIES */
 'use strict';
 
 /**
@@ -135,6 +135,16 @@ function moveDraft(from, to) {
   draft.files.push(...drafts.get(to)?.files ?? []);
   draft.text = [draft.text, drafts.get(to)?.text].filter(Boolean).join('\n');
   drafts.set(to, draft).delete(from);
+}
+
+/**
+ * Removes the outcome of a message that has left its draft.
+ * @param {string} did
+ */
+function clearOutcome(did) {
+  const draft = drafts.get(did);
+  if (draft && !hasContent(draft)) draft.outcome = '';
+  showDraft();
 }
 
 function hideWriting() {
