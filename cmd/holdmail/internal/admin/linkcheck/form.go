@@ -92,7 +92,9 @@ func allowsScript(policy string, keys []string) bool {
 func forbidsSending(policy string) bool {
 	flags, isSandboxed := directive(policy, "sandbox")
 	sources, isSet := directive(policy, "connect-src", "default-src")
-	isPlace := func(source string) bool { return strings.EqualFold(source, "'self'") || !strings.HasPrefix(source, "'") }
+	isPlace := func(source string) bool {
+		return strings.EqualFold(source, "'self'") || !strings.HasPrefix(source, "'")
+	}
 	return isSandboxed && !hasKeyword(flags, "allow-forms") || isSet && !slices.ContainsFunc(sources, isPlace)
 }
 
