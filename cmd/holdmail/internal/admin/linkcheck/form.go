@@ -95,7 +95,9 @@ func forbidsSending(policy string) bool {
 	isPlace := func(source string) bool {
 		return strings.EqualFold(source, "'self'") || !strings.HasPrefix(source, "'")
 	}
-	return isSandboxed && !hasKeyword(flags, "allow-forms") || isSet && !slices.ContainsFunc(sources, isPlace)
+	stopsButton := isSandboxed && !hasKeyword(flags, "allow-forms")
+	stopsRequests := isSet && !slices.ContainsFunc(sources, isPlace)
+	return stopsButton || stopsRequests
 }
 
 // directive returns the values of the first of the names that a policy has.
