@@ -69,10 +69,6 @@ func kindOf(e journal.Entry, t journal.Target) failureKind {
 	}
 }
 
-func hasFailed(t journal.Target) bool {
-	return t.State == journal.Refused || t.State == journal.SetAside
-}
-
 func isRefusedForPath(t journal.Target) bool { return t.State == journal.Refused && t.Tries == 0 }
 
 // failedLog is a summary of the deliveries that have failed or are failing.
@@ -117,7 +113,7 @@ func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
 func (l *failedLog) addFailed(e journal.Entry) {
 	i := slices.IndexFunc(e.Targets, func(t journal.Target) bool {
 		isOfHook := !t.Extra || slices.Contains(l.hooks[e.HookHash].To, t.To)
-		return isOfHook && hasFailed(t)
+		return isOfHook && t.Failed()
 	})
 	_, exists := l.hookOf(e)
 	standsIn := func(t journal.Target) bool { return !exists && t.Extra && t.State == journal.Accepted }
@@ -163,7 +159,7 @@ func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
 	what, do := key.words(h, l, found)
 	switch {
 	case hook.MaxAge > 0: // any other replay would skip it
-		do += adviseReplay("; then run %s if it is not too late for that", hook, found.entry, hasFailed)
+		do += adviseReplay("; then run %s if it is not too late for that", hook, found.entry, journal.Target.Failed)
 	case exists:
 		do += "; then run holdmail hook replay --failed --hook " + key.hook
 	default:

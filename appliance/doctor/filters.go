@@ -196,7 +196,7 @@ func (s *sample) adviseReplay(format string, e journal.Entry) string {
 			}
 		}
 	}
-	return adviseReplay(format, s.hook, e, func(t journal.Target) bool { return (isSkipped(t) || hasFailed(t)) && !accepted[t.To] })
+	return adviseReplay(format, s.hook, e, func(t journal.Target) bool { return (isSkipped(t) || t.Failed()) && !accepted[t.To] })
 }
 
 // add takes in an event, unless it is a ping or a challenge.

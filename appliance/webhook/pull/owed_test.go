@@ -1,6 +1,7 @@
 package pull_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -9,10 +10,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
-
-func hasFailed(t journal.Target) bool {
-	return t.State == journal.Refused || t.State == journal.SetAside
-}
 
 // listOwed returns the failed deliveries as doctor gets them.
 func (h *home) listOwed(j *journal.Journal) (all []journal.Entry) {
@@ -33,6 +30,18 @@ func (h *home) replayWith(status int, id, to string) {
 	h.replay(history.Selection{IDs: []string{id}}, to)
 	h.fail()
 }
+
+// remove lets a delivery leave the log, unless it waits.
+func (h *home) remove(j *journal.Journal, number uint64) error {
+	e, err := j.Find(number)
+	if err != nil {
+		return err
+	}
+	e.Arrived = h.now.Add(-h.limits.LogAge)
+	return errors.Join(j.Save(h.now, &e), j.Expire(h.now))
+}
+
+func (h *home) removeFirst() { h.useJournal(func(j *journal.Journal) error { return h.remove(j, 1) }) }
 
 // useJournal calls use while pull is stopped.
 func (h *home) useJournal(use func(*journal.Journal) error) {
@@ -124,14 +133,36 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 			h.hooks[0].To = []string{"http://b"}
 			h.replayWith(200, "d1", "http://b")
 		}},
-		{"only the ledger remembers", "", func(h *home) {
+		{"the replayed delivery has left the log", "", func(h *home) {
 			h.receiveDeliveries("github", 400, 400)
 			h.replayWith(200, "d1", "")
-			first := h.entry(1)
-			first.Arrived = h.now.Add(-8 * day)
-			h.useJournal(func(j *journal.Journal) error { return j.Save(h.now, &first) })
-			h.useJournal(func(j *journal.Journal) error { return j.Expire(h.now) })
-			h.expectStates("d2 refused")
+			h.removeFirst()
+			h.expectStates("d2 repeat")
+		}},
+		{"it was replayed to the corrected target, and has left the log", "", func(h *home) {
+			h.receiveDeliveries("github", 400, 400)
+			h.hooks[0].To = []string{"http://b"}
+			h.replayWith(200, "d1", "http://b")
+			h.removeFirst()
+		}},
+		{"the same by a replay of all failures", "", func(h *home) {
+			h.setOptions("order=strict")
+			h.receiveDeliveries("github", 400, 400)
+			h.hooks[0].To = []string{"http://b"}
+			h.answerWith(200, "d1")
+			h.replay(history.Selection{Failed: true}, "http://b")
+			h.removeFirst()
+		}},
+		{"a resend has taken over at the second target, and the third has accepted a replay", "", func(h *home) {
+			h.fail("d1")
+			h.receive("d1", eventOf("stripe", "e1", h.now))
+			h.receive("d2", eventOf("stripe", "e1", h.now.Add(time.Second)))
+			h.hooks[0].To = []string{"http://b"}
+			h.answerWith(400, "d1", "d2")
+			h.mustPullOnce()
+			h.hooks[0].To = []string{"http://c"}
+			h.receive("d3", eventOf("stripe", "e1", h.now.Add(2*time.Second)))
+			h.replayWith(200, "d3", "")
 		}},
 		{"only the log remembers", "", func(h *home) {
 			h.now, h.limits.LogAge = h.now.Add(-10*day), 30*day
@@ -173,10 +204,75 @@ func (h *home) dropStopped(id string) {
 }
 
 func TestAnotherProgramGetsOneDeliveryIfTheTargetsPreferDifferentOnes(t *testing.T) {
-	h := newSite(t, "to=http://a to=http://b")
-	h.receiveDeliveries("github", 200, 200)
-	h.replayWith(400, "d1", "http://a")
-	h.replayWith(400, "d2", "http://b")
-	h.replay(history.Selection{Failed: true}, "http://other")
-	h.expectRuns("d1 d1 d1 d2 d2")
+	for order, want := range map[string]string{"": "d2", " order=strict": "d1"} {
+		h := newSite(t, "to=http://a to=http://b"+order)
+		h.receiveDeliveries("github", 200, 200)
+		h.replayWith(400, "d1", "http://a")
+		h.replayWith(400, "d2", "http://b")
+		h.replay(history.Selection{Failed: true}, "http://other")
+		h.expectRuns("d1 d1 d1 d2 " + want)
+	}
+}
+
+func TestAReplayOfWhatIsOwedRunsNoEventTwice(t *testing.T) {
+	for _, tt := range []struct {
+		name, runs string
+		story      func(*home)
+	}{
+		{"refused", "d1", func(h *home) { h.receiveDeliveries("github", 400) }},
+		{"accepted", "", func(h *home) { h.receiveDeliveries("github", 200) }},
+		{"resend accepted", "", func(h *home) { h.receiveDeliveries("github", 400, 200) }},
+		{"resend accepted by the corrected target", "", func(h *home) {
+			h.receiveDeliveries("github", 400)
+			h.hooks[0].To = []string{"http://b"}
+			h.receiveDeliveries("github", 200)
+		}},
+		{"one of two targets has refused", "d1", func(h *home) {
+			h.hooks[0].To = []string{"http://a", "http://b"}
+			h.refuseAt("http://b")
+		}},
+		{"failed rerun", "", func(h *home) {
+			h.receiveDeliveries("github", 200)
+			h.replayWith(400, "d1", "")
+		}},
+		{"dropped", "d1", func(h *home) {
+			h.receiveDeliveries("github", 400)
+			h.dropStopped("d1")
+		}},
+		{"dropped, and the resend accepted", "", func(h *home) {
+			h.receiveDeliveries("stripe", 400)
+			h.dropStopped("d1")
+			h.receiveDeliveries("stripe", 200)
+		}},
+		{"skipped", "d1", func(h *home) {
+			h.setOptions("if=never=true")
+			h.receiveDeliveries("github", 200)
+		}},
+		{"superseded", "", func(h *home) {
+			h.setOptions("order=latest")
+			h.receiveDeliveries("github", 400)
+			h.receive("d2", eventOf("github", "e2", h.now))
+		}},
+		{"a repeat of a refused delivery", "d1", func(h *home) {
+			h.receiveDeliveries("github", 400, 400)
+			h.replayWith(400, "d2", "")
+		}},
+		{"a repeat of an accepted delivery", "", func(h *home) {
+			h.receiveDeliveries("github", 400, 400)
+			h.replayWith(200, "d2", "")
+		}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			h := newHome(t)
+			h.now = time.Now().Truncate(time.Second)
+			h.setOptions("to=http://a")
+			tt.story(h)
+			before := len(h.handler.deliveredIDs())
+			h.replay(history.Selection{IDs: []string{"d1"}, Owed: true}, "")
+			if ran := strings.Join(h.handler.deliveredIDs()[before:], " "); ran != tt.runs {
+				t.Errorf("the replay runs %q, want %q", ran, tt.runs)
+			}
+		})
+	}
 }

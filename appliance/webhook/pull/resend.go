@@ -62,8 +62,7 @@ func (p *Pull) yieldToUnsaved(d *pending) {
 // releaseResend hands over the withheld resend of a delivery that is refused or set aside.
 func (p *Pull) releaseResend(d *pending) {
 	for i, t := range d.entry.Targets {
-		failed := t.State == journal.Refused || t.State == journal.SetAside
-		if !failed || t.Known || t.Retry == "" {
+		if !t.Failed() || t.Known || t.Retry == "" {
 			continue
 		}
 		d.entry.Targets[i].Retry = ""

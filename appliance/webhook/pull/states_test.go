@@ -87,6 +87,7 @@ func TestRandomHistoriesFollowTheTable(t *testing.T) {
 					for range 25 {
 						steps[random.IntN(len(steps))]()
 					}
+					s.removeOldest()
 				}
 			})
 		}
@@ -145,6 +146,9 @@ func (s *story) step(column string, only uint64, do func(*pull.Pull, *history.Lo
 			if want == nil || !isMeant {
 				want = []journal.State{from}
 			}
+			if s.yieldsToReplay(column, only, e, was) {
+				want = []journal.State{journal.Repeat}
+			}
 			if s.hooks[0].Order == "latest" {
 				want = slices.Concat(want, s.table[from]["newer event"])
 			}
@@ -166,6 +170,14 @@ func (s *story) step(column string, only uint64, do func(*pull.Pull, *history.Lo
 	s.checkOwed(j)
 }
 
+// yieldsToReplay reports whether another delivery of a failure's event has just been replayed by its id to that target.
+func (s *story) yieldsToReplay(column string, replayed uint64, e journal.Entry, t journal.Target) bool {
+	if column != "replay by id" || e.Number == replayed || s.event(e) != s.event(s.before[replayed-1]) {
+		return false
+	}
+	return t.Failed() && slices.Contains([]string{"", t.To}, s.to)
+}
+
 // inHookOrder returns a delivery with only the targets of its hook, in their order.
 func inHookOrder(e journal.Entry) journal.Entry {
 	ordered := make([]journal.Target, 1)
@@ -182,32 +194,59 @@ func inHookOrder(e journal.Entry) journal.Entry {
 
 // isOwed reports whether a delivery has failed at a target, and no other delivery makes up for that.
 func (s *story) isOwed(log []journal.Entry, e journal.Entry, at int) bool {
-	t := e.Targets[at]
-	isRerun := s.reruns[at][e.ID] || t.Known
-	return hasFailed(t) && !slices.ContainsFunc(log, func(delivery journal.Entry) bool {
-		switch other := delivery.Targets[at]; {
-		case s.event(delivery) != s.event(e):
-			return false
-		case other.State == journal.Waiting:
-			return true
-		case isRerun:
-			return other.State == journal.Accepted && other.LastTry.After(t.LastTry)
-		default:
-			return s.accepted[at][s.event(e)] || other.Known
-		}
-	})
+	return e.Targets[at].Failed() && !slices.ContainsFunc(log, func(other journal.Entry) bool { return s.makesUp(other, e, at) })
 }
 
-// checkOwed compares the failures that doctor gets with those that are owed.
+// makesUp reports whether a delivery makes up for the failure of e at a target.
+func (s *story) makesUp(delivery, e journal.Entry, at int) bool {
+	t, other := e.Targets[at], delivery.Targets[at]
+	switch isRerun := s.reruns[at][e.ID] || t.Known; {
+	case s.event(delivery) != s.event(e):
+		return false
+	case other.State == journal.Waiting:
+		return true
+	case isRerun:
+		return other.State == journal.Accepted && other.LastTry.After(t.LastTry)
+	default:
+		return other.State == journal.Accepted || s.reruns[at][delivery.ID] || other.Known
+	}
+}
+
+// checkOwed compares the failures that doctor gets with those that are owed, and checks the delivery that makes up for each other one.
 func (s *story) checkOwed(j *journal.Journal) {
 	for _, shown := range s.listOwed(j) {
 		e := s.log[shown.Number-1]
 		for at, t := range inHookOrder(shown).Targets {
-			if got, want := hasFailed(t), s.isOwed(s.log, e, at); got != want {
+			if got, want := t.Failed(), s.isOwed(s.log, e, at); got != want {
 				s.Fatalf("%s is reported at %s: %v, want %v", e.ID, t.To, got, want)
+			}
+			if want := e.Targets[at].Failed() && !t.Failed(); want != (t.MadeUpBy != 0) {
+				s.Fatalf("%s has MadeUpBy %d at %s, want a number: %v", e.ID, t.MadeUpBy, t.To, want)
+			}
+			if t.MadeUpBy != 0 && !s.makesUp(s.log[t.MadeUpBy-1], e, at) {
+				s.Fatalf("delivery %d does not make up for %s at %s", t.MadeUpBy, e.ID, t.To)
 			}
 		}
 	}
+}
+
+// removeOldest lets the deliveries leave the log one by one, which must make no failure of a later one owed.
+func (s *story) removeOldest() {
+	s.useJournal(func(j *journal.Journal) error {
+		for _, oldest := range s.log {
+			if err := s.remove(j, oldest.Number); err != nil {
+				return err
+			}
+			for _, shown := range s.listOwed(j) {
+				for at, t := range inHookOrder(shown).Targets {
+					if shown.Number > oldest.Number && t.Failed() && !s.isOwed(s.log, s.log[shown.Number-1], at) {
+						s.Fatalf("%s is owed at %s once %s has left the log", shown.ID, t.To, oldest.ID)
+					}
+				}
+			}
+		}
+		return nil
+	})
 }
 
 // takesOver reports whether a withheld resend has just taken the place of a delivery that has failed.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -18,13 +19,19 @@ const maxChanges = 10_000
 //
 // What was withheld as a repeat, skipped, superseded or dropped is handed over only if the selection has its id. Without
 // ids, the filter and the order of a hook apply as they do to a new event. Only one delivery of each event is then
-// requeued, and the other failed ones become repeats.
+// requeued. In either case, the event's other failures at those targets become repeats.
 func (l *Log) Again(ctx context.Context, s Selection, to string) (numbers []uint64, err error) {
 	r := newReplay(l, s, to)
 	if err := r.read(); err != nil {
 		return nil, err
 	}
-	return l.changeAll(ctx, r.choose(), r.apply)
+	if !r.isByID() {
+		return l.changeAll(ctx, r.choose(), r.apply)
+	}
+	if _, err := l.changeAll(ctx, r.chooseNamed(), r.apply); err != nil {
+		return nil, err
+	}
+	return slices.Sorted(maps.Keys(r.runs)), nil
 }
 
 // Drop stops retrying deliveries, and clears their failed state. It returns the numbers of those that were waiting or had
@@ -33,7 +40,7 @@ func (l *Log) Drop(ctx context.Context, ids []string) (numbers []uint64, err err
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	isOpen := func(t journal.Target) bool { return t.State == journal.Waiting || hasFailed(t) }
+	isOpen := func(t journal.Target) bool { return t.State == journal.Waiting || t.Failed() }
 	for e, err := range l.findAll(ids) {
 		if err != nil {
 			return nil, err
@@ -63,10 +70,6 @@ func (l *Log) changeAll(ctx context.Context, numbers []uint64, change func(*jour
 	return numbers, nil
 }
 
-func hasFailed(t journal.Target) bool {
-	return t.State == journal.Refused || t.State == journal.SetAside
-}
-
 // isFailing applies journal.Entry.Failing to one target.
 func isFailing(t journal.Target) bool {
 	alone := journal.Entry{Targets: []journal.Target{t}}
@@ -74,7 +77,7 @@ func isFailing(t journal.Target) bool {
 }
 
 func isWithheld(t journal.Target) bool {
-	return t.State != journal.Waiting && t.State != journal.Accepted && !hasFailed(t)
+	return t.State != journal.Waiting && t.State != journal.Accepted && !t.Failed()
 }
 
 // apply requeues a delivery, except at targets where another delivery of its event is preferred.
@@ -86,12 +89,15 @@ func (r *replay) apply(e *journal.Entry) {
 	for i, t := range e.Targets {
 		preferred, passedOver := r.preferred[place{e.Number, t.To}]
 		yields := passedOver && (toOwnTargets || !runs)
-		switch {
+		switch by := r.replaced[place{e.Number, t.To}]; {
+		case by != 0 && !runs && t.Failed():
+			e.Targets[i] = withheldFor(by, t)
+		case r.leavesOut(e, t):
 		case r.concerns(t) && runs && !yields:
 			e.Targets[i] = r.requeued(e, t)
-		case r.concerns(t) && yields && hasFailed(t):
+		case r.concerns(t) && yields && t.Failed():
 			e.Targets[i] = withheldFor(preferred, t)
-		case r.isByID() && toOwnTargets && t.State == journal.Waiting:
+		case r.isByID() && runs && toOwnTargets && t.State == journal.Waiting:
 			e.Targets[i].Chosen = true
 		}
 	}
@@ -103,7 +109,7 @@ func (r *replay) concerns(t journal.Target) bool {
 	case r.to != "":
 		return t.To == r.to
 	case r.Failed:
-		return hasFailed(t) || isFailing(t)
+		return t.Failed() || isFailing(t)
 	case t.Extra:
 		return false
 	case t.State == journal.Waiting:
@@ -129,20 +135,17 @@ func (r *replay) requeued(e *journal.Entry, t journal.Target) journal.Target {
 	if onlyEndsBackoff {
 		next.Marked = t.Marked
 	}
-	if mayExpire && (hasFailed(t) || isFailing(t)) {
+	if mayExpire && (t.Failed() || isFailing(t)) {
 		next.Failure = cmp.Or(t.Error, fmt.Sprint("status ", t.Status))
 		next.Stdout, next.Stderr = t.Stdout, t.Stderr
 	}
 	return next
 }
 
-// withheldFor returns the target as a repeat of the preferred delivery. That number is 0 if only the ledger has the event.
+// withheldFor returns the target as a repeat of the preferred delivery.
 func withheldFor(preferred uint64, t journal.Target) journal.Target {
 	t.State, t.Marked = journal.Repeat, true
 	t.Error = fmt.Sprintf("withheld: delivery %d is another try of the same event", preferred)
-	if preferred == 0 {
-		t.Error = "withheld: the ledger has another try of the same event"
-	}
 	return t
 }
 

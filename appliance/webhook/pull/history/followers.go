@@ -52,7 +52,7 @@ func (l *Log) Follow(ctx context.Context, s Selection) entries {
 	})
 	return func(yield func(journal.Entry, error) bool) {
 		for e := range results {
-			if s.has(e) && !yield(e, nil) {
+			if s.has(e) && !yield(l.marked(e)) {
 				return
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"iter"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -34,6 +35,7 @@ type Selection struct {
 	// Samples has hashes of hooks, and makes List yield only their journal.Journal.Samples. A pull of 2f4cfdff or earlier ignores it.
 	Samples []string `json:"samples,omitempty"`
 	// Owed makes List show a failure as a repeat if another delivery has made up for it. A pull of 381a5649 or earlier ignores it.
+	// With IDs, it makes Again leave out each of their own targets that has had the event, or gets it from another delivery.
 	Owed bool `json:"owed,omitempty"`
 }
 
@@ -66,12 +68,31 @@ type Log struct {
 // entries yields deliveries until the first error.
 type entries = iter.Seq2[journal.Entry, error]
 
-// List yields deliveries in the order in which they came, or in the order of the ids, or as Newest says.
+// List yields deliveries in the order in which they came, or in the order of the ids, or as Newest says. Like Request and
+// Follow, it sets journal.Target.MadeUpBy.
 func (l *Log) List(_ context.Context, s Selection) entries {
-	if s.Owed {
-		return l.listOwed(s)
+	failures := s
+	if s.Newest == 0 { // this is quicker, and omits none
+		failures.Failed, failures.Samples = true, nil
 	}
-	return l.list(s)
+	return func(yield func(journal.Entry, error) bool) {
+		find := sync.OnceValues(func() (madeUp, error) { return l.findMadeUp(l.list(failures)) })
+		for e, err := range l.list(s) {
+			if err == nil && e.Failed() {
+				var m madeUp
+				m, err = find()
+				e = m.mark(e)
+			}
+			for i, t := range e.Targets {
+				if s.Owed && t.MadeUpBy != 0 {
+					e.Targets[i].State = journal.Repeat
+				}
+			}
+			if !yield(e, err) {
+				return
+			}
+		}
+	}
 }
 
 func (l *Log) list(s Selection) entries {
@@ -128,6 +149,9 @@ func (l *Log) find(id string) (journal.Entry, error) {
 // Request returns a delivery with its request. id is its number in the log, or its id of the relay.
 func (l *Log) Request(_ context.Context, id string) (Request, error) {
 	e, err := l.find(id)
+	if err == nil {
+		e, err = l.marked(e)
+	}
 	if err != nil {
 		return Request{}, err
 	}

@@ -20,9 +20,10 @@ type replay struct {
 	hooks map[string]pull.Hook // the keys are hashes of hooks; nil if the hooks are unknown
 
 	events    map[event][]delivery // the oldest delivery comes first
-	markers   map[[32]byte]int     // counts the deliveries of each event for which delivery.marks holds
 	runs      map[uint64]bool      // the numbers of the deliveries to requeue for some target
-	preferred map[place]uint64     // maps each delivery that is passed over to the number of the preferred one, or to 0
+	preferred map[place]uint64     // maps each delivery that is passed over to the number of the preferred one
+	replaced  map[place]uint64     // is like preferred, for failures that yield at any target unless their delivery runs
+	named     []journal.Entry      // the deliveries of a replay by id
 }
 
 // event names an event at one target.
@@ -47,13 +48,11 @@ type delivery struct {
 	stale                             bool      // pull does not renew its signature, which is too old for most programs
 	selected, waits, accepted, failed bool
 	known                             bool // the target has had the event, whatever becomes of another delivery
-	inLedger                          bool // it has failed, and the ledger has its event
-	marks                             bool // mayMark holds for one of its targets
 	unfit                             bool // it is too old, or would also go to targets that the hook has got since
 }
 
 func newReplay(l *Log, s Selection, to string) *replay {
-	r := &replay{Selection: s, log: l, to: to, events: map[event][]delivery{}, markers: map[[32]byte]int{}, runs: map[uint64]bool{}, preferred: map[place]uint64{}}
+	r := &replay{Selection: s, log: l, to: to, events: map[event][]delivery{}, runs: map[uint64]bool{}, preferred: map[place]uint64{}, replaced: map[place]uint64{}}
 	if l.Hooks == nil {
 		return r
 	}
@@ -68,22 +67,27 @@ func newReplay(l *Log, s Selection, to string) *replay {
 
 func (r *replay) isByID() bool { return len(r.IDs) > 0 }
 
-// read reads the selected deliveries, and the rest of the log if their events may have other deliveries that matter.
+// read reads the selected deliveries, and the other deliveries of their events.
 func (r *replay) read() error {
-	listed, byID := map[uint64]bool{}, r.isByID()
-	digests := map[[32]byte]bool{}
+	listed, digests := map[uint64]bool{}, map[[32]byte]bool{}
 	for e, err := range r.log.list(r.Selection) {
 		if err != nil {
 			return err
 		}
 		hasEvent := e.Event != [32]byte{}
-		listed[e.Number] = !byID
-		isSelectedAlone := !hasEvent && slices.ContainsFunc(e.Targets, r.selects)
-		if byID || isSelectedAlone {
-			r.runs[e.Number] = true
-		}
-		if hasEvent && (!byID || r.mayHideAcceptance(&e)) {
+		if hasEvent {
 			digests[e.Event] = true
+		}
+		switch {
+		case r.isByID():
+			r.named = append(r.named, e)
+			if !hasEvent {
+				r.add(&e, false)
+			}
+		case hasEvent:
+			listed[e.Number] = true
+		case slices.ContainsFunc(e.Targets, r.selects):
+			r.runs[e.Number] = true
 		}
 	}
 	return r.readEvents(digests, listed)
@@ -103,26 +107,16 @@ func (r *replay) readEvents(digests map[[32]byte]bool, listed map[uint64]bool) e
 	return nil
 }
 
-// mayHideAcceptance reports whether a target may have had an event although this delivery does not show it.
-func (r *replay) mayHideAcceptance(e *journal.Entry) bool {
-	seemsNew := func(t journal.Target) bool { return t.State != journal.Waiting && !t.Again().Known }
-	return (r.to != "" || slices.ContainsFunc(e.Targets, seemsNew)) && r.log.mayBeKnown(e)
-}
-
 // selects reports whether a replay without ids wants a target of a delivery that it has listed.
 func (r *replay) selects(t journal.Target) bool {
 	if r.Failed {
-		return hasFailed(t) || isFailing(t)
+		return t.Failed() || isFailing(t)
 	}
 	return !t.Extra && !isWithheld(t)
 }
 
 func (r *replay) add(e *journal.Entry, isListed bool) {
 	maxAge := r.hooks[e.HookHash].MaxAge
-	marks := slices.ContainsFunc(e.Targets, mayMark)
-	if marks {
-		r.markers[e.Event]++
-	}
 	removed, added := r.changedTargets(e)
 	for _, t := range e.Targets {
 		key, accepted := r.eventOf(e, t), t.State == journal.Accepted
@@ -134,12 +128,10 @@ func (r *replay) add(e *journal.Entry, isListed bool) {
 		}
 		r.events[key] = append(r.events[key], delivery{
 			place: place{e.Number, t.To}, selected: isListed && r.selects(t),
-			waits: t.State == journal.Waiting, accepted: accepted, failed: hasFailed(t),
+			waits: t.State == journal.Waiting, accepted: accepted, failed: t.Failed(),
 			id: e.ID, ran: ran, stale: isStale(e),
-			known:    accepted || t.Known,
-			inLedger: hasFailed(t) && r.log.isInLedger(e, t, key.to),
-			marks:    marks,
-			unfit:    tooOld || reachesNewTargets,
+			known: accepted || t.Known,
+			unfit: tooOld || reachesNewTargets,
 		})
 	}
 }
@@ -199,6 +191,38 @@ func (r *replay) changedTargets(e *journal.Entry) (removed, added []string) {
 	return removed, added
 }
 
+// chooseNamed is like choose for a replay by id.
+func (r *replay) chooseNamed() (numbers []uint64) {
+	running := map[event]uint64{}
+	for _, e := range r.named {
+		targets := []journal.Target{{To: r.to}}
+		if r.to == "" {
+			targets = slices.DeleteFunc(slices.Clone(e.Targets), func(t journal.Target) bool { return t.Extra || r.leavesOut(&e, t) })
+		}
+		for _, t := range targets {
+			running[r.eventOf(&e, t)] = e.Number
+		}
+		if len(targets) > 0 || !r.Owed {
+			r.runs[e.Number] = true
+		}
+	}
+	for key, number := range running {
+		numbers = append(numbers, r.replace(key, number)...)
+	}
+	return slices.AppendSeq(numbers, maps.Keys(r.runs))
+}
+
+// replace lets one delivery take the place of the failures of its event, and returns their numbers.
+func (r *replay) replace(key event, by uint64) (numbers []uint64) {
+	for _, d := range r.events[key] {
+		if d.failed {
+			r.replaced[d.place] = by
+			numbers = append(numbers, d.number)
+		}
+	}
+	return numbers
+}
+
 // choose decides which deliveries run, and returns the numbers of all deliveries that change.
 func (r *replay) choose() (numbers []uint64) {
 	chosen := map[event][]uint64{}
@@ -206,6 +230,9 @@ func (r *replay) choose() (numbers []uint64) {
 		best, found := r.best(key)
 		if !found {
 			continue
+		}
+		if r.to != "" && key.to == r.to && best.selected { // r.to may have taken the place of their target
+			numbers = append(numbers, r.replace(key, best.number)...)
 		}
 		if r.to != "" { // each original target may prefer a different delivery, but r.to must get only one
 			key.to = r.to
@@ -234,13 +261,13 @@ func (r *replay) choose() (numbers []uint64) {
 	return slices.AppendSeq(numbers, maps.Keys(r.runs))
 }
 
-// best returns the preferred delivery of an event, or the zero delivery if nothing is owed and the log has no accepted one. found is
-// false if none of the deliveries is selected.
+// best returns the preferred delivery of an event, or the one that makes up for its failures. found is false if none of the
+// deliveries is selected.
 func (r *replay) best(key event) (best delivery, found bool) {
 	deliveries, o := r.events[key], r.outcomeOf(key)
 	for _, d := range deliveries {
 		found = found || d.selected
-		mayRun := d.selected && !o.waits && (!r.Failed || o.owes(d))
+		mayRun := d.selected && o.waiting == 0 && (!r.Failed || o.owes(d))
 		olderComesFirst := key.strict && best.selected && !best.unfit
 		if mayRun && !olderComesFirst {
 			best = d
@@ -255,5 +282,5 @@ func (r *replay) best(key event) (best delivery, found bool) {
 	if i := slices.IndexFunc(deliveries, func(d delivery) bool { return d.accepted }); i >= 0 {
 		return deliveries[i], found
 	}
-	return delivery{}, found
+	return delivery{place: place{number: o.known}}, found
 }

@@ -115,7 +115,12 @@ type Target struct {
 	Failure string `json:"failure,omitempty"`
 	// Retry is the id of the sender's latest resend that was withheld while this delivery waited.
 	Retry string `json:"retry,omitempty"`
+	// MadeUpBy is the number of the delivery that makes up for this failure, as package history finds it. It is not saved.
+	MadeUpBy uint64 `json:"madeUpBy,omitempty"`
 }
+
+// Failed reports whether the target refused the delivery, or it was set aside.
+func (t Target) Failed() bool { return t.State == Refused || t.State == SetAside }
 
 // killed returns the target after a run that has left no result.
 func (t Target) killed() Target {
@@ -150,7 +155,7 @@ func (e *Entry) IsVisit() bool {
 func (e *Entry) Waits() bool { return e.has(Waiting) }
 
 // Failed reports whether a target refused the delivery, or it was set aside.
-func (e *Entry) Failed() bool { return e.has(Refused) || e.has(SetAside) }
+func (e *Entry) Failed() bool { return slices.ContainsFunc(e.Targets, Target.Failed) }
 
 // Failing reports whether the delivery waits for a target that has failed or cannot be reached.
 func (e *Entry) Failing() bool {
@@ -284,7 +289,7 @@ type storedTarget struct {
 }
 
 func (j *Journal) store(t Target) storedTarget {
-	t.Running = time.Time{}
+	t.Running, t.MadeUpBy = time.Time{}, 0
 	s := storedTarget{Target: t, Stderr: []byte(t.Stderr), Stdout: []byte(t.Stdout)}
 	if !t.Started.IsZero() {
 		s.Opening = j.runs.opening()
