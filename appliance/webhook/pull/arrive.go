@@ -106,7 +106,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 	if d.path, err = hook.route(path); err != nil {
 		if errors.Is(err, errOutside) && hook.Verify == "" { // with verify=, a replay identifies it
 			clean, _ := Hook{Paths: []string{"/"}}.route(path) // only the prefixes have refused it
-			identify(hook, clean, request).setEvent(&d.entry)
+			identify(hook, clean, request).withContent(hook, &d.entry, path, request).setEvent(&d.entry)
 		}
 		p.refusePath(d, hook, s.Live, err)
 		return taken // a refusal is a result too: the relay need not offer it again
@@ -125,6 +125,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 		d.entry.Verified = hook.Verify
 		id.former = append(id.former, unchecked.proofs()...) // the same request may have come before the hook had verify=
 	}
+	id = id.withContent(hook, &d.entry, path, request)
 	d.entry.Digests = id.digests
 	id.setEvent(&d.entry)
 	for _, to := range hook.targets() {
@@ -173,11 +174,11 @@ func (p *Pull) settleAtOnce(d *pending, live bool, status int) {
 	})
 }
 
-// The reasons shown for the state Repeat. They claim neither that the program received the earlier delivery, nor that the
-// bodies are equal.
+// The reasons shown for the state Repeat. None claims that the program received the earlier delivery.
 const (
 	withheldCopy   = "withheld: it is a copy of an earlier request, with the same id or signature"
 	withheldResend = "withheld: it has the same id as an earlier event"
+	withheldEqual  = "withheld: it equals an earlier request, and the hook has repeats=withhold"
 )
 
 // initialTarget returns the state in which a new delivery begins at a target.
@@ -188,12 +189,16 @@ func (p *Pull) initialTarget(to string, id identity) (journal.Target, error) {
 		case err != nil:
 			return t, err
 		case slices.Contains(id.own, digest):
+		case had && digest == id.content:
+			return journal.Target{To: to, State: journal.Repeat, Error: withheldEqual}, nil
 		case had && id.firstIsAmbiguous && i == 0:
 			t.Marked, t.Alike = true, true
 		case had && id.provesRepeat && i == 0:
 			return journal.Target{To: to, State: journal.Repeat, Error: withheldCopy}, nil
 		case had && (id.provesRepeat || slices.Contains(id.event, digest)):
 			return journal.Target{To: to, State: journal.Repeat, Error: withheldResend}, nil
+		case had && id.content != [32]byte{}: // Known would withhold all resends, although the target may have accepted none
+			t.Marked = true
 		case had:
 			t.Marked, t.Known = true, true
 		}

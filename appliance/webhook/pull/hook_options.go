@@ -46,6 +46,7 @@ var options = sync.OnceValue(func() []option {
 		{"unless", 2, quoted, repeated(func(h *Hook) *[]string { return &h.Unless }, addPattern)},
 		{"max-age", 2, dropped, single(func(h *Hook) *time.Duration { return &h.MaxAge }, parseDuration, durationText)},
 		{"order", 1, noSpaces, singleText(func(h *Hook) *string { return &h.Order }, parseOrder)},
+		{"repeats", 3, noSpaces, singleText(func(h *Hook) *string { return &h.Repeats }, parseRepeats)},
 		{"timeout", 1, dropped, single(func(h *Hook) *time.Duration { return &h.Timeout }, parseDuration, durationText)},
 		{"dir", 2, quoted, singleText(func(h *Hook) *string { return &h.Dir }, parseFolder)},
 		{"env", 2, quoted, repeated(func(h *Hook) *[]string { return &h.Env }, addVariable)},
@@ -93,7 +94,7 @@ func (h *Hook) Unset(option string) error {
 }
 
 // Version returns the version of the hooks file that the options of the hook need. The release e30bfcc2 reads version 0,
-// and 7f3a7dca version 1. A running pull that cannot read the file goes on with its former hooks.
+// 7f3a7dca version 1, and 30decd75 version 2. A running pull that cannot read the file goes on with its former hooks.
 func (h Hook) Version() (version int) {
 	if sender, _ := signature.Of(h.Verify); sender.IsToken() {
 		version = 2

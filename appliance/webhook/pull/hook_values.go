@@ -150,6 +150,16 @@ func parseOrder(text string) (string, error) {
 	return "", errors.New("want strict or latest")
 }
 
+// withhold is the only value of Hook.Repeats.
+const withhold = "withhold"
+
+func parseRepeats(text string) (string, error) {
+	if spelling.Word(text) != withhold {
+		return "", errors.New("want withhold; without this option, equal requests all run")
+	}
+	return withhold, nil
+}
+
 func parseDuration(text string) (time.Duration, error) {
 	d, err := spelling.Duration(text, 0)
 	if err != nil {

@@ -51,6 +51,9 @@ type Hook struct {
 	// Order holds for each path and target. With "strict", later events wait for an earlier one that fails. With "latest",
 	// only the newest of the events that wait is handed over. With "", later events pass one that fails.
 	Order string
+	// Repeats is "withhold" if requests with equal method, path, query and body are one event, unless the body is empty.
+	// With "", only the sender's id or signature proves a resend.
+	Repeats string
 	// Timeout is how long a program may take for one request. 0 means the timeout of its Handler.
 	Timeout time.Duration
 	// Dir is the full path of the working folder of scripts. Empty means the working folder of this process.

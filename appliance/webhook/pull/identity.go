@@ -24,7 +24,8 @@ type identity struct {
 	// provesRepeat means that a request with one of these digests is the same request. Otherwise both may be
 	// genuine: two heartbeats, or two events that differ in a header whose meaning is not known here.
 	provesRepeat bool
-	// event has the digest with the sender's id of the event, if there is one. It proves a repeat even without provesRepeat.
+	// event has the digest with the sender's id of the event, and content, if they exist. Each proves a repeat even without
+	// provesRepeat.
 	event [][sha256.Size]byte
 	// firstIsAmbiguous means that two events can have the same first digest, so that only the others prove a repeat.
 	firstIsAmbiguous bool
@@ -36,6 +37,10 @@ type identity struct {
 	former [][sha256.Size]byte
 	// resent is the digest that an event shares with its resends, if the sender signs each one anew. Otherwise it is zero.
 	resent [sha256.Size]byte
+	// hasIDInBody means that resent covers an id in the body, and no other part of the body.
+	hasIDInBody bool
+	// content is the digest of the request without its headers, if equal requests are one event. Otherwise it is zero.
+	content [sha256.Size]byte
 	// own are digests that this very delivery has put into the ledger before.
 	own [][sha256.Size]byte
 }
@@ -69,14 +74,39 @@ func (id identity) withResent(h Hook, path string, r webhook.Request) identity {
 	}
 	d.Write(body)
 	id.resent = [sha256.Size]byte(d.Sum(nil))
+	id.hasIDInBody = body == nil
 	id.digests = append(id.digests, id.resent)
 	return id
 }
 
-// addEventID adds the digest with the id that a sender known to package signature has given its event. The other digests
-// stay, so that the ledger finds a request that it has recorded without the id.
+// withContent makes equal requests one event, if the hook has repeats=withhold. Each counts as a resend that is signed anew,
+// because any header may have a signature. path is as the sender wrote it.
+func (id identity) withContent(h Hook, e *journal.Entry, path string, r webhook.Request) identity {
+	hasSignedID := id.hasIDInBody && id.neverResent // equal bodies are one event already
+	if h.Repeats != withhold || len(r.Body) == 0 || e.Trial != "" || hasSignedID {
+		return id
+	}
+	clean, _ := Hook{Paths: []string{"/"}}.route(path) // a malformed path reaches no program
+	d := sha256.New()
+	for _, s := range []string{"content for " + h.ID, r.Method, clean, r.Query()} {
+		writeWithLength(d, s)
+	}
+	d.Write(r.Body)
+	id.content = [sha256.Size]byte(d.Sum(nil))
+	if !id.hasIDInBody { // such an id also joins resends whose bodies differ, so it stays the event
+		if i := slices.Index(id.digests, id.resent); i >= 0 { // recorded, it would withhold the resend of a dropped delivery
+			id.digests, id.former = slices.Delete(id.digests, i, i+1), append(id.former, id.resent)
+		}
+		id.resent = id.content
+	}
+	id.addEventID(id.content)
+	return id
+}
+
+// addEventID adds a digest that only the deliveries of one event have. The other digests stay, so that the ledger finds a
+// request that it has recorded without this one.
 func (id *identity) addEventID(digest [sha256.Size]byte) {
-	id.event = [][sha256.Size]byte{digest}
+	id.event = append(id.event, digest)
 	if !slices.Contains(id.digests, digest) {
 		id.digests = append(id.digests[:min(len(id.digests), journal.MaxDigests-1)], digest)
 	}

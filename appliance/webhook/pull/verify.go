@@ -141,6 +141,7 @@ func (p *Pull) verifySaved(d *pending, hook Hook) error {
 	if err != nil {
 		return err
 	}
+	id = id.withContent(hook, &d.entry, path, request)
 	p.runFilter(d, hook, request)
 	id.neverResent = id.neverResent && d.filtered.skip == nil // a skipped event may come again
 	id.own = d.entry.Digests
