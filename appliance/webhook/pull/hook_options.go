@@ -96,9 +96,8 @@ func (h *Hook) Unset(option string) error {
 // Version returns the version of the hooks file that the options of the hook need. The release e30bfcc2 reads version 0,
 // 7f3a7dca version 1, and 30decd75 version 2. A running pull that cannot read the file goes on with its former hooks.
 func (h Hook) Version() (version int) {
-	if sender, _ := signature.Of(h.Verify); sender.IsToken() {
-		version = 2
-	}
+	sender, _ := signature.Of(h.Verify) // the zero Sender needs none
+	version = sender.HooksVersion
 	for _, o := range options() {
 		if len(o.values(&h)) > 0 {
 			version = max(version, o.version)

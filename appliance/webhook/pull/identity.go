@@ -64,7 +64,7 @@ func identify(h Hook, path string, r webhook.Request) identity {
 
 // withResent adds a digest that an event shares with its resends, if the sender gives it an id and signs each one anew.
 func (id identity) withResent(h Hook, path string, r webhook.Request) identity {
-	event, body := signature.ResendID(r)
+	event, body := signature.ResendID(r, h.Verify)
 	if event == "" {
 		return id
 	}

@@ -123,6 +123,9 @@ func eventOf(sender, id string, at time.Time) webhook.Request {
 		body = `{"event_id":"` + id + `"}`
 		return post(body, [2]string{"X-Slack-Request-Timestamp", now},
 			[2]string{"X-Slack-Signature", fmt.Sprintf("v0=%x", mac(sha256.New, senderSecret, "v0:"+now+":"+body))})
+	case "paddle":
+		body = `{"event_id":"` + id + `","notification_id":"` + now + `"}`
+		return post(body, [2]string{"Paddle-Signature", fmt.Sprintf("ts=%s;h1=%x;h1=00", now, mac(sha256.New, senderSecret, now+":"+body))})
 	case "standard", "svix":
 		prefix := map[string]string{"standard": "Webhook-", "svix": "Svix-"}[sender]
 		return post(body, [2]string{prefix + "Id", id}, [2]string{prefix + "Timestamp", now},
@@ -185,6 +188,7 @@ func TestSequencesOfEachSender(t *testing.T) {
 	}{
 		{"stripe", "d1 d4", usual + ", d5 aside", 401},
 		{"slack", "d1 d4", usual, 0},
+		{"paddle", "d1 d4", usual + ", d5 aside", 401},
 		{"standard", "d1 d4", usual + ", d5 aside", 401},
 		{"svix", "d1 d4", usual + ", d5 aside", 401},
 		{"twilio", "d1 d4*", usual + ", d5 aside", 401},
@@ -225,15 +229,15 @@ func TestSequencesOfEachSender(t *testing.T) {
 	}
 }
 
-// senderNames returns the values of Hook.Verify, except token, which has no ids of its own.
+// senderNames returns the values of Hook.Verify, except hmac: and token, which have no ids of their own.
 func senderNames() []string {
 	all, _ := pull.Senders()
-	return strings.Fields(regexp.MustCompile(`\(.*?\)|,| or token`).ReplaceAllString(all, " "))
+	return strings.Fields(regexp.MustCompile(`\(.*?\)|,|hmac:HEADER or token`).ReplaceAllString(all, " "))
 }
 
 // d1 is an event, d2 a copy of that request, and d3 an equal second event. d4 is a copy after the hook has got verify=.
 func TestTheIDOfEachSenderProvesARepeatWithoutASecret(t *testing.T) {
-	for _, name := range senderNames() {
+	for _, name := range slices.DeleteFunc(senderNames(), func(name string) bool { return name == "paddle" }) {
 		t.Run(name, func(t *testing.T) {
 			h := newHomeFor(t, "")
 			sender, _ := signature.Of(name)
@@ -251,6 +255,14 @@ func TestTheIDOfEachSenderProvesARepeatWithoutASecret(t *testing.T) {
 			h.expectHanded("d1 d3")
 		})
 	}
+}
+
+func TestWithoutVerifyEachRequestOfPaddleRuns(t *testing.T) {
+	h := newHome(t)
+	for i, after := range []time.Duration{0, 0, time.Second} {
+		h.receive(fmt.Sprint("d", i+1), eventOf("paddle", "e1", h.now.Add(after)))
+	}
+	h.expectHanded("d1 d2* d3")
 }
 
 func fromBitbucket(id string, more ...[2]string) webhook.Request {
@@ -402,6 +414,7 @@ func TestSenderImpliesADeadlineUnlessTheHookHasOne(t *testing.T) {
 		"verify=slack": 2.5, "verify=slack deadline=1s": 1, "deadline=5s verify=slack": 5,
 		"verify=stripe": 0, "verify=standard": 0, "verify=svix": 0, "verify=twilio": 0, "verify=github": 0,
 		"verify=gitlab": 0, "verify=bitbucket": 0, "verify=shopify": 4, "verify=shopify deadline=9s": 9, "deadline=9s": 9,
+		"verify=paddle": 4, "verify=hmac:X-Signature": 0,
 	} {
 		h := newHome(t)
 		hooks, err := pull.ParseHooks(strings.NewReader("app secret-id " + options))

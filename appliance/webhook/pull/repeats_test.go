@@ -53,7 +53,8 @@ func TestWhichRequestsAreOneEventWithRepeatsWithhold(t *testing.T) {
 // eachWithholdingHook runs a test for each kind of verify=. equal returns the nth request of one event.
 func eachWithholdingHook(t *testing.T, test func(h *home, equal func(n int) webhook.Request)) {
 	for _, tt := range []struct{ verify, sender string }{
-		{"", ""}, {"token", ""}, {"", "github"}, {"github", "github"}, {"", "standard"}, {"standard", "standard"}, {"stripe", "stripe"},
+		{"", ""}, {"token", ""}, {"hmac:X-Hub-Signature-256", "github"}, {"paddle", "paddle"},
+		{"", "github"}, {"github", "github"}, {"", "standard"}, {"standard", "standard"}, {"stripe", "stripe"},
 	} {
 		t.Run(tt.verify+" "+tt.sender, func(t *testing.T) {
 			h := newHomeFor(t, tt.verify)
@@ -172,7 +173,7 @@ func TestTheIDOfAnEventFromBeforeRepeatsWithholdStillCounts(t *testing.T) {
 func TestOnlyNewOptionsRaiseTheVersionOfAHook(t *testing.T) {
 	for options, want := range map[string]int{
 		"": 0, "verify=stripe": 0, "order=strict": 1, "verify=token:X-Key": 2, "max-age=1m": 2,
-		"repeats=Withhold": 3, "verify=token repeats=withhold": 3,
+		"repeats=Withhold": 3, "verify=token repeats=withhold": 3, "verify=paddle": 3, "verify=hmac:X-Signature order=strict": 3,
 	} {
 		hooks, err := pull.ParseHooks(strings.NewReader("app secret-id " + options))
 		if err != nil {

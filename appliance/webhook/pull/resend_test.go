@@ -69,7 +69,7 @@ func TestAResendDoesNotEndRetryAfter(t *testing.T) {
 }
 
 func TestAReplayRunsOneDeliveryForEachSender(t *testing.T) {
-	for _, sender := range []string{"stripe", "slack", "standard", "svix", "gitlab", "gitlab signing", "github", "bitbucket", "shopify", "twilio"} {
+	for _, sender := range []string{"stripe", "slack", "paddle", "standard", "svix", "gitlab", "gitlab signing", "github", "bitbucket", "shopify", "twilio"} {
 		t.Run(sender, func(t *testing.T) {
 			h := newHomeFor(t, strings.Fields(sender)[0])
 			h.receiveDeliveries(sender, 400, 400)

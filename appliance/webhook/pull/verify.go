@@ -57,7 +57,7 @@ func (h Hook) verify(relay string, r webhook.Request, path string, received time
 	if err != nil {
 		return identity{}, err
 	}
-	if sender.IsToken() {
+	if sender.IsUnlisted() {
 		clean, _ := h.route(path) // a request to a wrong path reaches no program
 		return identify(h, clean, r), nil
 	}

@@ -371,14 +371,16 @@ func (h *home) pullOnceTo(target string) {
 	}
 }
 
-func TestATokenChangesNothingAboutRepeats(t *testing.T) {
-	token, key := [2]string{"Authorization", senderSecret}, [2]string{"Idempotency-Key", "1"}
-	other := post("press", token)
+func TestATokenOrAnHMACChangesNothingAboutRepeats(t *testing.T) {
+	signed := func(body string, more ...[2]string) webhook.Request {
+		return post(body, append(more, [2]string{"Authorization", senderSecret}, [2]string{"X-Mac", hex.EncodeToString(mac(sha256.New, senderSecret, body))})...)
+	}
+	key, other := [2]string{"Idempotency-Key", "1"}, signed("press")
 	other.URL += "&off"
-	for _, options := range []string{"", "verify=token"} {
+	for _, options := range []string{"", "verify=token", "verify=hmac:X-Mac"} {
 		h := newHome(t)
 		h.setOptions(options)
-		for i, r := range []webhook.Request{post("press", token), post("press", token), other, post("x", token, key), post("x", token, key)} {
+		for i, r := range []webhook.Request{signed("press"), signed("press"), other, signed("x", key), signed("x", key)} {
 			h.receive(fmt.Sprint("d", i+1), r)
 		}
 		h.expectStates("d1 accepted, d2 accepted, d3 accepted, d4 accepted, d5 repeat")

@@ -42,11 +42,12 @@ func (s Sender) typeIn(body []byte) (field, name string) {
 }
 
 // ResendID returns what an event and its resends have in common, if the headers show a sender that signs each anew: an id in
-// the body, or an id in a header together with the body. id is "" if there is none.
-func ResendID(r webhook.Request) (id string, body []byte) {
+// the body, or an id in a header together with the body. id is "" if there is none. named is the sender that the hook names.
+func ResendID(r webhook.Request, named string) (id string, body []byte) {
 	for _, s := range senders() {
 		signed, err := header(r, s.signedIDHeader)
-		if s.signedIDHeader == "" || err != nil {
+		isIgnored := s.onlyIfNamed && s.Name != named
+		if s.signedIDHeader == "" || err != nil || isIgnored {
 			continue
 		}
 		if prefix, isID := strings.CutSuffix(s.signedIDHeader, "Id"); isID {

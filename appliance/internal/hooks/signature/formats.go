@@ -25,30 +25,58 @@ func stripeKeys(secret string) ([][]byte, error) {
 
 func stripeText(time string, body []byte) [][]byte { return [][]byte{[]byte(time + "."), body} }
 
-func readStripe(r webhook.Request) (c claim, err error) {
-	value, err := header(r, "Stripe-Signature")
+func readStripe(r webhook.Request) (claim, error) {
+	c, err := readItems(r, "Stripe-Signature", ",", "t", "v1")
+	c.signed = stripeText(c.time, r.Body)
+	return c, err
+}
+
+// readItems reads a header that lists a time and signatures with SHA-256 in hex, each as name=value.
+func readItems(r webhook.Request, headerName, separator, timeName, macName string) (c claim, err error) {
+	value, err := header(r, headerName)
 	if err != nil {
 		return c, err
 	}
-	for item := range strings.SplitSeq(value, ",") {
+	for item := range strings.SplitSeq(value, separator) {
 		switch name, text, _ := strings.Cut(strings.TrimSpace(item), "="); name {
-		case "t":
+		case timeName:
 			c.time = text
-		case "v1":
+		case macName:
 			c.macs = append(c.macs, fromHex(text))
 		}
 	}
 	if c.time == "" {
-		return c, errors.New("its Stripe-Signature has no time")
+		return c, errors.New("its " + headerName + " has no time")
 	}
 	c.hash = sha256.New
-	c.signed = stripeText(c.time, r.Body)
 	return c, nil
 }
 
 func signStripe(r webhook.Request, keys [][]byte, _ string, now time.Time) [][2]string {
 	sum := mac(sha256.New, keys[0], stripeText(unix(now), r.Body))
 	return [][2]string{{"Stripe-Signature", "t=" + unix(now) + ",v1=" + hex.EncodeToString(sum)}}
+}
+
+// Paddle sends Paddle-Signature: ts=<time>;h1=<hex>, with an h1 for each secret that is in use.
+
+func paddleKeys(secret string) ([][]byte, error) {
+	if hasAnyPrefix(secret, "pdl_live_apikey_", "pdl_sdbx_apikey_") {
+		return nil, errors.New("this is a key for Paddle's API: want the secret key of the notification destination, which starts with pdl_ntfset_")
+	}
+	return plainKeys(secret)
+}
+
+func paddleText(time string, body []byte) [][]byte { return [][]byte{[]byte(time + ":"), body} }
+
+func readPaddle(r webhook.Request) (claim, error) {
+	c, err := readItems(r, "Paddle-Signature", ";", "ts", "h1")
+	c.signed = paddleText(c.time, r.Body)
+	return c, err
+}
+
+func signPaddle(r webhook.Request, keys [][]byte, _ string, now time.Time) [][2]string {
+	sum := mac(sha256.New, keys[0], paddleText(unix(now), r.Body))
+	return [][2]string{{"Paddle-Signature", "ts=" + unix(now) + ";h1=" + hex.EncodeToString(sum)}}
 }
 
 // Slack sends X-Slack-Request-Timestamp: <time> and X-Slack-Signature: v0=<hex>.

@@ -17,6 +17,8 @@ type Sender struct {
 	spellings []string
 	// alsoFor names the senders that are checked as this one. It is "" for most senders.
 	alsoFor string
+	// HooksVersion is the version of the hooks file from which a hook can name it.
+	HooksVersion int
 	// Deadline is how long a relay may hold the sender, which leaves time for the way there and back. It is 0 if the
 	// sender waits ten seconds or more.
 	Deadline time.Duration
@@ -34,12 +36,16 @@ type Sender struct {
 	signNew firstSigner
 	// tokenHeader has the secret itself, which passes in the place of a signature. It is "" for most senders.
 	tokenHeader string
+	// hmacHeader has an HMAC of the body in any form, which takes the place of read. It is set only for hmac:.
+	hmacHeader string
 	// idHeaders may have the id of an event, which no signature covers. The first one that a request has counts.
 	idHeaders []string
 	// signedIDHeader differs between any two events, and the signature covers it. A sender that signs a time needs one.
 	signedIDHeader string
 	// idField has the id of an event in the JSON of the body, if signedIDHeader differs in its resends too.
 	idField string
+	// onlyIfNamed means that its ids count only at a hook that names it, because other hooks rely on getting its resends.
+	onlyIfNamed bool
 	// isProbe recognises the unsigned requests with which the sender tests a URL. It is nil if there are none.
 	isProbe func(r webhook.Request) bool
 	// isChallenge recognises the signed check of a new URL, which the program answers. It is nil if there is none.
@@ -75,6 +81,14 @@ func senders() []Sender {
 			signNew: signedBy(signSlack), isProbe: isSlackProbe, isChallenge: isSlackChallenge,
 			signedIDHeader: "X-Slack-Signature", idField: "event_id", typeFields: []string{"event.type", "type"}, envelope: "type=event_callback",
 			usualHeaders: []string{"User-Agent: Slackbot 1.0 (+https://api.slack.com/robots)"},
+		},
+
+		// It waits five seconds, and its libraries refuse a signature after as many. The id is in the body, and a resend has a
+		// new time. Sources: developer.paddle.com/webhooks/about, and the npm package @paddle/paddle-node-sdk.
+		{
+			Name: "paddle", HooksVersion: 3, Deadline: 4 * time.Second, knownBy: "Paddle-Signature", keys: paddleKeys, read: readPaddle,
+			sign: signPaddle, signNew: signedBy(signPaddle), signedIDHeader: "Paddle-Signature", idField: "event_id", onlyIfNamed: true,
+			typeFields: []string{"event_type"}, usualHeaders: []string{"User-Agent: Paddle", "Paddle-Version: 1"},
 		},
 
 		// The id is in Webhook-Id.
@@ -150,7 +164,7 @@ func senders() []Sender {
 	}
 }
 
-// Of returns the sender with a name, in any case. Beside those in the table, there are token and token:HEADER.
+// Of returns the sender with a name, in any case. Beside those in the table, there are hmac:HEADER, token and token:HEADER.
 func Of(name string) (Sender, error) {
 	name = strings.ToLower(name)
 	if name == tokenName {
@@ -158,6 +172,9 @@ func Of(name string) (Sender, error) {
 	}
 	if header, ok := strings.CutPrefix(name, tokenName+":"); ok {
 		return tokenSender(header)
+	}
+	if kind, header, _ := strings.Cut(name, ":"); kind == hmacName {
+		return hmacSender(header)
 	}
 	for _, s := range named() {
 		if s.Name == name || slices.Contains(s.spellings, name) {
@@ -186,7 +203,7 @@ func Names() string {
 		}
 		names = append(names, s.Name)
 	}
-	return orList(append(names, tokenName))
+	return orList(append(names, hmacName+":HEADER", tokenName))
 }
 
 // NamesWithTypes is like Names for the senders that have types of event, each with the usual place of the type.
@@ -219,7 +236,8 @@ func DeadlineOf(h http.Header) time.Duration {
 // that sender. Names such as X-Request-Id are in common use, so they count only beside the sender's header for the type.
 func IDOf(r webhook.Request) (name, value string) {
 	for _, s := range senders() {
-		if _, err := header(r, s.typeHeader); s.typeHeader != "" && err != nil {
+		_, err := header(r, s.typeHeader)
+		if lacksType := s.typeHeader != "" && err != nil; lacksType || s.onlyIfNamed {
 			continue
 		}
 		for _, name := range append([]string{s.signedIDHeader}, s.idHeaders...) {

@@ -46,7 +46,10 @@ func TestEachRowIsComplete(t *testing.T) {
 		if timed && s.sign == nil {
 			t.Errorf("%s signs a time, so its row needs sign, or a late event would reach the program with an old signature", s.Name)
 		}
-		if name, _ := IDOf(r); name == "" || timed && s.signedIDHeader == "" || !timed && len(s.idHeaders) == 0 {
+		if name, _ := IDOf(r); (name == "") != s.onlyIfNamed {
+			t.Errorf("without verify=, the id of %s is in the header %q, although onlyIfNamed is %t", s.Name, name, s.onlyIfNamed)
+		}
+		if timed && s.signedIDHeader == "" || !timed && len(s.idHeaders) == 0 {
 			t.Errorf("the row of %s lacks the header with the id of an event: signedIDHeader if it signs a time, and otherwise idHeaders", s.Name)
 		}
 		headers := http.Header{}

@@ -59,6 +59,9 @@ type Arrival struct {
 
 // Check returns an error unless one of the secrets has signed a request when it arrived, or is its token.
 func (s Sender) Check(a Arrival, secrets []string) (Proof, error) {
+	if s.hmacHeader != "" {
+		return s.checkHMAC(a.Request, secrets)
+	}
 	if s.hasToken(a.Request, secrets) {
 		return Proof{Signed: [][]byte{a.Request.Body}, ID: s.id(a.Request)}, nil
 	}

@@ -1,6 +1,8 @@
 package signature
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -195,6 +197,23 @@ func TestGiteaMaySignOnlyThePayloadOfAForm(t *testing.T) {
 		e.Request.Body, e.Request.Headers = []byte(tt.body), append(e.Request.Headers, tt.header)
 		if err := e.check(t); (err == nil) != tt.passes {
 			t.Errorf("%s with %s: got %v, want it to pass: %v", tt.body, tt.header[0], err, tt.passes)
+		}
+	}
+}
+
+func TestPaddleWantsItsSecretKeyAndATime(t *testing.T) {
+	s, _ := Of("paddle")
+	if err := s.CheckSecret("pdl_live_apikey_01"); err == nil {
+		t.Error("a key for the API passes as a secret")
+	}
+	right := fmt.Sprintf("h1=%x", sumOf(sha256.New, "key", "1000:body"))
+	for value, passes := range map[string]bool{
+		"ts=1000;" + right: true, "ts=1000;h1=00;" + right: true, "ts=1000;" + right + ";h1=00": true,
+		"ts=1001;" + right: false, right: false, "ts=1000": false,
+	} {
+		_, err := s.Check(Arrival{Request: request("body", "Paddle-Signature", value), Received: time.Unix(1010, 0)}, []string{"key"})
+		if (err == nil) != passes {
+			t.Errorf("%s: got %v, want it to pass: %t", value, err, passes)
 		}
 	}
 }

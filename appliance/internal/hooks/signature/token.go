@@ -3,7 +3,6 @@ package signature
 import (
 	"cmp"
 	"crypto/hmac"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -22,21 +21,31 @@ const (
 
 var headerName = lazy.Regexp(`^[\w.-]{1,100}$`)
 
+// chosenHeader returns the canonical name of a header that the owner has chosen. want and example are for its errors.
+func chosenHeader(name, want, example string) (string, error) {
+	name = http.CanonicalHeaderKey(name)
+	_, exampleName, _ := strings.Cut(example, ":")
+	switch {
+	case !headerName().MatchString(name):
+		return "", fmt.Errorf("want %s and the name of a header, such as %s", want, example)
+	case hookheader.IsForRelay(name), name == "Host", name == "Content-Length", strings.HasPrefix(name, "Holdmail-"):
+		return "", fmt.Errorf("the header %s is not passed on: choose another, such as %s", name, exampleName)
+	}
+	return name, nil
+}
+
 // tokenSender returns the sender that has the secret itself in a header, and signs nothing.
 func tokenSender(header string) (Sender, error) {
-	header = http.CanonicalHeaderKey(header)
-	switch {
-	case !headerName().MatchString(header):
-		return Sender{}, errors.New("want token, or token: and the name of a header, such as token:X-Deploy-Token")
-	case hookheader.IsForRelay(header), header == "Host", header == "Content-Length", strings.HasPrefix(header, "Holdmail-"):
-		return Sender{}, fmt.Errorf("the header %s is not passed on: choose another, such as X-Deploy-Token", header)
+	header, err := chosenHeader(header, "token, or token:", "token:X-Deploy-Token")
+	if err != nil {
+		return Sender{}, err
 	}
 	name, scheme := tokenName+":"+header, ""
 	if header == authorization {
 		name, scheme = tokenName, "Bearer "
 	}
 	return Sender{
-		Name: name, keys: plainKeys, tokenHeader: header,
+		Name: name, HooksVersion: 2, keys: plainKeys, tokenHeader: header,
 		read: func(webhook.Request) (claim, error) { return claim{}, errWrongToken },
 		signNew: func(r *webhook.Request, _ string, keys [][]byte, _ time.Time) {
 			r.Headers = append(r.Headers, [2]string{header, scheme + string(keys[0])})
@@ -44,8 +53,8 @@ func tokenSender(header string) (Sender, error) {
 	}, nil
 }
 
-// IsToken reports whether only a token is known of the sender, and not how it tells its events apart.
-func (s Sender) IsToken() bool { return strings.HasPrefix(s.Name, tokenName) }
+// IsUnlisted reports whether only a token or an HMAC is known of the sender, and not how it tells its events apart.
+func (s Sender) IsUnlisted() bool { return strings.HasPrefix(s.Name, tokenName) || s.hmacHeader != "" }
 
 // hasToken reports whether a request has one of the secrets as its token.
 func (s Sender) hasToken(r webhook.Request, secrets []string) bool {

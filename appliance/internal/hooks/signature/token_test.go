@@ -8,6 +8,7 @@ import (
 func TestTheSpellingsOfASender(t *testing.T) {
 	for typed, want := range map[string]string{
 		"Gitea": "github", "forgejo": "github", "TOKEN": "token", "token:authorization": "token", "token:x-API-key": "token:X-Api-Key",
+		"HMAC:linear-signature": "hmac:Linear-Signature", "hmac": "", "hmac:": "", "hmac:a:b": "", "hmac:Holdmail-Test": "", "hmacs": "",
 		"tokens": "", "token:": "", "token:a:b": "", "token:cookie": "", "token:Host": "", "token:X-Real-IP": "", "token:Holdmail-Test": "",
 	} {
 		if s, err := Of(typed); s.Name != want || (err != nil) != (want == "") {

@@ -107,7 +107,9 @@ func TestAFolderIsSavedAsAFullPath(t *testing.T) {
 }
 
 func TestACommentIsNoTokenButATokenMayHaveAHash(t *testing.T) {
-	f := newHomeWithHooks(t, "a 1\n")
-	f.mustRun("set", "a", "--verify", "token", "--secret-file", f.write("secret", "#\n# for CI\n#a1 #b2\n"))
-	f.wantSecret("a", "#a1 #b2")
+	for _, sender := range []string{"token", "hmac:X-Signature"} {
+		f := newHomeWithHooks(t, "a 1\n")
+		f.mustRun("set", "a", "--verify", sender, "--secret-file", f.write("secret", "#\n# for CI\n#a1 #b2\n"))
+		f.wantSecret("a", "#a1 #b2")
+	}
 }

@@ -13,6 +13,7 @@ func TestTheDoubtsOfAFilterAreDecidedForEachSender(t *testing.T) {
 	type traits struct{ hasBranches, hasSpacesInTypes bool }
 	decided := map[string]traits{
 		"stripe": {}, "slack": {}, "standard": {}, "svix": {}, "twilio": {}, "shopify": {}, "token": {},
+		"paddle": {}, "hmac:HEADER": {},
 		"github": {hasBranches: true}, "bitbucket": {hasBranches: true}, "gitlab": {hasBranches: true, hasSpacesInTypes: true},
 	}
 	all, _ := pull.Senders()

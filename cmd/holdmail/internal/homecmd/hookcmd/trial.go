@@ -63,9 +63,13 @@ func (c hookTest) Run(ctx context.Context) error {
 	if err := c.prepare(ctx, client); err != nil {
 		return err
 	}
+	model, err := signatureModel(ctx, client, computer.Key, hook)
+	if err != nil {
+		return fmt.Errorf("no event was sent, because the log cannot be read: %w", err)
+	}
 	t := trial{log: client, hook: hook, timeout: cmp.Or(hook.Timeout, usualTimeout(computer)), began: time.Now()}
 	var answer webhook.Response
-	if t.token, answer, err = computer.Relay.Test(ctx, computer.Key, hook, c.Type, body); err != nil {
+	if t.token, answer, err = computer.Relay.TestLike(ctx, computer.Key, hook, c.Type, body, model); err != nil {
 		return err
 	}
 	if err := t.find(ctx, answer); err != nil {
@@ -135,6 +139,30 @@ func (c hookTest) prepare(ctx context.Context, client history.Client) error {
 		return fmt.Errorf("no event was sent, because pull cannot serve the hook: %w", err)
 	}
 	return nil
+}
+
+// signatureModel returns the last verified event of a hook with hmac:, since its program may accept only that form of
+// signature. It tells the owner if there is none. Earlier tests prove nothing about the sender, and do not count.
+func signatureModel(ctx context.Context, log deliverylog.Log, key seal.Key, h pull.Hook) (webhook.Request, error) {
+	if !strings.HasPrefix(h.Verify, "hmac:") {
+		return webhook.Request{}, nil
+	}
+	for e, err := range log.List(ctx, history.Selection{Hook: h.Name, Newest: math.MaxInt32}) {
+		if err != nil {
+			return webhook.Request{}, err
+		}
+		if e.Verified != h.Verify || e.Trial != "" || !deliverylog.IsOf(e, h) {
+			continue
+		}
+		r, err := log.Request(ctx, strconv.FormatUint(e.Number, 10))
+		if err != nil {
+			return webhook.Request{}, err
+		}
+		d, err := pull.Open(key, r.Entry, r.Sealed)
+		return d.Request, err
+	}
+	cli.Tell("this test is signed with SHA-256 in hex, because the log has no verified event that shows the sender's form")
+	return webhook.Request{}, nil
 }
 
 // usualTimeout returns the --timeout of the running pull.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 )
 
@@ -91,5 +93,41 @@ func TestATrialWaitsForItsResultAndExplainsIt(t *testing.T) {
 				t.Errorf("%s: got %q after %v, want %q after %v", tt.name, got, took, tt.want, tt.took)
 			}
 		})
+	}
+}
+
+func TestATestCopiesTheLastVerifiedEventOfItsHook(t *testing.T) {
+	hook := pull.Hook{ID: "id", Name: "a", Verify: "hmac:X-Mac"}
+	key, err := seal.NewKey(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j, err := journal.Open(filepath.Join(t.TempDir(), "journal"), key, journal.Limits{LedgerBytes: 1 << 20, LogBytes: 1 << 20, LogAge: time.Hour})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer j.Close()
+	for _, step := range []struct{ name, hookID, verified, trial, want string }{
+		{"a test", "id", hook.Verify, "token", ""},
+		{"first", "id", hook.Verify, "", "first"},
+		{"second", "id", hook.Verify, "", "second"},
+		{"forged", "id", "", "", "second"},
+		{"another sender", "id", "github", "", "second"},
+		{"a removed hook", "former", hook.Verify, "", "second"},
+	} {
+		now := time.Now().Truncate(time.Millisecond)
+		e := journal.Entry{ID: step.name, Received: now, Arrived: now, Hook: "a", HookHash: deliverylog.HookHash(step.hookID), Verified: step.verified, Trial: step.trial}
+		e.Targets = []journal.Target{{State: journal.Accepted}}
+		r := webhook.Request{Method: "POST", URL: "https://relay.example/hooks/" + step.hookID, Body: []byte(step.name)}
+		if e.Sealed, err = key.Setup().Seal(e.ID, now, r.AppendJSON(nil)); err != nil {
+			t.Fatal(err)
+		}
+		if err := j.Save(now, &e); err != nil {
+			t.Fatal(err)
+		}
+		said := stderrOf(t, func() { r, err = signatureModel(t.Context(), &history.Log{Journal: j}, key, hook) })
+		if err != nil || string(r.Body) != step.want || strings.Contains(said, "SHA-256 in hex") != (step.want == "") {
+			t.Errorf("after %s, the model is %q, %v, with the words %q; want %q", step.name, r.Body, err, said, step.want)
+		}
 	}
 }

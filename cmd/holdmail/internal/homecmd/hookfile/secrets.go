@@ -67,7 +67,7 @@ func WriteSecrets(hooksPath string, h pull.Hook, secrets []string) error {
 	return durable.ReplaceFile(path, []byte(strings.Join(secrets[:min(len(secrets), maxSecrets)], "\n")+"\n"), 0o600)
 }
 
-// commentLine matches a line that is clearly a comment, and must not pass as a token.
+// commentLine matches a line that is clearly a comment, and must not pass as a secret.
 var commentLine = lazy.Regexp(`^\s*#+(\s|$)`)
 
 // ParseSecrets returns the secret on each line. Its errors do not contain them.
@@ -76,10 +76,11 @@ func ParseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	isUnlisted := strings.HasPrefix(h.Verify, "token") || strings.HasPrefix(h.Verify, "hmac:")
 	for i, line := range strings.Split(text, "\n") {
 		secret, _ := durable.CutComment(line)
-		isToken := strings.HasPrefix(h.Verify, "token") && !commentLine().MatchString(line)
-		if h.Verify == "github" || isToken { // the owner chooses the secret, which may have a # anywhere
+		isAnyText := isUnlisted && !commentLine().MatchString(line)
+		if h.Verify == "github" || isAnyText { // the owner chooses the secret, which may have a # anywhere
 			secret = strings.TrimSpace(line)
 		}
 		switch {
