@@ -3,9 +3,12 @@
 // It is a program at home that answers /<sender> and /<sender>-<anything> with 200 or 400. For a message
 // {sender, id, at, url, body} to /sign it returns the secret, and the headers with which that sender signs.
 
+import { createHmac } from 'node:crypto';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { LinearWebhookClient } from '@linear/sdk/webhooks';
 import { verify as verifyGitHub } from '@octokit/webhooks-methods';
+import { Paddle } from '@paddle/paddle-node-sdk';
 import bolt from '@slack/bolt';
 import { Webhook as Standard } from 'standardwebhooks';
 import Stripe from 'stripe';
@@ -21,6 +24,19 @@ const schemes = {
       return { 'svix-id': id, 'svix-timestamp': String(at), 'svix-signature': new Svix(this.secret).sign(id, new Date(at * 1000), body) };
     },
   },
+  // The libraries of Paddle and Linear cannot sign.
+  paddle: {
+    secret: 'pdl_ntfset_holdmail',
+    sign({ at, body }) {
+      return { 'paddle-signature': `ts=${at};h1=${createHmac('sha256', this.secret).update(`${at}:${body}`).digest('hex')}` };
+    },
+  },
+  linear: {
+    secret: 'lin_wh_holdmail',
+    sign({ body }) {
+      return { 'linear-signature': createHmac('sha256', this.secret).update(body).digest('hex') };
+    },
+  },
 };
 
 // Each throws, or returns false, if it refuses a request.
@@ -29,6 +45,8 @@ const verifiers = {
   standard: (secret, { headers }, body) => new Standard(secret).verify(body, headers),
   svix: (secret, { headers }, body) => new Svix(secret).verify(body, headers),
   github: (secret, { headers }, body) => verifyGitHub(secret, body, headers['x-hub-signature-256']),
+  paddle: (secret, { headers }, body) => new Paddle('unused').webhooks.isSignatureValid(body, secret, headers['paddle-signature']),
+  linear: (secret, { headers }, body) => new LinearWebhookClient(secret).verify(Buffer.from(body), headers['linear-signature']),
   slack: (secret, { headers }, body) =>
     bolt.verifySlackRequest({
       signingSecret: secret,

@@ -125,7 +125,7 @@ func TestKeptEventsPassTheVerifiersOfTheirSenders(t *testing.T) {
 	h, hooks := newVerifiedHome(t), map[string]string{}
 	plain := map[string]string{ // the late event, and the live one
 		"stripe": "refused accepted", "slack": "refused accepted", "standard": "refused accepted", "svix": "refused accepted",
-		"twilio": "refused refused", "github": "accepted accepted",
+		"paddle": "refused accepted", "twilio": "refused refused", "github": "accepted accepted",
 	}
 	then := time.Now().Add(-8 * time.Hour)
 	for sender := range plain {
@@ -173,11 +173,38 @@ func TestKeptEventsPassTheVerifiersOfTheirSenders(t *testing.T) {
 	}
 }
 
+// Linear's library also checks a time in the body, which pull cannot renew.
+func TestEventsOfLinearPassItsVerifierForAMinute(t *testing.T) {
+	t.Parallel()
+	h := newVerifiedHome(t)
+	secret := secretFile(t, h.sign(t, "linear", "", "{}", time.Now()).Secret)
+	path := h.addHook(t, "linear", "--verify", "hmac:Linear-Signature", "--secret-file", secret)
+	h.relay.start(t)
+	h.start(t, h.addHook(t, "last"))
+	bodyOf := func(age time.Duration) string {
+		return fmt.Sprintf(`{"type":"Issue","title":"grüße","webhookTimestamp":%d}`, time.Now().Add(-age).UnixMilli())
+	}
+	test := func() { h.run(t, "hook", "test", "linear", "--relay", h.relay.URL, "--body", secretFile(t, bodyOf(0))) }
+	test()
+	for _, tt := range []struct {
+		age      time.Duration
+		appended string // to the body, after it is signed
+	}{{0, ""}, {0, " "}, {2 * time.Minute, ""}} {
+		body := bodyOf(tt.age)
+		h.deliver(t, path, body+tt.appended, "Linear-Signature", h.sign(t, "linear", path, body, time.Now()).Headers["linear-signature"])
+	}
+	test()
+	log := h.run(t, "hook", "log", "--json")
+	if got, want := h.results(t, strings.Count(log, "\n"))["linear"], "accepted accepted aside refused accepted"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 // The hooks that pull serves name no sender, so the program gets the signatures as hook test has made them.
 func TestEventsOfHookTestPassTheVerifiersOfTheirSenders(t *testing.T) {
 	t.Parallel()
 	h := newVerifiedHome(t)
-	senders, signing := []string{"stripe", "slack", "standard", "svix", "twilio", "github"}, filepath.Join(t.TempDir(), "hooks")
+	senders, signing := []string{"stripe", "slack", "standard", "svix", "paddle", "twilio", "github"}, filepath.Join(t.TempDir(), "hooks")
 	for _, sender := range senders {
 		secret := secretFile(t, h.sign(t, sender, "", "{}", time.Now()).Secret)
 		h.addHook(t, sender+"-checked", "--verify", sender, "--secret-file", secret)
