@@ -25,6 +25,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // Pull passes webhook deliveries from a relay to programs on this computer.
@@ -107,6 +108,7 @@ func (c Pull) Run(ctx context.Context) error {
 	}
 	defer program.CollectOrphans()()
 	stop := c.show(ctx, p, computer, report, log)
+	defer showRunning(computer.State)()
 	finishAlerts := c.alert(ctx, computer, targets.usual, report, log)
 	if !c.Once {
 		log.Info("pulling deliveries", "relay", c.Relay, "key", computer.Key.Setup().KeyID(), "to", targets.String())
@@ -149,11 +151,40 @@ func (c Pull) awaitJournal(ctx context.Context, computer home.Computer, log *slo
 				_ = service.NotifyStatus("waiting for the end of " + other) // notifyReady logs the same error
 				notifyReady(log)
 			}
-		case operator.Listens(filepath.Join(computer.State, settings.SocketName)), time.Since(began) > commandWait:
+		case isRunning(computer.State), time.Since(began) > commandWait:
 			return nil, fmt.Errorf("only one pull can run at a time, and one is running already, perhaps as a service: %w", err)
 		}
 		waited = other
 	}
+}
+
+// lockName is the file in the state folder that a pull locks if it has no socket, such as when the path is too long for one.
+const lockName = "pull.lock"
+
+// showRunning makes isRunning true until release is called. If that fails, a second pull only takes longer to exit.
+func showRunning(state string) (release func()) {
+	if operator.Listens(filepath.Join(state, settings.SocketName)) {
+		return func() {}
+	}
+	f, err := durable.OpenFile(filepath.Join(state, lockName), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return func() {}
+	}
+	_ = filelock.Try(f, filelock.Exclusive)
+	return func() { f.Close() }
+}
+
+// isRunning reports whether a pull uses a state folder. The lock of the journal does not show that, since commands take it too.
+func isRunning(state string) bool {
+	if operator.Listens(filepath.Join(state, settings.SocketName)) {
+		return true
+	}
+	f, err := durable.OpenFile(filepath.Join(state, lockName), os.O_RDONLY, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return errors.Is(filelock.Try(f, filelock.Shared), filelock.ErrBusy)
 }
 
 // worthWaitingFor names the pull that has the journal if this one is to wait for its end, and returns "" otherwise. One

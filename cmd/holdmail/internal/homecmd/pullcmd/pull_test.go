@@ -1,9 +1,11 @@
 package pullcmd
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -185,5 +187,50 @@ func TestPullWaitsAWhileForACommandThatHasTheJournal(t *testing.T) {
 				t.Errorf("with a command that takes %v: got %v, want %v", held, err, want)
 			}
 		})
+	}
+}
+
+// startPull runs a pull, and returns once it has called its relay. stop waits for its end.
+func startPull(t *testing.T, f home.Flags) (c Pull, stop func()) {
+	t.Helper()
+	asked := make(chan struct{})
+	relay := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		select {
+		case asked <- struct{}{}:
+		case <-r.Context().Done():
+		}
+	}))
+	t.Cleanup(relay.Close)
+	f.Relay = relay.URL
+	c = Pull{Flags: f, targetFlags: targetFlags{To: relay.URL}, Timeout: config.Duration(time.Minute), LogMax: 1 << 20, LogDays: 7, LedgerMax: 1 << 20}
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- c.Run(ctx) }()
+	select {
+	case <-asked:
+	case err := <-ended:
+		t.Fatal(err)
+	}
+	return c, func() {
+		cancel()
+		<-ended
+	}
+}
+
+func TestASecondPullDoesNotWaitForOneWithoutASocket(t *testing.T) {
+	f, k := pairedHome(t)
+	f.State = filepath.Join(f.State, strings.Repeat("long", 30))
+	c, stop := startPull(t, f)
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		_, err := c.awaitJournal(t.Context(), home.Computer{Key: k, State: f.State}, slog.New(slog.DiscardHandler))
+		if waited := time.Since(began); !errors.Is(err, journal.ErrInUse) || waited > 2*time.Second {
+			t.Errorf("got %v after %v, want %v at once", err, waited, journal.ErrInUse)
+		}
+	})
+	stop()
+	if isRunning(f.State) {
+		t.Error("pull counts as running after its end, so the next one would not wait for a command")
 	}
 }
