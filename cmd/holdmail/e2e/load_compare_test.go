@@ -82,6 +82,8 @@ func costs() []comparison {
 		{"lone webhooks, ms until the program", map[string]measurement{onFile: loneDelay(100), onCard: loneDelay(20)}},
 		{"live webhooks, 16 senders, KB that pull writes", map[string]measurement{onFile: liveWrites(16, 2000), onCard: liveWrites(16, 320)}},
 		{"live webhooks, one sender, KB that pull writes", map[string]measurement{onFile: liveWrites(1, 500), onCard: liveWrites(1, 60)}},
+		{"live webhooks, 16 senders, µs of pull's processor time", map[string]measurement{onFile: liveCost(16, 2000, microseconds)}},
+		{"live webhooks, 16 senders, MiB of pull's memory", map[string]measurement{onFile: liveCost(16, 2000, highestMemory)}},
 		{"identity show, ms of processor time", command(commandTime(20, showIdentity))},
 		{"send, ms of processor time", command(commandTime(20, sendLetter))},
 		{"empty read, ms of processor time", command(commandTime(20, readLetters(0)))},

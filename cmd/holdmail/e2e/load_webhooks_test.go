@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -123,6 +124,41 @@ func liveWrites(senders, n int) measurement {
 		}
 		return figures
 	}
+}
+
+// liveCost measures n events of senders, in turns, and returns what cost makes of the process of each pull. used is its
+// processor time for each event.
+func liveCost(senders, n int, cost func(t *testing.T, pid int, used time.Duration) float64) measurement {
+	return func(t *testing.T, sides [2]side) (figures [2]figure) {
+		const parts = 4
+		var used [2]time.Duration
+		routes := startLiveRoutes(t, sides)
+		for turn := range 2 * parts {
+			which, first := sideOfTurn(turn), turn/2*n/parts
+			r := routes[which]
+			before := processorTime(t, r.home.cmd.Process.Pid)
+			share(t, r.home.relay.connections(t, senders), n/parts, func(c *connection, i int) error { return r.send(c, first+i) })
+			used[which] += processorTime(t, r.home.cmd.Process.Pid) - before
+			figures[which].value = cost(t, r.home.cmd.Process.Pid, used[which]/time.Duration(n))
+		}
+		return figures
+	}
+}
+
+func microseconds(_ *testing.T, _ int, used time.Duration) float64 { return used.Seconds() * 1e6 }
+
+// highestMemory returns the peak of the resident memory of a process, in MiB.
+func highestMemory(t *testing.T, pid int, _ time.Duration) float64 {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	var kib int64
+	if _, err := fmt.Sscan(rest, &kib); err != nil {
+		t.Fatal(err)
+	}
+	return mebibytes(kib << 10)
 }
 
 // loneDelay measures the median time from a sender to the web server, for n events that each find the relay and pull idle.
