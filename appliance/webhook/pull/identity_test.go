@@ -262,7 +262,12 @@ func TestWithoutVerifyEachRequestOfPaddleRuns(t *testing.T) {
 	for i, after := range []time.Duration{0, 0, time.Second} {
 		h.receive(fmt.Sprint("d", i+1), eventOf("paddle", "e1", h.now.Add(after)))
 	}
-	h.expectHanded("d1 d2* d3")
+	for _, id := range []string{"d4", "d5"} { // a proxy has numbered these
+		r := eventOf("paddle", "e1", h.now)
+		r.Headers = append(r.Headers, [2]string{"Idempotency-Key", id})
+		h.receive(id, r)
+	}
+	h.expectHanded("d1 d2* d3 d4 d5")
 }
 
 func fromBitbucket(id string, more ...[2]string) webhook.Request {
