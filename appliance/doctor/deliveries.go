@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/timelimit"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
@@ -19,7 +18,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
 // failure is a way in which deliveries of a hook have failed.
@@ -48,6 +46,8 @@ type failures struct {
 	last   time.Time // the time of the last failure, which for a retry is long after the arrival
 	// timedOut is the longest time after which a timeout has ended the program for one of them, or 0.
 	timedOut time.Duration
+	// warning is the result of warnOfSecondRun for the last of them that has one.
+	warning string
 }
 
 func kindOf(e journal.Entry, t journal.Target) failureKind {
@@ -75,11 +75,12 @@ func isRefusedForPath(t journal.Target) bool { return t.State == journal.Refused
 type failedLog struct {
 	hooks   map[string]pull.Hook // the keys are the hashes of their ids; nil if the hooks cannot be read
 	failed  map[failure]failures
-	failing map[string]failing // the keys are the hooks' names in the log
+	failing map[string]failing    // the keys are the hooks' names in the log
+	events  map[[32]byte][]uint64 // has the numbers of each event's deliveries, including the failures that are not owed
 }
 
 func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
-	l := &failedLog{failed: map[failure]failures{}, failing: map[string]failing{}}
+	l := &failedLog{failed: map[failure]failures{}, failing: map[string]failing{}, events: map[[32]byte][]uint64{}}
 	if h.Failed == nil {
 		return l
 	}
@@ -91,6 +92,9 @@ func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
 	}
 	var visits []journal.Entry // these may hold up others
 	err := h.Failed(ctx, func(e journal.Entry) {
+		if e.Event != [32]byte{} {
+			l.events[e.Event] = append(l.events[e.Event], e.Number)
+		}
 		l.addFailed(e)
 		if e.IsVisit() && e.Failing() && l.isStrict(e) {
 			visits = append(visits, e)
@@ -108,14 +112,14 @@ func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
 	return l
 }
 
-// addFailed counts a delivery if a target of its hook has refused it, or it was set aside. For a removed hook, an accepted
-// replay to any target settles it.
+// addFailed counts a delivery if a target of its hook has refused it, or it was set aside. For a removed hook, any
+// target counts, and an accepted replay to any target settles it.
 func (l *failedLog) addFailed(e journal.Entry) {
+	hook, exists := l.hookOf(e)
 	i := slices.IndexFunc(e.Targets, func(t journal.Target) bool {
-		isOfHook := !t.Extra || slices.Contains(l.hooks[e.HookHash].To, t.To)
-		return isOfHook && t.Failed()
+		counts := !t.Extra || !exists || slices.Contains(hook.To, t.To)
+		return counts && t.Failed()
 	})
-	_, exists := l.hookOf(e)
 	standsIn := func(t journal.Target) bool { return !exists && t.Extra && t.State == journal.Accepted }
 	if i < 0 || slices.ContainsFunc(e.Targets, standsIn) {
 		return
@@ -124,7 +128,7 @@ func (l *failedLog) addFailed(e journal.Entry) {
 	key := failure{e.Hook, kindOf(e, t)}
 	before := l.failed[key]
 	last := slices.MaxFunc([]time.Time{before.last, e.Received, t.LastTry}, time.Time.Compare)
-	l.failed[key] = failures{before.count + 1, e, t, last, max(before.timedOut, timedOut(t))}
+	l.failed[key] = failures{before.count + 1, e, t, last, max(before.timedOut, timedOut(t)), cmp.Or(warnOfSecondRun(hook, e), before.warning)}
 }
 
 // timedOut returns how long the last try at a target took if a timeout has ended it, and otherwise 0.
@@ -144,19 +148,19 @@ func (l *failedLog) hookOf(e journal.Entry) (hook pull.Hook, exists bool) {
 }
 
 // failed reports the deliveries in the log that have not reached their programs. Their senders may have had a 200.
-func (f *findings) failed(h HomeComputer, l *failedLog) {
+func (f *findings) failed(ctx context.Context, h HomeComputer, l *failedLog) {
 	for _, key := range slices.SortedFunc(maps.Keys(l.failed), func(a, b failure) int {
 		return cmp.Or(strings.Compare(a.hook, b.hook), cmp.Compare(a.kind, b.kind))
 	}) {
-		f.failure(h, l, key)
+		f.failure(ctx, h, l, key)
 	}
 }
 
 // failure reports the deliveries that have failed in one way. Those that anybody can cause get a hint, and so do tests.
-func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
+func (f *findings) failure(ctx context.Context, h HomeComputer, l *failedLog, key failure) {
 	found := l.failed[key]
 	hook, exists := l.hookOf(found.entry)
-	what, do := key.words(h, l, found)
+	what, do := key.words(ctx, h, l, found)
 	switch {
 	case hook.MaxAge > 0: // any other replay would skip it
 		do += adviseReplay("; then run %s if it is not too late for that", hook, found.entry, journal.Target.Failed)
@@ -165,11 +169,11 @@ func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
 	default:
 		do = fmt.Sprintf("the hook was removed: run holdmail hook replay %d"+toTarget+" if you still want this delivery", found.entry.Number)
 	}
-	do += fmt.Sprintf(", or give the last one up with holdmail hook drop %d", found.entry.Number)
+	do += found.warning + ", or give the last one up with " + l.dropCommand(found.entry)
 	text := fmt.Sprintf("hook %s: %s: %d; the last, %s", key.hook, what, found.count, deliveryText(found.entry, found.target))
 	switch {
 	case key.kind == tested:
-		f.hint(fmt.Sprintf("holdmail hook test %s tries again, and holdmail hook drop %d takes the last one off this list", hook.Name, found.entry.Number), "%s", text)
+		f.hint(fmt.Sprintf("holdmail hook test %s tries again, and %s takes the last one off this list", hook.Name, l.dropCommand(found.entry)), "%s", text)
 	case pull.IsStray(found.entry, found.target):
 		f.hint("browsers, link previews and scanners cause this; "+do, "%s", text).
 			plainly("this is usually harmless, because browsers, link previews and scanners cause this; " + do)
@@ -178,27 +182,18 @@ func (f *findings) failure(h HomeComputer, l *failedLog, key failure) {
 	}
 }
 
-// adviseReplay puts the command that replays a delivery by its id into format. The id alone reaches all targets of the hook,
-// so the command has --to unless each lacks the event. The result is "" if no target lacks it.
-func adviseReplay(format string, hook pull.Hook, e journal.Entry, lacks func(journal.Target) bool) string {
-	command := fmt.Sprint("holdmail hook replay ", e.Number)
-	own := slices.DeleteFunc(slices.Clone(e.Targets), func(t journal.Target) bool { return t.Extra })
-	allLack := len(own) >= max(1, len(hook.To)) && !slices.ContainsFunc(own, func(t journal.Target) bool { return !lacks(t) })
-	switch {
-	case allLack:
-		return fmt.Sprintf(format, command)
-	case slices.ContainsFunc(e.Targets, lacks):
-		return fmt.Sprintf(format, command+toTarget) + " (name only the target that has missed it)"
+// dropCommand returns the command that gives up the event of a delivery. A failure that it left out would be owed.
+func (l *failedLog) dropCommand(e journal.Entry) string {
+	numbers := l.events[e.Event]
+	if len(numbers) == 0 {
+		numbers = []uint64{e.Number}
 	}
-	return ""
+	return "holdmail hook drop " + strings.Trim(fmt.Sprint(numbers), "[]")
 }
-
-// staleAfter is the age at which most programs refuse a signature.
-const staleAfter = 5 * time.Minute
 
 // words returns what the deliveries are, and what to do before they are handed over again. The first is a part of the
 // problem's subject.
-func (key failure) words(h HomeComputer, l *failedLog, found failures) (what, do string) {
+func (key failure) words(ctx context.Context, h HomeComputer, l *failedLog, found failures) (what, do string) {
 	hook, _ := l.hookOf(found.entry)
 	switch key.kind {
 	case tested:
@@ -219,50 +214,7 @@ func (key failure) words(h HomeComputer, l *failedLog, found failures) (what, do
 		}
 		return "deliveries that were set aside", do
 	}
-	do = "correct the program"
-	if found.entry.Verified == "" && found.target.LastTry.Sub(found.entry.Received) > staleAfter {
-		do = "if the program refuses signatures as too old, run holdmail hook secret " + hook.Name + " --verify SENDER, or else " + do
-	}
-	return "deliveries that the program refused", do
-}
-
-// repair returns what to do about the program that has failed for a delivery.
-func (l *failedLog) repair(h HomeComputer, e journal.Entry, t journal.Target) string {
-	hook, exists := l.hookOf(e)
-	switch took, p := timedOut(t), h.optionProblem(hook, t.To); {
-	case t.Extra:
-		return "start or correct the program of holdmail hook replay --to"
-	case !exists:
-		return "the hook was removed, so its deliveries will be set aside"
-	case p != nil:
-		return p.Do
-	case took > 0 && hook.Timeout > took:
-		return "the hook has a longer timeout now; if that is not enough, " + timelimit.Remedy(hook.Name, hook.Timeout)
-	case took > 0:
-		return "if the program needs more time, " + timelimit.Remedy(hook.Name, took)
-	case isUnreachable(t.Error):
-		return "start the program that receives deliveries, or correct its target: " + h.setTarget([]pull.Hook{hook})
-	case strings.HasPrefix(t.Error, eventfilter.ErrVariable.Error()):
-		return "let the script read that field from its standard input, and change --env with holdmail hook set " + hook.Name
-	case t.CutShort > 0:
-		return "check whether the script has done its work; if it restarts holdmail pull or the computer, let it do so last and without waiting, as with systemctl --no-block"
-	}
-	return fmt.Sprintf("see holdmail hook show %d, and correct the program, or its URL or path: %s", e.Number, h.setTarget([]pull.Hook{hook})) + h.unlikeShell(t)
-}
-
-// unlikeShell returns remedies, each after a semicolon, for a script that may fail only because it does not run in its
-// owner's shell.
-func (h HomeComputer) unlikeShell(t journal.Target) (remedies string) {
-	if _, isScript := target.Command(cmp.Or(t.To, h.Target)); !isScript {
-		return ""
-	}
-	if strings.HasSuffix(t.Error, "exit status 127") {
-		remedies = "; if it misses a command, add that folder to PATH in " + h.Files.Settings + ", and run " + h.Restart
-	}
-	if s, _ := h.Pull(); s != nil && s.Restricted != "" {
-		remedies += "; " + s.Restricted
-	}
-	return remedies
+	return "deliveries that the program refused", h.adviseOnWait(ctx, hook, found.entry, found.target) + "correct the program"
 }
 
 // QuotedEvent is the format in which a finding gives the number of an event whose content or result it quotes.
@@ -362,7 +314,7 @@ func (f *findings) failing(h HomeComputer, s PullStatus, l *failedLog) (unreacha
 		if l.isStrict(found.entry) {
 			what += ", and later events wait for their turn (order=strict)"
 		}
-		do += fmt.Sprintf("; holdmail pull retries automatically, holdmail hook replay --failed --hook %s tries at once, and holdmail hook drop %d gives this delivery up", name, found.entry.Number)
+		do += fmt.Sprintf("; holdmail pull retries automatically, holdmail hook replay --failed --hook %s tries at once, and %s gives this event up", name, l.dropCommand(found.entry))
 		p := f.wrong(problemkind.PullTrouble, do, "hook %s: %s; deliveries that are failing: %d; the first, %s", name, what, found.count, deliveryText(found.entry, found.target)).about(handingOver + " " + name)
 		if isUnreachable(found.target.Error) {
 			unreachable = append(unreachable, p.Key)

@@ -129,12 +129,8 @@ type class struct {
 
 // realEvents returns the numbers of some events of the hooks, without tests and stray requests.
 func realEvents(ctx context.Context, log Deliveries, hooks []pull.Hook) (map[class][]uint64, error) {
-	var selection history.Selection
-	for _, hook := range hooks {
-		selection.Samples = append(selection.Samples, hookhash.Text(hook.ID))
-	}
 	events := map[class][]uint64{}
-	for e, err := range log.List(ctx, selection) {
+	for e, err := range log.List(ctx, samplesOf(hooks)) {
 		if err != nil {
 			return nil, err
 		}
@@ -196,7 +192,11 @@ func (s *sample) adviseReplay(format string, e journal.Entry) string {
 			}
 		}
 	}
-	return adviseReplay(format, s.hook, e, func(t journal.Target) bool { return (isSkipped(t) || t.Failed()) && !accepted[t.To] })
+	advice := adviseReplay(format, s.hook, e, func(t journal.Target) bool { return (isSkipped(t) || t.Failed()) && !accepted[t.To] })
+	if advice == "" {
+		return ""
+	}
+	return advice + warnOfSecondRun(s.hook, e)
 }
 
 // add takes in an event, unless it is a ping or a challenge.

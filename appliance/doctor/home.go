@@ -60,6 +60,7 @@ type HomeFiles struct {
 func Home(ctx context.Context, h HomeComputer) []Finding {
 	f, _ := checkHome(ctx, h)
 	f.filters(ctx, h)
+	f.challenges(ctx, h)
 	return f
 }
 
@@ -89,7 +90,7 @@ func checkHome(ctx context.Context, h HomeComputer) (f findings, seen homeResult
 	failed := f.readFailed(ctx, h)
 	seen.unreachable = f.failing(h, seen.pull, failed)
 	f.age(h, queue, seen.pull)
-	f.failed(h, failed)
+	f.failed(ctx, h, failed)
 	f.lostAtRelay(h, losses)
 	f.homeAlerts(h, seen.pull)
 	f[ofPull:].adviseOnRoutes(noRouteAdvice)

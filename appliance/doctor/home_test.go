@@ -191,7 +191,7 @@ func TestHomeReportsWhatHasNotArrived(t *testing.T) {
 	}{
 		{"hook shop: deliveries that the program refused: 2", "correct the program; then run holdmail hook replay --failed --hook shop",
 			failed(false, journal.Target{State: journal.Refused, Status: 422, Tries: 1, LastTry: came})},
-		{`400 too old \x1b[2J`, "holdmail hook secret shop --verify",
+		{`400 too old \x1b[2J`, "the last had waited 8h0m",
 			failed(false, journal.Target{State: journal.Refused, Status: 400, Tries: 1, LastTry: time.Now(), Answer: "too\r\nold \x1b[2J"})},
 		{"302 the program redirects to /login", "its URL", failed(false, journal.Target{State: journal.SetAside, Status: 302, Tries: 1, Error: "the program redirects to /login"})},
 		{"hook shop: deliveries that expired at the relay before they were fetched: 3", "HOLDMAIL_HOOK_TTL", func(h *home) {
@@ -312,6 +312,9 @@ func (l *fakeLog) List(_ context.Context, s history.Selection) iter.Seq2[journal
 
 func (l *fakeLog) Request(_ context.Context, id string) (history.Request, error) {
 	n, err := strconv.Atoi(id)
+	if n < 1 || n > len(l.requests) {
+		return history.Request{}, journal.ErrNotFound
+	}
 	l.opened++
 	return l.requests[n-1], err
 }
@@ -349,7 +352,13 @@ func (h *home) addEvent(t *testing.T, eventType, body string, change func(*journ
 	if change != nil {
 		change(&e)
 	}
-	r := webhook.Request{Method: e.Method, URL: "https://relay.example/hooks/site-id", Headers: [][2]string{{"X-Github-Event", eventType}}, Body: []byte(body)}
+	h.addRequest(t, e, body, [2]string{"X-Github-Event", eventType})
+}
+
+// addRequest adds a delivery for the hook site to the log.
+func (h *home) addRequest(t *testing.T, e journal.Entry, body string, headers ...[2]string) {
+	t.Helper()
+	r := webhook.Request{Method: e.Method, URL: "https://relay.example/hooks/site-id", Headers: headers, Body: []byte(body)}
 	sealed, err := h.key.Setup().Seal(e.ID, e.Received, r.AppendJSON(nil))
 	if err != nil {
 		t.Fatal(err)
@@ -591,7 +600,7 @@ func TestWithheldEventsTestsAndStraysAreNoProblems(t *testing.T) {
 }
 
 func TestADismissalHoldsWhenItsNewestFailureIsSettled(t *testing.T) {
-	h, refused := homeWith(t, "site site-id"), journal.Target{State: journal.Refused, Status: 400, Tries: 1}
+	h := homeWith(t, "site site-id")
 	h.failed = []journal.Entry{entryOf("site", 1, refused), entryOf("site", 2, refused)}
 	dismissed := doctor.Dismiss(h.check(t))
 	h.failed = h.failed[:1]

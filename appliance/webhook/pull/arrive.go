@@ -98,6 +98,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 	if hook.MaxAge > 0 {
 		p.noteAge(&d.entry, s)
 	}
+	d.entry.Challenge = hook.isChallenge(request)
 	p.runFilter(d, hook, request)
 	if !dated.Equal(s.received()) {
 		d.entry.Signed = dated

@@ -35,6 +35,15 @@ func (h Hook) filter() eventfilter.Filter {
 	return eventfilter.Filter{On: h.On, If: h.If, Match: h.Match, Unless: h.Unless}
 }
 
+// isChallenge reports whether a request is a sender's check of the URL, which the program must answer.
+func (h Hook) isChallenge(r webhook.Request) bool {
+	var sender signature.Sender // it knows the challenges of all senders
+	if h.Verify != "" {
+		sender, _ = signature.Of(h.Verify)
+	}
+	return sender.IsChallenge(r)
+}
+
 // hasRules reports whether a hook has a filter, an order or a maximum age.
 func (h Hook) hasRules() bool { return !h.filter().IsEmpty() || h.Order != "" || h.MaxAge > 0 }
 

@@ -178,3 +178,36 @@ func TestPatternsChooseTheEvents(t *testing.T) {
 		h.expectStates("d1 skipped, d2 accepted")
 	}
 }
+
+func TestTheLogKnowsWhetherAChallengeWasAnswered(t *testing.T) {
+	h := newHome(t)
+	h.setOptions("repeats=withhold")
+	for i, senderWaits := range []bool{false, true} {
+		d := h.seal(fmt.Sprint("d", i+1), h.now, post(`{"event":"endpoint.url_validation"}`))
+		d.Live = senderWaits
+		h.relay.add(d)
+		h.mustPullOnce()
+		if e := h.entry(uint64(i + 1)); !e.Challenge || e.Answered != senderWaits {
+			t.Errorf("got Challenge %v and Answered %v, want true and %v", e.Challenge, e.Answered, senderWaits)
+		}
+	}
+	for i := range 11 {
+		h.receive(fmt.Sprint("e", i), post(fmt.Sprint(i)))
+	}
+	hash := h.entry(1).HookHash
+	h.useJournal(func(j *journal.Journal) error {
+		challenges := 0
+		for e, err := range j.Samples([]string{hash}) {
+			if err != nil {
+				return err
+			}
+			if e.Challenge {
+				challenges++
+			}
+		}
+		if challenges != 2 {
+			t.Errorf("the samples have %d challenges after many events, want 2", challenges)
+		}
+		return nil
+	})
+}

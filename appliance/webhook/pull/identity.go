@@ -83,7 +83,7 @@ func (id identity) withResent(h Hook, path string, r webhook.Request) identity {
 // because any header may have a signature. path is as the sender wrote it.
 func (id identity) withContent(h Hook, e *journal.Entry, path string, r webhook.Request) identity {
 	hasSignedID := id.hasIDInBody && id.neverResent // equal bodies are one event already
-	if h.Repeats != withhold || len(r.Body) == 0 || e.Trial != "" || hasSignedID {
+	if h.Repeats != withhold || len(r.Body) == 0 || e.Trial != "" || e.Challenge || hasSignedID {
 		return id
 	}
 	clean, _ := Hook{Paths: []string{"/"}}.route(path) // a malformed path reaches no program

@@ -85,6 +85,9 @@ func (p *Pull) saveResult(ctx context.Context, q *targetQueue, d *pending, r res
 	if t.State == journal.Accepted || t.State == journal.Refused {
 		r.answer.Headers = hookheader.OfAnswer(r.answer.Status, r.answer.Headers)
 		answer = &r.answer
+		if d.entry.Challenge && answers && time.Now().Before(d.answerBy) {
+			d.entry.Answered = true
+		}
 	}
 	p.save(d, func() {
 		if answers {

@@ -1,6 +1,7 @@
 package signature
 
 import (
+	"bytes"
 	"net/http"
 	"net/url"
 	"slices"
@@ -98,7 +99,7 @@ func isSlackChallenge(r webhook.Request) bool { return hasField(r, "type", "url_
 const maxChallenge = 4 << 10
 
 func hasField(r webhook.Request, name, want string) bool {
-	if len(r.Body) > maxChallenge {
+	if len(r.Body) > maxChallenge || !bytes.Contains(r.Body, []byte(want)) {
 		return false
 	}
 	value, _ := eventfilter.DocumentOf(r.Body).Find([]string{name})

@@ -249,6 +249,27 @@ func IDOf(r webhook.Request) (name, value string) {
 	return "", ""
 }
 
+// SignsAnew reports whether the program of a hook that names the sender gets a fresh signature with each try of a request.
+func (s Sender) SignsAnew(r webhook.Request) bool {
+	if s.sign == nil {
+		return false
+	}
+	_, err := s.read(r)
+	return err == nil
+}
+
+// Renewable returns the name of the sender that the headers of a request show, if SignsAnew holds for it, or else "".
+func Renewable(r webhook.Request) string {
+	for _, s := range named() {
+		_, err := header(r, s.signedIDHeader)
+		hasOwnHeader := s.signedIDHeader == "" || err == nil // several senders share one format
+		if hasOwnHeader && s.SignsAnew(r) {
+			return s.Name
+		}
+	}
+	return ""
+}
+
 // CheckSecret returns an error if the sender never has such a secret. The error does not contain it.
 func (s Sender) CheckSecret(secret string) error {
 	_, err := s.keys(secret)

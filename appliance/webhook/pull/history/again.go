@@ -129,6 +129,9 @@ func (r *replay) requeued(e *journal.Entry, t journal.Target) journal.Target {
 	next.Known = next.Known || slices.ContainsFunc(r.events[r.eventOf(e, t)], func(d delivery) bool { return d.known })
 	next.Retry = cmp.Or(next.Retry, r.freshResend(e, t))
 	next.Chosen = r.isByID() || staysChosen
+	if _, exists := r.hooks[e.HookHash]; r.to != "" && r.hooks != nil && !exists { // pull serves no own target of a removed hook
+		next.Extra = true
+	}
 	if t.State == journal.Accepted && !r.isByID() { // if it is withheld now, the log can still show that it was accepted before
 		next.LastTry = t.LastTry
 	}

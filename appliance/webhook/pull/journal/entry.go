@@ -66,6 +66,9 @@ type Entry struct {
 	Fetched time.Time     `json:"fetched,omitzero"`
 	// Trial is the token of an event of holdmail hook test.
 	Trial string `json:"trial,omitempty"`
+	// Challenge marks a sender's check of the URL. Answered means that the program's answer to it was in time for the sender.
+	Challenge bool `json:"challenge,omitempty"`
+	Answered  bool `json:"answered,omitempty"`
 
 	// Sealed is the request as the relay sealed it. Only a new entry needs it, and methods
 	// that return entries leave it out.

@@ -41,7 +41,7 @@ func (j *Journal) Search(before uint64, hook string, troubled bool) iter.Seq2[En
 const maxSamples = 10
 
 // Samples yields the newest ten deliveries of each kind that some hooks have, the newest first, and decodes no others. Kinds
-// differ in the method, the type of event, and in being a test, a failure or skipped. It may also yield some of other hooks.
+// differ in the method, the type of event, and in being a test, a challenge, a failure or skipped. It may also yield some of other hooks.
 func (j *Journal) Samples(hookHashes []string) iter.Seq2[Entry, error] {
 	hooks := map[uint32]bool{}
 	for _, hash := range hookHashes {
@@ -58,9 +58,10 @@ func (j *Journal) Samples(hookHashes []string) iter.Seq2[Entry, error] {
 }
 
 type kind struct {
-	hook                   uint32
-	method, eventType      string
-	trial, failed, skipped bool
+	hook              uint32
+	method, eventType string
+	trial, challenge  bool
+	failed, skipped   bool
 }
 
 // kindOf classifies an entry by scanning its JSON, without decoding it. It ignores the type of a failure, which a stranger
@@ -72,6 +73,7 @@ func kindOf(h head, text []byte) kind {
 		return string(value)
 	}
 	k := kind{hook: h.hook, method: value(`method":"`), trial: value(`trial":"`) != "", failed: h.failed, skipped: value(`withheld":"`) == string(Skipped)}
+	k.challenge = bytes.Contains(text, []byte(`challenge":true`))
 	if !h.failed {
 		k.eventType = value(`type":"`)
 	}
