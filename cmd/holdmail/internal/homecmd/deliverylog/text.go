@@ -19,7 +19,8 @@ const deliveryRow = "%-15s  %-12s  %s%-6s  %-20s  %-10s  %-12s  %-8s  %-5s  %s"
 
 // Table prints deliveries in columns. Programs rely on the columns of the zero Table.
 type Table struct {
-	Types bool // adds a column with the type of each event
+	Types  bool // adds a column with the type of each event
+	MadeUp bool // adds MadeUpText
 }
 
 func (table Table) typeColumn(text string) string {
@@ -28,12 +29,6 @@ func (table Table) typeColumn(text string) string {
 	}
 	return fmt.Sprintf("%-14s  ", terminal.Line(cmp.Or(text, "-")))
 }
-
-// Heading returns the names of the columns of the zero Table.
-func Heading() string { return Table{}.Heading() }
-
-// Rows returns the lines of a delivery in the zero Table.
-func Rows(e journal.Entry) string { return Table{}.Rows(e) }
 
 // Heading returns the names of the columns.
 func (table Table) Heading() string {
@@ -64,11 +59,22 @@ func (table Table) targetRow(e journal.Entry, t journal.Target) string {
 	} else {
 		last += "  running since " + t.Running.Local().Format(time.Stamp)
 	}
+	if table.MadeUp && t.MadeUpBy != 0 {
+		last += "  (" + MadeUpText(t) + ")"
+	}
 	if t.Superseded > 0 {
 		last += fmt.Sprintf("  (in the place of %d older)", t.Superseded)
 	}
 	return fmt.Sprintf(deliveryRow, e.Received.Local().Format(time.Stamp), terminal.Line(e.Hook), table.typeColumn(e.Type), terminal.Line(e.Method),
 		terminal.Line(cmp.Or(e.Path, "/")), status.Size(e.Size), AnswerText(t), took(t), fmt.Sprint(t.Tries), terminal.Line(last)+"\n")
+}
+
+// MadeUpText names the delivery that makes up for a failure, or is "".
+func MadeUpText(t journal.Target) string {
+	if t.MadeUpBy == 0 {
+		return ""
+	}
+	return fmt.Sprintf("id %d makes up for it", t.MadeUpBy)
 }
 
 // reasonText returns the end of a row, which says why a target has not accepted a delivery.
@@ -149,13 +155,14 @@ type loggedTarget struct {
 	Superseded   int           `json:"superseded,omitempty"` // counts the older events that this one has replaced
 	Stdout       string        `json:"stdout,omitempty"`     // the end of it, after a failure or if no sender has got it
 	RunningSince time.Time     `json:"runningSince,omitzero"`
+	MadeUpBy     uint64        `json:"madeUpBy,omitempty"` // the id of the delivery that makes up for this failure
 }
 
 // NewDelivery returns a delivery for encoding as JSON.
 func NewDelivery(e journal.Entry) Delivery {
 	d := Delivery{ID: e.Number, DeliveryID: e.ID, Received: e.Received, Hook: e.Hook, Method: e.Method, Path: e.Path, Bytes: e.Size, Targets: []loggedTarget{}, Type: e.Type}
 	for _, t := range e.Targets {
-		d.Targets = append(d.Targets, loggedTarget{WithoutPassword(t.To), t.State, t.Status, t.Error, t.Answer, t.Took.Milliseconds(), t.Tries, t.NextTry, t.Stderr, t.Superseded, t.Stdout, t.Running})
+		d.Targets = append(d.Targets, loggedTarget{WithoutPassword(t.To), t.State, t.Status, t.Error, t.Answer, t.Took.Milliseconds(), t.Tries, t.NextTry, t.Stderr, t.Superseded, t.Stdout, t.Running, t.MadeUpBy})
 	}
 	return d
 }

@@ -20,7 +20,7 @@ func TestARowSaysWhyADeliveryDidNotSucceed(t *testing.T) {
 		{journal.Target{State: journal.Superseded}, "superseded", "7"},
 		{journal.Target{State: journal.Dropped, Status: 500}, "500 dropped", "7"},
 	} {
-		row := Rows(journal.Entry{Number: 7, Targets: []journal.Target{tt.target}})
+		row := Table{}.Rows(journal.Entry{Number: 7, Targets: []journal.Target{tt.target}})
 		if !strings.Contains(row, "  "+tt.answer+"  ") || !strings.HasSuffix(row, "  "+tt.end+"\n") {
 			t.Errorf("got %q; want the answer %q, and the end %q", row, tt.answer, tt.end)
 		}
@@ -28,7 +28,7 @@ func TestARowSaysWhyADeliveryDidNotSucceed(t *testing.T) {
 }
 
 func TestRowsNameSeveralTargetsWithoutTheirPasswords(t *testing.T) {
-	rows := Rows(journal.Entry{Targets: []journal.Target{{To: "http://ann:hunter2@one.lan/"}, {To: "http://two.lan/"}}})
+	rows := Table{}.Rows(journal.Entry{Targets: []journal.Target{{To: "http://ann:hunter2@one.lan/"}, {To: "http://two.lan/"}}})
 	if strings.Contains(rows, "hunter2") || !strings.Contains(rows, "@one.lan/") || !strings.Contains(rows, "http://two.lan/") {
 		t.Errorf("got %q, want both targets and no password", rows)
 	}

@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -140,7 +142,8 @@ func (l hookLog) printer(out io.Writer) func(journal.Entry) error {
 		lines := json.NewEncoder(terminal.JSON(out))
 		return func(e journal.Entry) error { return lines.Encode(deliverylog.NewDelivery(e)) }
 	}
-	table := deliverylog.Table{Types: cli.IsTerminal(os.Stdout)}
+	isTerminal := cli.IsTerminal(os.Stdout)
+	table := deliverylog.Table{Types: isTerminal, MadeUp: isTerminal}
 	_, _ = fmt.Fprint(out, table.Heading()) // the first row fails too
 	return func(e journal.Entry) error {
 		_, err := fmt.Fprint(out, table.Rows(e))
@@ -163,7 +166,7 @@ type hookReplay struct {
 	Failed bool            `help:"Replay each event that has failed, once even if it was sent several times. To replay one that is skipped, superseded or dropped, name its id instead."`
 	Since  config.Duration `placeholder:"2h" help:"Replay each event that the relay received within this period; with --failed, only the failed ones."`
 	Hook   string          `placeholder:"NAME" help:"With --failed or --since, replay only deliveries of this hook."`
-	To     string          `placeholder:"PROGRAM" help:"Send the deliveries to this script, port or URL instead of the hook's program."`
+	To     string          `placeholder:"PROGRAM" help:"Send the deliveries to this script, port or URL instead of the hook's program. A password may be masked, as in hook log."`
 }
 
 func (r hookReplay) Validate() error {
@@ -200,7 +203,11 @@ func (r hookReplay) Run(ctx context.Context) error {
 	if r.Failed {
 		warnOfOlderPull(ctx, r.Flags)
 	}
-	found, err := replay.Run(ctx, r.Flags, history.Selection{IDs: r.IDs, Hook: r.Hook, Failed: r.Failed, Since: since(r.Since)}, to)
+	selection, began := history.Selection{IDs: r.IDs, Hook: r.Hook, Failed: r.Failed, Since: since(r.Since)}, time.Now()
+	if to, err = r.withPassword(ctx, selection, to); err != nil {
+		return cli.Interrupted(ctx, err)
+	}
+	found, err := replay.Run(ctx, r.Flags, selection, to)
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}
@@ -210,7 +217,10 @@ func (r hookReplay) Run(ctx context.Context) error {
 	}
 	printTable(found)
 	if to != "" {
-		found = replay.At(found, to)
+		if slices.ContainsFunc(found, func(e journal.Entry) bool { return replay.HasMoved(e, to) }) {
+			cli.Tell("the hook no longer has %s, so the replay is for the target that has taken its place", deliverylog.WithoutPassword(to))
+		}
+		found = replay.At(found, to, began)
 	} else if err := r.checkHooksExist(found); err != nil {
 		return err
 	}
@@ -218,6 +228,43 @@ func (r hookReplay) Run(ctx context.Context) error {
 		cli.Tell("deliveries that were not handed over, for the reasons above: %d; to hand over one that is skipped or superseded, run hook replay with its id", n)
 	}
 	return cli.Interrupted(ctx, replay.Check(found))
+}
+
+// withPassword returns the target that the log shows as to, if that has a masked password. The present targets of the selected
+// deliveries' hooks come before those that the deliveries have had.
+func (r hookReplay) withPassword(ctx context.Context, s history.Selection, to string) (string, error) {
+	if !strings.Contains(to, ":xxxxx@") {
+		return to, nil
+	}
+	path, _ := r.HooksFile(r.Setting("HOLDMAIL_PULL_HOOKS"))
+	hooks, _ := hookfile.Read(path) // the log may be enough
+	present, former := map[string]bool{}, map[string]bool{}
+	add := func(found map[string]bool, target string) {
+		if deliverylog.WithoutPassword(target) == to {
+			found[target] = true
+		}
+	}
+	err := r.Use(ctx, func(log deliverylog.Log) error {
+		return deliverylog.Each(log.List(ctx, s), func(e journal.Entry) error {
+			for _, t := range e.Targets {
+				add(former, t.To)
+			}
+			if i := slices.IndexFunc(hooks, func(h pull.Hook) bool { return deliverylog.IsOf(e, h) }); i >= 0 {
+				for _, target := range hooks[i].To {
+					add(present, target)
+				}
+			}
+			return nil
+		})
+	})
+	if len(present) == 0 {
+		present = former
+	}
+	matches := slices.Collect(maps.Keys(present))
+	if err == nil && len(matches) > 1 {
+		err = errors.New("--to: several targets differ only in their passwords: write the password, or choose the deliveries of one hook")
+	}
+	return append(matches, to)[0], err
 }
 
 // checkHooksExist returns an error if one of the deliveries waits for a hook that is not in the hooks file.
@@ -236,9 +283,10 @@ func (r hookReplay) checkHooksExist(all []journal.Entry) error {
 }
 
 func printTable(all []journal.Entry) {
-	fmt.Print(deliverylog.Heading())
+	table := deliverylog.Table{MadeUp: cli.IsTerminal(os.Stdout)}
+	fmt.Print(table.Heading())
 	for _, e := range all {
-		fmt.Print(deliverylog.Rows(e))
+		fmt.Print(table.Rows(e))
 	}
 }
 

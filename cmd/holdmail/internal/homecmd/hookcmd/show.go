@@ -62,7 +62,8 @@ func (s hookShow) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(os.Stderr, deliverylog.Heading(), deliverylog.Rows(found.Entry), outputText(found.Entry))
+	table := deliverylog.Table{MadeUp: cli.IsTerminal(os.Stderr)}
+	fmt.Fprint(os.Stderr, table.Heading(), table.Rows(found.Entry), outputText(found.Entry))
 	_, err = fmt.Println(curl(r, d.Request.Body))
 	return err
 }

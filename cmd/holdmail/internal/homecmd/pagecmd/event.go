@@ -31,6 +31,7 @@ type outcome struct {
 	Tone    tone      `json:"tone"`
 	Tries   int       `json:"tries"`
 	Running time.Time `json:"running,omitzero"` // since when
+	MadeUp  string    `json:"madeUp,omitempty"` // names the delivery that makes up for a failure
 }
 
 // rows never returns nil.
@@ -51,12 +52,12 @@ func (s *server) row(e journal.Entry, m mask) row {
 }
 
 func outcomeOf(t journal.Target) outcome {
-	o := outcome{State: deliverylog.AnswerText(t), Tries: t.Tries, Running: t.Running}
+	o := outcome{State: deliverylog.AnswerText(t), Tries: t.Tries, Running: t.Running, MadeUp: deliverylog.MadeUpText(t)}
 	switch alone := (journal.Entry{Targets: []journal.Target{t}}); {
 	case t.State == journal.Accepted:
 		o.State, o.Tone = strings.TrimSpace(o.State+" accepted"), good
-	case !t.Running.IsZero():
-	case alone.Failed() || alone.Failing():
+	case !t.Running.IsZero(), t.MadeUpBy != 0:
+	case t.Failed() || alone.Failing():
 		o.Tone = bad
 	}
 	return o

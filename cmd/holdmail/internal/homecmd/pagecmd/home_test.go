@@ -2,6 +2,7 @@ package pagecmd
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -128,6 +129,7 @@ type sent struct {
 	body           string
 	received       time.Time // the default is now
 	verified       string
+	event          int            // is equal in the deliveries of one event, or 0
 	target         journal.Target // the default is that the program has accepted it
 }
 
@@ -150,6 +152,10 @@ func (c *computer) entry(s sent) *journal.Entry {
 	e := &journal.Entry{
 		ID: fmt.Sprintf("d%d", c.count), Received: s.received, Arrived: time.Now(), Hook: s.hook, HookHash: deliverylog.HookHash(s.id), Method: "POST",
 		Type: s.kind, Verified: s.verified, Size: int64(len(s.body)), Targets: []journal.Target{s.target},
+	}
+	if s.event != 0 {
+		e.Event = sha256.Sum256(fmt.Append(nil, s.event))
+		e.Digests = [][32]byte{e.Event}
 	}
 	r := webhook.Request{Method: "POST", URL: "https://relay.example/hooks/" + s.id + s.below, Headers: s.headers, Body: []byte(s.body)}
 	var err error

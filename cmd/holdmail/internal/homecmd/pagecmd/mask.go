@@ -53,7 +53,7 @@ type mask struct {
 	secrets []string
 	byStart map[string][]string // has the secrets by their first minSecret bytes
 	isFirst *[256]bool          // marks their first bytes
-	senders map[string]bool     // the values of verify=, which may name the header of a token
+	senders map[string]bool     // the values of verify=, which may name the header of a token or a signature
 	hashes  map[string]bool     // of the ids of hooks, which find an id in a URL even if it is short or its hook is removed
 }
 
@@ -72,7 +72,8 @@ func maskFor(hooks []pull.Hook, entries ...journal.Entry) mask {
 }
 
 func (m mask) hidesHeader(name string) bool {
-	return isCredential(name) || m.senders["token:"+http.CanonicalHeaderKey(name)]
+	name = http.CanonicalHeaderKey(name)
+	return isCredential(name) || m.senders["token:"+name] || m.senders["hmac:"+name]
 }
 
 // with returns a mask that hides more secrets.

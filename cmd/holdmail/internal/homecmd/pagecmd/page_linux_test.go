@@ -170,6 +170,8 @@ func TestThePageKeepsItsPlaceAndSaysWhatIsGoingOn(t *testing.T) {
 	b.click("#row-2")
 	b.sees("#facts", "Event 2 ")
 	b.click("#replay")
+	b.sees("#again", "Replay anyway")
+	b.click("#again")
 	b.sees("#replayed", "waits Its hook is not in")
 	b.eval("choose({ hook: 'shop', event: 1 })")
 	b.sees("#empty", "The hook shop has no event")
@@ -180,6 +182,8 @@ func TestThePageKeepsItsPlaceAndSaysWhatIsGoingOn(t *testing.T) {
 	defer release()
 	c.startPull()
 	b.click("#replay")
+	b.sees("#again", "Replay anyway")
+	b.click("#again")
 	<-began
 	b.send("Page.reload", nil)
 	b.sees("#replay[aria-disabled=true]", "Replay")
@@ -221,6 +225,9 @@ func TestAPageOfAnotherOriginCanNeitherReadNorReplay(t *testing.T) {
 	b.sees("#lines", "private")
 	b.sees("#rows .state", "accepted")
 	b.tabTo("#replay")
+	b.press("Enter")
+	b.sees("#replayed", "has had this event")
+	b.tabTo("#again")
 	b.press("Enter")
 	b.sees("#replayed", ": 200 accepted")
 	if got := c.handed.Load(); got != 1 {

@@ -35,7 +35,7 @@ func (c *computer) slowProgram() (began <-chan struct{}, release func()) {
 func (c *computer) duringReplay(v visitor) (finish func()) {
 	began, release := c.slowProgram()
 	var g sync.WaitGroup
-	g.Go(func() { v.call("POST", "events/1/replay") })
+	g.Go(func() { v.call("POST", "events/1/replay?again=1") })
 	<-began
 	return func() {
 		release()
@@ -49,7 +49,7 @@ func TestAReplayWhilePullIsStoppedRemovesNothingAndRunsNoOtherEvent(t *testing.T
 	large := slices.Repeat([]sent{{hook: "shop", body: strings.Repeat("x", 500_000)}}, 4)
 	c.save(append(large, sent{hook: "site", target: journal.Target{State: journal.Waiting}}, sent{hook: "site"})...)
 	v := c.visit()
-	answerOf[[]row](v, "POST", "events/6/replay")
+	answerOf[[]row](v, "POST", "events/6/replay?again=1")
 	got := v.state("")
 	if span(got) != "6-1: 6, older false" {
 		t.Errorf("the log has %s, want all 6", span(got))
@@ -115,7 +115,7 @@ func TestAReplayForAMissingHookSaysWhyItWaits(t *testing.T) {
 	c := newComputer(t)
 	c.save(sent{hook: "gone"}, sent{hook: "site", target: journal.Target{State: journal.Waiting}})
 	v := c.visit()
-	answerOf[[]row](v, "POST", "events/1/replay")
+	answerOf[[]row](v, "POST", "events/1/replay?again=1")
 	if got := answerOf[event](v, "GET", "events/1"); !strings.Contains(got.Obstacle, "hook is not in") || !strings.Contains(got.Obstacle, "hook replay 1 --to") || got.IsReplayed {
 		t.Errorf("got %+v; want the reason and the remedy", got)
 	}
@@ -124,5 +124,31 @@ func TestAReplayForAMissingHookSaysWhyItWaits(t *testing.T) {
 	}
 	if got := v.state("hook=gone&before=1").First; got != nil {
 		t.Errorf("narrowed to that hook, the page offers %q", got)
+	}
+}
+
+func TestAReplayAsksFirstIfTheProgramHasHadTheEvent(t *testing.T) {
+	for _, pullRuns := range []bool{false, true} {
+		t.Run(fmt.Sprint("pull runs: ", pullRuns), func(t *testing.T) {
+			c := newComputer(t)
+			c.save(sent{hook: "site", event: 1, target: refused()}, sent{hook: "site", event: 1})
+			if pullRuns {
+				c.startPull()
+			}
+			v := c.visit()
+			want := outcome{State: "400 refused", Tries: 1, MadeUp: "id 2 makes up for it"}
+			if listed, opened := v.state("").Events[1].Outcomes[0], answerOf[event](v, "GET", "events/1").Results[0].outcome; listed != want || opened != want {
+				t.Errorf("the list has %+v, and the event %+v; want %+v", listed, opened, want)
+			}
+			for _, path := range []string{"events/1/replay", "events/2/replay"} {
+				if res, body := v.call("POST", path); res.StatusCode != http.StatusConflict || c.handed.Load() != 0 {
+					t.Errorf("%s: got %s %s after %d requests, want a question and none", path, res.Status, body, c.handed.Load())
+				}
+			}
+			answerOf[[]row](v, "POST", "events/1/replay?again=1")
+			if got := c.handed.Load(); got != 1 {
+				t.Errorf("the program has had %d requests, want 1", got)
+			}
+		})
 	}
 }

@@ -194,7 +194,7 @@ func TestPullStartsAfterAReplayThatHasTheJournal(t *testing.T) {
 	v := c.visit()
 	var g sync.WaitGroup
 	defer g.Wait()
-	g.Go(func() { v.call("POST", "events/1/replay") })
+	g.Go(func() { v.call("POST", "events/1/replay?again=1") })
 	<-began
 	c.startPull()
 	c.post(sent{hook: "shop"})
@@ -404,13 +404,14 @@ func TestTheRelayIsCalledRarelyAndNeverWaitedFor(t *testing.T) {
 	}
 }
 
-// longLog returns a computer with n events. Every tenth is for the hook shop, and has failed. The first is the
-// only one of the hook door.
+// longLog returns a computer with n events. Every tenth is for the hook shop, and has failed; the next one makes up
+// for it. The first is the only one of the hook door.
 func longLog(b *testing.B, n int) *computer {
 	c := newComputer(b)
 	events := slices.Repeat([]sent{{hook: "site", kind: "push", body: `{"ref":"refs/heads/main"}`}}, n)
 	for i := 9; i < n; i += 10 {
-		events[i].hook, events[i].target = "shop", refused()
+		events[i].hook, events[i].target, events[i].event = "shop", refused(), i
+		events[(i+1)%n].event = i
 	}
 	events[0].hook = "door"
 	c.save(events...)
@@ -419,7 +420,7 @@ func longLog(b *testing.B, n int) *computer {
 
 // BenchmarkFirstScreen measures the calls of a browser that opens the page: the document, the session and the list.
 func BenchmarkFirstScreen(b *testing.B) {
-	for _, n := range []int{100, 10_000} {
+	for _, n := range []int{100, 10_000, 200_000} {
 		c := longLog(b, n)
 		s, host := c.startPage()
 		for _, pull := range []string{"stopped", "running"} {

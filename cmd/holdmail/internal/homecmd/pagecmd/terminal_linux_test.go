@@ -129,7 +129,7 @@ func TestAReplayKeepsItsResultWhenThePageEnds(t *testing.T) {
 			began, release := c.slowProgram()
 			s, page := c.atTerminal(`exec "$0"`)
 			v := login(t, s.line("http://"))
-			r, err := http.NewRequestWithContext(t.Context(), "POST", v.base+"events/1/replay", nil)
+			r, err := http.NewRequestWithContext(t.Context(), "POST", v.base+"events/1/replay?again=1", nil)
 			check(t, err)
 			r.Header.Set("Authorization", "Bearer "+v.secret)
 			tab, err := net.Dial("tcp", r.Host)

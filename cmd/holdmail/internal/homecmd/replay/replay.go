@@ -97,18 +97,31 @@ func await(ctx context.Context, f deliverylog.Flags, numbers []uint64, to string
 }
 
 // isUntried reports whether a delivery has a target that has not answered yet, and is not known to be unreachable. If
-// to is not "", only that target counts.
+// to is not "", only that target counts, or the one that has taken its place.
 func isUntried(e journal.Entry, to string) bool {
+	allCount := to == "" || HasMoved(e, to)
 	return slices.ContainsFunc(e.Targets, func(t journal.Target) bool {
-		return (to == "" || t.To == to) && t.State == journal.Waiting && t.Tries == 0 && t.Error == ""
+		counts := allCount || t.To == to
+		return counts && t.State == journal.Waiting && t.Tries == 0 && t.Error == ""
 	})
 }
 
-// At returns the deliveries with only one of their targets, so that earlier results at the others do not count.
-func At(all []journal.Entry, to string) []journal.Entry {
+// HasMoved reports whether pull has replaced the target of a replay, because the hook has another one now.
+func HasMoved(e journal.Entry, to string) bool {
+	return !slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.To == to })
+}
+
+// At returns the deliveries with only the target of a replay that began at a time, so that earlier results at the others do
+// not count.
+func At(all []journal.Entry, to string, began time.Time) []journal.Entry {
 	all = slices.Clone(all)
 	for i, e := range all {
-		all[i].Targets = slices.DeleteFunc(slices.Clone(e.Targets), func(t journal.Target) bool { return t.To != to })
+		all[i].Targets = slices.DeleteFunc(slices.Clone(e.Targets), func(t journal.Target) bool {
+			if HasMoved(e, to) {
+				return t.State != journal.Waiting && t.LastTry.Before(began)
+			}
+			return t.To != to
+		})
 	}
 	return all
 }

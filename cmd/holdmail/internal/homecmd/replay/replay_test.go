@@ -2,6 +2,7 @@ package replay
 
 import (
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -16,7 +17,7 @@ func TestOnlyAFailureOrAWaitIsAnError(t *testing.T) {
 		{journal.Skipped, false, 1}, {journal.Superseded, false, 1}, {journal.Dropped, false, 1},
 	} {
 		// The result at another target does not count.
-		all := At([]journal.Entry{{Targets: []journal.Target{{To: "other", State: journal.Refused}, {To: "chosen", State: tt.state}}}}, "chosen")
+		all := At([]journal.Entry{{Targets: []journal.Target{{To: "other", State: journal.Refused}, {To: "chosen", State: tt.state}}}}, "chosen", time.Now())
 		if err := Check(all); (err != nil) != tt.fails || Withheld(all) != tt.withheld {
 			t.Errorf("%s: got %v and %d withheld; want an error = %v, and %d", tt.state, err, Withheld(all), tt.fails, tt.withheld)
 		}
