@@ -65,6 +65,9 @@ type Log struct {
 	followers followers
 }
 
+// shortList is the most deliveries that List reads twice.
+const shortList = 1000
+
 // entries yields deliveries until the first error.
 type entries = iter.Seq2[journal.Entry, error]
 
@@ -72,7 +75,7 @@ type entries = iter.Seq2[journal.Entry, error]
 // Follow, it sets journal.Target.MadeUpBy.
 func (l *Log) List(_ context.Context, s Selection) entries {
 	failures := s
-	if s.Newest == 0 { // this is quicker, and omits none
+	if s.Newest == 0 || s.Newest > shortList { // this is quicker, and omits none
 		failures.Failed, failures.Samples = true, nil
 	}
 	return func(yield func(journal.Entry, error) bool) {

@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -82,33 +83,41 @@ func (l *Log) marked(e journal.Entry) (journal.Entry, error) {
 	return m.mark(e), err
 }
 
-// findMadeUp looks at the failures among some deliveries. It searches the log once at most.
+// findMadeUp looks at the failures among some deliveries. It searches the log once, unless these make up for each other.
 func (l *Log) findMadeUp(all entries) (madeUp, error) {
-	r, digests := newReplay(l, Selection{}, ""), map[[32]byte]bool{}
+	m, listed, doubtful := madeUp{}, newReplay(l, Selection{}, ""), map[[32]byte]bool{}
 	for e, err := range all {
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, err
-		case !e.Failed():
-		case e.Event == [32]byte{}:
-			r.add(&e, false)
-		case l.mayBeKnown(&e):
-			digests[e.Event] = true
+		}
+		listed.add(&e, false)
+		if e.Failed() && e.Event != [32]byte{} && l.mayBeKnown(&e) {
+			doubtful[e.Event] = true
 		}
 	}
-	if err := r.readEvents(digests, nil); err != nil {
-		return nil, err
-	}
-	m := madeUp{}
+	owed := m.add(listed)
+	maps.DeleteFunc(doubtful, func(digest [32]byte, _ bool) bool { return !owed[digest] })
+	whole := newReplay(l, Selection{}, "")
+	err := whole.readEvents(doubtful, nil)
+	m.add(whole)
+	return m, err
+}
+
+// add takes in the failures that r has read, and returns the digests of the events that are owed.
+func (m madeUp) add(r *replay) (owed map[[32]byte]bool) {
+	owed = map[[32]byte]bool{}
 	for key, deliveries := range r.events {
 		o := r.outcomeOf(key)
 		for _, d := range deliveries {
 			if d.failed {
 				m[d.place] = o.madeUpBy(d)
 			}
+			if o.owes(d) {
+				owed[key.digest] = true
+			}
 		}
 	}
-	return m, nil
+	return owed
 }
 
 // mayBeKnown reports whether the ledger has an event at any target, or may have missed or forgotten it. Only then is it

@@ -414,13 +414,16 @@ func longLog(b *testing.B, n int) *computer {
 		events[(i+1)%n].event = i
 	}
 	events[0].hook = "door"
-	c.save(events...)
+	for some := range slices.Chunk(events, 2000) {
+		c.save(some...)
+	}
 	return c
 }
 
-// BenchmarkFirstScreen measures the calls of a browser that opens the page: the document, the session and the list.
+// BenchmarkFirstScreen measures the calls of a browser that opens the page: the document, the session and the list. The
+// longest log is about as large as a full one.
 func BenchmarkFirstScreen(b *testing.B) {
-	for _, n := range []int{100, 10_000, 200_000} {
+	for _, n := range []int{100, 10_000, 250_000} {
 		c := longLog(b, n)
 		s, host := c.startPage()
 		for _, pull := range []string{"stopped", "running"} {
