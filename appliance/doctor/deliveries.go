@@ -112,12 +112,13 @@ func (f *findings) readFailed(ctx context.Context, h HomeComputer) *failedLog {
 	return l
 }
 
-// addFailed counts a delivery if a target of its hook has refused it, or it was set aside. For a removed hook, any
-// target counts, and an accepted replay to any target settles it.
+// addFailed counts a delivery if a target of its hook has refused it, or it was set aside. For a removed hook, an accepted
+// replay to any target settles it.
 func (l *failedLog) addFailed(e journal.Entry) {
 	hook, exists := l.hookOf(e)
+	hasOnlyReplays := !exists && !slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return !t.Extra })
 	i := slices.IndexFunc(e.Targets, func(t journal.Target) bool {
-		counts := !t.Extra || !exists || slices.Contains(hook.To, t.To)
+		counts := !t.Extra || hasOnlyReplays || slices.Contains(hook.To, t.To)
 		return counts && t.Failed()
 	})
 	standsIn := func(t journal.Target) bool { return !exists && t.Extra && t.State == journal.Accepted }

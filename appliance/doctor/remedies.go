@@ -36,12 +36,12 @@ func adviseReplay(format string, hook pull.Hook, e journal.Entry, lacks func(jou
 func warnOfSecondRun(hook pull.Hook, e journal.Entry) string {
 	sender, err := signature.Of(hook.Verify)
 	knowsIDs := err == nil && !sender.IsUnlisted()
-	isUnchecked := e.Verified == "" && hook.Verify != "" // the replay checks it, and looks for its event then
+	isUnchecked := e.Unverified || slices.ContainsFunc(e.Targets, isRefusedForPath) // the replay looks for its event
 	mayBeRecognised := knowsIDs || hook.Repeats != ""
 	if e.Event != [32]byte{} {
 		return ""
 	}
-	if isUnchecked && mayBeRecognised {
+	if isUnchecked && hook.Verify != "" && mayBeRecognised {
 		return ""
 	}
 	warning := " (pull cannot recognise a resend of this request, so if the program has accepted one, a replay does the work twice"
@@ -89,15 +89,33 @@ func (h HomeComputer) requestOf(ctx context.Context, e journal.Entry) webhook.Re
 // certificateError begins the error of a try whose target has no certificate that pull accepts. The log has only its words.
 const certificateError = "tls: failed to verify certificate"
 
-// adviseOnCertificate returns what to do about such an error.
-func (h HomeComputer) adviseOnCertificate(hook pull.Hook, text string) string {
+// These follow certificateError in an alert. certificateFault returns each for itself.
+const (
+	otherName = ": x509: certificate is not valid for any name in the URL"
+	expired   = ": x509: certificate has expired or is not yet valid"
+	untrusted = ": x509: certificate is not trusted"
+)
+
+// certificateFault returns what is wrong with the certificate in such an error, without any name.
+func certificateFault(text string) string {
 	mentions := func(phrases ...string) bool {
 		return slices.ContainsFunc(phrases, func(p string) bool { return strings.Contains(text, p) })
 	}
 	switch {
 	case mentions("is valid for", "not valid for any", "IP SANs", "Common Name"):
-		return "the program's certificate is for another name than the one in its URL: give it a certificate with that name as a subject alternative name, or " + h.setTarget([]pull.Hook{hook})
+		return otherName
 	case mentions("expired"):
+		return expired
+	}
+	return untrusted
+}
+
+// adviseOnCertificate returns what to do about such an error.
+func (h HomeComputer) adviseOnCertificate(hook pull.Hook, text string) string {
+	switch certificateFault(text) {
+	case otherName:
+		return "the program's certificate is for another name than the one in its URL: give it a certificate with that name as a subject alternative name, or " + h.setTarget([]pull.Hook{hook})
+	case expired:
 		return "renew the program's certificate, or set the clock of this computer"
 	}
 	return "if you trust the program's certificate, " + fmt.Sprintf(trustAtHome, h.Files.Settings) + ", and run " + h.Restart

@@ -45,6 +45,7 @@ func TestTheAdviceToReplayWarnsUnlessResendsAreRecognised(t *testing.T) {
 		{"an id", "", func(e *journal.Entry) { e.Event = [32]byte{1} }, false, false},
 		{"no body", "", func(e *journal.Entry) { e.Size = 0 }, true, false},
 		{"from before the option", "repeats=withhold", func(*journal.Entry) {}, true, false},
+		{"from before the check", "verify=paddle", func(*journal.Entry) {}, true, true},
 		{"a wrong secret of a sender with ids", "verify=stripe", func(e *journal.Entry) { e.Unverified = true }, false, false},
 		{"a wrong secret of another sender", "verify=hmac:X-Mac", func(e *journal.Entry) { e.Unverified = true }, true, true},
 	} {
@@ -104,7 +105,9 @@ func TestACertificateOfATargetGetsItsRemedy(t *testing.T) {
 		for _, state := range []journal.State{journal.Waiting, journal.SetAside} {
 			h, err := homeWith(t, "site site-id"), &tls.CertificateVerificationError{Err: tt.err}
 			h.failed = []journal.Entry{entryOf("site", 1, journal.Target{State: state, Tries: 1, Error: err.Error()})}
-			wantOnly(t, h.check(t), "x509", tt.want)
+			for _, h.alerts = range []bool{false, true} {
+				wantOnly(t, h.check(t), "x509", tt.want)
+			}
 		}
 	}
 }

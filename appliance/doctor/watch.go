@@ -250,6 +250,8 @@ func withoutWords(e journal.Entry) journal.Entry {
 		switch {
 		case isUnreachable(t.Error), t.Status == 0 && timelimit.IsError(t.Error): // these words are pull's own
 		case strings.HasPrefix(t.Error, eventfilter.ErrVariable.Error()): // so are these
+		case strings.HasPrefix(t.Error, certificateError):
+			e.Targets[i].Error = certificateError + certificateFault(t.Error)
 		case t.Status == 0:
 			e.Targets[i].Error = "see holdmail hook log"
 		default:

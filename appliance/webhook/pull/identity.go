@@ -94,9 +94,6 @@ func (id identity) withContent(h Hook, e *journal.Entry, path string, r webhook.
 	d.Write(r.Body)
 	id.content = [sha256.Size]byte(d.Sum(nil))
 	if !id.hasIDInBody { // such an id also joins resends whose bodies differ, so it stays the event
-		if i := slices.Index(id.digests, id.resent); i >= 0 { // recorded, it would withhold the resend of a dropped delivery
-			id.digests, id.former = slices.Delete(id.digests, i, i+1), append(id.former, id.resent)
-		}
 		id.resent = id.content
 	}
 	id.addEventID(id.content)

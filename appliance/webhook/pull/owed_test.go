@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -139,6 +140,22 @@ func TestDoctorReportsWhatAReplayOfFailuresRuns(t *testing.T) {
 			h.removeFirst()
 			h.expectStates("d2 repeat")
 		}},
+		{"a resend was refused for its path, and the accepted delivery has left the log", "", func(h *home) {
+			request := eventOf("github", "e1", h.now)
+			request.URL = "https://relay.example/hooks/secret-id/orders"
+			h.hooks[0].Paths = []string{"/orders"}
+			h.receive("d1", request)
+			h.hooks[0].Paths = nil
+			h.receive("d2", request)
+			h.hooks[0].Paths = []string{"/orders"}
+			h.removeFirst()
+			h.expectStates("d2 repeat")
+		}},
+		{"the accepted delivery has left the log after a failed rerun", "d2", func(h *home) {
+			h.receiveDeliveries("github", 200, 200)
+			h.replayWith(400, "d2", "")
+			h.removeFirst()
+		}},
 		{"it was replayed to the corrected target, and has left the log", "", func(h *home) {
 			h.receiveDeliveries("github", 400, 400)
 			h.hooks[0].To = []string{"http://b"}
@@ -234,6 +251,22 @@ func TestAReplayOfWhatIsOwedRunsNoEventTwice(t *testing.T) {
 		{"failed rerun", "", func(h *home) {
 			h.receiveDeliveries("github", 200)
 			h.replayWith(400, "d1", "")
+		}},
+		{"failed rerun without an id", "", func(h *home) {
+			h.receive("d1", post("ring"))
+			h.replayWith(400, "d1", "")
+		}},
+		{"a second ring was refused", "d1", func(h *home) {
+			h.receive("d0", post("ring"))
+			h.answerWith(400, "d1")
+			h.receive("d1", post("ring"))
+		}},
+		{"refused again while the hook was missing", "d1", func(h *home) {
+			h.receiveDeliveries("github", 400)
+			hooks := h.hooks
+			h.hooks = []pull.Hook{{ID: "another-id", Name: "another"}}
+			h.replayWith(400, "d1", "http://a")
+			h.hooks = hooks
 		}},
 		{"dropped", "d1", func(h *home) {
 			h.receiveDeliveries("github", 400)

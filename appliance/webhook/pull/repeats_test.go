@@ -54,7 +54,7 @@ func TestWhichRequestsAreOneEventWithRepeatsWithhold(t *testing.T) {
 func eachWithholdingHook(t *testing.T, test func(h *home, equal func(n int) webhook.Request)) {
 	for _, tt := range []struct{ verify, sender string }{
 		{"", ""}, {"token", ""}, {"hmac:X-Hub-Signature-256", "github"}, {"paddle", "paddle"},
-		{"", "github"}, {"github", "github"}, {"", "standard"}, {"standard", "standard"}, {"stripe", "stripe"},
+		{"", "github"}, {"github", "github"}, {"", "standard"}, {"standard", "standard"}, {"", "stripe"}, {"stripe", "stripe"},
 	} {
 		t.Run(tt.verify+" "+tt.sender, func(t *testing.T) {
 			h := newHomeFor(t, tt.verify)
@@ -160,13 +160,16 @@ func TestRepeatsWithholdHoldsWhileTheHookHasIt(t *testing.T) {
 	h.expectHanded("d1 d2* d4 d5*")
 }
 
-func TestTheIDOfAnEventFromBeforeRepeatsWithholdStillCounts(t *testing.T) {
+func TestTheIDOfAnEventStillCountsAfterAChangeOfRepeats(t *testing.T) {
 	for _, sender := range []string{"standard", "github", "bitbucket"} {
-		h := newHomeFor(t, sender)
-		h.receive("d1", eventOf(sender, "e1", h.now))
-		h.hooks[0].Repeats = "withhold"
-		h.receive("d2", eventOf(sender, "e1", h.now.Add(time.Second)))
-		h.expectHanded("d1")
+		for before, after := range map[string]string{"": "withhold", "withhold": ""} {
+			h := newHomeFor(t, sender)
+			h.hooks[0].Repeats = before
+			h.receive("d1", eventOf(sender, "e1", h.now))
+			h.hooks[0].Repeats = after
+			h.receive("d2", eventOf(sender, "e1", h.now.Add(time.Second)))
+			h.expectHanded("d1")
+		}
 	}
 }
 

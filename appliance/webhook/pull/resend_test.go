@@ -223,16 +223,18 @@ func TestAFailedRerunOfAnAcceptedEventIsReplayed(t *testing.T) {
 	h.expectStates("d1 accepted, d2 accepted")
 }
 
-func TestAFreshDeliveryFollowsTheStaleOneThatAStrictReplayHasChosen(t *testing.T) {
-	for status, want := range map[int]string{200: "d1 accepted, d2 repeat", 400: "d1 refused, d2 accepted"} {
-		h := newHome(t)
-		h.setOptions("order=strict")
-		h.now = time.Now().Truncate(time.Second).Add(-time.Hour)
-		h.receiveDeliveries("stripe", 400)
-		h.now = h.now.Add(time.Hour)
-		h.receiveDeliveries("stripe", 400)
-		h.answerWith(status, "d1")
-		h.replay(history.Selection{Failed: true}, "")
-		h.expectStates(want)
+func TestAFreshDeliveryFollowsTheStaleOneThatAReplayHasChosen(t *testing.T) {
+	for _, selection := range []history.Selection{{Failed: true}, {IDs: []string{"d1"}}} {
+		for status, want := range map[int]string{200: "d1 accepted, d2 repeat", 400: "d1 refused, d2 accepted"} {
+			h := newHome(t)
+			h.setOptions("order=strict")
+			h.now = time.Now().Truncate(time.Second).Add(-time.Hour)
+			h.receiveDeliveries("stripe", 400)
+			h.now = h.now.Add(time.Hour)
+			h.receiveDeliveries("stripe", 400)
+			h.answerWith(status, "d1")
+			h.replay(selection, "")
+			h.expectStates(want)
+		}
 	}
 }

@@ -237,7 +237,8 @@ func DeadlineOf(h http.Header) time.Duration {
 func IDOf(r webhook.Request) (name, value string) {
 	for _, s := range senders() {
 		_, err := header(r, s.typeHeader)
-		if lacksType := s.typeHeader != "" && err != nil; lacksType || s.onlyIfNamed {
+		lacksType := s.typeHeader != "" && err != nil
+		if lacksType || s.onlyIfNamed {
 			continue
 		}
 		for _, name := range append([]string{s.signedIDHeader}, s.idHeaders...) {

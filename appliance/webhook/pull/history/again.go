@@ -87,6 +87,7 @@ func (r *replay) apply(e *journal.Entry) {
 		e.Targets = append(e.Targets, journal.Target{To: r.to, Extra: true})
 	}
 	for i, t := range e.Targets {
+		t.Extra = r.isExtra(e, t)
 		preferred, passedOver := r.preferred[place{e.Number, t.To}]
 		yields := passedOver && (toOwnTargets || !runs)
 		switch by := r.replaced[place{e.Number, t.To}]; {

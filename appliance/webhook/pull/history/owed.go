@@ -57,7 +57,8 @@ func (r *replay) leavesOut(e *journal.Entry, t journal.Target) bool {
 	key := r.eventOf(e, t)
 	o := r.outcomeOf(key)
 	isRightlyWithheld := t.State == journal.Repeat && !slices.ContainsFunc(r.events[key], o.owes)
-	return t.State == journal.Accepted || t.State == journal.Superseded || isRightlyWithheld || cmp.Or(o.accepted, o.waiting, o.known) != 0
+	isFailedRerun := e.Event == [32]byte{} && t.Known && t.Chosen // with an event, o has that
+	return t.State == journal.Accepted || t.State == journal.Superseded || isRightlyWithheld || isFailedRerun || cmp.Or(o.accepted, o.waiting, o.known) != 0
 }
 
 // madeUp maps each failure to the number of the delivery that makes up for it, or to 0 if it is owed.

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -145,7 +146,7 @@ func isStale(e *journal.Entry) bool {
 func (r *replay) freshResend(e *journal.Entry, t journal.Target) (id string) {
 	for _, other := range r.events[r.eventOf(e, t)] {
 		isFresher := other.number > e.Number && isStale(e) && !other.stale
-		passedOver := other.failed && r.preferred[other.place] == e.Number
+		passedOver := other.failed && cmp.Or(r.preferred[other.place], r.replaced[other.place]) == e.Number
 		if isFresher && passedOver {
 			id = other.id
 		}
@@ -197,7 +198,7 @@ func (r *replay) chooseNamed() (numbers []uint64) {
 	for _, e := range r.named {
 		targets := []journal.Target{{To: r.to}}
 		if r.to == "" {
-			targets = slices.DeleteFunc(slices.Clone(e.Targets), func(t journal.Target) bool { return t.Extra || r.leavesOut(&e, t) })
+			targets = slices.DeleteFunc(slices.Clone(e.Targets), func(t journal.Target) bool { return r.isExtra(&e, t) || r.leavesOut(&e, t) })
 		}
 		for _, t := range targets {
 			running[r.eventOf(&e, t)] = e.Number
@@ -210,6 +211,12 @@ func (r *replay) chooseNamed() (numbers []uint64) {
 		numbers = append(numbers, r.replace(key, number)...)
 	}
 	return slices.AppendSeq(numbers, maps.Keys(r.runs))
+}
+
+// isExtra is like t.Extra, but a replay by id takes a failure at a present target of the hook for one at its own target.
+func (r *replay) isExtra(e *journal.Entry, t journal.Target) bool {
+	isOwnFailure := r.isByID() && t.Failed() && slices.Contains(r.hooks[e.HookHash].To, t.To)
+	return t.Extra && !isOwnFailure
 }
 
 // replace lets one delivery take the place of the failures of its event, and returns their numbers.

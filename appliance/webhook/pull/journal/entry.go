@@ -168,7 +168,9 @@ func (e *Entry) Failing() bool {
 // targetsOf returns the targets as the ledger records them for one of the digests.
 func (e *Entry) targetsOf(digest [32]byte) []Target {
 	targets := slices.Clone(e.Targets)
-	sharedWithResends := digest == e.Event && !e.Verbatim
+	isSignedAnew := e.Event != [32]byte{} && !e.Verbatim
+	provesCopy := slices.Index(e.Digests, digest) == 0 && digest != e.Event
+	sharedWithResends := isSignedAnew && !provesCopy
 	for i, t := range targets {
 		outlastsFailure := t.Alike && digest == e.Digests[0]
 		targets[i].Known = t.Known || outlastsFailure

@@ -66,13 +66,7 @@ func (j *Journal) OfEvents(events iter.Seq[[32]byte]) iter.Seq2[Entry, error] {
 		wanted[string(text)] = true
 	}
 	s := search{journal: j}
-	return j.list(direction{has: func(key, record []byte) bool {
-		if len(record) < headSize {
-			return false
-		}
-		_, rest, _ := bytes.Cut(s.decrypt(key, record), []byte(`,"event":`))
-		return wanted[string(rest[:bytes.IndexByte(rest, ']')+1])]
-	}})
+	return j.list(direction{has: func(key, record []byte) bool { return wanted[string(s.event(key, record))] }})
 }
 
 func (h head) isTroubled() bool { return h.waits || h.failed }

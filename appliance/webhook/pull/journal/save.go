@@ -218,6 +218,9 @@ func (j *Journal) removeOldest(t trees, max, part int64) error {
 
 // remove removes deliveries from the log. The ledger keeps their ids and digests.
 func (j *Journal) remove(t trees, keys [][]byte) error {
+	if err := j.settleFailures(t, keys); err != nil {
+		return err
+	}
 	for _, key := range keys {
 		j.log.subtract(parseHead(t.log.Get(key)))
 		if err := t.log.Delete(key); err != nil {

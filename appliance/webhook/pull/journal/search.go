@@ -151,3 +151,12 @@ func (s *search) decrypt(key, record []byte) []byte {
 	s.text, _ = s.journal.cipher.Open(s.text[:0], nil, record[headSize:], key)
 	return s.text
 }
+
+// event returns the JSON of Entry.Event in a record, which is empty if it has none. The result is valid until the next call.
+func (s *search) event(key, record []byte) []byte {
+	if len(record) < headSize {
+		return nil
+	}
+	_, rest, _ := bytes.Cut(s.decrypt(key, record), []byte(`,"event":`))
+	return rest[:bytes.IndexByte(rest, ']')+1]
+}

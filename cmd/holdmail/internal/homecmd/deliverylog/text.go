@@ -20,7 +20,7 @@ const deliveryRow = "%-15s  %-12s  %s%-6s  %-20s  %-10s  %-12s  %-8s  %-5s  %s"
 // Table prints deliveries in columns. Programs rely on the columns of the zero Table.
 type Table struct {
 	Types  bool // adds a column with the type of each event
-	MadeUp bool // adds MadeUpText
+	MadeUp bool // names the delivery that makes up for a failure
 }
 
 func (table Table) typeColumn(text string) string {
@@ -60,21 +60,13 @@ func (table Table) targetRow(e journal.Entry, t journal.Target) string {
 		last += "  running since " + t.Running.Local().Format(time.Stamp)
 	}
 	if table.MadeUp && t.MadeUpBy != 0 {
-		last += "  (" + MadeUpText(t) + ")"
+		last += fmt.Sprintf("  (id %d makes up for it)", t.MadeUpBy)
 	}
 	if t.Superseded > 0 {
 		last += fmt.Sprintf("  (in the place of %d older)", t.Superseded)
 	}
 	return fmt.Sprintf(deliveryRow, e.Received.Local().Format(time.Stamp), terminal.Line(e.Hook), table.typeColumn(e.Type), terminal.Line(e.Method),
 		terminal.Line(cmp.Or(e.Path, "/")), status.Size(e.Size), AnswerText(t), took(t), fmt.Sprint(t.Tries), terminal.Line(last)+"\n")
-}
-
-// MadeUpText names the delivery that makes up for a failure, or is "".
-func MadeUpText(t journal.Target) string {
-	if t.MadeUpBy == 0 {
-		return ""
-	}
-	return fmt.Sprintf("id %d makes up for it", t.MadeUpBy)
 }
 
 // reasonText returns the end of a row, which says why a target has not accepted a delivery.

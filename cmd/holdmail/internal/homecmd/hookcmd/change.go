@@ -172,6 +172,9 @@ func (s hookSet) Run(ctx context.Context) error {
 		return err
 	}
 	s.warn(h)
+	if h.Repeats != old.Repeats {
+		cli.Tell("this holds for later events: replay or drop what has failed now, or else a resend and a replay may both run")
+	}
 	s.tellPull(ctx)
 	_, err = fmt.Println(terminal.Text(h.Name + ": " + cmp.Or(optionsText(h), "no options")))
 	return err

@@ -31,7 +31,8 @@ type outcome struct {
 	Tone    tone      `json:"tone"`
 	Tries   int       `json:"tries"`
 	Running time.Time `json:"running,omitzero"` // since when
-	MadeUp  string    `json:"madeUp,omitempty"` // names the delivery that makes up for a failure
+	// MadeUpBy is the number of the delivery that makes up for a failure.
+	MadeUpBy uint64 `json:"madeUpBy,omitempty"`
 }
 
 // rows never returns nil.
@@ -52,7 +53,7 @@ func (s *server) row(e journal.Entry, m mask) row {
 }
 
 func outcomeOf(t journal.Target) outcome {
-	o := outcome{State: deliverylog.AnswerText(t), Tries: t.Tries, Running: t.Running, MadeUp: deliverylog.MadeUpText(t)}
+	o := outcome{State: deliverylog.AnswerText(t), Tries: t.Tries, Running: t.Running, MadeUpBy: t.MadeUpBy}
 	switch alone := (journal.Entry{Targets: []journal.Target{t}}); {
 	case t.State == journal.Accepted:
 		o.State, o.Tone = strings.TrimSpace(o.State+" accepted"), good

@@ -145,6 +145,17 @@ func TestAClickReplaysAndShowsTheResultWhilePullIsStopped(t *testing.T) {
 	}
 }
 
+func TestAFailureLeadsToTheDeliveryThatMakesUpForIt(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site", event: 1, target: refused()}, sent{hook: "site", event: 1})
+	b, _ := inBrowser(c)
+	b.sees("#row-1", "id 2 makes up for it")
+	b.click("#row-1")
+	b.sees("#results a", "id 2 makes up for it")
+	b.click("#results a")
+	b.sees("#facts", "Event 2 ")
+}
+
 func TestThePageKeepsItsPlaceAndSaysWhatIsGoingOn(t *testing.T) {
 	c := newComputer(t)
 	c.save(slices.Concat([]sent{{hook: "site", body: "first"}, {hook: "gone"}}, slices.Repeat([]sent{{hook: "site"}}, 40))...)

@@ -136,7 +136,7 @@ func TestAReplayAsksFirstIfTheProgramHasHadTheEvent(t *testing.T) {
 				c.startPull()
 			}
 			v := c.visit()
-			want := outcome{State: "400 refused", Tries: 1, MadeUp: "id 2 makes up for it"}
+			want := outcome{State: "400 refused", Tries: 1, MadeUpBy: 2}
 			if listed, opened := v.state("").Events[1].Outcomes[0], answerOf[event](v, "GET", "events/1").Results[0].outcome; listed != want || opened != want {
 				t.Errorf("the list has %+v, and the event %+v; want %+v", listed, opened, want)
 			}

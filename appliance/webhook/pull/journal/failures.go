@@ -1,0 +1,70 @@
+package journal
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+)
+
+// settleFailures turns each failure that a leaving delivery has made up for into a repeat. The log would otherwise show it as
+// owed, and a replay would run its event twice. It leaves deliveries that wait, which pull has in memory.
+func (j *Journal) settleFailures(t trees, leaving [][]byte) error {
+	if j.log.failed == 0 || len(leaving) == 0 {
+		return nil
+	}
+	s, failures := search{journal: j}, map[string][][]byte{}
+	c := t.log.Cursor()
+	for key, record := c.Seek(leaving[0]); key != nil; key, record = c.Next() {
+		if !parseHead(record).failed {
+			continue
+		}
+		if event := string(s.event(key, record)); event != "" {
+			failures[event] = append(failures[event], bytes.Clone(key))
+		}
+	}
+	for _, key := range leaving {
+		record := t.log.Get(key)
+		others := failures[string(s.event(key, record))]
+		if len(others) == 0 {
+			continue
+		}
+		e, err := j.unpack(key, record)
+		if err != nil || !e.has(Accepted) {
+			continue
+		}
+		for _, other := range others {
+			if err := j.yieldTo(t, other, &e); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// yieldTo makes the delivery at key a repeat at each target where it has failed, and another of its event was accepted.
+// A failed replay yields only to a later run.
+func (j *Journal) yieldTo(t trees, key []byte, accepted *Entry) error {
+	old := t.log.Get(key)
+	e, err := j.unpack(key, old)
+	if err != nil {
+		return nil // no list shows it either
+	}
+	for i, failure := range e.Targets {
+		makesUp := func(other Target) bool {
+			isLateEnough := !failure.Known || other.LastTry.After(failure.LastTry)
+			return other.To == failure.To && other.State == Accepted && isLateEnough
+		}
+		if failure.Failed() && slices.ContainsFunc(accepted.Targets, makesUp) {
+			e.Targets[i].State, e.Targets[i].Marked = Repeat, true
+			e.Targets[i].Error = fmt.Sprintf("withheld: delivery %d is another try of the same event", accepted.Number)
+		}
+	}
+	h := headOf(&e, e.LogBytes)
+	record, err := j.pack(&e, key, h)
+	if err != nil {
+		return err
+	}
+	j.log.subtract(parseHead(old))
+	j.log.add(h)
+	return t.log.Put(key, record)
+}
