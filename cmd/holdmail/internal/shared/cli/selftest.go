@@ -30,6 +30,7 @@ func (s Selftest) Run(ctx context.Context) error {
 }
 
 func (s Selftest) test(ctx context.Context) error {
+	s.URL, _ = CutPersona(s.URL) // the identity of the test has no persona
 	options := client.SelftestOptions{Endpoint: s.URL != "", Largest: s.Largest}
 	if s.URL != "" || s.Socks != "" {
 		relay, err := s.Client()

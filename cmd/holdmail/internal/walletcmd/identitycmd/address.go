@@ -22,6 +22,9 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if n.Fallback != nil && transport.SameRelay(relays[0].String(), relays[1].String()) {
+		return errors.New("--fallback is the same as --relay: want a second relay")
+	}
 	file, err := wallet.IdentityFile(n.File)
 	if err != nil {
 		return err
@@ -58,6 +61,9 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 		if s.Refuses(ctx, created) {
 			cli.Warn("%s keeps mail only for a list of owners; %s", s.Endpoint, transport.NewNetwork(n.Socks).AllowAdvice(ctx, s.Endpoint, string(created.DID())))
 		}
+		if _, persona := cli.CutPersona(s.Endpoint); persona != "" { // a new DID has none
+			cli.Warn("%s", wallet.MissingPersonaText(s.Endpoint, file, n.Socks))
+		}
 	}
 	return n.finish(created)
 }
@@ -83,8 +89,6 @@ func parseRelays(relay string, fallback *string) ([]typedRelay, error) {
 		return nil, fmt.Errorf("--fallback: %w", err)
 	case first.Onion() != second.Onion():
 		return nil, errors.New("--relay and --fallback must both be onion addresses, or neither: the DID would link the hidden relay to the other")
-	case transport.SameRelay(first.String(), second.String()):
-		return nil, errors.New("--fallback is the same as --relay: want a second relay")
 	default:
 		return append(relays, typedRelay{second, "--fallback"}), nil
 	}

@@ -135,3 +135,15 @@ func savedWithPhrase(t *testing.T, endpoint string) (*identity.Identity, string)
 	}
 	return wallettest.Save(t, created)
 }
+
+func TestAnAddressWithTwoPersonasAtOneRelayIsRecovered(t *testing.T) {
+	const work, home = "https://a.invalid/didcomm/as/work", "https://a.invalid/didcomm/as/home"
+	created, err := newAddress([]string{work, home})
+	if err != nil {
+		t.Fatal(err)
+	}
+	recovered, err := recoverAddress(t.Context(), work, new(home), []byte(created.Phrase()))
+	if err != nil || recovered.DID() != created.DID() {
+		t.Errorf("recovered %v, %v; want %s", recovered, err, created.DID())
+	}
+}

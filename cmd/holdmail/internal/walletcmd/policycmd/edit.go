@@ -25,6 +25,7 @@ type policyCopyTo struct {
 
 // Run returns once the relay has the new policy, and the identity has the other relay on its list.
 func (c policyCopyTo) Run(ctx context.Context) error {
+	c.To, _ = cli.CutPersona(c.To)
 	var own account
 	var copy policy.Target
 	err := c.edit(ctx, func(a account, d *simple.Delivery) (err error) {
@@ -53,6 +54,7 @@ type policyForwardTo struct {
 
 // Run returns once the relay has the new policy, and the identity has the other relay on its list.
 func (f policyForwardTo) Run(ctx context.Context) error {
+	f.To, _ = cli.CutPersona(f.To)
 	var moved account
 	var next policy.Target
 	err := f.edit(ctx, func(a account, d *simple.Delivery) (err error) {

@@ -90,6 +90,7 @@ func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*cl
 	if flags.URL == "" && owner != nil {
 		flags.URL = mainRelay(owner)
 	}
+	flags.URL, _ = cli.CutPersona(flags.URL)
 	address, err := flags.Address()
 	if err != nil {
 		return nil, "", err
@@ -105,7 +106,7 @@ func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*cl
 	}
 	switch {
 	case f.Audience != nil:
-		relay.Audience = *f.Audience
+		relay.Audience, _ = cli.CutPersona(*f.Audience)
 	case cli.IsThisMachine(cli.HostOf(address)):
 		// A relay on this machine may say its public name, or that it has none: it is the owner's.
 		relay.Audience, err = relay.Endpoint(ctx)

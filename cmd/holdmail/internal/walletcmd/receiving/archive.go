@@ -17,14 +17,14 @@ import (
 // archiveTarget is the name of a relay's own archive in its reports.
 const archiveTarget = "the archive here"
 
-// keepsArchive reports whether the policy at a relay, which may be nil, puts any mail into the archive there.
-func keepsArchive(p *policy.Policy, address string) bool {
+// keepsArchive reports whether the rules at a relay put any mail into the archive there.
+func keepsArchive(rules []policy.Rule, address string) bool {
 	isHere := func(t policy.Target) bool {
 		place := t.Describe() // without a URL, only the relay knows what the target stands for
 		return !cli.IsHTTP(place) || transport.SameRelay(place, address)
 	}
 	archives := func(s policy.Step) bool { return s.Type == policy.Archive && slices.ContainsFunc(s.Targets, isHere) }
-	return p != nil && slices.ContainsFunc(p.Rules, func(r policy.Rule) bool { return slices.ContainsFunc(r.Action.Steps, archives) })
+	return slices.ContainsFunc(rules, func(r policy.Rule) bool { return slices.ContainsFunc(r.Action.Steps, archives) })
 }
 
 // archiveNotices returns why read --archive may miss mail at a relay, and warns of newly skipped copies. isOff means that
@@ -56,7 +56,8 @@ func (c collector) ownerFlags() string {
 
 // askForSkipped asks a relay how many copies its archive has skipped, and warns of those that no read has reported.
 func (c collector) askForSkipped(ctx context.Context, address string) error {
-	relay, err := c.connect(ctx, address)
+	bare, _ := cli.CutPersona(address)
+	relay, err := c.connect(ctx, bare)
 	if err != nil {
 		return err
 	}

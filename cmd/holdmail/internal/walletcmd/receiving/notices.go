@@ -44,9 +44,11 @@ func (c collector) notices(ctx context.Context, address string) (notices []strin
 	var asking sync.WaitGroup
 	asking.Go(func() { old, errOld = c.waitingForOld(ctx, address) })
 	asking.Go(func() { left = c.leftHere(ctx, address) })
-	record, isKnown, err := c.policyAt(ctx, address)
+	record, isKnown, err := c.policyAt(ctx, address, "")
+	rules, missing, errPersona := c.personasAt(ctx, address)
+	rules = append(rules, rulesOf(record)...)
 	if c.read.Archive && !client.Temporary(err) {
-		notices = c.archiveNotices(ctx, address, isKnown && !keepsArchive(record.Policy, address))
+		notices = c.archiveNotices(ctx, address, isKnown && errPersona == nil && !keepsArchive(rules, address))
 	}
 	if transport.IsUnlisted(err) {
 		advice := transport.NewNetwork("").AllowAdvice(ctx, address, string(c.owner.DID()))
@@ -56,13 +58,40 @@ func (c collector) notices(ctx context.Context, address string) (notices []strin
 		notices = append(notices, fmt.Sprintf("%s keeps mail only for a list of owners, and refuses yours; %s", relayName(address), advice))
 	}
 	if err == nil && !c.source.fixedRelays {
-		for _, target := range c.unread(ctx, record.Policy) {
+		for _, target := range c.unread(ctx, &policy.Policy{Rules: rules}) {
 			notices = append(notices, fmt.Sprintf("%s says that your policy sends mail to %s", relayName(address),
 				wallet.UnreadText(target, c.source.file, c.relays)))
 		}
 	}
 	asking.Wait()
-	return slices.Concat(notices, old, left), !client.Temporary(err) && errOld == nil && ctx.Err() == nil
+	return slices.Concat(notices, missing, old, left), !client.Temporary(err) && cmp.Or(errOld, errPersona, ctx.Err()) == nil
+}
+
+// personasAt returns the rules of the personas that the owner's DID names at a relay, and a notice for each that does not
+// exist there. The error is from a call that may succeed later.
+func (c collector) personasAt(ctx context.Context, address string) (rules []policy.Rule, notices []string, failed error) {
+	for _, endpoint := range wallet.EndpointsIn(c.owner.DID()) {
+		_, persona := cli.CutPersona(endpoint)
+		if persona == "" || !transport.SameRelay(endpoint, address) {
+			continue
+		}
+		switch record, isKnown, err := c.policyAt(ctx, address, persona); {
+		case client.Temporary(err):
+			failed = err
+		case err == nil && isKnown && record.Revision == 0:
+			notices = append(notices, wallet.MissingPersonaText(endpoint, c.source.file, c.source.socks))
+		default:
+			rules = append(rules, rulesOf(record)...)
+		}
+	}
+	return rules, notices, failed
+}
+
+func rulesOf(r client.PolicyRecord) []policy.Rule {
+	if r.Policy == nil {
+		return nil
+	}
+	return r.Policy.Rules
 }
 
 // startNotices asks for notices during a fetch, for a command that does not ask again. Call finish when the fetch has
@@ -89,8 +118,10 @@ func (c collector) startNotices(ctx context.Context, address string) (finish fun
 	}
 }
 
-// policyAt returns the owner's policy at a relay, if the relay tells it. If the relay is closed to the owner, the error is a 403.
-func (c collector) policyAt(ctx context.Context, address string) (record client.PolicyRecord, isKnown bool, err error) {
+// policyAt returns the policy of the owner or of a persona at a relay, if the relay tells it. If the relay is closed to the
+// owner, the error is a 403.
+func (c collector) policyAt(ctx context.Context, address, persona string) (record client.PolicyRecord, isKnown bool, err error) {
+	address, _ = cli.CutPersona(address)
 	relay, err := c.connect(ctx, address)
 	if err != nil {
 		return record, false, err
@@ -100,7 +131,7 @@ func (c collector) policyAt(ctx context.Context, address string) (record client.
 		relay = relay.Eager()
 	}
 	err = c.askByName(ctx, relay, address, func() (err error) {
-		record, err = relay.Policy(ctx, c.owner.DID(), "", c.owner) // only a closed relay wants the proof
+		record, err = relay.Policy(ctx, c.owner.DID(), persona, c.owner) // only a closed relay wants the proof
 		return err
 	})
 	if errors.Is(err, client.ErrAudience) {

@@ -105,6 +105,9 @@ func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
 	if named, err := egress.ParseEndpoint(s.Name); err == nil && usual && named.Authority() == at.Authority() && named.Scheme == at.Scheme {
 		s.Endpoint = named.String()
 	}
+	if relay, persona := cli.CutPersona(s.Endpoint); persona != "" { // Refuses asks for a policy
+		s.relay, s.Err = n.Relay(ctx, relay)
+	}
 	return s
 }
 

@@ -94,7 +94,8 @@ func (d Directory) nodes() (nodes []node) {
 
 // askNode looks up id at one place. A relay answers lookups at its root, which a proxy may have moved below a path.
 func (d Directory) askNode(ctx context.Context, n node, id did.ID) (did.Party, error) {
-	belowPath := strings.TrimSuffix(strings.TrimRight(n.url, "/"), usualPath)
+	relay, _ := cli.CutPersona(n.url)
+	belowPath := strings.TrimSuffix(strings.TrimRight(relay, "/"), usualPath)
 	if u, err := url.Parse(n.url); err == nil && n.isRelay {
 		n.url = u.Scheme + "://" + u.Host
 	}

@@ -137,6 +137,7 @@ func overTLS(ctx context.Context, port, path string) *client.Client {
 
 // wasHere reports whether address may be the plain HTTP address that this machine's relay had before it got a certificate.
 func wasHere(address string, local config.Config) bool {
+	address, _ = cli.CutPersona(address)
 	e, err := egress.ParseEndpoint(address)
 	usual := e.Path == "" || e.Path == usualPath || e.Path == local.BasePath
 	return err == nil && usual && IsPlainLoopback(address) && (e.Port == usualPort || e.Port == local.Port)

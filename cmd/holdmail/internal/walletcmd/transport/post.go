@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
 // maxRedirects is how many redirects one post follows.
@@ -44,7 +45,8 @@ func (s Sender) post(ctx context.Context, uri string, envelope []byte) error {
 	}
 	defer relay.HTTP.CloseIdleConnections()
 	if relay.URL() != to.String() { // the relay of this machine, at its local port
-		return relay.Post(ctx, envelope)
+		_, persona := cli.CutPersona(written)
+		return relay.PostTo(ctx, cli.WithPersona(relay.URL(), persona), envelope)
 	}
 	relay.HTTP.CheckRedirect = followWithinOrigin
 	return relay.PostTo(ctx, written, envelope)
@@ -94,11 +96,13 @@ func (s Sender) foreign(to egress.Endpoint, written string) (*client.Client, err
 	return relay, nil
 }
 
-// isUsual reports whether a URL has no query, and a relay's usual path followed by suffix. Only such a URL may be on the
-// local network, so that a DID cannot direct requests at a router or another local service.
+// isUsual reports whether a URL has no query, and a relay's usual path followed by any persona and by suffix. Only such a
+// URL may be on the local network, so that a DID cannot direct requests at a router or another local service.
 func isUsual(address, suffix string) bool {
-	to, err := egress.ParseEndpoint(address)
-	return err == nil && (to.Path == suffix || to.Path == usualPath+suffix)
+	base, hasSuffix := strings.CutSuffix(strings.TrimRight(address, "/"), suffix)
+	relay, _ := cli.CutPersona(base)
+	to, err := egress.ParseEndpoint(relay)
+	return hasSuffix && err == nil && slices.Contains([]string{"", usualPath}, to.Path)
 }
 
 // neighbourTransport lets only requests for a relay's usual URLs reach the sender's network, also after a redirect.

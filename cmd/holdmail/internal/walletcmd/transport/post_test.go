@@ -101,3 +101,15 @@ func TestThePlaceholderOfAVPNCountsAsTheInternet(t *testing.T) {
 		}
 	}
 }
+
+func TestAPersonaHasAUsualPathOnlyBelowARelays(t *testing.T) {
+	for path, want := range map[string]bool{
+		"/didcomm/as/work": true, "/as/work/": true, "/didcomm/as/work/api/v1/messages": true,
+		"/admin/as/work": false, "/as/work/reboot": false, "/as/work?reboot": false, "/as/..": false,
+	} {
+		address := "http://192.168.1.2" + path
+		if got := isUsual(address, "") || isUsual(address, "/api/v1/messages"); got != want {
+			t.Errorf("%s is usual: %v, want %v", path, got, want)
+		}
+	}
+}

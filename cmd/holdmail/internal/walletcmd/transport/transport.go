@@ -170,9 +170,10 @@ func isAmong(address, basePath string, urls ...string) bool {
 	})
 }
 
-// SameRelay reports whether two URLs name the same relay, with or without /didcomm.
+// SameRelay reports whether two URLs name the same relay, with or without /didcomm and a persona.
 func SameRelay(a, b string) bool {
 	bare := func(address string) (egress.Endpoint, error) {
+		address, _ = cli.CutPersona(address)
 		e, err := egress.ParseEndpoint(address)
 		if e.Host == "localhost" {
 			e.Host = "127.0.0.1"

@@ -109,3 +109,14 @@ func EndpointsIn(id did.ID) (urls []string) {
 func InvitationOf(id did.ID) string {
 	return id.Invitation(cmp.Or(cmp.Or(EndpointsIn(id)...), "didcomm://invite"))
 }
+
+// MissingPersonaText says that the persona in an endpoint of an identity's DID does not exist, and how to make it. file is
+// the identity file, and socks the value of --socks.
+func MissingPersonaText(endpoint, file, socks string) string {
+	relay, persona := cli.CutPersona(endpoint)
+	command := "holdmail policy none --persona " + persona + " --relay " + terminal.ShellWord(relay) + FileFlag("--identity", file)
+	if socks != "" {
+		command += " --socks " + terminal.ShellWord(socks)
+	}
+	return fmt.Sprintf("senders to %s get a 404, because the persona %s does not exist; to make it, run: %s", endpoint, persona, command)
+}
