@@ -57,6 +57,13 @@ type Options struct {
 	Proxied    bool     `json:"proxied,omitzero"`   // HTTPS_PROXY was set; its URL may contain a password
 	OnlyOnion  bool     `json:"onlyOnion,omitzero"` // the sender has no other outside address, and has not allowed direct calls
 	Own        []string `json:"own,omitzero"`       // the sender's relays
+	Labels
+}
+
+// Labels are what the recipient's delivery policy can act on. They are not encrypted.
+type Labels struct {
+	Tag     string `json:"tag,omitzero"`
+	Persona string `json:"persona,omitzero"` // it replaces any in the URLs of the recipient's relays
 }
 
 // Letter describes an envelope in an Outbox.

@@ -22,7 +22,7 @@ import (
 
 // Send encrypts a message and sends it.
 type Send struct {
-	To   string  `arg:"" help:"The name of a contact, or the recipient's address (DID)."`
+	To   string  `arg:"" help:"The name of a contact, or the recipient's address (DID). Add @ and a name, as in ben@work, to write to that persona. The persona is not encrypted, and relays other than holdmail may ignore or refuse it."`
 	Text *string `arg:"" optional:"" help:"The text, in quotes. Without it, the text is read from standard input. Put -- before a text that begins with a hyphen."`
 	MessageFlags
 }
@@ -48,11 +48,12 @@ func (f MessageFlags) writer() sending.Writer { return sending.Writer{LetterFlag
 
 // Run prints one line once the recipient's relay has the message. It also tries the letters in the outbox again.
 func (s Send) Run(ctx context.Context) error {
-	to, err := s.recipient()
+	to, persona, err := s.recipient()
 	if err != nil {
 		wallet.WarnOfSudo(s.Identity)
 		return err
 	}
+	s.Persona = persona
 	s.warnOfText(to)
 	return s.write(ctx, to, "")
 }
@@ -97,13 +98,13 @@ func (r Reply) Run(ctx context.Context) error {
 	return s.write(ctx, to, thread)
 }
 
-// recipient returns the contact that To names. For a DID it may have no name.
-func (s Send) recipient() (contacts.Contact, error) {
-	to, err := s.writer().Recipient(s.To)
+// recipient returns the contact and any persona that To names. For a DID the contact may have no name.
+func (s Send) recipient() (contacts.Contact, string, error) {
+	to, persona, err := s.writer().RecipientWithPersona(s.To)
 	if unknown, ok := errors.AsType[*sending.UnknownError](err); ok {
 		unknown.Advice = cmp.Or(s.argumentAdvice(), unknown.Advice)
 	}
-	return to, err
+	return to, persona, err
 }
 
 // argumentAdvice says what to do about an unknown recipient that looks like a slip in the arguments, or returns "".

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 )
 
 // MaxDraftBytes limits the text and the files of a message together. Encrypted, that is five times what relays
@@ -62,19 +63,22 @@ func draftOf(m didcrypt.Message) Draft {
 	return Draft{id: m.ID, Thread: m.Thread, fromPrior: m.FromPrior, Text: text, Attachments: m.Attachments}
 }
 
-// fingerprint is the part of a digest that comes from the draft. With it, a digest costs little however large the files are.
+// fingerprint is the part of a digest that comes from the draft and its labels. With it, a digest costs little however large the files are.
 type fingerprint struct {
 	text [sha256.Size]byte
 	rest []byte
 }
 
-func (d Draft) fingerprint() fingerprint {
+func (d Draft) fingerprint(labels outbox.Labels) fingerprint {
 	var rest []byte
 	for _, a := range d.Attachments {
 		rest = fmt.Appendf(rest, " %q %x", a.Filename, sha256.Sum256(a.Content))
 	}
 	if d.Thread != "" { // without a thread, the digest must stay as earlier releases computed it
 		rest = fmt.Appendf(rest, " in %q", d.Thread)
+	}
+	if labels != (outbox.Labels{}) { // the same holds without labels
+		rest = fmt.Appendf(rest, " tag %q as %q", labels.Tag, labels.Persona)
 	}
 	return fingerprint{sha256.Sum256([]byte(d.Text)), append(rest, d.salt...)}
 }

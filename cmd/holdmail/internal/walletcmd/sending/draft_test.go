@@ -18,7 +18,7 @@ func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
 	message := func(text, name, content string) Draft {
 		return Draft{Text: text, Attachments: []didcrypt.Attachment{{Filename: name, Content: []byte(content)}}}
 	}
-	first := message("hi", "a", "b").fingerprint().digest(ann, bob)
+	first := message("hi", "a", "b").fingerprint(outbox.Labels{}).digest(ann, bob)
 	for _, tt := range []struct {
 		name  string
 		draft Draft
@@ -36,7 +36,7 @@ func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
 		{"another recipient", message("hi", "a", "b"), ann, did.Party{ID: ann}, false},
 		{"the recipient has a new key", message("hi", "a", "b"), ann, rekeyed, false},
 	} {
-		same := tt.draft.fingerprint().digest(tt.from, tt.to) == first
+		same := tt.draft.fingerprint(outbox.Labels{}).digest(tt.from, tt.to) == first
 		if same != tt.want {
 			t.Errorf("%s: same digest = %v, want %v", tt.name, same, tt.want)
 		}
@@ -48,7 +48,7 @@ func TestTheDigestIsThatOfRelease381a5649(t *testing.T) {
 	key, err := ecdh.X25519().NewPublicKey(make([]byte, 32))
 	wallettest.WantError(t, err, "")
 	d := Draft{Text: "hi", Thread: "7", salt: "s", Attachments: []didcrypt.Attachment{{Filename: "a", Content: []byte("b")}, {Filename: "c"}}}
-	if got := outbox.ID(d.fingerprint().digest("did:x:ann", did.Party{ID: "did:x:bob", Agreement: []did.AgreementKey{{Key: key}}})); got != want {
+	if got := outbox.ID(d.fingerprint(outbox.Labels{}).digest("did:x:ann", did.Party{ID: "did:x:bob", Agreement: []did.AgreementKey{{Key: key}}})); got != want {
 		t.Errorf("the digest is %s, want %s", got, want)
 	}
 }

@@ -60,7 +60,7 @@ type outgoing struct {
 // send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and newer ones last.
 // Letters to others are retried concurrently, so that neither waits for the other's relay.
 func (o *outgoing) send(ctx context.Context, p Retrier) error {
-	o.hashed = o.draft.fingerprint()
+	o.hashed = o.draft.fingerprint(o.options.Labels)
 	box, id := o.locate(p)
 	o.at = entry{Letter: outbox.Letter{ID: id}, box: box, warnings: o.Warnings}
 	o.slot, o.errSave = awaitSlot(ctx, box, id)

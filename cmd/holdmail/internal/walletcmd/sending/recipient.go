@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
@@ -48,6 +49,30 @@ func (w Writer) Recipient(name string) (contacts.Contact, error) {
 		err = &UnknownError{name, recipientAdvice(name, list)}
 	}
 	return known, err
+}
+
+// RecipientWithPersona is like Recipient, and also accepts NAME@persona and DID@persona. A text that is a name or an
+// invitation link as a whole has no persona.
+func (w Writer) RecipientWithPersona(typed string) (to contacts.Contact, persona string, err error) {
+	list, _ := w.ReadContacts() // Recipient reports the error
+	at := strings.LastIndex(typed, "@")
+	name, persona := typed[:max(at, 0)], typed[at+1:]
+	_, isWholeName := list.Named(typed)
+	_, _, notWholeDID := contacts.ParseDID(typed)
+	_, isName := list.Named(name)
+	isRecipient := isName || contacts.IsDID(name)
+	if isWholeName || notWholeDID == nil || !isRecipient {
+		to, err = w.Recipient(typed)
+		return to, "", err
+	}
+	if isName && strings.Contains(persona, ".") {
+		return to, "", fmt.Errorf("%s looks like an email address, and holdmail sends no email: for a persona with a dot, write DID@persona", displayname.Quote(typed))
+	}
+	if persona, err = policy.ParsePersona(persona); err != nil {
+		return to, "", fmt.Errorf("after the @: %w", err)
+	}
+	to, err = w.Recipient(name)
+	return to, persona, err
 }
 
 func recipientAdvice(name string, list contacts.List) string {

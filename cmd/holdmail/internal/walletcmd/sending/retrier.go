@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -370,8 +369,7 @@ func (p Retrier) heldBack(l outbox.Letter) error {
 
 // isForNeighbour reports whether sending l, including any lookups, stays on the local network.
 func isForNeighbour(l outbox.Letter) bool {
-	needsLookup := func(r did.Route) bool { return len(r.RoutingKeys) > 0 || strings.HasPrefix(r.URI, "did:") }
-	if party, err := l.To.Party(); err != nil || slices.ContainsFunc(party.Routes, needsLookup) {
+	if party, err := l.To.Party(); err != nil || slices.ContainsFunc(party.Routes, hasMediator) {
 		return false
 	}
 	called := wallet.EndpointsIn(l.To)

@@ -35,11 +35,11 @@ type letterSender struct {
 // the sender's relay only on request, because that relay learns who has sent it.
 func newLetterSender(ctx context.Context, options outbox.Options, self *identity.Identity, w cli.Warnings) letterSender {
 	options = withTorsocks(options)
-	sender := transport.Sender{Network: networkOf(options), Identity: self, Own: options.Own, Via: options.Via, Private: options.Private}
+	sender := transport.Sender{Network: networkOf(options), Identity: self, Own: options.Own, Via: options.Via, Private: options.Private, Tag: options.Tag}
 	sender.Warnings = w
 	if options.Anonymous {
 		sender.Network = sender.Apart()
-	} else if len(options.Own) > 0 && options.Via == "" && options.Socks == "" {
+	} else if len(options.Own) > 0 && options.Via == "" && options.Socks == "" && options.Tag == "" {
 		sender.Fallback = fallbackOf(options)
 	}
 	directory := transport.Directory{Network: sender.Network, Gatekeeper: options.Gatekeeper, Own: options.Own, Private: options.Private}
@@ -64,14 +64,37 @@ func hasSameOptions(a, b outbox.Letter) bool {
 
 func hasHTTPSProxy() bool { return os.Getenv("HTTPS_PROXY") != "" || os.Getenv("https_proxy") != "" }
 
-// party returns the keys and routes of a recipient. Its error is temporary if a later lookup may succeed.
+// party returns the keys of a recipient, and the routes that the letter can take. Its error is temporary if a later lookup may succeed.
 func (c letterSender) party(to did.ID) (did.Party, error) {
 	party, err := c.lookup(to)
 	if err != nil {
 		return party, lookupError(fmt.Errorf("the recipient's DID cannot be looked up: %w", err))
 	}
-	return party, checkRoutes(party)
+	if err := checkRoutes(party); err != nil {
+		return party, err
+	}
+	party.Routes, err = labelledRoutes(party.Routes, c.options.Labels)
+	return party, err
 }
+
+// labelledRoutes returns the routes that can carry the labels, with the persona in their URLs.
+func labelledRoutes(routes []did.Route, labels outbox.Labels) (direct []did.Route, err error) {
+	if labels == (outbox.Labels{}) {
+		return routes, nil
+	}
+	for _, r := range routes {
+		if !hasMediator(r) {
+			r.URI = cli.WithPersona(r.URI, labels.Persona)
+			direct = append(direct, r)
+		}
+	}
+	if len(direct) == 0 {
+		return nil, errors.New("this DID gets mail only through a mediator, which passes on neither a tag nor a persona: send the message without them")
+	}
+	return direct, nil
+}
+
+func hasMediator(r did.Route) bool { return len(r.RoutingKeys) > 0 || strings.HasPrefix(r.URI, "did:") }
 
 // from returns the sender that a letter names, or "".
 func (c letterSender) from() did.ID {

@@ -259,7 +259,7 @@ func leave(t *testing.T, s Send) {
 	t.Helper()
 	to, err := s.writer().Recipient(s.To)
 	c, senderErr := s.writer().letterSender(t.Context(), to)
-	slot, slotErr := outbox.In(s.Mail).Lock(outbox.ID(Draft{Text: *s.Text}.fingerprint().digest(c.from(), did.Party{ID: to.DID})))
+	slot, slotErr := outbox.In(s.Mail).Lock(outbox.ID(Draft{Text: *s.Text}.fingerprint(outbox.Labels{}).digest(c.from(), did.Party{ID: to.DID})))
 	if err := cmp.Or(err, senderErr, slotErr); err != nil {
 		t.Fatal(err)
 	}

@@ -1,8 +1,8 @@
 // Package sending encrypts and delivers the letters of an identity, announces its new address, and tries the letters that
 // wait in the outbox again.
 //
-// A letter is a message with its delivery state. A repeat is a send of the same content to the same recipient while the
-// outbox still knows the first, unless that was given up or superseded, or either send has --again. docs/dev/wallet.md
+// A letter is a message with its delivery state. A repeat is a send of the same content and labels to the same recipient while
+// the outbox still knows the first, unless that was given up or superseded, or either send has --again. docs/dev/wallet.md
 // follows a send from its arguments to its exit code, and lists a letter's states. The package fetches no mail, and reads
 // neither arguments nor standard input.
 package sending
@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
@@ -31,10 +32,26 @@ import (
 
 // LetterFlags are the flags of send and reply that choose how a letter goes.
 type LetterFlags struct {
-	Anonymous bool `help:"Hide the sender from the recipient. This needs no identity."`
-	Again     bool `help:"Send a new message, even if the same text is in the outbox or has just left it. Do not repeat such a command after exit code 75."`
-	NoOutbox  bool `env:"HOLDMAIL_SEND_NO_OUTBOX" help:"If the message cannot be delivered now, do not keep it in the outbox. This is for scripts that retry by themselves."`
+	Anonymous bool   `help:"Hide the sender from the recipient. This needs no identity."`
+	Again     bool   `help:"Send a new message, even if the same text is in the outbox or has just left it. Do not repeat such a command after exit code 75."`
+	NoOutbox  bool   `env:"HOLDMAIL_SEND_NO_OUTBOX" help:"If the message cannot be delivered now, do not keep it in the outbox. This is for scripts that retry by themselves."`
+	Tag       string `placeholder:"TAG" help:"A label, such as Legal, that the recipient's delivery policy can act on. It is not encrypted, and relays other than holdmail may ignore it."`
+	Persona   string `kong:"-"` // from RecipientWithPersona
 	DeliveryFlags
+}
+
+// Validate returns an error for a flag with a wrong value.
+func (f LetterFlags) Validate() error {
+	if f.Tag == "" {
+		return f.DeliveryFlags.Validate()
+	}
+	if err := policy.CheckTag(f.Tag); err != nil {
+		return fmt.Errorf("--tag: %w", err)
+	}
+	if f.Via != "" {
+		return errors.New("--tag cannot be combined with --via, because your relay passes on no tag")
+	}
+	return f.DeliveryFlags.Validate()
 }
 
 // DeliveryFlags are the flags of all commands that send letters.
@@ -161,6 +178,7 @@ func (w Writer) letterSender(ctx context.Context, to contacts.Contact) (letterSe
 		return letterSender{}, err
 	}
 	options := outbox.Options{Anonymous: w.Anonymous, Private: w.Private || to.Private, Socks: w.Socks, Gatekeeper: w.Gatekeeper, Proxied: hasHTTPSProxy()}
+	options.Labels = outbox.Labels{Tag: w.Tag, Persona: w.Persona}
 	if self != nil {
 		options.Own = wallet.RelaysOf(self)
 		options.OnlyOnion = wallet.HasOnlyOnion(self) && wallet.NetworkOf(self, w.Socks).HidesIP()

@@ -250,7 +250,7 @@ func TestTheSameTextInAnotherThreadIsNoRepeat(t *testing.T) {
 func TestALetterWithoutAThreadKeepsItsID(t *testing.T) {
 	const want = "e44b677a48868b25be2e8815faf676c002097ba9e024063c4a18b165167ec5f8"
 	d := Draft{id: "1", fromPrior: "a.b.c", Text: "hi"}
-	if got := outbox.ID(d.fingerprint().digest("", did.Party{ID: "did:peer:2.Ez6LSbysY2xFMRpGMhb7tFTLMpeuPRaqaWM1yECx2AtzE3KCc.SeyJ0IjoiZG0iLCJzIjp7InVyaSI6Imh0dHA6Ly8xMjcuMC4wLjE6MSJ9fQ"})); got != want {
+	if got := outbox.ID(d.fingerprint(outbox.Labels{}).digest("", did.Party{ID: "did:peer:2.Ez6LSbysY2xFMRpGMhb7tFTLMpeuPRaqaWM1yECx2AtzE3KCc.SeyJ0IjoiZG0iLCJzIjp7InVyaSI6Imh0dHA6Ly8xMjcuMC4wLjE6MSJ9fQ"})); got != want {
 		t.Errorf("the id is %s, want %s", got, want)
 	}
 }

@@ -44,12 +44,28 @@ func (s Sender) post(ctx context.Context, uri string, envelope []byte) error {
 		return err
 	}
 	defer relay.HTTP.CloseIdleConnections()
+	if s.Tag != "" {
+		relay.HTTP = &http.Client{Transport: tagTransport{relay.HTTP.Transport, s.Tag}, CheckRedirect: relay.HTTP.CheckRedirect}
+	}
 	if relay.URL() != to.String() { // the relay of this machine, at its local port
 		_, persona := cli.CutPersona(written)
 		return relay.PostTo(ctx, cli.WithPersona(relay.URL(), persona), envelope)
 	}
 	relay.HTTP.CheckRedirect = followWithinOrigin
 	return relay.PostTo(ctx, written, envelope)
+}
+
+// tagTransport adds a tag to each request.
+type tagTransport struct {
+	next http.RoundTripper
+	tag  string
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t tagTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set("Holdmail-Tag", url.PathEscape(t.tag))
+	return t.next.RoundTrip(r)
 }
 
 // parseURI returns the endpoint of a URI, and the URL to post to. The URL keeps trailing slashes and the query, which an
