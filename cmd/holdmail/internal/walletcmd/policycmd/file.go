@@ -68,6 +68,8 @@ func (s policySet) Run(ctx context.Context) error {
 		return err
 	}
 	s.warnOfUnread(a, last.Policy)
+	warnOfArchiveOnly(last.Policy)
+	a.warnOfFullMailbox(last.Policy)
 	return nil
 }
 

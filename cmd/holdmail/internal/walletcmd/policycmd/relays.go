@@ -61,7 +61,7 @@ func (f policyFlags) unlisted(ctx context.Context, a account, name string, targe
 	}
 	if strings.HasPrefix(name, "did:") && !f.isRelay(ctx, a.owner, address) {
 		file, _ := wallet.IdentityFile(f.Identity) // it has been opened
-		cli.Warn("your mail goes to %s", wallet.UnreadText(name, file, inUse))
+		cli.Warn("your mail goes to %s", wallet.UnreadText([]string{name}, file, inUse))
 		return ""
 	}
 	return address
@@ -77,7 +77,7 @@ func (f policyFlags) list(a account, address string) (added bool) {
 	case err == nil:
 		cli.Tell("added %s to \"holdmail identity relays\", so read and fetch call it too", terminal.Line(address))
 	case len(inUse) >= wallet.MaxRelays:
-		cli.Warn("your mail goes to %s", wallet.UnreadText(address, file, inUse))
+		cli.Warn("your mail goes to %s", wallet.UnreadText([]string{address}, file, inUse))
 	default:
 		cli.Warn("read will not look at %s, which cannot be added to \"holdmail identity relays\" (%v); to get that mail, run: %s", address, err, readCommand(file, address))
 	}
@@ -141,12 +141,12 @@ func addToList(file string, owner did.ID, inUse []string, address string) error 
 	return identity.SetRelays(file, relays)
 }
 
-// warnOfUnread warns of each place where a policy may leave mail that read will not find.
+// warnOfUnread warns of the places where a policy may leave mail that read will not find.
 func (f policyFlags) warnOfUnread(a account, p *policy.Policy) {
 	file, _ := wallet.IdentityFile(f.Identity) // it has been opened
 	inUse := f.relaysInUse(a)
-	for _, place := range wallet.UnreadPlaces(p, append(slices.Clone(inUse), a.address, a.relay.Audience)) {
-		cli.Warn("this policy sends mail to %s", wallet.UnreadText(place, file, inUse))
+	if places := wallet.UnreadPlaces(p, append(slices.Clone(inUse), a.address, a.relay.Audience)); len(places) > 0 {
+		cli.Warn("this policy sends mail to %s", wallet.UnreadText(places, file, inUse))
 	}
 }
 

@@ -98,3 +98,22 @@ func TestThePolicyIsAtTheFirstRelayOfTheAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestSetPrintsOneCommandForAllUnreadRelays(t *testing.T) {
+	for count, want := range map[int]string{2: "run", 7: "run", 8: "leave one out of"} {
+		relays := []string{"https://own.example/didcomm"}
+		step := policy.Step{ID: "s", Type: policy.Forward}
+		for i := range count {
+			step.Targets = append(step.Targets, targetAt(fmt.Sprintf("r%d.example", i)))
+			relays = append(relays, step.Targets[i].Describe())
+		}
+		owner, file := wallettest.SavedIdentity(t, relays[0])
+		p := &policy.Policy{Rules: []policy.Rule{{Action: policy.Action{Entry: "s", Steps: []policy.Step{step}}}}}
+		_, said := wallettest.Printed(t, func() error {
+			policyFlags{Identity: file}.warnOfUnread(account{relay: &client.Client{}, owner: owner}, p)
+			return nil
+		})
+		wallettest.WantSaid(t, said, "holdmail identity relays")
+		wallettest.WantSaid(t, said, want+": "+wallet.ListCommand(file, relays)+"\n")
+	}
+}

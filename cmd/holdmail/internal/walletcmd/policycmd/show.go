@@ -21,7 +21,7 @@ type policyShow struct {
 	JSON bool `name:"json" help:"Print the policy as JSON, in the form that \"holdmail policy set\" reads."`
 }
 
-// Run prints what happens to mail. It then warns of losses.
+// Run prints what happens to mail. It then warns of losses, and of rules that hide mail from read.
 func (s policyShow) Run(ctx context.Context) error {
 	a, err := s.open(ctx)
 	if err != nil {
@@ -31,6 +31,7 @@ func (s policyShow) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer warnOfArchiveOnly(r.Policy)
 	var losses status.Losses
 	a.relay = a.relay.WithLosses(func(l status.Losses) { losses = l })
 	defer func() { wallet.WarnOfLosses("this relay", losses) }()

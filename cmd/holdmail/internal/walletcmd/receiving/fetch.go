@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"sync"
 	"time"
 
@@ -94,7 +93,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	}
 	errs := make([]error, len(addresses))
 	done := make(chan struct{})
-	notices := make([][]string, len(addresses))
+	found := make([]findings, len(addresses))
 	c.losses = &lossQueue{}
 	drained := time.Now()
 	var running sync.WaitGroup
@@ -113,7 +112,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 				err = c.fetch(ctx, relay, c.inbox.Store(), 0)
 			}
 			errs[i] = err
-			notices[i] = finishNotices(err == nil)
+			found[i] = finishNotices(err == nil)
 		})
 	}
 	for left := len(addresses); left > 0; {
@@ -128,7 +127,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	}
 	c.gather(ctx, drained)
 	c.losses.warn()
-	c.Warnings.WarnEach(append(slices.Concat(notices...), c.savedForOld()...))
+	c.Warnings.WarnEach(append(c.noticesOf(found...), c.savedForOld()...))
 	switch {
 	case err != nil || ctx.Err() != nil:
 		return cmp.Or(context.Cause(ctx), err)

@@ -213,12 +213,12 @@ func (w *warnings) update(subject string, texts []string, sure bool) {
 func (c collector) watchNotices(ctx context.Context, address string, w *warnings) {
 	for pause := minPause; ; pause = min(2*pause, noticeInterval) {
 		limited, cancel := context.WithTimeout(ctx, c.noticeTimeout(address))
-		notices, sure := c.notices(limited, address)
+		found, sure := c.notices(limited, address)
 		cancel()
 		if ctx.Err() != nil {
 			return
 		}
-		w.update(relayName(address), notices, sure)
+		w.update(relayName(address), c.noticesOf(found), sure)
 		if sure {
 			pause = noticeInterval
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -36,10 +37,38 @@ func (c collector) noticeTimeout(address string) time.Duration {
 	return directNoticeTimeout
 }
 
-// notices asks a relay about mail that a fetch from it does not bring, and returns a warning for each kind. If sure is
-// false, a call has failed and there may be more.
-func (c collector) notices(ctx context.Context, address string) (notices []string, sure bool) {
-	var old, left []string
+// findings are what a relay says about mail that a fetch from it does not bring.
+type findings struct {
+	address string
+	notices []string
+	unread  []string // the places where its policies may leave mail
+}
+
+// noticesOf returns the warnings for the findings at some relays. All unread places share one, because its command
+// replaces the whole list of relays.
+func (c collector) noticesOf(all ...findings) (notices []string) {
+	var sources, places []string
+	for _, f := range all {
+		notices = append(notices, f.notices...)
+		if len(f.unread) > 0 {
+			sources = append(sources, relayName(f.address))
+			places = append(places, slices.DeleteFunc(f.unread, func(place string) bool { return wallet.IsListed(places, place) })...)
+		}
+	}
+	if len(places) == 0 {
+		return notices
+	}
+	subject := sources[0] + " says"
+	if len(sources) > 1 {
+		subject = strings.Join(sources, " and ") + " say"
+	}
+	return append(notices, subject+" that your policy sends mail to "+wallet.UnreadText(places, c.source.file, c.relays))
+}
+
+// notices asks a relay about mail that a fetch from it does not bring. If sure is false, a call has failed and there may
+// be more.
+func (c collector) notices(ctx context.Context, address string) (_ findings, sure bool) {
+	var notices, unread, old, left []string
 	var errOld error
 	var asking sync.WaitGroup
 	asking.Go(func() { old, errOld = c.waitingForOld(ctx, address) })
@@ -58,13 +87,10 @@ func (c collector) notices(ctx context.Context, address string) (notices []strin
 		notices = append(notices, fmt.Sprintf("%s keeps mail only for a list of owners, and refuses yours; %s", relayName(address), advice))
 	}
 	if err == nil && !c.source.fixedRelays {
-		for _, target := range c.unread(ctx, &policy.Policy{Rules: rules}) {
-			notices = append(notices, fmt.Sprintf("%s says that your policy sends mail to %s", relayName(address),
-				wallet.UnreadText(target, c.source.file, c.relays)))
-		}
+		unread = c.unread(ctx, &policy.Policy{Rules: rules})
 	}
 	asking.Wait()
-	return slices.Concat(notices, missing, old, left), !client.Temporary(err) && cmp.Or(errOld, errPersona, ctx.Err()) == nil
+	return findings{address, slices.Concat(notices, missing, old, left), unread}, !client.Temporary(err) && cmp.Or(errOld, errPersona, ctx.Err()) == nil
 }
 
 // personasAt returns the rules of the personas that the owner's DID names at a relay, and a notice for each that does not
@@ -96,25 +122,25 @@ func rulesOf(r client.PolicyRecord) []policy.Rule {
 
 // startNotices asks for notices during a fetch, for a command that does not ask again. Call finish when the fetch has
 // ended. The time limit begins only then, because the fetch may fill the line. After a failed fetch there are no notices.
-func (c collector) startNotices(ctx context.Context, address string) (finish func(fetched bool) []string) {
+func (c collector) startNotices(ctx context.Context, address string) (finish func(fetched bool) findings) {
 	limited, stop := context.WithCancel(ctx)
-	var notices []string
+	var found findings
 	var sure bool
 	var asking sync.WaitGroup
-	asking.Go(func() { notices, sure = c.notices(limited, address) })
-	return func(fetched bool) []string {
+	asking.Go(func() { found, sure = c.notices(limited, address) })
+	return func(fetched bool) findings {
 		defer stop()
 		if !fetched {
 			stop()
 			asking.Wait()
-			return nil
+			return findings{}
 		}
 		defer time.AfterFunc(c.noticeTimeout(address), stop).Stop()
 		asking.Wait()
 		if !sure && ctx.Err() == nil && len(c.oldIdentities()) > 0 {
-			return append(notices, relayName(address)+" has not answered all questions, so it may have mail for an old address of yours; the next read asks again")
+			found.notices = append(found.notices, relayName(address)+" has not answered all questions, so it may have mail for an old address of yours; the next read asks again")
 		}
-		return notices
+		return found
 	}
 }
 

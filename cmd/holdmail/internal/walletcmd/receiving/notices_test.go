@@ -36,8 +36,16 @@ func TestReadSaysWhereAPolicyLeavesMailUnread(t *testing.T) {
 	}))
 	defer relay.Close()
 	c.relays = []string{relay.URL}
-	notices, _ := c.notices(t.Context(), relay.URL)
-	wallettest.WantSaid(t, strings.Join(notices, "\n"), relay.URL+" says that your policy sends mail to https://b.example/didcomm, where read will not look")
+	found, _ := c.notices(t.Context(), relay.URL)
+	wallettest.WantSaid(t, strings.Join(c.noticesOf(found), "\n"), relay.URL+" says that your policy sends mail to https://b.example/didcomm, where read will not look")
+}
+
+func TestReadPrintsOneCommandForTheUnreadPlacesOfAllRelays(t *testing.T) {
+	const a, b, x, y = "https://a.example", "https://b.example", "https://x.example", "https://y.example"
+	notices := collectorOf(t, a, b).noticesOf(findings{address: a, unread: []string{x}}, findings{address: b, unread: []string{x + "/didcomm", y}})
+	if want := "run: holdmail identity relays " + strings.Join([]string{a, b, x, y}, " "); len(notices) != 1 || !strings.HasSuffix(notices[0], want) {
+		t.Errorf("the notices are %q, want one that ends with %q", notices, want)
+	}
 }
 
 func TestAnOldOnionAddressIsNamedOnlyThroughTor(t *testing.T) {
@@ -88,7 +96,8 @@ func TestReadNamesTheCommandForMailThatAnEarlierDomainHasLeftHere(t *testing.T) 
 			t.Setenv("HOLDMAIL_DATA", t.TempDir())
 			c := collectorOf(t, tt.relays...)
 			c.Network = wallet.NetworkOf(c.owner, porttest.Closed(t)) // the proxy prevents lookups
-			notices, _ := c.notices(t.Context(), old)
+			found, _ := c.notices(t.Context(), old)
+			notices := c.noticesOf(found)
 			if strings.Contains(strings.Join(notices, "\n"), " --relay "+main) != tt.want {
 				t.Errorf("the notices are %q, want the command: %v", notices, tt.want)
 			}

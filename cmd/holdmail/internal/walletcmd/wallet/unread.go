@@ -3,6 +3,7 @@ package wallet
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -10,7 +11,7 @@ import (
 )
 
 // maxUnread limits the places that are named for one policy, which may come from a hostile relay.
-const maxUnread = 4
+const maxUnread = MaxRelays
 
 // UnreadPlaces returns where a policy, which may be nil, may leave mail that is at none of the relays. A place is a URL,
 // or else the id of a service.
@@ -30,7 +31,7 @@ func UnreadPlaces(p *policy.Policy, relays []string) (places []string) {
 				continue
 			}
 			for _, t := range step.Targets {
-				if place := t.Describe(); !isRead(t) && !slices.Contains(places, place) && len(places) < maxUnread {
+				if place := t.Describe(); !isRead(t) && !IsListed(places, place) && len(places) < maxUnread {
 					places = append(places, place)
 				}
 			}
@@ -67,21 +68,26 @@ func storesAt(s policy.Step, wanted func(policy.Target) bool) bool {
 	})
 }
 
-// UnreadText names a place that is not among the relays of the identity in a file, and says how to add it.
-func UnreadText(place, file string, relays []string) string {
-	added := place
-	if !cli.IsHTTP(place) {
-		added = "URL"
-	}
+// UnreadText names places that are not among the relays of the identity in a file, and one command that adds them all.
+func UnreadText(places []string, file string, relays []string) string {
 	if len(relays) == 0 {
 		local, _ := cli.RelayFlags{}.Address() // it has answered
 		relays = []string{local}
 	}
-	command := ListCommand(file, append(slices.Clone(relays), added))
-	if len(relays) >= MaxRelays {
-		return fmt.Sprintf("%s, where read will not look; an identity has at most %d relays, so leave one out of: %s", place, MaxRelays, command)
+	relays = slices.Clone(relays)
+	for _, place := range places {
+		if !cli.IsHTTP(place) {
+			place = "URL"
+		}
+		relays = append(relays, place)
 	}
-	return fmt.Sprintf("%s, where read will not look; if you have a mailbox there, run: %s", place, command)
+	advice := "if you have a mailbox there, run"
+	if surplus := len(relays) - MaxRelays; surplus == 1 {
+		advice = fmt.Sprintf("an identity has at most %d relays, so leave one out of", MaxRelays)
+	} else if surplus > 1 {
+		advice = fmt.Sprintf("an identity has at most %d relays, so leave %d out of", MaxRelays, surplus)
+	}
+	return fmt.Sprintf("%s, where read will not look; %s: %s", strings.Join(places, " and "), advice, ListCommand(file, relays))
 }
 
 // ListCommand returns the command that sets the relays of the identity in a file.
