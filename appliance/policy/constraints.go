@@ -126,7 +126,7 @@ func (c Constraints) and(d Constraints) Constraints {
 }
 
 // Retention returns for how long a message is kept if its sender wishes it to expire after ttl. Each may
-// be zero, for as long as usual. All copies of a message expire at the same time, wherever they are.
+// be zero, for as long as usual. No copy of a message is kept longer, wherever it is.
 func (c Constraints) Retention(ttl time.Duration) time.Duration {
 	return least(ttl, time.Duration(c.CacheSeconds)*time.Second)
 }

@@ -42,6 +42,7 @@ func (c policyCopyTo) Run(ctx context.Context) error {
 	})
 	if err == nil {
 		c.addRelay(ctx, own, copy)
+		c.warnOfShorterLifetime(ctx, own, copy)
 	}
 	return err
 }

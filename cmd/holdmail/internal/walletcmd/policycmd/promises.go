@@ -1,7 +1,10 @@
 package policycmd
 
 import (
+	"context"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
@@ -108,4 +111,37 @@ func mayBeAmongFirst(s policy.Step, wanted policy.Placement, isHere func(policy.
 		place = slices.IndexFunc(order, func(t policy.Target) bool { return t.Priority == order[place].Priority })
 	}
 	return place >= 0 && place < wanted.Desired
+}
+
+// warnOfShorterLifetime warns if the relay that gets copies reports that it keeps them for less time than the account's.
+func (c policyCopyTo) warnOfShorterLifetime(ctx context.Context, own account, target policy.Target) {
+	address, _ := cli.CutPersona(addressOf(c.To, target))
+	relay, err := c.clientFor(own.owner, address)
+	if err != nil { // the service has no URL
+		return
+	}
+	theirs := account{relay: relay, owner: own.owner}.lifetime(ctx)
+	if ours := own.lifetime(ctx); 0 < theirs && theirs < ours {
+		cli.Warn("the copies at %s expire sooner than your mail: after %s instead of %s", address, lifetimeText(theirs), lifetimeText(ours))
+	}
+}
+
+// lifetime returns how many seconds a relay keeps the account's mail that has no tag, or 0 if it does not say.
+func (a account) lifetime(ctx context.Context) int64 {
+	ceilings, err := a.relay.PolicyCeilings(ctx, a.owner.DID(), a.persona, a.owner)
+	if err != nil {
+		return 0
+	}
+	r, _ := a.policy(ctx) // without it, the ceilings still hold
+	m := policy.Message{Recipient: string(a.owner.DID().Canonical())}
+	return policy.Choose(&r.Record, &policy.Record{Constraints: &ceilings.Recipient}, ceilings.Relay, m).Constraints.CacheSeconds
+}
+
+// lifetimeText does not round, so that two lifetimes never look alike.
+func lifetimeText(seconds int64) string {
+	const day = 24 * 60 * 60
+	if seconds%day == 0 {
+		return fmt.Sprintf("%dd", seconds/day)
+	}
+	return (time.Duration(seconds) * time.Second).String()
 }

@@ -2,6 +2,8 @@ package policycmd
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -83,5 +85,41 @@ func TestWhichRulesSeemToProvideForAFullMailbox(t *testing.T) {
 		if (said != "") != tt.want {
 			t.Errorf("%s: said %q, want a warning: %v", tt.name, said, tt.want)
 		}
+	}
+}
+
+func TestCopyToTellsOfAShorterLifetime(t *testing.T) {
+	const day = 24 * 60 * 60
+	// A relay that keeps mail for 0 seconds is too old to say so.
+	relayOf := func(seconds int, constraints string) string {
+		relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case seconds == 0:
+				http.NotFound(w, r)
+			case strings.HasSuffix(r.URL.Path, "/ceilings"):
+				fmt.Fprintf(w, `{"relay":{"requested_cache_seconds":%d}}`, seconds)
+			default:
+				fmt.Fprintf(w, `{"revision":1,"constraints":{%s}}`, constraints)
+			}
+		}))
+		t.Cleanup(relay.Close)
+		return relay.URL
+	}
+	for _, tt := range []struct{ own, other, want string }{
+		{relayOf(90*day, ""), relayOf(7*day, ""), "after 7d instead of 90d"},
+		{relayOf(7*day, ""), relayOf(7*day, `"requested_cache_seconds":90`), "after 1m30s instead of 7d"},
+		{relayOf(7*day, ""), relayOf(7*day, ""), ""},
+		{relayOf(90*day, `"requested_cache_seconds":60`), relayOf(7*day, ""), ""},
+		{relayOf(90*day, ""), relayOf(0, ""), ""},
+		{relayOf(90*day, ""), "did:cid:x#a", ""},
+	} {
+		relay, err := client.New(tt.own)
+		wallettest.WantError(t, err, "")
+		_, said := wallettest.Printed(t, func() error {
+			own := account{relay: relay, owner: wallettest.NewIdentity(t)}
+			policyCopyTo{To: tt.other}.warnOfShorterLifetime(t.Context(), own, policy.Target{ServiceID: tt.other})
+			return nil
+		})
+		wallettest.WantSaid(t, said, tt.want)
 	}
 }

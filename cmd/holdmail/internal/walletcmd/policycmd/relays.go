@@ -51,11 +51,7 @@ func (c policyCopyTo) addRelay(ctx context.Context, a account, target policy.Tar
 // unlisted returns the URL to list for a target that the user has named. It returns "" if that is listed, or, with a
 // warning, if it is no relay.
 func (f policyFlags) unlisted(ctx context.Context, a account, name string, target policy.Target) string {
-	inUse, address := f.relaysInUse(a), name
-	if strings.HasPrefix(name, "did:") {
-		// The target has the DID that the user has typed. For a URL it has one that the other relay has chosen.
-		address = target.Describe()
-	}
+	inUse, address := f.relaysInUse(a), addressOf(name, target)
 	if wallet.IsListed(inUse, address) {
 		return ""
 	}
@@ -65,6 +61,15 @@ func (f policyFlags) unlisted(ctx context.Context, a account, name string, targe
 		return ""
 	}
 	return address
+}
+
+// addressOf returns the URL of a target that the user has named, or else the id of its service.
+func addressOf(name string, target policy.Target) string {
+	if strings.HasPrefix(name, "did:") {
+		// The target has the DID that the user has typed. For a URL it has one that the other relay has chosen.
+		return target.Describe()
+	}
+	return name
 }
 
 // list adds a relay to the list of the identity, or warns that read will not look there. The policy is set by then, so a

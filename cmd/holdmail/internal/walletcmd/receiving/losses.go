@@ -77,6 +77,7 @@ func (c collector) reportLosses(address, mailbox string, counted status.Losses, 
 	var expired, refused wallet.LossCount
 	expired, shown.Expired = lossesSince(before.Expired, counted.Expired)
 	refused, shown.Refused = lossesSince(before.Refused, counted.Refused)
+	expired.MayBeCopies = c.isOutsideAddress(address)
 	place := relayName(address)
 	if c.isOld {
 		place += " for an old address of yours"
@@ -94,6 +95,16 @@ func (c collector) reportLosses(address, mailbox string, counted status.Losses, 
 		c.Warnings.Warn("losses may be reported again, because they cannot be saved: %v", err)
 	}
 	return err == nil
+}
+
+// isOutsideAddress reports whether senders write to other relays than this one. If the owner's DID does not contain its
+// relays, the first in the list counts as its address.
+func (c collector) isOutsideAddress(relay string) bool {
+	named := wallet.EndpointsIn(c.owner.DID())
+	if listed := c.owner.Relays(); len(named) == 0 && len(listed) > 0 {
+		named = listed[:1]
+	}
+	return len(named) > 0 && !wallet.IsListed(named, relay)
 }
 
 // lossesSince returns the part of a relay's count that was not shown, and the count to remember.

@@ -12,7 +12,8 @@ import (
 // LossCount is a number of losses to warn of.
 type LossCount struct {
 	status.Loss
-	AtLeast bool // there may be more
+	AtLeast     bool // there may be more
+	MayBeCopies bool // the relay is outside the owner's address
 }
 
 // WarnOfLosses prints all losses at a relay. It uses standard error, because scripts read the output.
@@ -24,6 +25,9 @@ func WarnOfLosses(relay string, l status.Losses) {
 func LossTexts(relay string, expired, refused LossCount) (lines []string) {
 	if expired.Count > 0 {
 		what := expired.text("message expired at %s before it was fetched", "messages expired at %s before they were fetched", relay)
+		if expired.MayBeCopies {
+			what += "; that mail may have been copies"
+		}
 		lines = append(lines, what+`. Fetch more often, or keep "holdmail read --follow" running`)
 	}
 	if refused.Count > 0 {
