@@ -2,11 +2,9 @@
 # The service keeps the node's settings, and so its Gatekeeper, Tor, Redis and port. Choose the store in the node's .env.
 services:
   didcomm:
-    image: holdmail-local
+    image: holdmail-local # Build it yourself: Archon's updater sees only the node's folder.
     pull_policy: never
-    build:
-      context: ../holdmail # your clone of holdmail
-      dockerfile: packaging/docker/Dockerfile.source
+    build: !reset null # Otherwise Compose would build Archon's relay under this image's name.
     user: "65532:65532"
     volumes:
       - holdmail:/data
