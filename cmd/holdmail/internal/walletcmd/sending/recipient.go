@@ -34,6 +34,11 @@ func (e *UnknownError) Error() string {
 // Recipient returns the contact that a name or a DID stands for. For a DID it may have no name. The error may be an UnknownError.
 func (w Writer) Recipient(name string) (contacts.Contact, error) {
 	list, err := w.ReadContacts()
+	return w.recipientIn(list, err, name)
+}
+
+// recipientIn is like Recipient for the results of ReadContacts.
+func (w Writer) recipientIn(list contacts.List, err error, name string) (contacts.Contact, error) {
 	if contacts.IsDID(name) {
 		if err != nil {
 			w.Warnings.Warn("%v", err)
@@ -54,7 +59,7 @@ func (w Writer) Recipient(name string) (contacts.Contact, error) {
 // RecipientWithPersona is like Recipient, and also accepts NAME@persona and DID@persona. A text that is a name or an
 // invitation link as a whole has no persona.
 func (w Writer) RecipientWithPersona(typed string) (to contacts.Contact, persona string, err error) {
-	list, _ := w.ReadContacts() // Recipient reports the error
+	list, errList := w.ReadContacts()
 	at := strings.LastIndex(typed, "@")
 	name, persona := typed[:max(at, 0)], typed[at+1:]
 	_, isWholeName := list.Named(typed)
@@ -62,7 +67,7 @@ func (w Writer) RecipientWithPersona(typed string) (to contacts.Contact, persona
 	_, isName := list.Named(name)
 	isRecipient := isName || contacts.IsDID(name)
 	if isWholeName || notWholeDID == nil || !isRecipient {
-		to, err = w.Recipient(typed)
+		to, err = w.recipientIn(list, errList, typed)
 		return to, "", err
 	}
 	if isName && strings.Contains(persona, ".") {
@@ -71,7 +76,7 @@ func (w Writer) RecipientWithPersona(typed string) (to contacts.Contact, persona
 	if persona, err = policy.ParsePersona(persona); err != nil {
 		return to, "", fmt.Errorf("after the @: %w", err)
 	}
-	to, err = w.Recipient(name)
+	to, err = w.recipientIn(list, errList, name)
 	return to, persona, err
 }
 
