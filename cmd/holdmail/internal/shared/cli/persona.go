@@ -7,12 +7,13 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
 )
 
-// personaURL matches a URL whose path ends with /as/NAME. Its groups are the start, the name, and any query or fragment.
-var personaURL = lazy.Regexp(`^([^?#]*[^/?#])/as/([^/?#]+)/*([?#].*)?$`)
+// personaURL matches a URL whose path ends with /didcomm/as/NAME. Its groups are the start, the name, and any query or fragment.
+var personaURL = lazy.Regexp(`^([^?#]*[^/?#]/didcomm)/as/([^/?#]+)/*([?#].*)?$`)
 
 // CutPersona splits the URL of a persona into the URL of its relay and its name. It returns any other text unchanged, and "".
 //
 // A relay answers the calls of a mailbox below both URLs, but those for policies and for its DID only below its own.
+// A persona counts only after /didcomm: any other URL that ends with /as/NAME may be a relay's own.
 func CutPersona(address string) (relay, persona string) {
 	parts := personaURL().FindStringSubmatch(address)
 	if parts == nil {

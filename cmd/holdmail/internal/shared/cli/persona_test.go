@@ -6,10 +6,13 @@ func TestThePersonaInAURL(t *testing.T) {
 	for _, tt := range []struct{ address, relay, persona, asHome string }{
 		{"https://a.example/didcomm", "https://a.example/didcomm", "", "https://a.example/didcomm/as/home"},
 		{"https://a.example/didcomm/as/Work/", "https://a.example/didcomm", "work", "https://a.example/didcomm/as/home"},
-		{"https://a.example/as/shop.example?n=1#k", "https://a.example?n=1#k", "shop.example", "https://a.example/as/home?n=1#k"},
+		{"https://a.example/x/didcomm/as/shop.example?n=1#k", "https://a.example/x/didcomm?n=1#k", "shop.example", "https://a.example/x/didcomm/as/home?n=1#k"},
+		{"https://a.example/relay/as/mail", "https://a.example/relay/as/mail", "", "https://a.example/relay/as/mail/as/home"},
+		{"https://a.example/as/x", "https://a.example/as/x", "", "https://a.example/as/x/as/home"},
+		{"https://didcomm/as/x", "https://didcomm/as/x", "", "https://didcomm/as/x/as/home"},
 		{"https://a.example/in/?next=/as/work", "https://a.example/in/?next=/as/work", "", "https://a.example/in/as/home?next=/as/work"},
 		{"https://a.example/as/team/didcomm", "https://a.example/as/team/didcomm", "", "https://a.example/as/team/didcomm/as/home"},
-		{"https://a.example/as/..", "https://a.example/as/..", "", "https://a.example/as/../as/home"},
+		{"https://a.example/didcomm/as/..", "https://a.example/didcomm/as/..", "", "https://a.example/didcomm/as/../as/home"},
 		{"https://as/didcomm", "https://as/didcomm", "", "https://as/didcomm/as/home"},
 	} {
 		if relay, persona := CutPersona(tt.address); relay != tt.relay || persona != tt.persona {

@@ -35,7 +35,7 @@ type letterSender struct {
 // the sender's relay only on request, because that relay learns who has sent it.
 func newLetterSender(ctx context.Context, options outbox.Options, self *identity.Identity, w cli.Warnings) letterSender {
 	options = withTorsocks(options)
-	sender := transport.Sender{Network: networkOf(options), Identity: self, Own: options.Own, Via: options.Via, Private: options.Private, Tag: options.Tag}
+	sender := transport.Sender{Network: networkOf(options), Identity: self, Own: options.Own, Via: options.Via, Private: options.Private, Tag: options.Tag, Persona: options.Persona}
 	sender.Warnings = w
 	if options.Anonymous {
 		sender.Network = sender.Apart()

@@ -24,18 +24,24 @@ func (s Sender) post(ctx context.Context, uri string, envelope []byte) error {
 	if err != nil {
 		return err
 	}
+	bare, persona := cli.CutPersona(written)
+	if s.Persona != "" { // it is known below any base path
+		bare, persona = strings.TrimSuffix(written, "/as/"+s.Persona), s.Persona
+	}
 	var relay *client.Client
-	if main := s.SuccessorOf(written); main != "" { // it needs no --private, because the owner of this machine has chosen that name
-		if s.isBehindNAT(ctx, written) {
+	if main := s.SuccessorOf(bare); main != "" { // it needs no --private, because the owner of this machine has chosen that name
+		if s.isBehindNAT(ctx, bare) {
 			relay = s.here(ctx, main)
 		}
 		if relay == nil {
 			relay, err = s.remote(to.String())
 		}
-	} else if slices.ContainsFunc(s.Own, func(own string) bool { return SameRelay(own, written) }) {
-		relay, err = s.Relay(ctx, to.String())
+	} else if slices.ContainsFunc(s.Own, func(own string) bool { return SameRelay(own, bare) }) {
+		if to, _, err = parseURI(bare); err == nil {
+			relay, err = s.Relay(ctx, to.String())
+		}
 	} else {
-		relay = s.here(ctx, written)
+		relay = s.here(ctx, bare)
 		if relay == nil {
 			relay, err = s.foreign(to, written)
 		}
@@ -48,7 +54,9 @@ func (s Sender) post(ctx context.Context, uri string, envelope []byte) error {
 		relay.HTTP = &http.Client{Transport: tagTransport{relay.HTTP.Transport, s.Tag}, CheckRedirect: relay.HTTP.CheckRedirect}
 	}
 	if relay.URL() != to.String() { // the relay of this machine, at its local port
-		_, persona := cli.CutPersona(written)
+		if written == relay.Audience { // its own URL has no persona, however it ends
+			persona = ""
+		}
 		return relay.PostTo(ctx, cli.WithPersona(relay.URL(), persona), envelope)
 	}
 	relay.HTTP.CheckRedirect = followWithinOrigin
@@ -116,9 +124,10 @@ func (s Sender) foreign(to egress.Endpoint, written string) (*client.Client, err
 // URL may be on the local network, so that a DID cannot direct requests at a router or another local service.
 func isUsual(address, suffix string) bool {
 	base, hasSuffix := strings.CutSuffix(strings.TrimRight(address, "/"), suffix)
-	relay, _ := cli.CutPersona(base)
-	to, err := egress.ParseEndpoint(relay)
-	return hasSuffix && err == nil && slices.Contains([]string{"", usualPath}, to.Path)
+	to, err := egress.ParseEndpoint(base)
+	usual := "http://relay" + usualPath
+	relay, _ := cli.CutPersona(usual + strings.TrimPrefix(to.Path, usualPath))
+	return hasSuffix && err == nil && relay == usual
 }
 
 // neighbourTransport lets only requests for a relay's usual URLs reach the sender's network, also after a redirect.

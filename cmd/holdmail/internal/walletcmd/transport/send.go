@@ -22,6 +22,7 @@ type Sender struct {
 	Fallback string             // the relay that delivers what needs Tor if this machine has none, or ""
 	Private  bool               // allows all endpoints in the sender's network
 	Tag      string             // labels each envelope; Via and Fallback cannot carry it, and must then be ""
+	Persona  string             // the persona that the sender has put into each route, or ""
 	Until    time.Time          // the deadline for retries; the first attempt always runs
 	// Unwrapped is the size in bytes of the envelope before it was wrapped for mediators. The advice on size limits uses it to
 	// allow for that overhead.
