@@ -28,13 +28,13 @@ func keepsArchive(rules []policy.Rule, address string) bool {
 }
 
 // archiveNotices returns why read --archive may miss mail at a relay, and warns of newly skipped copies. isOff means that
-// the relay is known to keep no archive.
-func (c collector) archiveNotices(ctx context.Context, address string, isOff bool) []string {
+// the relay is known to keep no archive. persona is the one whose policy decides that, or "".
+func (c collector) archiveNotices(ctx context.Context, address, persona string, isOff bool) []string {
 	err := c.askForSkipped(ctx, address) // after another failure, the next read asks again
 	switch {
 	case isOff && wallet.IsListed(wallet.EndpointsIn(c.owner.DID()), address):
 		return []string{fmt.Sprintf("%s keeps no archive for you, so --archive misses the mail that arrives there; run: holdmail policy archive%s",
-			address, flag("relay", address)+c.ownerFlags())}
+			address, flag("relay", address)+flag("persona", persona)+c.ownerFlags())}
 	case !isOff && errors.Is(err, client.ErrAudience):
 		return []string{relayName(address) + " is not asked whether your archive lacks mail, because it does not call itself by that URL: " +
 			"use its public URL, or have its operator set HOLDMAIL_PUBLIC_URL"}

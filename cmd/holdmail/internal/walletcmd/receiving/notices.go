@@ -74,10 +74,14 @@ func (c collector) notices(ctx context.Context, address string) (_ findings, sur
 	asking.Go(func() { old, errOld = c.waitingForOld(ctx, address) })
 	asking.Go(func() { left = c.leftHere(ctx, address) })
 	record, isKnown, err := c.policyAt(ctx, address, "")
-	rules, missing, errPersona := c.personasAt(ctx, address)
+	rules, decider, missing, errPersona := c.personasAt(ctx, address)
+	isArchived := keepsArchive(rules, address)
+	if decider == "" {
+		isArchived = isArchived || keepsArchive(rulesOf(record), address)
+	}
 	rules = append(rules, rulesOf(record)...)
 	if c.read.Archive && !client.Temporary(err) {
-		notices = c.archiveNotices(ctx, address, isKnown && errPersona == nil && !keepsArchive(rules, address))
+		notices = c.archiveNotices(ctx, address, decider, isKnown && errPersona == nil && !isArchived)
 	}
 	if transport.IsUnlisted(err) {
 		advice := transport.NewNetwork("").AllowAdvice(ctx, address, string(c.owner.DID()))
@@ -94,8 +98,8 @@ func (c collector) notices(ctx context.Context, address string) (_ findings, sur
 }
 
 // personasAt returns the rules of the personas that the owner's DID names at a relay, and a notice for each that does not
-// exist there. The error is from a call that may succeed later.
-func (c collector) personasAt(ctx context.Context, address string) (rules []policy.Rule, notices []string, failed error) {
+// exist there. decider is a persona with a rule that matches all mail, or "". The error is from a call that may succeed later.
+func (c collector) personasAt(ctx context.Context, address string) (rules []policy.Rule, decider string, notices []string, failed error) {
 	for _, endpoint := range wallet.EndpointsIn(c.owner.DID()) {
 		_, persona := cli.CutPersona(endpoint)
 		if persona == "" || !transport.SameRelay(endpoint, address) {
@@ -108,9 +112,12 @@ func (c collector) personasAt(ctx context.Context, address string) (rules []poli
 			notices = append(notices, wallet.MissingPersonaText(endpoint, c.source.file, c.source.socks))
 		default:
 			rules = append(rules, rulesOf(record)...)
+			if slices.ContainsFunc(rulesOf(record), func(r policy.Rule) bool { return len(r.Conditions) == 0 }) {
+				decider = persona
+			}
 		}
 	}
-	return rules, notices, failed
+	return rules, decider, notices, failed
 }
 
 func rulesOf(r client.PolicyRecord) []policy.Rule {
