@@ -56,6 +56,7 @@ func (c collector) followList(ctx context.Context, isDue func() bool, show func(
 	fetched <- struct{}{} // this shows what an earlier read has saved
 	asked := make(chan struct{}, len(addresses))
 	drained := drains{times: make([]time.Time, len(addresses))}
+	unread := unreadPlaces{found: make([]findings, len(addresses))}
 	for i, address := range addresses {
 		first := sync.OnceFunc(func() { asked <- struct{}{} })
 		running.Go(func() {
@@ -70,7 +71,12 @@ func (c collector) followList(ctx context.Context, isDue func() bool, show func(
 				}
 			})
 		})
-		running.Go(func() { c.watchNotices(ctx, address, w) })
+		running.Go(func() {
+			c.watchNotices(ctx, address, func(found findings, sure bool) {
+				w.update(relayName(address), found.notices, sure)
+				unread.warn(c, w, i, found, sure)
+			})
+		})
 	}
 	c.awaitFirstFetches(ctx, asked)
 	look := time.NewTicker(fileInterval)
@@ -209,8 +215,25 @@ func (w *warnings) update(subject string, texts []string, sure bool) {
 	w.printed[subject] = texts
 }
 
-// watchNotices prints the notices of one relay until ctx ends.
-func (c collector) watchNotices(ctx context.Context, address string, w *warnings) {
+// unreadPlaces keeps the unread places that each relay has reported, so that one command adds them all.
+type unreadPlaces struct {
+	mu    sync.Mutex // guards found; held while printing, so that the last warning is the newest
+	found []findings // one for each relay, without notices
+}
+
+// warn notes the findings at relay i, and prints the warning for all relays if it has changed. If sure is false, a shorter
+// list of places is ignored.
+func (u *unreadPlaces) warn(c collector, w *warnings, i int, f findings, sure bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if sure || len(f.unread) > len(u.found[i].unread) {
+		u.found[i] = findings{address: f.address, unread: f.unread}
+	}
+	w.update("unread", c.noticesOf(u.found...), true)
+}
+
+// watchNotices asks one relay for notices until ctx ends, and calls asked with the results of each round.
+func (c collector) watchNotices(ctx context.Context, address string, asked func(found findings, sure bool)) {
 	for pause := minPause; ; pause = min(2*pause, noticeInterval) {
 		limited, cancel := context.WithTimeout(ctx, c.noticeTimeout(address))
 		found, sure := c.notices(limited, address)
@@ -218,7 +241,7 @@ func (c collector) watchNotices(ctx context.Context, address string, w *warnings
 		if ctx.Err() != nil {
 			return
 		}
-		w.update(relayName(address), c.noticesOf(found), sure)
+		asked(found, sure)
 		if sure {
 			pause = noticeInterval
 		}

@@ -52,7 +52,7 @@ func (c collector) noticesOf(all ...findings) (notices []string) {
 		notices = append(notices, f.notices...)
 		if len(f.unread) > 0 {
 			sources = append(sources, relayName(f.address))
-			places = append(places, slices.DeleteFunc(f.unread, func(place string) bool { return wallet.IsListed(places, place) })...)
+			places = append(places, slices.DeleteFunc(slices.Clone(f.unread), func(place string) bool { return wallet.IsListed(places, place) })...)
 		}
 	}
 	if len(places) == 0 {

@@ -48,6 +48,22 @@ func TestReadPrintsOneCommandForTheUnreadPlacesOfAllRelays(t *testing.T) {
 	}
 }
 
+func TestFollowEndsWithOneCommandForTheUnreadPlacesOfAllRelays(t *testing.T) {
+	const a, b, x, y = "https://a.example", "https://b.example", "https://x.example", "https://y.example"
+	c, unread := collectorOf(t, a, b), unreadPlaces{found: make([]findings, 2)}
+	var w warnings
+	_, said := wallettest.Printed(t, func() error {
+		unread.warn(c, &w, 1, findings{address: b, unread: []string{x, y}}, true)
+		unread.warn(c, &w, 0, findings{address: a, unread: []string{x}}, true)
+		unread.warn(c, &w, 1, findings{address: b}, false)
+		unread.warn(c, &w, 0, findings{address: a, unread: []string{x}}, true)
+		return nil
+	})
+	if want := strings.Join([]string{"relays", a, b, x, y}, " ") + "\n"; strings.Count(said, "run:") != 2 || !strings.HasSuffix(said, want) {
+		t.Errorf("said %q, want two commands, of which the last ends with %q", said, want)
+	}
+}
+
 func TestAnOldOnionAddressIsNamedOnlyThroughTor(t *testing.T) {
 	t.Setenv("ARCHON_DIDCOMM_PORT", porttest.ClosedPort(t))
 	t.Setenv("HOLDMAIL_ENV_FILE", os.DevNull)
