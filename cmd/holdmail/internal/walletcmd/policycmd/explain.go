@@ -48,6 +48,8 @@ func (e policyExplain) Run(ctx context.Context) error {
 	read := e.atRelay
 	if e.File != "" {
 		read = e.inFile
+	} else if owner != nil && id == owner.DID() {
+		persona = cmp.Or(persona, e.impliedPersona(owner))
 	}
 	rules, err := read(ctx, owner, id, persona)
 	if err != nil {
@@ -75,17 +77,21 @@ func recipient(owner *identity.Identity, name, persona string) (id did.ID, _ str
 	return id, persona, nil
 }
 
+// scopeText returns the words that follow the name of a rule of p.
+func scopeText(p *policy.Policy) string {
+	if p.Scope.Type == policy.PersonaScope {
+		return " of the persona"
+	}
+	return ""
+}
+
 // explanationText says which rule applies, and why the others do not.
 func explanationText(e policy.Explanation) string {
 	var b strings.Builder
 	if e.Rule == nil {
 		b.WriteString("No rule applies:\n" + ordinary)
 	} else {
-		whose := ""
-		if e.Policy.Scope.Type == policy.PersonaScope {
-			whose = " of the persona"
-		}
-		fmt.Fprintf(&b, "The rule %q%s applies:\n%s", e.Rule.ID, whose, actionText(e.Rule.Action))
+		fmt.Fprintf(&b, "The rule %q%s applies:\n%s", e.Rule.ID, scopeText(e.Policy), actionText(e.Rule.Action))
 	}
 	heading := "\nOther rules:\n"
 	for _, v := range e.Verdicts {

@@ -80,7 +80,22 @@ func (f policyFlags) open(ctx context.Context) (a account, err error) {
 		}
 	}
 	a.relay, a.address, err = f.connect(ctx, a.owner)
+	if persona := f.impliedPersona(a.owner); persona != "" && err == nil {
+		cli.Tell("your address uses the persona %s, whose rules come before this main policy; for those, add --persona %[1]s", persona)
+	}
 	return a, err
+}
+
+// impliedPersona returns the persona in the URL of the owner's relay, or in the owner's address at that relay. With
+// --persona it returns "".
+func (f policyFlags) impliedPersona(owner *identity.Identity) string {
+	relay := cmp.Or(f.Relay, mainRelay(owner))
+	for _, address := range append([]string{relay}, wallet.EndpointsIn(owner.DID())...) {
+		if _, persona := cli.CutPersona(address); persona != "" && f.Persona == "" && transport.SameRelay(address, relay) {
+			return persona
+		}
+	}
+	return ""
 }
 
 // connect returns a client for the relay that has the mailbox of owner, and its address. owner may be

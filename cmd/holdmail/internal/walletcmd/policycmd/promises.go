@@ -18,8 +18,8 @@ func warnOfArchiveOnly(p *policy.Policy) {
 	}
 	for _, r := range p.Rules {
 		if worstFate(r.Action, r.Action.Entry, map[string]fate{}) == onlyArchived {
-			cli.Warn("the rule %q can leave mail only in an archive, where read does not look without --archive; "+
-				"to get that mail into the mailbox too, let a Store step follow with the trigger Always", r.ID)
+			cli.Warn("the rule %q%s can leave mail only in an archive, where read does not look without --archive; "+
+				"to get that mail into the mailbox too, let a Store step follow with the trigger Always", r.ID, scopeText(p))
 		}
 	}
 }

@@ -32,6 +32,10 @@ func (s policyShow) Run(ctx context.Context) error {
 		return err
 	}
 	defer warnOfArchiveOnly(r.Policy)
+	if persona := s.impliedPersona(a.owner); persona != "" {
+		first, _ := a.relay.Policy(ctx, a.owner.DID(), persona, a.owner) // the main policy stands without it
+		defer warnOfArchiveOnly(first.Policy)
+	}
 	var losses status.Losses
 	a.relay = a.relay.WithLosses(func(l status.Losses) { losses = l })
 	defer func() { wallet.WarnOfLosses("this relay", losses) }()
