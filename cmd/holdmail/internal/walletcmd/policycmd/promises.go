@@ -72,14 +72,14 @@ func (a account) warnOfFullMailbox(p *policy.Policy) {
 	}
 	for _, r := range p.Rules {
 		if backsUpMailbox(r.Action, isHere) {
-			cli.Warn("the rule %q uses no standby and no Failure step if your mailbox at this relay is full: "+
+			cli.Warn("the rule %q uses no standby and no Failure or Always step if your mailbox at this relay is full: "+
 				"the sender gets a 429, and keeps the message or uses your fallback", r.ID)
 		}
 	}
 }
 
-// backsUpMailbox reports whether a plan has a standby or a Failure step for a step that may fill the mailbox here during the
-// deposit. Those are the steps that wait for no other relay.
+// backsUpMailbox reports whether a plan has a standby, or a step that follows a failure, for a step that may fill the mailbox
+// here during the deposit. Those are the steps that wait for no other relay.
 func backsUpMailbox(plan policy.Action, isHere func(policy.Target) bool) bool {
 	reached := map[string]bool{plan.Entry: true}
 	for range plan.Steps { // the steps may be in any order
@@ -91,7 +91,7 @@ func backsUpMailbox(plan policy.Action, isHere func(policy.Target) bool) bool {
 			if !reached[s.ID] || !mayBeAmongFirst(s, wanted, isHere) {
 				continue
 			}
-			hasBackup := len(s.Targets) > wanted.Desired || stepsAfter(plan, s.ID, policy.Failure) != nil
+			hasBackup := len(s.Targets) > wanted.Desired || stepsAfter(plan, s.ID, policy.Failure, policy.Always) != nil
 			if hasBackup && s.Type != policy.Archive {
 				return true
 			}

@@ -76,7 +76,8 @@ func TestWhichRulesSeemToProvideForAFullMailbox(t *testing.T) {
 		{"after the archive", planOf("a Always s", archiveStep("a"), standby), true},
 		{"the own relay is the standby", planOf("", storeStep("s", 1, policy.Priority, friend, here)), false},
 		{"after the deposit", planOf("other Failure s", other, standby), false},
-		{"a copy in a second step", planOf("own Always other", own, other), false},
+		{"an Always step", planOf("own Always other", own, other), true},
+		{"a Success step", planOf("own Success other", own, other), false},
 		{"copy-to", simple.Delivery{Archive: true, Copies: []policy.Target{friend}}.Rules(), false},
 		{"forward-to", simple.Delivery{Forward: &friend}.Rules(), false},
 	} {
