@@ -25,7 +25,6 @@ type policyCopyTo struct {
 
 // Run returns once the relay has the new policy, and the identity has the other relay on its list.
 func (c policyCopyTo) Run(ctx context.Context) error {
-	c.To, _ = cli.CutPersona(c.To)
 	var own account
 	var copy policy.Target
 	err := c.edit(ctx, func(a account, d *simple.Delivery) (err error) {
@@ -55,7 +54,6 @@ type policyForwardTo struct {
 
 // Run returns once the relay has the new policy, and the identity has the other relay on its list.
 func (f policyForwardTo) Run(ctx context.Context) error {
-	f.To, _ = cli.CutPersona(f.To)
 	var moved account
 	var next policy.Target
 	err := f.edit(ctx, func(a account, d *simple.Delivery) (err error) {
@@ -178,6 +176,9 @@ func (f policyFlags) find(ctx context.Context, a account, name, step string) (po
 	}
 	found, err := lookup.Services(ctx, name)
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusNotFound && address == name {
+		if _, persona := cli.CutPersona(name); persona != "" {
+			return policy.Target{}, fmt.Errorf("%s: a policy cannot send mail to a persona: leave out /as/%s", name, persona)
+		}
 		err = fmt.Errorf("%w. If it is not a holdmail relay, name it by its DID", err)
 	}
 	if err != nil {
