@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strings"
 
@@ -101,11 +102,31 @@ func (f policyFlags) impliedPersona(owner *identity.Identity) string {
 // connect returns a client for the relay that has the mailbox of owner, and its address. owner may be
 // nil.
 func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*client.Client, string, error) {
-	flags := cli.RelayFlags{URL: f.Relay}
-	if flags.URL == "" && owner != nil {
-		flags.URL = mainRelay(owner)
+	url := f.Relay
+	if url == "" && owner != nil {
+		url = mainRelay(owner)
 	}
-	flags.URL, _ = cli.CutPersona(flags.URL)
+	url, persona := cli.CutPersona(url)
+	if above, mayBePersona := cutAs(url); persona == "" && mayBePersona {
+		relay, address, err := f.connectTo(ctx, owner, above)
+		if err == nil {
+			_, err = relay.Endpoint(ctx)
+		}
+		if err == nil {
+			return relay, address, nil
+		}
+	}
+	return f.connectTo(ctx, owner, url)
+}
+
+// cutAs returns a URL without its end /as/NAME. Below any base path, that is a persona if a relay answers above it.
+func cutAs(url string) (above string, found bool) {
+	return strings.CutSuffix(strings.TrimRight(url, "/"), "/as/"+path.Base(url))
+}
+
+// connectTo is connect for a URL without a persona, or "" for the relay of this machine.
+func (f policyFlags) connectTo(ctx context.Context, owner *identity.Identity, url string) (*client.Client, string, error) {
+	flags := cli.RelayFlags{URL: url}
 	address, err := flags.Address()
 	if err != nil {
 		return nil, "", err
@@ -181,7 +202,8 @@ func (a account) set(ctx context.Context, r client.PolicyRecord) error {
 // nameOtherRelays names the relays in the owner's DID that a change has not reached.
 func (a account) nameOtherRelays() {
 	for _, other := range wallet.EndpointsIn(a.owner.DID()) {
-		if !wallet.IsListed([]string{a.address, a.relay.Audience}, other) {
+		names := []string{a.address, a.relay.Audience}
+		if above, _ := cutAs(other); !wallet.IsListed(names, other) && !wallet.IsListed(names, above) {
 			cli.Tell("your address names another relay, which keeps its own policy; to change that one, use --relay %s", terminal.ShellWord(other))
 		}
 	}
