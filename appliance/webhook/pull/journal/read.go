@@ -2,7 +2,6 @@ package journal
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"iter"
 	"time"
@@ -57,17 +56,6 @@ func (j *Journal) Waiting() iter.Seq2[Entry, error] {
 
 // Troubled is like Oldest for the deliveries that wait or have failed.
 func (j *Journal) Troubled() iter.Seq2[Entry, error] { return j.list(direction{only: head.isTroubled}) }
-
-// OfEvents is like Oldest for the deliveries with one of these values of Entry.Event. It decodes no others.
-func (j *Journal) OfEvents(events iter.Seq[[32]byte]) iter.Seq2[Entry, error] {
-	wanted := map[string]bool{}
-	for event := range events {
-		text, _ := json.Marshal(event) // cannot fail for an array
-		wanted[string(text)] = true
-	}
-	s := search{journal: j}
-	return j.list(direction{has: func(key, record []byte) bool { return wanted[string(s.event(key, record))] }})
-}
 
 func (h head) isTroubled() bool { return h.waits || h.failed }
 

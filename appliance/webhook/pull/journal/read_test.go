@@ -117,6 +117,30 @@ func TestOfEventsDecodesOnlyTheirDeliveries(t *testing.T) {
 	}
 }
 
+func TestOfEventsFindsWhatAnEarlierSearchDidNot(t *testing.T) {
+	f, events := newFixture(t), slices.Values([][32]byte{{1}})
+	want := func(want string) {
+		t.Helper()
+		if got := ids(t, f.OfEvents(events)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	e := delivery("a", journal.Refused)
+	check(t, f.Save(start(), &e))
+	want("")
+	e.Event = [32]byte{1} // as when a signature is verified late
+	check(t, f.Save(start(), &e))
+
+	right := f.key
+	f.key = newFixture(t).key
+	f.restart()
+	want("")
+	f.key = right
+	f.restart()
+	want("a")
+	want("a")
+}
+
 func TestNoOtherKindHidesADeliveryFromTheSamples(t *testing.T) {
 	for name, change := range map[string]func(*journal.Entry){
 		"hook":    func(e *journal.Entry) { e.HookHash = "other" },
