@@ -36,7 +36,7 @@ func (d Deliver) Run(ctx context.Context) error {
 	}
 	relay.IdleTimeout = transport.DeliverTimeout
 	if d.Audience != nil {
-		relay.Audience, _ = cli.CutPersona(*d.Audience)
+		relay.Audience = cli.AudienceAt(ctx, relay, *d.Audience)
 	}
 	file, err := openEnvelope(d.File)
 	if err != nil {

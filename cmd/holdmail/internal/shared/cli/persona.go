@@ -1,8 +1,13 @@
 package cli
 
 import (
+	"context"
+	"errors"
+	"net/http"
 	"strings"
+	"time"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
 )
@@ -24,6 +29,43 @@ func CutPersona(address string) (relay, persona string) {
 		return address, ""
 	}
 	return parts[1] + parts[3], persona
+}
+
+// nameTimeout limits the wait for a relay's name. Without the name, the form of a URL decides.
+const nameTimeout = 5 * time.Second
+
+// CutPersonaAt is like CutPersona, but leaves a URL whole if it is the relay's name, or no relay is above it: a base path may
+// look like a persona. connect returns a client for a URL. Its errors are left to the caller's next call.
+func CutPersonaAt(ctx context.Context, address string, connect func(context.Context, string) (*client.Client, error)) (relay, persona string) {
+	if relay, persona = CutPersona(address); persona == "" {
+		return relay, persona
+	}
+	ctx, cancel := context.WithTimeout(ctx, nameTimeout)
+	defer cancel()
+	var name string
+	above, err := connect(ctx, relay)
+	if err == nil {
+		defer above.HTTP.CloseIdleConnections()
+		name, err = above.Endpoint(ctx)
+	}
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusNotFound || name == address {
+		return address, ""
+	}
+	return relay, persona
+}
+
+// AudienceAt returns the value of --audience without its persona, unless the relay calls itself by the whole value.
+func AudienceAt(ctx context.Context, relay *client.Client, audience string) string {
+	bare, persona := CutPersona(audience)
+	if persona == "" {
+		return audience
+	}
+	ctx, cancel := context.WithTimeout(ctx, nameTimeout)
+	defer cancel()
+	if name, _ := relay.Endpoint(ctx); name == audience {
+		return audience
+	}
+	return bare
 }
 
 // WithPersona returns the URL of a persona at the relay of address. persona is a result of policy.ParsePersona, and

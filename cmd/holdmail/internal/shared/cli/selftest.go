@@ -30,7 +30,10 @@ func (s Selftest) Run(ctx context.Context) error {
 }
 
 func (s Selftest) test(ctx context.Context) error {
-	s.URL, _ = CutPersona(s.URL) // the identity of the test has no persona
+	// The identity of the test has no persona.
+	s.URL, _ = CutPersonaAt(ctx, s.URL, func(_ context.Context, url string) (*client.Client, error) {
+		return RelayFlags{URL: url, Socks: s.Socks}.Client()
+	})
 	options := client.SelftestOptions{Endpoint: s.URL != "", Largest: s.Largest}
 	if s.URL != "" || s.Socks != "" {
 		relay, err := s.Client()

@@ -61,7 +61,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 		if s.Refuses(ctx, created) {
 			cli.Warn("%s keeps mail only for a list of owners; %s", s.Endpoint, transport.NewNetwork(n.Socks).AllowAdvice(ctx, s.Endpoint, string(created.DID())))
 		}
-		if _, persona := cli.CutPersona(s.Endpoint); persona != "" { // a new DID has none
+		if s.Persona != "" { // a new DID has none
 			cli.Warn("%s", wallet.MissingPersonaText(s.Endpoint, file, n.Socks))
 		}
 	}

@@ -48,8 +48,12 @@ func (e policyExplain) Run(ctx context.Context) error {
 	read := e.atRelay
 	if e.File != "" {
 		read = e.inFile
-	} else if owner != nil && id == owner.DID() {
-		persona = cmp.Or(persona, e.impliedPersona(owner))
+	} else if owner != nil && id == owner.DID() && persona == "" && e.impliedPersona(account{owner: owner}) != "" {
+		_, address, err := e.connect(ctx, owner) // the relay's own URL may look like a persona
+		if err != nil {
+			return err
+		}
+		persona = e.impliedPersona(account{owner: owner, address: address})
 	}
 	rules, err := read(ctx, owner, id, persona)
 	if err != nil {

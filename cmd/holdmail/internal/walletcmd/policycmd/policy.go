@@ -81,7 +81,7 @@ func (f policyFlags) open(ctx context.Context) (a account, err error) {
 		}
 	}
 	a.relay, a.address, err = f.connect(ctx, a.owner)
-	if persona := f.impliedPersona(a.owner); persona != "" && err == nil {
+	if persona := f.impliedPersona(a); persona != "" && err == nil {
 		cli.Tell("your address uses the persona %s, whose rules come before this main policy; for those, add --persona %[1]s", persona)
 	}
 	return a, err
@@ -89,10 +89,10 @@ func (f policyFlags) open(ctx context.Context) (a account, err error) {
 
 // impliedPersona returns the persona in the URL of the owner's relay, or in the owner's address at that relay. With
 // --persona it returns "".
-func (f policyFlags) impliedPersona(owner *identity.Identity) string {
-	relay := cmp.Or(f.Relay, mainRelay(owner))
-	for _, address := range append([]string{relay}, wallet.EndpointsIn(owner.DID())...) {
-		if _, persona := cli.CutPersona(address); persona != "" && f.Persona == "" && transport.SameRelay(address, relay) {
+func (f policyFlags) impliedPersona(a account) string {
+	relay := cmp.Or(f.Relay, mainRelay(a.owner))
+	for _, address := range append([]string{relay}, wallet.EndpointsIn(a.owner.DID())...) {
+		if _, persona := cli.CutPersona(address); persona != "" && f.Persona == "" && address != a.address && transport.SameRelay(address, relay) {
 			return persona
 		}
 	}
@@ -106,20 +106,22 @@ func (f policyFlags) connect(ctx context.Context, owner *identity.Identity) (*cl
 	if url == "" && owner != nil {
 		url = mainRelay(owner)
 	}
-	url, persona := cli.CutPersona(url)
+	url, persona := cli.CutPersonaAt(ctx, url, func(ctx context.Context, url string) (*client.Client, error) {
+		relay, _, err := f.connectTo(ctx, owner, url)
+		return relay, err
+	})
 	if above, mayBePersona := cutAs(url); persona == "" && mayBePersona {
-		relay, address, err := f.connectTo(ctx, owner, above)
-		if err == nil {
-			_, err = relay.Endpoint(ctx)
-		}
-		if err == nil {
-			return relay, address, nil
+		if relay, address, err := f.connectTo(ctx, owner, above); err == nil {
+			if name, err := relay.Endpoint(ctx); err == nil && name != url {
+				return relay, address, nil
+			}
 		}
 	}
 	return f.connectTo(ctx, owner, url)
 }
 
-// cutAs returns a URL without its end /as/NAME. Below any base path, that is a persona if a relay answers above it.
+// cutAs returns a URL without its end /as/NAME. Below any base path, that is a persona if a relay of another name
+// answers above it.
 func cutAs(url string) (above string, found bool) {
 	return strings.CutSuffix(strings.TrimRight(url, "/"), "/as/"+path.Base(url))
 }
@@ -142,7 +144,7 @@ func (f policyFlags) connectTo(ctx context.Context, owner *identity.Identity, ur
 	}
 	switch {
 	case f.Audience != nil:
-		relay.Audience, _ = cli.CutPersona(*f.Audience)
+		relay.Audience = cli.AudienceAt(ctx, relay, *f.Audience)
 	case cli.IsThisMachine(cli.HostOf(address)):
 		// A relay on this machine may say its public name, or that it has none: it is the owner's.
 		relay.Audience, err = relay.Endpoint(ctx)

@@ -32,7 +32,7 @@ func (s policyShow) Run(ctx context.Context) error {
 		return err
 	}
 	defer warnOfArchiveOnly(r.Policy)
-	if persona := s.impliedPersona(a.owner); persona != "" {
+	if persona := s.impliedPersona(a); persona != "" {
 		first, _ := a.relay.Policy(ctx, a.owner.DID(), persona, a.owner) // the main policy stands without it
 		defer warnOfArchiveOnly(first.Policy)
 	}

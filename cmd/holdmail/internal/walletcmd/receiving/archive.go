@@ -56,7 +56,7 @@ func (c collector) ownerFlags() string {
 
 // askForSkipped asks a relay how many copies its archive has skipped, and warns of those that no read has reported.
 func (c collector) askForSkipped(ctx context.Context, address string) error {
-	bare, _ := cli.CutPersona(address)
+	bare, _ := cli.CutPersonaAt(ctx, address, c.connect)
 	relay, err := c.connect(ctx, bare)
 	if err != nil {
 		return err

@@ -109,7 +109,9 @@ func (c collector) personasAt(ctx context.Context, address string) (rules []poli
 		case client.Temporary(err):
 			failed = err
 		case err == nil && isKnown && record.Revision == 0:
-			notices = append(notices, wallet.MissingPersonaText(endpoint, c.source.file, c.source.socks))
+			if _, persona := cli.CutPersonaAt(ctx, endpoint, c.connect); persona != "" {
+				notices = append(notices, wallet.MissingPersonaText(endpoint, c.source.file, c.source.socks))
+			}
 		default:
 			rules = append(rules, rulesOf(record)...)
 			if slices.ContainsFunc(rulesOf(record), func(r policy.Rule) bool { return len(r.Conditions) == 0 }) {
@@ -154,7 +156,16 @@ func (c collector) startNotices(ctx context.Context, address string) (finish fun
 // policyAt returns the policy of the owner or of a persona at a relay, if the relay tells it. If the relay is closed to the
 // owner, the error is a 403.
 func (c collector) policyAt(ctx context.Context, address, persona string) (record client.PolicyRecord, isKnown bool, err error) {
-	address, _ = cli.CutPersona(address)
+	above, _ := cli.CutPersona(address)
+	record, isKnown, err = c.askForPolicy(ctx, above, persona)
+	if isKnown && err != nil && above != address { // after a 404, address may be the relay's own URL
+		return c.askForPolicy(ctx, address, persona)
+	}
+	return record, isKnown, err
+}
+
+// askForPolicy is policyAt for the relay's own URL.
+func (c collector) askForPolicy(ctx context.Context, address, persona string) (record client.PolicyRecord, isKnown bool, err error) {
 	relay, err := c.connect(ctx, address)
 	if err != nil {
 		return record, false, err

@@ -70,6 +70,7 @@ func ParseRelay(typed string) (egress.Endpoint, error) {
 type Survey struct {
 	Endpoint string // to put into the DID
 	Name     string // the endpoint that the relay publishes; may be ""
+	Persona  string // in Endpoint; may be ""
 	Err      error  // why the relay gave no response
 
 	relay *client.Client
@@ -99,13 +100,15 @@ func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
 		}
 	}
 	if s.Err != nil {
-		return Survey{Endpoint: candidates[0].String(), Err: cli.Interrupted(ctx, s.Err)}
+		_, persona := cli.CutPersona(candidates[0].String())
+		return Survey{Endpoint: candidates[0].String(), Persona: persona, Err: cli.Interrupted(ctx, s.Err)}
 	}
 	// This machine's relay is queried at its root, so its base path must come from the endpoint that it publishes.
 	if named, err := egress.ParseEndpoint(s.Name); err == nil && usual && named.Authority() == at.Authority() && named.Scheme == at.Scheme {
 		s.Endpoint = named.String()
 	}
-	if relay, persona := cli.CutPersona(s.Endpoint); persona != "" { // Refuses asks for a policy
+	if relay, persona := cli.CutPersonaAt(ctx, s.Endpoint, n.Relay); persona != "" { // Refuses asks for a policy
+		s.Persona = persona
 		s.relay, s.Err = n.Relay(ctx, relay)
 	}
 	return s

@@ -74,7 +74,7 @@ func (f OwnerFlags) Pickup(ctx context.Context, owner *identity.Identity) (p pic
 	p.Relay.MaxMessages = f.MaxMessages
 	p.Relay.Archive = f.Archive
 	if f.Audience != nil {
-		p.Relay.Audience, _ = cli.CutPersona(*f.Audience)
+		p.Relay.Audience = cli.AudienceAt(ctx, p.Relay, *f.Audience)
 	}
 	if f.OlderThan.Age > 0 {
 		p.Before = time.Now().Add(-time.Duration(f.OlderThan.Age))
