@@ -39,7 +39,7 @@ func TestDiskErrorAtEachStepOfACommit(t *testing.T) {
 				t.Fatal(err)
 			}
 			live := challenge(t, c.relay)
-			folder.FailOnce(step.fail, step.n)
+			folder.FailOnce("data/holdmail.db", step.fail, step.n)
 			c.mustFail(t)
 			c.mustDeposit(t, 800)
 			if _, err := c.relay.fetchWith(c.wallets[0], live); err != nil {

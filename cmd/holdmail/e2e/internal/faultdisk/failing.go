@@ -34,7 +34,7 @@ type Folder struct {
 	Below string // where its files really are; this process must not map those in Dir, because it serves them
 
 	mu    sync.Mutex // guards the fields below
-	fails func(Operation) bool
+	fails func(o Operation, file string) bool
 	files []*fs.Inode // that were opened
 }
 
@@ -61,28 +61,34 @@ func NewFolder(t testing.TB) *Folder {
 
 // Fail makes each operation fail for which fails returns true, until Repair is called.
 func (f *Folder) Fail(fails func(Operation) bool) {
+	f.setFails(func(o Operation, _ string) bool { return fails(o) })
+}
+
+func (f *Folder) setFails(fails func(o Operation, file string) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fails = fails
 }
 
-// FailOnce makes the n-th operation of a kind fail, from 1.
-func (f *Folder) FailOnce(o Operation, n int) {
-	f.Fail(func(next Operation) bool {
-		if next == o {
-			n--
+// FailOnce makes the n-th operation of a kind on one file fail, from 1. The file's path is relative to the folder.
+func (f *Folder) FailOnce(file string, o Operation, n int) {
+	f.setFails(func(next Operation, on string) bool {
+		if next != o || on != file {
+			return false
 		}
-		return next == o && n == 0
+		n--
+		return n == 0
 	})
 }
 
 // Repair makes all operations work again.
 func (f *Folder) Repair() { f.Fail(func(Operation) bool { return false }) }
 
-func (f *Folder) check(o Operation) syscall.Errno {
+func (f *Folder) check(o Operation, file *fs.Inode) syscall.Errno {
+	path := file.Path(nil)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.fails(o) {
+	if f.fails(o, path) {
 		return syscall.EIO
 	}
 	return 0
@@ -119,7 +125,7 @@ func (n *failingNode) Open(ctx context.Context, flags uint32) (fs.FileHandle, ui
 	n.folder.mu.Lock()
 	defer n.folder.mu.Unlock()
 	n.folder.files = append(n.folder.files, n.EmbeddedInode())
-	return &failingFile{h.(*fs.LoopbackFile), n.folder}, flags, 0
+	return &failingFile{h.(*fs.LoopbackFile), n.folder, n.EmbeddedInode()}, flags, 0
 }
 
 func (n *failingNode) Create(ctx context.Context, name string, flags, mode uint32, out *fuse.EntryOut) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
@@ -127,40 +133,41 @@ func (n *failingNode) Create(ctx context.Context, name string, flags, mode uint3
 	if errno != 0 {
 		return nil, nil, 0, errno
 	}
-	return inode, &failingFile{h.(*fs.LoopbackFile), n.folder}, flags, 0
+	return inode, &failingFile{h.(*fs.LoopbackFile), n.folder, inode}, flags, 0
 }
 
 type failingFile struct {
 	*fs.LoopbackFile
 	folder *Folder
+	inode  *fs.Inode
 }
 
 // PassthroughFd keeps the kernel from using the file below.
 func (f *failingFile) PassthroughFd() (int, bool) { return 0, false }
 
 func (f *failingFile) Read(ctx context.Context, to []byte, at int64) (fuse.ReadResult, syscall.Errno) {
-	if errno := f.folder.check(Read); errno != 0 {
+	if errno := f.folder.check(Read, f.inode); errno != 0 {
 		return nil, errno
 	}
 	return f.LoopbackFile.Read(ctx, to, at)
 }
 
 func (f *failingFile) Write(ctx context.Context, data []byte, at int64) (uint32, syscall.Errno) {
-	if errno := f.folder.check(Write); errno != 0 {
+	if errno := f.folder.check(Write, f.inode); errno != 0 {
 		return 0, errno
 	}
 	return f.LoopbackFile.Write(ctx, data, at)
 }
 
 func (f *failingFile) Fsync(ctx context.Context, flags uint32) syscall.Errno {
-	if errno := f.folder.check(Sync); errno != 0 {
+	if errno := f.folder.check(Sync, f.inode); errno != 0 {
 		return errno
 	}
 	return f.LoopbackFile.Fsync(ctx, flags)
 }
 
 func (f *failingFile) Allocate(ctx context.Context, at, size uint64, mode uint32) syscall.Errno {
-	if errno := f.folder.check(Grow); errno != 0 {
+	if errno := f.folder.check(Grow, f.inode); errno != 0 {
 		return errno
 	}
 	return f.LoopbackFile.Allocate(ctx, at, size, mode)
