@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -178,6 +179,15 @@ func (h releasedHome) unpack(t testing.TB, archive string, oldNew ...string) {
 		}
 		must(t, os.Chtimes(h.write(t, name, f.contents), time.Now(), time.Now()))
 	}
+}
+
+// retimed returns the replacements for unpack that give a JSON member another time, in all files of an archive.
+func (h releasedHome) retimed(t testing.TB, archive, member string, to time.Time) (oldNew []string) {
+	t.Helper()
+	for _, written := range regexp.MustCompile(`"`+member+`":"[^"]+"`).FindAll(releasedFile(t, h.release, archive), -1) {
+		oldNew = append(oldNew, string(written), `"`+member+`":"`+to.Format(time.RFC3339)+`"`)
+	}
+	return oldNew
 }
 
 func (h releasedHome) config(name string) string {

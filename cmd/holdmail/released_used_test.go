@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -150,9 +149,10 @@ func TestReleasedResultsOfAKilledPullCount(t *testing.T) {
 	})
 }
 
+// The report ends when the mail would have expired, so the test moves the time at which the release has left the store.
 func TestReleasedRelayFindsTheMailThatItHasLeftBehind(t *testing.T) {
 	forReleasesWith(t, "moved.tar.gz", func(t *testing.T, h releasedHome) {
-		h.unpack(t, "moved.tar.gz", "/home/ann", h.path)
+		h.unpack(t, "moved.tar.gz", append(h.retimed(t, "moved.tar.gz", "left", time.Now().Add(-time.Hour)), "/home/ann", h.path)...)
 		if last, _ := (config.Config{DataFolder: h.path + "/data"}).Noted(); last != h.path+"/data" {
 			t.Errorf("the store of the last start = %q; want %s/data", last, h.path)
 		}
@@ -161,19 +161,14 @@ func TestReleasedRelayFindsTheMailThatItHasLeftBehind(t *testing.T) {
 	})
 }
 
-// The report of a loss ends when the mail would have expired, so the test moves the time that the release has written.
+// The report of a loss ends when the mail would have expired, so the test moves the times that the release has written.
 func TestReleasedRelayStillReportsItsLostStore(t *testing.T) {
 	forReleasesWith(t, "lost.tar.gz", func(t *testing.T, h releasedHome) {
-		var written []byte
-		for _, f := range untar(t, releasedFile(t, h.release, "lost.tar.gz")) {
-			if found := regexp.MustCompile(`"lost":"[^"]+"`).Find(f.contents); found != nil {
-				written = found
-			}
-		}
-		lost := `"lost":"` + time.Now().UTC().Add(-time.Hour).Format(time.RFC3339) + `"`
-		h.unpack(t, "lost.tar.gz", "/home/ann", h.path, string(written), lost)
+		lost := time.Now().UTC().Add(-time.Hour)
+		moved := append(h.retimed(t, "lost.tar.gz", "lost", lost), h.retimed(t, "lost.tar.gz", "lostUntil", lost.Add(24*time.Hour))...)
+		h.unpack(t, "lost.tar.gz", append(moved, "/home/ann", h.path)...)
 		h.serve(t, "HOME="+h.path)
-		wantValues(t, "status", h.run(t, "status", "--json"), jsonValues(t, []byte(`{"store":{`+lost+`}}`)))
+		wantValues(t, "status", h.run(t, "status", "--json"), jsonValues(t, []byte(`{"store":{"lost":"`+lost.Format(time.RFC3339)+`"}}`)))
 	})
 }
 
@@ -191,11 +186,7 @@ func TestReleasedRecordTellsCopiesOfAFileApart(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			forReleasesWith(t, "behind.tar.gz", func(t *testing.T, h releasedHome) {
-				oldNew := []string{"/home/ann", h.path}
-				for _, written := range regexp.MustCompile(`"mailUntil":"[^"]+"`).FindAll(releasedFile(t, h.release, "behind.tar.gz"), -1) {
-					oldNew = append(oldNew, string(written), `"mailUntil":"`+time.Now().Add(tt.left).Format(time.RFC3339)+`"`)
-				}
-				h.unpack(t, "behind.tar.gz", oldNew...)
+				h.unpack(t, "behind.tar.gz", append(h.retimed(t, "behind.tar.gz", "mailUntil", time.Now().Add(tt.left)), "/home/ann", h.path)...)
 				must(t, os.Rename(filepath.Join(h.path, tt.file), h.path+"/data/holdmail.db"))
 				h.serve(t, "HOME="+h.path)
 				if status := h.run(t, "status", "--json"); bytes.Count(status, []byte(`"problem":"it is another copy`)) != tt.want {
