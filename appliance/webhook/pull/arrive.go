@@ -107,7 +107,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 	if d.path, err = hook.route(path); err != nil {
 		if errors.Is(err, errOutside) && hook.Verify == "" { // with verify=, a replay identifies it
 			clean, _ := Hook{Paths: []string{"/"}}.route(path) // only the prefixes have refused it
-			identify(hook, clean, request).withContent(hook, &d.entry, path, request).setEvent(&d.entry)
+			p.earlier.setEvent(&d.entry, identify(hook, clean, request).withContent(hook, &d.entry, path, request))
 		}
 		p.refusePath(d, hook, s.Live, err)
 		return taken // a refusal is a result too: the relay need not offer it again
@@ -128,7 +128,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 	}
 	id = id.withContent(hook, &d.entry, path, request)
 	d.entry.Digests = id.digests
-	id.setEvent(&d.entry)
+	p.earlier.setEvent(&d.entry, id)
 	for _, to := range hook.targets() {
 		t, err := p.initialTarget(to, id)
 		if err != nil {

@@ -76,6 +76,7 @@ type Pull struct {
 	acks    acknowledgements
 	round   round
 	hooks   hookList
+	earlier earlierEvents
 	unsaved changes
 
 	pending        map[string]*pending  // the deliveries that are here and not settled, by id

@@ -173,6 +173,65 @@ func TestTheIDOfAnEventStillCountsAfterAChangeOfRepeats(t *testing.T) {
 	}
 }
 
+// In a story, each letter is a sender's id of equal requests, which the program accepts (+), refuses (-) or fails (!). "on" and
+// "off" change the option. At the end, the program refuses what waits, and the owner replays the failures.
+func TestFailuresFromBeforeAChangeOfRepeats(t *testing.T) {
+	for story, want := range map[string]string{
+		"A- on A+":           "d1 repeat, d2 accepted",
+		"A- on A- A+":        "d1 repeat, d2 repeat, d3 accepted",
+		"A- on A-":           "d1 repeat, d2 accepted",
+		"A- on A+ B+":        "d1 repeat, d2 accepted, d3 repeat",
+		"A- on B+":           "d1 accepted, d2 accepted",
+		"A- on A- B+":        "d1 repeat, d2 accepted, d3 accepted",
+		"A! on A+":           "d1 repeat, d2 accepted",
+		"A- on A! B+":        "d1 repeat, d2 accepted, d3 accepted",
+		"on A! off A+":       "d1 accepted, d2 accepted",
+		"on A- B+ off A-":    "d1 repeat, d2 accepted, d3 accepted",
+		"on A- B+ off on C+": "d1 repeat, d2 accepted, d3 repeat",
+	} {
+		senders := []string{"standard"}
+		if !strings.Contains(story, "!") { // only a resend that is signed anew takes the place of what waits
+			senders = append(senders, "github")
+		}
+		for _, sender := range senders {
+			for _, verify := range []string{"", sender} {
+				t.Run(story+" "+sender+" "+verify, func(t *testing.T) {
+					h := newHomeFor(t, verify)
+					h.tellStory(sender, story)
+					h.expectStates(want)
+				})
+			}
+		}
+	}
+}
+
+func (h *home) tellStory(sender, story string) {
+	var ids, waiting []string
+	for step := range strings.FieldsSeq(story) {
+		if repeats, isChange := map[string]string{"on": "withhold", "off": ""}[step]; isChange {
+			h.hooks[0].Repeats = repeats
+			continue
+		}
+		id := fmt.Sprint("d", len(ids)+1)
+		ids = append(ids, id)
+		switch step[1] {
+		case '-':
+			h.answerWith(400, id)
+		case '!':
+			waiting = append(waiting, id)
+			fallthrough
+		default:
+			h.fail(waiting...)
+		}
+		h.now = h.now.Add(time.Second)
+		h.receive(id, eventOf(sender, step[:1], h.now))
+	}
+	h.answerWith(400, waiting...)
+	h.mustPullOnce()
+	h.fail()
+	h.replay(history.Selection{Failed: true}, "")
+}
+
 func TestOnlyNewOptionsRaiseTheVersionOfAHook(t *testing.T) {
 	for options, want := range map[string]int{
 		"": 0, "verify=stripe": 0, "order=strict": 1, "verify=token:X-Key": 2, "max-age=1m": 2,

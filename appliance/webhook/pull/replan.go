@@ -29,6 +29,7 @@ func (p *Pull) hookOf(e *journal.Entry) Hook {
 // when the hooks have changed.
 func (p *Pull) retarget() {
 	p.includeEarlier()
+	p.readEarlierEvents()
 	p.readSequences()
 	for _, d := range slices.SortedFunc(maps.Values(p.pending), func(a, b *pending) int { return a.position - b.position }) {
 		if !d.excluded {

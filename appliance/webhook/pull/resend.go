@@ -30,9 +30,12 @@ func (p *Pull) noteResend(resend *pending) {
 	}
 }
 
-// waitsWithEventOf reports whether d belongs to the same event as another delivery, and waits for a target.
+// waitsWithEventOf reports whether d belongs to the same event as another delivery, and waits for a target. After a
+// change of repeats=, that event may be only one of d's digests.
 func (d *pending) waitsWithEventOf(other *pending, to string) bool {
-	return d.entry.Event == other.entry.Event && d.entry.Event != [32]byte{} && d.target(to) != nil
+	event := other.entry.Event
+	hasEvent := d.entry.Event == event || slices.Contains(d.entry.Digests, event)
+	return hasEvent && event != [32]byte{} && d.target(to) != nil
 }
 
 // endPause ends the backoff of a delivery, and that of a target which could not be reached.

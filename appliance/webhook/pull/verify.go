@@ -163,7 +163,7 @@ func (p *Pull) verifySaved(d *pending, hook Hook) error {
 	}
 	d.entry.Verified = hook.Verify
 	d.entry.Unverified = false
-	id.setEvent(&d.entry)
+	p.earlier.setEvent(&d.entry, id)
 	others := slices.DeleteFunc(slices.Clone(id.own), func(digest [32]byte) bool { return slices.Contains(id.digests, digest) })
 	d.entry.Digests = append(id.digests, others[:min(len(others), journal.MaxDigests-len(id.digests))]...)
 	return nil
