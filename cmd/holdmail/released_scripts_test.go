@@ -4,6 +4,9 @@ package main
 
 import (
 	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -173,6 +176,66 @@ func TestReleasedRefusalForAPathIsSettledByItsResend(t *testing.T) {
 		}
 		if want := []journal.State{journal.Repeat}; !slices.Equal(got, want) {
 			t.Errorf("states of the failures = %q; want %q", got, want)
+		}
+	})
+}
+
+// write_repeats in testdata/released/write.sh says what is in repeats.tar.gz.
+
+func TestReleasedEqualRequestsAreListedAsOneEvent(t *testing.T) {
+	forReleasesWith(t, "repeats.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "repeats.tar.gz")
+		wantSameHooks(t, releasedFile(t, "", h.config("hooks")))
+		h.wantRecorded(t, "repeats.json", "log", h.run(t, "hook", "log", "--json"))
+	})
+}
+
+// A pull would expire the release's ledger by its dates. So the resends go to a new journal, and the test looks up their events.
+func TestReleasedLedgerKnowsResendsWithHMACAndFromPaddle(t *testing.T) {
+	forReleasesWith(t, "repeats.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "repeats.tar.gz")
+		hooks, err := pull.ParseHooks(bytes.NewReader(releasedFile(t, "", h.config("hooks"))))
+		if err != nil || len(hooks) != 2 {
+			t.Fatalf("hooks = %+v, %v; want two", hooks, err)
+		}
+		sign := func(secret, text string) string {
+			mac := hmac.New(sha256.New, []byte(secret))
+			mac.Write([]byte(text))
+			return fmt.Sprintf("%x", mac.Sum(nil))
+		}
+		const order, paid = `{"order":1}`, `{"event_id":"evt_1","event_type":"transaction.paid","try":2}`
+		now, relay := fmt.Sprint(time.Now().Unix()), h.serve(t, "ARCHON_DIDCOMM_DB=memory")
+		released := h.openJournal(t, ".local/state/holdmail")
+		defer released.Close()
+		for _, tt := range []struct {
+			hook                    pull.Hook
+			body, header, signature string
+		}{
+			{hooks[0], order, "X-Signature", sign("a # secret", order)},
+			{hooks[1], paid, "Paddle-Signature", "ts=" + now + ";h1=" + sign("pdl_ntfset_secret", now+":"+paid)},
+		} {
+			once := []string{"pull", "--relay", relay, "--exec", "/bin/cat", "--once", "--any-computer", "--state", tt.hook.Name}
+			h.run(t, once...)
+			request(t, "POST", relay+"/hooks/"+tt.hook.ID, tt.body, http.Header{tt.header: {tt.signature}})
+			h.run(t, once...)
+			e := h.oldestDelivery(t, tt.hook.Name)
+			if state := e.Targets[0].State; state != journal.Accepted {
+				t.Errorf("state at %s = %s; want accepted", tt.hook.Name, state)
+			}
+			if had, err := released.Had(e.Event, ""); !had || err != nil {
+				t.Errorf("Had(%x) at %s = %v, %v; want true", e.Event, tt.hook.Name, had, err)
+			}
+		}
+	})
+}
+
+func TestReleasedChallengeThatWasAnsweredTooLateGetsAHint(t *testing.T) {
+	forReleasesWith(t, "challenges.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "challenges.tar.gz")
+		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory")
+		report, stderr, _ := h.try(t, "doctor", "home", "--relay", relay, "--exec", "/bin/cat", "--any-computer") // it finds problems
+		if !bytes.Contains(report, []byte("hook late: the sender of a challenge")) || bytes.Contains(report, []byte("hook prompt: the sender of a challenge")) {
+			t.Errorf("doctor:\n%s%s\nwant the challenge of the hook late, and not the answered one of prompt", report, stderr)
 		}
 	})
 }

@@ -154,6 +154,38 @@ func TestReleasedLetterPausesAndIsThenSentUnchanged(t *testing.T) {
 	})
 }
 
+// The command that tries the letter again has no labels of its own.
+func TestReleasedWaitingLetterKeepsItsLabels(t *testing.T) {
+	forReleasesWith(t, "labels.tar.gz", func(t *testing.T, h releasedHome) {
+		posts := make(chan string, 16)
+		proxy := startSocksProxy(t, func(w http.ResponseWriter, r *http.Request) {
+			if body, err := io.ReadAll(r.Body); err == nil && r.Method == http.MethodPost {
+				posts <- r.URL.Path + " " + r.Header.Get("Holdmail-Tag") + " " + string(body)
+			}
+			w.Header().Set("Content-Type", "application/json")
+			io.WriteString(w, `{"ids":["`+releasedUUID+`f"]}`)
+		})
+		h.unpack(t, "labels.tar.gz", `"socks":"127.0.0.1:9050"`, `"socks":"`+proxy+`"`)
+		h.run(t, "read", "--relay", h.serve(t, "ARCHON_DIDCOMM_DB=memory"))
+		want := []string{"/didcomm/as/work Legal " + h.envelopes(t, "labels.tar.gz", "waiting")[0]}
+		if got := drain(posts); !slices.Equal(got, want) {
+			t.Errorf("read has posted %q; want %q", got, want)
+		}
+	})
+}
+
+func TestReleasedLetterWithLabelsIsNotDoubledByARepeat(t *testing.T) {
+	forReleasesWith(t, "labels.tar.gz", func(t *testing.T, h releasedHome) {
+		friend := startOnionRelay(t)
+		h.unpack(t, "labels.tar.gz", `"socks":"127.0.0.1:9050"`, `"socks":"`+friend.proxy+`"`)
+		h.run(t, "send", "May@work", "The contract", "--tag", "Legal", "--socks", friend.proxy)
+		want := h.envelopes(t, "labels.tar.gz", "waiting")[0]
+		if got := friend.next(t).body; string(got) != want || len(friend.posted) > 0 {
+			t.Errorf("send has posted %s and %d more; want only %s", got, len(friend.posted), want)
+		}
+	})
+}
+
 // openWallet unpacks the outbox, with another proxy in the place of Tor's. Behind that are a relay that accepts each envelope,
 // and a Gatekeeper with one answer, which fails if that is "". posted returns the sorted envelopes that the relay has got.
 func (h releasedHome) openWallet(t testing.TB, archive, resolved string) (send func(to, text string), posted func() []string) {

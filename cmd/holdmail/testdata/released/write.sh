@@ -4,11 +4,11 @@
 #     sudo bash write.sh PROGRAM FOLDER [home] [redis] [database] [whole] [wallet] [used] [results] [moved] [sentinels] [nightly]
 #                                       [paused] [failed] [lost] [hidden] [copies] [filters]
 #                                       [fallback] [again] [marks] [options] [runs] [behind] [tries] [field] [archive] [form]
-#                                       [links] [summary] [path]
+#                                       [links] [summary] [path] [parts] [labels] [repeats] [challenges]
 #
 # The parts from wallet on need release 4 or later. Those from paused on need release 5, from lost on release 6,
-# from copies on release 7, from fallback on release 8, from tries on release 9, and from links on release 10.
-# The part nightly needs the recovery key of whole, and form needs Node.js 20 or later.
+# from copies on release 7, from fallback on release 8, from tries on release 9, from links on release 10, and from
+# parts on release 11. The part nightly needs the recovery key of whole. The parts form and parts need Node.js 20 or later.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
 #
@@ -903,6 +903,112 @@ write_path() {
 	stop "$relay"
 	record path.json log holdmail hook log --json
 	pack path.tar.gz .config/holdmail/hooks .local/state/holdmail/pull-ledger.db
+}
+
+# seal_parts NAME... has the script of the relay's form encrypt a message for each name, with the file NAME.txt in two parts.
+# The envelopes are NAME, NAME.1 and NAME.2 in the folder envelopes. A reader must accept parts of any size, so these are small.
+seal_parts() {
+	local link
+	link=$(holdmail identity show --link)
+	call -H 'Accept: text/html' "$url${link#"$public"}" >form.html
+	mkdir envelopes
+	node - "$@" <<-'END'
+		const fs = require('fs');
+		const page = fs.readFileSync('form.html', 'utf8');
+		const script = page.match(/<script.*?>(.*?^async function contentOf.*?^})/ms)[1];
+		require('vm').runInThisContext(script.replace(/PART_BYTES = .*?;/, 'PART_BYTES = 16;'));
+		globalThis.readRange = async (file, start, end) => new Uint8Array(await file.slice(start, end).arrayBuffer());
+		const offer = JSON.parse(atob(page.match(/data-offer="(.*?)"/)[1]));
+		process.argv.slice(2).forEach(async (name) => {
+			const file = new File([`The two halves of ${name}\n`], `${name}.txt`, { type: 'text/plain' });
+			const parts = await Promise.all([0, 1].map((i) => sealPart(file, i, offer)));
+			parts.forEach(({ envelope }, i) => fs.writeFileSync(`envelopes/${name}.${i + 1}`, envelope));
+			const content = await contentOf({ body: { content: name }, files: [file] }, () => parts.map(({ link }) => link));
+			fs.writeFileSync(`envelopes/${name}`, await seal(content, offer));
+		});
+	END
+}
+
+deposit_sealed() { for name; do holdmail deposit --file "envelopes/$name" $url; done; }
+
+# write_parts leaves the envelopes of seal_parts, and a mail folder with these messages:
+#
+#     1 whole      its file is joined
+#     2 lacking    its second part has not come
+#     3 completed  its second part has come late, and read could not print it again
+#     4 deleted    it was deleted with its parts
+#       loose      only its parts have come, and read has reported them
+write_parts() {
+	local name mail=$config/identity.mail
+	new_home
+	holdmail identity show >owners
+	ARCHON_DIDCOMM_DB=memory HOLDMAIL_MAILBOXES=~/owners HOLDMAIL_PUBLIC_URL=$public start
+	seal_parts whole lacking completed deleted loose
+	deposit_sealed whole.{1,2} lacking.1 completed.1 deleted.{1,2} loose.{1,2}
+	for name in whole lacking completed deleted; do
+		deposit_sealed $name
+		holdmail read
+	done
+	holdmail delete 4
+	record parts.json whole holdmail read 1 --offline --json
+	record parts.json lacking holdmail read 2 --offline --json
+	deposit_sealed completed.2
+	holdmail read >/dev/full || true
+	stop "$relay"
+	grep -rqx completed "$mail/unopened"
+	ls "$mail"/{parts-reported,parts-searched,claimed,unopened/*.parts,senders/*.parts/0.sha256}
+	pack parts.tar.gz .config/holdmail/identity.mail envelopes
+}
+
+# write_labels leaves a waiting letter with a tag and a persona.
+write_labels() {
+	new_home
+	holdmail contact add May "$(holdmail identity new --relay $friend --file may.json)"
+	holdmail send --socks 127.0.0.1:9050 --retry 0 May@work 'The contract' --tag Legal || [ $? -eq 75 ]
+	pack labels.tar.gz .config/holdmail/{contacts,identity.mail}
+}
+
+hmac() { printf %s "$2" | openssl dgst -sha256 -hmac "$1" -r | cut -d ' ' -f 1; }
+
+# write_repeats leaves four deliveries. 1 to 3 are equal requests to a hook with repeats=withhold, which were refused, accepted
+# and withheld. 4 is an accepted event of Paddle.
+write_repeats() {
+	local program body='{"order":1}' pull=(holdmail pull --relay "$url" --once --exec)
+	new_home
+	printf '#!/bin/sh\nexit 65\n' >refuse
+	chmod +x refuse
+	echo 'a # secret' | holdmail hook new orders --verify hmac:X-Signature --repeats withhold
+	echo pdl_ntfset_secret | holdmail hook new billing --verify paddle
+	CONCH_RELAY_SETUP=$(holdmail pair --show) ARCHON_DIDCOMM_DB=memory start
+	"${pull[@]}" /bin/cat
+	for program in ~/refuse /bin/cat /bin/cat; do
+		call "$(hook orders)" -d "$body" -H "X-Signature: $(hmac 'a # secret' "$body")"
+		"${pull[@]}" "$program" || true
+	done
+	local time=$EPOCHSECONDS body='{"event_id":"evt_1","event_type":"transaction.paid"}'
+	call "$(hook billing)" -d "$body" -H "Paddle-Signature: ts=$time;h1=$(hmac pdl_ntfset_secret "$time:$body")"
+	"${pull[@]}" /bin/cat
+	stop "$relay"
+	record repeats.json log holdmail hook log --json
+	pack repeats.tar.gz .config/holdmail/hooks{,-secrets} .local/state/holdmail/pull-ledger.db
+}
+
+# write_challenges leaves two accepted challenges of Slack. Only the sender at the hook prompt has got the answer.
+write_challenges() {
+	local pull body='{"type":"url_verification","challenge":"abc"}'
+	new_home
+	holdmail hook new late
+	holdmail hook new prompt
+	CONCH_RELAY_SETUP=$(holdmail pair --show) ARCHON_DIDCOMM_DB=memory start
+	holdmail pull --relay $url --exec /bin/cat --once
+	call "$(hook late)" -d "$body"
+	holdmail pull --relay $url --exec /bin/cat 2>pull.log &
+	pull=$!
+	await prints accepted holdmail hook log --json
+	await prints abc call "$(hook prompt)" -d "$body"
+	stop $pull
+	stop "$relay"
+	pack challenges.tar.gz .config/holdmail/hooks .local/state/holdmail/pull-ledger.db
 }
 
 python3 -c 'import ctypes; exit(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512)) != 5)' ||
