@@ -71,8 +71,8 @@ func (d *display) startRound(ctx context.Context) *round {
 func (r *round) addCompleted() {
 	marked, _ := r.display.inbox.Unopened() // startRound has warned of the error
 	for _, u := range marked {
-		if u.IsCompleted && !slices.ContainsFunc(r.letters, func(known inbox.Unopened) bool { return known.ID == u.ID }) {
-			r.letters = append(r.letters, u)
+		if u.IsCompleted { // the round may know it by an earlier mark
+			r.letters = append(slices.DeleteFunc(r.letters, func(known inbox.Unopened) bool { return known.ID == u.ID }), u)
 		}
 	}
 }
