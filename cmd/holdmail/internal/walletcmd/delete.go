@@ -90,7 +90,7 @@ func (d Delete) choose(ctx context.Context, opener *letter.Opener, end time.Time
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		case !e.Arrived.Before(end):
-		case !e.IsEmptied() && (folder.IsUnopened(e) || opener.Peek(e).Error != ""):
+		case !e.IsEmptied() && (folder.Has(e, inbox.Retry) || opener.Peek(e).Error != ""):
 			spared = append(spared, strconv.Itoa(e.Number))
 		default:
 			chosen = append(chosen, e)

@@ -18,8 +18,8 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 )
 
-// partsSuffix follows the id of a letter in two names. Its folder in senders/ has the parts that it has claimed, so that
-// each release's Delete removes them. Its mark in unopened/ says that it lacks parts.
+// partsSuffix follows the id of a letter in the name of the folder with the parts that it has claimed. That folder is in
+// senders/, so that each release's Delete removes it.
 const partsSuffix = ".parts"
 
 // maxSingleLookups is the number of links up to which looking for each is cheaper than listing the loose parts.
@@ -41,33 +41,31 @@ func (in Inbox) Claims() *Claims { return &Claims{inbox: in} }
 // the links of each attachment. A part belongs to one letter and to one link, so that a small letter cannot stand for
 // large files. The path for any other link is "". The paths are valid with an error too.
 //
-// If the parts complete a file that may have been shown without them, the letter gets a mark as unopened.
+// If the parts complete a file that may have been shown without them, the letter gets the mark Retry.
 func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]string, err error) {
 	in, ids := c.inbox, idsOf(files)
 	held := in.heldBy(letter)
 	lacking := idsWithout(ids, held)
 	if len(lacking) == 0 {
-		in.Unmark(lackMark(letter)) // a mark that stays only costs a look
+		in.Unmark(letter, incomplete) // a mark that stays only costs a look
 		return placesOf(ids, held), nil
 	}
-	wasListed := !letter.IsNew() || in.IsUnopened(lackMark(letter))
+	wasListed := !letter.IsNew() || in.Has(letter, incomplete)
 	found, err := c.unclaimed(lacking)
 	if len(found) > 0 && wasListed && completesFile(ids, held, found) {
-		err = in.mark(letter, completedMark) // this comes first, because a later claim would find nothing new
+		err = in.markWith(letter, Retry, completedText) // this comes first, because a later claim would find nothing new
 	}
 	if err == nil {
 		err = c.take(letter, found)
 	}
 	held = in.heldBy(letter) // another process may have claimed some for the same letter
 	if len(idsWithout(ids, held)) == 0 {
-		in.Unmark(lackMark(letter))
+		in.Unmark(letter, incomplete)
 	} else {
-		in.mark(lackMark(letter), "") // without it, the letter still claims before a part is removed
+		in.Mark(letter, incomplete) // without it, the letter still claims before a part is removed
 	}
 	return placesOf(ids, held), err
 }
-
-func lackMark(letter Entry) Entry { return Entry{ID: letter.ID + partsSuffix} }
 
 // Incomplete returns the entries that were shown, and may lack parts: those that did at their last Claim, and those after
 // NoteSearched, which an older release may have shown.

@@ -3,7 +3,7 @@
 // An envelope arrives in new/, under a name that is derived from its bytes. Once it has been shown it moves to seen/,
 // and its name gets a number. The time of its file is when it arrived at the relay, and the file shown keeps that time.
 // The package opens no envelope, so nothing that a sender writes into one can hide another.
-// An envelope that may open only later also has a mark in unopened/.
+// All else that a later command must know of a message is a [Mark].
 //
 // An envelope whose header says that it is a part of a file is no entry. It waits in parts/ until a letter claims it.
 package inbox
@@ -288,7 +288,7 @@ func (in Inbox) lock(ctx context.Context) (*pickup.Folder, error) {
 }
 
 // Folders returns the folders in which a name changes when an entry or a part arrives, and when an entry is shown, or gets
-// or loses its mark as unopened.
+// or loses the mark Retry.
 func (in Inbox) Folders() []string {
 	return []string{in.path(newFolder), in.path(seenFolder), in.path(unopenedFolder), in.PartsFolder()}
 }

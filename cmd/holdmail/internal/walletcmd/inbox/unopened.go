@@ -4,28 +4,18 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 )
 
-const (
-	// unopenedFolder has a mark for each entry that may open later. Its name is the entry's id, its content the sender,
-	// and its time that of the first failure. The entry itself is in seen/, where all releases find it.
-	unopenedFolder = "unopened"
-	// waitedFile in unopenedFolder has the time at which a reader last waited long in vain.
-	waitedFile = "waited"
-	// completedMark stands in place of the sender if late parts have completed a file of the entry.
-	completedMark = "completed"
-)
+// waitedFile in unopenedFolder has the time at which a reader last waited long in vain.
+const waitedFile = "waited"
 
-// Unopened is an entry that was listed without its content, for a reason that may pass.
+// Unopened is an entry in seen/ with the mark Retry.
 type Unopened struct {
 	Entry
 	Sender did.ID // whose keys it needs; "" if that is unknown
@@ -34,43 +24,21 @@ type Unopened struct {
 	IsCompleted bool
 }
 
-// MarkUnopened records that an entry needs another try. It changes nothing if the entry has a mark. ShowNew makes the mark
-// durable before the entry's move.
-func (in Inbox) MarkUnopened(e Entry, sender did.ID) error { return in.mark(e, string(sender)) }
-
-func (in Inbox) mark(e Entry, content string) error {
-	if err := owned.MakeFolder(in.path(unopenedFolder)); err != nil {
-		return err
-	}
-	f, err := owned.OpenFile(in.path(unopenedFolder, e.ID), os.O_WRONLY|os.O_EXCL)
-	if errors.Is(err, fs.ErrExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	f.WriteString(content) // it only saves work, so a mark that a full disk or a crash has left empty counts too
-	f.Close()
-	return nil
+// MarkUnopened is like Mark with Retry, for an entry that needs the keys of a sender, which may be "".
+func (in Inbox) MarkUnopened(e Entry, sender did.ID) error {
+	return in.markWith(e, Retry, string(sender))
 }
 
-// IsUnopened reports whether an entry has a mark.
-func (in Inbox) IsUnopened(e Entry) bool {
-	_, err := os.Lstat(in.path(unopenedFolder, e.ID))
-	return err == nil
+// HasNew reports whether there is an entry that has not been shown, or only without its content. It writes nothing.
+func (in Inbox) HasNew() bool {
+	waiting, _ := in.waiting() // a folder that cannot be read has nothing to show
+	marks, _ := in.retryMarks()
+	return len(waiting) > 0 || len(marks) > 0
 }
 
-// Unmark records that an entry needs no further try.
-func (in Inbox) Unmark(e Entry) error {
-	if err := durable.Remove(in.path(unopenedFolder, e.ID)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
-
-// Unopened returns the entries in seen/ that have a mark, by their numbers. It removes the marks of deleted messages.
+// Unopened returns the entries in seen/ that have the mark Retry, by their numbers. It removes that mark of deleted messages.
 func (in Inbox) Unopened() (unopened []Unopened, err error) {
-	marks, err := in.marks()
+	marks, err := in.retryMarks()
 	if err != nil || len(marks) == 0 {
 		return nil, err
 	}
@@ -90,22 +58,22 @@ func (in Inbox) Unopened() (unopened []Unopened, err error) {
 	for _, mark := range marks {
 		switch e, exists := byID[mark.ID]; {
 		case !exists:
-			in.Unmark(mark) // one that stays only takes up space
+			in.Unmark(mark, Retry) // one that stays only takes up space
 		case !e.IsNew():
 			text, _ := os.ReadFile(mark.Path) // without it, the sender is unknown
 			sender, _ := did.Parse(string(text))
-			unopened = append(unopened, Unopened{e, sender, mark.Arrived, string(text) == completedMark})
+			unopened = append(unopened, Unopened{e, sender, mark.Arrived, string(text) == completedText})
 		}
 	}
 	slices.SortFunc(unopened, func(a, b Unopened) int { return cmp.Compare(a.Number, b.Number) })
 	return unopened, nil
 }
 
-func (in Inbox) marks() ([]Entry, error) {
+func (in Inbox) retryMarks() ([]Entry, error) {
 	return in.list(unopenedFolder, func(name string) (Entry, bool) { return Entry{ID: name}, true })
 }
 
-// ShowUnopened calls show for those of the entries that still have a mark, and removes the mark once show has returned
+// ShowUnopened calls show for those of the entries that still have their mark, and removes it once show has returned
 // nil. Otherwise it is like ShowNew, with which it shares a lock, so only one process shows an entry.
 func (in Inbox) ShowUnopened(ctx context.Context, entries []Unopened, show func(Unopened) error) error {
 	if len(entries) == 0 {
@@ -116,12 +84,12 @@ func (in Inbox) ShowUnopened(ctx context.Context, entries []Unopened, show func(
 		return err
 	}
 	for _, u := range entries {
-		if !in.IsUnopened(u.Entry) {
+		if !in.Has(u.Entry, Retry) {
 			continue
 		}
 		switch err = show(u); {
 		case err == nil:
-			err = in.Unmark(u.Entry)
+			err = in.Unmark(u.Entry, Retry)
 		case errors.Is(err, ErrLater):
 			err = nil
 		}
@@ -130,15 +98,6 @@ func (in Inbox) ShowUnopened(ctx context.Context, entries []Unopened, show func(
 		}
 	}
 	return cmp.Or(err, in.syncMarks(), folder.Close())
-}
-
-func (in Inbox) syncMarks() error {
-	for _, folder := range []string{unopenedFolder, formerFolder} {
-		if err := paths.SyncFolder(in.path(folder)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
 }
 
 // Waited returns the time of the last NoteWait, or zero.

@@ -263,5 +263,5 @@ func TestASummaryServesAllButTheOpenMessage(t *testing.T) {
 	want(t, "a summary without an envelope is left", paths.Exists(orphan), false)
 	want(t, "the texts", fmt.Sprint(wallettest.Ask[[]turnText](t, again.page, "texts", []string{id, "gone"})), fmt.Sprint([]turnText{{id, "greetings", false}}))
 	again.change("mark", id)
-	want(t, "marking has opened the envelope", o.mail.IsUnopened(inbox.Entry{ID: id + ".error"}), false)
+	want(t, "marking has opened the envelope", o.mail.Has(inbox.Entry{ID: id}, inbox.Failed), false)
 }

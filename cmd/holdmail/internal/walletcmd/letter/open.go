@@ -85,7 +85,7 @@ func (o *Opener) save(e inbox.Entry, r reading) (Letter, error) {
 	}
 	parts, errParts := o.claim(e, r.opened.Message.Attachments)
 	// The keys of a sender are looked up only until the message has opened.
-	saves := !o.OnlyFirst || e.IsNew() || len(r.lookedUp) > 0 || o.Inbox.IsUnopened(e)
+	saves := !o.OnlyFirst || e.IsNew() || len(r.lookedUp) > 0 || o.Inbox.Has(e, inbox.Retry)
 	errKeys := o.keepSenders(e, r.lookedUp)
 	errFiles := o.attach(&r.Letter, e, r.opened.Message.Attachments, parts, saves)
 	return r.Letter, cmp.Or(errParts, errFiles, errKeys)

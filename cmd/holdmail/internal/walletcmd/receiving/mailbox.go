@@ -159,7 +159,7 @@ func (m *Mailbox) openWith(open func(inbox.Entry) (letter.Letter, error), e inbo
 		l, _ = open(e) // the entry is gone
 	}
 	if c, ok := m.opener.Contacts.ByFormer(l.From); ok && l.Proved {
-		l.Former, l.AfterChange = c.Name, l.New || m.c.inbox.IsFormer(e)
+		l.Former, l.AfterChange = c.Name, l.New || m.c.inbox.Has(e, inbox.Former)
 	}
 	if l.New { // the owner may write to the old address, or delete this letter, without ever opening it
 		m.rotations.check(m.opener.Contacts, l, l.AfterChange)

@@ -59,7 +59,7 @@ type marking struct {
 	letter.Letter
 	entry       inbox.Entry
 	formerOwner string // the contact that had left the sender's DID when the letter was first read, or ""
-	unmarks     bool   // the entry has a mark as unopened, and needs no further try
+	unmarks     bool   // the entry has the mark inbox.Retry, and needs no further try
 }
 
 // begin saves the marks that an entry needs before it is shown.
@@ -68,7 +68,7 @@ func (m *marker) begin(e inbox.Entry, l letter.Letter) marking {
 	switch {
 	case isTemporary(l.Cause):
 		m.mark(e, l)
-	case !errors.Is(l.Cause, letter.ErrNotLookedUp) && m.inbox.IsUnopened(e):
+	case !errors.Is(l.Cause, letter.ErrNotLookedUp) && m.inbox.Has(e, inbox.Retry):
 		k.New, k.unmarks = l.New || l.Cause == nil, true
 	}
 	m.noteError(e, k.Letter)
@@ -88,7 +88,7 @@ func (m *marker) end(k marking) {
 	if !k.unmarks {
 		return
 	}
-	if err := m.inbox.Unmark(k.entry); err != nil {
+	if err := m.inbox.Unmark(k.entry, inbox.Retry); err != nil {
 		m.unsaved = cmp.Or(m.unsaved, fmt.Errorf("message %d may be printed again: %w", k.Number, err))
 	}
 }
@@ -126,16 +126,13 @@ func (m *marker) mark(e inbox.Entry, l letter.Letter) {
 	m.failed = append(m.failed, failure{inbox.Unopened{Entry: e, Sender: sender, Since: time.Now()}, l.Cause})
 }
 
-// errorMark stands for an entry that was listed with an error, and has not opened since. Its mark causes no retry.
-func errorMark(e inbox.Entry) inbox.Entry { return inbox.Entry{ID: e.ID + ".error"} }
-
-// noteError sets or removes the errorMark of an entry. After a failure, read NUMBER still saves the attachments.
+// noteError sets or removes the mark inbox.Failed of an entry. After a failure, read NUMBER still saves the attachments.
 func (m *marker) noteError(e inbox.Entry, l letter.Letter) {
 	switch {
 	case l.Error == "" && !e.IsNew():
-		m.inbox.Unmark(errorMark(e))
-	case l.Error != "" && (e.IsNew() || m.inbox.IsUnopened(e)):
-		m.inbox.MarkUnopened(errorMark(e), "")
+		m.inbox.Unmark(e, inbox.Failed)
+	case l.Error != "" && (e.IsNew() || m.inbox.Has(e, inbox.Retry)):
+		m.inbox.Mark(e, inbox.Failed)
 	}
 }
 
@@ -197,9 +194,9 @@ func (m *marker) formerOwner(e inbox.Entry, l letter.Letter) (contacts.Contact, 
 	}
 	c, ok := m.opener.Contacts.ByFormer(sender)
 	if !ok || !l.New {
-		return c, ok && l.Proved && m.inbox.IsFormer(e)
+		return c, ok && l.Proved && m.inbox.Has(e, inbox.Former)
 	}
-	if err := m.inbox.MarkFormer(e); err != nil {
+	if err := m.inbox.Mark(e, inbox.Former); err != nil {
 		m.flags.Warnings.Warn("a later read cannot tell that message %d was first read after the change of %s: %v", e.Number, c.Name, err)
 	}
 	return c, l.Proved

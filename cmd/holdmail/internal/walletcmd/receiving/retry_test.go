@@ -100,7 +100,7 @@ func TestNoLetterEndsWithoutALastTry(t *testing.T) {
 				senders := r.senders.asker(0)
 				for _, u := range r.letters {
 					if _, err := senders.party(u.Sender); !r.keeps(u, err) {
-						wallettest.WantError(t, d.inbox.Unmark(u.Entry), "")
+						wallettest.WantError(t, d.inbox.Unmark(u.Entry, inbox.Retry), "")
 					}
 				}
 				r.close()
