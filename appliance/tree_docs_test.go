@@ -26,14 +26,17 @@ func TestEveryPackageHasAComment(t *testing.T) {
 	}
 }
 
-// The comments of the two largest packages are maps, which name each of their files.
-func TestTheMapsOfTheEnginesNameEveryFile(t *testing.T) {
-	files, comments := sourceFiles(t), publicComments(t)
-	for _, engine := range []string{"storage/bolt", "storage/redis"} {
-		named := regexp.MustCompile(`\w+\.go\b`).FindAllString(comments[engine], -1)
+// The comments of the engines and of receiving are maps, which name each of their files.
+func TestTheMapsOfPackagesNameEveryFile(t *testing.T) {
+	files, comments := sourceFiles(t), map[string]string{}
+	for _, f := range files {
+		comments[f.folder] += f.comment
+	}
+	for _, folder := range []string{"storage/bolt", "storage/redis", commands + "walletcmd/receiving"} {
+		named := regexp.MustCompile(`\w+\.go\b`).FindAllString(comments[folder], -1)
 		for _, f := range files {
-			if name := path.Base(f.name); f.folder == engine && f.comment == "" && !slices.Contains(named, name) {
-				t.Errorf("the comment of %s does not name %s", engine, name)
+			if name := path.Base(f.name); f.folder == folder && f.comment == "" && !slices.Contains(named, name) {
+				t.Errorf("the comment of %s does not name %s", folder, name)
 			}
 		}
 	}

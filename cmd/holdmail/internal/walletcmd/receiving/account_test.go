@@ -16,25 +16,25 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
-func collectorWithFile(t *testing.T) collector {
+func accountWithFile(t *testing.T) account {
 	owner, file := wallettest.SavedIdentity(t, "https://old.example/didcomm")
-	return collector{owner: owner, inbox: inbox.Inbox(wallet.MailOf(file)), relays: wallet.RelaysOf(owner), source: source{file: file}}
+	return account{owner: owner, inbox: inbox.Inbox(wallet.MailOf(file)), relays: wallet.RelaysOf(owner), file: file}
 }
 
 func TestAReadSavesNothingAfterItsIdentityIsReplaced(t *testing.T) {
-	c := collectorWithFile(t)
+	c := accountWithFile(t)
 	store := c.guarded(c.inbox.Store())
 	next := wallettest.NewAddress(t, "https://new.example/didcomm")
-	if err := errors.Join(store.Save(client.Message{Envelope: "before"}), store.Sync(), wallet.ReplaceIdentity(next, c.source.file)); err != nil {
+	if err := errors.Join(store.Save(client.Message{Envelope: "before"}), store.Sync(), wallet.ReplaceIdentity(next, c.file)); err != nil {
 		t.Fatal(err)
 	}
-	wallettest.WantError(t, store.Save(client.Message{Envelope: "after"}), "holdmail read --identity "+wallet.AsidesOf(c.source.file)[0].File)
+	wallettest.WantError(t, store.Save(client.Message{Envelope: "after"}), "holdmail read --identity "+wallet.AsidesOf(c.file)[0].File)
 	wallettest.WantError(t, store.Sync(), "was replaced")
 	if paths.IsTaken(string(c.inbox)) {
 		t.Error("the new identity has a mail folder")
 	}
 	c.owner = next
-	if got := c.savedForOld(); len(got) != 1 || !strings.Contains(got[0], "identity-old-1.json") {
+	if got := (adviser{account: c}).savedForOld(); len(got) != 1 || !strings.Contains(got[0], "identity-old-1.json") {
 		t.Errorf("the notices are %q, want one for the message that was saved before", got)
 	}
 }
@@ -55,16 +55,16 @@ func TestFollowRepeatsAWarningOnlyAfterItsCauseHasEnded(t *testing.T) {
 }
 
 func TestAReadOutlastsAReplaceThatIsUndone(t *testing.T) {
-	c := collectorWithFile(t)
+	c := accountWithFile(t)
 	wallettest.WantError(t, os.Mkdir(string(c.inbox), 0o700), "")
 	lock, err := filelock.OpenMovableFolder(string(c.inbox))
 	if err != nil {
 		t.Fatal(err)
 	}
-	aside := c.source.file + ".aside"
-	wallettest.WantError(t, errors.Join(filelock.Try(lock, filelock.Exclusive), os.Rename(c.source.file, aside)), "")
+	aside := c.file + ".aside"
+	wallettest.WantError(t, errors.Join(filelock.Try(lock, filelock.Exclusive), os.Rename(c.file, aside)), "")
 	undone := make(chan error)
-	time.AfterFunc(100*time.Millisecond, func() { undone <- errors.Join(os.Rename(aside, c.source.file), lock.Close()) })
+	time.AfterFunc(100*time.Millisecond, func() { undone <- errors.Join(os.Rename(aside, c.file), lock.Close()) })
 	_, err = c.current()
 	wallettest.WantError(t, errors.Join(err, <-undone), "")
 }

@@ -29,12 +29,12 @@ func keepsArchive(rules []policy.Rule, address string) bool {
 
 // archiveNotices returns why read --archive may miss mail at a relay, and warns of newly skipped copies. isOff means that
 // the relay is known to keep no archive. persona is the one whose policy decides that, or "".
-func (c collector) archiveNotices(ctx context.Context, address, persona string, isOff bool) []string {
-	err := c.askForSkipped(ctx, address) // after another failure, the next read asks again
+func (a adviser) archiveNotices(ctx context.Context, address, persona string, isOff bool) []string {
+	err := a.askForSkipped(ctx, address) // after another failure, the next read asks again
 	switch {
-	case isOff && wallet.IsListed(wallet.EndpointsIn(c.owner.DID()), address):
+	case isOff && wallet.IsListed(wallet.EndpointsIn(a.owner.DID()), address):
 		return []string{fmt.Sprintf("%s keeps no archive for you, so --archive misses the mail that arrives there; run: holdmail policy archive%s",
-			address, flag("relay", address)+flag("persona", persona)+c.ownerFlags())}
+			address, flag("relay", address)+flag("persona", persona)+a.ownerFlags())}
 	case !isOff && errors.Is(err, client.ErrAudience):
 		return []string{relayName(address) + " is not asked whether your archive lacks mail, because it does not call itself by that URL: " +
 			"use its public URL, or have its operator set HOLDMAIL_PUBLIC_URL"}
@@ -42,29 +42,22 @@ func (c collector) archiveNotices(ctx context.Context, address, persona string, 
 	return nil
 }
 
-// warnOfEmptyArchive warns if the successful fetches of --archive have found nothing.
-func (c collector) warnOfEmptyArchive() {
-	if c.read.Archive && c.cursors.isEmpty() {
-		c.Warnings.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
-	}
-}
-
 // ownerFlags returns the flags with which another command calls a relay as this one does.
-func (c collector) ownerFlags() string {
-	return flag("identity", c.read.Identity) + flag("socks", c.read.Socks)
+func (a adviser) ownerFlags() string {
+	return flag("identity", a.flags.Identity) + flag("socks", a.flags.Socks)
 }
 
 // askForSkipped asks a relay how many copies its archive has skipped, and warns of those that no read has reported.
-func (c collector) askForSkipped(ctx context.Context, address string) error {
-	bare, _ := cli.CutPersonaAt(ctx, address, c.connect)
-	relay, err := c.connect(ctx, bare)
+func (a adviser) askForSkipped(ctx context.Context, address string) error {
+	bare, _ := cli.CutPersonaAt(ctx, address, a.connect)
+	relay, err := a.connect(ctx, bare)
 	if err != nil {
 		return err
 	}
 	defer relay.HTTP.CloseIdleConnections()
 	var report status.Routes
-	err = c.askByName(ctx, relay, address, func() (err error) {
-		report, err = relay.PolicyReport(ctx, c.owner)
+	err = a.askByName(ctx, relay, address, func() (err error) {
+		report, err = relay.PolicyReport(ctx, a.owner)
 		return err
 	})
 	if err != nil {
@@ -76,6 +69,6 @@ func (c collector) askForSkipped(ctx context.Context, address string) error {
 			skipped.Refused = status.Loss{Count: t.Failed, Last: t.LastFailure.UTC()}
 		}
 	}
-	c.losses.add(func() { c.warnOfNewLosses(address, skipped, true) })
+	a.losses.add(func() { a.warnOfNewLosses(address, skipped, true) })
 	return nil
 }

@@ -72,7 +72,7 @@ func (r Reading) showConversation(ctx context.Context, owner *identity.Identity,
 	defer c.senders.close()
 	v := r.newConversation(ctx, c, screen, p)
 	defer v.finish(ctx)
-	v.remarks = c.earlierParts(p, v.opener.Contacts, r.With)
+	v.remarks = p.earlierParts(c.account, v.opener.Contacts, r.With)
 	if r.Follow {
 		c.headStart = conversationHeadStart
 		return c.follow(ctx, v.isDue, func() error { return v.follow(ctx) })
@@ -81,7 +81,7 @@ func (r Reading) showConversation(ctx context.Context, owner *identity.Identity,
 	if !r.Offline {
 		unfetched = c.collect(ctx, func() error { return nil })
 	}
-	err = v.showOnce(ctx, c)
+	err = v.showOnce(ctx, c.account)
 	v.summarize()
 	if errors.Is(err, inbox.ErrBusy) {
 		return cli.Temporary(err)
@@ -93,9 +93,9 @@ func (r Reading) showConversation(ctx context.Context, owner *identity.Identity,
 }
 
 // showOnce makes passes until the senders of all new entries are looked up.
-func (v *conversation) showOnce(ctx context.Context, c collector) error {
+func (v *conversation) showOnce(ctx context.Context, a account) error {
 	for {
-		err := cmp.Or(context.Cause(ctx), c.withInbox(func() error { return v.pass(ctx) }))
+		err := cmp.Or(context.Cause(ctx), a.withInbox(func() error { return v.pass(ctx) }))
 		if err != nil || !v.isWaiting() {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
@@ -33,7 +34,7 @@ type display struct {
 
 // newDisplay returns the display of a read. The caller must call finish.
 func (r Reading) newDisplay(ctx context.Context, c collector, screen Screen, earlier []inbox.Entry) *display {
-	d := &display{marker: c.newMarker(ctx), read: r, screen: screen, senders: c.senders, cursors: c.cursors, earlier: earlier}
+	d := &display{marker: newMarker(ctx, c.account, c.directory), read: r, screen: screen, senders: c.senders, cursors: c.cursors, earlier: earlier}
 	d.opener.Folder = r.Attachments
 	d.opener.AllFiles = len(r.Numbers) > 0
 	if r.After != nil {
@@ -60,6 +61,36 @@ func (d *display) finish(ctx context.Context) {
 	d.screen.Finish()
 	d.tell()
 	d.marker.close(ctx)
+}
+
+// readOnce prints the earlier and the new messages, then those whose senders were slow to look up, and last those that an
+// earlier read could not open.
+func (d *display) readOnce(ctx context.Context, c collector) error {
+	retries := d.startRound(ctx)
+	defer retries.close()
+	err := d.showEarlier(ctx)
+	if err != nil {
+		return err
+	}
+	show := func() error { err = d.showAll(ctx); return err }
+	var unfetched error // a relay that fails holds up no mail that is saved
+	if d.read.Offline {
+		c.gatherer.gather(ctx, time.Time{})
+	} else {
+		unfetched = c.collect(ctx, show)
+	}
+	for again := d.read.Offline || c.unsorted != nil || d.isWaiting(); again && err == nil; again = d.isWaiting() {
+		c.senders.wait(ctx)
+		err = cmp.Or(context.Cause(ctx), c.withInbox(show))
+	}
+	if err == nil {
+		retries.addCompleted()
+		err = retries.finish(ctx, func() error { return c.withInbox(func() error { return retries.show(ctx) }) })
+	}
+	if err == nil {
+		warnOfUnopened(append(retries.failed, d.failed...))
+	}
+	return cmp.Or(err, unfetched)
 }
 
 // showEarlier begins a pass, and prints the earlier messages.

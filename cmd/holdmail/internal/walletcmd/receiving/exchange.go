@@ -13,7 +13,7 @@ import (
 
 // Exchange chooses and orders the letters of one conversation, as read NAME does.
 type Exchange struct {
-	c       collector
+	account account
 	partner partner
 }
 
@@ -26,7 +26,7 @@ func (m *Mailbox) ExchangeWith(book contacts.Book, id did.ID) Exchange {
 	if !ok {
 		c = contacts.Contact{DID: id}
 	}
-	return Exchange{m.c, partnerOf(book, c)}
+	return Exchange{m.c.account, partnerOf(book, c)}
 }
 
 // MayInclude reports whether a letter that names this sender, which may be "", can belong to the conversation.
@@ -47,12 +47,12 @@ type Turn struct {
 // Turns puts the owner's copies between the received letters, which come oldest first. It returns the last count turns,
 // newest first, and as many more as it takes to include each new letter. With an error, the turns lack the copies.
 func (x Exchange) Turns(received []letter.Letter, count int) (turns []Turn, hasEarlier bool, err error) {
-	copies, err := sent.In(string(x.c.inbox)).List(x.c.owner.DID(), x.partner.dids...)
+	copies, err := sent.In(string(x.account.inbox)).List(x.account.owner.DID(), x.partner.dids...)
 	if err != nil {
 		err = fmt.Errorf("your own messages are left out: %w", err)
 	}
 	firstNew := slices.IndexFunc(received, func(l letter.Letter) bool { return l.New })
-	secrets := wallet.SecretsOf(x.c.owner)
+	secrets := wallet.SecretsOf(x.account.owner)
 	i, j := len(received)-1, len(copies)-1
 	var own *ownLetter // copies[j]
 	for i >= 0 || j >= 0 {

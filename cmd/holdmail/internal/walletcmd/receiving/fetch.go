@@ -21,40 +21,27 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// collector fetches the mail of an identity from all its relays into its inbox.
+// collector fetches the mail of an account from all its relays into its inbox. It alone calls an adviser and a gatherer.
 type collector struct {
-	fetchState
-	transport.Network
-	owner     *identity.Identity
-	isOld     bool // the owner was set aside for the identity of the command
-	inbox     inbox.Inbox
-	relays    []string // none means the relay of this machine
-	maxAnswer int64
-	source    source
-	losses    *lossQueue // nil warns of losses at once
+	account
+	cursors   *cursors // may be nil
+	directory *directory
+	senders   *lookups // looks up the senders of new mail
+	gatherer  *gatherer
+	unsorted  *unsorted           // nil unless the mailbox is a wallet's, and read removes mail from it
+	silences  *transport.Silences // learns which fetches have timed out; may be nil
 	// headStart is how long follow waits for the first answers of the relays before it shows mail.
 	headStart time.Duration
 }
 
-// addresses returns the URL of each relay. "" stands for the relay of this machine.
-func (c collector) addresses() ([]string, error) {
-	if len(c.relays) == 0 {
-		return []string{""}, nil
+// newCollector returns a collector. The caller must close its senders.
+func newCollector(ctx context.Context, a account) collector {
+	c := collector{account: a, cursors: &cursors{}, directory: newDirectory(a), gatherer: &gatherer{account: a}}
+	c.senders = newLookups(ctx, c.directory, maxSenders)
+	if !a.flags.Keep && !a.flags.Archive && isOfWallet(a.owner) {
+		c.unsorted = &unsorted{ids: map[string]bool{}}
 	}
-	return c.relays, wallet.CheckRelays(c.relays)
-}
-
-func (c collector) connect(ctx context.Context, address string) (relay *client.Client, err error) {
-	if address == "" {
-		relay, err = cli.RelayFlags{}.Client()
-	} else {
-		relay, err = c.Relay(ctx, address)
-	}
-	if err == nil {
-		relay.MaxAnswer = c.maxAnswer
-		wallet.OneOf(max(1, len(c.relays)), relay, address)
-	}
-	return relay, err
+	return c
 }
 
 // connectEager is like connect for a client that saves round trips.
@@ -94,18 +81,18 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	errs := make([]error, len(addresses))
 	done := make(chan struct{})
 	found := make([]findings, len(addresses))
-	c.losses = &lossQueue{}
+	adviser := adviser{account: c.account, losses: &lossQueue{}}
 	drained := time.Now()
 	var running sync.WaitGroup
 	for i, address := range addresses {
 		running.Go(func() {
-			finishNotices := c.startNotices(ctx, address)
+			finishNotices := adviser.startNotices(ctx, address)
 			start := time.Now()
 			relay, err := c.connectEager(ctx, address)
 			if err == nil {
-				err = c.fetch(ctx, c.withLosses(relay, address), c.inbox.Store(), 0)
+				err = c.fetch(ctx, adviser.withLosses(relay, address), c.inbox.Store(), 0)
 			}
-			c.read.Silences.Note(address, err, time.Since(start))
+			c.silences.Note(address, err, time.Since(start))
 			sortAgain := err == nil && !c.unsorted.isEmpty()
 			done <- struct{}{} // the mail is shown while slower questions go on
 			if sortAgain && c.senders.wait(ctx) {
@@ -125,21 +112,26 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	if errors.Join(errs...) != nil {
 		drained = time.Time{}
 	}
-	c.gather(ctx, drained)
-	c.losses.warn()
-	c.Warnings.WarnEach(append(c.noticesOf(found...), c.savedForOld()...))
+	c.gatherer.gather(ctx, drained)
+	adviser.losses.warn()
+	c.Warnings.WarnEach(append(adviser.noticesOf(found...), adviser.savedForOld()...))
 	switch {
 	case err != nil || ctx.Err() != nil:
 		return cmp.Or(context.Cause(ctx), err)
 	case len(addresses) > 1:
-		return wallet.JoinErrors(addresses, errs, "read", c.source.fixedRelays)
+		return wallet.JoinErrors(addresses, errs, "read", c.hasFixedRelays())
 	case errs[0] != nil:
 		return fmt.Errorf("fetching from %s: %w", relayName(addresses[0]), errs[0])
 	}
 	return nil
 }
 
-func relayName(address string) string { return cmp.Or(address, "the relay of this machine") }
+// warnOfEmptyArchive warns if the successful fetches of --archive have found nothing.
+func (c collector) warnOfEmptyArchive() {
+	if c.flags.Archive && c.cursors.isEmpty() {
+		c.Warnings.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
+	}
+}
 
 // One fetch ends after maxAnswers, so that a relay cannot fill the disk. An answer that was cut at a limit below
 // usualAnswerBytes counts as that part of one.
@@ -147,16 +139,6 @@ const (
 	maxAnswers       = 16
 	usualAnswerBytes = 64 << 20
 )
-
-// fetchState is what all fetches of one read share.
-type fetchState struct {
-	read      Reading
-	cursors   *cursors // may be nil
-	directory *directory
-	senders   *lookups // looks up the senders of new mail
-	gatherer  *gatherer
-	unsorted  *unsorted // nil unless the mailbox is a wallet's, and read removes mail from it
-}
 
 // fetch saves the mail at one relay, and acknowledges what may be removed. A fetch that waits begins after the messages
 // that the last one has left there.
@@ -185,7 +167,7 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 
 // fetchAnswers calls the relay until an answer is complete.
 func (c collector) fetchAnswers(ctx context.Context, relay client.Client, s *sorter, wait time.Duration) error {
-	relay.Archive = c.read.Archive
+	relay.Archive = c.flags.Archive
 	relay.Peek = isOfWallet(c.owner) // the owner is warned if the wallet does not fetch its mail
 	for room := int64(maxAnswers * usualAnswerBytes); ; wait = 0 {
 		relay.After = s.after
@@ -235,10 +217,10 @@ type sorter struct {
 }
 
 func (c collector) newSorter(store *inbox.Store, after string) *sorter {
-	s := &sorter{store: store, keepAll: c.read.Keep || c.read.Archive, after: after, unsorted: c.unsorted}
+	s := &sorter{store: store, keepAll: c.flags.Keep || c.flags.Archive, after: after, unsorted: c.unsorted}
 	if s.unsorted != nil {
 		s.opener, s.senders = c.opener(), c.senders.asker(maxMailDelay)
-		s.opener.Contacts, _ = c.read.ReadBook() // the display warns of the error
+		s.opener.Contacts, _ = c.flags.ReadBook() // the display warns of the error
 	}
 	return s
 }

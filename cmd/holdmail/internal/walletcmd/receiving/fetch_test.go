@@ -57,7 +57,7 @@ func TestKeptMailAtARelayWithoutPages(t *testing.T) {
 		return []client.Message{{ID: "1", Envelope: strings.Repeat("a", 600)}, {ID: "2", Envelope: strings.Repeat("b", 600)}}
 	})
 	c := collectorOf(t)
-	c.fetchState = fetchState{read: Reading{FetchFlags: FetchFlags{Keep: true}}, cursors: &cursors{}}
+	c.flags.Keep, c.cursors = true, &cursors{}
 	relay.MaxAnswer = 1000
 	wallettest.WantError(t, c.fetch(t.Context(), relay, c.inbox.Store(), 0), "longer than 1000 bytes: raise --max-answer")
 	if fetches.Load() != 2 {

@@ -25,15 +25,16 @@ const (
 	maxPause = 15 * time.Second
 	// lossesInterval is the time between two calls that also ask for losses, which cost the relay a read.
 	lossesInterval = 5 * time.Minute
+	// fileInterval is the time between two looks of --follow at the identity file.
+	fileInterval = 2 * time.Second
 )
 
 // follow fetches mail until ctx ends, which is no error. Only a failure of show and errReplaced end it earlier. It asks
 // isDue after each fetch, and every fileInterval for lookups that have ended and for mail that another command has saved.
 // It calls show if the answer is true.
 func (c collector) follow(ctx context.Context, isDue func() bool, show func() error) (err error) {
-	c.source.known = &knownFiles{losses: new(sync.Map)}
 	var w warnings
-	w.update("saved", c.savedForOld(), true)
+	w.update("saved", adviser{account: c.account}.savedForOld(), true)
 	for err == nil && ctx.Err() == nil {
 		relays := c.relays
 		c.directory.relays.Store(&relays)
@@ -56,7 +57,6 @@ func (c collector) followList(ctx context.Context, isDue func() bool, show func(
 	fetched <- struct{}{} // this shows what an earlier read has saved
 	asked := make(chan struct{}, len(addresses))
 	drained := drains{times: make([]time.Time, len(addresses))}
-	unread := unreadPlaces{found: make([]findings, len(addresses))}
 	for i, address := range addresses {
 		first := sync.OnceFunc(func() { asked <- struct{}{} })
 		running.Go(func() {
@@ -71,13 +71,8 @@ func (c collector) followList(ctx context.Context, isDue func() bool, show func(
 				}
 			})
 		})
-		running.Go(func() {
-			c.watchNotices(ctx, address, func(found findings, sure bool) {
-				w.update(relayName(address), found.notices, sure)
-				unread.warn(c, w, i, found, sure)
-			})
-		})
 	}
+	running.Go(func() { adviser{account: c.account, isUnhurried: true}.watchAll(ctx, addresses, w) })
 	c.awaitFirstFetches(ctx, asked)
 	look := time.NewTicker(fileInterval)
 	defer look.Stop()
@@ -90,7 +85,7 @@ func (c collector) followList(ctx context.Context, isDue func() bool, show func(
 				return next, err
 			}
 		case <-fetched:
-			c.gather(ctx, drained.oldest())
+			c.gatherer.gather(ctx, drained.oldest())
 		}
 		if !isDue() {
 			continue
@@ -138,7 +133,7 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 		if err == nil {
 			caller := relay
 			if wait == 0 || isDue {
-				caller = c.withLosses(relay, address)
+				caller = adviser{account: c.account}.withLosses(relay, address)
 				asked = start.Round(0) // Round leaves the wall clock, which also runs while the computer sleeps
 			}
 			err = c.fetch(ctx, caller, store, wait)
@@ -185,76 +180,10 @@ func report(relay string, before, err error) {
 	}
 }
 
-const (
-	// fileInterval is the time between two looks of --follow at the identity file.
-	fileInterval = 2 * time.Second
-	// noticeInterval is the time between two rounds of questions for notices.
-	noticeInterval = time.Minute
-)
-
-// warnings prints what --follow finds, once for as long as it lasts. The zero value is ready for use.
-type warnings struct {
-	mu      sync.Mutex          // guards printed
-	printed map[string][]string // the keys are subjects
-}
-
-// update prints the texts that are new for a subject. If sure is true, it forgets the subject's other texts.
-func (w *warnings) update(subject string, texts []string, sure bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	before := w.printed[subject]
-	added := slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(before, text) })
-	cli.WarnEach(added)
-	if !sure {
-		const most = 100
-		texts = slices.Concat(added, before[:min(len(before), most)])
-	}
-	if w.printed == nil {
-		w.printed = map[string][]string{}
-	}
-	w.printed[subject] = texts
-}
-
-// unreadPlaces keeps the unread places that each relay has reported, so that one command adds them all.
-type unreadPlaces struct {
-	mu    sync.Mutex // guards found; held while printing, so that the last warning is the newest
-	found []findings // one for each relay, without notices
-}
-
-// warn notes the findings at relay i, and prints the warning for all relays if it has changed. If sure is false, a shorter
-// list of places is ignored.
-func (u *unreadPlaces) warn(c collector, w *warnings, i int, f findings, sure bool) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if sure || len(f.unread) > len(u.found[i].unread) {
-		u.found[i] = findings{address: f.address, unread: f.unread}
-	}
-	w.update("unread", c.noticesOf(u.found...), true)
-}
-
-// watchNotices asks one relay for notices until ctx ends, and calls asked with the results of each round.
-func (c collector) watchNotices(ctx context.Context, address string, asked func(found findings, sure bool)) {
-	for pause := minPause; ; pause = min(2*pause, noticeInterval) {
-		limited, cancel := context.WithTimeout(ctx, c.noticeTimeout(address))
-		found, sure := c.notices(limited, address)
-		cancel()
-		if ctx.Err() != nil {
-			return
-		}
-		asked(found, sure)
-		if sure {
-			pause = noticeInterval
-		}
-		if transport.Sleep(ctx, pause) != nil {
-			return
-		}
-	}
-}
-
 // reload returns a collector with the relays that the identity file has at present, or errReplaced.
 func (c collector) reload(w *warnings) (_ collector, changed bool, err error) {
 	saved, err := c.current()
-	if err != nil || c.source.fixedRelays || c.source.file == "" {
+	if err != nil || c.hasFixedRelays() || c.file == "" {
 		return c, false, err
 	}
 	relays := wallet.RelaysOf(saved)
@@ -262,7 +191,7 @@ func (c collector) reload(w *warnings) (_ collector, changed bool, err error) {
 		return c, false, nil
 	}
 	if err := wallet.CheckRelays(relays); err != nil {
-		w.update("list", []string{fmt.Sprintf("the changed list of relays in %s is not used: %v", c.source.file, err)}, true)
+		w.update("list", []string{fmt.Sprintf("the changed list of relays in %s is not used: %v", c.file, err)}, true)
 		return c, false, nil
 	}
 	c.owner = saved

@@ -265,9 +265,9 @@ type directory struct {
 	relays  atomic.Pointer[[]string] // the owner's relays, which may change during --follow
 }
 
-func (r Reading) newDirectory(c collector) *directory {
-	d := &directory{flags: r.FetchFlags, network: c.Network}
-	d.relays.Store(&c.relays)
+func newDirectory(a account) *directory {
+	d := &directory{flags: a.flags, network: a.Network}
+	d.relays.Store(&a.relays)
 	return d
 }
 

@@ -38,19 +38,19 @@ func (q *lossQueue) warn() {
 }
 
 // withLosses returns a copy of relay whose fetches also ask for the owner's losses, and warn of new ones.
-func (c collector) withLosses(relay *client.Client, address string) *client.Client {
-	return relay.WithLosses(func(l status.Losses) { c.losses.add(func() { c.warnOfNewLosses(address, l, false) }) })
+func (a adviser) withLosses(relay *client.Client, address string) *client.Client {
+	return relay.WithLosses(func(l status.Losses) { a.losses.add(func() { a.warnOfNewLosses(address, l, false) }) })
 }
 
 // warnOfNewLosses prints the losses at a relay that no read has printed. It saves them once they are written, so a failure
 // repeats a warning and never drops one. With ofArchive, the refusals are the copies that the archive has skipped.
-func (c collector) warnOfNewLosses(address string, counted status.Losses, ofArchive bool) {
-	mailbox := string(c.owner.DID()) + " " + strings.TrimSuffix(strings.TrimRight(address, "/"), "/didcomm")
+func (a adviser) warnOfNewLosses(address string, counted status.Losses, ofArchive bool) {
+	mailbox := string(a.owner.DID()) + " " + strings.TrimSuffix(strings.TrimRight(address, "/"), "/didcomm")
 	if ofArchive {
 		mailbox += " archive"
 	}
-	if !c.source.known.hasLosses(mailbox, counted) && c.reportLosses(address, mailbox, counted, ofArchive) {
-		c.source.known.keepLosses(mailbox, counted)
+	if !a.known.hasLosses(mailbox, counted) && a.reportLosses(address, mailbox, counted, ofArchive) {
+		a.known.keepLosses(mailbox, counted)
 	}
 }
 
@@ -71,37 +71,37 @@ func (k *knownFiles) keepLosses(mailbox string, counted status.Losses) {
 }
 
 // reportLosses prints and saves the new losses of a mailbox, and reports whether both have worked.
-func (c collector) reportLosses(address, mailbox string, counted status.Losses, ofArchive bool) bool {
-	before := c.inbox.ShownLosses(mailbox)
+func (a adviser) reportLosses(address, mailbox string, counted status.Losses, ofArchive bool) bool {
+	before := a.inbox.ShownLosses(mailbox)
 	var shown status.Losses
 	var expired, refused wallet.LossCount
 	expired, shown.Expired = lossesSince(before.Expired, counted.Expired)
 	refused, shown.Refused = lossesSince(before.Refused, counted.Refused)
-	expired.MayBeCopies = c.isOutsideAddress(address)
+	expired.MayBeCopies = a.isOutsideAddress(address)
 	place := relayName(address)
-	if c.isOld {
+	if a.isOld {
 		place += " for an old address of yours"
 	}
 	texts := wallet.LossTexts(place, expired, refused)
 	if ofArchive {
-		texts = wallet.SkippedTexts(place, address, c.ownerFlags(), refused)
+		texts = wallet.SkippedTexts(place, address, a.ownerFlags(), refused)
 	}
-	unwritten := c.Warnings.WarnEach(texts)
+	unwritten := a.Warnings.WarnEach(texts)
 	if unwritten != nil || shown == before { // both have their times in UTC
 		return unwritten == nil
 	}
-	err := c.withInboxFolder(func() error { return c.inbox.KeepShownLosses(mailbox, shown) })
+	err := a.withInboxFolder(func() error { return a.inbox.KeepShownLosses(mailbox, shown) })
 	if err != nil {
-		c.Warnings.Warn("losses may be reported again, because they cannot be saved: %v", err)
+		a.Warnings.Warn("losses may be reported again, because they cannot be saved: %v", err)
 	}
 	return err == nil
 }
 
 // isOutsideAddress reports whether senders write to other relays than this one. If the owner's DID does not contain its
 // relays, the first in the list counts as its address.
-func (c collector) isOutsideAddress(relay string) bool {
-	named := wallet.EndpointsIn(c.owner.DID())
-	if listed := c.owner.Relays(); len(named) == 0 && len(listed) > 0 {
+func (a adviser) isOutsideAddress(relay string) bool {
+	named := wallet.EndpointsIn(a.owner.DID())
+	if listed := a.owner.Relays(); len(named) == 0 && len(listed) > 0 {
 		named = listed[:1]
 	}
 	return len(named) > 0 && !wallet.IsListed(named, relay)

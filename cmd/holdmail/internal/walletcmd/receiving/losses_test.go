@@ -13,9 +13,18 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
-func collectorOf(t *testing.T, relays ...string) collector {
+func accountOf(t *testing.T, relays ...string) account {
 	owner, _ := wallettest.SavedIdentity(t, "")
-	return collector{fetchState: fetchState{directory: &directory{}, gatherer: &gatherer{}}, owner: owner, inbox: inbox.Inbox(t.TempDir()), relays: relays, maxAnswer: 1 << 20}
+	return account{flags: FetchFlags{MaxAnswer: 1 << 20}, owner: owner, inbox: inbox.Inbox(t.TempDir()), relays: relays}
+}
+
+func adviserOf(t *testing.T, relays ...string) adviser {
+	return adviser{account: accountOf(t, relays...)}
+}
+
+func collectorOf(t *testing.T, relays ...string) collector {
+	a := accountOf(t, relays...)
+	return collector{account: a, directory: &directory{}, gatherer: &gatherer{account: a}}
 }
 
 func TestReadWarnsOfEachLossOnce(t *testing.T) {
@@ -93,7 +102,8 @@ func TestReadWarnsOnceOfLossesAtAnOldAddress(t *testing.T) {
 	_, file := wallettest.SavedIdentity(t, relay.URL)
 	present := wallettest.NewIdentity(t)
 	wallettest.WantError(t, wallet.ReplaceIdentity(present, file), "")
-	c := collector{fetchState: fetchState{gatherer: &gatherer{}}, owner: present, inbox: inbox.Inbox(wallet.MailOf(file)), relays: []string{relay.URL}, maxAnswer: 1 << 20, source: source{file: file}}
+	c := collectorOf(t, relay.URL)
+	c.owner, c.inbox, c.file = present, inbox.Inbox(wallet.MailOf(file)), file
 	for _, want := range []int{1, 0} {
 		_, got := wallettest.Printed(t, func() error { return c.collect(t.Context(), func() error { return nil }) })
 		if strings.Count(got, "3 messages expired at "+relay.URL+" for an old address of yours") != want {
@@ -111,7 +121,7 @@ func TestMailThatExpiresOutsideTheAddressMayHaveBeenCopies(t *testing.T) {
 		relay string
 		want  bool
 	}{{address, own, false}, {address, fallback, false}, {address, friend, true}, {bare, own, false}, {bare, friend, true}} {
-		c := collectorOf(t)
+		c := adviserOf(t)
 		c.owner = tt.owner
 		_, said := wallettest.Printed(t, func() error {
 			c.warnOfNewLosses(tt.relay, status.Losses{Expired: wallettest.LossOn(3, 2)}, false)

@@ -38,8 +38,9 @@ func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
 		return nil, err
 	}
 	folder.Prune()
-	c := Reading{FetchFlags: f}.newCollector(ctx, owner, folder)
-	c.source.command, c.source.known = "inbox", &knownFiles{losses: new(sync.Map)}
+	a := newAccount(f, owner, folder)
+	a.command, a.known = "inbox", newKnownFiles()
+	c := newCollector(ctx, a)
 	m := &Mailbox{c: c, opener: c.opener(), rotations: newRotations(ctx, f, c.directory)}
 	m.opener.InMemory = true
 	return m, nil
@@ -56,7 +57,7 @@ func (m *Mailbox) Link() string { return wallet.InvitationOf(m.c.owner.DID()) }
 
 // ContactFlags returns the flags with which contact add finds the same messages and contacts.
 func (m *Mailbox) ContactFlags() string {
-	return m.c.read.folderFlags() + flag("contacts", m.c.read.Contacts)
+	return m.c.flags.folderFlags() + flag("contacts", m.c.flags.Contacts)
 }
 
 // Poll must be called every few seconds. It reports the announcements whose lookups have ended, and returns an error if
@@ -78,9 +79,11 @@ func (m *Mailbox) Fetch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c := m.c.read.newCollector(ctx, owner, m.c.inbox)
+	a := newAccount(m.c.flags, owner, m.c.inbox)
+	a.command, a.known = m.c.command, m.c.known
+	c := newCollector(ctx, a)
 	defer c.senders.close()
-	c.source, c.gatherer = m.c.source, m.c.gatherer
+	c.gatherer = m.c.gatherer
 	m.c.directory.relays.Store(&c.relays)
 	if err := c.collect(ctx, func() error { return nil }); err != nil {
 		return err
@@ -92,7 +95,7 @@ func (m *Mailbox) Fetch(ctx context.Context) error {
 // Paths returns the files and folders that change with the entries and the contacts, and those that change with the own side
 // of a conversation.
 func (m *Mailbox) Paths() (received, own []string) {
-	file, _ := m.c.read.ContactsFile() // ReloadContacts warns of the error
+	file, _ := m.c.flags.ContactsFile() // ReloadContacts warns of the error
 	return append(m.c.inbox.Folders(), contacts.BookFiles(file)...), sent.In(string(m.c.inbox)).Folders()
 }
 
@@ -118,7 +121,7 @@ func (m *Mailbox) Unread() func(inbox.Entry) bool {
 func (m *Mailbox) ReloadContacts() contacts.Book {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	book, err := m.c.read.ReadBook()
+	book, err := m.c.flags.ReadBook()
 	if err != nil && err.Error() != m.bookError {
 		m.c.Warnings.Warn("%s: %v", missingText(book), err)
 	}
@@ -184,7 +187,7 @@ func (m *Mailbox) ForgetLookups() { m.c.senders.forget(nil) }
 // MarkRead does for the entries that the owner has seen what read does when it prints them. It numbers the new ones,
 // oldest first, and warns of what they announce. An entry that may open later stays new, so that it keeps its order.
 func (m *Mailbox) MarkRead(ctx context.Context, entries []inbox.Entry) error {
-	marks := m.c.newMarker(ctx)
+	marks := newMarker(ctx, m.c.account, m.c.directory)
 	defer marks.close(ctx)
 	marks.opener.Lookup = m.c.senders.asker(0).party
 	var sender contacts.Contact
@@ -232,7 +235,7 @@ func (m *Mailbox) number(ctx context.Context, entries []inbox.Entry, show func(i
 
 // Delete removes entries as the command delete does. They may be new.
 func (m *Mailbox) Delete(ctx context.Context, entries []inbox.Entry) error {
-	book, _ := m.c.read.ReadBook() // ReloadContacts warns of the error
+	book, _ := m.c.flags.ReadBook() // ReloadContacts warns of the error
 	_, err := wallet.OfflineOpener(m.c.owner, m.c.inbox, book).Delete(ctx, entries)
 	if errors.Is(err, inbox.ErrBusy) {
 		return inbox.ErrNotDeleted

@@ -13,7 +13,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
 // marker records what follows from a letter that its owner sees: whether it needs another try, whether it is from a former
@@ -35,10 +34,10 @@ type marker struct {
 }
 
 // newMarker returns a marker that the caller must close.
-func (c collector) newMarker(ctx context.Context) *marker {
-	f := c.read.FetchFlags
-	m := &marker{flags: f, inbox: c.inbox, opener: c.opener(), rotations: newRotations(ctx, f, c.directory)}
-	m.announcements = sent.AnnouncementsOf(c.owner.DID(), string(c.inbox))
+func newMarker(ctx context.Context, a account, parties finder) *marker {
+	f := a.flags
+	m := &marker{flags: f, inbox: a.inbox, opener: a.opener(), rotations: newRotations(ctx, f, parties)}
+	m.announcements = sent.AnnouncementsOf(a.owner.DID(), string(a.inbox))
 	var err error
 	if m.opener.Contacts, err = f.ReadBook(); err != nil {
 		f.Warnings.Warn("%s: %v", missingText(m.opener.Contacts), err)
@@ -106,11 +105,6 @@ func (m *marker) remindOfMove(c contacts.Contact) {
 	if m.rotations.counts[topic{c.Name, announced}] == 0 {
 		m.flags.RemindOfMove(c, m.flags.Warnings)
 	}
-}
-
-// opener returns an Opener for the owner's mail, without contacts and without a Lookup.
-func (c collector) opener() letter.Opener {
-	return letter.Opener{Inbox: c.inbox, Secrets: wallet.SecretsOf(c.owner), MaxBytes: c.maxAnswer, OfArchive: c.read.Archive}
 }
 
 // mark has a later read try a letter again.

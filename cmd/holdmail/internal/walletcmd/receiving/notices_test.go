@@ -21,7 +21,7 @@ import (
 )
 
 func TestReadSaysWhereAPolicyLeavesMailUnread(t *testing.T) {
-	c := collectorOf(t)
+	c := adviserOf(t)
 	id, elsewhere := string(c.owner.DID()), "did:web:b.example:didcomm"
 	forwards := policy.Record{Policy: &policy.Policy{
 		Scope: policy.Scope{Type: policy.DIDScope, DID: id}, Operator: id, Revision: 1,
@@ -42,7 +42,7 @@ func TestReadSaysWhereAPolicyLeavesMailUnread(t *testing.T) {
 
 func TestReadPrintsOneCommandForTheUnreadPlacesOfAllRelays(t *testing.T) {
 	const a, b, x, y = "https://a.example", "https://b.example", "https://x.example", "https://y.example"
-	notices := collectorOf(t, a, b).noticesOf(findings{address: a, unread: []string{x}}, findings{address: b, unread: []string{x + "/didcomm", y}})
+	notices := adviserOf(t, a, b).noticesOf(findings{address: a, unread: []string{x}}, findings{address: b, unread: []string{x + "/didcomm", y}})
 	if want := "run: holdmail identity relays " + strings.Join([]string{a, b, x, y}, " "); len(notices) != 1 || !strings.HasSuffix(notices[0], want) {
 		t.Errorf("the notices are %q, want one that ends with %q", notices, want)
 	}
@@ -50,7 +50,7 @@ func TestReadPrintsOneCommandForTheUnreadPlacesOfAllRelays(t *testing.T) {
 
 func TestFollowEndsWithOneCommandForTheUnreadPlacesOfAllRelays(t *testing.T) {
 	const a, b, x, y = "https://a.example", "https://b.example", "https://x.example", "https://y.example"
-	c, unread := collectorOf(t, a, b), unreadPlaces{found: make([]findings, 2)}
+	c, unread := adviserOf(t, a, b), unreadPlaces{found: make([]findings, 2)}
 	var w warnings
 	_, said := wallettest.Printed(t, func() error {
 		unread.warn(c, &w, 1, findings{address: b, unread: []string{x, y}}, true)
@@ -71,7 +71,7 @@ func TestAnOldOnionAddressIsNamedOnlyThroughTor(t *testing.T) {
 	const relay = "https://relay.invalid/didcomm"
 	present, _ := wallettest.SavedIdentity(t, relay)
 	old, file := wallettest.SavedIdentity(t, "http://p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion/didcomm")
-	c := collector{Network: wallet.NetworkOf(present, ""), owner: present}
+	c := adviser{account: account{Network: wallet.NetworkOf(present, ""), owner: present}}
 	if _, err := c.hasMail(t.Context(), relay, wallet.OldIdentity{Identity: old, File: file}); !errors.Is(err, cli.ErrNoTor) {
 		t.Errorf("the question ends with %v, want one that needs Tor", err)
 	}
@@ -110,7 +110,7 @@ func TestReadNamesTheCommandForMailThatAnEarlierDomainHasLeftHere(t *testing.T) 
 			t.Setenv("HOLDMAIL_ACME_DOMAIN", "new.example,old.example")
 			t.Setenv("HOLDMAIL_ACME_ACCEPT_TERMS", "yes")
 			t.Setenv("HOLDMAIL_DATA", t.TempDir())
-			c := collectorOf(t, tt.relays...)
+			c := adviserOf(t, tt.relays...)
 			c.Network = wallet.NetworkOf(c.owner, porttest.Closed(t)) // the proxy prevents lookups
 			found, _ := c.notices(t.Context(), old)
 			notices := c.noticesOf(found)

@@ -21,8 +21,10 @@ const (
 	minLooseBytes = 64 << 10 // what a smaller part counts as
 )
 
-// gatherer is what a command remembers about loose parts. It is safe for concurrent use.
+// gatherer brings loose parts to their letters, and removes those that stay without one. It is safe for concurrent use.
 type gatherer struct {
+	account
+
 	mu        sync.Mutex // guards the rest, for the length of a call of gather
 	files     paths.Watch
 	linkless  map[string]bool // the ids of the entries that link to no part
@@ -33,62 +35,61 @@ type gatherer struct {
 // gather lets the letters claim the loose parts. Unless the read is offline, it then removes the parts that have waited too
 // long or take too much room, and reports the rest. drained is a time at which all relays had no further mail, or zero. A
 // failure is only a warning.
-func (c collector) gather(ctx context.Context, drained time.Time) {
-	g := c.gatherer
+func (g *gatherer) gather(ctx context.Context, drained time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if c.read.Archive || c.read.Keep || c.source.fixedRelays { // the letter may be where this read does not take it from
+	if g.flags.Archive || g.flags.Keep || g.hasFixedRelays() { // the letter may be where this read does not take it from
 		drained = time.Time{}
 	}
-	err := c.withInbox(func() error { return c.sortLoose(ctx, drained) })
+	err := g.withInbox(func() error { return g.sortLoose(ctx, drained) })
 	if err != nil && !g.hasWarned && ctx.Err() == nil && !errors.Is(err, errReplaced) {
-		c.Warnings.Warn("the parts of files in %s stay as they are: %v", c.inbox.PartsFolder(), err)
+		g.Warnings.Warn("the parts of files in %s stay as they are: %v", g.inbox.PartsFolder(), err)
 	}
 	if g.hasWarned = err != nil; g.hasWarned {
 		g.files.Reset()
 	}
 }
 
-func (c collector) sortLoose(ctx context.Context, drained time.Time) error {
-	loose, err := c.inbox.Loose()
-	if len(loose) > 0 && c.gatherer.files.Changed(c.inbox.Folders()...) {
-		loose, err = c.offer(ctx, loose, c.inbox.Incomplete)
+func (g *gatherer) sortLoose(ctx context.Context, drained time.Time) error {
+	loose, err := g.inbox.Loose()
+	if len(loose) > 0 && g.files.Changed(g.inbox.Folders()...) {
+		loose, err = g.offer(ctx, loose, g.inbox.Incomplete)
 	}
-	if err != nil || c.read.Offline {
+	if err != nil || g.flags.Offline {
 		return err
 	}
 	if old, excess := dueParts(loose, drained); old+excess > 0 {
-		if loose, err = c.offer(ctx, loose, c.inbox.Seen); err != nil {
+		if loose, err = g.offer(ctx, loose, g.inbox.Seen); err != nil {
 			return err
 		}
 	}
 	old, excess := dueParts(loose, drained)
-	errOld := c.removeLoose(loose[:old], "their message has not come in a week")
-	errExcess := c.removeLoose(loose[old:old+excess], "such parts may take 1 GiB, and these were the oldest")
-	c.tellOfLoose(loose[old+excess:])
+	errOld := g.removeLoose(loose[:old], "their message has not come in a week")
+	errExcess := g.removeLoose(loose[old:old+excess], "such parts may take 1 GiB, and these were the oldest")
+	g.tellOfLoose(loose[old+excess:])
 	return cmp.Or(errOld, errExcess)
 }
 
 // offer lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose.
-func (c collector) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error)) (inbox.LooseParts, error) {
-	book, _ := c.read.ReadBook() // the display warns of the error
-	opener := wallet.OfflineOpener(c.owner, c.inbox, book)
-	fresh, err := c.inbox.NewExcept(c.gatherer.linkless)
-	if err := cmp.Or(err, c.gatherer.claim(ctx, opener, fresh)); err != nil {
+func (g *gatherer) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error)) (inbox.LooseParts, error) {
+	book, _ := g.flags.ReadBook() // the display warns of the error
+	opener := wallet.OfflineOpener(g.owner, g.inbox, book)
+	fresh, err := g.inbox.NewExcept(g.linkless)
+	if err := cmp.Or(err, g.claim(ctx, opener, fresh)); err != nil {
 		return nil, err
 	}
 	earlier, err := seen() // a letter that has moved meanwhile is in this list
-	if err := cmp.Or(err, c.gatherer.claim(ctx, opener, earlier)); err != nil {
+	if err := cmp.Or(err, g.claim(ctx, opener, earlier)); err != nil {
 		return nil, err
 	}
 	if len(earlier) > 0 {
-		c.inbox.NoteSearched(earlier[len(earlier)-1].Number)
+		g.inbox.NoteSearched(earlier[len(earlier)-1].Number)
 	}
 	wasOffered := make(map[string]bool, len(loose))
 	for _, p := range loose {
 		wasOffered[p.ID] = true
 	}
-	left, err := c.inbox.Loose()
+	left, err := g.inbox.Loose()
 	return slices.DeleteFunc(left, func(p inbox.LoosePart) bool { return !wasOffered[p.ID] }), err
 }
 
@@ -122,27 +123,27 @@ func dueParts(loose inbox.LooseParts, drained time.Time) (old, excess int) {
 	return old, excess
 }
 
-func (c collector) removeLoose(parts inbox.LooseParts, reason string) error {
-	removed, err := c.inbox.RemoveLoose(parts)
+func (g *gatherer) removeLoose(parts inbox.LooseParts, reason string) error {
+	removed, err := g.inbox.RemoveLoose(parts)
 	if len(removed) > 0 {
-		c.Warnings.Warn("removed %s of parts of files without a message from %s, because %s", removed.Size(), c.inbox.PartsFolder(), reason)
+		g.Warnings.Warn("removed %s of parts of files without a message from %s, because %s", removed.Size(), g.inbox.PartsFolder(), reason)
 	}
 	return err
 }
 
 // tellOfLoose says how much waits, if that is more than the user knows. A command says it only once during an upload.
-func (c collector) tellOfLoose(loose inbox.LooseParts) {
-	g, bytes, reported := c.gatherer, loose.Bytes(), c.inbox.ReportedBytes()
+func (g *gatherer) tellOfLoose(loose inbox.LooseParts) {
+	bytes, reported := loose.Bytes(), g.inbox.ReportedBytes()
 	g.hasTold = g.hasTold && len(loose) > 0
 	if bytes == reported || (bytes > reported && g.hasTold) {
 		return
 	}
 	if bytes > reported {
 		g.hasTold = true
-		c.Warnings.Tell("%s of parts of files wait in %s for their message: an upload is still running, or was given up; they are kept for a week",
-			loose.Size(), c.inbox.PartsFolder())
+		g.Warnings.Tell("%s of parts of files wait in %s for their message: an upload is still running, or was given up; they are kept for a week",
+			loose.Size(), g.inbox.PartsFolder())
 	}
-	c.inbox.KeepReportedBytes(bytes)
+	g.inbox.KeepReportedBytes(bytes)
 }
 
 // drains has the time at which the last complete fetch from each relay has begun. It is safe for concurrent use.

@@ -1,8 +1,3 @@
-// Package receiving saves the mail of an identity, acknowledges it, looks up its senders, and marks what its owner has seen.
-// It also chooses and orders the letters of a conversation, and tells of the new addresses that letters announce. Reading
-// does all that for a command, and Mailbox has the steps for a page.
-//
-// It words its own warnings, but draws no letter, and sends none.
 package receiving
 
 import (
@@ -13,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
@@ -106,7 +100,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 		}
 		return c.follow(ctx, f.isDue, func() error { return f.show(ctx) })
 	default:
-		err = c.readOnce(ctx, d)
+		err = d.readOnce(ctx, c)
 	}
 	if errors.Is(err, inbox.ErrBusy) {
 		return cli.Temporary(err)
@@ -122,47 +116,13 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 
 // newCollector returns the collector of a read. The caller must close its senders.
 func (r Reading) newCollector(ctx context.Context, owner *identity.Identity, folder inbox.Inbox) collector {
-	c := collector{Network: wallet.NetworkOf(owner, r.Socks), owner: owner, inbox: folder, relays: r.Relay, maxAnswer: int64(r.MaxAnswer), source: r.source()}
-	c.Warnings = r.Warnings
-	if len(c.relays) == 0 {
-		c.relays = wallet.RelaysOf(owner)
+	a := newAccount(r.FetchFlags, owner, folder)
+	if r.Follow {
+		a.known = newKnownFiles()
 	}
-	c.fetchState = fetchState{read: r, cursors: &cursors{}, gatherer: &gatherer{}, directory: r.newDirectory(c)}
-	c.senders = newLookups(ctx, c.directory, maxSenders)
-	if !r.Keep && !r.Archive && isOfWallet(owner) {
-		c.unsorted = &unsorted{ids: map[string]bool{}}
-	}
+	c := newCollector(ctx, a)
+	c.silences = r.Silences
 	return c
-}
-
-// readOnce prints the earlier and the new messages, then those whose senders were slow to look up, and last those that an
-// earlier read could not open.
-func (c collector) readOnce(ctx context.Context, d *display) error {
-	retries := d.startRound(ctx)
-	defer retries.close()
-	err := d.showEarlier(ctx)
-	if err != nil {
-		return err
-	}
-	show := func() error { err = d.showAll(ctx); return err }
-	var unfetched error // a relay that fails holds up no mail that is saved
-	if c.read.Offline {
-		c.gather(ctx, time.Time{})
-	} else {
-		unfetched = c.collect(ctx, show)
-	}
-	for again := c.read.Offline || c.unsorted != nil || d.isWaiting(); again && err == nil; again = d.isWaiting() {
-		c.senders.wait(ctx)
-		err = cmp.Or(context.Cause(ctx), c.withInbox(show))
-	}
-	if err == nil {
-		retries.addCompleted()
-		err = retries.finish(ctx, func() error { return c.withInbox(func() error { return retries.show(ctx) }) })
-	}
-	if err == nil {
-		warnOfUnopened(append(retries.failed, d.failed...))
-	}
-	return cmp.Or(err, unfetched)
 }
 
 // earlier returns the earlier messages that the flags ask for.

@@ -141,10 +141,10 @@ func TestRoundTripsOfARead(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			url := tt.relay.start(t)
 			c := collectorOf(t, url)
-			c.read.Keep = tt.keep
+			c.flags.Keep = tt.keep
 			if tt.old {
-				_, c.source.file = wallettest.SavedIdentity(t, url)
-				wallettest.Printed(t, func() error { return wallet.ReplaceIdentity(c.owner, c.source.file) })
+				_, c.file = wallettest.SavedIdentity(t, url)
+				wallettest.Printed(t, func() error { return wallet.ReplaceIdentity(c.owner, c.file) })
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // a round that is never complete
 			defer cancel()

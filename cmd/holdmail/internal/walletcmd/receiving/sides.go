@@ -70,29 +70,29 @@ func (p partner) mayHaveWritten(o *letter.Opener, e inbox.Entry) bool {
 }
 
 // earlierParts returns a notice for each identity that was set aside and has a part of the conversation.
-func (c collector) earlierParts(p partner, book contacts.Book, name string) (notices []string) {
+func (p partner) earlierParts(a account, book contacts.Book, name string) (notices []string) {
 	word := terminal.ShellWord(name)
 	if contacts.IsDID(name) {
 		word = terminal.ShellWord(string(p.DID))
 	}
-	for _, old := range c.oldIdentities() {
-		for _, mail := range old.Folders(c.read.Mail) {
-			if old.AgreementKey() == nil || !c.hasPart(old, mail, p, book) {
+	for _, old := range a.oldIdentities() {
+		for _, mail := range old.Folders(a.flags.Mail) {
+			if old.AgreementKey() == nil || !p.hasPart(old, mail, book) {
 				continue
 			}
-			flags := old.Flags(c.source.socks)
+			flags := old.Flags(a.flags.Socks)
 			if mail != wallet.MailOf(old.File) {
 				flags += flag("mail", mail)
 			}
 			notices = append(notices, fmt.Sprintf("an old address of yours has an earlier part of this conversation; to see it, run: holdmail read %s --offline%s%s",
-				word, flags, flag("contacts", c.read.Contacts)))
+				word, flags, flag("contacts", a.flags.Contacts)))
 		}
 	}
 	return notices
 }
 
 // hasPart reports whether an old identity has a letter to or from the partner in a folder. It uses no network.
-func (c collector) hasPart(old wallet.OldIdentity, mail string, p partner, book contacts.Book) bool {
+func (p partner) hasPart(old wallet.OldIdentity, mail string, book contacts.Book) bool {
 	inbox.Inbox(mail).Prune()
 	if copies, _ := sent.In(mail).List(old.DID(), p.dids...); len(copies) > 0 {
 		return true

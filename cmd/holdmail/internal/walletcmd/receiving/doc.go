@@ -1,0 +1,34 @@
+// Package receiving saves the mail of an identity, acknowledges it, looks up its senders, and marks what its owner has seen.
+// It also chooses and orders the letters of a conversation, and tells of the new addresses that letters announce. [Reading]
+// does all that for a command, and [Mailbox] has the steps for a page.
+//
+// It words its own warnings, but draws no letter, and sends none.
+//
+// # From a relay to the folder
+//
+// A collector, an adviser and a gatherer each use an account. Only the collector calls the other two, and neither calls
+// it. None of them knows what is shown.
+//
+//	account.go       account: the identity, its flags, folder and connections, and the guard against --replace
+//	fetch.go         collector: one fetch from all relays, which mail stays there, and the cursors
+//	follow.go        collector: the fetches of --follow, and their pauses
+//	notices.go       adviser: mail that a policy sends elsewhere, or that waits for an old address
+//	losses.go        adviser: mail that has expired or was refused
+//	archive.go       adviser: mail that an archive lacks
+//	watch.go         adviser: repeats its questions during --follow, and prints each notice once
+//	parts.go         gatherer: brings loose parts to their letters, and bounds the rest
+//
+// # From the folder to the owner
+//
+//	reading.go       Reading: which messages a read shows
+//	display.go       prints them, in passes
+//	after.go         the passes of --after, which number before they print
+//	retry.go         tries unopened messages again, and makes the passes of --follow
+//	conversation.go  the passes of read NAME
+//	sides.go         the partner of a conversation, and the owner's copies
+//	mailbox.go       Mailbox: the same steps for a page
+//	exchange.go      Exchange: a conversation for a page
+//	marker.go        records what follows from a letter that the owner has seen
+//	lookups.go       looks up senders in the background
+//	rotation.go      checks the announcements of new addresses
+package receiving
