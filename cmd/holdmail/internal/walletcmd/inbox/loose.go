@@ -124,13 +124,19 @@ func (in Inbox) keepCount(name string, count int64) {
 	}
 }
 
+// Describe tells the owner of loose parts. It holds after any fetch, because a wallet cannot tell an upload from junk.
+func (in Inbox) Describe(parts LooseParts) string {
+	return fmt.Sprintf("%s of parts of files wait in %s for their message, which may be at the relay or on its way; they may be the only copy",
+		parts.Size(), in.PartsFolder())
+}
+
 // withLooseParts adds to the error of a full disk how much of it the loose parts take.
 func (in Inbox) withLooseParts(err error) error {
 	if !durable.IsFull(err) {
 		return err
 	}
 	if parts, _ := in.Loose(); len(parts) > 0 {
-		return fmt.Errorf("%w; parts of files that wait for their message take %s in %s", err, parts.Size(), in.PartsFolder())
+		return fmt.Errorf("%w; %s", err, in.Describe(parts))
 	}
 	return err
 }

@@ -4,21 +4,26 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // Anybody can send parts, and never send their letter.
 const (
 	looseLifetime = 7 * 24 * time.Hour
-	maxLooseBytes = 1 << 30
-	minLooseBytes = 64 << 10 // what a smaller part counts as
+	maxLooseFiles = 16_384
+	// Between these sizes, loose parts may take as much as stays free on their disk.
+	minLooseRoom = 1 << 30
+	maxLooseRoom = 8 << 30
 )
 
 // gatherer brings loose parts to their letters, and removes those that stay without one. It is safe for concurrent use.
@@ -58,14 +63,16 @@ func (g *gatherer) sortLoose(ctx context.Context, drained time.Time) error {
 	if err != nil || g.flags.Offline {
 		return err
 	}
-	if old, excess := dueParts(loose, drained); old+excess > 0 {
+	if old, excess := dueParts(loose, drained, g.roomFor(loose)); old+excess > 0 {
 		if loose, err = g.offer(ctx, loose, g.inbox.Seen); err != nil {
 			return err
 		}
 	}
-	old, excess := dueParts(loose, drained)
+	room := g.roomFor(loose)
+	old, excess := dueParts(loose, drained, room)
 	errOld := g.removeLoose(loose[:old], "their message has not come in a week")
-	errExcess := g.removeLoose(loose[old:old+excess], "such parts may take 1 GiB, and these were the oldest")
+	errExcess := g.removeLoose(loose[old:old+excess], fmt.Sprintf(
+		"they were the oldest, and such parts may take %s of this disk, in up to %d files", status.Size(room), maxLooseFiles))
 	g.tellOfLoose(loose[old+excess:])
 	return cmp.Or(errOld, errExcess)
 }
@@ -109,16 +116,26 @@ func (g *gatherer) claim(ctx context.Context, opener *letter.Opener, entries []i
 	return nil
 }
 
-// dueParts returns how many of the oldest parts have waited too long, and how many after these exceed maxLooseBytes.
-func dueParts(loose inbox.LooseParts, drained time.Time) (old, excess int) {
+// roomFor returns how many bytes of the loose parts may stay.
+func (g *gatherer) roomFor(loose inbox.LooseParts) int64 {
+	var free int64
+	if loose.Bytes() > minLooseRoom {
+		free, _, _ = boltfile.FreeAt(g.inbox.PartsFolder()) // a disk that does not tell counts as full
+	}
+	return looseRoom(loose.Bytes(), free)
+}
+
+// looseRoom returns the size at which loose parts take as much as stays free. Each part that goes makes the disk freer.
+func looseRoom(taken, free int64) int64 { return min(max(taken/2+free/2, minLooseRoom), maxLooseRoom) }
+
+// dueParts returns how many of the oldest parts have waited too long, and how many after these exceed room or maxLooseFiles.
+func dueParts(loose inbox.LooseParts, drained time.Time, room int64) (old, excess int) {
 	for old < len(loose) && drained.Sub(loose[old].Saved) > looseLifetime {
 		old++
 	}
-	var counted int64
-	for _, p := range slices.Backward(loose[old:]) {
-		if counted += max(p.Bytes, minLooseBytes); counted > maxLooseBytes {
-			excess++
-		}
+	young := loose[old:]
+	for bytes := young.Bytes(); bytes > room || len(young)-excess > maxLooseFiles; excess++ {
+		bytes -= young[excess].Bytes
 	}
 	return old, excess
 }
@@ -140,8 +157,7 @@ func (g *gatherer) tellOfLoose(loose inbox.LooseParts) {
 	}
 	if bytes > reported {
 		g.hasTold = true
-		g.Warnings.Tell("%s of parts of files wait in %s for their message: an upload is still running, or was given up; they are kept for a week",
-			loose.Size(), g.inbox.PartsFolder())
+		g.Warnings.Tell("%s, and are kept for a week", g.inbox.Describe(loose))
 	}
 	g.inbox.KeepReportedBytes(bytes)
 }

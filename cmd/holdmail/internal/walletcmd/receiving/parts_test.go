@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -370,7 +371,8 @@ func TestLoosePartsAreReportedOnceAndRemovedAfterAWeek(t *testing.T) {
 	r.save(parts...)
 	for _, want := range []int{1, 0} {
 		_, said := r.fetch(t, "")
-		wantCount(t, said, "1 MB of parts of files wait in "+filepath.Join(r.mail(), "parts"), want)
+		wantCount(t, said, "1 MB of parts of files wait in "+filepath.Join(r.mail(), "parts")+" for their message, which may be at the relay", want)
+		wantCount(t, said, "may be the only copy", want)
 	}
 	r.age()
 	for _, arguments := range []string{"--keep", "--archive", "--offline", empty} {
@@ -421,7 +423,8 @@ func TestEveryLetterClaimsBeforeARemoval(t *testing.T) {
 	}
 }
 
-func TestTheOldestLoosePartsGoAboveAGibibyte(t *testing.T) {
+func TestTheOldestLoosePartsGoBeyondTheirRoom(t *testing.T) {
+	const mib, gib, day = 1 << 20, 1 << 30, 24 * time.Hour
 	now := time.Now()
 	partsOf := func(count int, bytes int64, age time.Duration) inbox.LooseParts {
 		return slices.Repeat(inbox.LooseParts{{Bytes: bytes, Saved: now.Add(-age)}}, count)
@@ -429,16 +432,21 @@ func TestTheOldestLoosePartsGoAboveAGibibyte(t *testing.T) {
 	for _, tt := range []struct {
 		name        string
 		loose       inbox.LooseParts
+		free        int64
 		drained     time.Time
 		old, excess int
 	}{
-		{"exactly the limit", partsOf(1024, 1<<20, 0), now, 0, 0},
-		{"above it", partsOf(1026, 1<<20, 0), time.Time{}, 0, 2},
-		{"small parts", partsOf(16_385, 1, 0), now, 0, 1},
-		{"old parts leave room", slices.Concat(partsOf(2, 1<<20, 8*24*time.Hour), partsOf(1025, 1<<20, 6*24*time.Hour)), now, 2, 1},
-		{"a fetch from before the computer slept", partsOf(1, 1, 8*24*time.Hour), now.Add(-2 * 24 * time.Hour), 0, 0},
+		{"a full disk keeps 1 GiB", partsOf(1024, mib, 0), 0, now, 0, 0},
+		{"and no more", partsOf(1026, mib, 0), 0, time.Time{}, 0, 2},
+		{"six of the largest videos", partsOf(1500, mib, 0), 1500 * mib, now, 0, 0},
+		{"each removal makes the disk freer", partsOf(6144, mib, 0), 2 * gib, now, 0, 2048},
+		{"a large disk keeps 8 GiB", partsOf(8195, mib, 0), math.MaxInt64, now, 0, 3},
+		{"small parts", partsOf(16_385, 1, 0), 100 * gib, now, 0, 1},
+		{"one large part", slices.Concat(partsOf(1, 2*gib, day), partsOf(5, mib, 0)), 0, now, 0, 1},
+		{"old parts leave room", slices.Concat(partsOf(2, mib, 8*day), partsOf(1025, mib, 6*day)), 0, now, 2, 1},
+		{"a fetch from before the computer slept", partsOf(1, 1, 8*day), 0, now.Add(-2 * day), 0, 0},
 	} {
-		if old, excess := dueParts(tt.loose, tt.drained); old != tt.old || excess != tt.excess {
+		if old, excess := dueParts(tt.loose, tt.drained, looseRoom(tt.loose.Bytes(), tt.free)); old != tt.old || excess != tt.excess {
 			t.Errorf("%s: %d old and %d excess parts, want %d and %d", tt.name, old, excess, tt.old, tt.excess)
 		}
 	}
