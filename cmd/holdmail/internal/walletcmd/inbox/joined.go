@@ -6,13 +6,14 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
@@ -53,31 +54,43 @@ func (j Joined) Save(folder string) (string, error) {
 	if folder == j.Inbox.FilesOf(j.Letter) { // a new letter may get another number at the next try
 		staging = j.Inbox.path(filesFolder)
 	}
-	j.Inbox.removeUnjoined(staging)
+	removeUnjoined(staging)
 	if path := j.Find(folder); path != "" {
 		return path, nil
 	}
 	if err := owned.MakeFolder(staging); err != nil {
 		return "", err
 	}
-	if lock, err := j.Inbox.openJoinLock(); err == nil {
-		defer lock.Close()
-		filelock.Wait(lock, filelock.Shared) // on a disk without locks, another command may make this one fail
+	path, err := j.join(staging, folder)
+	if errors.Is(err, fs.ErrNotExist) { // another command may have removed the unfinished file while that had no lock
+		return j.join(staging, folder)
 	}
+	return path, err
+}
+
+// join writes the content to an unfinished file in staging, and moves that to folder. The file is locked while it is open.
+// It is closed before its move, because some shares report errors only then, or rename no open file.
+func (j Joined) join(staging, folder string) (string, error) {
 	f, err := owned.OpenFile(filepath.Join(staging, joiningPrefix+rand.Text()[:10]), os.O_WRONLY|os.O_EXCL)
 	if err != nil {
 		return "", err
 	}
 	defer durable.Remove(f.Name()) // this does nothing once the file is renamed
+
+	filelock.Wait(f, filelock.Exclusive) // a disk without locks still takes the file
 	hash := sha256.New()
-	_, err = j.Content.WriteTo(io.MultiWriter(f, hash))
+	written, err := j.Content.WriteTo(io.MultiWriter(f, hash))
 	if err == nil {
 		err = f.Sync()
 	}
 	if err := cmp.Or(err, f.Close()); err != nil {
 		return "", err
 	}
-	_ = markDownload(f.Name())                           // FAT and some shares keep no mark, and the attachment is still wanted there
+	_ = markDownload(f.Name()) // FAT and some shares keep no mark, and the attachment is still wanted there
+	if stat, err := os.Lstat(f.Name()); err == nil && stat.Size() != written {
+		// On Windows, the mark creates an empty file in place of a removed one.
+		return "", fmt.Errorf("joining %s: %w", f.Name(), fs.ErrNotExist)
+	}
 	_ = owned.ReplaceFile(j.digestFile(), hash.Sum(nil)) // without it, the next Save joins the file again to compare it
 	return saveNamesake(folder, j.Name, hasDigest(j.Bytes, hash.Sum(nil)), func(path string) error { return durable.MoveNew(f.Name(), path) })
 }
@@ -98,23 +111,23 @@ func hasDigest(size int64, digest []byte) holdsFunc {
 	}
 }
 
-// openJoinLock opens the file that each command locks while it joins a file. It is missing until a letter has claimed parts.
-func (in Inbox) openJoinLock() (*os.File, error) { return filelock.OpenFolder(in.path(sendersFolder)) }
-
-// removeUnjoined removes the unfinished files in a folder, unless a command is joining one.
-func (in Inbox) removeUnjoined(folder string) {
+// removeUnjoined removes the unfinished files in a folder that no command has locked. Other identities may use the folder too.
+func removeUnjoined(folder string) {
 	files, _ := os.ReadDir(folder) // what stays only takes up space
-	files = slices.DeleteFunc(files, func(f fs.DirEntry) bool { return !strings.HasPrefix(f.Name(), joiningPrefix) })
-	if len(files) == 0 {
-		return
-	}
-	if lock, err := in.openJoinLock(); err == nil {
-		defer lock.Close()
-		if errors.Is(filelock.Try(lock, filelock.Exclusive), filelock.ErrBusy) {
-			return
+	for _, f := range files {
+		path := filepath.Join(folder, f.Name())
+		if strings.HasPrefix(f.Name(), joiningPrefix) && f.Type().IsRegular() && !mayBeInUse(path) {
+			owned.RemoveAll(path)
 		}
 	}
-	for _, f := range files {
-		owned.RemoveAll(filepath.Join(folder, f.Name()))
+}
+
+// mayBeInUse reports whether a command has locked a file, or the file is another user's.
+func mayBeInUse(path string) bool {
+	f, err := durable.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return true
 	}
+	defer f.Close()
+	return errors.Is(filelock.Try(f, filelock.Shared), filelock.ErrBusy)
 }

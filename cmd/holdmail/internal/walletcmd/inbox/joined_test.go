@@ -1,10 +1,14 @@
 package inbox
 
 import (
+	"cmp"
 	"io"
 	"os"
+	"path/filepath"
+	"sync"
 	"testing"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -20,16 +24,45 @@ func (i interrupted) WriteTo(w io.Writer) (int64, error) {
 	return int64(n), err
 }
 
-func TestTwoCommandsJoinOneFileAtOnce(t *testing.T) {
-	in, letter := Inbox(t.TempDir()), Entry{Number: 1, ID: idOf("letter")}
+// join saves a file of a letter in a folder, and calls meanwhile each time that it is about to write. It returns the file's path.
+func join(t *testing.T, in Inbox, folder, text string, meanwhile func()) string {
+	t.Helper()
+	letter := Entry{Number: 1, ID: idOf("letter")}
 	wallettest.WantError(t, os.MkdirAll(in.partsOf(letter), 0o700), "")
-	join := func(meanwhile func()) string {
-		path, err := Joined{Inbox: in, Letter: letter, Name: "a.txt", Bytes: 2, Content: interrupted{"hi", meanwhile}}.Save(in.FilesOf(letter))
-		wallettest.WantError(t, err, "")
-		return path
+	j := Joined{Inbox: in, Letter: letter, Name: "a.txt", Bytes: int64(len(text)), Content: interrupted{text, meanwhile}}
+	path, err := j.Save(cmp.Or(folder, in.FilesOf(letter)))
+	if saved, _ := os.ReadFile(path); err != nil || string(saved) != text {
+		t.Errorf("the file has %q, %v; want %q", saved, err, text)
 	}
+	return path
+}
+
+func TestTwoCommandsJoinOneFileAtOnce(t *testing.T) {
+	in := Inbox(t.TempDir())
 	var inner string
-	if outer := join(func() { inner = join(func() {}) }); outer != inner {
+	if outer := join(t, in, "", "hi", func() { inner = join(t, in, "", "hi", func() {}) }); outer != inner {
 		t.Errorf("the file is saved as %s and as %s, want one name", outer, inner)
 	}
+}
+
+func TestTwoIdentitiesShareAFolder(t *testing.T) {
+	shared, writes := t.TempDir(), 0
+	killed := filepath.Join(shared, joiningPrefix+"KILLED")
+	join(t, Inbox(t.TempDir()), shared, "for Ann", func() {
+		writes++
+		wallettest.WantError(t, os.WriteFile(killed, nil, 0o600), "")
+		join(t, Inbox(t.TempDir()), shared, "for Ben", func() {})
+	})
+	if writes != 1 || paths.IsTaken(killed) {
+		t.Errorf("Ann's file is written %d times, and a killed command's stays: %t; want once, and false", writes, paths.IsTaken(killed))
+	}
+}
+
+// That happens on a disk without locks, and beside release 11.
+func TestAnUnfinishedFileThatIsRemovedIsJoinedAgain(t *testing.T) {
+	folder := t.TempDir()
+	join(t, Inbox(t.TempDir()), folder, "hi", sync.OnceFunc(func() {
+		unfinished, _ := filepath.Glob(filepath.Join(folder, joiningPrefix+"*"))
+		wallettest.WantError(t, os.Remove(unfinished[0]), "")
+	}))
 }
