@@ -108,3 +108,11 @@ func TestAPartThatAnOlderReleaseHasSavedGetsNoRow(t *testing.T) {
 	want(t, "list", o.list(""), "look*")
 	want(t, "problem", o.open(id).Files[0].Problem, "")
 }
+
+func TestAFileThatTheMessageLacksIsAnError(t *testing.T) {
+	o := newOwner(t)
+	id := o.get(anonymous, "look", withFile("a.jpg", photo))
+	res, body := wallettest.Post(t, o.page, "zip", filesQuery{id, []uint{0, 1}})
+	want(t, "status", res.StatusCode, http.StatusConflict)
+	wallettest.WantSaid(t, string(body), "the message has no such file")
+}
