@@ -6,8 +6,14 @@ import (
 	"archive/zip"
 	"bytes"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -122,6 +128,32 @@ func checkInboxZIP(t *testing.T, b *tab) {
 	}
 	b.do(t, "click", "#zip button")
 	b.sees(t, "main", "nothing is saved", "because of the file video.mp4")
+}
+
+func checkInboxLongFetch(t *testing.T, b *tab) {
+	r, ann, ben := annAndBen(t)
+	for _, text := range []string{"first", "second", "third"} { // each envelope has 1.2 MiB, and each response ends within the second
+		ben.must(t, "send", "Ann", text, "--attach", savedAs(t, "photo", noiseOf(700_000)))
+	}
+	target, _ := url.Parse(r.URL)
+	proxy, next := httputil.NewSingleHostReverseProxy(target), make(chan struct{})
+	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if strings.HasSuffix(request.URL.Path, "/remove") {
+			<-next
+		}
+		proxy.ServeHTTP(w, request)
+	}))
+	defer slow.Close()
+	finish := sync.OnceFunc(func() { close(next) })
+	defer finish()
+	link, _ := ann.inbox(t, "--max-answer", "2mb", "--relay", slow.URL)
+	b.do(t, "open", link)
+	b.sees(t, "header", "Fetching… 2.0 MiB")
+	next <- struct{}{}
+	b.sees(t, "header", "Fetching… 4.0 MiB")
+	finish()
+	b.sees(t, "header", "Last fetched")
+	b.finds(t, "document.getElementById('received').innerText", "")
 }
 
 func checkInboxLoss(t *testing.T, b *tab) {

@@ -95,6 +95,7 @@ func TestTheInbox(t *testing.T) {
 		t.Run("marks no later message", func(t *testing.T) { checkInboxMarking(t, b) })
 		t.Run("names a stranger and sends files", func(t *testing.T) { checkInboxAttaching(t, b) })
 		t.Run("saves a whole ZIP or none", func(t *testing.T) { checkInboxZIP(t, b) })
+		t.Run("shows the size of a long fetch", func(t *testing.T) { checkInboxLongFetch(t, b) })
 		t.Run("says that it has lost the command", func(t *testing.T) { checkInboxLoss(t, b) })
 	})
 }

@@ -2,10 +2,13 @@ package inboxcmd
 
 import (
 	"context"
+	"io"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/holdmail/holdmail/appliance/client"
 )
 
 // A fetch waits only briefly for an earlier one, so that a relay that hangs does not hold up the mail of another.
@@ -25,6 +28,7 @@ type fetches struct {
 // fetchStatus is what the page says about fetching.
 type fetchStatus struct {
 	Pending   int       `json:"pending"` // the fetches that run or wait
+	Bytes     int64     `json:"bytes"`   // received since Pending was last 0
 	Succeeded time.Time `json:"succeeded,omitzero"`
 	Failed    bool      `json:"failed"` // the last fetch has failed, at least at one relay
 }
@@ -61,10 +65,29 @@ func (f *fetches) run(ctx context.Context, fetch func() (ok bool)) {
 	}
 }
 
+// counting returns a context in which the responses to fetches add to the status.
+func (f *fetches) counting(ctx context.Context) context.Context {
+	return client.WithProgress(ctx, func(bool, int64) io.WriteCloser { return f })
+}
+
+// Write counts bytes of a response.
+func (f *fetches) Write(p []byte) (int, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.status.Bytes += int64(len(p))
+	return len(p), nil
+}
+
+// Close ends a response. The count goes on, because a fetch may have several.
+func (f *fetches) Close() error { return nil }
+
 func (f *fetches) finish(ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.status.Pending--
+	if f.status.Pending == 0 {
+		f.status.Bytes = 0
+	}
 	f.status.Failed = !ok
 	if ok {
 		f.status.Succeeded = time.Now()

@@ -157,7 +157,7 @@ func (s *server) fetch(none) (none, error) {
 
 func (s *server) fetchOnce() (ok bool) {
 	s.index.retryUnopened()
-	err := s.mailbox.Fetch(s.ctx)
+	err := s.mailbox.Fetch(s.fetches.counting(s.ctx))
 	s.warnOf(err)
 	return err == nil
 }

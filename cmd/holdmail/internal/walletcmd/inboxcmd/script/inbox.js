@@ -1,11 +1,12 @@
 // Starts the page, and keeps it up to date with the mail folder. Only loading the page and its button fetch mail.
-/* global element, pause, part, setText, showItems, button, fullDate, ask, reasonOf, listQuery, startList, showList, markCurrent,
+/* global element, size, pause, part, setText, showItems, button, fullDate, ask, reasonOf, listQuery, startList, showList, markCurrent,
   startWriting, view, startReading, updateView */
 /* exported state, showPanes */
 'use strict';
 
 const pageUI = {
   fetched: part('fetched', HTMLElement),
+  received: part('received', HTMLElement), // beside the status, which a screen reader would repeat for each megabyte
   actions: part('actions', HTMLElement),
   write: part('write', HTMLButtonElement),
   fetch: part('fetch', HTMLButtonElement),
@@ -23,6 +24,7 @@ const pageUI = {
 const POLL_MILLISECONDS = 2000;
 const SLOWEST_POLL_MILLISECONDS = 60_000; // ssh prints a line for each call that it cannot pass on
 const SILENCE_MILLISECONDS = 10_000;
+const LONG_FETCH_BYTES = 1 << 20;
 const SILENT = 'holdmail inbox does not respond, and the page is still waiting for it. Look at its terminal: the connection may be lost.';
 
 /** @type {State} The page shows no control before it has one. */
@@ -108,6 +110,7 @@ async function update() {
   state = next;
   document.title = state.unread > 0 ? `Inbox (${state.unread})` : 'Inbox';
   setText(pageUI.fetched, fetchText(wasAsking || asksForMail));
+  setText(pageUI.received, state.fetch.bytes < LONG_FETCH_BYTES ? '' : size(state.fetch.bytes));
   setText(pageUI.link, state.link);
   pageUI.fetch.hidden = state.offline;
   pageUI.own.hidden = pageUI.actions.hidden = pageUI.panes.hidden = false;

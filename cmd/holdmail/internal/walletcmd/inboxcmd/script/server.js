@@ -17,7 +17,7 @@
  * @typedef {{id: number, text: string, isWarning: boolean, time: string}} Notice
  * @typedef {{rows: Row[], matches: number, left: number, total: number, unread: number, open: Row | null, openGone: boolean,
  *   contacts: {name: string, did: string}[], version: number, problem: string,
- *   fetch: {pending: number, succeeded?: string, failed: boolean}, notices: Notice[], offline: boolean, link: string,
+ *   fetch: {pending: number, bytes: number, succeeded?: string, failed: boolean}, notices: Notice[], offline: boolean, link: string,
  *   maxDraftBytes: number, contactFlags: string}} State
  *
  * @typedef {object} Calls The argument and the result of each call.
