@@ -42,6 +42,44 @@ func TestTheMapsOfPackagesNameEveryFile(t *testing.T) {
 	}
 }
 
+func TestTheMapOfThisFolderIsShortAndComplete(t *testing.T) {
+	text := read(t, "appliance/README.md")
+	if lines := strings.Count(text, "\n"); lines > 40 {
+		t.Errorf("appliance/README.md has %d lines, want at most 40", lines)
+	}
+	want := map[string]string{} // The values are headings.
+	for _, f := range sourceFiles(t) {
+		if rest, ok := strings.CutPrefix(f.folder, "appliance/"); ok {
+			folder, _, _ := strings.Cut(rest, "/")
+			want[folder] = "Inner folders"
+			if partOf("appliance/"+folder).name == "deprecated" {
+				want[folder] = "Deprecated folders"
+			}
+		}
+	}
+	for _, folder := range recommendedPackages(t) {
+		if rest, ok := strings.CutPrefix(folder, "appliance/"); ok {
+			folder, _, _ := strings.Cut(rest, "/")
+			want[folder] = "Folders to use"
+		}
+	}
+	got := map[string]string{}
+	for section := range strings.SplitSeq(text, "\n## ") {
+		heading, _, _ := strings.Cut(section, "\n")
+		for _, m := range regexp.MustCompile("`(\\w+)/`").FindAllStringSubmatch(section, -1) {
+			got[m[1]] = heading
+			if want[m[1]] == "" {
+				t.Errorf("appliance/README.md names %s/, which has no Go code", m[1])
+			}
+		}
+	}
+	for folder, heading := range want {
+		if got[folder] != heading {
+			t.Errorf("appliance/README.md has %s/ below %q, want it below %q", folder, got[folder], heading)
+		}
+	}
+}
+
 func TestThePictureOfTheArchitectureShowsEveryPart(t *testing.T) {
 	_, picture, _ := strings.Cut(read(t, "docs/dev/architecture.md"), "```\n")
 	picture, _, _ = strings.Cut(picture, "```")
