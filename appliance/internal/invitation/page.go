@@ -29,6 +29,8 @@ var (
 	envelopeJS string
 	//go:embed script/deposit.js
 	depositJS string
+	//go:embed script/patience.js
+	patienceJS string
 	//go:embed script/parts.js
 	partsJS string
 	//go:embed script/transfer.js
@@ -49,7 +51,7 @@ var (
 	})
 	withForm = sync.OnceValue(func() string {
 		// The attribute keeps Cloudflare's Rocket Loader from replacing the element.
-		script := `<script data-cfasync="false">` + encodingJS + x25519JS + envelopeJS + depositJS + partsJS + transferJS + awakeJS + photosJS + filesJS + formJS + "</script>"
+		script := `<script data-cfasync="false">` + encodingJS + x25519JS + envelopeJS + depositJS + patienceJS + partsJS + transferJS + awakeJS + photosJS + filesJS + formJS + "</script>"
 		return strings.NewReplacer("{{form}}", formHTML, "{{script}}", script).Replace(localpage.Styled(pageHTML))
 	})
 	formPolicy = sync.OnceValue(func() string { return localpage.PolicyOf(withForm()) })

@@ -1,6 +1,6 @@
 // Posts an envelope to the relay, and says what the response means for the sender.
 /* global ENVELOPE_TYPE */
-/* exported deposit */
+/* exported deposit, pageAnswers */
 'use strict';
 
 /**
@@ -8,19 +8,30 @@
  * @property {'stored' | 'refused' | 'unknown'} result
  * @property {string} advice what the sender should do
  * @property {boolean} [isOverProxyLimit] a smaller envelope may pass
+ * @property {string} [obstacle] what the page waits for; it is set only if the same bytes are worth another try
  * @property {number} [pauseMS] after which the rate limit may let the envelope pass
+ * @property {boolean} [isCut] a reset or a 502, with which some proxies end an envelope that is too large
  */
 
-// An attempt ends after this long without progress. Progress counts the bytes that have reached a buffer, such as Tor's,
-// so an attempt also gets the time that a slow line needs for the whole envelope.
+// A try ends after this long without progress. Progress counts the bytes that have reached a buffer, such as Tor's,
+// so a try also gets the time that a slow line needs for the whole envelope.
 const SILENCE_MS = 60_000;
 const SLOW_BYTES_PER_MS = 10;
 
 const MIN_PAUSE_MS = 20_000; // each refusal wastes the upload of an envelope
 const MAX_PAUSE_MS = 600_000;
+const PROBE_MS = 15_000;
+
+const NO_ROOM = 'The server has no room for more mail. Tell the person who gave you the link, and then try again.';
+/** The advice for each error with which the relay refuses for room. The owner is told of each as lost mail, so none is repeated. */
+const ADVICE_FOR_ROOM = new Map([
+  ['mailbox full', 'The mailbox is full, so its owner must fetch first. Ask the person to read their mail, and then try again.'],
+  ['the disk is full', NO_ROOM],
+  ['the memory of the database is full', NO_ROOM],
+]);
 
 /**
- * Makes one attempt at the page's own URL. It never retries, because the owner is told of each refusal for lack of room as lost mail.
+ * Makes one try at the page's own URL.
  * @param {Bytes} envelope
  * @param {(fraction: number) => void} onProgress
  * @param {AbortSignal} signal
@@ -30,7 +41,11 @@ async function deposit(envelope, onProgress, signal) {
   if (signal.aborted) return { result: 'refused', advice: 'You have stopped.' };
   return new Promise((resolve) => {
     const request = new XMLHttpRequest(); // fetch does not report the progress of an upload
-    const abort = () => request.abort();
+    let isAborted = false;
+    const abort = () => {
+      isAborted = true;
+      request.abort();
+    };
     const timeout = SILENCE_MS + envelope.length / SLOW_BYTES_PER_MS;
     let timer = setTimeout(abort, timeout);
     signal.addEventListener('abort', abort);
@@ -42,7 +57,7 @@ async function deposit(envelope, onProgress, signal) {
     request.addEventListener('loadend', () => {
       clearTimeout(timer);
       signal.removeEventListener('abort', abort); // or the signal would keep each envelope in memory
-      resolve(signal.aborted ? { result: 'unknown', advice: 'You have stopped before the mailbox confirmed it.' } : outcomeOfRequest(request));
+      resolve(signal.aborted ? { result: 'unknown', advice: 'You have stopped before the mailbox confirmed it.' } : outcomeOfRequest(request, isAborted));
     });
     request.open('POST', location.origin + location.pathname);
     request.responseType = 'json';
@@ -53,17 +68,38 @@ async function deposit(envelope, onProgress, signal) {
 }
 
 /**
+ * Reports whether the page's own URL answers, which it does not during an outage.
+ * @param {AbortSignal} signal
+ * @returns {Promise<boolean>}
+ */
+async function pageAnswers(signal) {
+  if (signal.aborted) return false;
+  return new Promise((resolve) => {
+    const request = new XMLHttpRequest();
+    signal.addEventListener('abort', () => request.abort());
+    request.addEventListener('loadend', () => resolve(request.status === 200));
+    request.open('GET', location.href);
+    request.timeout = PROBE_MS;
+    request.setRequestHeader('Cache-Control', 'no-cache');
+    request.send();
+  });
+}
+
+/**
  * @param {XMLHttpRequest} request which has ended
+ * @param {boolean} isAborted by the page
  * @returns {Outcome}
  */
-function outcomeOfRequest(request) {
+function outcomeOfRequest(request, isAborted) {
   const body = request.response ?? {};
   const outcome = outcomeOf(request.status, body);
+  outcome.isCut = !isAborted && [0, 502].includes(request.status);
   if (request.status === 413) { // a gateway may drop the header, but passes on the code of a policy
     outcome.isOverProxyLimit = !request.getResponseHeader('Holdmail-Refused-By') && body.code !== 'envelope_too_large';
   }
   if (request.status === 429 && body.error === 'Rate limit exceeded') {
     const asked = 1000 * Number(request.getResponseHeader('Retry-After')) || 0;
+    outcome.obstacle = 'The server asks for a pause.';
     outcome.pauseMS = Math.min(Math.max(asked, MIN_PAUSE_MS), MAX_PAUSE_MS);
   }
   return outcome;
@@ -78,30 +114,34 @@ function outcomeOf(status, { ids, error }) {
   if (status === 202 && Array.isArray(ids) && typeof ids[0] === 'string' && ids[0] !== '') {
     return { result: 'stored', advice: 'The mailbox has your message. Unread mail expires without notice, so tell the person that you have written.' };
   }
-  if (status >= 400 && status < 500) {
-    return { result: 'refused', advice: adviceForRefusal(status, error) };
+  const adviceForRoom = ADVICE_FOR_ROOM.get(String(error));
+  if (adviceForRoom) return { result: 'refused', advice: adviceForRoom }; // this lasts until somebody makes room, whatever Retry-After says
+  if (status >= 400 && status < 500) return refusalWith(status);
+
+  const later = 'Try again later, and if that fails, tell the person who gave you the link.';
+  if (status >= 500) { // after a 503, a disk that hangs may still store the envelope
+    return { result: 'unknown', advice: `The server has a problem. ${later}`, obstacle: 'Waiting for the server, which has a problem.' };
   }
-  // After a 503, a disk that hangs may still store the envelope.
-  const cause = status >= 500 ? 'The server has a problem.' : 'No confirmation came. Check your connection, and log in to your network if it asks. The server may also be off.';
-  return { result: 'unknown', advice: `${cause} Try again later, and if that fails, tell the person who gave you the link.` };
+  return {
+    result: 'unknown',
+    advice: `No confirmation came. Check your connection, and log in to your network if it asks. The server may also be off. ${later}`,
+    obstacle: status === 0 ? 'Waiting for a connection to the server.' : undefined,
+  };
 }
 
 /**
- * @param {number} status
- * @param {unknown} error
+ * @param {number} status from 400 to 499
+ * @returns {Outcome}
  */
-function adviceForRefusal(status, error) {
-  if (error === 'mailbox full') { // this lasts until the owner reads, whatever Retry-After says
-    return 'The mailbox is full, so its owner must fetch first. Ask the person to read their mail, and then try again.';
-  }
+function refusalWith(status) {
   switch (status) {
     case 408:
-      return 'The connection was too slow. Try again where it is better.';
+      return { result: 'refused', advice: 'The connection was too slow. Try again where it is better.', obstacle: 'Waiting for a better connection.' };
     case 413:
-      return 'It is too large for this mailbox, which allows less than this page says. Try fewer or smaller files.';
+      return { result: 'refused', advice: 'It is too large for this mailbox, which allows less than this page says. Try fewer or smaller files.' };
     case 429:
-      return 'The server is busy. Wait a minute, and try again.';
+      return { result: 'refused', advice: 'The server is busy. Try again later.', obstacle: 'Waiting for the server, which is busy.' };
     default:
-      return 'The server has refused it. Tell the person who gave you the link, or ask for a new one.';
+      return { result: 'refused', advice: 'The server has refused it. Tell the person who gave you the link, or ask for a new one.' };
   }
 }

@@ -44,6 +44,7 @@ const PHOTO_BYTES = Math.min(500_000, 0.9 * MAX_BYTES); // by default, five fit 
 const MAX_COPIED_BYTES = 100e6; // a phone ends a page that takes much memory
 const MAX_COPIED_FILE_BYTES = 32e6; // a long video is read piece by piece
 const LIMIT = formatSize(MAX_BYTES, Math.floor);
+const SEND = ui.send.textContent;
 const FAILED = 'Your message did not get through';
 const SCREENSHOT = 'Replace each large photo with a screenshot of it';
 
@@ -258,7 +259,7 @@ function outlookOf(failed, draft) {
   if (failed.mayHaveArrived && !twice) {
     return `From this page, the same message will not arrive twice${failed.hasParts(draft) ? ' if you try again soon' : ''}. A changed one counts as new.`;
   }
-  return `Your draft stays while this page is open.${failed.hasParts(draft) ? ' The next attempt goes on where this one has stopped.' : ''}${twice}`;
+  return `Your draft stays while this page is open.${failed.progressOf(draft) > 0 ? ' The next attempt goes on where this one has stopped.' : ''}${twice}`;
 }
 
 /**
@@ -272,19 +273,29 @@ async function upload(current, draft) {
     ui.send.focus();
     stopper.abort();
   };
-  showProgress(0);
-  ui.upload.hidden = false;
-  showSending(false);
+  ui.upload.hidden = ui.stop.hidden = false;
+  showSending('');
   try {
-    return await current.send(draft, { signal: stopper.signal, onProgress: showProgress, onPause: showSending });
+    return await current.send(draft, { signal: stopper.signal, onProgress: showProgress, onWait: showSending });
   } finally {
-    ui.upload.hidden = true;
+    ui.stop.hidden = true;
+    showNextAttempt();
   }
 }
 
-/** @param {boolean} isPaused */
-function showSending(isPaused) {
-  showStatus('', 'Sending…', isPaused ? 'The server asks for a pause. Keep this page open, and it goes on by itself.' : 'Keep this page open.');
+/** @param {string} obstacle what the page waits for, or '' */
+function showSending(obstacle) {
+  const detail = obstacle ? `${obstacle} Keep this page open, and it goes on by itself.` : 'Keep this page open.';
+  if (!ui.status.textContent?.endsWith(detail)) showStatus('', 'Sending…', detail); // a screen reader announces each change
+}
+
+/** Between attempts, shows whether the next one would go on where the last has stopped. */
+function showNextAttempt() {
+  if (!ui.stop.hidden) return;
+  const fraction = transfer?.progressOf(currentDraft()) ?? 0;
+  showProgress(fraction);
+  ui.upload.hidden = fraction === 0;
+  ui.send.textContent = fraction === 0 ? SEND : 'Continue';
 }
 
 /** @param {number} fraction */
@@ -318,6 +329,7 @@ function showHints() {
   ui.size.classList.toggle('over', isOver);
   ui.shrinking.hidden = largePhotos().length === 0;
   ui.place.hidden = !attachments.some(({ file, original }) => file === original && isPhoto(file));
+  showNextAttempt();
 }
 
 function showAttachments() {

@@ -1,5 +1,5 @@
 // Brings a draft to the relay, in one envelope or in parts, and remembers how far the attempts have come.
-/* global seal, utf8, toJSON, digestOf, deposit, readRange, countParts, sealPart, linkedData, PART_BYTES, LONGEST_LINK */
+/* global seal, utf8, toJSON, digestOf, depositPatiently, startClock, readRange, countParts, sealPart, linkedData, PART_BYTES, LONGEST_LINK */
 /* exported Transfer, messageLimit */
 'use strict';
 
@@ -15,12 +15,8 @@
  * @property {Content['body']} body
  * @property {File[]} files
  *
- * @typedef {object} Attempt
- * @property {AbortSignal} signal
- * @property {(fraction: number) => void} onProgress
- * @property {(isPaused: boolean) => void} onPause
- *
  * @typedef {object} Letter The envelope with the text. It has the files, or the links to their parts.
+ * @property {Draft} draft
  * @property {string} digest of its content
  * @property {Bytes} envelope
  * @property {boolean} mayHaveArrived
@@ -31,26 +27,32 @@
  * @property {Part} [unconfirmed]
  */
 
+const PART_CAPACITY = PART_BYTES + 2000; // a part has the name of its file twice
 const MAX_PART_AGE_MS = 24 * 3600_000; // a wallet, or a relay to which mail is forwarded, also keeps a part only for a time
 
 /** @type {Outcome} */
 const TOO_LARGE = { result: 'refused', advice: 'It is too large, with its text and the names of its files. Shorten the text, or send some files in another message.' };
-/** @type {Outcome} */
-const TOO_LATE = { result: 'refused', advice: 'The upload has taken so long that its beginning may expire. Use a faster connection, or smaller files.' };
+
+/**
+ * Returns how many bytes of text and files fit into an envelope of a size.
+ * @param {number} bytes
+ * @param {Recipient} recipient
+ */
+function capacityOf(bytes, { kid }) {
+  return bytes * 9 / 16 - 2 * kid.length - 600; // a file is encoded in base64 twice, and the headers have the address twice
+}
 
 /**
  * Returns how many bytes of text and files fit into one envelope.
  * @param {Offer} offer
  */
-function envelopeLimit({ uploadLimit, kid }) {
-  // A file is encoded in base64 twice, and the headers have the address twice. "holdmail send" also stops at 16 MiB.
-  return Math.min(uploadLimit * 9 / 16 - 2 * kid.length - 600, 16 << 20);
+function envelopeLimit(offer) {
+  return Math.min(capacityOf(offer.uploadLimit, offer), 16 << 20); // "holdmail send" also stops at 16 MiB
 }
 
 /** @param {Offer} offer */
 function takesParts(offer) {
-  const names = 2000; // a part has the name of its file twice
-  return offer.room > 0 && PART_BYTES + names <= envelopeLimit(offer);
+  return offer.room > 0 && PART_CAPACITY <= envelopeLimit(offer);
 }
 
 /**
@@ -63,7 +65,20 @@ function messageLimit(offer) {
 
 /** @param {Draft} draft */
 function sizeOf({ body: { content, name = '' }, files }) {
-  return files.reduce((sum, file) => sum + file.size, utf8(content + name).length);
+  return utf8(content + name).length + bytesOf(files);
+}
+
+/** @param {File[]} files */
+function bytesOf(files) {
+  return files.reduce((sum, file) => sum + file.size, 0);
+}
+
+/**
+ * @param {Draft} a
+ * @param {Draft} b
+ */
+function isSameDraft(a, b) {
+  return JSON.stringify(a.body) === JSON.stringify(b.body) && a.files.length === b.files.length && a.files.every((file, i) => file === b.files[i]);
 }
 
 /** The attempts to send one message. The draft may change between them. After a receipt, the next message needs a new Transfer. */
@@ -97,6 +112,16 @@ class Transfer {
   }
 
   /**
+   * Returns the fraction of the draft that the next attempt would not send again.
+   * @param {Draft} draft
+   */
+  progressOf(draft) {
+    const isOfOtherLetter = this.#letter?.mayHaveArrived && !isSameDraft(this.#letter.draft, draft);
+    if (!this.hasParts(draft) || !this.#goesInParts(draft) || this.isStale(draft) || isOfOtherLetter) return 0;
+    return this.#confirmedBytes(draft) / bytesOf(draft.files);
+  }
+
+  /**
    * Reports whether the draft's parts are too old for a letter, which must leave the recipient time to fetch them.
    * @param {Draft} draft
    */
@@ -110,25 +135,34 @@ class Transfer {
    * @param {Attempt} attempt
    */
   async send(draft, attempt) {
-    const size = sizeOf(draft);
-    const canSplit = takesParts(this.#offer) && draft.files.reduce((sum, file) => sum + countParts(file), 0) > 1;
-    if (size > envelopeLimit(this.#offer) || (canSplit && size >= this.#splitFrom)) return this.#sendInParts(draft, attempt);
+    if (this.#goesInParts(draft)) return this.#sendInParts(draft, attempt);
 
     const outcome = await this.#sendWhole(draft, attempt);
-    if (!canSplit || !(outcome.isOverProxyLimit || outcome === TOO_LARGE)) return outcome;
-    this.#splitFrom = size;
+    if (!this.#canSplit(draft) || !(outcome.isOverProxyLimit || outcome === TOO_LARGE)) return outcome;
+    this.#splitFrom = sizeOf(draft);
     if (outcome.isOverProxyLimit && this.mayHaveArrived) this.mayComeTwice = true;
     return this.#sendInParts(draft, attempt);
+  }
+
+  /** @param {Draft} draft */
+  #canSplit({ files }) {
+    return takesParts(this.#offer) && files.reduce((sum, file) => sum + countParts(file), 0) > 1;
+  }
+
+  /** @param {Draft} draft */
+  #goesInParts(draft) {
+    const size = sizeOf(draft);
+    return size > envelopeLimit(this.#offer) || (this.#canSplit(draft) && size >= this.#splitFrom);
   }
 
   /**
    * @param {Draft} draft
    * @param {Attempt} attempt
    */
-  async #sendWhole(draft, { onProgress, signal }) {
-    const letter = await this.#letterFor(await contentOf(draft, () => undefined));
+  async #sendWhole(draft, attempt) {
+    const letter = await this.#letterFor(draft, await contentOf(draft, () => undefined));
     if (letter.envelope.length > this.#offer.uploadLimit) return TOO_LARGE;
-    return this.#postLetter(letter, (envelope) => deposit(envelope, onProgress, signal));
+    return this.#postLetter(letter, attempt, () => false);
   }
 
   /**
@@ -151,8 +185,8 @@ class Transfer {
     const failure = await this.#sendParts(draft, attempt);
     if (failure) return { result: 'refused', advice: failure.advice };
 
-    const letter = await this.#letterFor(await content());
-    const outcome = await this.#postLetter(letter, (envelope) => this.#postPatiently(envelope, draft, attempt, () => 1));
+    const letter = await this.#letterFor(draft, await content());
+    const outcome = await this.#postLetter(letter, { ...attempt, onProgress: () => attempt.onProgress(1) }, () => this.isStale(draft));
     const mayHaveExpired = this.#ageOf(draft) >= this.#offer.lifetime * 1000;
     return outcome.result === 'stored' && mayHaveExpired ? { result: 'unknown', advice: 'The confirmation came so late that its files may have expired.' } : outcome;
   }
@@ -163,14 +197,13 @@ class Transfer {
    * @param {Attempt} attempt
    */
   async #sendParts(draft, attempt) {
-    const total = draft.files.reduce((sum, file) => sum + file.size, 0);
-    const confirmedBytes = () => draft.files.reduce((sum, file) => sum + Math.min(file.size, PART_BYTES * (this.#uploads.get(file)?.links.length ?? 0)), 0);
     for (const file of draft.files) {
       const upload = this.#uploads.get(file) ?? { age: startClock(), links: [] };
       while (upload.links.length < countParts(file)) {
         const part = upload.unconfirmed ??= await sealPart(file, upload.links.length, this.#offer);
         this.#uploads.set(file, upload);
-        const outcome = await this.#postPatiently(part.envelope, draft, attempt, (fraction) => (confirmedBytes() + fraction * part.bytes) / total);
+        const onProgress = (/** @type {number} */ fraction) => attempt.onProgress((this.#confirmedBytes(draft) + fraction * part.bytes) / bytesOf(draft.files));
+        const outcome = await this.#post(part.envelope, { ...attempt, onProgress }, () => this.isStale(draft));
         if (outcome.result !== 'stored') return outcome;
         upload.links.push(part.link);
         upload.unconfirmed = undefined;
@@ -180,42 +213,34 @@ class Transfer {
   }
 
   /**
-   * Posts an envelope of a draft in parts, and again after each pause that the relay's rate limit asks for.
    * @param {Bytes} envelope
-   * @param {Draft} draft
    * @param {Attempt} attempt
-   * @param {(fraction: number) => number} overall turns the progress of the envelope into the progress of the draft
+   * @param {() => boolean} isTooLate
    */
-  async #postPatiently(envelope, draft, { onProgress, onPause, signal }, overall) {
-    onProgress(overall(0));
-    while (!this.isStale(draft)) {
-      const outcome = await deposit(envelope, (fraction) => onProgress(overall(fraction)), signal);
-      if (!outcome.pauseMS) return outcome;
-      onPause(true);
-      await pause(outcome.pauseMS, signal);
-      onPause(false);
-    }
-    return TOO_LATE;
+  #post(envelope, attempt, isTooLate) {
+    return depositPatiently(envelope, attempt, { isLarge: capacityOf(envelope.length, this.#offer) > PART_CAPACITY, isTooLate });
   }
 
   /**
    * Returns the last letter if it has this content, and otherwise a new one.
+   * @param {Draft} draft
    * @param {Content} content
    * @returns {Promise<Letter>}
    */
-  async #letterFor(content) {
+  async #letterFor(draft, content) {
     const digest = await digestOf(toJSON(content));
-    return this.#letter?.digest === digest ? this.#letter : { digest, envelope: await seal(content, this.#offer), mayHaveArrived: false };
+    return this.#letter?.digest === digest ? this.#letter : { draft, digest, envelope: await seal(content, this.#offer), mayHaveArrived: false };
   }
 
   /**
    * @param {Letter} letter
-   * @param {(envelope: Bytes) => Promise<Outcome>} post
+   * @param {Attempt} attempt
+   * @param {() => boolean} isTooLate
    */
-  async #postLetter(letter, post) {
+  async #postLetter(letter, attempt, isTooLate) {
     if (letter !== this.#letter) this.#dropLetter();
     this.#letter = letter;
-    const outcome = await post(letter.envelope);
+    const outcome = await this.#post(letter.envelope, attempt, isTooLate);
     letter.mayHaveArrived ||= outcome.result !== 'refused';
     return outcome;
   }
@@ -224,6 +249,11 @@ class Transfer {
   #dropLetter() {
     if (this.mayHaveArrived) this.#uploads = new WeakMap();
     this.#letter = undefined;
+  }
+
+  /** @param {Draft} draft */
+  #confirmedBytes({ files }) {
+    return files.reduce((sum, file) => sum + Math.min(file.size, PART_BYTES * (this.#uploads.get(file)?.links.length ?? 0)), 0);
   }
 
   /** @param {Draft} draft */
@@ -245,23 +275,4 @@ async function contentOf({ body, files }, linksOf) {
     return { id: String(i + 1), filename: file.name, media_type: file.type || 'application/octet-stream', data };
   }));
   return { body, attachments };
-}
-
-/** Returns a function that returns the milliseconds since now. One clock may stand while the device sleeps, and the other can be set back. */
-function startClock() {
-  const [date, ticks] = [Date.now(), performance.now()];
-  return () => Math.max(Date.now() - date, performance.now() - ticks);
-}
-
-/**
- * Waits, unless the signal ends that.
- * @param {number} ms
- * @param {AbortSignal} signal
- * @returns {Promise<void>}
- */
-function pause(ms, signal) {
-  return new Promise((resolve) => {
-    setTimeout(resolve, ms);
-    signal.addEventListener('abort', () => resolve());
-  });
 }
