@@ -1,5 +1,5 @@
 // Takes the files that a sender drops or pastes, and reads and keeps their contents.
-/* exported takeDropsAndPastes, copyOf, readRange */
+/* exported takeDropsAndPastes, copyOf, holdOpen, closeAllBut, readRange, readableFile */
 'use strict';
 
 /**
@@ -7,16 +7,89 @@
  * @type {WeakMap<File, Promise<ArrayBuffer>>}
  */
 const copies = new WeakMap();
+/** @type {Map<File, OpenFile>} A file that is open stays readable without a copy. */
+const openFiles = new Map();
+const MAX_OPEN_FILES = 16; // each takes buffers of a few megabytes
 
 /**
  * Returns the content of a file, which it reads only until that has succeeded once.
  * @param {File} file
  */
 function copyOf(file) {
-  const copy = copies.get(file) ?? file.arrayBuffer();
+  const copy = copies.get(file) ?? file.arrayBuffer().catch(() => readIfOpen(file, 0, file.size));
   copies.set(file, copy);
   copy.catch(() => copies.delete(file));
   return copy;
+}
+
+/**
+ * Keeps a file readable on Android. Elsewhere a new time means a new content, which would arrive mixed with the old one,
+ * and Safari may read the whole stream into memory.
+ * @param {File} file
+ */
+function holdOpen(file) {
+  if (navigator.userAgent.includes('Android') && openFiles.size < MAX_OPEN_FILES) openFiles.set(file, new OpenFile(file));
+}
+
+/** @param {File[]} kept */
+function closeAllBut(kept) {
+  for (const [file, open] of openFiles) {
+    if (kept.includes(file)) continue;
+    open.close();
+    openFiles.delete(file);
+  }
+}
+
+/**
+ * Reads a range that the browser has refused. It comes second, because a stream gives each byte only once.
+ * @param {File} file
+ * @param {number} start
+ * @param {number} end
+ */
+function readIfOpen(file, start, end) {
+  return openFiles.get(file)?.read(start, end) ?? Promise.reject(new UnreadableFile(file));
+}
+
+/** The stream of a file. A browser checks the file's time only at the first read. */
+class OpenFile {
+  #reader;
+  #chunk;
+  #position = 0; // of the chunk
+
+  /** @param {File} file */
+  constructor(file) {
+    this.#reader = file.stream().getReader();
+    this.#chunk = this.#nextChunk();
+  }
+
+  /**
+   * Returns a range. It throws if an earlier call has passed its start, or if the file ends too soon.
+   * @param {number} start
+   * @param {number} end
+   */
+  async read(start, end) {
+    const bytes = new Uint8Array(end - start);
+    for (let filled = 0; filled < bytes.length;) {
+      const [chunk, from] = [await this.#chunk, start + filled - this.#position];
+      if (!chunk || from < 0) throw new Error('the stream lacks the range');
+      const piece = chunk.subarray(from, end - this.#position);
+      bytes.set(piece, filled);
+      filled += piece.length;
+      if (filled < bytes.length) {
+        this.#position += chunk.length;
+        this.#chunk = this.#nextChunk();
+      }
+    }
+    return bytes.buffer;
+  }
+
+  close() {
+    this.#reader.cancel().catch(() => undefined); // the stream may have failed
+  }
+
+  #nextChunk() {
+    return this.#reader.read().then(({ value }) => value, () => undefined);
+  }
 }
 
 class UnreadableFile extends Error {
@@ -35,10 +108,19 @@ class UnreadableFile extends Error {
  */
 async function readRange(file, start, end) {
   const fromCopy = async () => new Uint8Array(await copyOf(file)).subarray(start, end);
-  const fromFile = async () => new Uint8Array(await file.slice(start, end).arrayBuffer());
+  const fromFile = async () => new Uint8Array(await file.slice(start, end).arrayBuffer().catch(() => readIfOpen(file, start, end)));
   const bytes = await (copies.has(file) || end - start === file.size ? fromCopy() : fromFile()).catch(() => undefined);
   if (bytes?.length !== end - start) throw new UnreadableFile(file);
   return bytes;
+}
+
+/**
+ * Returns the file itself if the browser can read it and the page has no copy, and otherwise a file with its content.
+ * @param {File} file
+ */
+async function readableFile(file) {
+  const isReadable = !copies.has(file) && await file.slice(0, 1).arrayBuffer().then(() => true, () => false);
+  return isReadable ? file : new File([await copyOf(file)], file.name, { type: file.type });
 }
 
 /**

@@ -1,6 +1,6 @@
 // Runs the form. The draft exists only in the memory of this page.
 /* global seal, fromBase64, toBase64, Transfer, messageLimit, sizeOf, whileAwake, isPhoto, isCanvasFaithful, shrink */
-/* global copies, copyOf, UnreadableFile, takeDropsAndPastes */
+/* global copies, copyOf, holdOpen, closeAllBut, readableFile, UnreadableFile, takeDropsAndPastes */
 'use strict';
 
 /**
@@ -140,6 +140,8 @@ async function addFiles(files) {
     if (file.size <= room && (file.size <= Math.min(MAX_BYTES, MAX_COPIED_FILE_BYTES) || isPhoto(file))) {
       room -= file.size;
       copyOf(file); // Send reports a failure
+    } else {
+      holdOpen(file);
     }
   }
   /** @type {Attachment[]} */
@@ -170,9 +172,7 @@ async function shrinkPhotos() {
   for (const [i, photo] of photos.entries()) {
     showStatus('', `Making photo ${i + 1} of ${photos.length} smaller…`);
     try {
-      const { original } = photo;
-      const source = copies.has(original) ? new File([await copyOf(original)], original.name, { type: original.type }) : original;
-      const copy = await shrink(source, PHOTO_BYTES);
+      const copy = await shrink(await readableFile(photo.original), PHOTO_BYTES);
       photo.preview = `data:image/jpeg;base64,${toBase64(await copy.arrayBuffer())}`;
       photo.file = copy;
     } catch {
@@ -333,6 +333,7 @@ function showHints() {
 }
 
 function showAttachments() {
+  closeAllBut(attachments.map(({ original }) => original));
   ui.attachments.replaceChildren(...attachments.map(rowOf));
   showHints();
 }
