@@ -6,17 +6,19 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
 
@@ -54,45 +56,48 @@ func (j Joined) Save(folder string) (string, error) {
 	if folder == j.Inbox.FilesOf(j.Letter) { // a new letter may get another number at the next try
 		staging = j.Inbox.path(filesFolder)
 	}
-	removeUnjoined(staging)
+	j.Inbox.removeUnjoined(staging)
 	if path := j.Find(folder); path != "" {
 		return path, nil
 	}
 	if err := owned.MakeFolder(staging); err != nil {
 		return "", err
 	}
-	path, err := j.join(staging, folder)
-	if errors.Is(err, fs.ErrNotExist) { // another command may have removed the unfinished file while that had no lock
-		return j.join(staging, folder)
+	if lock, err := j.Inbox.openOldJoinLock(); err == nil {
+		defer lock.Close()
+		filelock.Wait(lock, filelock.Shared)
 	}
-	return path, err
-}
-
-// join writes the content to an unfinished file in staging, and moves that to folder. The file is locked while it is open.
-// It is closed before its move, because some shares report errors only then, or rename no open file.
-func (j Joined) join(staging, folder string) (string, error) {
-	f, err := owned.OpenFile(filepath.Join(staging, joiningPrefix+rand.Text()[:10]), os.O_WRONLY|os.O_EXCL)
+	f, err := createUnjoined(staging)
 	if err != nil {
 		return "", err
 	}
 	defer durable.Remove(f.Name()) // this does nothing once the file is renamed
+	closeFile := sync.OnceValue(f.Close)
+	path, err := j.join(f, folder, func(path string) error {
+		err := durable.MoveNew(f.Name(), path)
+		if err == nil || errors.Is(err, fs.ErrExist) || !paths.IsTaken(f.Name()) {
+			return err
+		}
+		if err := closeFile(); err != nil { // some shared folders rename no open file
+			return err
+		}
+		return durable.MoveNew(f.Name(), path)
+	})
+	return path, cmp.Or(err, closeFile())
+}
 
-	filelock.Wait(f, filelock.Exclusive) // a disk without locks still takes the file
+// join writes the content to an unfinished file, and calls move to give that a name in folder.
+func (j Joined) join(f *os.File, folder string, move func(path string) error) (string, error) {
+	_ = markDownload(f.Name()) // FAT and some shares keep no mark, and the attachment is still wanted there
 	hash := sha256.New()
-	written, err := j.Content.WriteTo(io.MultiWriter(f, hash))
-	if err == nil {
-		err = f.Sync()
-	}
-	if err := cmp.Or(err, f.Close()); err != nil {
+	if _, err := j.Content.WriteTo(io.MultiWriter(f, hash)); err != nil {
 		return "", err
 	}
-	_ = markDownload(f.Name()) // FAT and some shares keep no mark, and the attachment is still wanted there
-	if stat, err := os.Lstat(f.Name()); err == nil && stat.Size() != written {
-		// On Windows, the mark creates an empty file in place of a removed one.
-		return "", fmt.Errorf("joining %s: %w", f.Name(), fs.ErrNotExist)
+	if err := f.Sync(); err != nil {
+		return "", err
 	}
 	_ = owned.ReplaceFile(j.digestFile(), hash.Sum(nil)) // without it, the next Save joins the file again to compare it
-	return saveNamesake(folder, j.Name, hasDigest(j.Bytes, hash.Sum(nil)), func(path string) error { return durable.MoveNew(f.Name(), path) })
+	return saveNamesake(folder, j.Name, hasDigest(j.Bytes, hash.Sum(nil)), move)
 }
 
 func hasDigest(size int64, digest []byte) holdsFunc {
@@ -111,23 +116,58 @@ func hasDigest(size int64, digest []byte) holdsFunc {
 	}
 }
 
-// removeUnjoined removes the unfinished files in a folder that no command has locked. Other identities may use the folder too.
-func removeUnjoined(folder string) {
-	files, _ := os.ReadDir(folder) // what stays only takes up space
-	for _, f := range files {
-		path := filepath.Join(folder, f.Name())
-		if strings.HasPrefix(f.Name(), joiningPrefix) && f.Type().IsRegular() && !mayBeInUse(path) {
-			owned.RemoveAll(path)
+// createUnjoined creates an unfinished file, and locks it until it is closed. Other identities may use the folder too.
+func createUnjoined(folder string) (*os.File, error) {
+	for {
+		f, err := owned.OpenFile(filepath.Join(folder, joiningPrefix+rand.Text()[:10]), os.O_WRONLY|os.O_EXCL)
+		if err != nil {
+			return nil, err
 		}
+		if filelock.Wait(f, filelock.Exclusive) != nil { // on a disk without locks, another command may make this one fail
+			return f, nil
+		}
+		if _, err := os.Lstat(f.Name()); !errors.Is(err, fs.ErrNotExist) {
+			return f, nil
+		}
+		f.Close() // another command has removed it before it was locked
 	}
 }
 
-// mayBeInUse reports whether a command has locked a file, or the file is another user's.
-func mayBeInUse(path string) bool {
+// openOldJoinLock opens the lock that release 11 takes in place of the unfinished file's. That release may still follow the
+// same inbox after an upgrade. The lock is missing until a letter has claimed parts.
+func (in Inbox) openOldJoinLock() (*os.File, error) {
+	return filelock.OpenFolder(in.path(sendersFolder))
+}
+
+// removeUnjoined removes the unfinished files in a folder that no command is joining.
+func (in Inbox) removeUnjoined(folder string) {
+	files, _ := os.ReadDir(folder) // what stays only takes up space
+	files = slices.DeleteFunc(files, func(f fs.DirEntry) bool { return !strings.HasPrefix(f.Name(), joiningPrefix) || !f.Type().IsRegular() })
+	if len(files) == 0 {
+		return
+	}
+	if lock, err := in.openOldJoinLock(); err == nil {
+		defer lock.Close()
+		if errors.Is(filelock.Try(lock, filelock.Exclusive), filelock.ErrBusy) {
+			return
+		}
+	}
+	for _, f := range files {
+		removeUnlessLocked(filepath.Join(folder, f.Name()))
+	}
+}
+
+// removeUnlessLocked removes a file under its lock. It leaves a file that it cannot open, which may be another user's.
+func removeUnlessLocked(path string) {
 	f, err := durable.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
-		return true
+		return
 	}
-	defer f.Close()
-	return errors.Is(filelock.Try(f, filelock.Shared), filelock.ErrBusy)
+	if !errors.Is(filelock.Try(f, filelock.Shared), filelock.ErrBusy) {
+		err = owned.RemoveAll(path)
+	}
+	f.Close()
+	if err != nil { // some shared folders remove no open file
+		owned.RemoveAll(path)
+	}
 }
