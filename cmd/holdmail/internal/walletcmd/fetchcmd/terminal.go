@@ -18,8 +18,9 @@ import (
 // copier is the pickup.Store of one relay when fetch prints to a terminal, which keeps nothing. It saves each envelope in
 // the inbox of read, and then passes it on. An envelope that it cannot save is passed on too, and stays at the relay.
 type copier struct {
-	inbox *inbox.Store
-	next  pickup.Store
+	folder inbox.Inbox
+	inbox  *inbox.Store
+	next   pickup.Store
 
 	unsynced int   // messages since the last Sync
 	saved    bool  // a message is on the disk
@@ -37,7 +38,7 @@ func (f Fetch) saveForRead(pickups []pickup.Pickup) (tell func()) {
 		if err := checkOwnerOfMail(file); err != nil {
 			store.Guard = func(func() error) error { return err }
 		}
-		copiers[i] = &copier{inbox: store, next: p.Store}
+		copiers[i] = &copier{folder: inbox.Inbox(wallet.MailOf(file)), inbox: store, next: p.Store}
 		pickups[i].Store = copiers[i]
 	}
 	return func() {
@@ -93,5 +94,5 @@ func (c *copier) Sync() error {
 	if errNext := c.next.Sync(); errNext != nil || err == nil {
 		return errNext
 	}
-	return fmt.Errorf("mail stays at the relay, because it cannot be saved, and a terminal keeps nothing; --out names another folder: %w", err)
+	return fmt.Errorf("mail stays at the relay, because it cannot be saved, and a terminal keeps nothing; --out names another folder: %w", c.folder.WithLooseParts(err))
 }

@@ -130,8 +130,8 @@ func (in Inbox) Describe(parts LooseParts) string {
 		parts.Size(), in.PartsFolder())
 }
 
-// withLooseParts adds to the error of a full disk how much of it the loose parts take.
-func (in Inbox) withLooseParts(err error) error {
+// WithLooseParts adds to the error of a full disk how much of it the loose parts take. It returns other errors, and nil, as they are.
+func (in Inbox) WithLooseParts(err error) error {
 	if !durable.IsFull(err) {
 		return err
 	}

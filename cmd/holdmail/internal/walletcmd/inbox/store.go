@@ -122,7 +122,7 @@ func (s *Store) writeBatch() error {
 		rest, err = s.batch.write()
 		s.batch = slices.Clone(rest) // frees the others
 	}
-	return s.inbox.withLooseParts(err)
+	return err
 }
 
 // syncNames makes the names of the saved envelopes durable.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
@@ -75,7 +74,7 @@ func (d *display) readOnce(ctx context.Context, c collector) error {
 	show := func() error { err = d.showAll(ctx); return err }
 	var unfetched error // a relay that fails holds up no mail that is saved
 	if d.read.Offline {
-		c.gatherer.gather(ctx, time.Time{})
+		c.collectOffline(ctx)
 	} else {
 		unfetched = c.collect(ctx, show)
 	}

@@ -113,6 +113,9 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 		drained = time.Time{}
 	}
 	c.gatherer.gather(ctx, drained)
+	for i := range errs {
+		errs[i] = c.inbox.WithLooseParts(errs[i]) // gather may have removed some
+	}
 	adviser.losses.warn()
 	c.Warnings.WarnEach(append(adviser.noticesOf(found...), adviser.savedForOld()...))
 	switch {
@@ -125,6 +128,9 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	}
 	return nil
 }
+
+// collectOffline is the part of collect that needs no relay. Parts may have been copied from another computer.
+func (c collector) collectOffline(ctx context.Context) { c.gatherer.gather(ctx, time.Time{}) }
 
 // warnOfEmptyArchive warns if the successful fetches of --archive have found nothing.
 func (c collector) warnOfEmptyArchive() {

@@ -136,7 +136,7 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 				caller = adviser{account: c.account}.withLosses(relay, address)
 				asked = start.Round(0) // Round leaves the wall clock, which also runs while the computer sleeps
 			}
-			err = c.fetch(ctx, caller, store, wait)
+			err = c.inbox.WithLooseParts(c.fetch(ctx, caller, store, wait))
 		}
 		if ctx.Err() != nil {
 			return

@@ -157,7 +157,7 @@ func (g *gatherer) tellOfLoose(loose inbox.LooseParts) {
 	}
 	if bytes > reported {
 		g.hasTold = true
-		g.Warnings.Tell("%s, and are kept for a week", g.inbox.Describe(loose))
+		g.Warnings.Tell("%s, and are kept for a week if there is room", g.inbox.Describe(loose))
 	}
 	g.inbox.KeepReportedBytes(bytes)
 }

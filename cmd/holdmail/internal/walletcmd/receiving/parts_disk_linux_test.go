@@ -43,9 +43,13 @@ func TestAFullDiskSaysThatLoosePartsMayBeTheOnlyCopy(t *testing.T) {
 	resize, content := r.onDisk("1m"), strings.Repeat("a", 1<<20)
 	parts, file := wallettest.InParts(t, r.DID(), "video.mp4", []byte(content), 1<<18)
 	relay := relayWith(t, append(parts, r.letterWith(file))...)
+	junk := filepath.Join("parts", uuid.NewString())
+	r.put(junk, nil)
+	must(t, os.Truncate(filepath.Join(r.mail(), junk), 2<<30)) // the error counts only what stays
+	r.age()
 	var err error
 	wallettest.Printed(t, func() error { err = r.command(t, relay).print(t.Context()); return nil })
-	for _, want := range []string{"no space left", "1 MB", filepath.Join(r.mail(), "parts"), "may be at the relay", "may be the only copy"} {
+	for _, want := range []string{"no space left", "; 1 MB", filepath.Join(r.mail(), "parts"), "may be at the relay", "may be the only copy"} {
 		wallettest.WantError(t, err, want)
 	}
 	resize("8m")
