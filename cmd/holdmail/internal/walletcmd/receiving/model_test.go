@@ -92,6 +92,7 @@ func newFlakyRelay(t *testing.T) *flakyRelay {
 		fmt.Fprint(w, `{"removed":1}`)
 	})
 	server := httptest.NewServer(mux)
+	server.Config.SetKeepAlivesEnabled(false) // a command leaves its idle connections to the end of its process
 	t.Cleanup(server.Close)
 	r.url = server.URL
 	return r
