@@ -26,8 +26,9 @@ const (
 	photoUpload = 20 * mib
 	photoMemory = 96 * mib // for two uploads of photoUpload at once; the form does not retry one that is cut off
 
-	sourceBudget = 64 * mib         // pays for three uploads of photoUpload at once
-	commonBudget = 2 * sourceBudget // a quarter of it is reserved for small senders
+	sourceBudget    = 64 * mib         // pays for three uploads of photoUpload at once
+	commonBudget    = 2 * sourceBudget // a quarter of it is reserved for small senders
+	maxSourceBudget = familyTotal / 8  // the share of one network in the largest offer
 
 	// Mail gets one of diskParts of the free disk: the database can take 2.2 times its mail, and an upgrade copies it.
 	diskParts   = 5
@@ -152,10 +153,23 @@ func (s state) hasRoomForPhoto() bool {
 	return hasMemory && c.Caps.RecipientBytes >= photoUpload
 }
 
-// raiseBudgets lets a sender deposit several photos in a row, or a video with few pauses.
+// senderBudget returns the budget for one sender's deposits that suits the relay. It pays for several photos in a row.
+// On a closed relay it also pays for the largest message of the form, up to maxSourceBudget.
+func (s state) senderBudget() int64 {
+	if !s.closed {
+		return sourceBudget
+	}
+	return min(max(s.networkShare(), sourceBudget), maxSourceBudget)
+}
+
+// raiseBudgets offers senderBudget. The common budget is larger, so that one sender does not reach its reserved quarter.
 func (o *offer) raiseBudgets() {
-	o.raise(commonLimit, &o.DepositGlobal, commonBudget)
-	o.raise(sourceLimit, &o.DepositPerSource, min(sourceBudget, o.DepositGlobal))
+	source := o.senderBudget()
+	if o.isSet(sourceLimit) {
+		source = min(source, o.DepositPerSource)
+	}
+	o.raise(commonLimit, &o.DepositGlobal, max(source*3/2, commonBudget))
+	o.raise(sourceLimit, &o.DepositPerSource, min(source, o.DepositGlobal))
 	if o.OnionName != "" || o.Onion.Listen != "" {
 		o.raise("HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES", &o.Onion.DepositGlobal, commonBudget)
 	}

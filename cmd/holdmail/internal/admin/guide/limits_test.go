@@ -70,6 +70,38 @@ func TestLimitsFitTheDiskAndWhatIsSet(t *testing.T) {
 	}
 }
 
+func TestTheBudgetsOfAClosedRelayFollowTheShareOfOneNetwork(t *testing.T) {
+	for _, tt := range []struct {
+		name, setting       string
+		open                bool
+		free                int64 // MiB
+		source, common, tor int64 // MiB
+	}{
+		{name: "a large disk", free: 500_000, source: 256, common: 384, tor: 128},
+		{name: "an SD card", free: 4000, source: 96, common: 144, tor: 128},
+		{name: "a share just above the least budget", free: 2900, source: 72, common: 128, tor: 128},
+		{name: "a small disk", free: 300, source: 64, common: 128, tor: 128},
+		{name: "no disk", free: -1, source: 64, common: 128, tor: 128},
+		{name: "a large total", setting: totalLimit + "=20gb", free: 500_000, source: 256, common: 384, tor: 128},
+		{name: "a small mailbox", setting: mailboxLimit + "=400mb", free: 500_000, source: 150, common: 225, tor: 128},
+		{name: "a common budget", setting: commonLimit + "=100mb", free: 500_000, source: 100, common: 100, tor: 128},
+		{name: "a budget for one sender", setting: sourceLimit + "=100mb", free: 500_000, source: 100, common: 150, tor: 128},
+		{name: "the budgets of an earlier run", setting: commonLimit + "=128mb " + sourceLimit + "=64mb", free: 500_000, source: 64, common: 128, tor: 128},
+		{name: "no rate limit", setting: "HOLDMAIL_RATE_LIMIT=off", free: 500_000, source: 16, common: 64, tor: 32},
+		{name: "an open relay", open: true, free: 500_000, source: 64, common: 128, tor: 128},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := newFake(t, append(strings.Fields(tt.setting), "HOLDMAIL_ONION_LISTEN=127.0.0.1:4237")...)
+			f.state.freeBytes, f.state.closed = tt.free*mib, !tt.open
+			set, after := offered(t, f, roomOffer)
+			want := [3]int64{tt.source * mib, tt.common * mib, tt.tor * mib}
+			if got := [3]int64{after.DepositPerSource, after.DepositGlobal, after.Onion.DepositGlobal}; got != want {
+				t.Errorf("%q gives %d, want %d", set, got, want)
+			}
+		})
+	}
+}
+
 func TestAnOfferFitsTheLimitsInTheUnit(t *testing.T) {
 	_, s := offered(t, newFake(t, "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=16mb"))
 	s.addOutsideSettings([]control.Setting{

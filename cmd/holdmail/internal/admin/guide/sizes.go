@@ -36,14 +36,18 @@ func (s state) envelopeBytes() int64 {
 }
 
 // formBytes returns the size of the files that the form takes for a listed owner without a policy. That is 55% of the
-// share of one network, in the store and in a mailbox.
+// share of one network.
 func (s state) formBytes() int64 {
 	single := s.envelopeBytes()
 	if single < partBytes {
 		return single
 	}
-	share := max(min(s.Caps.TotalBytes/8, s.Caps.RecipientBytes*3/8), s.UploadLimit)
-	return max(min(share*55/100, maxFormBytes), single)
+	return max(min(s.networkShare()*55/100, maxFormBytes), single)
+}
+
+// networkShare returns how much mail one network can leave for a listed owner. It has a share of the store and of the mailbox.
+func (s state) networkShare() int64 {
+	return max(min(s.Caps.TotalBytes/8, s.Caps.RecipientBytes*3/8), s.UploadLimit)
 }
 
 // fileSize writes a limit as the form does: in decimal units, and rounded down.
