@@ -548,3 +548,15 @@ func TestADiskThatHangsIsPostedAndHoldsBackNoOtherCheck(t *testing.T) {
 	r.wantShown(found)
 	r.wantQuiet("while the disk hangs", 10*time.Minute, false)
 }
+
+func TestThePhoneRingsWhenMailIsRefusedForRoom(t *testing.T) {
+	t.Parallel()
+	r := newWatchedRelay(t)
+	r.config.Caps.RecipientMessages = 1
+	r.start()
+	// Like a part of a large file, this message has caused no call.
+	_, err := r.stores.Mailbox.AddAll(t.Context(), []storage.Envelope{{Body: []byte("{}"), Recipients: []string{string(r.owner.DID())}}})
+	r.must(err)
+	r.fill(r.owner.DID(), 100)
+	waitUntil(t, "the phone rings", func() bool { return slices.Contains(r.push.take(ownerTopic), "You have mail.") })
+}

@@ -17,7 +17,7 @@ func (a *Appliance) newLosses() *losses.Record {
 	o := losses.Options{
 		Rows: a.stores.Rows, Mail: a.stores.Mailbox, RemoveExpired: a.removeExpired, Caps: c.Caps,
 		ShortestTTL: c.ShortestTTL(), LongestTTL: max(c.MessageTTL, c.OwnerTTL, c.Webhook.TTL),
-		Warn: a.notifications.Warn, Now: a.stores.Now, Log: a.log,
+		Warn: a.notifications.Warn, Ring: a.notifications.MailArrived, Now: a.stores.Now, Log: a.log,
 	}
 	if a.owners != nil {
 		o.Owners = a.owners

@@ -52,6 +52,8 @@ type Options struct {
 	ShortestTTL, LongestTTL time.Duration
 	// Warn sends a text to the owner of a mailbox, and reports whether a URL has accepted it.
 	Warn func(ctx context.Context, mailbox, text string) bool
+	// Ring tells the owners of mailboxes that they have mail. It must not block.
+	Ring func(mailboxes []string)
 
 	Now func() time.Time // the best known wall-clock time
 	Log *slog.Logger

@@ -35,6 +35,7 @@ type world struct {
 	clock    *clock.Fake
 	store    *bolt.Store
 	warnings []string
+	rung     []string
 	tries    int  // of warnings
 	deaf     bool // the owner's URL accepts nothing
 }
@@ -58,6 +59,7 @@ func newWorld(t *testing.T, mailboxCap int64) *world {
 			}
 			return !w.deaf
 		},
+		Ring: func(mailboxes []string) { w.rung = append(w.rung, mailboxes...) },
 	})
 	return w
 }
@@ -217,6 +219,32 @@ func TestAMailboxIsFullUntilItIsEmptied(t *testing.T) {
 	_, err := w.store.Mailbox().Remove(t.Context(), ann, ids)
 	if w.must(err); w.all().Full.Count != 0 || w.of(ann).Refused.Count != 3 {
 		t.Errorf("after the removal: %+v, and the owner sees %+v", w.all().Full, w.of(ann))
+	}
+}
+
+func TestARefusalRingsForAListedOwnerWhoHasMail(t *testing.T) {
+	for _, tt := range []struct {
+		name, holder, refused string
+		want                  []string
+	}{
+		{"a listed owner", ann, ann, []string{ann}},
+		{"an empty mailbox", stranger, ann, nil},
+		{"only an archive", mailbox.ArchiveOf(ann), ann, nil},
+		{"only an outbox", mailbox.OutboxOf(ann), ann, nil},
+		{"a stranger", stranger, stranger, nil},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w := newWorld(t, 20)
+			w.deposit(storage.Envelope{}, tt.holder)
+			for range 3 {
+				w.MailRefused(tt.refused)
+			}
+			w.all()
+			w.all()
+			if !slices.Equal(w.rung, tt.want) {
+				t.Errorf("it has rung for %q, want %q", w.rung, tt.want)
+			}
+		})
 	}
 }
 

@@ -60,7 +60,8 @@ func (r *Record) watchRefusals(ctx context.Context) {
 	}
 }
 
-// judgeRefusals counts the refusals as losses if the mailbox or the store is full. After an error they wait for the next call.
+// judgeRefusals counts the refusals as losses if the mailbox or the store is full, and rings for the owners who can make room.
+// After an error the refusals wait for the next call.
 func (r *Record) judgeRefusals(ctx context.Context) {
 	r.refusals.judging.Lock()
 	defer r.refusals.judging.Unlock()
@@ -69,12 +70,26 @@ func (r *Record) judgeRefusals(ctx context.Context) {
 		return errors.Is(err, storage.ErrFull) || errors.Is(err, storage.ErrDiskFull) || errors.Is(err, storage.ErrMemoryFull)
 	})
 	for owner, refused := range r.refusals.take() {
-		switch full, err := r.isFull(ctx, owner, counts{Refused: refused}); {
-		case err != nil:
+		full, err := r.isFull(ctx, owner, counts{Refused: refused})
+		if err != nil {
 			r.refusals.add(owner, refused)
-		case full || storeIsFull():
+			continue
+		}
+		// The mailbox may hold only parts of a large file, for which nothing has rung.
+		if r.hasMail(ctx, owner) {
+			r.Ring([]string{string(owner)})
+		}
+		if full || storeIsFull() {
 			c := counts{NoRoom: refused}
 			r.tally.Add(ofListed(c), event{Key: keyOf(string(owner)), Rank: tally.Listed, Value: c})
 		}
 	}
+}
+
+// hasMail reports whether a message is known to be in the mailbox of an owner.
+func (r *Record) hasMail(ctx context.Context, owner did.ID) bool {
+	for _, err := range r.Mail.List(ctx, string(owner), "") {
+		return err == nil
+	}
+	return false
 }
