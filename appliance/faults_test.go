@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
@@ -182,6 +183,30 @@ func (r *watchedRelay) waitForProblem(want bool) {
 	})
 }
 
+// fillShare is the story of a sender at a public address who is refused until both sizes are doubled.
+func (r *watchedRelay) fillShare(mailbox, total int64) (breakIt, remedy func()) {
+	c := &r.config
+	c.UploadLimit, c.Caps.RecipientBytes, c.Caps.TotalBytes = 64<<10, mailbox, total
+	c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	r.start()
+	accepts := func() bool {
+		envelope := identity.SampleEnvelope(16<<10, string(r.owner.DID())+"#key")
+		answer := r.home.call("POST", "/didcomm", string(envelope), "Content-Type", "application/didcomm-encrypted+json", "X-Forwarded-For", "203.0.113.9")
+		return answer.StatusCode == http.StatusAccepted
+	}
+	breakIt = func() {
+		for accepts() {
+		}
+	}
+	return breakIt, func() {
+		c.Caps.RecipientBytes, c.Caps.TotalBytes = 2*mailbox, 2*total
+		r.start()
+		if !accepts() {
+			r.t.Error("the envelope is refused after the remedy, want it accepted")
+		}
+	}
+}
+
 func mailFaults() []fault {
 	return []fault{{
 		name: "mail is about to expire", problem: "owners on the list that are about to expire: 1", do: "have the owners fetch their mail", ofOwner: true,
@@ -218,6 +243,10 @@ func mailFaults() []fault {
 			r.start()
 			return func() { r.fill(r.owner.DID(), 100) }, func() { r.config.Caps.RecipientMessages = 30; r.start() }
 		},
+	}, {
+		name: "one network has filled its share of all mail", problem: "the mailbox of an owner on the list is full", ofOwner: true, refuses: true,
+		do:    "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, and also ARCHON_DIDCOMM_MAX_TOTAL_BYTES",
+		story: func(r *watchedRelay) (breakIt, remedy func()) { return r.fillShare(1<<20, 2<<20) },
 	}, {
 		name: "the store has no bytes left", problem: "new mail is refused", do: "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES", storesNone: true, refuses: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {

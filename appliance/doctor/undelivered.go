@@ -47,7 +47,9 @@ func (f *findings) losses(s status.Snapshot) {
 		f.wrong(problemkind.WebhooksExpiring, fetchAtHome, "webhook deliveries that are about to expire: %d, the first %s", e.Count, e.In())
 	}
 	if full := l.Full; full.Count > 0 {
-		f.wrong(problemkind.MailboxFull, "have the owner fetch and remove the mail, or raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES"+doctorNames(s.Installation),
+		// A sender has a share of the mailbox and a share of all mail, and a refusal does not say which is full.
+		const raise = "raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, and also ARCHON_DIDCOMM_MAX_TOTAL_BYTES if the disk has space"
+		f.wrong(problemkind.MailboxFull, "have the owner fetch and remove the mail, or "+raise+doctorNames(s.Installation),
 			"the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).lastAt(full.Last)
 	}
 	if lost := l.NoRoom; recent(lost, lostFor) {
