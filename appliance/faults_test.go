@@ -248,6 +248,9 @@ func mailFaults() []fault {
 		do:    "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, and also ARCHON_DIDCOMM_MAX_TOTAL_BYTES",
 		story: func(r *watchedRelay) (breakIt, remedy func()) { return r.fillShare(1<<20, 2<<20) },
 	}, {
+		name: "that share is a small part of a mailbox", problem: "the mailbox of an owner on the list is full", do: "ARCHON_DIDCOMM_MAX_TOTAL_BYTES", ofOwner: true, refuses: true,
+		story: func(r *watchedRelay) (breakIt, remedy func()) { return r.fillShare(2<<20, 2<<20) },
+	}, {
 		name: "the store has no bytes left", problem: "new mail is refused", do: "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES", storesNone: true, refuses: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.config.Caps.TotalBytes = 1 << 20

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/losses"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/turnedaway"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -15,7 +16,8 @@ import (
 func (a *Appliance) newLosses() *losses.Record {
 	c := a.config
 	o := losses.Options{
-		Rows: a.stores.Rows, Mail: a.stores.Mailbox, RemoveExpired: a.removeExpired, Caps: c.Caps,
+		Rows: a.stores.Rows, Mail: a.stores.Mailbox, RemoveExpired: a.removeExpired,
+		Caps: c.Caps, SourceBytes: engine.Options(c, a.log).Shares.Source.Bytes,
 		ShortestTTL: c.ShortestTTL(), LongestTTL: max(c.MessageTTL, c.OwnerTTL, c.Webhook.TTL),
 		Warn: a.notifications.Warn, Ring: a.notifications.MailArrived, Now: a.stores.Now, Log: a.log,
 	}

@@ -36,9 +36,10 @@ func (r *Record) full(ctx context.Context) (sum status.Loss, owners []did.ID, er
 
 // isFull reports whether the mail from before the last refusal still takes a fifth of a cap that has not been raised since.
 // One sender is refused at a quarter, and anybody can cause a refusal with an envelope that is too large for an empty mailbox.
-// Short-lived mail makes room by itself.
+// Short-lived mail makes room by itself. If a sender's share of all mail is less than that quarter, four fifths of it are enough.
 func (r *Record) isFull(ctx context.Context, owner did.ID, c counts) (bool, error) {
-	fills := func(held, limit, limitThen int64) bool { return 5*held >= limit && limit <= cmp.Or(limitThen, limit) }
+	isRaised := func(limit, limitThen int64) bool { return limit > cmp.Or(limitThen, limit) }
+	maxBytes := min(r.Caps.RecipientBytes, cmp.Or(4*r.SourceBytes, r.Caps.RecipientBytes))
 	var held storage.Totals
 	for m, err := range r.Mail.List(ctx, string(owner), "") {
 		if err != nil || m.Received.After(c.Refused.loss().Last) {
@@ -49,7 +50,9 @@ func (r *Record) isFull(ctx context.Context, owner did.ID, c counts) (bool, erro
 		}
 		held.Bytes += m.Size
 		held.Messages++
-		if fills(held.Bytes, r.Caps.RecipientBytes, c.MaxBytes) || fills(held.Messages, r.Caps.RecipientMessages, c.MaxMessages) {
+		bySize := 5*held.Bytes >= maxBytes && !isRaised(r.Caps.RecipientBytes, c.MaxBytes)
+		byCount := 5*held.Messages >= r.Caps.RecipientMessages && !isRaised(r.Caps.RecipientMessages, c.MaxMessages)
+		if bySize || byCount {
 			return true, nil
 		}
 	}

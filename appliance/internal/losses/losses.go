@@ -48,6 +48,8 @@ type Options struct {
 	Owners        Owners // nil if there is no list
 
 	Caps storage.Caps
+	// SourceBytes is one network's share of all mail, or 0 if there is no such limit.
+	SourceBytes int64
 	// ShortestTTL and LongestTTL are the range of the times for which the settings keep mail and webhooks.
 	ShortestTTL, LongestTTL time.Duration
 	// Warn sends a text to the owner of a mailbox, and reports whether a URL has accepted it.
