@@ -90,4 +90,9 @@ func TestTheFormIsAccessibleInEachState(t *testing.T) {
 	b.do(t, "throttle", "-1")
 	b.sees(t, "[role=status]", "Sent")
 	checkLook(t, b, "sent")
+
+	b.write(t, s.link, "The video", savedAs(t, "garden.mp4", noiseOf(3_200_000)))
+	s.after(3, refuseWith(http.StatusTooManyRequests, `{"error":"mailbox full"}`))
+	b.click(t, "#send", "mailbox is full")
+	checkLook(t, b, "continue")
 }

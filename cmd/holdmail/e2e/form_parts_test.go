@@ -30,7 +30,7 @@ const (
 func roomOfTheGuide() []string {
 	return []string{
 		"ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb", "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=1024mb",
-		"ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=128mb", "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=64mb",
+		"ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=384mb", "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=256mb",
 	}
 }
 
@@ -46,10 +46,10 @@ func (s *formSite) after(n int, h http.HandlerFunc) {
 	})
 }
 
-// loseReceipt passes a deposit on, and answers as a proxy that has given up.
+// loseReceipt passes a deposit on, and answers as a login page, after which the page waits for a click.
 func (s *formSite) loseReceipt(w http.ResponseWriter, r *http.Request) {
 	s.passOn(httptest.NewRecorder(), r)
-	w.WriteHeader(http.StatusGatewayTimeout)
+	fmt.Fprint(w, "<h1>Log in</h1>")
 }
 
 func refuseWith(status int, body string, header ...string) http.HandlerFunc {
@@ -151,7 +151,7 @@ func TestTheFormInParts(t *testing.T) {
 			{"gives no part to two messages", checkPartsChangedDraft},
 			{"begins again when parts are old", checkPartsAge},
 			{"says Sent only before parts expire", checkPartsLateReceipt},
-			{"splits a draft only after a proxy's 413", checkPartsFallback},
+			{"splits a draft after a proxy's 413, and not after the relay's", checkPartsFallback},
 			{"waits for the rate limit", checkPartsRateLimit},
 			{"goes on when the owner has fetched", checkPartsFullMailbox},
 			{"posts no part in vain", checkPartsInVain},
@@ -326,15 +326,7 @@ func checkPartsRateLimit(t *testing.T, b *tab) {
 	const limited = `{"error":"Rate limit exceeded"}`
 	s, file := newFormSite(t, smallEnvelopes), noiseOf(threeParts)
 	b.write(t, s.link, "patient", savedAs(t, "scan", file))
-	// The test ends each pause. The time limit of a request is longer than a minute.
-	b.do(t, "evaluate", `{
-		const later = setTimeout;
-		window.pauses = [];
-		window.setTimeout = (f, ms) => ms > 60000 ? later(f, ms) : (pauses.push(ms), window.goOn = f, 0);
-	}`)
-	s.nextGets(http.StatusTooManyRequests, `{"error":"too many requests"}`)
-	b.click(t, "#send", "did not get through")
-
+	b.fakeClock(t)
 	s.next(refuseWith(http.StatusTooManyRequests, limited, "Retry-After", "1"))
 	b.do(t, "click", "#send")
 	b.sees(t, "#status", "asks for a pause")
@@ -343,12 +335,10 @@ func checkPartsRateLimit(t *testing.T, b *tab) {
 	s.after(3, refuseWith(http.StatusTooManyRequests, limited, "Retry-After", "40"))
 	b.do(t, "click", "#send")
 	b.sees(t, "#status", "asks for a pause")
-	b.do(t, "evaluate", "goOn()")
+	b.endPause(t)
 	b.sees(t, "#status", "Sent")
-	if got := b.do(t, "evaluate", "pauses"); got != "20000,40000" {
-		t.Errorf("the page pauses for %s ms, want 20000 and 40000", got)
-	}
-	s.wantPosts(t, "p==ppm=")
+	b.pauses(t, "20,40")
+	s.wantPosts(t, "p=ppm=")
 	s.ann.readsFiles(t, "patient", file)
 }
 

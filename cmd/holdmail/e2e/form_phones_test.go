@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 func checkFormWithoutX25519(t *testing.T, b *tab) {
@@ -79,6 +80,36 @@ func checkFormCopies(t *testing.T, b *tab) {
 	if want := "first,text,third"; read != want {
 		t.Errorf("the page copies %s, want %s", read, want)
 	}
+}
+
+func checkFormOpenFiles(t *testing.T, b *tab) {
+	// The first file takes the room for copies.
+	const useUpCopies = `addFiles([{ name: 'filler', type: 'image/jpeg', size: 100e6, arrayBuffer: async () => 0 }])`
+	s, video := newFormSite(t, smallEnvelopes), noiseOf(3_000_000)
+	files := []string{savedAs(t, "video", video), savedAs(t, "a.jpg", phonePhoto(t, 1600, 1200)), savedAs(t, "note", video[:10])}
+	for range 14 {
+		files = append(files, files[2])
+	}
+	for _, system := range []struct{ name, open string }{{"iPhone", "0"}, {"Android", "16"}} {
+		b.write(t, s.link, "moved")
+		b.do(t, "evaluate", fmt.Sprintf("Object.defineProperty(navigator, 'userAgent', { value: 'Mozilla/5.0 (%s)' }); %s", system.name, useUpCopies))
+		b.do(t, "choose", files...)
+		b.finds(t, "[attachments.length, openFiles.size]", "18,"+system.open)
+	}
+	b.do(t, "evaluate", "attachments = attachments.slice(1, 4); showAttachments()")
+	b.finds(t, "Promise.all([...openFiles.values()].map((file) => file.read(0, 1))).then((all) => all.length)", "3")
+	for _, file := range files[:3] {
+		if err := os.Chtimes(file, time.Time{}, time.Now().Add(time.Hour)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.sees(t, "form", "Make photos smaller")
+	b.click(t, "#shrink", "smaller now")
+	b.click(t, "#send", "Sent")
+	got := s.ann.reads(t, "moved")[0].Attachments
+	wantContent(t, got[0].Path, video)
+	wantContent(t, got[2].Path, video[:10])
+	b.finds(t, "openFiles.size", "0")
 }
 
 // bring drops or pastes a file and a text on the heading. It reports whether the page has kept the browser from acting.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -31,7 +33,27 @@ func (b *tab) renderer(t testing.TB) int {
 	return pid
 }
 
-// The sender has a public address, so the relay's rate limit makes it pause.
+// memoryBelow returns the anonymous and shared memory of all processes below one. A page that several share counts once.
+func memoryBelow(pid int) (bytes int64) {
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
+	for _, list := range lists {
+		children, _ := os.ReadFile(list) // a process may end meanwhile
+		for word := range strings.FieldsSeq(string(children)) {
+			child, _ := strconv.Atoi(word)
+			bytes += memoryBelow(child)
+			sums, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", child))
+			for _, name := range []string{"Pss_Anon:", "Pss_Shmem:"} {
+				var kibibytes int64
+				_, rest, _ := strings.Cut(string(sums), name)
+				fmt.Sscan(rest, &kibibytes)
+				bytes += kibibytes << 10
+			}
+		}
+	}
+	return bytes
+}
+
+// The sender has a public address, so the relay's rate limit applies.
 func BenchmarkFormWith140MB(b *testing.B) {
 	for name, files := range map[string]struct {
 		count  int
@@ -43,22 +65,26 @@ func BenchmarkFormWith140MB(b *testing.B) {
 			for i := range files.count {
 				paths = append(paths, savedAs(b, fmt.Sprintf("%d.%s", i, files.ending), noiseOf(size/files.count)))
 			}
-			var sent atomic.Int64
-			var peak, anonymous int64
+			var sent, pauses atomic.Int64
+			var growth int64
 			for b.Loop() {
 				r := startRelay(b, append(roomOfTheGuide(), "HOLDMAIL_RATE_LIMIT=on", "HOLDMAIL_TRUSTED_PROXIES=127.0.0.1")...)
 				proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 					sent.Add(max(req.ContentLength, 0))
 					req.Header.Set("X-Forwarded-For", publicClient)
 					proxytest.To(r.URL).ServeHTTP(w, req)
+					if w.Header().Get("Retry-After") != "" {
+						pauses.Add(1)
+					}
 				}))
 				b.Cleanup(proxy.Close)
 				page := openMeasuredTab(b)
-				page.write(b, newPenPal(b).at(b, proxy.URL).link(b), "large", paths...)
-				pid := page.renderer(b)
+				page.write(b, newPenPal(b).at(b, proxy.URL).link(b), "large")
+				before := memoryBelow(page.driver)
+				page.do(b, "choose", paths...)
 				page.do(b, "click", "#send")
 				countDown(b, 3*time.Minute, func() (int, string) {
-					peak, anonymous = max(peak, statusBytes(pid, "VmHWM")), max(anonymous, statusBytes(pid, "RssAnon"))
+					growth = max(growth, memoryBelow(page.driver)-before)
 					status := page.text(b, "#status")
 					if strings.HasPrefix(status, "Sent") {
 						return 0, ""
@@ -67,8 +93,8 @@ func BenchmarkFormWith140MB(b *testing.B) {
 					return 101 - percent, status
 				})
 			}
-			b.ReportMetric(mebibytes(peak), "peak-RSS-MiB")
-			b.ReportMetric(mebibytes(anonymous), "anonymous-MiB")
+			b.ReportMetric(mebibytes(growth), "growth-MiB")
+			b.ReportMetric(float64(pauses.Load())/float64(b.N), "pauses")
 			b.ReportMetric(float64(sent.Load())/size/float64(b.N), "sent/byte")
 		})
 	}

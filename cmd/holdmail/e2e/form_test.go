@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/proxytest"
@@ -29,6 +30,7 @@ type formSite struct {
 	ann       *penPal
 	deposits  events                           // the bodies that were posted to the endpoint
 	instead   atomic.Pointer[http.HandlerFunc] // answers the next request for the endpoint
+	always    atomic.Pointer[http.HandlerFunc] // answers the others
 }
 
 func newFormSite(t testing.TB, settings ...string) *formSite {
@@ -52,6 +54,10 @@ func (s *formSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			r.Body = io.NopCloser(bytes.NewReader(body))
 		}
 		if h := s.instead.Swap(nil); h != nil {
+			(*h)(w, r)
+			return
+		}
+		if h := s.always.Load(); h != nil && *h != nil {
 			(*h)(w, r)
 			return
 		}
@@ -112,6 +118,7 @@ func TestTheForm(t *testing.T) {
 			{"changes a photo only if asked", checkFormOriginals},
 			{"computes X25519 if the browser fails to", checkFormWithoutX25519},
 			{"copies a file when it is chosen", checkFormCopies},
+			{"holds larger files open on Android", checkFormOpenFiles},
 			{"takes dropped and pasted files", checkFormDrops},
 			{"advises on photos", checkFormPhotoAdvice},
 		} {
@@ -167,9 +174,7 @@ func checkFormReceipt(t *testing.T, b *tab) {
 		body, title, advice string
 	}{
 		{413, "<h1>Request Entity Too Large</h1>", failed, "smaller files"},
-		{429, `{"error":"Rate limit exceeded"}`, failed, "Wait a minute"},
 		{403, "null", failed, "Tell the person"},
-		{503, `{"error":"the disk does not answer"}`, unknown, "Try again later"},
 		{200, "<h1>Log in</h1>", unknown, "log in"},
 		{200, `{"ids":["1"]}`, unknown, "No confirmation"},
 		{202, "", unknown, "may also be off"},
@@ -229,8 +234,12 @@ func checkFormLostReceipt(t *testing.T, b *tab) {
 
 	b.write(t, s.link, "into silence")
 	s.next(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	b.do(t, "evaluate", "{ const slow = setTimeout; window.setTimeout = (f, ms) => slow(f, ms / 1000); }")
-	b.click(t, "#send", "may have arrived")
+	b.do(t, "evaluate", "window.timers = []; window.setTimeout = (f, ms) => timers.push({ f, ms }); 0")
+	b.do(t, "click", "#send")
+	eventually(t, time.Minute, func() (bool, string) { return s.instead.Load() == nil, "the page has not posted" })
+	b.do(t, "evaluate", "timers.findLast(({ ms }) => ms > 60000).f()")
+	b.sees(t, "#status", "Waiting for a connection")
+	b.click(t, "#stop", "may have arrived")
 }
 
 func checkFormRefusals(t *testing.T, b *tab) {

@@ -42,10 +42,13 @@ func TestTheFormOutlastsAKilledRelayAndRingsOnce(t *testing.T) {
 				s.relay.kill(t)
 				b.click(t, "#stop", "goes on where")
 			})
-			b.click(t, "#send", "did not get through", "goes on where")
+			b.fakeClock(t)
+			b.do(t, "click", "#send")
+			b.sees(t, "#status", "Waiting for the server")
 			s.relay.start(t)
 			s.after(len(video)/partBytes-len(video)/partBytes/2+1, refuseWith(http.StatusForbidden, "")) // the message
-			b.click(t, "#send", "did not get through")
+			b.runClock(t)
+			b.sees(t, "#status", "did not get through")
 			if len(pushes) > 0 {
 				t.Fatal("the phone rings for a part")
 			}

@@ -20,6 +20,7 @@ type tab struct {
 	answers   *json.Decoder
 	log       *output
 	downloads string // the folder
+	driver    int    // the id of the process that has started the browser
 }
 
 var installDriver = sync.OnceValue(func() error { return npmInstallIn("browsers") })
@@ -46,7 +47,7 @@ func openTab(t testing.TB, machine []string, browser string, preferences ...stri
 	if err := errors.Join(errIn, errOut, node.Start()); err != nil {
 		t.Fatal(err)
 	}
-	b.tasks, b.answers = json.NewEncoder(in), json.NewDecoder(out)
+	b.tasks, b.answers, b.driver = json.NewEncoder(in), json.NewDecoder(out), node.Process.Pid
 	t.Cleanup(func() {
 		defer node.Wait()
 		defer in.Close()

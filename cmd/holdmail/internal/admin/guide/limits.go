@@ -24,7 +24,7 @@ const (
 	// photoUpload holds a file of 10 MiB, which grows to 17.8 MiB: it is in base64 in the message, and the encrypted
 	// message is in base64 again.
 	photoUpload = 20 * mib
-	photoMemory = 96 * mib // for two uploads of photoUpload at once; the form does not retry one that is cut off
+	photoMemory = 96 * mib // for two uploads of photoUpload at once
 
 	sourceBudget    = 64 * mib         // pays for three uploads of photoUpload at once
 	commonBudget    = 2 * sourceBudget // a quarter of it is reserved for small senders
