@@ -44,6 +44,15 @@ func (b *tab) pauses(t testing.TB, want string) { t.Helper(); b.finds(t, "clock.
 // lasting has h answer all requests for the endpoint, or ends that if h is nil.
 func (s *formSite) lasting(h http.HandlerFunc) { s.always.Store(&h) }
 
+// awaitPosts waits for less time than a silent request takes to end.
+func (s *formSite) awaitPosts(t testing.TB, want int) {
+	t.Helper()
+	eventually(t, 50*time.Second, func() (bool, string) {
+		got := len(s.deposits.all())
+		return got == want, fmt.Sprintf("the page has posted %d times, want %d", got, want)
+	})
+}
+
 func reset(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 
 func errorOf(status int, text string) http.HandlerFunc {
@@ -163,6 +172,17 @@ func checkOutageHurry(t *testing.T, b *tab) {
 	b.do(t, "evaluate", online+";"+returnToPage) // the rate limit does not care
 	b.click(t, "#stop", "Your message may have arrived", "You have stopped")
 	s.wantPosts(t, "m===")
+
+	s.lasting(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	b.do(t, "click", "#send")
+	s.awaitPosts(t, 5)
+	b.do(t, "evaluate", online)
+	s.awaitPosts(t, 6)
+	b.do(t, "evaluate", "dispatchEvent(new Event('offline'))")
+	b.sees(t, "#status", "Waiting for a connection")
+	s.lasting(nil)
+	b.do(t, "evaluate", online)
+	b.sees(t, "#status", "Sent")
 }
 
 func checkOutageRoom(t *testing.T, b *tab) {

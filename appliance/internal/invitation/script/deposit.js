@@ -17,6 +17,7 @@
 // so a try also gets the time that a slow line needs for the whole envelope.
 const SILENCE_MS = 60_000;
 const SLOW_BYTES_PER_MS = 10;
+const NETWORK_CHANGES = ['offline', 'online']; // these end a try too, because Firefox may never report the end of its connection
 
 const MIN_PAUSE_MS = 20_000; // each refusal wastes the upload of an envelope
 const MAX_PAUSE_MS = 600_000;
@@ -49,6 +50,7 @@ async function deposit(envelope, onProgress, signal) {
     const timeout = SILENCE_MS + envelope.length / SLOW_BYTES_PER_MS;
     let timer = setTimeout(abort, timeout);
     signal.addEventListener('abort', abort);
+    for (const change of NETWORK_CHANGES) addEventListener(change, abort);
     request.upload.addEventListener('progress', ({ loaded }) => {
       clearTimeout(timer);
       timer = setTimeout(abort, timeout);
@@ -57,6 +59,7 @@ async function deposit(envelope, onProgress, signal) {
     request.addEventListener('loadend', () => {
       clearTimeout(timer);
       signal.removeEventListener('abort', abort); // or the signal would keep each envelope in memory
+      for (const change of NETWORK_CHANGES) removeEventListener(change, abort);
       resolve(signal.aborted ? { result: 'unknown', advice: 'You have stopped before the mailbox confirmed it.' } : outcomeOfRequest(request, isAborted));
     });
     request.open('POST', location.origin + location.pathname);
