@@ -82,6 +82,7 @@ func TestTheFormInOutages(t *testing.T) {
 		}{
 			{"says what it waits for, and goes on", checkOutageKinds},
 			{"gives up after ten minutes without news", checkOutagePatience},
+			{"uploads less often while the rate limit lasts", checkOutageLongLimit},
 			{"hurries when it is online or visible again", checkOutageHurry},
 			{"repeats no refusal for room, and offers to continue", checkOutageRoom},
 			{"remembers an unconfirmed try", checkOutageUnconfirmed},
@@ -154,6 +155,19 @@ func checkOutagePatience(t *testing.T, b *tab) {
 	s.ann.readsFiles(t, "patient", file)
 }
 
+func checkOutageLongLimit(t *testing.T, b *tab) {
+	s := newFormSite(t)
+	b.write(t, s.link, "busy")
+	b.fakeClock(t)
+	s.lasting(refuseWith(http.StatusTooManyRequests, `{"error":"Rate limit exceeded"}`))
+	b.do(t, "click", "#send")
+	for _, want := range []string{"20", "20,20", "20,20,20", "20,20,20,30", "20,20,20,30,45"} {
+		b.pauses(t, want)
+		b.endPause(t)
+	}
+	b.click(t, "#stop", "You have stopped")
+}
+
 func checkOutageHurry(t *testing.T, b *tab) {
 	const online = "dispatchEvent(new Event('online'))"
 	s := newFormSite(t)
@@ -178,6 +192,8 @@ func checkOutageHurry(t *testing.T, b *tab) {
 	s.awaitPosts(t, 5)
 	b.do(t, "evaluate", online)
 	s.awaitPosts(t, 6)
+	b.do(t, "evaluate", "clock.passed += 61_000;"+returnToPage)
+	s.awaitPosts(t, 7)
 	b.do(t, "evaluate", "dispatchEvent(new Event('offline'))")
 	b.sees(t, "#status", "Waiting for a connection")
 	s.lasting(nil)
@@ -232,8 +248,10 @@ func checkOutageUnconfirmed(t *testing.T, b *tab) {
 	})
 	b.click(t, "#send", "Your message may have arrived", "mailbox is full")
 	b.addText(t, "b")
+	s.next(refuseWith(http.StatusForbidden, ""))
+	b.click(t, "#send", "An earlier attempt may have arrived")
 	b.click(t, "#send", "Sent")
-	s.wantPosts(t, "pppm=pppm")
+	s.wantPosts(t, "pppm=p=ppm")
 	s.ann.readsFiles(t, "a,ab", file)
 }
 

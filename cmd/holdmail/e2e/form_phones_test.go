@@ -110,6 +110,18 @@ func checkFormOpenFiles(t *testing.T, b *tab) {
 	wantContent(t, got[0].Path, video)
 	wantContent(t, got[2].Path, video[:10])
 	b.finds(t, "openFiles.size", "0")
+
+	long := savedAs(t, "film", noiseOf(20_000_000)) // the stream's buffers hold only its start
+	b.do(t, "evaluate", useUpCopies)
+	b.do(t, "choose", long)
+	b.finds(t, "[...openFiles.values()][0]?.read(0, 1).then(() => true)", "true")
+	b.do(t, "evaluate", "attachments.at(-1).file.slice(-1).arrayBuffer().then(() => 0)") // the page's read of the end was first
+	if err := os.WriteFile(long, noiseOf(20_000_000), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := b.do(t, "evaluate", "[...openFiles.values()][0].read(19e6, 20e6).catch(String)"); !strings.Contains(got, "rewritten") {
+		t.Errorf("the end of a rewritten file gives %q, want an error", got)
+	}
 }
 
 // bring drops or pastes a file and a text on the heading. It reports whether the page has kept the browser from acting.

@@ -17,10 +17,8 @@
 // so a try also gets the time that a slow line needs for the whole envelope.
 const SILENCE_MS = 60_000;
 const SLOW_BYTES_PER_MS = 10;
-const NETWORK_CHANGES = ['offline', 'online']; // these end a try too, because Firefox may never report the end of its connection
 
 const MIN_PAUSE_MS = 20_000; // each refusal wastes the upload of an envelope
-const MAX_PAUSE_MS = 600_000;
 const PROBE_MS = 15_000;
 
 const NO_ROOM = 'The server has no room for more mail. Tell the person who gave you the link, and then try again.';
@@ -49,17 +47,25 @@ async function deposit(envelope, onProgress, signal) {
     };
     const timeout = SILENCE_MS + envelope.length / SLOW_BYTES_PER_MS;
     let timer = setTimeout(abort, timeout);
-    signal.addEventListener('abort', abort);
-    for (const change of NETWORK_CHANGES) addEventListener(change, abort);
+    let movedAt = Date.now();
+    const running = new AbortController(); // removes the listeners, which would keep each envelope in memory
+    const listening = { signal: running.signal };
+    signal.addEventListener('abort', abort, listening);
+    // A connection may never report its end if the network has changed, or the page was out of sight.
+    addEventListener('offline', abort, listening);
+    addEventListener('online', abort, listening);
+    document.addEventListener('visibilitychange', () => {
+      if (!document.hidden && Date.now() - movedAt > SILENCE_MS) abort();
+    }, listening);
     request.upload.addEventListener('progress', ({ loaded }) => {
       clearTimeout(timer);
       timer = setTimeout(abort, timeout);
+      movedAt = Date.now();
       onProgress(loaded / envelope.length);
     });
     request.addEventListener('loadend', () => {
       clearTimeout(timer);
-      signal.removeEventListener('abort', abort); // or the signal would keep each envelope in memory
-      for (const change of NETWORK_CHANGES) removeEventListener(change, abort);
+      running.abort();
       resolve(signal.aborted ? { result: 'unknown', advice: 'You have stopped before the mailbox confirmed it.' } : outcomeOfRequest(request, isAborted));
     });
     request.open('POST', location.origin + location.pathname);
@@ -103,7 +109,7 @@ function outcomeOfRequest(request, isAborted) {
   if (request.status === 429 && body.error === 'Rate limit exceeded') {
     const asked = 1000 * Number(request.getResponseHeader('Retry-After')) || 0;
     outcome.obstacle = 'The server asks for a pause.';
-    outcome.pauseMS = Math.min(Math.max(asked, MIN_PAUSE_MS), MAX_PAUSE_MS);
+    outcome.pauseMS = Math.max(asked, MIN_PAUSE_MS);
   }
   return outcome;
 }

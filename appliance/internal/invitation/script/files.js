@@ -10,6 +10,7 @@ const copies = new WeakMap();
 /** @type {Map<File, OpenFile>} A file that is open stays readable without a copy. */
 const openFiles = new Map();
 const MAX_OPEN_FILES = 16; // each takes buffers of a few megabytes
+const TAIL_BYTES = 64 << 10;
 
 /**
  * Returns the content of a file, which it reads only until that has succeeded once.
@@ -50,20 +51,24 @@ function readIfOpen(file, start, end) {
   return openFiles.get(file)?.read(start, end) ?? Promise.reject(new UnreadableFile(file));
 }
 
-/** The stream of a file. A browser checks the file's time only at the first read. */
+/** The stream of a file. A browser checks the file's time only at the first read, so its last bytes must show a new content. */
 class OpenFile {
+  #size;
+  #tail;
   #reader;
   #chunk;
   #position = 0; // of the chunk
 
   /** @param {File} file */
   constructor(file) {
+    this.#size = file.size;
+    this.#tail = file.slice(-TAIL_BYTES).arrayBuffer().then((bytes) => new Uint8Array(bytes), () => new Uint8Array());
     this.#reader = file.stream().getReader();
     this.#chunk = this.#nextChunk();
   }
 
   /**
-   * Returns a range. It throws if an earlier call has passed its start, or if the file ends too soon.
+   * Returns a range. It throws if an earlier call has passed its start, or if the file's content has changed.
    * @param {number} start
    * @param {number} end
    */
@@ -80,6 +85,8 @@ class OpenFile {
         this.#chunk = this.#nextChunk();
       }
     }
+    const tail = end === this.#size ? (await this.#tail).subarray(-bytes.length) : new Uint8Array();
+    if (tail.some((byte, i) => byte !== bytes[bytes.length - tail.length + i])) throw new Error('the file was rewritten');
     return bytes.buffer;
   }
 

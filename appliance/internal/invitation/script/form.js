@@ -45,7 +45,6 @@ const MAX_COPIED_BYTES = 100e6; // a phone ends a page that takes much memory
 const MAX_COPIED_FILE_BYTES = 32e6; // a long video is read piece by piece
 const LIMIT = formatSize(MAX_BYTES, Math.floor);
 const SEND = ui.send.textContent;
-const FAILED = 'Your message did not get through';
 const SCREENSHOT = 'Replace each large photo with a screenshot of it';
 
 /** @type {Attachment[]} */
@@ -206,9 +205,9 @@ async function whileLocked(work) {
     await work();
   } catch (error) {
     if (error instanceof UnreadableFile) {
-      showStatus('bad', FAILED, 'The file ', namesOf(error.file), ' cannot be read. It may be a folder, or have been moved or changed. Remove it here, and choose again.');
+      showStatus('bad', refusalTitle(), 'The file ', namesOf(error.file), ' cannot be read. It may be a folder, or have been moved or changed. Remove it here, and choose again.');
     } else {
-      showStatus('bad', FAILED, 'This browser could not encrypt it. Try fewer files, or another device.');
+      showStatus('bad', refusalTitle(), 'This browser could not encrypt it. Try fewer files, or another device.');
     }
   } finally {
     ui.draft.disabled = false;
@@ -220,7 +219,7 @@ async function whileLocked(work) {
 async function send() {
   const flaw = findFlaw();
   if (flaw) {
-    showStatus('bad', FAILED, flaw);
+    showStatus('bad', refusalTitle(), flaw);
     return;
   }
   const draft = currentDraft();
@@ -233,9 +232,12 @@ async function send() {
     showAttachments();
     showStatus('good', 'Sent', current.mayComeTwice ? `An earlier attempt may have arrived too, so it may come twice. ${advice}` : advice);
   } else {
-    const refused = current.mayHaveArrived || current.mayComeTwice ? 'An earlier attempt may have arrived, but this one did not' : FAILED;
-    showStatus('bad', result === 'unknown' ? 'Your message may have arrived' : refused, `${advice} ${outlookOf(current, draft)}`);
+    showStatus('bad', result === 'unknown' ? 'Your message may have arrived' : refusalTitle(), `${advice} ${outlookOf(current, draft)}`);
   }
+}
+
+function refusalTitle() {
+  return transfer?.anyMayHaveArrived ? 'An earlier attempt may have arrived, but this one did not' : 'Your message did not get through';
 }
 
 /** Returns what the sender must change before the draft can be sent, or ''. */

@@ -17,6 +17,7 @@
 const PATIENCE_MS = 600_000;
 const FIRST_BACKOFF_MS = 1000;
 const MAX_BACKOFF_MS = 30_000;
+const MAX_PAUSE_MS = 600_000; // for the rate limit
 const MAX_CUTS = 2; // one may be a change of networks
 
 /** @type {Outcome} */
@@ -44,6 +45,7 @@ async function depositPatiently(envelope, { signal, onProgress, onWait }, { isLa
   };
   let mayHaveArrived = false;
   let cuts = 0;
+  let pausedMS = 0;
   const ending = (/** @type {Outcome} */ last) => mayHaveArrived && last.result === 'refused' ? { ...last, result: /** @type {const} */ ('unknown') } : last;
   try {
     while (!isTooLate()) {
@@ -55,7 +57,9 @@ async function depositPatiently(envelope, { signal, onProgress, onWait }, { isLa
       onProgress(0);
       onWait(outcome.obstacle);
       if (outcome.pauseMS) {
-        await pause(outcome.pauseMS, signal);
+        const ms = Math.min(Math.max(outcome.pauseMS, pausedMS / 2), MAX_PAUSE_MS); // a budget that others keep using may last for hours
+        pausedMS += ms;
+        await pause(ms, signal);
         patience.renew();
         continue;
       }

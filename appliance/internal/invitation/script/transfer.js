@@ -92,6 +92,8 @@ class Transfer {
   #splitFrom = Infinity;
   /** Is true if a letter may have arrived that a later attempt cannot repeat. */
   mayComeTwice = false;
+  /** Is true if any letter may have arrived, also one of a draft that has changed since. */
+  anyMayHaveArrived = false;
 
   /** @param {Offer} offer */
   constructor(offer) {
@@ -242,6 +244,7 @@ class Transfer {
     this.#letter = letter;
     const outcome = await this.#post(letter.envelope, attempt, isTooLate);
     letter.mayHaveArrived ||= outcome.result !== 'refused';
+    this.anyMayHaveArrived ||= letter.mayHaveArrived;
     return outcome;
   }
 
