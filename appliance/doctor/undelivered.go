@@ -48,7 +48,7 @@ func (f *findings) losses(s status.Snapshot) {
 	}
 	if full := l.Full; full.Count > 0 {
 		// A sender has a share of the mailbox and a share of all mail, and a refusal does not say which is full.
-		const raise = "raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, and also ARCHON_DIDCOMM_MAX_TOTAL_BYTES if the disk has space"
+		const raise = "raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, together with ARCHON_DIDCOMM_MAX_TOTAL_BYTES, which needs disk space"
 		f.wrong(problemkind.MailboxFull, "have the owner fetch and remove the mail, or "+raise+doctorNames(s.Installation),
 			"the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).lastAt(full.Last)
 	}

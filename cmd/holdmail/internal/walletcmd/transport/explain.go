@@ -62,7 +62,7 @@ func (c call) explainDelay(answer *client.Error) error {
 		return fmt.Errorf("%s gives no reason (%s): it is down, or its delivery has failed and a tunnel has replaced its answer", c.relay(), quote(answer))
 	case answer.Limit == "space": // its Retry-After only throttles clients, so it is not shown
 		return fmt.Errorf("%s has no room for the message until the recipient reads the mail that waits (429: mailbox full); "+
-			"a smaller one may fit, and its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES", c.relay())
+			"a smaller one may fit, and its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and ARCHON_DIDCOMM_MAX_TOTAL_BYTES", c.relay())
 	case c.passedOn && !answer.ByRelay && answer.Status == http.StatusTooManyRequests: // an older relay names no limit
 		return fmt.Errorf("%s cannot take the message now (%s): it is busy, or the mailbox is full until the recipient reads the mail", c.relay(), quote(answer))
 	case answer.RetryAfter > 0:

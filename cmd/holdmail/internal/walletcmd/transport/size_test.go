@@ -43,6 +43,7 @@ func TestARefusalSaysWhatFits(t *testing.T) {
 		{"passed on", true, 2 << 20, 0, 502, "upload=1048576", passed413, 1, oneMiB + ", and its operator"},
 		{"a full mailbox", false, 9000, 0, 429, "", `{"error":"mailbox full"}`, 75, "until the recipient reads"},
 		{"a full mailbox, passed on", true, 9000, 0, 502, "space", passed429, 75, "no room for the message"},
+		{"either size may be full", false, 9000, 0, 429, "", `{"error":"mailbox full"}`, 75, "RECIPIENT_BYTES and ARCHON_DIDCOMM_MAX_TOTAL_BYTES"},
 		{"passed on by an older relay", true, 9000, 0, 502, "", passed429, 75, "busy, or the mailbox is full"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
