@@ -154,7 +154,8 @@ class Transfer {
   /** @param {Draft} draft */
   #goesInParts(draft) {
     const size = sizeOf(draft);
-    return size > envelopeLimit(this.#offer) || (this.#canSplit(draft) && size >= this.#splitFrom);
+    const wasTooLarge = this.#canSplit(draft) && size >= this.#splitFrom;
+    return wasTooLarge || size > envelopeLimit(this.#offer);
   }
 
   /**
