@@ -245,7 +245,7 @@ func mailFaults() []fault {
 		},
 	}, {
 		name: "one network has filled its share of all mail", problem: "the mailbox of an owner on the list is full", ofOwner: true, refuses: true,
-		do:    "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, and also ARCHON_DIDCOMM_MAX_TOTAL_BYTES",
+		do:    "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, together with ARCHON_DIDCOMM_MAX_TOTAL_BYTES",
 		story: func(r *watchedRelay) (breakIt, remedy func()) { return r.fillShare(1<<20, 2<<20) },
 	}, {
 		name: "that share is a small part of a mailbox", problem: "the mailbox of an owner on the list is full", do: "ARCHON_DIDCOMM_MAX_TOTAL_BYTES", ofOwner: true, refuses: true,

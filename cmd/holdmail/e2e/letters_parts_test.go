@@ -104,7 +104,7 @@ func TestAFullDiskNamesThePartsAndStillDeletes(t *testing.T) {
 
 	fill(t, filepath.Join(disk, "filler"))
 	u.post(t, strays[1])
-	u.to.fails(t, 1, "take 1 MB in "+filepath.Join(mail[1], "parts"), append([]string{"read", "--json"}, mail...)...)
+	u.to.fails(t, 1, "; 1 MB of parts of files wait in "+filepath.Join(mail[1], "parts"), append([]string{"read", "--json"}, mail...)...)
 	u.to.must(t, append([]string{"delete", "1"}, mail...)...)
 	u.to.reads(t, "", mail...)
 	if loose, err := os.ReadDir(filepath.Join(mail[1], "parts")); len(loose) != 2 {
