@@ -88,8 +88,9 @@ func (d *dialogue) envelope(ctx context.Context, s state) error {
 	if !s.closed || len(o.set) == 0 {
 		return nil
 	}
-	d.heading("Larger files from wallets")
-	d.say("The form sends a large file in parts. A wallet, such as holdmail send, must fit it into one envelope.")
+	d.heading("Larger files from other wallets")
+	d.say("The form, holdmail send and the inbox send a large file in parts. Other wallets must fit it into one envelope,")
+	d.say("and so must all mail to an address without a form.")
 	d.say("An envelope holds %s of files, and a larger one would hold %s.", fileSize(s.envelopeBytes()), fileSize(o.envelopeBytes()))
 	d.say("If a proxy is in front of the relay, it must then accept uploads of %s.", size(o.UploadLimit))
 	return d.propose(ctx, o, "Allow the larger envelope?", false)

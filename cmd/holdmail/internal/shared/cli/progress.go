@@ -53,6 +53,9 @@ func (c *Counter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// Close implements io.Closer.
+func (*Counter) Close() error { return nil }
+
 const (
 	// longTransfer is the age from which a transfer is shown.
 	longTransfer = 2 * time.Second
@@ -68,7 +71,57 @@ func ShowTransfers(ctx context.Context) context.Context {
 	if !IsTerminal(os.Stderr) {
 		return ctx
 	}
+	ctx = context.WithValue(ctx, showsTransfers{}, true)
 	return client.WithProgress(ctx, func(upload bool, size int64) io.WriteCloser { return transfers.begin(os.Stderr, upload, size) })
+}
+
+type showsTransfers struct{}
+
+// Task is work on the files of a message, which has one line however many calls it takes.
+type Task struct{ shown *transfer } // nil without ShowTransfers
+
+// ShowTask begins a task for so many bytes, whose line begins with a word such as "sending". The caller must call End.
+func ShowTask(ctx context.Context, doing string, size int64) Task {
+	if ctx.Value(showsTransfers{}) == nil {
+		return Task{}
+	}
+	t := Task{transfers.begin(os.Stderr, true, size)}
+	t.Show(doing, 0)
+	return t
+}
+
+// Show says what the task does now, and how many bytes it has done.
+func (t Task) Show(doing string, done int64) {
+	if t.shown != nil {
+		t.shown.doing.Store(&doing)
+		t.shown.moved.Store(done)
+	}
+}
+
+// Upload returns a context in which the upload of an envelope moves the task from one number of bytes to another.
+func (t Task) Upload(ctx context.Context, from, to int64) context.Context {
+	if t.shown == nil {
+		return ctx
+	}
+	t.Show("sending", from)
+	return client.WithProgress(ctx, func(_ bool, size int64) io.WriteCloser {
+		return &Counter{Tell: func(bytes int64) { t.shown.moved.Store(from + (to-from)*bytes/max(size, 1)) }}
+	})
+}
+
+// End removes the line.
+func (t Task) End() {
+	if t.shown != nil {
+		t.shown.Close()
+	}
+}
+
+// FileSize returns the size of files as the form does: with a decimal unit, and rounded down.
+func FileSize(bytes int64) string {
+	if bytes < 1e6 {
+		return fmt.Sprintf("%d kB", bytes/1e3)
+	}
+	return fmt.Sprintf("%g MB", float64(bytes/1e5)/10)
 }
 
 // HideTransfers erases the line of ShowTransfers, and keeps it away until show is called. Calls may be nested.
@@ -125,6 +178,7 @@ type transfer struct {
 	upload  bool
 	size    int64 // the total in bytes; -1 if unknown
 	moved   atomic.Int64
+	doing   atomic.Pointer[string] // set for a Task
 	ended   chan struct{}
 	drawing sync.WaitGroup
 }
@@ -154,7 +208,9 @@ func (t *transfer) lasts(d time.Duration) bool {
 
 // String says how far the transfer has got.
 func (t *transfer) String() string {
-	switch moved := t.moved.Load(); {
+	switch moved, doing := t.moved.Load(), t.doing.Load(); {
+	case doing != nil:
+		return fmt.Sprintf("%s: %s of %s", *doing, FileSize(moved), FileSize(t.size))
 	case !t.upload:
 		return "receiving: " + status.Size(moved)
 	case moved == 0:

@@ -2,6 +2,7 @@ package didcrypt
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/base64"
 	"strings"
 
@@ -33,6 +34,7 @@ type attachmentData struct {
 	Base64 *string        `json:"base64,omitzero"`
 	JSON   jsontext.Value `json:"json,omitzero"`
 	Links  list[string]   `json:"links,omitempty"`
+	Hash   loose          `json:"hash,omitzero"` // other wallets refuse links without one
 }
 
 // UnmarshalJSONFrom leaves data of the wrong form empty, so that a damaged attachment does not hide its message.
@@ -57,6 +59,10 @@ func (a Attachment) plain() plainAttachment {
 		p.Data.JSON = a.Content
 	case a.Content == nil && len(a.Links) > 0:
 		p.Data.Links = a.Links
+		if a.Parts() != nil {
+			sum := sha256.Sum256([]byte(strings.Join(a.Links, " ")))
+			p.Data.Hash = loose(toBase64(sum[:]))
+		}
 	default:
 		p.Data.Base64 = new(toBase64(a.Content))
 	}

@@ -11,9 +11,12 @@ import (
 
 // Anoncrypt returns an envelope that proves no sender. It is encrypted for the first usable key of the
 // recipient, and for its other keys on the same curve. It returns ErrNoKey if no key is usable.
-func Anoncrypt(m Message, to did.Party) ([]byte, error) { return anoncryptFor(m, to.Agreement) }
+func Anoncrypt(m Message, to did.Party) ([]byte, error) {
+	return anoncryptFor(m, header{}, to.Agreement)
+}
 
-func anoncryptFor(m Message, keys []did.AgreementKey) ([]byte, error) {
+// anoncryptFor adds the algorithms to h.
+func anoncryptFor(m Message, h header, keys []did.AgreementKey) ([]byte, error) {
 	keys, err := usable(keys, nil)
 	if err != nil {
 		return nil, err
@@ -23,7 +26,8 @@ func anoncryptFor(m Message, keys []did.AgreementKey) ([]byte, error) {
 		return nil, err
 	}
 	// Every library opens this cipher, and Veramo lacks the one that the specification requires.
-	return encrypt(content, header{Algorithm: anoncrypt, Cipher: gcm}, nil, keys)
+	h.Algorithm, h.Cipher = anoncrypt, gcm
+	return encrypt(content, h, nil, keys)
 }
 
 // Authcrypt returns an envelope that proves its sender to the recipient alone. It is encrypted for all keys

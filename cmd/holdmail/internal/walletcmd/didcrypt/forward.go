@@ -137,7 +137,7 @@ func (h hop) forward(envelope []byte, next string) ([]byte, error) {
 	return anoncryptFor(Message{
 		ID: uuid.NewString(), Type: forwardType, To: []string{string(h.did)}, Body: body,
 		Attachments: []Attachment{{MediaType: MediaType, Content: envelope, JSON: true}}, // Veramo reads no base64 here
-	}, h.keys)
+	}, header{}, h.keys)
 }
 
 // forwardedTo returns the envelope in a forward whose next recipient is id. It returns nil for any other message,

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/holdmail/holdmail/appliance/did"
 )
 
@@ -45,15 +47,16 @@ type recipientHeader struct {
 
 // header is the protected header of an envelope.
 type header struct {
-	Type        string       `json:"typ"`
-	Algorithm   string       `json:"alg"`
-	Cipher      string       `json:"enc"`
-	SenderKeyID string       `json:"skid,omitzero"`
-	PartyU      octets       `json:"apu,omitzero"`
-	PartyV      octets       `json:"apv,omitzero"`
-	Ephemeral   jwk          `json:"epk"`
-	Compression string       `json:"zip,omitzero"`
-	Critical    list[string] `json:"crit,omitzero"`
+	Type        string         `json:"typ"`
+	Algorithm   string         `json:"alg"`
+	Cipher      string         `json:"enc"`
+	SenderKeyID string         `json:"skid,omitzero"`
+	PartyU      octets         `json:"apu,omitzero"`
+	PartyV      octets         `json:"apv,omitzero"`
+	Ephemeral   jwk            `json:"epk"`
+	Compression string         `json:"zip,omitzero"`
+	Critical    list[string]   `json:"crit,omitzero"`
+	Part        jsontext.Value `json:"holdmail_part,omitzero"` // only IsPart reads it
 }
 
 // forRecipient returns h, completed with the header of one recipient.

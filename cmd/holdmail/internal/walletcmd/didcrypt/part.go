@@ -2,10 +2,23 @@ package didcrypt
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"io"
 	"strconv"
 	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
 )
+
+// SealPart returns the envelope for a piece of a file, which is the part with this number of so many. It proves no sender:
+// the message that links to it does.
+func SealPart(file string, number, count int, piece []byte, to did.Party) ([]byte, error) {
+	const text = "Part %d of %d of %s. A current holdmail joins the parts by itself. Otherwise, save them all, and join them in order with cat."
+	m := Basic("", to.ID, fmt.Sprintf(text, number, count, file), time.Now())
+	m.Attachments = []Attachment{{ID: "1", Filename: fmt.Sprintf("%s.%03d", file, number), MediaType: "application/octet-stream", Content: piece}}
+	return anoncryptFor(m, header{Part: []byte("true")}, to.Agreement)
+}
 
 // IsPart reports whether the header of an envelope says that it carries a part of a file, and no message of its own. It
 // decrypts nothing, and stops reading after the header.
@@ -21,6 +34,9 @@ type PartLink struct {
 	Digest [sha256.Size]byte // of the envelope
 	Bytes  int64             // of the attachment in it
 }
+
+// String returns the link as an attachment has it.
+func (p PartLink) String() string { return fmt.Sprintf("part:%s:%d", toBase64(p.Digest[:]), p.Bytes) }
 
 // Parts returns the parts of an attachment in their order. It returns nil unless all its links have the form
 // part:DIGEST:BYTES.

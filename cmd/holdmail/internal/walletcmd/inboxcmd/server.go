@@ -40,7 +40,7 @@ func document() string {
 }
 
 // maxRequestBytes is more than the largest draft takes in JSON.
-const maxRequestBytes = 2 * sending.MaxDraftBytes
+const maxRequestBytes = 2 * sending.MaxWholeBytes
 
 // server responds to the calls of the page.
 type server struct {
@@ -145,7 +145,7 @@ func (s *server) state(q listQuery) (state, error) {
 	fetch := s.fetches.current() // before the list, which then has all mail of a finished fetch
 	list, err := s.index.list(q)
 	return state{list: list, Fetch: fetch, Notices: s.notices.all(), Offline: s.flags.Offline,
-		Link: s.mailbox.Link(), MaxDraftBytes: sending.MaxDraftBytes, ContactFlags: s.mailbox.ContactFlags()}, err
+		Link: s.mailbox.Link(), MaxDraftBytes: sending.MaxWholeBytes, ContactFlags: s.mailbox.ContactFlags()}, err
 }
 
 func (s *server) fetch(none) (none, error) {

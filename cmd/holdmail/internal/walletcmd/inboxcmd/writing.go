@@ -63,7 +63,11 @@ func (s *server) write(d draft) (sent.State, error) {
 	for _, f := range d.Files {
 		content.Attach(f.Name, f.Content)
 	}
-	return s.writer.Submit(s.ctx, to, content)
+	submission, err := s.writer.Prepare(s.ctx, to, content)
+	if err != nil {
+		return sent.NotSent, err
+	}
+	return submission.Submit(s.ctx)
 }
 
 // recipientOf returns the recipient of a draft, and its thread if it is a reply.

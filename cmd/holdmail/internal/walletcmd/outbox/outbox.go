@@ -1,7 +1,7 @@
 // Package outbox keeps the letters that send has not delivered yet, and remembers for a while what became of them.
 //
 // A letter is one file: a line of JSON, and then its envelope. The time of the file is when the letter got its state.
-// The package neither opens nor sends an envelope.
+// A letter in parts has a second file, with their envelopes. The package neither opens nor sends an envelope.
 package outbox
 
 import (
@@ -70,11 +70,11 @@ type Labels struct {
 type Letter struct {
 	ID    string    `json:"-"`
 	Since time.Time `json:"-"` // when it got its state
-	Size  int64     `json:"-"` // of the envelope
+	Size  int64     `json:"-"` // of the envelope, and of any parts
 
 	State    State    `json:"state"`
 	Identity did.ID   `json:"identity,omitzero"` // of the sender, if there is one; also for an anonymous letter
-	To       did.ID   `json:"to"`
+	To       did.ID   `json:"to,omitzero"`
 	Name     string   `json:"name,omitzero"` // of the contact
 	Options  Options  `json:"way"`
 	Keys     [][]byte `json:"keys,omitzero"`   // of the recipient, when the letter was packed
@@ -91,6 +91,15 @@ type Letter struct {
 	Again bool `json:"again,omitzero"`
 	// Superseded means that a new message to the recipient has followed a letter that is Sent.
 	Superseded bool `json:"superseded,omitzero"`
+	// Upload is nil unless the letter is open, and its files go in parts.
+	Upload *Upload `json:"upload,omitzero"`
+}
+
+// stored is a Letter in its file. A letter in parts has its recipient in another member than "to". Releases that would
+// send it without its parts then take it for damaged.
+type stored struct {
+	Letter
+	Recipient did.ID `json:"recipient,omitzero"`
 }
 
 // Unattended returns the letter as it counts once its send has ended. An interrupted letter waits if no command can repeat it.
@@ -102,7 +111,13 @@ func (l Letter) Unattended() Letter {
 }
 
 // IsRepeatable reports whether the same text counts as a repeat of the letter.
-func (l Letter) IsRepeatable() bool { return l.State != GivenUp && !l.Superseded && !l.IsForgotten() }
+func (l Letter) IsRepeatable() bool {
+	return l.State != GivenUp && !l.Superseded && !l.IsForgotten() && !l.IsTooLate()
+}
+
+// IsTooLate reports whether the letter is in parts, and has expired. It gets no last try, because its recipient may have
+// removed the first parts.
+func (l Letter) IsTooLate() bool { return l.Upload != nil && l.IsExpired() }
 
 // IsOpen reports whether the letter may still be delivered.
 func (l Letter) IsOpen() bool { return l.State == Started || l.State == Waiting }
@@ -137,7 +152,7 @@ func (o Outbox) IDs() (ids []string, err error) {
 		return nil, nil
 	}
 	for _, f := range files {
-		id := strings.TrimSuffix(f.Name(), lockSuffix)
+		id := strings.TrimSuffix(strings.TrimSuffix(f.Name(), lockSuffix), partsSuffix)
 		if digest, err := hex.DecodeString(id); err == nil && len(digest) == sha256.Size {
 			ids = append(ids, id)
 		}
@@ -160,11 +175,15 @@ func (o Outbox) Letter(id string) (Letter, error) {
 		return Letter{}, err
 	}
 	line, err := bufio.NewReader(f).ReadBytes('\n')
-	l := Letter{ID: id, Since: stat.ModTime(), Size: stat.Size() - int64(len(line))}
-	if err := cmp.Or(err, json.Unmarshal(line, &l)); err != nil {
+	s := stored{Letter: Letter{ID: id, Since: stat.ModTime(), Size: stat.Size() - int64(len(line))}}
+	if err := cmp.Or(err, json.Unmarshal(line, &s)); err != nil {
 		return Letter{}, fmt.Errorf("%s is damaged: %w", f.Name(), err)
 	}
+	l := s.Letter
 	isWhole := l.IsOpen() && l.Size > 0 || l.State == Sent || l.State == GivenUp
+	if l.Upload != nil {
+		l.To, l.Size, isWhole = s.Recipient, l.Size+l.Upload.Size(), isWhole && l.Upload.isValid()
+	}
 	if !isWhole || l.To == "" {
 		return Letter{}, fmt.Errorf("%s is damaged, or from a later release", f.Name())
 	}

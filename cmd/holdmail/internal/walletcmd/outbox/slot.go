@@ -76,9 +76,12 @@ func (s *Slot) inPlace() error {
 	return nil
 }
 
-// Unlock ends the use of the slot.
+// Unlock ends the use of the slot. It removes parts that have no letter.
 func (s *Slot) Unlock() {
 	if s.inPlace() == nil {
+		if s.box.hasStrayParts(s.id) {
+			s.box.RemoveParts(s.id) // RemoveLeftovers tries again
+		}
 		durable.Remove(s.lock.Name()) // one that stays is used again
 	}
 	s.lock.Close()
@@ -98,18 +101,35 @@ func (s *Slot) UnlockUntilNextTry() {
 
 // Load returns the letter and its envelope. The error is fs.ErrNotExist if the slot is empty.
 func (s *Slot) Load() (Letter, []byte, error) {
+	l, envelope, err := s.load()
+	return l.Unattended(), envelope, err
+}
+
+func (s *Slot) load() (Letter, []byte, error) {
 	l, err := s.box.Letter(s.id)
 	if err != nil {
 		return Letter{}, nil, err
 	}
 	saved, err := os.ReadFile(s.box.path(s.id))
 	_, envelope, _ := bytes.Cut(saved, []byte("\n"))
-	return l.Unattended(), envelope, err
+	return l, envelope, err
 }
 
 // Save puts a letter into the slot. It is on the disk when Save returns nil.
 func (s *Slot) Save(l Letter, envelope []byte) error {
-	line, err := json.Marshal(l)
+	err := s.save(l, envelope)
+	if durable.IsFull(err) && l.State == Sent && s.box.RemoveParts(s.id) == nil {
+		return s.save(l, envelope)
+	}
+	return err
+}
+
+func (s *Slot) save(l Letter, envelope []byte) error {
+	content := stored{Letter: l}
+	if l.Upload != nil {
+		content.To, content.Recipient = "", l.To
+	}
+	line, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}
@@ -145,7 +165,10 @@ func (s *Slot) Remove() error {
 
 // RemoveLeftovers removes the stale lock file of a letter, and any partial file that a killed command has left with it.
 // It does nothing while a command holds the lock.
-func (o Outbox) RemoveLeftovers(id string) { o.IsBusy(id) }
+func (o Outbox) RemoveLeftovers(id string) {
+	o.IsBusy(id)
+	o.RemoveStrayParts(id)
+}
 
 // IsBusy reports whether a command holds the lock of a letter. It finds out by taking and releasing the lock, which also
 // removes any leftovers.
@@ -158,4 +181,9 @@ func (o Outbox) IsBusy(id string) bool {
 		slot.Unlock()
 	}
 	return errors.Is(err, ErrBusy)
+}
+
+// IsSending reports whether a letter's own send is at work on it, or whether any command uploads its parts.
+func (o Outbox) IsSending(l Letter) bool {
+	return (l.State == Started || l.Upload != nil) && o.IsBusy(l.ID)
 }

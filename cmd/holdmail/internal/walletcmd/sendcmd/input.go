@@ -22,16 +22,15 @@ func readDraft(ctx context.Context, text *string, files []string) (d sending.Dra
 	if files, err = expandPatterns(files); err != nil {
 		return d, err
 	}
-	left := sending.MaxDraftBytes
+	left, isLarge := sending.MaxWholeBytes, sizeOf(files) > sending.MaxWholeBytes
 	for _, path := range files {
-		content, err := readAttachment(ctx, path, left)
+		inMemory, err := attach(ctx, &d, path, isLarge, left)
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
 			return d, fmt.Errorf("cannot attach %s, so nothing was sent: %w", path, failed.Err)
 		} else if err != nil {
 			return d, err
 		}
-		left -= len(content)
-		d.Attach(filepath.Base(path), content)
+		left -= inMemory
 	}
 	typing := cli.IsTerminal(os.Stdin)
 	switch {
@@ -41,14 +40,14 @@ func readDraft(ctx context.Context, text *string, files []string) (d sending.Dra
 		if typing {
 			fmt.Fprintln(os.Stderr, "Type the message, and end it with", cli.EndOfInput, "on a line of its own.")
 		}
-		if d.Text, err = readText(ctx, left); err == nil && typing {
+		if d.Text, err = readText(ctx, sending.MaxWholeBytes); err == nil && typing {
 			err = cli.EndedByInterrupt(ctx)
 		}
 	}
 	switch {
 	case err != nil:
 		return d, err
-	case len(d.Text) > left:
+	case len(d.Text) > sending.MaxWholeBytes:
 		return d, sending.ErrDraftSize
 	case !utf8.ValidString(d.Text):
 		return d, errNotText
@@ -95,21 +94,38 @@ func isWideOrBinary(saved []byte) bool {
 	return 3*controls > len(saved) || len(saved)%2 == 0 && (bytes.HasSuffix(saved, []byte("\n\x00")) || bytes.HasSuffix(saved, []byte("\x00\n")))
 }
 
-func readAttachment(ctx context.Context, path string, maxBytes int) ([]byte, error) {
+// sizeOf returns the size of those files that have one, in bytes.
+func sizeOf(files []string) (sum int64) {
+	for _, path := range files {
+		if stat, err := os.Stat(path); err == nil && stat.Mode().IsRegular() {
+			sum += stat.Size()
+		}
+	}
+	return sum
+}
+
+// attach adds a file to a draft, and returns how many bytes of it are in memory. That may be maxBytes. If the files are
+// large together, or this one is, only a pipe is read at once.
+func attach(ctx context.Context, d *sending.Draft, path string, isLarge bool, maxBytes int) (inMemory int, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
 	defer f.Close()
 	switch stat, err := f.Stat(); {
 	case err != nil:
-		return nil, err
+		return 0, err
 	case stat.IsDir():
-		return nil, fmt.Errorf("%s is a folder: attach its files, or an archive of it", path)
-	case stat.Size() > int64(maxBytes):
-		return nil, sending.ErrDraftSize
+		return 0, fmt.Errorf("%s is a folder: attach its files, or an archive of it", path)
+	case stat.Mode().IsRegular() && stat.Size() > 0 && (isLarge || stat.Size() > int64(maxBytes)): // the files of /proc have no size
+		d.AttachReader(filepath.Base(path), stat.Size(), func() (io.ReadCloser, error) { return os.Open(path) })
+		return 0, nil
 	}
-	return readUpTo(ctx, f, maxBytes)
+	content, err := readUpTo(ctx, f, maxBytes)
+	if err == nil {
+		d.Attach(filepath.Base(path), content)
+	}
+	return len(content), err
 }
 
 // readUpTo reads all of a file, which may be a terminal.

@@ -2,11 +2,9 @@ package sendcmd
 
 import (
 	"os"
-	"reflect"
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -66,36 +64,29 @@ func TestAMissingAttachmentIsNamedAsOne(t *testing.T) {
 	wallettest.WantError(t, err, "cannot attach missing.jpg, so nothing was sent: ")
 }
 
-func TestAttachmentsOfADraft(t *testing.T) {
-	const png = "\x89PNG\r\n\x1a\n"
-	got, err := readDraft(t.Context(), new(""), []string{wallettest.WriteFile(t, "photo.txt", png), wallettest.WriteFile(t, "café.txt", "hi")})
-	want := []didcrypt.Attachment{
-		{Filename: "photo.txt", MediaType: "image/png", Content: []byte(png)},
-		{Filename: "café.txt", MediaType: "text/plain", Content: []byte("hi")},
-	}
-	if err != nil || !reflect.DeepEqual(got.Attachments, want) {
-		t.Errorf("attachments = %+v, %v; want %+v", got.Attachments, err, want)
-	}
-}
-
-func TestLimitsOfADraft(t *testing.T) {
-	almostFull, twoBytes := wallettest.WriteFile(t, "large", strings.Repeat("x", sending.MaxDraftBytes-1)), wallettest.WriteFile(t, "small", "xx")
+func TestOnlyTheTextOfADraftHasALimit(t *testing.T) {
+	const limit = sending.MaxWholeBytes
+	full, twoBytes := wallettest.WriteFile(t, "large", strings.Repeat("x", limit)), wallettest.WriteFile(t, "small", "xx")
 	for _, tt := range []struct {
 		name, text, stdin string
 		files             []string
+		bytes             int64
 		err               string
 	}{
-		{"exactly the limit", "x", "", []string{almostFull}, ""},
-		{"the text counts", "xx", "", []string{almostFull}, "too large"},
-		{"standard input counts", "-", "xx", []string{almostFull}, "too large"},
-		{"the files count together", "", "", []string{almostFull, twoBytes}, "too large"},
-		{"a folder", "x", "", []string{t.TempDir()}, "is a folder"},
-		{"a missing file", "x", "", []string{twoBytes + ".missing"}, "small.missing"},
+		{"a text beside full files", "xx", "", []string{full}, limit + 2, ""},
+		{"large files", "", "", []string{full, twoBytes, full}, 2*limit + 2, ""},
+		{"the longest text", "-", strings.Repeat("x", limit), []string{twoBytes}, limit + 2, ""},
+		{"a longer text", "-", strings.Repeat("x", limit+1), nil, 0, "save that as a file"},
+		{"a folder", "x", "", []string{t.TempDir()}, 0, "is a folder"},
+		{"a missing file", "x", "", []string{full, twoBytes, twoBytes + ".missing"}, 0, "small.missing"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			setStdin(t, tt.stdin)
-			_, err := readDraft(t.Context(), &tt.text, tt.files)
+			d, err := readDraft(t.Context(), &tt.text, tt.files)
 			wallettest.WantError(t, err, tt.err)
+			if err == nil && d.Bytes() != tt.bytes {
+				t.Errorf("the draft has %d bytes, want %d", d.Bytes(), tt.bytes)
+			}
 		})
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 // Outbox lists, sends and cancels the letters that send has not delivered.
 type Outbox struct {
-	Cancel []string `placeholder:"ID" help:"Cancel the message with this id. Repeat the flag for several. \"all\" cancels every message that has not been sent, and \"given-up\" only those in that state."`
+	Cancel []string `placeholder:"ID" help:"Cancel the message with this id, also during its upload. Repeat the flag for several. \"all\" cancels every message that has not been sent, and \"given-up\" only those in that state."`
 	Send   bool     `help:"Try the waiting messages, and fetch no mail. This prints nothing if none waits, and exits with 75 while one still does."`
 	wallet.MailFlags
 }
@@ -32,7 +32,8 @@ func (o Outbox) Validate() error {
 // Help is shown below the summary of the command.
 func (Outbox) Help() string {
 	return `A message waits in the outbox for seven days if the recipient's relay is down or busy. Each "holdmail send" and
-"holdmail read" tries it again, and "holdmail read --follow" keeps trying. Nothing is sent while no command runs.`
+"holdmail read" tries it again, and "holdmail read --follow" keeps trying. Nothing is sent while no command runs.
+Files above 16 MiB go on only with --send, "holdmail read --follow" or the inbox, or if you repeat their command.`
 }
 
 // Run lists, sends or cancels the letters. Only --send uses the network.

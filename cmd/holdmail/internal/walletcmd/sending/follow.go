@@ -33,9 +33,9 @@ type schedule struct {
 	// running.
 	round *transport.Silences
 
-	letters int  // the length of the queue at the last update
-	isDown  bool // the last attempt could not reach its proxy
-	isOpen  bool // no letter left by the last attempt suggests that a new one would fail
+	letters []string // the ids in the queue at the last update
+	isDown  bool     // the last attempt could not reach its proxy
+	isOpen  bool     // no letter left by the last attempt suggests that a new one would fail
 }
 
 // failed schedules the next attempt. It reports whether more letters wait than after the last one, which calls for a new warning.
@@ -51,14 +51,25 @@ func (s *schedule) failed(d delay, now time.Time) (isNews bool) {
 }
 
 // update resets the backoff when the queue gains a letter, unless the last attempt suggests that it would fail too.
+// A letter that has had no attempt of its own gets one at once, as from a send.
 func (s *schedule) update(q queue) {
 	if s.running {
 		return
 	}
-	if s.isOpen && len(q) > s.letters {
-		s.due, s.pause = time.Time{}, 0
+	known := s.letters
+	s.letters = nil
+	for i, e := range q {
+		s.letters = append(s.letters, e.ID)
+		if slices.Contains(known, e.ID) {
+			continue
+		}
+		if isUntried(e.Letter) {
+			q[:i].makeWayFor(e)
+		}
+		if isUntried(e.Letter) || s.isOpen {
+			s.due, s.pause = time.Time{}, 0
+		}
 	}
-	s.letters = len(q)
 }
 
 // isDue reports whether the queue is idle and its backoff has ended. A due time too far ahead means that the clock was set

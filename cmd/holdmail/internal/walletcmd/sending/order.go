@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 // goesBefore reports whether e must be sent before newer. A letter less than half as large may overtake e, because a full
@@ -22,9 +24,9 @@ func (e entry) goesBefore(newer entry) bool {
 }
 
 // delaysAll reports whether an unsent letter waits for a reason that may affect any letter to this recipient. A size limit
-// or a doubtful refusal may concern one letter only.
+// or a doubtful refusal may concern one letter only, and a letter that was left to another command has not failed.
 func (left queue) delaysAll() bool {
-	return slices.ContainsFunc(left, func(e entry) bool { return !e.TooLarge && !e.doubtful })
+	return slices.ContainsFunc(left, func(e entry) bool { return !e.TooLarge && !e.doubtful && !errors.Is(e.cause, errLeft) })
 }
 
 // blockerOf returns the first unsent letter that newer must wait behind. A letter that just failed blocks only letters
@@ -40,13 +42,66 @@ func (left queue) blockerOf(newer entry) (entry, bool) {
 	return entry{}, false
 }
 
-// endPauses clears the backoff of all letters in q if one of them must go before newer, the letter being sent now. A
-// backoff would save little, because this send is about to upload a similar amount anyway.
-func (q queue) endPauses(newer entry) {
-	if slices.ContainsFunc(q, func(e entry) bool { return e.goesBefore(newer) }) {
+// makeWayFor marks the letters in q that must go before newer, the letter being sent now. If there is one, it clears the
+// backoff of all. A backoff would save little, because this send is about to upload a similar amount anyway.
+func (q queue) makeWayFor(newer entry) {
+	followers := queue{newer}
+	for i, e := range slices.Backward(q) {
+		if q[i].isAwaited = slices.ContainsFunc(followers, e.goesBefore); q[i].isAwaited {
+			followers = append(followers, e)
+		}
+	}
+	if len(followers) > 1 {
 		for i := range q {
 			q[i].NextTry = time.Time{}
 		}
+	}
+}
+
+var errLeft = errors.New("this command leaves large files alone")
+
+// isLarge reports whether the upload of a letter would hold up a command that has other work.
+func isLarge(l outbox.Letter) bool { return l.Upload != nil && l.Upload.Bytes > MaxWholeBytes }
+
+// uploadsAll reports whether the command is there to send what waits, however long that takes.
+func (p Retrier) uploadsAll() bool { return p.follows || p.onlySends }
+
+// leftToOthers returns an error if a letter is too large for this command, or for the time of an upload.
+func (p Retrier) leftToOthers(e entry) error {
+	switch {
+	case p.during != nil && (e.Upload != nil || e.Draft || p.during.goesBefore(e)):
+		return errLeft
+	case p.uploadsAll() || e.isAwaited || !isLarge(e.Letter):
+		return nil
+	case e.box.IsBusy(e.ID):
+		return cli.Temporary(outbox.ErrBusy)
+	}
+	return fmt.Errorf("%w; to upload them, run: %s", errLeft, p.sendCommand())
+}
+
+// letOvertake tries the letters that need not follow an upload, also those that begin to wait meanwhile, until stop is
+// called. Their failures are left to the command's next look at them.
+func (p Retrier) letOvertake(ctx context.Context, upload entry) (stop func()) {
+	p.during = &upload
+	stopped, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		var plans map[string]*schedule
+		for ended := error(nil); ended == nil; ended = transport.Sleep(stopped, outboxInterval) {
+			queues, _ := p.pruneAndQueue(func(l outbox.Letter) bool {
+				return l.ID != upload.ID && l.To.Canonical() == upload.To.Canonical()
+			})
+			plans = plansFor(queues, plans)
+			for _, q := range queues {
+				if plan := plans[q[0].queueName()]; plan.isDue(time.Now()) {
+					plan.failed(delayOf(p.tryQueue(ctx, q)), time.Now())
+				}
+			}
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
 	}
 }
 
@@ -56,13 +111,13 @@ func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.
 	p, tell := p.withOutage()
 	defer tell()
 	own := entry{Letter: o.letter}
-	own.Size = int64(len(o.envelope))
+	own.Size = o.size()
 	var warnings []string
 	err = o.Retry(ctx, func() error {
 		var queues []queue
 		queues, warnings = p.pruneAndQueue(chosen)
 		older := slices.Concat(queues...)
-		older.endPauses(own)
+		older.makeWayFor(own)
 		left = p.tryQueue(ctx, older)
 		p.until = o.Until // only the first round is exempt from the deadline
 		// Only temporary errors block o. After any other, such as a proxy's size limit, o gets its own attempt.
@@ -99,7 +154,7 @@ func (o *outgoing) keepOrder(p Retrier, chosen func(outbox.Letter) bool, own ent
 		}
 		queues, _ := p.pruneAndQueue(chosen) // sendOlder has printed the warnings
 		older := slices.Concat(queues...)
-		older.endPauses(own)
+		older.makeWayFor(own)
 		p.tryQueue(ctx, older)
 		return context.Cause(ctx)
 	}

@@ -210,7 +210,7 @@ func TestSendRetriesTheOlderLetterInPlaceOfItsOwn(t *testing.T) {
 	p := newPenPals(t, relayOff)
 	leave(t, p.letter(2))
 	older := p.retrier().entries()[0]
-	o := outgoing{letter: older.Letter, envelope: make([]byte, older.Size)}
+	o := outgoing{parcel: parcel{letter: older.Letter, envelope: make([]byte, older.Size)}}
 	o.Until = time.Now().Add(time.Hour)
 	o.Pause = func(context.Context, time.Duration, error) error {
 		p.theirs.answer.Store(stored)
@@ -241,7 +241,7 @@ func TestFollowTriesANewLetterAtOnceAfterARefusal(t *testing.T) {
 	p := newPenPals(t, unexplained)
 	leave(t, p.letter(2))
 	q := queue(p.retrier().entries())
-	plan := schedule{letters: 1}
+	plan := schedule{letters: []string{q[0].ID}}
 	plan.failed(delayOf(p.retrier().tryQueue(t.Context(), q)), time.Now().Add(time.Minute))
 	plan.update(append(q, entry{}))
 	if !plan.isDue(time.Now()) {

@@ -47,7 +47,7 @@ func (p Retrier) allEntries() ([]entry, error) {
 }
 
 func (e entry) listed() Listed {
-	isSending := e.State == outbox.Started && e.box.IsBusy(e.ID)
+	isSending := e.box.IsSending(e.Letter)
 	if !isSending {
 		e.Letter = e.Unattended()
 	}
@@ -55,12 +55,17 @@ func (e entry) listed() Listed {
 	switch {
 	case e.err != nil:
 		l.State, l.Since, l.Reason = "damaged", time.Time{}, e.err.Error()
+	case e.IsTooLate():
+		l.State, l.Reason = "expired", "the next send or read gives it up"
 	case e.State == outbox.Waiting && e.IsExpired():
 		l.State, l.Reason = "expired", "it gets one more try; at first, "+e.Reason
 	case isSending:
-		l.State = "sending"
+		l.State, l.Reason = "sending", ""
 	case e.State == outbox.Started:
 		l.State, l.Reason = "interrupted", "it goes only if you repeat its command"
+	}
+	if u := e.Upload; u != nil {
+		l.Reason = strings.TrimSuffix(fmt.Sprintf("%s of %s uploaded; %s", cli.FileSize(u.Uploaded()), cli.FileSize(u.Bytes), l.Reason), "; ")
 	}
 	return l
 }
@@ -77,8 +82,11 @@ func (p Retrier) SendWaiting(ctx context.Context) error {
 	for _, e := range entries {
 		wasOpen[e.ID] = e.IsOpen()
 	}
-	p.retry(ctx, func(l outbox.Letter) bool { return l.Unattended().State != outbox.Started })
-	waits := func(e entry) bool { return e.State == outbox.Waiting || e.Again && isInterrupted(e) }
+	p.retry(ctx, func(l outbox.Letter) bool { return l.Unattended().State != outbox.Started || l.IsTooLate() })
+	waits := func(e entry) bool {
+		isCancelled := e.Upload != nil && !e.box.HasParts(e.ID)
+		return !isCancelled && (e.State == outbox.Waiting || e.Again && isInterrupted(e))
+	}
 	switch left := p.entries(); {
 	case slices.ContainsFunc(left, waits):
 		return cli.Temporary(errors.New("mail still waits in the outbox"))
@@ -116,11 +124,18 @@ func cancel(ctx context.Context, entries []entry, names []string) error {
 			return fmt.Errorf("no message has the id %s: \"holdmail outbox\" lists them", displayname.Quote(name))
 		}
 	}
-	var errs []error
+	var chosen []entry
 	for _, e := range entries {
-		if slices.ContainsFunc(names, func(name string) bool { return means(name, e) }) {
-			errs = append(errs, cancelLetter(ctx, e))
+		if !slices.ContainsFunc(names, func(name string) bool { return means(name, e) }) {
+			continue
 		}
+		if chosen = append(chosen, e); e.Upload != nil {
+			e.box.RemoveParts(e.ID) // this stops an upload; after a failure, cancelLetter waits for its end
+		}
+	}
+	var errs []error
+	for _, e := range chosen {
+		errs = append(errs, cancelLetter(ctx, e))
 	}
 	return cli.Interrupted(ctx, errors.Join(errs...))
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
@@ -24,16 +23,15 @@ import (
 
 const (
 	waitsInOutbox = "the message waits in the outbox for seven days, and each send and read tries it again"
+	stillWaits    = "the message still waits in the outbox, as it did before"
 	sendAsNew     = "to send the same text as a new message, run the command again; a send or reply with --again is never a repeat"
 )
 
 // outgoing is the letter that this command sends. Its envelope is saved before the first attempt, so that a repeat of the
 // command sends the same bytes, even after a crash. The recipient drops duplicate envelopes.
 type outgoing struct {
-	letterSender
-	draft      Draft
+	parcel
 	to         contacts.Contact
-	party      did.Party
 	errLookup  error // why party cannot be looked up at the moment, or nil
 	lookupTime time.Duration
 	mail       inbox.Inbox
@@ -44,13 +42,10 @@ type outgoing struct {
 	// leavesOthers means that the caller tries the letters to other recipients.
 	leavesOthers bool
 
-	hashed    fingerprint  // of the draft
-	at        entry        // the letter's location; only box and ID are set
-	slot      *outbox.Slot // nil if the outbox cannot be used
-	errSave   error        // why the envelope is not on the disk, or nil
-	letter    outbox.Letter
-	envelope  []byte
-	isPacked  bool          // this command built the envelope, so its message id is draft.id
+	hashed    fingerprint   // of the draft
+	at        entry         // the letter's location; only box and ID are set
+	chosen    *choice       // nil until the relays have been asked
+	held      try           // has an error if the relays have shown that a post is in vain
 	hasCopied bool          // this command has saved the copy
 	earlier   outbox.Letter // the letter that this one repeats, or the zero value
 
@@ -60,6 +55,10 @@ type outgoing struct {
 // send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and newer ones last.
 // Letters to others are retried concurrently, so that neither waits for the other's relay.
 func (o *outgoing) send(ctx context.Context, p Retrier) error {
+	defer o.hangUp()
+	if err := o.untimed(func() error { return o.draft.read(ctx) }); err != nil {
+		return err
+	}
 	o.hashed = o.draft.fingerprint(o.options.Labels)
 	box, id := o.locate(p)
 	o.at = entry{Letter: outbox.Letter{ID: id}, box: box, warnings: o.Warnings}
@@ -67,18 +66,22 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	p, tell := p.withOutage()
+	defer tell()
+	o.retrier, o.keep = p, o.saveAnew
 	err := o.prepare(ctx, p)
-	if err == nil {
+	switch {
+	case err == nil:
 		o.keepCopy()
-	} else {
+	case o.earlier.State == outbox.Waiting:
+		err = fmt.Errorf("%w; %s", err, stillWaits)
+	default:
 		o.endFirstTry(sent.NotSent)
 	}
 	isForRecipient := func(l outbox.Letter) bool { return l.To.Canonical() == o.to.DID.Canonical() }
 	isOlder := func(l outbox.Letter) bool {
 		return l.ID != id && isForRecipient(l) && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
 	}
-	p, tell := p.withOutage()
-	defer tell()
 	others := p
 	others.until = o.Until
 	var meanwhile sync.WaitGroup
@@ -87,11 +90,11 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 		meanwhile.Go(func() { others.retry(ctx, func(l outbox.Letter) bool { return l.ID != id && !isForRecipient(l) }) })
 	}
 	newerMayGo := false
-	if err == nil {
+	if err == nil && !o.isLeftToRetrier() {
 		var left queue
 		var t try
 		if left, t.err = o.sendOlder(ctx, p, isOlder); t.err == nil {
-			t = o.try(ctx, p.Silences)
+			t = o.try(ctx)
 		}
 		if t.err == nil && o.earlier.State == "" {
 			p.supersede(isOlder)
@@ -113,6 +116,16 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	}
 	return err
 }
+
+// untimed calls work, whose time does not count towards --retry.
+func (o *outgoing) untimed(work func() error) error {
+	t := timed(work)
+	o.Until = o.Until.Add(t.delay)
+	return t.err
+}
+
+// isLeftToRetrier reports whether the letter waits for its first try.
+func (o *outgoing) isLeftToRetrier() bool { return o.leavesUpload && o.letter.Upload != nil }
 
 // locate returns the outbox and id for the letter. A repeat uses the original letter's, even if the identity has been
 // replaced since.
@@ -136,7 +149,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	earlier := o.loadEarlier()
 	o.keepSender(ctx, p)
 	o.keepTor(ctx, p)
-	o.letter = outbox.Letter{State: outbox.Started, Since: time.Now(), To: o.to.DID, Name: o.to.Name, Options: o.options, Keys: keysOf(o.party)}
+	o.letter = outbox.Letter{ID: o.at.ID, State: outbox.Started, Since: time.Now(), To: o.to.DID, Name: o.to.Name, Options: o.options, Keys: keysOf(o.party)}
 	o.letter.Again = o.draft.salt != ""
 	if o.Identity != nil {
 		o.letter.Identity = o.Identity.DID()
@@ -149,27 +162,64 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	if o.earlier.State != "" && !o.earlier.Draft && (o.errLookup != nil || hasKeys(o.party, o.earlier.Keys)) {
 		o.letter.Keys = o.earlier.Keys
 		o.envelope = earlier
+		if o.earlier.Upload != nil { // a repeat does not prolong the time in which the recipient keeps the first parts
+			o.letter.Upload, o.letter.Since = o.earlier.Upload, o.earlier.Since
+		}
 		return nil
 	}
-	if o.errLookup != nil && o.noOutbox {
+	return o.packAnew(ctx)
+}
+
+// packAnew encrypts and saves the draft, unless a send without the outbox has left its envelope.
+func (o *outgoing) packAnew(ctx context.Context) error {
+	if o.errLookup != nil && o.noOutbox && !o.draft.isLarge() {
 		return nil // there is nothing to send or to keep
 	}
-	o.draft.id, o.isPacked = uuid.NewString(), true
-	o.addHeader(ctx)
-	if o.errLookup != nil {
-		o.letter.Draft = true
-		if o.envelope, err = o.seal(o.draft); err != nil {
-			return notKept(o.errLookup, err)
-		}
-	} else if o.envelope = o.loadUnsent(); o.envelope != nil {
+	if o.errLookup == nil {
+		o.envelope = o.loadUnsent()
+	}
+	if o.envelope != nil {
 		o.earlier.State = outbox.Started
-		o.isPacked = false
-	} else if o.envelope, err = o.encrypt(o.draft, time.Now(), o.party); err != nil {
+		o.startCopy()
+		o.save()
+		return nil
+	}
+	o.draft.id = uuid.NewString()
+	o.addHeader(ctx)
+	c := o.chooseOnce(ctx)
+	if c.shape == unfitting {
+		return c.held.err
+	}
+	err := o.untimed(func() error { return o.pack(ctx, c) })
+	switch {
+	case err != nil && c.shape == sealed:
+		return notKept(c.held.err, err)
+	case err != nil:
 		return err
 	}
+	o.held = c.held
 	o.startCopy()
-	o.save()
+	if err := o.saveAnew(); err != nil && c.shape == inParts {
+		o.discardCopy()
+		return err
+	}
 	return nil
+}
+
+// chooseOnce returns the shape for the draft. Only its first call asks the relays.
+func (o *outgoing) chooseOnce(ctx context.Context) choice {
+	hasKey := o.Identity != nil && o.Identity.AgreementKey() != nil
+	o.mayWaitSealed = hasKey && (!o.noOutbox || o.earlier.State == outbox.Waiting)
+	switch {
+	case o.chosen != nil:
+	case o.errLookup == nil:
+		o.chosen = new(o.choose(ctx, false))
+	case o.draft.isLarge():
+		o.chosen = &choice{held: try{err: withoutParts(errNeedsLookup)}}
+	default:
+		o.chosen = &choice{shape: sealed, held: try{err: o.errLookup}}
+	}
+	return *o.chosen
 }
 
 // loadEarlier loads the letter that this one repeats into o.earlier, and returns its envelope. It returns nil for a new letter.
@@ -177,7 +227,7 @@ func (o *outgoing) loadEarlier() []byte {
 	var last outbox.Letter
 	if o.slot != nil {
 		l, envelope, err := o.slot.Load()
-		if err == nil && l.IsRepeatable() {
+		if err == nil && l.IsRepeatable() && (l.Upload == nil || o.slot.CheckParts() == nil) {
 			o.earlier = l
 			return envelope
 		}
@@ -225,11 +275,28 @@ func (o *outgoing) changeOptions(ctx context.Context, options outbox.Options, se
 
 func (o *outgoing) unsent() inbox.Unsent { return o.mail.Unsent(o.hashed.digest(o.from(), o.party)) }
 
+// saveAnew saves a letter that has just got its shape. Its error is about a letter in parts, which cannot go without the outbox.
+func (o *outgoing) saveAnew() error {
+	if o.isLeftToRetrier() {
+		o.letter.State = outbox.Waiting
+	}
+	if o.save(); o.errSave != nil && !o.isForgetful() {
+		return o.unsaved(o.errSave)
+	}
+	if o.letter.Upload != nil {
+		o.unsent().Forget() // the file rarely exists, and expires if this fails
+	}
+	return nil
+}
+
+// isForgetful reports whether nothing of the letter may stay.
+func (o *outgoing) isForgetful() bool { return o.noOutbox && o.letter.Again }
+
 func (o *outgoing) save() {
 	switch {
-	case o.noOutbox && o.letter.Again:
+	case o.isForgetful():
 		o.errSave = errors.New("--again makes a new message each time")
-	case o.noOutbox && o.earlier.State != outbox.Waiting:
+	case o.noOutbox && o.earlier.State != outbox.Waiting && o.letter.Upload == nil:
 		o.errSave = o.unsent().Keep(o.envelope)
 	case o.slot != nil:
 		o.errSave = o.slot.Save(o.letter, o.envelope)
@@ -239,25 +306,32 @@ func (o *outgoing) save() {
 	}
 }
 
-func (o *outgoing) try(ctx context.Context, silences *transport.Silences) try {
-	switch {
-	case o.earlier.State == outbox.Sent:
+func (o *outgoing) try(ctx context.Context) try {
+	if o.earlier.State == outbox.Sent {
 		return try{}
-	case o.errLookup != nil:
-		return try{err: o.errLookup, delay: o.lookupTime}
 	}
-	o.letter.NoFallback = true
-	o.OnFallback = func() { o.letter.NoFallback = false }
-	t := o.deliver(ctx, o.party, o.envelope, silences)
+	t := o.held
+	if t.err = cmp.Or(t.err, o.errLookup); t.err == nil {
+		o.letter.NoFallback = true
+		o.OnFallback = func() { o.letter.NoFallback = false }
+		t = o.post(ctx)
+	}
+	_, noForm := o.to.DID.Party()
+	if isKept := !o.isPacked || t.mayHaveArrived; isKept && t.tooLarge && o.letter.Upload == nil && o.draft.fileBytes() > 0 && noForm == nil {
+		t.err = fmt.Errorf("%w; it may have arrived before, so only as a new message, with --again, can its files go in parts", t.err)
+	}
 	t.delay += o.lookupTime
 	return t
 }
 
 // conclude settles the letter after attempt t, updates the outbox, and returns the command's error.
 func (o *outgoing) conclude(ctx context.Context, t try) error {
-	hasWaited := o.earlier.State == outbox.Waiting
+	if o.isLeftToRetrier() || errors.Is(t.err, errCancelled) {
+		return t.err
+	}
+	hasWaited, isInParts := o.earlier.State == outbox.Waiting, o.letter.Upload != nil
 	t.bySend, t.interrupted, t.otherOptions = true, ctx.Err() != nil, hasWaited && !hasSameOptions(o.earlier, o.letter)
-	o.letter.Size = int64(len(o.envelope))
+	o.letter.Size = o.size()
 	o.letter = settle(o.letter, t, time.Now())
 	switch {
 	case o.letter.State == outbox.Sent:
@@ -267,15 +341,19 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 	case o.letter.State == outbox.Started && o.errSave != nil:
 		return fmt.Errorf("%w; the message may have arrived, so a repeat may show it twice: %v", t.err, o.errSave)
 	case o.letter.State == outbox.Started && o.letter.Again:
-		return cli.Temporary(fmt.Errorf("%w; %s", t.err, waitsInOutbox))
+		return cli.Temporary(o.waiting(t.err))
 	case o.letter.State == outbox.Started:
 		return fmt.Errorf("%w; the message may not have arrived: repeat the command to send it, and it is shown once", t.err)
+	case o.letter.State == outbox.GivenUp && isLost(t.err):
+		return o.giveUp(t.err)
 	case o.letter.State == outbox.GivenUp:
 		if o.earlier.State == "" {
 			o.forget()
 		}
 		o.endFirstTry(sent.Refused)
 		return t.err
+	case o.noOutbox && isInParts && !o.isForgetful():
+		return fmt.Errorf("%w; the upload goes on only if you repeat the command %s", t.err, whenAgain(t.err))
 	case o.noOutbox:
 		o.endFirstTry(sent.NotSent)
 		return fmt.Errorf("%w; the message is not put into the outbox, so send it again %s", t.err, whenAgain(t.err))
@@ -286,21 +364,39 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 		return notKept(t.err, o.errSave)
 	}
 	o.unsent().Forget() // the file rarely exists, and expires if this fails
-	return fmt.Errorf("%w; %s", t.err, waitsInOutbox)
+	return o.waiting(t.err)
+}
+
+// waiting adds to an error that the letter waits, and what sends it.
+func (o *outgoing) waiting(err error) error {
+	if isLarge(o.letter) {
+		return fmt.Errorf("%w; the message and its files wait in the outbox for seven days; to go on with the upload, run: %s", err, o.retrier.sendCommand())
+	}
+	return fmt.Errorf("%w; %s", err, waitsInOutbox)
+}
+
+// giveUp saves that the letter is given up, and adds that to the error.
+func (o *outgoing) giveUp(err error) error {
+	if !o.isForgetful() {
+		finish(o.slot, entry{Letter: o.letter, box: o.at.box, warnings: o.Warnings}, o.letter)
+	}
+	if isLost(err) {
+		return fmt.Errorf("the message is given up, because %w; repeat the command to send it anew", err)
+	}
+	return fmt.Errorf("%w; the message is given up", err)
 }
 
 // concludeRepeat is conclude for a failed repeat of a waiting letter. The repeat's options replace the saved ones only if
 // a first send with them would have been queued.
 func (o *outgoing) concludeRepeat(t try) error {
 	if o.letter.State == outbox.GivenUp {
-		finish(o.slot, entry{Letter: o.earlier, box: o.at.box, warnings: o.Warnings}, o.letter)
-		return fmt.Errorf("%w; the message is given up", t.err)
+		return o.giveUp(t.err)
 	}
-	keepsOptions := t.otherOptions && (o.noOutbox || !cli.IsTemporary(t.err))
+	keepsOptions := t.otherOptions && (o.noOutbox || !cli.IsTemporary(t.err) || isUnfit(t.err))
 	if !t.interrupted && !keepsOptions && o.envelope != nil {
 		o.save() // if saving fails, the previously saved letter still waits
 	}
-	return fmt.Errorf("%w; the message still waits in the outbox, as it did before", t.err)
+	return fmt.Errorf("%w; %s", t.err, stillWaits)
 }
 
 // confirm prints that the letter was sent, and only then removes it from the outbox. If printing fails, a repeat of the
@@ -364,96 +460,5 @@ func awaitSlot(ctx context.Context, box outbox.Outbox, id string) (*outbox.Slot,
 		if err := transport.Sleep(ctx, pause); err != nil {
 			return nil, err
 		}
-	}
-}
-
-// copy returns the place for the sender's copy of a letter.
-func (e entry) copy() sent.Slot { return sent.Beside(e.box).Slot(e.ID) }
-
-// dueCopy returns the sender's copy of the letter. It reports false if none is wanted, or if the send that this one
-// repeats already saved it.
-func (o *outgoing) dueCopy() (c sent.Copy, isDue bool) {
-	if o.noCopy || o.noOutbox || o.options.Anonymous || o.earlier.State == outbox.Sent {
-		return c, false
-	}
-	c = sent.Copy{Thread: o.draft.Thread, Text: o.draft.Text}
-	if o.isPacked {
-		c.ID = o.draft.id
-	} else if o.at.copy().HasCopy() {
-		return c, false
-	}
-	for _, a := range o.draft.Attachments {
-		c.Files = append(c.Files, sent.File{Name: a.Filename, MediaType: a.MediaType, Bytes: len(a.Content)})
-	}
-	return c, true
-}
-
-// startCopy writes the copy before the letter is saved, so that one sync flushes both. keepCopy must follow.
-func (o *outgoing) startCopy() {
-	if c, isDue := o.dueCopy(); isDue {
-		o.startedCopy = o.at.copy().Start(c, o.Identity, o.to.DID)
-	}
-}
-
-// keepCopy saves the sender's copy, if one is needed. A failure is only a warning.
-func (o *outgoing) keepCopy() {
-	var err error
-	if o.startedCopy != nil {
-		err = o.startedCopy.Finish()
-		o.startedCopy = nil
-	} else if c, isDue := o.dueCopy(); isDue {
-		err = o.at.copy().Keep(c, o.Identity, o.to.DID)
-	} else {
-		return
-	}
-	if err != nil {
-		o.warnOfNoCopy(err)
-		return
-	}
-	o.hasCopied = true
-}
-
-// removeCopyIfFull removes the copy that this command has written, if the disk is too full for the letter itself. It reports
-// whether it has done so.
-func (o *outgoing) removeCopyIfFull(err error) bool {
-	if !durable.IsFull(err) {
-		return false
-	}
-	if o.startedCopy != nil {
-		o.startedCopy.Discard() // keepCopy tries again, and warns if that fails
-		o.startedCopy = nil
-		return true
-	}
-	if !o.hasCopied || o.at.copy().Remove() != nil {
-		return false
-	}
-	o.warnOfNoCopy(err)
-	return true
-}
-
-func (o *outgoing) warnOfNoCopy(why error) {
-	o.Warnings.Warn("no copy of this message is kept, so \"holdmail read NAME\" will lack it: %v", why)
-}
-
-// endFirstTry records the failure in the sender's copy, unless the letter is still open in the outbox.
-func (o *outgoing) endFirstTry(state sent.State) {
-	if l, err := o.at.box.Letter(o.at.ID); err != nil || !l.IsOpen() {
-		o.at.warnOfState(o.at.copy().End(state))
-	}
-}
-
-// removeLetter removes a letter from the outbox, and records its final state in the sender's copy.
-func removeLetter(slot *outbox.Slot, e entry, state sent.State) error {
-	if err := slot.Remove(); err != nil {
-		return err
-	}
-	e.warnOfState(e.copy().Close(state))
-	return nil
-}
-
-// warnOfState warns if the state of a copy could not be recorded.
-func (e entry) warnOfState(err error) {
-	if err != nil {
-		e.warnings.Warn("your copy of a message may show a wrong state: %v", err)
 	}
 }

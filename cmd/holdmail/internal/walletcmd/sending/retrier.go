@@ -41,6 +41,8 @@ type Retrier struct {
 	onlySends bool
 	// outage, if it is not nil, collects the letters of several calls for one warning.
 	outage *outage
+	// during, if it is not nil, is the running upload that the letters are to overtake.
+	during *entry
 
 	asides *wallet.KnownAsides // caches the replaced identities; nil outside Follow
 }
@@ -63,7 +65,9 @@ type entry struct {
 	warning string
 	// isFollowed means that Follow retries the letter, so its lock file is kept between attempts.
 	isFollowed bool
-	warnings   cli.Warnings
+	// isAwaited means that the letter which this command sends must follow this one.
+	isAwaited bool
+	warnings  cli.Warnings
 }
 
 // files returns the identity file, and the names that --replace has given to earlier ones.
@@ -104,6 +108,9 @@ func (p Retrier) entries() (entries []entry) {
 			if errors.Is(err, fs.ErrNotExist) {
 				box.RemoveLeftovers(id)
 				continue
+			}
+			if l.Upload == nil {
+				box.RemoveStrayParts(id)
 			}
 			l.ID = id
 			entries = append(entries, entry{Letter: l, box: box, err: err, isFollowed: p.follows, warnings: p.warnings})
@@ -235,6 +242,11 @@ func (p Retrier) pruneAndQueueEntries(entries []entry) (queues []queue, warnings
 			if err != nil && !errors.Is(err, outbox.ErrBusy) {
 				e.warning = fmt.Sprintf("%s has expired, and cannot be removed from the outbox: %v", e, err)
 			}
+		case e.IsTooLate():
+			withSlot(e, func(slot *outbox.Slot, l outbox.Letter, _ []byte) error { // the next command tries again
+				giveUp(slot, e, ended(l, outbox.GivenUp, errTooLate.Error(), time.Now()))
+				return nil
+			})
 		case e.State == outbox.Started && !e.Again && isInterrupted(e):
 			e.warning = p.interruptionText(e)
 		case e.State == outbox.Waiting:
@@ -318,12 +330,16 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 	if p.onlySends && e.Size < largeLetterBytes {
 		e.NextTry = time.Time{}
 	}
-	if e.cause = cmp.Or(ctx.Err(), p.heldBack(e.Letter), heldByTorsocks(e.Letter), checkPause(e.Letter, time.Now())); e.cause != nil {
+	if e.cause = cmp.Or(ctx.Err(), p.heldBack(e.Letter), heldByTorsocks(e.Letter), p.leftToOthers(e), checkPause(e.Letter, time.Now())); e.cause != nil {
 		return e
 	}
 	e.cause = withSlot(e, func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error {
-		l := e.Letter
-		envelope, t := p.tryLetter(ctx, slot, &l, envelope)
+		e.Upload = saved.Upload // another command may have gone on with it
+		l, envelope, t := p.tryLetter(ctx, slot, e.Letter, envelope)
+		if errors.Is(t.err, errCancelled) {
+			p.warnings.Tell("the upload of %s has been cancelled", e)
+			return nil
+		}
 		t.interrupted = ctx.Err() != nil
 		if p.follows {
 			t.delay = 0
@@ -338,7 +354,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 			giveUp(slot, e, l)
 			return nil
 		}
-		if !l.NextTry.Equal(saved.NextTry) || l.TooLarge && !saved.TooLarge {
+		if !l.NextTry.Equal(saved.NextTry) || l.TooLarge && !saved.TooLarge || l.Reason != saved.Reason {
 			slot.Save(l, envelope) // a failure only costs another upload
 		}
 		e.TooLarge, e.doubtful = l.TooLarge, t.doubtful
@@ -379,47 +395,37 @@ func isForNeighbour(l outbox.Letter) bool {
 	return len(called) > 0 && !slices.ContainsFunc(called, func(address string) bool { return !transport.IsDirect(address) })
 }
 
-// tryLetter makes one attempt, and returns the envelope now stored in the slot. It updates l if it encrypts a draft.
-func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l *outbox.Letter, envelope []byte) ([]byte, try) {
+// tryLetter makes one attempt. It returns the letter and the envelope that the slot then has.
+func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l outbox.Letter, envelope []byte) (outbox.Letter, []byte, try) {
 	start := time.Now()
-	c := newLetterSender(ctx, l.Options, p.sender(l.Identity), p.warnings)
+	c := &parcel{letterSender: newLetterSender(ctx, l.Options, p.sender(l.Identity), p.warnings), retrier: p, slot: slot, letter: l, envelope: envelope}
+	defer c.hangUp()
+	c.keep = func() error { return slot.Save(c.letter, c.envelope) }
+	c.mayWaitSealed, c.isPatient = !l.IsExpired(), p.uploadsAll()
 	if c.Identity == nil && l.Identity != "" {
-		return envelope, try{err: errNoSender}
+		return l, envelope, try{err: errNoSender}
 	}
 	if l.NoFallback {
 		c.Fallback = ""
 	}
 	var t try
-	party, err := c.party(l.To)
-	if err == nil && l.Draft {
-		envelope, err = c.finishDraft(slot, l, envelope, party)
+	c.party, t.err = c.partyOf(l.To)
+	if t.err == nil && l.Upload != nil {
+		t.err = slot.CheckParts()
 	}
+	lookupTime := time.Since(start)
 	switch {
-	case err != nil:
-		t.err = err
-	case !hasKeys(party, l.Keys):
+	case t.err != nil:
+	case l.Draft:
+		t = c.finishDraft(ctx)
+	case !hasKeys(c.party, l.Keys):
 		t.err = errNewKeys
 	default:
-		t = c.deliver(ctx, party, envelope, p.Silences)
+		t = c.post(ctx)
 	}
-	t.delay = time.Since(start) // this includes the lookups
-	return envelope, t
-}
-
-// finishDraft encrypts a sealed draft for its recipient, saves it, and updates l. It returns the envelope now stored in
-// the slot, even on error.
-func (c letterSender) finishDraft(slot *outbox.Slot, l *outbox.Letter, sealed []byte, to did.Party) ([]byte, error) {
-	envelope, err := c.reseal(sealed, to)
-	if err != nil {
-		return sealed, err
-	}
-	finished := *l
-	finished.Draft, finished.Keys, finished.Size = false, keysOf(to), int64(len(envelope))
-	if err := slot.Save(finished, envelope); err != nil {
-		return sealed, err
-	}
-	*l = finished
-	return envelope, nil
+	t.delay += lookupTime
+	c.letter.Since = l.Since // the last try of a draft stays its last
+	return c.letter, c.envelope, t
 }
 
 // giveUp warns the user, and only then drops the envelope. A failure in between can repeat the warning, but cannot lose it.

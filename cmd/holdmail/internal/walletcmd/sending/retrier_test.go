@@ -92,7 +92,7 @@ func TestFollowTriesANewLetterAtOnceBehindOneThatIsTooLarge(t *testing.T) {
 		s.failed(delay{left: one}, now)
 		plansFor([]queue{one}, plans)
 		before := s.isDue(now)
-		plansFor([]queue{append(one, entry{})}, plans)
+		plansFor([]queue{append(one, entry{Letter: outbox.Letter{ID: "new"}})}, plans)
 		if before || s.isDue(now) != tooLarge {
 			t.Errorf("too large = %t: due = %t, and with a new letter %t; want false and %[1]t", tooLarge, before, s.isDue(now))
 		}
@@ -266,10 +266,10 @@ func TestSendSaysThatALetterWaitsOnlyIfItIsSaved(t *testing.T) {
 		if !saves { // a folder has the name of the letter
 			wallettest.WantError(t, os.Mkdir(filepath.Join(string(outbox.In(p.mail)), outbox.ID([32]byte{1})), 0o700), "")
 		}
-		o := outgoing{
-			letterSender: letterSender{options: outbox.Options{Anonymous: true}}, mail: inbox.Inbox(p.mail), slot: slot,
+		o := outgoing{mail: inbox.Inbox(p.mail), parcel: parcel{
+			letterSender: letterSender{options: outbox.Options{Anonymous: true}}, slot: slot,
 			letter: outbox.Letter{State: outbox.Started, Since: time.Now(), To: "did:x:bob"}, envelope: []byte("{}"),
-		}
+		}}
 		wallettest.WantError(t, o.conclude(t.Context(), try{err: cli.Temporary(errors.New("the relay is off"))}), want)
 		if got := statesIn(p); saves && got != outbox.Waiting {
 			t.Errorf("the letter is %q, want %q", got, outbox.Waiting)

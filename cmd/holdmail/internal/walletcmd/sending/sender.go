@@ -64,8 +64,8 @@ func hasSameOptions(a, b outbox.Letter) bool {
 
 func hasHTTPSProxy() bool { return os.Getenv("HTTPS_PROXY") != "" || os.Getenv("https_proxy") != "" }
 
-// party returns the keys of a recipient, and the routes that the letter can take. Its error is temporary if a later lookup may succeed.
-func (c letterSender) party(to did.ID) (did.Party, error) {
+// partyOf returns the keys of a recipient, and the routes that the letter can take. Its error is temporary if a later lookup may succeed.
+func (c letterSender) partyOf(to did.ID) (did.Party, error) {
 	party, err := c.lookup(to)
 	if err != nil {
 		return party, lookupError(fmt.Errorf("the recipient's DID cannot be looked up: %w", err))
@@ -104,9 +104,9 @@ func (c letterSender) from() did.ID {
 	return c.Identity.DID()
 }
 
-// encrypt packs a draft with the creation time written: as authcrypt, or as anoncrypt for an anonymous letter.
-func (c letterSender) encrypt(d Draft, written time.Time, to did.Party) ([]byte, error) {
-	m := d.message(c.from(), to.ID, written)
+// encrypt packs a draft as authcrypt, or as anoncrypt for an anonymous letter. parts is nil if the files go inline.
+func (c letterSender) encrypt(d Draft, to did.Party, parts []outbox.Part) ([]byte, error) {
+	m := d.message(c.from(), to.ID, parts)
 	if c.options.Anonymous {
 		return didcrypt.Anoncrypt(m, to)
 	}
@@ -117,18 +117,15 @@ func (c letterSender) encrypt(d Draft, written time.Time, to did.Party) ([]byte,
 	return didcrypt.Authcrypt(m, secret, to)
 }
 
-// seal encrypts a draft for its own sender, so that it can wait on the disk until the recipient's keys are known.
+// seal encrypts a draft for its own sender, so that it can wait on the disk until the recipient's keys and limits are known.
 func (c letterSender) seal(d Draft) ([]byte, error) {
-	return sent.Seal(d.message("", "", time.Now()), c.Identity)
+	return sent.Seal(d.message("", "", nil), c.Identity)
 }
 
-// reseal turns a result of seal into an envelope for the recipient.
-func (c letterSender) reseal(sealed []byte, to did.Party) ([]byte, error) {
+// unseal is the reverse of seal.
+func (c letterSender) unseal(sealed []byte) (Draft, error) {
 	opened, err := didcrypt.Open(sealed, wallet.SecretsOf(c.Identity), did.ID.Party)
-	if err != nil {
-		return nil, err
-	}
-	return c.encrypt(draftOf(opened.Message), opened.Message.Created, to)
+	return draftOf(opened.Message), err
 }
 
 // keysOf returns the keys that envelopes for a party may be encrypted with.
@@ -152,22 +149,32 @@ func hasKeys(to did.Party, keys [][]byte) bool {
 	return true
 }
 
-// deliver attempts the recipient's routes in order, in each round of --retry, until one accepts the envelope. Relays that
-// have timed out come last. If all fail, the result has the error with the highest retryRank, so that one route's refusal
-// does not end a letter that another may still accept.
-func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte, silences *transport.Silences) (t try) {
-	to.Routes = silences.Order(to.Routes)
+// deliver posts a whole envelope to the recipient's routes until one accepts it.
+func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte, silences *transport.Silences) try {
 	c.Unwrapped = len(envelope)
-	sendOn := c.routeSender(to, envelope)
-	last := make([]try, len(to.Routes))
+	sendOn := c.routeSender(to.ID, envelope)
+	return c.overRoutes(ctx, to.Routes, silences, func(route did.Route) try { return timed(func() error { return sendOn(ctx, route) }) })
+}
+
+// timed returns the error of a call, and the time that it has taken.
+func timed(call func() error) try {
+	start := time.Now()
+	err := call()
+	return try{err: err, delay: time.Since(start)}
+}
+
+// overRoutes calls the routes in order, in each round of --retry, until one succeeds. Relays that have timed out come last.
+// If all fail, the result has the error with the highest retryRank, so that one route's refusal does not end a letter
+// that another may still accept.
+func (c letterSender) overRoutes(ctx context.Context, routes []did.Route, silences *transport.Silences, call func(did.Route) try) (t try) {
+	last := make([]try, len(routes))
 	var tries []func() error
-	for i := range to.Routes {
+	for i, route := range silences.Order(routes) {
 		tries = append(tries, func() error {
-			start := time.Now()
-			err := sendOn(ctx, i)
-			last[i] = try{err: err, delay: time.Since(start)}
-			silences.Note(to.Routes[i].URI, err, last[i].delay)
-			return err
+			last[i] = call(route)
+			silences.Note(route.URI, last[i].err, last[i].delay)
+			t.mayHaveArrived = t.mayHaveArrived || transport.FailureIn(last[i].err).MayHaveArrived
+			return last[i].err
 		})
 	}
 	if err := c.Retry(ctx, tries...); err == nil || ctx.Err() != nil {
@@ -181,6 +188,7 @@ func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte
 			t.err = route.err
 		}
 	}
+	t.doubtful = t.doubtful || isUnfit(t.err)
 	t.err = withOtherReasons(t.err, last)
 	return t
 }
@@ -197,15 +205,15 @@ func withOtherReasons(err error, routes []try) error {
 	return err
 }
 
-// routeSender returns a function that sends envelope on to.Routes[route]. Consecutive attempts on one route send the same
+// routeSender returns a function that sends envelope on a route. Consecutive attempts on one route send the same
 // bytes. Only the last route's wrapped envelope is cached, because an untrusted DID may name many mediators.
-func (c letterSender) routeSender(to did.Party, envelope []byte) func(ctx context.Context, route int) error {
+func (c letterSender) routeSender(to did.ID, envelope []byte) func(context.Context, did.Route) error {
 	var endpoint string
 	var wrapped []byte
-	wrappedFor := -1
-	return func(ctx context.Context, route int) error {
-		if route != wrappedFor {
-			uri, forward, err := didcrypt.Wrap(envelope, to.ID, to.Routes[route], c.lookup)
+	var wrappedFor did.Route
+	return func(ctx context.Context, route did.Route) error {
+		if wrapped == nil || !reflect.DeepEqual(route, wrappedFor) {
+			uri, forward, err := didcrypt.Wrap(envelope, to, route, c.lookup)
 			if err != nil {
 				return lookupError(err)
 			}
@@ -223,7 +231,7 @@ func retryRank(err error) int {
 		return 4
 	case cli.IsTemporary(err):
 		return 3
-	case wasCalled && failure.Verdict != client.RefusedForGood:
+	case wasCalled && failure.Verdict != client.RefusedForGood, isUnfit(err):
 		return 2
 	case wasCalled:
 		return 1

@@ -32,6 +32,10 @@ type try struct {
 	err      error // nil if the letter has arrived
 	tooLarge bool  // a route has refused its size
 	doubtful bool  // a route's refusal may not have come from a relay
+	// mayHaveArrived means that a post has stayed unconfirmed.
+	mayHaveArrived bool
+	hasMoved       bool // a relay has confirmed a part
+	isResealed     bool // the letter was encrypted in vain, and is a sealed draft again
 	// delay is how long the attempt blocked the command, excluding the backoffs and earlier rounds of --retry.
 	delay time.Duration
 
@@ -40,33 +44,43 @@ type try struct {
 	otherOptions bool // a repeat of a waiting letter, with different options
 }
 
-// settle returns l in its state after attempt t: sent, given up, or waiting with any backoff. An interrupted attempt
-// changes nothing. First attempts and retries both use it. The caller saves the result and tells the user.
+// settle returns l in its state after attempt t: sent, given up, or waiting with any backoff. An interrupted or
+// cancelled attempt changes nothing. First attempts and retries both use it. The caller saves the result and tells the user.
 func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	failure := transport.FailureIn(t.err)
 	switch {
 	case t.err == nil:
 		return ended(l, outbox.Sent, "", now)
-	case t.interrupted:
+	case t.interrupted, errors.Is(t.err, errCancelled):
 		return l
 	case l.State == outbox.Started && !cli.IsTemporary(t.err),
 		failure.Verdict == client.RefusedForGood && !t.otherOptions,
-		errors.Is(t.err, errNewKeys):
+		errors.Is(t.err, errNewKeys), isLost(t.err):
 		return ended(l, outbox.GivenUp, t.err.Error(), now)
 	case now.After(l.Until()) && !t.bySend && mayBeLast(t.err):
 		return ended(l, outbox.GivenUp, fmt.Sprintf("it has waited for seven days, and its last try has failed: %v", t.err), now)
 	}
-	if t.bySend || t.tooLarge && !l.TooLarge {
+	// Another reason needs a write to the disk, so a try that has only failed as before keeps the first one.
+	if isNews := t.tooLarge && !l.TooLarge || t.hasMoved || isUnfit(t.err); isNews || t.bySend || isUntried(l) {
 		l.Reason = t.err.Error()
 	}
 	l.State = outbox.Waiting
 	l.TooLarge = l.TooLarge || t.tooLarge
 	l.NextTry = time.Time{}
+	switch {
+	case l.Upload != nil && failure.RateLimited: // the next try goes on where this one has stopped
+		return l
+	case errors.Is(t.err, errTooSlow), t.isResealed && now.Sub(l.Since) > time.Hour: // each try costs as much as a refused upload
+		failure.Verdict = client.RefusedForNow
+	}
 	if pause := pauseAfter(failure, l.Size, t.delay, now.Sub(l.Since)); pause > 0 {
 		l.NextTry = now.Add(pause)
 	}
 	return l
 }
+
+// isUntried reports whether a letter has been left to the Retrier, and has had no attempt yet.
+func isUntried(l outbox.Letter) bool { return l.Upload != nil && l.Reason == "" }
 
 // ended returns what the outbox remembers of a letter that has ended.
 func ended(l outbox.Letter, state outbox.State, reason string, now time.Time) outbox.Letter {

@@ -82,8 +82,8 @@ func TestASlowLookupPausesTheLetterOfASend(t *testing.T) {
 	to, _ := s.writer().Recipient(s.To)
 	c, err := s.writer().letterSender(t.Context(), to)
 	wallettest.WantError(t, err, "")
-	o := outgoing{letterSender: c, to: to, draft: Draft{Text: "hello"}, mail: inbox.Inbox(s.Mail), lookupTime: longSilence}
-	o.party, o.errLookup = c.party(to.DID)
+	o := outgoing{parcel: parcel{letterSender: c, draft: Draft{Text: "hello"}}, to: to, mail: inbox.Inbox(s.Mail), lookupTime: longSilence}
+	o.party, o.errLookup = c.partyOf(to.DID)
 	wallettest.WantTemporary(t, o.send(t.Context(), p.retrier()), true)
 	p.theirs.takePosts()
 	p.read(t)
@@ -264,9 +264,9 @@ func leave(t *testing.T, s Send) {
 		t.Fatal(err)
 	}
 	defer slot.Unlock()
-	party, err := c.party(to.DID)
+	party, err := c.partyOf(to.DID)
 	wallettest.WantError(t, err, "")
-	envelope, err := c.encrypt(Draft{Text: *s.Text}, time.Now(), party)
+	envelope, err := c.encrypt(Draft{Text: *s.Text}, party, nil)
 	wallettest.WantError(t, err, "")
 	l := outbox.Letter{State: outbox.Waiting, Since: time.Now(), Identity: c.Identity.DID(), To: to.DID, Options: c.options}
 	wallettest.WantError(t, slot.Save(l, envelope), "")

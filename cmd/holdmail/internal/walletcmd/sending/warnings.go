@@ -38,7 +38,7 @@ func (d delay) String() string {
 
 // WarnOfWaiting names the letters that still wait, for a command that ends. It tries none.
 func (p Retrier) WarnOfWaiting() {
-	cause := errors.New("nothing is sent while no command runs; for another attempt, run: holdmail outbox --send" + p.outboxFlag())
+	cause := errors.New("nothing is sent while no command runs; for another attempt, run: " + p.sendCommand())
 	queues, _ := p.pruneAndQueueEntries(p.entries()) // the command has printed the other warnings
 	for _, q := range queues {
 		delay{left: q, cause: cause}.warn(p.warnings)
@@ -78,6 +78,8 @@ func (p Retrier) givenUpTexts(entries []entry) []string {
 func (p Retrier) withCancelAdvice(err error, e entry) error {
 	return fmt.Errorf("%w; to end its tries, run: %s", err, p.cancelCommand(e))
 }
+
+func (p Retrier) sendCommand() string { return "holdmail outbox --send" + p.outboxFlag() }
 
 func (p Retrier) cancelCommand(e entry) string { return p.CancelCommand(e.ID[:shortIDLength]) }
 

@@ -87,52 +87,58 @@ func (w Writer) Send(ctx context.Context, to contacts.Contact, compose func() (D
 	if err != nil {
 		return err
 	}
-	typing := time.Now()
-	if o.draft, err = compose(); err != nil {
-		return withLinkAdvice(err, to.DID)
+	err = o.untimed(func() (err error) {
+		o.draft, err = compose()
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	if w.Again {
 		o.draft.salt = rand.Text()
 	}
-	o.Until = o.Until.Add(time.Since(typing)) // the time to write the message does not count
-	return withLinkAdvice(o.send(ctx, NewRetrier(w.CorrespondentFlags)), to.DID)
+	return o.send(ctx, NewRetrier(w.CorrespondentFlags))
 }
 
-// withLinkAdvice names the recipient's form, which sends files in parts, in the error of a message that is too large.
-func withLinkAdvice(err error, to did.ID) error {
-	if !errors.Is(err, ErrDraftSize) && !transport.FailureIn(err).TooLarge {
-		return err
-	}
-	if _, noForm := to.FormEndpoints(); noForm != nil {
-		return err
-	}
-	return fmt.Errorf("%w; in a browser, the recipient's link may take more", err)
-}
+// Submission is a new message, as with --again, whose files have not been read yet. It holds nothing that must be closed.
+type Submission struct{ o *outgoing }
 
-// Submit sends a draft as a new message, as with --again. The caller must run Retrier.Follow meanwhile. The state is
-// sent.Sent, or else sent.Waiting or sent.NotSent with the reason as the error.
-func (w Writer) Submit(ctx context.Context, to contacts.Contact, d Draft) (sent.State, error) {
+// Prepare looks the recipient up, and returns an error if the draft cannot be sent. For large files it asks the recipient's
+// relay. ctx must also last for Submit.
+func (w Writer) Prepare(ctx context.Context, to contacts.Contact, d Draft) (Submission, error) {
 	switch {
 	case d.IsEmpty():
-		return sent.NotSent, errors.New("the message is empty")
-	case d.bytes() > MaxDraftBytes:
-		return sent.NotSent, withLinkAdvice(ErrDraftSize, to.DID)
+		return Submission{}, errors.New("the message is empty")
+	case len(d.Text) > MaxWholeBytes:
+		return Submission{}, ErrDraftSize
 	}
 	o, err := w.address(ctx, to)
 	if err != nil {
-		return sent.NotSent, err
+		return Submission{}, err
 	}
+	defer o.hangUp()
 	d.salt = rand.Text()
-	o.draft, o.leavesOthers = d, true
-	err = o.send(ctx, NewRetrier(w.CorrespondentFlags))
+	o.draft, o.leavesOthers, o.leavesUpload, o.retrier = d, true, true, NewRetrier(w.CorrespondentFlags)
+	if c := o.chooseOnce(ctx); c.shape == unfitting {
+		return Submission{}, c.held.err
+	}
+	return Submission{o}, nil
+}
+
+// Submit reads the files, and sends the message. Call it at most once. The state is sent.Sent, sent.Waiting, or
+// sent.NotSent with the reason as the error. A message in parts is only saved, and waits without an error. The caller must
+// run Retrier.Follow meanwhile.
+func (s Submission) Submit(ctx context.Context) (sent.State, error) {
+	o := s.o
+	err := o.send(ctx, o.retrier)
 	saved, _ := o.at.box.Letter(o.at.ID) // a temporary error alone does not prove that the letter waits
 	switch {
 	case o.letter.State == outbox.Sent || saved.State == outbox.Sent:
 		return sent.Sent, nil
-	case saved.IsOpen():
+	case saved.IsOpen() || err == nil:
 		return sent.Waiting, err
 	}
-	return sent.NotSent, withLinkAdvice(err, to.DID)
+	return sent.NotSent, err
 }
 
 // address resolves the recipient, and returns a letter without its draft. It returns an error if the recipient cannot
@@ -142,7 +148,7 @@ func (w Writer) address(ctx context.Context, to contacts.Contact) (*outgoing, er
 	if err != nil {
 		return nil, err
 	}
-	o := &outgoing{letterSender: c, to: to, noOutbox: w.NoOutbox, noCopy: w.NoCopy}
+	o := &outgoing{parcel: parcel{letterSender: c, isPatient: true, retry: time.Duration(w.Retry) * time.Second}, to: to, noOutbox: w.NoOutbox, noCopy: w.NoCopy}
 	if o.book, err = w.ReadBook(); err != nil && len(o.book.List) > 0 { // an unreadable contact list was already reported by Writer.Recipient
 		w.Warnings.Warn("%v", err)
 	}
@@ -151,7 +157,7 @@ func (w Writer) address(ctx context.Context, to contacts.Contact) (*outgoing, er
 		w.Warnings.Warn("the message goes to a former DID of %s, and not to the present one", left.Name)
 	}
 	start := time.Now()
-	o.party, o.errLookup = c.forLookup(ctx, NewRetrier(w.CorrespondentFlags), to.DID).party(to.DID)
+	o.party, o.errLookup = c.forLookup(ctx, NewRetrier(w.CorrespondentFlags), to.DID).partyOf(to.DID)
 	o.lookupTime = time.Since(start)
 	if o.errLookup != nil && (ctx.Err() != nil || !cli.IsTemporary(o.errLookup)) {
 		return nil, cli.Interrupted(ctx, o.errLookup)

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -136,6 +137,16 @@ type Send struct {
 	LetterFlags
 }
 
+// sendDraft is Send.Run for a draft with files.
+func (s Send) sendDraft(ctx context.Context, d Draft) error {
+	to, persona, err := s.writer().RecipientWithPersona(s.To)
+	if err != nil {
+		return err
+	}
+	s.Persona, d.files = persona, slices.Clone(d.files)
+	return s.writer().Send(ctx, to, func() (Draft, error) { return d, nil })
+}
+
 func (s Send) writer() Writer { return Writer{s.LetterFlags} }
 
 func (s Send) Run(ctx context.Context) error {
@@ -261,32 +272,12 @@ func TestASealedDraftKeepsItsHeaders(t *testing.T) {
 	c := newLetterSender(t.Context(), outbox.Options{}, newUser(t, deadRelay).self(t), cli.Warnings{})
 	sealed, err := c.seal(Draft{id: "1", Thread: "2", fromPrior: "a.b.c", Text: "hi"})
 	wallettest.WantError(t, err, "")
-	envelope, err := c.reseal(sealed, to)
+	d, err := c.unseal(sealed)
+	wallettest.WantError(t, err, "")
+	envelope, err := c.encrypt(d, to, nil)
 	wallettest.WantError(t, err, "")
 	opened, err := didcrypt.Open(envelope, wallet.SecretsOf(ben.Identity), did.ID.Party)
 	if m := opened.Message; err != nil || m.ID != "1" || m.Thread != "2" || m.FromPrior != "a.b.c" || opened.Proof != didcrypt.Proved {
 		t.Errorf("got %+v, %v; want a proved message with the headers of its draft", opened, err)
 	}
-}
-
-func TestAMessageThatIsTooLargeNamesTheLinkOfARecipientWithAForm(t *testing.T) {
-	const advice = "the recipient's link may take more"
-	p := newPenPals(t, stored)
-	p.limitTo(1)
-	wallettest.WantError(t, run(t, p.letter(2)), advice)
-	p.theirs.answer.Store(relayOff)
-	wantNone := func(err error) {
-		t.Helper()
-		if err == nil || strings.Contains(err.Error(), advice) {
-			t.Errorf("error = %v, want one without the link", err)
-		}
-	}
-	p.Text = new("short")
-	wantNone(run(t, p.Send))
-	sendTooMuch := func(endpoint string) error {
-		to := contacts.Contact{DID: wallettest.NewAddress(t, endpoint).DID()}
-		return p.writer().Send(t.Context(), to, func() (Draft, error) { return Draft{}, ErrDraftSize })
-	}
-	wallettest.WantError(t, sendTooMuch("https://relay.example"), advice)
-	wantNone(sendTooMuch("http://192.168.1.2:4236")) // a browser encrypts only behind HTTPS
 }

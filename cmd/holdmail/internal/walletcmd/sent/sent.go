@@ -31,7 +31,7 @@ type State string
 const (
 	// Sent means that the recipient's relay has taken the letter.
 	Sent State = "sent"
-	// Sending means that a send is at work on the letter.
+	// Sending means that a send is at work on the letter, or that a command uploads its parts.
 	Sending State = "sending"
 	// Waiting means that the outbox tries the letter again.
 	Waiting State = "waiting"
@@ -79,6 +79,8 @@ type Entry struct {
 	State   State
 	Reason  string // for the state, as long as the outbox has it; it may quote a relay
 	Letter  string // the id in the outbox, or ""
+	// Upload is nil unless the outbox has the letter in parts.
+	Upload *outbox.Upload
 
 	sealed []byte // the content of a pending copy, which another command may rename at any time
 }
@@ -123,7 +125,9 @@ func (f Folder) listPending(recipients map[string]did.ID) (found []Entry, err er
 				continue
 			}
 			e := n.entry(f.pending(), id)
-			e.State, e.Reason = n.stateIn(f.outbox())
+			var l outbox.Letter
+			e.State, l = n.stateIn(f.outbox())
+			e.Reason, e.Upload = l.Reason, l.Upload
 			// Open reports any other error.
 			if e.sealed, err = readFile(e.Path); errors.Is(err, fs.ErrNotExist) {
 				isComplete = false
@@ -197,24 +201,29 @@ func (n name) entry(folder string, to did.ID) Entry {
 // isFinal reports whether the state stays, whatever the outbox says of a letter with the same text.
 func (n name) isFinal() bool { return n.state == Sent || n.state == GivenUp }
 
-// stateIn returns the state of a pending copy. The outbox decides, because an older release changes only that.
-func (n name) stateIn(box outbox.Outbox) (state State, reason string) {
+// stateIn returns the state of a pending copy, and any letter that explains it. The outbox decides, because an older
+// release changes only that.
+func (n name) stateIn(box outbox.Outbox) (State, outbox.Letter) {
 	l, err := box.Letter(n.letter)
 	if err != nil {
-		return n.state, ""
+		return n.state, outbox.Letter{}
 	}
-	state = StateOf(l)
+	state := StateOf(l)
 	switch {
 	case n.isFinal() && state != n.state:
-		return n.state, ""
-	case l.State == outbox.Started && box.IsBusy(n.letter):
-		return Sending, ""
+		return n.state, outbox.Letter{}
+	case box.IsSending(l):
+		l.Reason = ""
+		return Sending, l
 	}
-	return state, l.Reason
+	return state, l
 }
 
 // StateOf returns the state of a letter in the outbox, if no command is at work on it. It is Unknown for the zero Letter.
 func StateOf(l outbox.Letter) State {
+	if l.IsTooLate() {
+		return GivenUp
+	}
 	switch l.Unattended().State {
 	case outbox.Started:
 		return Interrupted

@@ -4,23 +4,72 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
 )
 
-// maxRedirects is how many redirects one post follows.
+// maxRedirects is how many redirects one call follows.
 const maxRedirects = 3
 
 var errRedirected = errors.New("it redirects to another path in your own network: if you trust this DID, add --private")
 
-// post posts an envelope to the URI of a DID document.
-func (s Sender) post(ctx context.Context, uri string, envelope []byte) error {
-	to, written, err := parseURI(uri)
+// Line is the way to one endpoint of a DID. Its calls share one client, and so a connection and a circuit of Tor. They
+// never go through the sender's relay. It is not safe for concurrent use.
+type Line struct {
+	sender   Sender
+	endpoint string
+
+	relay *client.Client // nil before the first call
+	url   string         // to post to
+}
+
+// LineTo returns a Line, which connects at its first call. The caller must call Close.
+func (s Sender) LineTo(endpoint string) *Line { return &Line{sender: s, endpoint: endpoint} }
+
+// Close ends the connection. A later call makes another, on the same circuit.
+func (l *Line) Close() {
+	if l.relay != nil {
+		l.relay.HTTP.CloseIdleConnections()
+	}
+}
+
+// Send is like Sender.Send.
+func (l *Line) Send(ctx context.Context, envelope []byte) error {
+	c := l.sender.newCall(l.endpoint, envelope)
+	return l.sender.conclude(ctx, l.post(ctx, c, envelope), envelope)
+}
+
+// post makes the call c, and returns it with its outcome.
+func (l *Line) post(ctx context.Context, c call, envelope []byte) call {
+	var hasConnected atomic.Bool
+	if c.err = l.open(ctx); c.err == nil {
+		relay := *l.relay
+		relay.HTTP = &http.Client{Transport: relay.HTTP.Transport, CheckRedirect: followWithinOrigin}
+		if l.sender.Tag != "" {
+			relay.HTTP.Transport = tagTransport{relay.HTTP.Transport, l.sender.Tag}
+		}
+		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { hasConnected.Store(true) }}
+		c.err = relay.PostTo(httptrace.WithClientTrace(ctx, trace), l.url, envelope)
+	}
+	c.unsent = !hasConnected.Load()
+	return c
+}
+
+// open chooses the client and the URL, unless it has done so.
+func (l *Line) open(ctx context.Context) error {
+	if l.relay != nil {
+		return nil
+	}
+	s := l.sender
+	to, written, err := parseURI(l.endpoint)
 	if err != nil {
 		return err
 	}
@@ -49,18 +98,14 @@ func (s Sender) post(ctx context.Context, uri string, envelope []byte) error {
 	if err != nil {
 		return err
 	}
-	defer relay.HTTP.CloseIdleConnections()
-	if s.Tag != "" {
-		relay.HTTP = &http.Client{Transport: tagTransport{relay.HTTP.Transport, s.Tag}, CheckRedirect: relay.HTTP.CheckRedirect}
-	}
+	l.relay, l.url = relay, written
 	if relay.URL() != to.String() { // the relay of this machine, at its local port
 		if written == relay.Audience { // its own URL has no persona, however it ends
 			persona = ""
 		}
-		return relay.PostTo(ctx, cli.WithPersona(relay.URL(), persona), envelope)
+		l.url = cli.WithPersona(relay.URL(), persona)
 	}
-	relay.HTTP.CheckRedirect = followWithinOrigin
-	return relay.PostTo(ctx, written, envelope)
+	return nil
 }
 
 // tagTransport adds a tag to each request.
@@ -92,12 +137,14 @@ func parseURI(uri string) (to egress.Endpoint, written string, err error) {
 	return to, written, nil
 }
 
-// followWithinOrigin follows a 307 to the same scheme, host and port. It is for http.Client.CheckRedirect.
+// followWithinOrigin follows a redirect to the same scheme, host and port, but that of a post only if it is a 307. It is for
+// http.Client.CheckRedirect.
 func followWithinOrigin(next *http.Request, via []*http.Request) error {
 	from, errFrom := egress.ParseEndpoint(via[0].URL.Scheme + "://" + via[0].URL.Host)
 	to, errTo := egress.ParseEndpoint(next.URL.Scheme + "://" + next.URL.Host)
 	sameOrigin := errFrom == nil && errTo == nil && from == to && next.URL.User == nil
-	if next.Response.StatusCode != http.StatusTemporaryRedirect || !sameOrigin || len(via) > maxRedirects {
+	keepsRequest := via[0].Method == http.MethodGet || next.Response.StatusCode == http.StatusTemporaryRedirect
+	if !keepsRequest || !sameOrigin || len(via) > maxRedirects {
 		return http.ErrUseLastResponse
 	}
 	return nil
@@ -130,8 +177,11 @@ func isUsual(address, suffix string) bool {
 	return hasSuffix && err == nil && relay == usual
 }
 
-// neighbourTransport lets only requests for a relay's usual URLs reach the sender's network, also after a redirect.
-// The two clients share no connection.
+// invitationQuery matches the query of an invitation link, which this program has written itself.
+var invitationQuery = lazy.Regexp(`\?_oob=[\w-]+$`)
+
+// neighbourTransport lets only requests for a relay's usual URLs, and for their invitation links, reach the sender's
+// network, also after a redirect. The two clients share no connection.
 type neighbourTransport struct {
 	usual *http.Client
 	other *http.Client // for all other URLs; if nil, they are refused
@@ -139,11 +189,17 @@ type neighbourTransport struct {
 
 // RoundTrip implements http.RoundTripper.
 func (n neighbourTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if isUsual(r.URL.String(), "") || isUsual(r.URL.String(), "/api/v1/messages") {
+	address := r.URL.String()
+	if r.Method == http.MethodGet {
+		address = invitationQuery().ReplaceAllString(address, "")
+	}
+	if isUsual(address, "") || isUsual(address, "/api/v1/messages") {
 		return n.usual.Transport.RoundTrip(r)
 	}
 	if n.other == nil {
-		_ = r.Body.Close() // it reads from memory
+		if r.Body != nil {
+			_ = r.Body.Close() // it reads from memory
+		}
 		return nil, errRedirected
 	}
 	res, err := n.other.Transport.RoundTrip(r)

@@ -37,11 +37,15 @@ type Sender struct {
 // envelope may have arrived despite a temporary error. The error wraps a Failure, unless the endpoint is malformed or
 // forbidden.
 func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) error {
-	c := s.try(ctx, endpoint, envelope)
-	if IsNotKept(c.err) && s.isOwn(ctx, endpoint) {
-		c.unlisted = s.AllowAdvice(ctx, endpoint, RecipientOf(envelope))
+	return s.conclude(ctx, s.try(ctx, endpoint, envelope), envelope)
+}
+
+// conclude returns the error of a call, with any advice.
+func (s Sender) conclude(ctx context.Context, c call, envelope []byte) error {
+	if IsNotKept(c.err) && s.isOwn(ctx, c.endpoint) {
+		c.unlisted = s.AllowAdvice(ctx, c.endpoint, RecipientOf(envelope))
 	}
-	if c.err != nil && !errors.As(c.err, new(*client.Error)) && s.Via == "" && s.SuccessorOf(endpoint) != "" {
+	if c.err != nil && !errors.As(c.err, new(*client.Error)) && s.Via == "" && s.SuccessorOf(c.endpoint) != "" {
 		return fmt.Errorf("%w; %s", c.result(), earlierDomainAdvice)
 	}
 	return c.result()
@@ -103,17 +107,26 @@ func (s Sender) Retry(ctx context.Context, tries ...func() error) (err error) {
 	}
 }
 
-// try posts the envelope once.
-func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) call {
+// newCall returns a call that has not been made yet.
+func (s Sender) newCall(endpoint string, envelope []byte) call {
 	c := call{endpoint: endpoint, size: messageSize{posted: int64(len(envelope)), unwrapped: int64(s.Unwrapped)}}
 	if rule := s.RuleFor(endpoint); rule.NeedsTor(cli.HostOf(endpoint)) && !rule.Always {
 		c.exitAdvice = rule.Advice()
 	}
+	return c
+}
+
+// try posts the envelope once.
+func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) call {
+	c := s.newCall(endpoint, envelope)
 	if s.Via != "" {
 		return s.callVia(ctx, s.Via, c, envelope)
 	}
-	c.err = s.post(ctx, endpoint, envelope)
+	line := s.LineTo(endpoint)
+	defer line.Close()
+	c = line.post(ctx, c, envelope)
 	if errors.Is(c.err, cli.ErrNoTor) && s.Fallback != "" {
+		c.unsent = false
 		return s.fallBack(ctx, c, envelope)
 	}
 	return c

@@ -2,9 +2,9 @@ package transport
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
 // Sizes in bytes.
@@ -47,15 +47,12 @@ func (m messageSize) whatFits(refused *client.Error) string {
 }
 
 // filesWithin describes the total size of the attachments that fit in a request of limit bytes. A file is encoded in
-// base64 twice: as an attachment, and when it is encrypted. As in the form, the size has a decimal unit and is rounded down.
+// base64 twice: as an attachment, and when it is encrypted.
 func (m messageSize) filesWithin(limit int64) string {
 	share := float64(cmp.Or(m.unwrapped, m.posted)) / float64(m.posted)
 	fits := (int64(float64(limit)*share) - overhead) * 9 / 16
-	switch {
-	case fits < 1<<10:
+	if fits < 1<<10 {
 		return "at most a short text fits"
-	case fits < 1e6:
-		return fmt.Sprintf("files of up to %d kB in total fit", fits/1e3)
 	}
-	return fmt.Sprintf("files of up to %g MB in total fit", float64(fits/1e5)/10)
+	return "files of up to " + cli.FileSize(fits) + " in total fit"
 }

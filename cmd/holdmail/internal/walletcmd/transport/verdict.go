@@ -21,7 +21,11 @@ type Failure struct {
 	// Doubtful means that the status suggests a permanent refusal, but the response is not known to come from a relay. An
 	// agent may have rejected only this envelope, so others may still succeed.
 	Doubtful bool
-	status   int // the HTTP status; 0 if there was no response
+	// MayHaveArrived means that the envelope has left, and that no answer has refused it.
+	MayHaveArrived bool
+	// RateLimited means that the relay's rate limit has refused the envelope, so that a pause helps.
+	RateLimited bool
+	status      int // the HTTP status; 0 if there was no response
 }
 
 // Unwrap returns the underlying error.
@@ -44,6 +48,7 @@ type call struct {
 	exitAdvice string
 	unlisted   string // the remedy, if the sender's own relay keeps no mail for the recipient
 	size       messageSize
+	unsent     bool // no connection was made
 	err        error
 }
 
@@ -58,10 +63,12 @@ func (c call) result() error {
 	if c.err == nil {
 		return nil
 	}
-	f := Failure{TooLarge: isTooLarge(c.err)}
+	f := Failure{TooLarge: isTooLarge(c.err), MayHaveArrived: !c.unsent}
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
 		f.Verdict, f.status = answer.Verdict(), answer.Status
 		f.Doubtful = f.Verdict == client.NoWord && (&client.Error{Status: answer.Status, ByRelay: true}).Verdict().Ends()
+		f.MayHaveArrived = f.Verdict == client.NoWord && !f.Doubtful || answer.Status >= http.StatusInternalServerError
+		f.RateLimited = answer.Status == http.StatusTooManyRequests && answer.Message == "Rate limit exceeded"
 		if !f.TooLarge { // a Retry-After on a 413 would also delay smaller letters
 			f.Wait = answer.RetryAfter
 		}

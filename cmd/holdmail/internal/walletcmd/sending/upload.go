@@ -1,0 +1,195 @@
+package sending
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
+)
+
+const (
+	// partsPerSave is how many parts are confirmed between two saves of the progress.
+	partsPerSave = 8
+	// rateLimitPause is the pause after a refusal of the rate limit. Each refusal wastes the upload of a part.
+	rateLimitPause = 15 * time.Second
+	// maxRateLimitWait is how long one envelope waits for the rate limit, so that no relay holds a command for good.
+	maxRateLimitWait = 10 * time.Minute
+)
+
+var (
+	errCancelled = errors.New("the upload has been cancelled")
+	errTooLate   = errors.New("it has waited for seven days, after which its recipient no longer keeps the first parts")
+	errTooSlow   = errors.New("the upload takes longer than the relay keeps its first parts")
+)
+
+// isLost reports whether an error ends a letter in parts for good.
+func isLost(err error) bool {
+	return errors.Is(err, outbox.ErrNoParts) || errors.Is(err, outbox.ErrDamagedPart) || errors.Is(err, errTooLate)
+}
+
+// uploader posts the parts of a letter, and then its envelope, to the same relay.
+type uploader struct {
+	*parcel
+	*outbox.Upload
+	task cli.Task
+	// end ends the upload at all relays.
+	end context.CancelCauseFunc
+	// command ends only with the command. The post of the letter is not broken off otherwise, so that its outcome is known.
+	command   context.Context
+	isUnsaved bool // the progress has changed
+	hasMoved  bool // a relay has confirmed a part
+}
+
+// upload makes one try for a letter in parts. It begins with the relay that has most of them.
+func (p *parcel) upload(command context.Context) try {
+	if p.leavesUpload {
+		return try{}
+	}
+	if p.letter.Upload.Progress == nil {
+		p.letter.Upload.Progress = outbox.Progress{}
+	}
+	ctx, end := context.WithCancelCause(command)
+	u := uploader{parcel: p, Upload: p.letter.Upload, end: end, command: command}
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer end(nil)
+	watching.Go(func() {
+		for transport.Sleep(ctx, time.Second) == nil { // a pause or a stalled post need not hold up a cancellation
+			u.check()
+		}
+	})
+	defer p.retrier.letOvertake(command, entry{Letter: p.letter})()
+	u.task = cli.ShowTask(ctx, "sending", u.Bytes)
+	defer u.task.End()
+	u.task.Show("sending", u.Uploaded())
+	defer u.saveProgress()
+
+	routes := slices.Clone(p.party.Routes)
+	slices.SortStableFunc(routes, func(a, b did.Route) int { return cmp.Compare(u.Progress[b.URI].Parts, u.Progress[a.URI].Parts) })
+	t := p.overRoutes(ctx, routes, p.retrier.Silences, func(route did.Route) try { return u.postAll(ctx, route) })
+	if isUnfit(t.err) { // the error page of a proxy, or a relay that cannot read its store, looks the same
+		t.err = cli.Temporary(t.err)
+	}
+	t.hasMoved = u.hasMoved
+	return t
+}
+
+// check ends the upload if it is cancelled or too late.
+func (u *uploader) check() {
+	switch err := u.slot.CheckParts(); {
+	case err != nil:
+		u.fail(err)
+	case u.letter.IsTooLate():
+		u.end(errTooLate)
+	}
+}
+
+// fail ends the upload for an error of the outbox. The parts were there when the letter was locked.
+func (u *uploader) fail(err error) {
+	if errors.Is(err, outbox.ErrNoParts) {
+		err = errCancelled
+	}
+	u.end(err)
+}
+
+// saveProgress ignores a failure, which only costs another upload.
+func (u *uploader) saveProgress() {
+	if u.isUnsaved {
+		u.slot.SaveProgress(u.Progress)
+		u.isUnsaved = false
+	}
+}
+
+// postAll posts all that a relay lacks. The delay of the result is that of the last call.
+func (u *uploader) postAll(ctx context.Context, route did.Route) try {
+	t := timed(func() error {
+		offer, err := u.offerOf(ctx, route)
+		if err != nil {
+			return err
+		}
+		return checkRoom(offer, route, u.Bytes)
+	})
+	for isSent := false; t.err == nil && !isSent; {
+		t = u.patiently(ctx, route, func() (err error) {
+			isSent, err = u.postNext(ctx, route)
+			return err
+		})
+	}
+	return t
+}
+
+// patiently repeats a post while the rate limit refuses it, and for the time of --retry after any other temporary error.
+func (u *uploader) patiently(ctx context.Context, route did.Route, post func() error) (last try) {
+	once := func() error {
+		for waited := time.Duration(0); ; waited += rateLimitPause {
+			last = timed(post)
+			if !u.isPatient || !transport.FailureIn(last.err).RateLimited || waited >= maxRateLimitWait {
+				return last.err
+			}
+			u.task.Show("waiting for the relay's rate limit", u.BytesIn(u.Progress[route.URI].Parts))
+			if err := transport.Sleep(ctx, rateLimitPause); err != nil {
+				return err
+			}
+		}
+	}
+	first, isReported := once(), false
+	sender := u.Sender
+	sender.Until = time.Now().Add(u.retry) // the time of the upload itself does not count
+	last.err = sender.Retry(ctx, func() error {
+		if isReported {
+			return once()
+		}
+		isReported = true
+		return first
+	})
+	return last
+}
+
+// postNext posts the first envelope that a relay lacks. isSent means that the relay has confirmed the letter.
+func (u *uploader) postNext(ctx context.Context, route did.Route) (isSent bool, err error) {
+	if u.check(); ctx.Err() != nil {
+		return false, context.Cause(ctx)
+	}
+	r, has := u.relayOf(route), u.Progress[route.URI]
+	if has.Parts > 0 && time.Since(has.Since).Abs() > maxPartAge(*r.offer) {
+		if r.restarts++; r.restarts > 1 {
+			return false, unfit{fmt.Errorf("%w (%s)", errTooSlow, relayAt(route))}
+		}
+		has = outbox.Confirmed{}
+	}
+	if has.Parts == len(u.Parts) {
+		err := r.line.Send(u.task.Upload(u.command, u.Bytes, u.Bytes), u.envelope)
+		return err == nil, err
+	}
+	u.record(route, has)
+	part, err := u.slot.Part(u.Upload, has.Parts)
+	if err != nil {
+		u.fail(err)
+		return false, context.Cause(ctx)
+	}
+	if err := r.line.Send(u.task.Upload(ctx, u.BytesIn(has.Parts), u.BytesIn(has.Parts+1)), part); err != nil {
+		return false, err
+	}
+	if has.Parts++; has.Parts == 1 {
+		has.Since = time.Now().Round(0) // wall-clock time, so that system sleep counts
+	}
+	u.hasMoved = true
+	if u.record(route, has); has.Parts%partsPerSave == 0 {
+		u.saveProgress()
+	}
+	return false, nil
+}
+
+func (u *uploader) record(route did.Route, has outbox.Confirmed) {
+	if has.Parts != u.Progress[route.URI].Parts {
+		u.Progress[route.URI], u.isUnsaved = has, true
+	}
+}

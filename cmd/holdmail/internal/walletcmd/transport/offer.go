@@ -1,0 +1,134 @@
+package transport
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/idle"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
+)
+
+const (
+	// answerTimeout is how long a server may be silent after it has been asked for the form.
+	answerTimeout = 15 * time.Second
+	maxPageBytes  = 1 << 20
+)
+
+var (
+	// ErrNoOffer means that an endpoint has answered with something other than a form.
+	ErrNoOffer = errors.New("it offers no form")
+	// ErrSilent means that an endpoint has taken the request for its form, and has not answered. It may still take posts.
+	ErrSilent = errors.New("it does not answer")
+)
+
+// offerAttribute matches the offer in the form's page. A proxy that minifies pages may have changed the quotes.
+var offerAttribute = lazy.Regexp(`data-offer=["']?([A-Za-z0-9+/=]+)`)
+
+// Offer has the limits that a relay names in the form of a recipient, as docs/clients/parts.md describes them. A stranger
+// has chosen each value.
+type Offer struct {
+	KeyID       string   `json:"kid"`
+	UploadLimit int64    `json:"uploadLimit"` // of an envelope, in bytes
+	Room        *float64 `json:"room"`        // for one sender's envelopes, in bytes; nil for a relay that knows no parts
+	Lifetime    float64  `json:"lifetime"`    // of mail, in seconds
+}
+
+// Offer asks for the form of a recipient. The error wraps ErrNoOffer, or is like that of Send for a relay that is down.
+func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
+	c := l.sender.newCall(l.endpoint, nil)
+	var page []byte
+	page, c.err = l.getForm(ctx, to)
+	answer, hasAnswered := errors.AsType[*client.Error](c.err)
+	switch {
+	case hasAnswered && answer.Status != http.StatusTooManyRequests && answer.Status < http.StatusBadGateway:
+		return offer, fmt.Errorf("%w (%s)", ErrNoOffer, quote(answer))
+	case errors.Is(c.err, errRedirected):
+		return offer, ErrNoOffer
+	case c.err != nil:
+		return offer, l.sender.conclude(ctx, c, nil)
+	}
+	found := offerAttribute().FindSubmatch(page)
+	if found == nil {
+		return offer, ErrNoOffer
+	}
+	text, err := base64.StdEncoding.DecodeString(string(found[1]))
+	if err != nil || json.Unmarshal(text, &offer) != nil || offer.UploadLimit <= 0 {
+		return Offer{}, ErrNoOffer
+	}
+	return offer, nil
+}
+
+// getForm returns the page at the recipient's invitation link. Any status but 200 is a *client.Error.
+func (l *Line) getForm(ctx context.Context, to did.ID) ([]byte, error) {
+	if err := l.open(ctx); err != nil {
+		return nil, err
+	}
+	ctx, timer := idle.WithTimeout(ctx, l.relay.IdleTimeout, 0)
+	defer timer.Stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	patience := l.sender.RuleFor(l.endpoint).Extend(answerTimeout)
+	silence := time.AfterFunc(patience, func() { cancel(ErrSilent) })
+	silence.Stop()
+	defer silence.Stop()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { silence.Stop() },
+		GotConn: func(httptrace.GotConnInfo) { silence.Reset(patience) },
+	})
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, l.link(to), nil)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Accept", "text/html")
+	res, err := (&http.Client{Transport: l.relay.HTTP.Transport, CheckRedirect: followWithinOrigin}).Do(req)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		return nil, harmless{cli.Interrupted(ctx, failed.Err)} // the URL has the DID, which makes the error hard to read
+	}
+	defer res.Body.Close()
+	silence.Stop()
+	if res.StatusCode != http.StatusOK {
+		seconds, _ := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 31)
+		return nil, &client.Error{Status: res.StatusCode, RetryAfter: time.Duration(seconds) * time.Second}
+	}
+	if !strings.Contains(res.Header.Get("Content-Type"), "html") { // it may be a stream without an end
+		return nil, nil
+	}
+	page, err := io.ReadAll(timer.Reader(io.LimitReader(res.Body, maxPageBytes)))
+	if err != nil {
+		return nil, harmless{fmt.Errorf("the answer was cut off: %w", cli.Interrupted(ctx, err))}
+	}
+	return page, nil
+}
+
+// link returns the recipient's invitation link at the relay, without a persona that the sender has chosen.
+func (l *Line) link(to did.ID) string {
+	endpoint, query, hasQuery := strings.Cut(l.url, "?")
+	if l.sender.Persona != "" {
+		endpoint = strings.TrimSuffix(endpoint, "/as/"+l.sender.Persona)
+	}
+	if hasQuery {
+		return to.Invitation(endpoint) + "&" + query
+	}
+	return to.Invitation(endpoint)
+}
+
+// harmless is an error of the network, whose text may quote the other side.
+type harmless struct{ error }
+
+func (h harmless) Error() string { return terminal.Line(h.error.Error()) }
+
+func (h harmless) Unwrap() error { return h.error }
