@@ -49,7 +49,7 @@ type Form struct {
 }
 
 // offer tells the script whom it may write to. The script does not parse the link, so it cannot find another address
-// there than the one that was checked.
+// there than the one that was checked. Wallets read the key's id and the limits too, so those members are frozen.
 type offer struct {
 	To          did.ID   `json:"to"`
 	KeyID       string   `json:"kid"`

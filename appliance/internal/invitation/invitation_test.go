@@ -107,6 +107,22 @@ func TestPoliciesDecideTheRoom(t *testing.T) {
 	}
 }
 
+// Released wallets read these members, as docs/clients/parts.md says, and at most the first MiB of the page.
+func TestTheOfferIsFrozen(t *testing.T) {
+	page, _ := visit(t, Form{UploadLimit: 2000, Room: 1000}, queryOf(newAddress(t, local)))
+	start := page.Body.String()[:min(page.Body.Len(), 1<<20)]
+	found := regexp.MustCompile(`data-offer="([A-Za-z0-9+/=]+)"`).FindStringSubmatch(start)
+	if found == nil || !strings.HasPrefix(page.Header().Get("Content-Type"), "text/html") {
+		t.Fatalf("got a page of the type %q without an offer", page.Header().Get("Content-Type"))
+	}
+	text, _ := base64.StdEncoding.DecodeString(found[1])
+	for _, member := range []string{`"kid":"did:`, `"uploadLimit":2000,`, `"room":1000,`, `"lifetime":3600}`} {
+		if !strings.Contains(string(text), member) {
+			t.Errorf("the offer is %s, want %s", text, member)
+		}
+	}
+}
+
 func TestWhoGetsAForm(t *testing.T) {
 	owner, archon := newAddress(t, here, fallback), did.ID("did:cid:bagaaiera"+strings.Repeat("a", 52))
 	mediated := newAddress(t) + did.ID(".S"+encode(`{"t":"dm","s":{"uri":"`+here+`","r":["did:example:mediator#key"]}}`))

@@ -22,6 +22,12 @@ func TestTwoPeopleWriteToEachOtherThroughTor(t *testing.T) {
 	if l := bob.reads(t, "Hello through Tor")[0]; l.Contact != "ann" {
 		t.Errorf("Bob reads %+v, want a message from ann", l)
 	}
+	photo := noiseOf(3_200_000)
+	far.stop(t)
+	far.Env = append(far.Env, "HOLDMAIL_MAILBOXES="+string(bob.DID))
+	far.start(t)
+	ann.must(t, "send", "bob", "in parts", "--attach", savedAs(t, "photo.jpg", photo), "--retry", "2m")
+	bob.readsFiles(t, "in parts", photo)
 	bob.must(t, "send", "ann", "anonymous", "--anonymous", "--retry", "2m")
 	bob.must(t, "send", "ann", "by my relay", "--via", far.tor.Onion, "--retry", "2m")
 	// Without a Tor that he can use, his relay delivers.

@@ -7,10 +7,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -111,6 +114,54 @@ func TestAFileInPartsIsJoinedLateAndDeleted(t *testing.T) {
 	ben.run("delete", "1")
 	if left, _ := filepath.Glob(filepath.Join(ben.here(ben.folder), "identity.mail", "*", "*-*-*")); len(left) > 0 {
 		t.Errorf("delete has left %q", left)
+	}
+}
+
+func TestAnUploadGoesOnAfterAKillAndCanBeCancelled(t *testing.T) {
+	r := newRelay(t).start(t, "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=64mb")
+	ann, ben := friends(t, r)
+	content := bytes.Repeat([]byte("\x00\r\n\x1a\xff"), 700_000)
+	send := []string{"send", "ann", "my scan", "--attach", ben.write(ben.folder+"scan.pdf", content)}
+	// holdPost has the third post from now wait for release.
+	holdPost := func() (held <-chan struct{}, release func()) {
+		moment, released := make(chan struct{}, 1), make(chan struct{})
+		var posts atomic.Int32
+		r.watch.Store(new(func(call *http.Request) {
+			if call.Method == http.MethodPost && posts.Add(1) == 3 {
+				signal(moment)
+				<-released
+			}
+		}))
+		return moment, func() { close(released) }
+	}
+
+	held, release := holdPost()
+	var cancelling sync.WaitGroup
+	cancelling.Go(func() {
+		defer release()
+		<-held
+		if _, said, err := ben.try("outbox", "--cancel", "all"); err != nil {
+			t.Errorf("outbox --cancel: %v: %s", err, said)
+		}
+	})
+	if _, said, err := ben.try(send...); err == nil || !strings.Contains(said, "cancelled") {
+		t.Fatalf("a cancelled send ends with %v: %s", err, said)
+	}
+	cancelling.Wait()
+
+	held, release = holdPost()
+	ben.runUntil(held, 0, send...)
+	release()
+	ben.run(send...)
+	got := lettersIn(t, ann.run("read", "--json"))
+	if len(got) != 1 || !got[0].Proved || len(got[0].Attachments) != 1 {
+		t.Fatalf("read prints %+v, want one proved message with a file", got)
+	}
+	if saved, err := os.ReadFile(got[0].Attachments[0].Path); !bytes.Equal(saved, content) {
+		t.Errorf("the file has %d bytes, want %d; error: %v", len(saved), len(content), err)
+	}
+	if left, _ := filepath.Glob(filepath.Join(ben.here(ben.folder), "identity.mail", "outbox", "*")); len(left) > 0 {
+		t.Errorf("the outbox keeps %q", left)
 	}
 }
 
