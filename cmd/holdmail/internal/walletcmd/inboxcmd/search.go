@@ -53,7 +53,7 @@ func (x *index) resultsOf(search string) map[string]bool {
 // termsOf returns the words of a search, without the quotes and commas around them. Those count only if it has nothing else.
 func termsOf(search string) (terms []string) {
 	isAround := func(c rune) bool {
-		return unicode.Is(unicode.Quotation_Mark, c) || strings.ContainsRune(",،、，״", c)
+		return unicode.Is(unicode.Quotation_Mark, c) || strings.ContainsRune(",،、״", c)
 	}
 	words := strings.Fields(fold(search))
 	for _, word := range words {
@@ -76,19 +76,33 @@ func wordsOf(l letter.Letter) string {
 	return fold(strings.Join(parts, "\n"))
 }
 
-// plainLetters replaces the letters that Unicode does not decompose, and removes the stroke that stretches Arabic words.
-var plainLetters = strings.NewReplacer("ß", "ss", "ł", "l", "ø", "o", "đ", "d", "ð", "d", "ħ", "h", "ŧ", "t", "æ", "ae", "œ", "oe", "þ", "th", "\u0640", "")
+// plainLetters replaces the letters that Unicode does not decompose. Arabic keyboards have another yeh and kaf than Persian ones.
+var plainLetters = strings.NewReplacer("ß", "ss", "ł", "l", "ø", "o", "đ", "d", "ð", "d", "ħ", "h", "ŧ", "t", "æ", "ae", "œ", "oe", "þ", "th",
+	"\u064a", "\u06cc", "\u0649", "\u06cc", "\u0643", "\u06a9")
 
-// fold returns a text without the differences that a search ignores. It drops marks only in the scripts whose writers often
-// leave them out. In others, such as Devanagari and kana, a mark makes another word.
+const (
+	tatweel     = '\u0640' // stretches an Arabic word
+	arabicZero  = '\u0660'
+	persianZero = '\u06f0'
+)
+
+// fold returns a text without the differences that a search ignores. It folds the case after the compatible forms, because
+// some of these, such as the bold letters of mathematics, have no lower case.
 func fold(text string) string {
 	if !strings.ContainsFunc(text, func(c rune) bool { return c > unicode.MaxASCII }) {
 		return strings.ToLower(text)
 	}
+	text = strings.ReplaceAll(text, "´", "'") // it would decompose into a space and a mark
+	return plainLetters.Replace(contacts.Fold(strings.Map(plainDigit, withoutMarks(norm.NFKD.String(text)))))
+}
+
+// withoutMarks drops the marks of a decomposed text only in the scripts whose writers often leave them out. In others, such
+// as Devanagari and kana, a mark makes another word.
+func withoutMarks(text string) string {
 	var base rune
-	return norm.NFC.String(strings.Map(func(c rune) rune {
+	return strings.Map(func(c rune) rune {
 		switch {
-		case unicode.Is(unicode.Cf, c): // the reader sees neither a soft hyphen nor a mark of direction
+		case c == tatweel, unicode.Is(unicode.Cf, c): // the reader sees neither a soft hyphen nor a mark of direction
 			return -1
 		case !unicode.Is(unicode.Mn, c):
 			base = c
@@ -96,5 +110,14 @@ func fold(text string) string {
 			return -1
 		}
 		return c
-	}, plainLetters.Replace(norm.NFD.String(contacts.Fold(text)))))
+	}, text)
+}
+
+func plainDigit(c rune) rune {
+	for _, zero := range []rune{arabicZero, persianZero} {
+		if zero <= c && c <= zero+9 {
+			return '0' + c - zero
+		}
+	}
+	return c
 }
