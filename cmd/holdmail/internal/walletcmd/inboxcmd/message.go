@@ -1,6 +1,8 @@
 package inboxcmd
 
 import (
+	"crypto/sha256"
+	"encoding/base32"
 	"fmt"
 	"strings"
 	"time"
@@ -40,7 +42,7 @@ const (
 	contact   sender = "contact"
 	earlier   sender = "earlier"   // a contact, before it changed its address
 	former    sender = "former"    // a contact's former address, first read after the change
-	stranger  sender = "stranger"  // proved; the name is the start of the DID
+	stranger  sender = "stranger"  // proved; the name is a hash of the DID
 	unproved  sender = "unproved"  // the name is from the form, or ""
 	unopened  sender = "unopened"  // the message does not open
 	lookingUp sender = "lookingUp" // the message waits for the keys of its sender
@@ -64,9 +66,17 @@ func rowOf(l letter.Letter) row {
 	case l.Contact != "":
 		r.Sender, r.Name = contact, l.Contact
 	default:
-		r.Sender, r.Name = stranger, line(string(l.From), maxName)
+		r.Sender, r.Name = stranger, hashName(l.From)
 	}
 	return r
+}
+
+// hashName returns a short name for a stranger. No part of a DID would do: addresses at one relay begin and end alike, and a
+// sender can copy any part from another. The name has 60 bits, so that a second DID with it is costly to find.
+func hashName(id did.ID) string {
+	sum := sha256.Sum256([]byte(id.Canonical()))
+	name := strings.ToLower(base32.StdEncoding.EncodeToString(sum[:]))
+	return name[:4] + "-" + name[4:8] + "-" + name[8:12]
 }
 
 // at returns the row with the present state of its item.

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -264,4 +266,13 @@ func TestASummaryServesAllButTheOpenMessage(t *testing.T) {
 	want(t, "the texts", fmt.Sprint(wallettest.Ask[[]turnText](t, again.page, "texts", []string{id, "gone"})), fmt.Sprint([]turnText{{id, "greetings", false}}))
 	again.change("mark", id)
 	want(t, "marking has opened the envelope", o.mail.Has(inbox.Entry{ID: id}, inbox.Failed), false)
+}
+
+func TestAStrangersNameComesFromTheWholeDID(t *testing.T) {
+	nameOf := func(end string) string {
+		return rowOf(letter.Letter{Proved: true, From: did.ID("did:web:" + strings.Repeat("a", 200) + end)}).Name
+	}
+	if one, two := nameOf("1"), nameOf("2"); one == two || one != nameOf("1") || len(one) > 15 {
+		t.Errorf("the names are %q and %q, want two short ones that differ", one, two)
+	}
 }

@@ -114,7 +114,7 @@ function showText(blocks) {
 function showHead(message) {
   const { row, from, written } = message;
   const date = written ? `${fullDate(written)} by the sender's clock, arrived ${fullDate(row.arrived)}` : fullDate(row.arrived);
-  readingUI.title.replaceChildren(...senderOf(row.sender === 'stranger' ? { ...row, name: 'Not a contact' } : row));
+  readingUI.title.replaceChildren(...senderOf(row));
   setText(readingUI.details, `${row.number ? `Message ${row.number}` : 'New message'} · ${date}`);
   setText(readingUI.caution, cautionOf(message));
   readingUI.advice.replaceChildren(...adviceOf(message));
@@ -141,7 +141,7 @@ function adviceOf({ row, from }) {
     case 'former':
       return ['No reply goes to a former address. Use "Write" to reach the present one.'];
     case 'stranger':
-      return ['The sender has the address ', code(from), ' Give it a name below, or run ', code(`holdmail contact add NAME ${row.number || from}${state.contactFlags}`)];
+      return ['The sender is not a contact, and has the address ', code(from), ' Give it a name below, or run ', code(`holdmail contact add NAME ${row.number || from}${state.contactFlags}`)];
     default:
       return [];
   }
