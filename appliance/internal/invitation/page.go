@@ -37,10 +37,6 @@ var (
 	transferJS string
 	//go:embed script/awake.js
 	awakeJS string
-	//go:embed script/photos.js
-	photosJS string
-	//go:embed script/files.js
-	filesJS string
 	//go:embed script/form.js
 	formJS string
 )
@@ -51,7 +47,7 @@ var (
 	})
 	withForm = sync.OnceValue(func() string {
 		// The attribute keeps Cloudflare's Rocket Loader from replacing the element.
-		script := `<script data-cfasync="false">` + encodingJS + x25519JS + envelopeJS + depositJS + patienceJS + partsJS + transferJS + awakeJS + photosJS + filesJS + formJS + "</script>"
+		script := `<script data-cfasync="false">` + encodingJS + x25519JS + envelopeJS + depositJS + patienceJS + partsJS + transferJS + awakeJS + localpage.AttachingScript() + formJS + "</script>"
 		return strings.NewReplacer("{{form}}", formHTML, "{{script}}", script).Replace(localpage.Styled(pageHTML))
 	})
 	formPolicy = sync.OnceValue(func() string { return localpage.PolicyOf(withForm()) })

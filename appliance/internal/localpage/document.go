@@ -13,7 +13,14 @@ var (
 	icon string
 	//go:embed shared.css
 	sharedStyle string
+	//go:embed files.js
+	filesScript string
+	//go:embed photos.js
+	photosScript string
 )
+
+// AttachingScript returns the script with which a page takes a sender's files, and makes smaller copies of photos.
+func AttachingScript() string { return photosScript + filesScript }
 
 // Styled returns a document with the icon, and with shared.css at the start of its style element.
 func Styled(document string) string {

@@ -32,7 +32,7 @@ type Page struct {
 }
 
 // New returns the page for a document with one style element and one script element. These are served with shared.css
-// and shared.js at their start. command is what the owner runs for a new link.
+// and shared.js at their start, and with AttachingScript in place of {{attaching}}. command is what the owner runs for a new link.
 func New(document, command string) *Page {
 	return &Page{
 		own: document, command: command,
@@ -57,6 +57,7 @@ func link(host, secret string) string { return "http://" + host + "/#" + secret 
 // session reach them.
 func (p *Page) Handler(calls map[string]http.HandlerFunc) http.Handler {
 	document := strings.Replace(Styled(p.own), "<script>\n", "<script>\n"+sharedScript, 1)
+	document = strings.Replace(document, "{{attaching}}", AttachingScript(), 1)
 	all := http.NewServeMux()
 	all.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")

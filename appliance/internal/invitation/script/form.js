@@ -1,6 +1,6 @@
 // Runs the form. The draft exists only in the memory of this page.
 /* global seal, fromBase64, toBase64, Transfer, messageLimit, sizeOf, whileAwake, isPhoto, isCanvasFaithful, shrink */
-/* global copies, copyOf, holdOpen, closeAllBut, readableFile, UnreadableFile, takeDropsAndPastes */
+/* global keepReadable, closeAllBut, readableFile, UnreadableFile, takeDropsAndPastes */
 'use strict';
 
 /**
@@ -41,8 +41,6 @@ const offer = JSON.parse(new TextDecoder().decode(fromBase64(ui.writing.dataset.
 const MAX_BYTES = messageLimit(offer);
 const MAX_FILES = 100; // "holdmail read" saves no more unless it is asked to
 const PHOTO_BYTES = Math.min(500_000, 0.9 * MAX_BYTES); // by default, five fit into a message, and into a sender's share
-const MAX_COPIED_BYTES = 100e6; // a phone ends a page that takes much memory
-const MAX_COPIED_FILE_BYTES = 32e6; // a long video is read piece by piece
 const LIMIT = formatSize(MAX_BYTES, Math.floor);
 const SEND = ui.send.textContent;
 const SCREENSHOT = 'Replace each large photo with a screenshot of it';
@@ -134,15 +132,7 @@ function draftChanged() {
 
 /** @param {File[]} files */
 async function addFiles(files) {
-  let room = attachments.reduce((rest, { original }) => rest - (copies.has(original) ? original.size : 0), MAX_COPIED_BYTES);
-  for (const file of files) {
-    if (file.size <= room && (file.size <= Math.min(MAX_BYTES, MAX_COPIED_FILE_BYTES) || isPhoto(file))) {
-      room -= file.size;
-      copyOf(file); // Send reports a failure
-    } else {
-      holdOpen(file);
-    }
-  }
+  keepReadable(files, attachments.map(({ original }) => original), MAX_BYTES);
   /** @type {Attachment[]} */
   const added = files.map((file) => ({ original: file, file }));
   attachments.push(...added);

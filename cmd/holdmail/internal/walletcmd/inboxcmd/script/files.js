@@ -8,7 +8,7 @@ const filesUI = { zip: part('zip', HTMLElement), list: part('files', HTMLElement
 const FILES_AT_ONCE = 100;
 const MAX_LEFT_OUT = 5; // names beside the button for the ZIP
 const DOWNLOADING = 'Downloading…';
-const MAX_PIXELS = 100e6; // of one message; a small file can decode to gigabytes
+const MAX_SHOWN_PIXELS = 100e6; // of one message; a small file can decode to gigabytes
 
 function clearFiles() {
   filesUI.zip.replaceChildren();
@@ -23,7 +23,7 @@ function clearFiles() {
 function showFiles(message, signal) {
   const { row, files } = message;
   offerZIP(message);
-  const budget = { pixels: MAX_PIXELS };
+  const budget = { pixels: MAX_SHOWN_PIXELS };
   let loading = Promise.resolve(); // one photo at a time, in their order
   const listMore = () => {
     const start = filesUI.list.children.length;

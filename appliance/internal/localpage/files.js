@@ -1,5 +1,6 @@
 // Takes the files that a sender drops or pastes, and reads and keeps their contents.
-/* exported takeDropsAndPastes, copyOf, holdOpen, closeAllBut, readRange, readableFile */
+/* global isPhoto */
+/* exported takeDropsAndPastes, keepReadable, closeAllBut, readRange, readableFile */
 'use strict';
 
 /**
@@ -11,6 +12,26 @@ const copies = new WeakMap();
 const openFiles = new Map();
 const MAX_OPEN_FILES = 16; // each takes buffers of a few megabytes
 const TAIL_BYTES = 64 << 10;
+const MAX_COPIED_BYTES = 100e6; // a phone ends a page that takes much memory
+const MAX_COPIED_FILE_BYTES = 32e6; // a long video is read piece by piece
+
+/**
+ * Copies the photos and the small files that a sender has just chosen, and holds the others open.
+ * @param {File[]} files
+ * @param {File[]} earlier the files that the page has already
+ * @param {number} maxBytes of a message
+ */
+function keepReadable(files, earlier, maxBytes) {
+  let room = earlier.reduce((rest, file) => rest - (copies.has(file) ? file.size : 0), MAX_COPIED_BYTES);
+  for (const file of files) {
+    if (file.size <= room && (file.size <= Math.min(maxBytes, MAX_COPIED_FILE_BYTES) || isPhoto(file))) {
+      room -= file.size;
+      copyOf(file); // Send reports a failure
+    } else {
+      holdOpen(file);
+    }
+  }
+}
 
 /**
  * Returns the content of a file, which it reads only until that has succeeded once.
