@@ -32,7 +32,7 @@ func Launch(ctx context.Context, page *operator.Page, port uint16) (net.Listener
 		return nil, err
 	}
 	host := l.Addr().String()
-	fmt.Printf("%s\n\nThe link works once, within ten minutes. The page stays open until you press Ctrl-C.\n", page.Link(host))
+	fmt.Printf("%s\n\nThe link works once, within ten minutes. The page stays open until you press Ctrl-C, or until it has been out of sight for a day.\n", page.Link(host))
 	if config.ContainerNetworks() != nil {
 		cli.Warn("the page is on the container's own loopback: to open it, run this command in a container with the host's network (docs/docker.md)")
 	} else if err := openBrowser(page, host); errors.Is(err, errNoBrowser) && port == 0 {
