@@ -85,4 +85,4 @@ async function pause(milliseconds) {
   }
 }
 
-addEventListener('hashchange', () => location.reload()); // a new link in a tab that is open
+onhashchange = () => location.reload(); // a new link in a tab that is open; a page may replace the handler

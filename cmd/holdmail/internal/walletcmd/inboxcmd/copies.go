@@ -38,7 +38,7 @@ func ownMessageOf(c letter.Copy) ownMessage {
 	for _, a := range c.Attachments {
 		m.Notes = append(m.Notes, "File: "+line(a.Name, maxFileName))
 	}
-	if c.Remark != "" && c.Reason != "" {
+	if c.Remark != "" && c.Reason != "" && !m.IsOpen { // the line of a backlog has a later cause
 		m.Notes = append(m.Notes, "Reason: "+displayname.Line(c.Reason))
 	}
 	return m

@@ -51,11 +51,11 @@ func (i Inbox) Validate() error {
 }
 
 // Run prints a link, and serves the page until ctx ends or the identity is replaced.
-func (i Inbox) Run(ctx context.Context) error {
+func (i Inbox) Run(ctx context.Context, version cli.Version) error {
 	debug.SetGCPercent(wallet.FrugalGC)
 	ctx, stop := cli.UntilHangup(ctx)
 	defer stop()
-	s, err := newServer(ctx, i.FetchFlags)
+	s, err := newServer(ctx, i.FetchFlags, version)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func freePortAbove(port int) (free int, ok bool) {
 
 // serve responds to the browser and retries the outbox, until ctx ends or the identity is replaced.
 func (s *server) serve(ctx context.Context, l net.Listener) error {
-	retrier := sending.NewRetrier(s.flags.CorrespondentFlags)
+	retrier := sending.NewRetrier(s.writer.CorrespondentFlags)
 	retrier.Attended = true
 	defer retrier.WarnOfWaiting()
 	defer s.calls.Lock() // a send must record its result

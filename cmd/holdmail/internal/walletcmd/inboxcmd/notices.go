@@ -17,7 +17,8 @@ type notice struct {
 	ID        int       `json:"id"`
 	Text      string    `json:"text"`
 	IsWarning bool      `json:"isWarning"`
-	Time      time.Time `json:"time"` // when it last occurred
+	Time      time.Time `json:"time"`            // when it last occurred
+	Token     string    `json:"token,omitempty"` // of the draft whose failure it reports
 }
 
 // notices keeps each notice until the owner dismisses it, also across reloads of the page. It is safe for concurrent use.
@@ -27,20 +28,24 @@ type notices struct {
 	lastID int
 }
 
-// add keeps a notice, or renews the time of the one with the same text. It never drops an older one.
-func (n *notices) add(text string, isWarning bool) {
+func (n *notices) add(text string, isWarning bool) { n.keep(notice{Text: text, IsWarning: isWarning}) }
+
+// keep keeps a notice, or renews the one with the same text. It never drops an older one.
+func (n *notices) keep(next notice) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	text = shortened(text, maxNoticeLength)
-	if len(n.kept) >= maxNotices && n.indexOf(text) < 0 {
-		text, isWarning = "further warnings are only in the terminal, until you dismiss some", true
+	next.Text = shortened(next.Text, maxNoticeLength)
+	if len(n.kept) >= maxNotices && n.indexOf(next.Text) < 0 {
+		next = notice{Text: "further warnings are only in the terminal, until you dismiss some", IsWarning: true}
 	}
-	if i := n.indexOf(text); i >= 0 {
-		n.kept[i].Time = time.Now()
+	next.Time = time.Now()
+	if i := n.indexOf(next.Text); i >= 0 {
+		n.kept[i].Time, n.kept[i].Token = next.Time, next.Token
 		return
 	}
 	n.lastID++
-	n.kept = append(n.kept, notice{n.lastID, text, isWarning, time.Now()})
+	next.ID = n.lastID
+	n.kept = append(n.kept, next)
 }
 
 func (n *notices) indexOf(text string) int {

@@ -71,7 +71,7 @@ func newOwner(t *testing.T, changes ...func(*receiving.FetchFlags)) *owner {
 	for _, change := range changes {
 		change(&o.flags)
 	}
-	s, err := newServer(t.Context(), o.flags)
+	s, err := newServer(t.Context(), o.flags, "v1")
 	must(t, err)
 	s.index.stepTime = 0
 	l, err := net.Listen("tcp", "127.0.0.1:0")

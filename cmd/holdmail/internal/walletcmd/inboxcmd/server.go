@@ -3,9 +3,12 @@ package inboxcmd
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
+	"crypto/sha256"
 	"embed"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"strings"
@@ -32,7 +35,7 @@ var (
 // document returns the page with its script.
 func document() string {
 	var script []byte
-	for _, name := range []string{"server", "elements", "list", "files", "conversation", "writing", "message", "reading", "inbox"} {
+	for _, name := range []string{"server", "elements", "list", "files", "conversation", "attaching", "sending", "writing", "notices", "message", "reading", "inbox"} {
 		part, _ := scripts.ReadFile("script/" + name + ".js") // the files are embedded
 		script = append(script, part...)
 	}
@@ -44,14 +47,16 @@ const maxRequestBytes = 2 * sending.MaxWholeBytes
 
 // server responds to the calls of the page.
 type server struct {
-	ctx     context.Context // ends with the command, so that closing a tab cancels no change
-	flags   receiving.FetchFlags
-	page    *operator.Page
-	mailbox *receiving.Mailbox
-	writer  sending.Writer
-	index   index
-	fetches fetches
-	notices notices
+	ctx      context.Context // ends with the command, so that closing a tab cancels no change
+	flags    receiving.FetchFlags
+	command  command
+	page     *operator.Page
+	mailbox  *receiving.Mailbox
+	writer   sending.Writer
+	backlogs *sending.Backlogs
+	index    index
+	fetches  fetches
+	notices  notices
 
 	calls     sync.RWMutex // has a reader for each call that runs
 	lastFiles atomic.Pointer[attachments]
@@ -60,15 +65,25 @@ type server struct {
 	sends map[string]func() outcome // by the token of the draft
 }
 
+// command tells a page whether a new link leads to the command that has served it.
+type command struct {
+	Version string `json:"version"` // of the program and its page
+	Run     string `json:"run"`     // is random; only this run knows the tokens that it has sent
+}
+
 // newServer returns a server whose mailbox the caller must close.
-func newServer(ctx context.Context, f receiving.FetchFlags) (s *server, err error) {
-	s = &server{flags: f, page: operator.NewPage(document(), "holdmail inbox"), sends: map[string]func() outcome{}}
+func newServer(ctx context.Context, f receiving.FetchFlags, version cli.Version) (s *server, err error) {
+	html := document()
+	s = &server{flags: f, page: operator.NewPage(html, "holdmail inbox"), sends: map[string]func() outcome{}}
+	s.command = command{Version: fmt.Sprintf("%s %x", version, sha256.Sum256([]byte(html))), Run: rand.Text()} // a build may have no version
+	s.backlogs = sending.NewBacklogs(f.CorrespondentFlags)
 	s.flags.Warnings.Keep = s.notices.add
 	s.fetches.requests = make(chan struct{}, 1)
 	if err := cli.Parse(&s.writer.LetterFlags, "--retry=0"); err != nil { // this reads the environment variables of send
 		return nil, err
 	}
 	s.writer.CorrespondentFlags = s.flags.CorrespondentFlags
+	s.writer.Warnings.Keep = s.keepFromSending
 	if s.mailbox, err = receiving.OpenMailbox(ctx, s.flags); err != nil {
 		return nil, err
 	}
@@ -135,6 +150,8 @@ type state struct {
 	list
 	Fetch         fetchStatus `json:"fetch"`
 	Notices       []notice    `json:"notices"`
+	Waiting       []backlog   `json:"waiting"`
+	Command       command     `json:"command"`
 	Offline       bool        `json:"offline"`
 	Link          string      `json:"link"`
 	MaxDraftBytes int         `json:"maxDraftBytes"`
@@ -144,8 +161,8 @@ type state struct {
 func (s *server) state(q listQuery) (state, error) {
 	fetch := s.fetches.current() // before the list, which then has all mail of a finished fetch
 	list, err := s.index.list(q)
-	return state{list: list, Fetch: fetch, Notices: s.notices.all(), Offline: s.flags.Offline,
-		Link: s.mailbox.Link(), MaxDraftBytes: sending.MaxWholeBytes, ContactFlags: s.mailbox.ContactFlags()}, err
+	return state{list: list, Fetch: fetch, Notices: s.notices.all(), Waiting: s.waiting(list.Contacts), Command: s.command,
+		Offline: s.flags.Offline, Link: s.mailbox.Link(), MaxDraftBytes: sending.MaxWholeBytes, ContactFlags: s.mailbox.ContactFlags()}, err
 }
 
 func (s *server) fetch(none) (none, error) {

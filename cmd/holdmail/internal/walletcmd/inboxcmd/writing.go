@@ -10,7 +10,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
@@ -44,20 +43,41 @@ func (s *server) send(d draft) (outcome, error) {
 	s.mu.Lock()
 	once := s.sends[d.Token]
 	if once == nil {
-		once = sync.OnceValue(func() outcome { return s.report(s.write(d)) })
+		once = sync.OnceValue(func() outcome { return s.write(d) })
 		s.sends[d.Token] = once
 	}
 	s.mu.Unlock()
 	return once(), nil
 }
 
-func (s *server) write(d draft) (sent.State, error) {
+// write makes the first attempt. A failure also becomes a notice, because the owner may have left the draft or closed the tab.
+func (s *server) write(d draft) outcome {
+	to, state, err := s.submit(d)
+	if err == nil {
+		return outcome{State: state}
+	}
+	result := outcome{state, plainCause(err.Error())}
+	if state == sent.Waiting {
+		cli.Warn("%v", err)
+		return result
+	}
+	what := "your message"
+	if to.DID != "" {
+		what += " to " + recipientName(to.Name, to.DID)
+	}
+	cli.Warn("%s was not sent: %v", what, err)
+	s.notices.keep(notice{Text: what + " was not sent: " + result.Reason, IsWarning: true, Token: d.Token})
+	return result
+}
+
+// submit returns the recipient of a draft, if it has one, and the results of Writer.Submit.
+func (s *server) submit(d draft) (contacts.Contact, sent.State, error) {
 	if s.flags.Offline {
-		return sent.NotSent, errOffline
+		return contacts.Contact{}, sent.NotSent, errOffline
 	}
 	to, thread, err := s.recipientOf(d)
 	if err != nil {
-		return sent.NotSent, err
+		return to, sent.NotSent, err
 	}
 	content := sending.Draft{Text: d.Text, Thread: thread}
 	for _, f := range d.Files {
@@ -65,9 +85,10 @@ func (s *server) write(d draft) (sent.State, error) {
 	}
 	submission, err := s.writer.Prepare(s.ctx, to, content)
 	if err != nil {
-		return sent.NotSent, err
+		return to, sent.NotSent, err
 	}
-	return submission.Submit(s.ctx)
+	state, err := submission.Submit(s.ctx)
+	return to, state, err
 }
 
 // recipientOf returns the recipient of a draft, and its thread if it is a reply.
@@ -91,19 +112,6 @@ func (s *server) senderOf(id string) (from contacts.Contact, l letter.Letter, er
 	}
 	from, err = s.writer.SenderOf(l)
 	return from, l, err
-}
-
-// report warns of a failed send, and returns its outcome.
-func (s *server) report(state sent.State, err error) outcome {
-	switch {
-	case err == nil:
-		return outcome{State: state}
-	case state == sent.Waiting:
-		cli.Warn("%v", err) // the page gets the warning of the Retrier
-	default:
-		s.flags.Warnings.Warn("your message was not sent: %v", err)
-	}
-	return outcome{state, displayname.Text(err.Error())}
 }
 
 // cancellation names a message by its copy. An id of the outbox could by now belong to a later message with the same text.

@@ -41,7 +41,6 @@ func TestTheSameTextWaitsTwiceAndLeavesTheOutboxByItself(t *testing.T) {
 		want(t, "state", o.send(draft{Token: token, Contact: "ben", Text: "ok"}), sent.Waiting)
 	}
 	want(t, "turns", o.turns(ben.DID(), 9), "ok:waiting ok:waiting")
-	o.awaitNotice("in the outbox")
 	ben.status.Store(http.StatusAccepted)
 	await(t, "the outbox", func() bool { return o.turns(ben.DID(), 9) == "ok:sent ok:sent" })
 	want(t, "messages", len(ben.got), 2)

@@ -1,6 +1,6 @@
 // Shows the conversation with a proved sender or a contact.
 /* global element, count, pause, part, setText, showItems, button, tag, stateTag, textOf, fullDate, senderOf, ask, reasonOf, refresh,
-  openMessage, clearOutcome, RETRIES */
+  openMessage */
 /* exported ConversationView */
 'use strict';
 
@@ -161,14 +161,13 @@ class ConversationView {
 
   /** @param {OwnMessage} message */
   ownTurnOf({ id, to, written, state, isOpen, remark, text, notes }, cancellation = '') {
-    if (state === 'waiting' || state === 'expired') remark += `, but ${RETRIES}`;
-    const lines = remark ? [`State: ${remark}`, ...notes] : notes;
+    const lines = ['sent', 'sending', 'waiting'].includes(state) ? notes : [`State: ${remark}`, ...notes];
     return element('li', { className: 'own' },
       turnHead(written, element('span', { className: 'name' }, 'You'), stateTag(state)),
       textOf(text),
       ...lines.map((line) => element('p', { className: 'quiet', translate: false }, line)),
       isOpen ? Object.assign(button('Cancel this message', () => this.cancel({ id, to })), { id: `cancel-${id}` }) : '',
-      cancellation && element('p', { className: 'box bad', role: 'alert' }, cancellation));
+      cancellation && element('p', { className: cancellation === CANCELLING ? 'quiet' : 'box bad', role: 'alert' }, cancellation));
   }
 
   /** @param {Calls['cancel'][0]} message */
@@ -178,7 +177,6 @@ class ConversationView {
     this.show();
     const failure = await ask('cancel', message).then(() => '', reasonOf);
     this.cancellations.set(message.id, failure);
-    if (!failure) clearOutcome(message.to);
     this.show();
     refresh();
   }

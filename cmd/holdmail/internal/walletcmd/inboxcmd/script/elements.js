@@ -69,7 +69,8 @@ function tag(text, tone = '') {
 
 /** @param {string} state of the owner's message */
 function stateTag(state) {
-  return tag(state, state === 'sent' ? 'good' : 'bad');
+  if (state === 'sent') return tag(state, 'good');
+  return tag(state, ['sending', 'waiting', 'expired', 'cancelled'].includes(state) ? '' : 'bad');
 }
 
 /** @param {string} text */

@@ -1,6 +1,6 @@
 // Lists the files of the open message, and shows its photos.
 /* global element, count, size, part, button, dataURLOf, request, reasonOf, refresh */
-/* exported clearFiles, showFiles */
+/* exported clearFiles, showFiles, pictureOf, withinBudget */
 'use strict';
 
 const filesUI = { zip: part('zip', HTMLElement), list: part('files', HTMLElement), more: part('more-files', HTMLButtonElement) };
@@ -34,7 +34,11 @@ function showFiles(message, signal) {
       const item = element('li', { translate: false }, headOf(file, () => download(file.saveAs, status, () => request('file', place))), status);
       if (file.unshown && !file.problem) item.append(element('p', { className: 'quiet' }, `The picture is not shown, because ${file.unshown}.`));
       filesUI.list.append(item);
-      if (file.picture) loading = loading.then(async () => item.append(withinBudget(await loadPicture(file, place, signal), budget))).catch(fail);
+      if (!file.picture) continue;
+      loading = loading.then(async () => {
+        const content = await contentOf(await request('file', place, signal));
+        item.append(withinBudget(await pictureOf(content, file.picture, file.name), budget));
+      }).catch(fail);
     }
     const left = files.length - filesUI.list.children.length;
     filesUI.more.hidden = left === 0;
@@ -103,16 +107,16 @@ async function download(name, status, start) {
 
 /**
  * Returns a picture that knows its dimensions. The browser decodes it only once it is in the document.
- * @param {Attachment} file
- * @param {Calls['file'][0]} place
- * @param {AbortSignal} signal
+ * @param {Blob} content
+ * @param {string} type
+ * @param {string} name
  * @returns {Promise<HTMLImageElement>}
  */
-async function loadPicture(file, place, signal) {
-  const src = await dataURLOf(await contentOf(await request('file', place, signal)), file.picture);
+async function pictureOf(content, type, name) {
+  const src = await dataURLOf(content, type);
   return new Promise((resolve, reject) => {
     const onerror = () => reject(new Error('This browser cannot show the picture.'));
-    const image = element('img', { alt: `Enlarge the picture ${file.name}`, src, onerror });
+    const image = element('img', { alt: `Enlarge the picture ${name}`, src, onerror, draggable: false }); // a drop would attach it
     image.onload = () => resolve(image);
   });
 }
@@ -136,9 +140,15 @@ function withinBudget(image, budget) {
   return show;
 }
 
-/** @param {HTMLImageElement} image */
+/**
+ * Returns a thumbnail that a click enlarges.
+ * @param {HTMLImageElement} image
+ */
 function enlargeable(image) {
   const toggle = element('button', { type: 'button', className: 'picture', ariaPressed: 'false' }, image);
-  toggle.onclick = () => { toggle.ariaPressed = String(toggle.ariaPressed !== 'true'); };
+  toggle.onclick = () => {
+    toggle.ariaPressed = String(toggle.ariaPressed !== 'true');
+    toggle.scrollIntoView({ block: 'nearest' });
+  };
   return toggle;
 }

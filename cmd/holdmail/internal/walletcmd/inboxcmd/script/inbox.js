@@ -1,6 +1,6 @@
 // Starts the page, and keeps it up to date with the mail folder. Only loading the page and its button fetch mail.
-/* global element, size, pause, part, setText, showItems, button, fullDate, ask, reasonOf, listQuery, startList, showList, markCurrent,
-  startWriting, view, startReading, updateView */
+/* global element, size, pause, part, setText, textOf, fullDate, ask, reasonOf, isOfLink, changeSession, obstacleOfLink, listQuery, startList, showList,
+  markCurrent, startWriting, keptDrafts, clearFailuresOfLink, showNotices, view, startReading, updateView */
 /* exported state, showPanes */
 'use strict';
 
@@ -11,7 +11,8 @@ const pageUI = {
   write: part('write', HTMLButtonElement),
   fetch: part('fetch', HTMLButtonElement),
   problem: part('problem', HTMLElement),
-  notices: part('notices', HTMLElement),
+  renewed: part('renewed', HTMLElement),
+  stranded: part('stranded', HTMLElement),
   panes: part('panes', HTMLElement),
   idle: part('idle', HTMLElement),
   empty: part('empty', HTMLElement),
@@ -26,6 +27,8 @@ const SLOWEST_POLL_MILLISECONDS = 60_000; // ssh prints a line for each call tha
 const SILENCE_MILLISECONDS = 10_000;
 const LONG_FETCH_BYTES = 1 << 20;
 const SILENT = 'holdmail inbox does not respond, and the page is still waiting for it. Look at its terminal: the connection may be lost.';
+const SAME_TAB = 'Your drafts stay if you open a new link with the same port in this tab.';
+const STRANDED = 'Your drafts are kept below, but cannot be sent. Copy what you need, and reload the page.';
 
 /** @type {State} The page shows no control before it has one. */
 let state;
@@ -43,12 +46,47 @@ async function start() {
   pageUI.copy.addEventListener('click', () => copyLink().catch(showFailure));
   addEventListener('click', resumePolls);
   addEventListener('focus', resumePolls);
+  onhashchange = followLink;
+  addEventListener('submit', () => setText(pageUI.renewed, ''));
   fetchMail();
   for (;;) {
     const woken = new Promise((resolve) => { wake = () => resolve(undefined); });
     const milliseconds = await update().catch(backOff);
     if (milliseconds > 0) await Promise.race([woken, pause(milliseconds)]);
   }
+}
+
+/** Takes a new link in this tab. A reload would lose the drafts. */
+async function followLink() {
+  if (!location.hash) return;
+  if (keptDrafts().length === 0) {
+    location.reload();
+    return;
+  }
+  const changed = changeSession(state);
+  if (view) history.replaceState('pane', ''); // the link has made an entry of its own
+  try {
+    await changed;
+  } catch (error) {
+    showFailure(error);
+    return;
+  }
+  const obstacle = await obstacleOfLink();
+  setText(pageUI.renewed, obstacle ? '' : 'The page is connected again, and your drafts are kept.');
+  pageUI.stranded.replaceChildren(...obstacle ? keptDrafts().map(strandedDraftOf) : []);
+  if (!obstacle) clearFailuresOfLink();
+  failedPolls = 0;
+  view?.conversation?.update(-1);
+  fetchMail();
+}
+
+/**
+ * Shows a draft whose message the page can no longer open.
+ * @param {Draft} draft
+ */
+function strandedDraftOf({ name, text, files }) {
+  return element('li', { className: 'box' }, element('strong', {}, 'Draft for ', element('bdi', {}, name)), textOf(text),
+    ...files.map(({ original }) => element('p', { className: 'quiet file-name' }, `File: ${original.name}`)));
 }
 
 function refresh() {
@@ -94,7 +132,9 @@ async function copyLink() {
  * @param {unknown} error
  */
 function showFailure(error) {
-  setText(pageUI.problem, reasonOf(error));
+  const advice = pageUI.stranded.hasChildNodes() ? STRANDED : SAME_TAB;
+  const losesDrafts = isOfLink(error) && keptDrafts().length > 0;
+  setText(pageUI.problem, losesDrafts ? `${reasonOf(error)} ${advice}` : reasonOf(error));
   return undefined;
 }
 
@@ -114,7 +154,7 @@ async function update() {
   setText(pageUI.link, state.link);
   pageUI.fetch.hidden = state.offline;
   pageUI.own.hidden = pageUI.actions.hidden = pageUI.panes.hidden = false;
-  showItems(pageUI.notices, [...state.notices].reverse(), noticeOf);
+  showNotices(state);
   updateView(query.open);
   showList(state);
   showPanes();
@@ -138,22 +178,6 @@ function showPanes() {
   pageUI.idle.hidden = Boolean(view) || isEmpty;
   pageUI.panes.classList.toggle('reading', Boolean(view));
   markCurrent(view?.id ?? '');
-}
-
-/** @param {Notice} notice */
-function noticeOf({ id, text, isWarning, time }) {
-  const words = element('p', { className: 'grow', id: `notice-${id}` }, isWarning ? element('strong', {}, 'Warning: ') : 'Note: ', text,
-    element('time', {}, fullDate(time)));
-  const box = element('div', { className: `box line ${isWarning ? 'bad' : 'good'}` }, words);
-  const dismiss = button('Dismiss', () => {
-    (box.nextElementSibling?.querySelector('button') ?? pageUI.write).focus();
-    dismiss.ariaDisabled = 'true';
-    ask('dismiss', id).then(refresh, showFailure).finally(() => { dismiss.ariaDisabled = null; });
-  });
-  dismiss.id = `dismiss-${id}`;
-  dismiss.setAttribute('aria-describedby', words.id);
-  box.append(dismiss);
-  return box;
 }
 
 start();

@@ -76,7 +76,7 @@ function summaryOf({ left, matches }) {
  */
 function rowOf(row, date, checked) {
   const opener = element('button', { type: 'button', id: `row-${row.id}`, onclick: () => openMessage(row) },
-    element('span', { className: 'line' }, ...senderOf(row), element('time', { className: 'quiet' }, date)),
+    element('span', { className: 'line' }, element('span', { className: 'line sender grow' }, ...senderOf(row)), element('time', { className: 'quiet' }, date)),
     element('span', { className: 'line' },
       element('span', { className: 'start grow', dir: 'auto', translate: false }, row.start),
       row.files > 0 ? tag(count(row.files, 'file')) : '',

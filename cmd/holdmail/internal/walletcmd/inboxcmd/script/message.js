@@ -80,7 +80,7 @@ async function showOwn(opened, row) {
 function showOwnHead(row) {
   showItems(readingUI.title, [row], () => element('span', { className: 'line' }, ...senderOf(row)));
   const contact = state.contacts.find(({ name }) => name === row.name);
-  if (contact && !state.offline) writeTo(contact.did, { contact: contact.name });
+  if (contact && !state.offline) writeTo(contact.did, contact.name);
 }
 
 /** @param {string[]} ids */
@@ -121,7 +121,7 @@ function showHead(message) {
   namingUI.form.hidden = row.sender !== 'stranger';
   if (row.sender !== 'contact' && row.sender !== 'stranger') hideWriting();
   else if (state.offline) readingUI.advice.append(' ', OFFLINE);
-  else writeTo(from, { replyTo: row.id });
+  else writeTo(from, row.name, row.id);
 }
 
 /** @param {Message} message */

@@ -50,6 +50,7 @@ function startReading() {
   readingUI.delete.addEventListener('click', () => view && deleteMessages([view.id]));
   namingUI.form.addEventListener('submit', nameSender);
   addEventListener('popstate', () => {
+    if (location.hash) return; // a new link leaves the pane open
     if (isGoingBack) {
       isGoingBack = false;
       updateHistory();
@@ -103,7 +104,7 @@ function startMessage() {
   }
   if (!contact) return;
   if (state.offline) readingUI.advice.append(OFFLINE);
-  else writeTo(contact.did, { contact: contact.name });
+  else writeTo(contact.did, contact.name);
   started.conversation = new ConversationView(contact.did, '', started.closer.signal);
   started.conversation.update(-1);
 }

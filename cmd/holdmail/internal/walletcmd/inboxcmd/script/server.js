@@ -1,6 +1,6 @@
 // Calls holdmail inbox. The Go types with the same names explain the members, and a test compares them.
 /* global session */
-/* exported ask, request, reasonOf */
+/* exported ask, request, reasonOf, askForCommand, changeSession, obstacleOfLink, isOfLink */
 'use strict';
 
 /**
@@ -14,11 +14,12 @@
  * @typedef {{turns: {received?: Row, own?: OwnMessage}[], unreadBefore: string[], hasAllUnread: boolean, isComplete: boolean,
  *   hasEarlier: boolean, doubtful: number, problem: string}} Conversation
  * @typedef {{id: string, text: string, isCut: boolean}} TurnText
- * @typedef {{id: number, text: string, isWarning: boolean, time: string}} Notice
+ * @typedef {{id: number, text: string, isWarning: boolean, time: string, token?: string}} Notice
+ * @typedef {{to: string, name: string, messages: number, until: string, cause: string}} Backlog
  * @typedef {{rows: Row[], matches: number, left: number, total: number, unread: number, open: Row | null, openGone: boolean,
  *   contacts: {name: string, did: string}[], version: number, problem: string,
- *   fetch: {pending: number, bytes: number, succeeded?: string, failed: boolean}, notices: Notice[], offline: boolean, link: string,
- *   maxDraftBytes: number, contactFlags: string}} State
+ *   fetch: {pending: number, bytes: number, succeeded?: string, failed: boolean}, notices: Notice[], waiting: Backlog[],
+ *   command: {version: string, run: string}, offline: boolean, link: string, maxDraftBytes: number, contactFlags: string}} State
  *
  * @typedef {object} Calls The argument and the result of each call.
  * @property {[{search: string, onlyNew: boolean, count: number, open: string}, State]} state
@@ -39,7 +40,45 @@
  */
 
 const LOST = 'holdmail inbox does not respond. Look at its terminal: if it has ended, run it again, and open its new link.';
-const sessionSecret = session();
+const USED_UP = 'This link is used up or too old. For a new one, press Enter where holdmail inbox runs, or run it again.';
+const OTHER_IDENTITY = 'The new link belongs to another identity.';
+const OTHER_VERSION = 'The new link belongs to another version of holdmail.';
+const NO_ROWS = { search: '', onlyNew: false, count: 0, open: '' };
+
+/** The command has certainly not carried out the call. */
+class Refusal extends Error {}
+
+/** @type {Promise<{secret: string | null, obstacle?: string}>} While the link has an obstacle, the page makes no call. */
+let link = session().then((secret) => ({ secret }), () => ({ secret: null }));
+/** @type {Set<() => void>} Each ends the wait for a response. */
+const openCalls = new Set();
+
+/**
+ * Uses the link in the address bar for all further calls, unless it leads to another identity or version.
+ * @param {State} known the last state that the page has shown
+ * @returns {Promise<void>} fails if the link does not work
+ */
+async function changeSession(known) {
+  const before = link;
+  const checked = session().catch(() => { throw new Error(LOST); }).then(async (secret) => {
+    /** @type {Partial<State>} */
+    const found = await (await post(secret, 'state', NO_ROWS)).json();
+    if (found.command?.run !== known.command.run) openCalls.forEach((end) => end()); // a broken tunnel may never end them
+    if (found.command?.version !== known.command.version) return { secret, obstacle: OTHER_VERSION };
+    return found.link === known.link ? { secret } : { secret, obstacle: OTHER_IDENTITY };
+  });
+  link = checked.catch(() => before);
+  await checked;
+}
+
+async function obstacleOfLink() {
+  return (await link).obstacle ?? '';
+}
+
+/** Returns the command that responds now. It changes nothing, so a failure leaves no doubt. */
+async function askForCommand() {
+  return (await ask('state', NO_ROWS)).command;
+}
 
 /**
  * Returns the response to a call, or throws an error for the owner.
@@ -49,16 +88,30 @@ const sessionSecret = session();
  * @param {AbortSignal} [signal]
  */
 async function request(name, argument, signal) {
-  let response;
-  try {
-    const headers = { Authorization: `Bearer ${await sessionSecret}` };
-    response = await fetch(name, { method: 'POST', headers, body: JSON.stringify(argument), signal });
-  } catch {
-    throw new Error(LOST);
-  }
-  if (response.status === 401) throw new Error('This link is used up or too old. For a new one, press Enter where holdmail inbox runs, or run it again.');
-  if (!response.ok) throw new Error(await response.text());
-  return response;
+  const { secret, obstacle } = await link;
+  if (obstacle) throw new Refusal(obstacle);
+  return post(secret, name, argument, signal);
+}
+
+/**
+ * Like request, with the secret of a session.
+ * @template {keyof Calls} Name
+ * @param {string | null} secret
+ * @param {Name} name
+ * @param {Calls[Name][0]} argument
+ * @param {AbortSignal} [signal]
+ */
+async function post(secret, name, argument, signal) {
+  /** @type {Response} */
+  const response = await new Promise((resolve, reject) => {
+    const end = () => reject(new Error(LOST));
+    openCalls.add(end);
+    fetch(name, { method: 'POST', headers: { Authorization: `Bearer ${secret}` }, body: JSON.stringify(argument), signal })
+      .then(resolve, end).finally(() => openCalls.delete(end));
+  });
+  if (response.ok) return response;
+  const reason = response.status === 401 ? USED_UP : await response.text();
+  throw response.status < 500 ? new Refusal(reason) : new Error(reason);
 }
 
 /**
@@ -78,4 +131,12 @@ async function ask(name, argument, signal) {
 /** @param {unknown} error */
 function reasonOf(error) {
   return error instanceof Error ? error.message : String(error);
+}
+
+/**
+ * Reports whether an error may call for a new link.
+ * @param {unknown} error
+ */
+function isOfLink(error) {
+  return [LOST, USED_UP, OTHER_IDENTITY, OTHER_VERSION].includes(reasonOf(error));
 }

@@ -1,62 +1,76 @@
 // Runs the box for a reply or a new message. Drafts exist only in the memory of this tab.
-/* global element, size, part, setText, showItems, button, dataURLOf, state, ask, reasonOf, refresh */
-/* exported startWriting, writeTo, hideWriting, moveDraft, clearOutcome, RETRIES */
+/* global element, part, setText, showItems, takeDropsAndPastes, closeAllBut, attachFiles, largePhotosOf, hasOriginalPhoto, shrinkPhotos,
+  uploadOf, sendDraft, refresh */
+/* exported startWriting, writeTo, hideWriting, moveDraft, draftInSight, clearFailuresOfLink, changeDraft */
 'use strict';
 
 /**
  * @typedef {{contact: string} | {replyTo: string}} Recipient
- * @typedef {{id: string, name: string, bytes: number, content: Promise<string>}} Upload The content is in base64.
  *
  * @typedef {object} Draft
+ * @property {string} name of the recipient
  * @property {string} text
  * @property {Upload[]} files
- * @property {boolean} isSending
- * @property {string} outcome
- * @property {'' | 'good' | 'bad'} tone
- * @property {{content: string, token: string}} [attempt] a send without a result; the command sends its token only once
+ * @property {'editing' | 'shrinking' | 'sending' | 'sent' | 'refused' | 'failed'} state 'refused' is an outcome from the command, and
+ *   'failed' is any other failure.
+ * @property {string} outcome explains the state
+ * @property {string} [token] of the last attempt
+ * @property {Attempt} [unconfirmed] an attempt that may have gone out
+ * @property {HTMLElement} [banner] reports a failure until the draft is in sight
  */
 
 const writingUI = {
   form: part('writing', HTMLFormElement),
   label: part('draft-label', HTMLElement),
+  growing: part('growing', HTMLElement),
   text: part('draft', HTMLTextAreaElement),
+  attached: part('attached', HTMLFieldSetElement),
   files: part('uploads', HTMLElement),
+  shrinking: part('shrinking', HTMLElement),
+  place: part('place', HTMLElement),
   attach: part('attach', HTMLButtonElement),
   chooser: part('chooser', HTMLInputElement),
   send: part('send', HTMLButtonElement),
   outcome: part('outcome', HTMLElement),
 };
 
-const RETRIES = 'only while holdmail inbox, read or send is running';
+const UNCONFIRMED = 'Your message may have gone out, but the response was lost. The page asks before it could arrive twice.';
+const MAX_GROWING_LENGTH = 10_000; // of a text that fills the box at its full height
 
 /** @type {Map<string, Draft>} The keys are the DIDs of the recipients. */
 const drafts = new Map();
 /** @type {{draft: Draft, recipient: Recipient} | undefined} */
 let writing;
+/** @type {Draft | undefined} The draft whose edits the box can undo. */
+let draftOfBox;
 
 function startWriting() {
-  writingUI.text.addEventListener('input', () => {
-    if (!writing) return;
-    Object.assign(writing.draft, { text: writingUI.text.value, outcome: '' });
-    showDraft();
+  writingUI.growing.addEventListener('input', () => {
+    if (writing) changeDraft(writing.draft, 'editing', '', { text: writingUI.text.value });
   });
   writingUI.form.addEventListener('submit', (event) => {
     event.preventDefault();
     writingUI.text.focus();
-    if (writing && hasContent(writing.draft) && !writing.draft.isSending) sendDraft(writing.draft, writing.recipient);
+    if (writing && hasContent(writing.draft) && !isLocked()) sendDraft(writing.draft, writing.recipient);
   });
   writingUI.form.addEventListener('keydown', (event) => {
     if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey) || event.isComposing) return;
     event.preventDefault();
     if (!event.repeat) writingUI.form.requestSubmit();
   });
+  const attach = (/** @type {File[]} */ files) => writing && attachFiles(writing.draft, files);
+  takeDropsAndPastes(attach, isLocked);
   writingUI.attach.addEventListener('click', () => writingUI.chooser.click());
   writingUI.chooser.addEventListener('change', () => {
-    if (writing) attachFiles(writing.draft, Array.from(writingUI.chooser.files ?? []));
+    attach([...writingUI.chooser.files ?? []]);
     writingUI.chooser.value = '';
   });
+  part('shrink', HTMLButtonElement).addEventListener('click', () => {
+    writingUI.text.focus(); // the button is about to go
+    if (writing) shrinkPhotos(writing.draft);
+  });
   addEventListener('beforeunload', (event) => {
-    if ([...drafts.values()].some(hasContent)) event.preventDefault();
+    if (keptDrafts().length > 0) event.preventDefault();
   });
 }
 
@@ -65,61 +79,44 @@ function hasContent({ text, files }) {
   return text.trim() !== '' || files.length > 0;
 }
 
-/** @param {Draft} draft */
-function bytesOf({ text, files }) {
-  return files.reduce((sum, { bytes }) => sum + bytes, new Blob([text]).size);
+function keptDrafts() {
+  return [...drafts.values()].filter(hasContent);
+}
+
+function draftInSight() {
+  return writing?.draft;
+}
+
+function isLocked() {
+  return !writing || writing.draft.state === 'shrinking' || writing.draft.state === 'sending';
 }
 
 /**
- * Reads the files at once, so that a token always stands for the same bytes.
+ * Changes a draft, which may be out of sight by now.
  * @param {Draft} draft
- * @param {File[]} chosen
+ * @param {Draft['state']} state
+ * @param {Partial<Draft>} changes
  */
-function attachFiles(draft, chosen) {
-  const refused = [];
-  for (const file of chosen) {
-    if (bytesOf(draft) + file.size > state.maxDraftBytes) {
-      refused.push(file.name);
-      continue;
-    }
-    const id = crypto.randomUUID();
-    const content = dataURLOf(file, '').then((url) => url.split(',')[1] ?? '');
-    content.catch(() => removeFile(draft, id, `${file.name} cannot be read, so it is not attached.`));
-    draft.files.push({ id, name: file.name, bytes: file.size, content });
-  }
-  const refusal = `Too large, so not attached: ${refused.join(', ')}. Text and files are limited to ${size(state.maxDraftBytes)} in total. The recipient's link may take more.`;
-  Object.assign(draft, { tone: 'bad', outcome: refused.length > 0 ? refusal : '' });
+function changeDraft(draft, state, outcome = '', changes = {}) {
+  Object.assign(draft, { state, outcome }, changes);
+  if (!hasContent(draft)) draft.unconfirmed = undefined;
+  closeAllBut(keptDrafts().flatMap(({ files }) => files.map(({ original }) => original)));
   showDraft();
-}
-
-/**
- * @param {Draft} draft
- * @param {string} id
- */
-function removeFile(draft, id, outcome = '') {
-  Object.assign(draft, { files: draft.files.filter((file) => file.id !== id), tone: 'bad', outcome });
-  showDraft();
-}
-
-/** @param {{id: string, name: string, bytes: number, isSending: boolean}} file */
-function uploadOf({ id, name, bytes, isSending }) {
-  const remove = button('Remove', () => {
-    writingUI.attach.focus();
-    if (writing) removeFile(writing.draft, id);
-  });
-  return element('li', { className: 'line' }, element('bdi', { className: 'file-name grow' }, name), element('span', { className: 'quiet' }, size(bytes)),
-    Object.assign(remove, { ariaLabel: `Remove ${name}`, disabled: isSending }));
 }
 
 /**
  * @param {string} did
- * @param {Recipient} recipient
+ * @param {string} name of the contact, or of the sender of replyTo
+ * @param {string} [replyTo] the id of a message
  */
-function writeTo(did, recipient) {
-  const draft = drafts.get(did) ?? { text: '', files: [], isSending: false, outcome: '', tone: '' };
+function writeTo(did, name, replyTo) {
+  const draft = drafts.get(did) ?? { name, text: '', files: [], state: 'editing', outcome: '' };
+  draft.banner?.remove();
+  if (draft.state === 'refused' && draft !== writing?.draft) refresh(); // the command's notice goes too
+  draft.name = name;
   drafts.set(did, draft);
-  writing = { draft, recipient };
-  setText(writingUI.label, 'replyTo' in recipient ? 'Your reply' : 'Your message');
+  writing = { draft, recipient: replyTo ? { replyTo } : { contact: name } };
+  setText(writingUI.label, replyTo ? 'Your reply' : 'Your message');
   writingUI.form.hidden = false;
   showDraft();
 }
@@ -137,58 +134,46 @@ function moveDraft(from, to) {
   drafts.set(to, draft).delete(from);
 }
 
-/**
- * Removes the outcome of a message that has left its draft.
- * @param {string} did
- */
-function clearOutcome(did) {
-  const draft = drafts.get(did);
-  if (draft && !hasContent(draft)) draft.outcome = '';
-  showDraft();
+/** Removes the advice to get a new link. */
+function clearFailuresOfLink() {
+  for (const draft of drafts.values()) {
+    if (draft.state === 'failed') changeDraft(draft, 'editing');
+  }
 }
 
 function hideWriting() {
-  if (writing && !hasContent(writing.draft)) writing.draft.outcome = '';
+  if (writing && !hasContent(writing.draft)) changeDraft(writing.draft, 'editing');
   writing = undefined;
   writingUI.form.hidden = true;
 }
 
 function showDraft() {
   if (!writing) return;
-  const { text, files, isSending, outcome, tone } = writing.draft;
-  if (writingUI.text.value !== text) writingUI.text.value = text;
-  showItems(writingUI.files, files.map(({ id, name, bytes }) => ({ id, name, bytes, isSending })), uploadOf);
-  writingUI.text.readOnly = writingUI.attach.disabled = writingUI.chooser.disabled = isSending;
-  writingUI.send.ariaDisabled = String(isSending);
-  writingUI.outcome.className = `box ${tone}`;
-  setText(writingUI.outcome, outcome);
+  const { draft } = writing;
+  if (draft !== draftOfBox || draft.text !== writingUI.text.value) renewBox(draft);
+  writingUI.growing.dataset.text = draft.text.slice(0, MAX_GROWING_LENGTH);
+  showItems(writingUI.files, draft.files, (upload) => uploadOf(draft, upload));
+  writingUI.shrinking.hidden = largePhotosOf(draft).length === 0;
+  writingUI.place.hidden = !hasOriginalPhoto(draft);
+  writingUI.text.readOnly = writingUI.attached.disabled = writingUI.attach.disabled = writingUI.chooser.disabled = isLocked();
+  writingUI.send.ariaDisabled = String(isLocked());
+  const doubt = draft.unconfirmed && !isLocked() ? UNCONFIRMED : '';
+  writingUI.outcome.classList.toggle('good', draft.state === 'sent');
+  writingUI.outcome.classList.toggle('bad', draft.state === 'refused' || draft.state === 'failed' || doubt !== '');
+  setText(writingUI.outcome, [draft.outcome, draft.outcome && doubt ? 'An earlier attempt may have gone out.' : doubt].filter(Boolean).join(' '));
 }
 
 /**
+ * Replaces the box, because a browser keeps the edits of an element for undo even when a script sets its value.
  * @param {Draft} draft
- * @param {Recipient} recipient
  */
-async function sendDraft(draft, recipient) {
-  const { text } = draft;
-  const content = JSON.stringify([text, ...draft.files.map(({ id }) => id)]);
-  if (draft.attempt?.content !== content) draft.attempt = { content, token: crypto.randomUUID() };
-  Object.assign(draft, { isSending: true, outcome: 'Sending…', tone: '' });
-  showDraft();
-  try {
-    const files = await Promise.all(draft.files.map(async (file) => ({ name: file.name, content: await file.content }))).catch(() => null);
-    if (!files) return; // attachFiles reports the file
-    const result = await ask('send', { ...recipient, token: draft.attempt.token, text, files });
-    draft.attempt = undefined;
-    Object.assign(draft, {
-      'sent': { text: '', files: [], tone: 'good', outcome: 'Sent. The recipient\'s relay has your message.' },
-      'waiting': { text: '', files: [], tone: '', outcome: `The first attempt has failed, so the outbox has taken your message. It is tried again ${RETRIES}.` },
-      'not sent': { tone: 'bad', outcome: `Not sent: ${result.reason}` },
-    }[result.state]);
-  } catch (error) {
-    Object.assign(draft, { tone: 'bad', outcome: `Your message may have gone out. From this page, the unchanged message will not arrive twice. ${reasonOf(error)}` });
-  } finally {
-    draft.isSending = false;
-    showDraft();
-    refresh();
-  }
+function renewBox(draft) {
+  const old = writingUI.text;
+  const hadFocus = document.activeElement === old;
+  writingUI.text = element('textarea', {});
+  for (const { name, value } of old.attributes) writingUI.text.setAttribute(name, value);
+  writingUI.text.value = draft.text;
+  old.replaceWith(writingUI.text);
+  if (hadFocus) writingUI.text.focus({ preventScroll: true });
+  draftOfBox = draft;
 }
