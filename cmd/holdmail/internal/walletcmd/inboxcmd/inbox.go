@@ -91,7 +91,7 @@ func freePortAbove(port int) (free int, ok bool) {
 // serve responds to the browser and retries the outbox, until ctx ends or the identity is replaced.
 func (s *server) serve(ctx context.Context, l net.Listener) error {
 	retrier := sending.NewRetrier(s.writer.CorrespondentFlags)
-	retrier.Attended = true
+	retrier.Attended, retrier.Backlogs = true, s.backlogs
 	defer retrier.WarnOfWaiting()
 	defer s.calls.Lock() // a send must record its result
 	var running sync.WaitGroup

@@ -83,7 +83,6 @@ func newServer(ctx context.Context, f receiving.FetchFlags, version cli.Version)
 		return nil, err
 	}
 	s.writer.CorrespondentFlags = s.flags.CorrespondentFlags
-	s.writer.Warnings.Keep = s.keepFromSending
 	if s.mailbox, err = receiving.OpenMailbox(ctx, s.flags); err != nil {
 		return nil, err
 	}

@@ -31,14 +31,6 @@ func (s *server) waiting(contacts []address) []backlog {
 	return waiting
 }
 
-// keepFromSending keeps a warning of package sending as a notice. It leaves out that mail waits or has left, which would
-// soon be out of date: the page shows that from the outbox.
-func (s *server) keepFromSending(text string, isWarning bool) {
-	if isWarning && !s.backlogs.Takes(text) {
-		s.notices.add(text, true)
-	}
-}
-
 // recipientName returns the name of a contact, which may be "", or else the name that the list has for a stranger.
 func recipientName(name string, id did.ID) string {
 	return cmp.Or(displayname.Line(name), "the stranger "+hashName(id))

@@ -38,7 +38,19 @@ func TestWaitingMailHasALineForEachRecipientAndNoBanner(t *testing.T) {
 	want(t, "banners", fmt.Sprint(o.state("").Notices), "[]")
 }
 
-func TestALaterCommandShowsWhatWaitsWithItsOwnCause(t *testing.T) {
+func TestALineHasTheCauseOfTheLatestAttempt(t *testing.T) {
+	t.Parallel()
+	o := newOwner(t)
+	ben := o.meet("ben")
+	ben.status.Store(http.StatusServiceUnavailable)
+	o.send(draft{Contact: "ben", Text: "ok"})
+	for _, status := range []int32{http.StatusBadGateway, http.StatusTooManyRequests} {
+		ben.status.Store(status)
+		await(t, fmt.Sprint("the cause ", status), func() bool { return strings.Contains(o.state("").Waiting[0].Cause, fmt.Sprint("(", status)) })
+	}
+}
+
+func TestALaterCommandShowsWhatWaits(t *testing.T) {
 	t.Parallel()
 	first := newOwner(t)
 	first.meet("ben").status.Store(http.StatusServiceUnavailable)
@@ -48,7 +60,7 @@ func TestALaterCommandShowsWhatWaitsWithItsOwnCause(t *testing.T) {
 		f.Offline = true
 	})
 	want(t, "lines", later.waiting(), "ben:1")
-	wallettest.WantSaid(t, later.state("").Waiting[0].Cause, "sends nothing")
+	wallettest.WantSaid(t, later.state("").Waiting[0].Cause, "(503")
 	if a, b := first.state("").Command, later.state("").Command; a.Version != b.Version || a.Run == b.Run {
 		t.Errorf("the commands are %+v and %+v, want two runs of one version", a, b)
 	}

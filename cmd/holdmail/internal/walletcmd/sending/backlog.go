@@ -2,12 +2,10 @@ package sending
 
 import (
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -25,7 +23,7 @@ type Backlog struct {
 type Backlogs struct {
 	mu      sync.Mutex // guards the rest
 	letters watchedLetters
-	causes  map[string]datedCause // by entry.recipient; the outbox has only the cause of a letter's own send
+	causes  map[string]datedCause // by the name of the queue; the outbox has only the cause of a letter's own send
 }
 
 type datedCause struct {
@@ -40,22 +38,14 @@ func NewBacklogs(f wallet.CorrespondentFlags) *Backlogs {
 	return &Backlogs{letters: watchedLetters{retrier: p}, causes: map[string]datedCause{}}
 }
 
-// delayWarning matches the results of delay.String and outageText.
-var delayWarning = lazy.Regexp(`(?s)^(?:the message \w+ of .+?|\d+ messages) to (.+?) waits? in the outbox(?:, the oldest)? until \S+ at \S+ \S+: (.*)`)
-
-// Takes reports whether a warning says only that letters wait, and remembers its cause for List.
-func (b *Backlogs) Takes(warning string) bool {
-	match := delayWarning().FindStringSubmatch(warning)
-	if match == nil {
-		return false
+// note remembers why a queue still waits. A pause does not say why the last attempt has failed.
+func (b *Backlogs) note(left queue) {
+	if b == nil || len(left) == 0 || checkPause(left[0].Letter, time.Now()) != nil {
+		return
 	}
-	recipient, cause := match[1], match[2]
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !strings.Contains(cause, "; the next try is after") { // the error of checkPause does not say why the try has failed
-		b.causes[recipient] = datedCause{cause, time.Now()}
-	}
-	return true
+	b.causes[left[0].queueName()] = datedCause{left[0].cause.Error(), time.Now()}
 }
 
 // List returns a Backlog for each recipient, beginning with the oldest.
@@ -75,7 +65,7 @@ func (b *Backlogs) List() (list []Backlog) {
 		}
 		list[i].Letters++
 		list[i].Name, list[i].Cause = e.Name, e.Reason
-		if cause := b.causes[e.recipient()]; cause.time.After(e.Since) {
+		if cause := b.causes[e.queueName()]; cause.time.After(e.Since) {
 			list[i].Cause = cause.text
 		}
 	}

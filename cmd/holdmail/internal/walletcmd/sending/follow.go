@@ -86,7 +86,7 @@ func (p Retrier) Follow(ctx context.Context) {
 		plan *schedule
 		delay
 	}
-	p.follows, p.outage, p.asides = true, &outage{warnings: p.warnings}, new(wallet.KnownAsides)
+	p.follows, p.outage, p.asides = true, new(outage), new(wallet.KnownAsides)
 	letters := watchedLetters{retrier: p}
 	defer letters.removeLocks()
 	var running sync.WaitGroup
@@ -131,6 +131,7 @@ func (p Retrier) Follow(ctx context.Context) {
 		case r := <-results:
 			r.plan.running = false
 			busy--
+			p.Backlogs.note(r.left)
 			if r.plan.failed(r.delay, time.Now()) && ctx.Err() == nil {
 				p.outage.report(r.left)
 			}

@@ -26,6 +26,8 @@ type Retrier struct {
 	// Attended means that a person sees the warnings. They then include the letters that were given up earlier, because
 	// the first warning may have gone to cron.
 	Attended bool
+	// Backlogs, unless it is nil, gets the cause of each attempt that fails in Follow.
+	Backlogs *Backlogs
 
 	identityFile string // the file may not exist
 	mail         string // the folder of --mail, or ""
@@ -176,9 +178,10 @@ func delayOf(left queue) (d delay) {
 	return d
 }
 
-func (d delay) warn(w cli.Warnings) {
+// warn prints only at the terminal, because a page shows its Backlogs.
+func (d delay) warn() {
 	if len(d.left) > 0 {
-		w.Warn("%s", d)
+		cli.Warn("%s", d)
 	}
 }
 
@@ -347,7 +350,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 		l = settle(l, t, time.Now())
 		switch l.State {
 		case outbox.Sent:
-			p.warnings.Tell("%s has been sent from the outbox", e)
+			cli.Tell("%s has been sent from the outbox", e)
 			finish(slot, e, l)
 			return nil
 		case outbox.GivenUp:

@@ -41,7 +41,7 @@ func (p Retrier) WarnOfWaiting() {
 	cause := errors.New("nothing is sent while no command runs; for another attempt, run: " + p.sendCommand())
 	queues, _ := p.pruneAndQueueEntries(p.entries()) // the command has printed the other warnings
 	for _, q := range queues {
-		delay{left: q, cause: cause}.warn(p.warnings)
+		delay{left: q, cause: cause}.warn()
 	}
 }
 
@@ -102,8 +102,6 @@ func (p Retrier) outboxFlag() string {
 
 // outage collects the letters that wait because Tor or another proxy is down, so that a command warns of them once.
 type outage struct {
-	warnings cli.Warnings
-
 	mu      sync.Mutex // guards the rest
 	waiting []delay
 	late    []delay // letters skipped at the --retry deadline, perhaps because of the outage
@@ -116,7 +114,7 @@ func (p Retrier) withOutage() (_ Retrier, tell func()) {
 	if p.outage != nil {
 		return p, func() {}
 	}
-	p.outage = &outage{warnings: p.warnings}
+	p.outage = new(outage)
 	return p, p.outage.warn
 }
 
@@ -129,10 +127,10 @@ func (o *outage) report(left queue) {
 	kept := delayOf(slices.DeleteFunc(slices.Clone(left), func(e entry) bool { return !isKept(e) }))
 	isDown := slices.ContainsFunc(left, entry.waitsForProxy)
 	if !isDown && len(kept.left) < len(left) {
-		delayOf(left).warn(o.warnings)
+		delayOf(left).warn()
 		return
 	}
-	delayOf(slices.DeleteFunc(slices.Clone(left), isKept)).warn(o.warnings)
+	delayOf(slices.DeleteFunc(slices.Clone(left), isKept)).warn()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if isDown {
@@ -150,13 +148,13 @@ func (o *outage) warn() {
 	o.waiting, o.late = nil, nil
 	if len(waiting) == 0 {
 		for _, d := range late {
-			d.warn(o.warnings)
+			d.warn()
 		}
 		return
 	}
 	if !o.warned {
 		o.warned = true
-		o.warnings.Warn("%s", outageText(slices.Concat(waiting, late)))
+		cli.Warn("%s", outageText(slices.Concat(waiting, late)))
 	}
 }
 
