@@ -27,10 +27,13 @@ func TestAttachExpandsPatternsOnWindows(t *testing.T) {
 		"a[1].png": "a[1].png", "a[1].*": "a[1].png", "hidden.jpg": "hidden.jpg", "*.*": "A.JPG a1.png a[1].png b.jpg notes",
 		"*.gif": "no file matches *.gif",
 	} {
-		d, err := readDraft(t.Context(), new("look"), []string{pattern})
+		paths, err := expandPatterns([]string{pattern})
 		var got []string
-		for _, a := range d.Attachments {
-			got = append(got, a.Filename)
+		for _, path := range paths {
+			got = append(got, filepath.Base(path))
+		}
+		if _, errRead := readDraft(t.Context(), new("look"), []string{pattern}); (errRead == nil) != (err == nil) {
+			t.Errorf("%s: reading the files gives %v, want %v", pattern, errRead, err)
 		}
 		if err != nil {
 			got = append(got, err.Error())

@@ -340,7 +340,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 		e.Upload = saved.Upload // another command may have gone on with it
 		l, envelope, t := p.tryLetter(ctx, slot, e.Letter, envelope)
 		if errors.Is(t.err, errCancelled) {
-			p.warnings.Tell("the upload of %s has been cancelled", e)
+			cli.Tell("the upload of %s has been cancelled", e)
 			return nil
 		}
 		t.interrupted = ctx.Err() != nil

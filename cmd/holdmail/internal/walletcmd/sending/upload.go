@@ -159,7 +159,7 @@ func (u *uploader) postNext(ctx context.Context, route did.Route) (isSent bool, 
 		return false, context.Cause(ctx)
 	}
 	r, has := u.relayOf(route), u.Progress[route.URI]
-	if has.Parts > 0 && time.Since(has.Since).Abs() > maxPartAge(*r.offer) {
+	if has.Parts > 0 && time.Since(has.Since).Abs() >= maxPartAge(*r.offer) {
 		if r.restarts++; r.restarts > 1 {
 			return false, unfit{fmt.Errorf("%w (%s)", errTooSlow, relayAt(route))}
 		}
