@@ -78,15 +78,18 @@ type Letter struct {
 	Name     string   `json:"name,omitzero"` // of the contact
 	Options  Options  `json:"way"`
 	Keys     [][]byte `json:"keys,omitzero"`   // of the recipient, when the letter was packed
-	Draft    bool     `json:"draft,omitzero"`  // the recipient's keys were unknown, so it is encrypted for Identity
+	Draft    bool     `json:"draft,omitzero"`  // the recipient's keys or limits were unknown, so it is encrypted for Identity
 	Reason   string   `json:"reason,omitzero"` // why it waits, or was given up
 
 	// NoFallback means that send has tried the letter without asking the sender's relay to stand in for Tor.
 	NoFallback bool `json:"noFallback,omitzero"`
 	// NextTry, if it is not zero, is the time before which other commands leave the letter alone.
 	NextTry time.Time `json:"nextTry,omitzero"`
-	// TooLarge means that a try was refused for the size of the letter, so that it holds up no smaller one.
+	// TooLarge means that a try was refused for the size of the letter, so that it holds up no smaller one. A Draft then
+	// waits for room for its parts.
 	TooLarge bool `json:"tooLarge,omitzero"`
+	// Resealed means that a Draft was posted whole, and got an error page that may be a proxy's.
+	Resealed bool `json:"resealed,omitzero"`
 	// Again means that no command can repeat the letter, because it has an id of its own.
 	Again bool `json:"again,omitzero"`
 	// Superseded means that a new message to the recipient has followed a letter that is Sent.

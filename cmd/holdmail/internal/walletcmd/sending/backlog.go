@@ -1,6 +1,7 @@
 package sending
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -48,6 +49,8 @@ func (b *Backlogs) note(left queue) {
 	b.causes[left[0].queueName()] = datedCause{left[0].cause.Error(), time.Now()}
 }
 
+const underWay = "an upload is under way"
+
 // List returns a Backlog for each recipient, beginning with the oldest.
 func (b *Backlogs) List() (list []Backlog) {
 	b.mu.Lock()
@@ -64,9 +67,14 @@ func (b *Backlogs) List() (list []Backlog) {
 			i, list = len(list), append(list, Backlog{To: e.To.Canonical(), Until: e.Until()})
 		}
 		list[i].Letters++
-		list[i].Name, list[i].Cause = e.Name, e.Reason
-		if cause := b.causes[e.queueName()]; cause.time.After(e.Since) {
+		list[i].Name = e.Name
+		switch cause := b.causes[e.queueName()]; {
+		case list[i].Cause == underWay, e.Upload != nil && e.box.IsSending(e.Letter):
+			list[i].Cause = underWay
+		case cause.time.After(e.Since):
 			list[i].Cause = cause.text
+		default:
+			list[i].Cause = cmp.Or(e.Reason, "an upload is about to begin")
 		}
 	}
 	return list

@@ -133,7 +133,7 @@ func (f *file) countParts() int { return int((f.size + partBytes - 1) / partByte
 func (f *file) pieces(ctx context.Context) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		if err := f.readPieces(ctx, func(piece []byte) bool { return yield(piece, nil) }); err != nil {
-			yield(nil, cli.Interrupted(ctx, fmt.Errorf("cannot attach %s, so nothing was sent: %w", displayname.Quote(f.name), err)))
+			yield(nil, fmt.Errorf("cannot attach %s, so nothing was sent: %w", displayname.Quote(f.name), cli.Interrupted(ctx, err)))
 		}
 	}
 }

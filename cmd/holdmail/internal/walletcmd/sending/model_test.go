@@ -264,7 +264,7 @@ func (h *history) finish() {
 	before, _ := h.open()
 	h.run(slices.Repeat([]trouble{{What: "none"}}, len(h.relays)), func(ctx context.Context) error { return h.retrier().SendWaiting(ctx) })
 	h.check(false)
-	isWhole := before.Upload == nil && !before.Draft
+	isWhole := before.Upload == nil && !before.Draft // as after a post that has stayed unconfirmed
 	if after, _ := h.open(); before.State == outbox.Waiting && !isWhole && !h.isHarmed && after.State != outbox.Sent {
 		h.rt.Fatalf("the letter has waited, and is now %s: %s", after.State, after.Reason)
 	}

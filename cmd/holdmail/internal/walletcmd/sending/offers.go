@@ -30,8 +30,9 @@ type choice struct {
 	shape shape
 	// held has an error if nothing is to be posted now: the draft is unfitting, or a relay is down.
 	held try
-	// isBlind means that the draft is whole only because the answer was no form, which may be the error page of a proxy.
-	isBlind bool
+	// isBlind means that the draft is whole only for lack of an offer, which the relay may give later.
+	isBlind    bool
+	wasRefused bool // the argument of choose
 }
 
 // unfit is the error for a relay that cannot take a message by what it says at present.
@@ -44,18 +45,22 @@ func isUnfit(err error) bool {
 	return ok
 }
 
-// choose asks the relays in order until one takes the draft. wasRefused means that its whole envelope was too large.
-func (p *parcel) choose(ctx context.Context, wasRefused bool) (c choice) {
-	d := p.draft
+// choose asks the relays in order, once each, until one takes the draft. wasRefused means that its whole envelope was too large.
+func (p *parcel) choose(ctx context.Context, wasRefused bool) choice {
+	d, c := p.draft, choice{wasRefused: wasRefused}
 	if d.fileBytes() == 0 || d.Bytes() <= usualWholeBytes && !wasRefused {
 		return choice{shape: whole}
 	}
 	mayBeWhole := !d.isLarge() && !wasRefused
-	c.held = p.overRoutes(ctx, p.party.Routes, p.retrier.Silences, func(route did.Route) try {
+	once := p.letterSender
+	once.Until = time.Time{}
+	c.held = once.overRoutes(ctx, p.party.Routes, p.retrier.Silences, func(route did.Route) try {
 		return timed(func() error {
 			offer, err := p.offerOf(ctx, route)
-			hasNone := isUnfit(err) || errors.Is(err, transport.ErrSilent) || errors.Is(err, cli.ErrNoTor) && p.Fallback != ""
-			switch {
+			if errors.Is(err, cli.ErrNoTor) && p.Fallback != "" && !d.isLarge() {
+				err = withoutParts(errFallback)
+			}
+			switch hasNone := isUnfit(err) || errors.Is(err, transport.ErrSilent); {
 			case mayBeWhole && (hasNone || err == nil && d.leastEnvelope() <= offer.UploadLimit):
 				c.shape, c.isBlind = whole, errors.Is(err, transport.ErrNoOffer)
 				return nil
@@ -68,7 +73,7 @@ func (p *parcel) choose(ctx context.Context, wasRefused bool) (c choice) {
 	})
 	switch {
 	case c.held.err == nil:
-	case !cli.IsTemporary(c.held.err):
+	case !cli.IsTemporary(c.held.err) && ctx.Err() == nil:
 		return choice{held: c.held}
 	case d.Bytes() > MaxDraftBytes:
 		return choice{held: try{err: fmt.Errorf("the message is too large: it has %s, and no relay takes more than %s", roundedUp(d.Bytes()), cli.FileSize(MaxDraftBytes))}}
@@ -77,13 +82,26 @@ func (p *parcel) choose(ctx context.Context, wasRefused bool) (c choice) {
 	case p.mayWaitSealed:
 		c.shape = sealed
 	default:
-		return choice{shape: whole}
+		c.shape, c.isBlind = whole, true
 	}
 	if c.shape != inParts {
 		return c
 	}
 	if err := p.checkLetter(); err != nil {
 		return choice{held: try{err: err}}
+	}
+	return c
+}
+
+// keepAsking repeats choose while a relay is down, for as long as --retry allows. A draft that is then still whole is
+// posted all the same.
+func (p *parcel) keepAsking(ctx context.Context, c choice) choice {
+	c.held.err = p.retryAfter(ctx, c.held.err, func() error {
+		c = p.choose(ctx, c.wasRefused)
+		return c.held.err
+	})
+	if c.shape == whole {
+		c.held = try{}
 	}
 	return c
 }
@@ -143,6 +161,7 @@ func (p *parcel) offerOf(ctx context.Context, route did.Route) (transport.Offer,
 var (
 	errNeedsLookup = errors.New("a DID that must be looked up has no form, and so gets no parts")
 	errVia         = errors.New("files go in parts only without --via")
+	errFallback    = errors.New("files go in parts only if Tor runs on this computer")
 )
 
 func withoutParts(why error) error {
@@ -162,11 +181,11 @@ func checkRoom(o transport.Offer, route did.Route, bytes int64) error {
 	case *o.Room <= 0:
 		why = "the recipient's delivery policy limits size or lifetime, and so allows no files in parts"
 	case limit < leastCapacity:
-		why = "its ARCHON_DIDCOMM_UPLOAD_LIMIT is too low for files in parts"
+		why = "its envelopes are too small for files in parts; its operator can raise ARCHON_DIDCOMM_UPLOAD_LIMIT"
 	case *o.Room*0.55 >= MaxDraftBytes:
 		limit, why = MaxDraftBytes, "no relay takes more"
 	default:
-		limit, why = max(limit, *o.Room*0.55), `it has no more room for one sender; its operator can make more with "holdmail setup"`
+		limit, why = max(limit, *o.Room*0.55), "it has no more room for one sender; its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and ARCHON_DIDCOMM_MAX_TOTAL_BYTES"
 	}
 	takesParts := o.Room != nil && *o.Room > 0 && limit >= leastCapacity
 	if takesParts && float64(bytes) <= limit {

@@ -1,8 +1,10 @@
 package sending
 
 import (
+	"context"
 	"encoding/json"
 	"io"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -57,7 +59,7 @@ func TestTheOffersDecideTheShapeOfADraft(t *testing.T) {
 		{"just too little room", 147.65e6, []string{roomyOffer}, unfitting, 1, "it has 147.7 MB, and the limit is 147.6 MB"},
 		{"a policy", 20e6, []string{wide}, unfitting, 1, "the limit is 16.7 MB, because the recipient's delivery policy"},
 		{"an older relay", 4e6, []string{`{"uploadLimit":5242880}`}, unfitting, 1, "the limit is 2.9 MB, because that relay is too old"},
-		{"a small envelope", 4e6, []string{`{"uploadLimit":900000,"room":1e9}`}, unfitting, 1, "the limit is 505 kB, because its ARCHON_DIDCOMM_UPLOAD_LIMIT"},
+		{"a small envelope", 4e6, []string{`{"uploadLimit":900000,"room":1e9}`}, unfitting, 1, "the limit is 505 kB, because its envelopes are too small"},
 		{"a large draft and no form", 20e6, []string{none}, unfitting, 1, "offers no form (404 Not Found)"},
 		{"more than any relay takes", 501e6, []string{`{"uploadLimit":5242880,"room":1e99}`}, unfitting, 1, "the limit is 500 MB"},
 		{"that, while the relay is down", 501e6, []string{down}, unfitting, 1, "no relay takes more than 500 MB"},
@@ -175,7 +177,7 @@ func TestAnEnvelopeThatIsRefusedForItsSizeGoesInParts(t *testing.T) {
 }
 
 func TestAnEnvelopeThatMayHaveArrivedIsNotCut(t *testing.T) {
-	const advice = "only as a new message, with --again"
+	const advice = "only a new message, with --again"
 	u, d := newUploading(t, 2), draftWith("hi", 10, 20)
 	u.answerAll(relayOff)
 	u.relays[1].answerAll(proxyLimit, 'w')
@@ -196,14 +198,19 @@ func TestAPhotoWaitsSealedUntilARelayShowsWhatItTakes(t *testing.T) {
 	for name, tt := range map[string]struct {
 		outage       answer
 		first, again string
-	}{"a relay that is down": {relayOff, "g", "g"}, "the error page of a proxy": {errorPage, "gww", "gww"}} {
+	}{"a relay that is down": {relayOff, "g", "g"}, "the error page of a proxy": {errorPage, "gww", "ggww"}} {
 		t.Run(name, func(t *testing.T) {
 			u := newUploading(t, 1)
 			u.answerAll(tt.outage)
 			wallettest.WantTemporary(t, u.send(t, photo), true)
 			u.want(t, tt.first)
+			e := u.retrier().entries()[0]
+			before, _ := os.Stat(e.box.File(e.ID))
 			wallettest.WantTemporary(t, u.sendWaiting(t), true)
 			u.want(t, tt.again)
+			if after, _ := os.Stat(e.box.File(e.ID)); !os.SameFile(before, after) || !e.NoFallback {
+				t.Errorf("a try in vain has saved the letter again, or NoFallback is %v", e.NoFallback)
+			}
 
 			u.answerAll(answer{})
 			u.change(func() { u.offer = `{"uploadLimit":5242880,"room":0}` })
@@ -222,7 +229,7 @@ func TestTheLastTryOfASealedDraft(t *testing.T) {
 	for name, tt := range map[string]struct {
 		refused         byte
 		requests, state string
-	}{"without an offer": {'g', "gw", "sent"}, "with an offer": {'w', "gppppppl", "sent"}, "that fails": {'l', "gppppppl", "given up"}} {
+	}{"without an offer": {'g', "ggw", "sent"}, "with an offer": {'w', "gppppppl", "sent"}, "that fails": {'l', "gppppppl", "given up"}} {
 		t.Run(name, func(t *testing.T) {
 			u := newUploading(t, 1)
 			u.answerAll(relayOff)
@@ -260,4 +267,74 @@ func TestTheAgeOfPartsIsLimitedWhateverTheRelaySays(t *testing.T) {
 			t.Errorf("the lifetime %s allows %v, want %v", lifetime, got, want)
 		}
 	}
+}
+
+func TestADraftThatWasRefusedWholeIsNotPostedWholeAgain(t *testing.T) {
+	u, d := newUploading(t, 1), album("hi", 2)
+	for _, outage := range []answer{relayOff, errorPage} {
+		u.answerWith(func(q request) answer { return map[byte]answer{'w': proxyLimit, 'g': outage}[q.kind] })
+		if outage == relayOff {
+			wallettest.WantTemporary(t, u.send(t, d), true)
+			u.want(t, "wg")
+		}
+		wallettest.WantTemporary(t, u.sendWaiting(t), true)
+	}
+	u.answerAll(answer{})
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	u.want(t, "g"+"gg"+"gppl", d)
+}
+
+func TestARefusalThroughTheSendersRelayEndsAtOnce(t *testing.T) {
+	turnTorOff(t)
+	s := newSend(t, newStandIn(t, answer{502, `{"error":"delivery failed"}`, "Holdmail-Refused-With: 413"}).URL, onionEndpoint)
+	_, err := command(t, func(ctx context.Context) error { return s.sendDraft(ctx, album("hi", 2)) })
+	wallettest.WantError(t, err, "is too large")
+	wallettest.WantError(t, err, errFallback.Error())
+	wallettest.WantTemporary(t, err, false)
+}
+
+func TestADraftIsSavedWhileItsRelayIsAskedAgain(t *testing.T) {
+	photo := draftWith("look", photoBytes)
+	for name, tt := range map[string]struct{ offer, requests, reason string }{
+		"parts": {roomyOffer, "ggppppppl", ""},
+		"whole": {`{"uploadLimit":20000000}`, "ggw", ""},
+		"none":  {`{"uploadLimit":5242880,"room":0}`, "gg", "policy"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			u := newUploading(t, 1)
+			u.offer, u.Retry = tt.offer, 60
+			u.answerWith(func(request) answer {
+				if len(u.requests) == 1 {
+					return relayOff
+				}
+				u.wantListed(t, "sending", "")
+				return answer{}
+			})
+			wallettest.WantError(t, u.send(t, photo), tt.reason)
+			u.want(t, tt.requests, map[bool][]Draft{true: {photo}}[tt.reason == ""]...)
+			u.wantFiles(t)
+		})
+	}
+}
+
+func TestAnAlarmThatIsInterruptedDuringTheQueryWaits(t *testing.T) {
+	u := newUploading(t, 1)
+	u.Again = true
+	_, err := command(t, func(ctx context.Context) error {
+		ctx, interrupt := context.WithCancel(ctx)
+		u.answerWith(func(request) answer { interrupt(); return relayOff })
+		return u.sendDraft(ctx, draftWith("look", photoBytes))
+	})
+	wallettest.WantTemporary(t, err, true)
+	u.wantListed(t, "waiting", "interrupted")
+}
+
+func TestWithoutTheOutboxARepeatAsksAgainIfNothingHasArrived(t *testing.T) {
+	u, photo := newUploading(t, 1), draftWith("look", photoBytes)
+	u.NoOutbox = true
+	u.answerAll(rateLimited)
+	wallettest.WantTemporary(t, u.send(t, photo), true)
+	u.answerAll(answer{})
+	wallettest.WantError(t, u.send(t, photo), "")
+	u.want(t, "gw"+"gppppppl", photo)
 }

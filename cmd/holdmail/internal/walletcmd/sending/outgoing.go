@@ -45,7 +45,6 @@ type outgoing struct {
 	hashed    fingerprint   // of the draft
 	at        entry         // the letter's location; only box and ID are set
 	chosen    *choice       // nil until the relays have been asked
-	held      try           // has an error if the relays have shown that a post is in vain
 	hasCopied bool          // this command has saved the copy
 	earlier   outbox.Letter // the letter that this one repeats, or the zero value
 
@@ -197,7 +196,6 @@ func (o *outgoing) packAnew(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	o.held = c.held
 	o.startCopy()
 	if err := o.saveAnew(); err != nil && c.shape == inParts {
 		o.discardCopy()
@@ -213,7 +211,10 @@ func (o *outgoing) chooseOnce(ctx context.Context) choice {
 	switch {
 	case o.chosen != nil:
 	case o.errLookup == nil:
-		o.chosen = new(o.choose(ctx, false))
+		// A draft that can wait is saved before the relays are asked again.
+		if o.chosen = new(o.choose(ctx, false)); o.chosen.shape == whole {
+			o.chosen = new(o.keepAsking(ctx, *o.chosen))
+		}
 	case o.draft.isLarge():
 		o.chosen = &choice{held: try{err: withoutParts(errNeedsLookup)}}
 	default:
@@ -307,21 +308,36 @@ func (o *outgoing) save() {
 }
 
 func (o *outgoing) try(ctx context.Context) try {
-	if o.earlier.State == outbox.Sent {
+	switch {
+	case o.earlier.State == outbox.Sent:
 		return try{}
+	case o.errLookup != nil:
+		return try{err: o.errLookup, delay: o.lookupTime}
 	}
-	t := o.held
-	if t.err = cmp.Or(t.err, o.errLookup); t.err == nil {
-		o.letter.NoFallback = true
-		o.OnFallback = func() { o.letter.NoFallback = false }
-		t = o.post(ctx)
+	o.letter.NoFallback = true
+	o.OnFallback = func() { o.letter.NoFallback = false }
+	t := o.postOnceAnswered(ctx)
+	t.delay += o.lookupTime
+	if o.wasBehindErrorPage(t) && o.pack(ctx, choice{shape: sealed}) == nil { // conclude saves it
+		o.letter.Resealed = true
 	}
 	_, noForm := o.to.DID.Party()
-	if isKept := !o.isPacked || t.mayHaveArrived; isKept && t.tooLarge && o.letter.Upload == nil && o.draft.fileBytes() > 0 && noForm == nil {
-		t.err = fmt.Errorf("%w; it may have arrived before, so only as a new message, with --again, can its files go in parts", t.err)
+	if t.tooLarge && !o.mayRepack(t) && o.letter.Upload == nil && o.draft.fileBytes() > 0 && noForm == nil {
+		t.err = fmt.Errorf("%w; its envelope may have arrived before, so only a new message, with --again, can go in parts", t.err)
 	}
-	t.delay += o.lookupTime
 	return t
+}
+
+// postOnceAnswered is post, but first asks the relays again if they were down.
+func (o *outgoing) postOnceAnswered(ctx context.Context) try {
+	if o.chosen == nil || o.chosen.held.err == nil {
+		return o.post(ctx)
+	}
+	c := o.keepAsking(ctx, *o.chosen)
+	if c.held.err == nil && c.shape != o.chosen.shape {
+		c.held.err = o.repack(ctx, c)
+	}
+	return o.postUnlessHeld(ctx, c)
 }
 
 // conclude settles the letter after attempt t, updates the outbox, and returns the command's error.
@@ -355,6 +371,9 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 	case o.noOutbox && isInParts && !o.isForgetful():
 		return fmt.Errorf("%w; the upload goes on only if you repeat the command %s", t.err, whenAgain(t.err))
 	case o.noOutbox:
+		if o.isBlind && o.mayRepack(t) { // so that a repeat asks the relays again
+			o.unsent().Forget()
+		}
 		o.endFirstTry(sent.NotSent)
 		return fmt.Errorf("%w; the message is not put into the outbox, so send it again %s", t.err, whenAgain(t.err))
 	}

@@ -68,21 +68,22 @@ func (p *parcel) pack(ctx context.Context, c choice) (err error) {
 	}
 	p.envelope, p.isPacked, p.isBlind = envelope, true, c.isBlind
 	p.letter.Draft, p.letter.Upload, p.letter.Keys = c.shape == sealed, upload, keysOf(p.party)
-	p.letter.Size = p.size()
+	p.letter.Size, p.letter.TooLarge = p.size(), c.shape == sealed && c.wasRefused
 	return nil
 }
 
-// repack packs the draft and saves it in place of what the slot has. After an error the slot and p are as before.
+// repack packs the draft, and saves it in place of what the slot has. A whole envelope can go without being saved. After
+// an error the slot and p are as before.
 func (p *parcel) repack(ctx context.Context, c choice) error {
 	before := *p
-	err := p.pack(ctx, c)
-	if err == nil {
-		err = p.keep()
+	if err := p.pack(ctx, c); err != nil {
+		return err
 	}
-	if err != nil {
+	if err := p.keep(); err != nil && c.shape != whole {
 		*p = before
+		return err
 	}
-	return err
+	return nil
 }
 
 // cut encrypts the files of the draft, and saves them as parts.
@@ -137,60 +138,88 @@ func (p *parcel) checkLetter() error {
 	return err
 }
 
-// post makes one try. If a whole envelope from this command is refused, and has arrived nowhere, the draft may get another shape.
+// post makes one try. After a refusal of a whole envelope's size, the draft may get another shape.
 func (p *parcel) post(ctx context.Context) try {
 	if p.letter.Upload != nil {
 		return p.upload(ctx)
 	}
 	t := p.deliver(ctx, p.party, p.envelope, p.retrier.Silences)
-	if t.err == nil || ctx.Err() != nil || !p.isPacked || t.mayHaveArrived {
-		return t
-	}
-	if t.tooLarge {
+	if t.tooLarge && p.mayRepack(t) {
 		return p.postAfterRefusal(ctx, t)
-	}
-	if t.doubtful && p.isBlind && p.mayWaitSealed {
-		t.isResealed = p.repack(ctx, choice{shape: sealed}) == nil
 	}
 	return t
 }
 
+// mayRepack reports whether the envelope is known to have arrived nowhere, so that other bytes cannot show the message twice.
+func (p *parcel) mayRepack(t try) bool { return p.isPacked && !t.mayHaveArrived }
+
+// wasBehindErrorPage reports whether a draft has gone whole only because a proxy stood in for a relay that is off. It
+// must not stay so, or that relay may later refuse it for good.
+func (p *parcel) wasBehindErrorPage(t try) bool {
+	return t.doubtful && !t.tooLarge && p.isBlind && p.mayWaitSealed && p.mayRepack(t)
+}
+
 // postAfterRefusal sends the draft in parts if a relay has room for them, and otherwise returns the refusal.
 func (p *parcel) postAfterRefusal(ctx context.Context, refused try) try {
-	c := p.choose(ctx, true)
+	c := p.keepAsking(ctx, p.choose(ctx, true))
 	var err error
-	switch {
-	case errors.Is(c.held.err, errLongText):
-		err = errLongText
-	case errors.Is(c.held.err, errVia):
-		err = errVia
-	case c.shape == unfitting, c.shape == whole:
-		return refused
-	default:
-		err = p.repack(ctx, c)
+	if c.shape == sealed || c.shape == inParts {
+		if err = p.repack(ctx, c); err == nil {
+			return p.postUnlessHeld(ctx, c)
+		}
 	}
-	switch {
-	case err != nil:
+	for _, remedy := range []error{errLongText, errVia, errFallback} { // the refusal itself names any other limit
+		if errors.Is(c.held.err, remedy) {
+			err = remedy
+		}
+	}
+	if err != nil {
 		refused.err = fmt.Errorf("%w; %v", refused.err, err)
-		return refused
-	case c.held.err != nil:
+	}
+	return refused
+}
+
+func (p *parcel) postUnlessHeld(ctx context.Context, c choice) try {
+	if c.held.err != nil {
 		return c.held
 	}
-	return p.upload(ctx)
+	return p.post(ctx)
 }
 
 // finishDraft is post for a letter that has waited as a sealed draft.
 func (p *parcel) finishDraft(ctx context.Context) try {
+	wasRefused := p.letter.TooLarge && p.mayWaitSealed
+	// While the relays are down, the size of the envelope tells enough, and opening it would take much memory.
+	p.draft = Draft{files: []file{{size: min(int64(len(p.envelope))*9/16, MaxWholeBytes)}}}
+	if c := p.choose(ctx, wasRefused); c.shape == sealed {
+		return c.held
+	}
 	var err error
 	if p.draft, err = p.unseal(p.envelope); err != nil {
 		return try{err: err}
 	}
-	c := p.choose(ctx, false)
+	c := p.keepAsking(ctx, p.choose(ctx, wasRefused))
 	if c.held.err != nil {
 		return c.held
 	}
-	if err := p.repack(ctx, c); err != nil {
+	waiting, envelope := p.letter, p.envelope
+	staysSaved := c.isBlind && waiting.Resealed // two saves for each try would wear the disk
+	if staysSaved {
+		err = p.pack(ctx, c)
+	} else {
+		err = p.repack(ctx, c)
+	}
+	if err != nil {
 		return try{err: err}
 	}
-	return p.post(ctx)
+	t := p.post(ctx)
+	isInVain := p.wasBehindErrorPage(t)
+	if isInVain {
+		p.letter, p.envelope = waiting, envelope
+		p.letter.Resealed = true
+	}
+	if t.err != nil && isInVain != staysSaved {
+		p.keep() // after a failure the letter waits in its other shape
+	}
+	return t
 }

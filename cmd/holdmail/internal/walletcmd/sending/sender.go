@@ -156,6 +156,18 @@ func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte
 	return c.overRoutes(ctx, to.Routes, silences, func(route did.Route) try { return timed(func() error { return sendOn(ctx, route) }) })
 }
 
+// retryAfter is Retry for a function whose first call has been made, and has returned first.
+func (c letterSender) retryAfter(ctx context.Context, first error, call func() error) error {
+	isFirst := true
+	return c.Retry(ctx, func() error {
+		if isFirst {
+			isFirst = false
+			return first
+		}
+		return call()
+	})
+}
+
 // timed returns the error of a call, and the time that it has taken.
 func timed(call func() error) try {
 	start := time.Now()

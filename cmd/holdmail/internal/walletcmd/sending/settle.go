@@ -35,7 +35,6 @@ type try struct {
 	// mayHaveArrived means that a post has stayed unconfirmed.
 	mayHaveArrived bool
 	hasMoved       bool // a relay has confirmed a part
-	isResealed     bool // the letter was encrypted in vain, and is a sealed draft again
 	// delay is how long the attempt blocked the command, excluding the backoffs and earlier rounds of --retry.
 	delay time.Duration
 
@@ -70,7 +69,7 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	switch {
 	case l.Upload != nil && failure.RateLimited: // the next try goes on where this one has stopped
 		return l
-	case errors.Is(t.err, errTooSlow), t.isResealed && now.Sub(l.Since) > time.Hour: // each try costs as much as a refused upload
+	case errors.Is(t.err, errTooSlow): // each try costs as much as a refused upload
 		failure.Verdict = client.RefusedForNow
 	}
 	if pause := pauseAfter(failure, l.Size, t.delay, now.Sub(l.Since)); pause > 0 {

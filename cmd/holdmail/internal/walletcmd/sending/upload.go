@@ -140,16 +140,9 @@ func (u *uploader) patiently(ctx context.Context, route did.Route, post func() e
 			}
 		}
 	}
-	first, isReported := once(), false
-	sender := u.Sender
+	first, sender := once(), u.letterSender
 	sender.Until = time.Now().Add(u.retry) // the time of the upload itself does not count
-	last.err = sender.Retry(ctx, func() error {
-		if isReported {
-			return once()
-		}
-		isReported = true
-		return first
-	})
+	last.err = sender.retryAfter(ctx, first, once)
 	return last
 }
 

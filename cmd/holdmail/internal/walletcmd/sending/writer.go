@@ -118,7 +118,7 @@ func (w Writer) Prepare(ctx context.Context, to contacts.Contact, d Draft) (Subm
 	}
 	defer o.hangUp()
 	d.salt = rand.Text()
-	o.draft, o.leavesOthers, o.leavesUpload, o.retrier = d, true, true, NewRetrier(w.CorrespondentFlags)
+	o.draft, o.leavesOthers, o.leavesUpload, o.retrier = d, true, !w.NoOutbox, NewRetrier(w.CorrespondentFlags)
 	if c := o.chooseOnce(ctx); c.shape == unfitting {
 		return Submission{}, c.held.err
 	}
@@ -126,8 +126,8 @@ func (w Writer) Prepare(ctx context.Context, to contacts.Contact, d Draft) (Subm
 }
 
 // Submit reads the files, and sends the message. Call it at most once. The state is sent.Sent, sent.Waiting, or
-// sent.NotSent with the reason as the error. A message in parts is only saved, and waits without an error. The caller must
-// run Retrier.Follow meanwhile.
+// sent.NotSent with the reason as the error. A message in parts is only saved, and waits without an error, unless
+// the Writer has NoOutbox. The caller must run Retrier.Follow meanwhile.
 func (s Submission) Submit(ctx context.Context) (sent.State, error) {
 	o := s.o
 	err := o.send(ctx, o.retrier)
