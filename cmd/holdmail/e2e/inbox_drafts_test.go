@@ -39,7 +39,7 @@ func checkInboxPhotos(t *testing.T, b *tab) {
 	b.bring(t, "drop", "dropped", "")
 	b.do(t, "choose", savedAs(t, "garden.jpg", append(phonePhoto(t, 1600, 1200), make([]byte, 16<<20)...)))
 	b.do(t, "click", "#send")
-	b.sees(t, "#outcome", "Not sent", "16 MiB")
+	b.sees(t, "#outcome", "Not sent", "the limit is 3.4 MB")
 	shrink := func() {
 		b.sees(t, "#shrinking", "Make photos smaller")
 		b.do(t, "click", "#shrink")
@@ -92,9 +92,9 @@ func checkInboxBanners(t *testing.T, b *tab) {
 	ben.must(t, "send", "Ann", "Hello")
 	b.openInbox(t, ann)
 	b.chooseRow(t, "Hello")
-	b.do(t, "choose", savedAs(t, "video", noiseOf(3_100_000)))
+	b.do(t, "choose", savedAs(t, "video", noiseOf(3_500_000)))
 	b.do(t, "click", "#send")
-	b.sees(t, "#outcome", "Not sent", "2.9 MB")
+	b.sees(t, "#outcome", "Not sent", "3.4 MB")
 	b.finds(t, "ask('state', NO_ROWS).then((s) => s.notices.length)", "0")
 
 	b.do(t, "evaluate", sendAndLeave)
@@ -110,8 +110,8 @@ func checkInboxBanners(t *testing.T, b *tab) {
 	b.sees(t, "#missed", "Your message to Ben may not have gone out")
 	b.do(t, "click", "#write")
 	b.finds(t, banners, "0")
-	b.do(t, "click", "#send")
-	b.sees(t, "#outcome", "Sent")
+	b.do(t, "evaluate", "mend()")
+	b.sees(t, "#outcome", "Sent") // without a click
 }
 
 func checkInboxNewLink(t *testing.T, b *tab) {
@@ -146,6 +146,7 @@ func checkInboxNewLink(t *testing.T, b *tab) {
 	b.do(t, "evaluate", loseResponse)
 	send("may have gone out")
 	restartAs(ann)
+	b.do(t, "evaluate", "mend()")
 	follow()
 	b.sees(t, "#renewed", "drafts are kept")
 	send("may have gone out")

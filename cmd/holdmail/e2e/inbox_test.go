@@ -132,8 +132,12 @@ func checkInboxStranger(t *testing.T, b *tab) {
 	b.finds(t, widths, "8000,8000,30")
 }
 
-// loseResponse makes the page lose the response to its next send.
-const loseResponse = `(real => { fetch = async (...a) => { const r = await real(...a); if (a[0] !== 'send') return r; fetch = real; throw 0; }; })(fetch)`
+// loseResponse makes the page lose the response to its next submit, and keeps it from asking for the outcome until mend() runs.
+const loseResponse = `((real, call) => {
+	submit = async (...a) => { await real(...a); submit = real; throw 0; };
+	fetch = (...a) => a[0] === 'end' ? Promise.reject(0) : call(...a);
+	window.mend = () => { fetch = call; };
+})(submit, fetch)`
 
 func checkInboxReplies(t *testing.T, b *tab) {
 	r, ann, ben := annAndBen(t)
@@ -162,7 +166,7 @@ func checkInboxReplies(t *testing.T, b *tab) {
 	b.sees(t, "#outcome", "may have gone out")
 	b.answerQuestions(t, false) // the command knows the token
 	b.do(t, "click", "#write")  // the draft follows its recipient
-	b.do(t, "click", "#send")
+	b.do(t, "evaluate", "mend(), document.getElementById('send').click()")
 	b.sees(t, "#outcome", "Sent")
 	ben.reads(t, "ok,ok,once")
 

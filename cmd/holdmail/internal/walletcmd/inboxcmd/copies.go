@@ -22,12 +22,22 @@ type ownMessage struct {
 	Remark  string    `json:"remark"` // explains each state but "sent"
 	Text    string    `json:"text"`
 	Notes   []string  `json:"notes"`
+	Upload  *progress `json:"upload,omitempty"` // while the outbox has the message in parts
+}
+
+// progress says how many bytes of a message a relay has.
+type progress struct {
+	Done  int64 `json:"done"`
+	Bytes int64 `json:"bytes"`
 }
 
 func ownMessageOf(c letter.Copy) ownMessage {
 	m := ownMessage{ID: c.Entry, To: c.To, Written: c.Created, State: c.State, IsOpen: sent.State(c.State).IsOpen(), Remark: c.Remark, Notes: []string{}}
 	if c.Text != nil {
 		m.Text = letter.ForBrowser(*c.Text)
+	}
+	if c.UploadBytes > 0 {
+		m.Upload = &progress{c.Uploaded, c.UploadBytes}
 	}
 	if c.Cut {
 		m.Notes = append(m.Notes, "The copy has only the beginning of the text.")

@@ -2,6 +2,8 @@ package inboxcmd
 
 import (
 	"cmp"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -89,9 +91,10 @@ func newOwner(t *testing.T, changes ...func(*receiving.FetchFlags)) *owner {
 // friend is a contact with a relay of its own.
 type friend struct {
 	*identity.Identity
-	key    didcrypt.Secret
-	status atomic.Int32 // of the relay's responses
-	got    chan didcrypt.Message
+	key     didcrypt.Secret
+	status  atomic.Int32 // of the relay's responses
+	got     chan didcrypt.Message
+	hasForm atomic.Bool
 }
 
 func (o *owner) meet(name string) *friend {
@@ -100,6 +103,10 @@ func (o *owner) meet(name string) *friend {
 	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		envelope, _ := io.ReadAll(r.Body)
 		status := int(f.status.Load())
+		if r.Method == http.MethodGet && f.hasForm.Load() {
+			fmt.Fprintf(w, `<html data-offer="%s">`, base64.StdEncoding.EncodeToString([]byte(`{"uploadLimit":5242880,"room":1e8}`)))
+			return
+		}
 		if opened, err := didcrypt.Open(envelope, []didcrypt.Secret{f.key}, did.ID.Party); err == nil && status == http.StatusAccepted {
 			f.got <- opened.Message
 		}
@@ -218,8 +225,28 @@ func (o *owner) change(call string, ids ...string) {
 	want(o.t, call, wallettest.Ask[bool](o.t, o.page, call, ids), true)
 }
 
-func (o *owner) send(d draft) sent.State {
-	return wallettest.Ask[outcome](o.t, o.page, "send", d).State
+// send makes the calls of the page's Send.
+func (o *owner) send(d draft, files ...string) sent.State {
+	for i, content := range files {
+		d.Files = append(d.Files, draftFile{fmt.Sprint(i, ".jpg"), uint(len(content))})
+	}
+	t := wallettest.Ask[ticket](o.t, o.page, "prepare", d)
+	if t.Refusal != "" {
+		return sent.NotSent
+	}
+	return o.submit(t.Token, strings.NewReader(strings.Join(files, ""))).State
+}
+
+// submit returns the zero outcome if the call fails.
+func (o *owner) submit(token string, files io.Reader) (result outcome) {
+	r, _ := http.NewRequest(http.MethodPost, o.page.URL+"submit", files)
+	r.Header.Set("Authorization", "Bearer "+o.page.Secret)
+	r.Header.Set(tokenHeader, token)
+	if res, err := http.DefaultClient.Do(r); err == nil {
+		defer res.Body.Close()
+		json.NewDecoder(res.Body).Decode(&result)
+	}
+	return result
 }
 
 func (o *owner) awaitNotice(text string) notice {

@@ -42,7 +42,7 @@ func document() string {
 	return strings.Replace(pageHTML, "{{script}}", string(script), 1)
 }
 
-// maxRequestBytes is more than the largest draft takes in JSON.
+// maxRequestBytes is more than the longest text takes in JSON, or the largest argument of send.
 const maxRequestBytes = 2 * sending.MaxWholeBytes
 
 // server responds to the calls of the page.
@@ -61,20 +61,20 @@ type server struct {
 	calls     sync.RWMutex // has a reader for each call that runs
 	lastFiles atomic.Pointer[attachments]
 
-	mu    sync.Mutex                // guards sends
-	sends map[string]func() outcome // by the token of the draft
+	mu       sync.Mutex          // guards attempts
+	attempts map[string]*attempt // by their tokens
 }
 
 // command tells a page whether a new link leads to the command that has served it.
 type command struct {
 	Version string `json:"version"` // of the program and its page
-	Run     string `json:"run"`     // is random; only this run knows the tokens that it has sent
+	Run     string `json:"run"`     // is random; a call to another run will get no response
 }
 
 // newServer returns a server whose mailbox the caller must close.
 func newServer(ctx context.Context, f receiving.FetchFlags, version cli.Version) (s *server, err error) {
 	html := document()
-	s = &server{flags: f, page: operator.NewPage(html, "holdmail inbox"), sends: map[string]func() outcome{}}
+	s = &server{flags: f, page: operator.NewPage(html, "holdmail inbox"), attempts: map[string]*attempt{}}
 	s.command = command{Version: fmt.Sprintf("%s %x", version, sha256.Sum256([]byte(html))), Run: rand.Text()} // a build may have no version
 	s.backlogs = sending.NewBacklogs(f.CorrespondentFlags)
 	s.flags.Warnings.Keep = s.notices.add
@@ -103,6 +103,9 @@ func (s *server) routes() map[string]http.HandlerFunc {
 		"POST /texts":        call(s, s.texts),
 		"POST /mark":         call(s, s.change(s.mailbox.MarkRead)),
 		"POST /delete":       call(s, s.change(s.delete)),
+		"POST /prepare":      call(s, s.prepare),
+		"POST /submit":       s.submit,
+		"POST /end":          call(s, s.end),
 		"POST /send":         call(s, s.send),
 		"POST /cancel":       call(s, s.cancel),
 		"POST /name":         call(s, s.name),
@@ -118,30 +121,34 @@ func call[In, Out any](s *server, do func(In) (Out, error)) http.HandlerFunc {
 	return respond(s, do, func(w http.ResponseWriter, out Out) { s.page.SendJSON(w, out) })
 }
 
-// respond returns a handler that calls do while the identity cannot be replaced. It sends an error as text, which the page shows.
+// respond returns a handler for a call with an argument in JSON.
 func respond[In, Out any](s *server, do func(In) (Out, error), send func(http.ResponseWriter, Out)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		s.calls.RLock()
-		defer s.calls.RUnlock()
-		connection := http.NewResponseController(w) // a send through Tor, or a file in a slow tunnel, may take minutes
-		_ = connection.SetReadDeadline(time.Time{})
-		_ = connection.SetWriteDeadline(time.Time{})
+		_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // a long text in a slow tunnel may take minutes
 		var in In
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(&in); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		var out Out
-		err := s.mailbox.Hold(func() (err error) {
-			out, err = do(in)
-			return err
-		})
-		if err != nil {
-			http.Error(w, displayname.Text(err.Error()), http.StatusConflict)
-			return
-		}
-		send(w, out)
+		hold(s, w, func() (Out, error) { return do(in) }, send)
 	}
+}
+
+// hold calls do while the identity cannot be replaced, and responds with its result. It sends an error as text, which the page shows.
+func hold[Out any](s *server, w http.ResponseWriter, do func() (Out, error), send func(http.ResponseWriter, Out)) {
+	s.calls.RLock()
+	defer s.calls.RUnlock()
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // a send through Tor, or a file in a slow tunnel, may take minutes
+	var out Out
+	err := s.mailbox.Hold(func() (err error) {
+		out, err = do()
+		return err
+	})
+	if err != nil {
+		http.Error(w, displayname.Text(err.Error()), http.StatusConflict)
+		return
+	}
+	send(w, out)
 }
 
 // state is all that the page keeps up to date.
@@ -161,7 +168,7 @@ func (s *server) state(q listQuery) (state, error) {
 	fetch := s.fetches.current() // before the list, which then has all mail of a finished fetch
 	list, err := s.index.list(q)
 	return state{list: list, Fetch: fetch, Notices: s.notices.all(), Waiting: s.waiting(list.Contacts), Command: s.command,
-		Offline: s.flags.Offline, Link: s.mailbox.Link(), MaxDraftBytes: sending.MaxWholeBytes, ContactFlags: s.mailbox.ContactFlags()}, err
+		Offline: s.flags.Offline, Link: s.mailbox.Link(), MaxDraftBytes: sending.MaxDraftBytes, ContactFlags: s.mailbox.ContactFlags()}, err
 }
 
 func (s *server) fetch(none) (none, error) {

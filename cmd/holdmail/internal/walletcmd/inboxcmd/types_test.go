@@ -1,6 +1,8 @@
 package inboxcmd
 
 import (
+	"io"
+	"net/http"
 	"reflect"
 	"regexp"
 	"strings"
@@ -16,11 +18,12 @@ func TestTheScriptHasTheTypesOfTheCalls(t *testing.T) {
 	inGo := map[string]string{
 		"state": signature(s.state), "fetch": signature(s.fetch), "message": signature(s.message), "copy": signature(s.index.ownMessage),
 		"file": signature(s.file), "zip": signature(s.files), "conversation": signature(s.index.conversation), "texts": signature(s.texts),
-		"mark": signature(s.change(nil)), "delete": signature(s.change(nil)), "send": signature(s.send), "cancel": signature(s.cancel),
+		"mark": signature(s.change(nil)), "delete": signature(s.change(nil)), "prepare": signature(s.prepare), "end": signature(s.end), "cancel": signature(s.cancel),
 		"name": signature(s.name), "dismiss": signature(s.dismiss),
 	}
 	inScript := callsInScript(t)
-	want(t, "the calls of the script and of this test", [2]int{len(inScript), len(inGo)}, [2]int{len(s.routes()), len(s.routes())})
+	typed := len(s.routes()) - len([]string{"submit", "send"}) // the first takes no JSON, and the script does not call the second
+	want(t, "the calls of the script and of this test", [2]int{len(inScript), len(inGo)}, [2]int{typed, typed})
 	for name, types := range inGo {
 		want(t, name, inScript[name], types)
 		want(t, name+" has a route", s.routes()["POST /"+name] != nil, true)
@@ -78,4 +81,19 @@ func scriptType(t reflect.Type) string {
 		return "{" + strings.Join(members, ",") + "}"
 	}
 	return t.Kind().String()
+}
+
+// The scripts share one scope, in which a second function silently replaces the first. tsc allows that.
+func TestNoTwoScriptsHaveTheSameFunction(t *testing.T) {
+	res, err := http.Get(newOwner(t).page.URL)
+	must(t, err)
+	defer res.Body.Close()
+	page, err := io.ReadAll(res.Body)
+	must(t, err)
+	counts := map[string]int{}
+	for _, m := range regexp.MustCompile(`(?m)^(?:async )?function (\w+)`).FindAllStringSubmatch(string(page), -1) {
+		counts[m[1]]++
+		want(t, "functions named "+m[1], counts[m[1]], 1)
+	}
+	want(t, "functions named sendDraft", counts["sendDraft"], 1)
 }

@@ -26,9 +26,9 @@ func TestWaitingMailHasALineForEachRecipientAndNoBanner(t *testing.T) {
 	ben, may := o.meet("ben"), o.meet("may")
 	ben.status.Store(http.StatusServiceUnavailable)
 	may.status.Store(http.StatusServiceUnavailable)
-	o.send(draft{Token: "1", Contact: "ben", Text: "one"})
-	o.send(draft{Token: "2", Contact: "may", Text: "two"})
-	o.send(draft{Token: "3", Contact: "ben", Text: "three"})
+	o.send(draft{Contact: "ben", Text: "one"})
+	o.send(draft{Contact: "may", Text: "two"})
+	o.send(draft{Contact: "ben", Text: "three"})
 	want(t, "lines", o.waiting(), "ben:2 may:1")
 	wallettest.WantSaid(t, o.state("").Waiting[1].Cause, "503")
 	want(t, "notes of a turn", len(o.conversation(conversationQuery{With: may.DID(), Count: 1}).Turns[0].Own.Notes), 0)
@@ -69,7 +69,7 @@ func TestALaterCommandShowsWhatWaits(t *testing.T) {
 func TestARefusalNamesItsDraftAndTheLimitButNoSetting(t *testing.T) {
 	o := newOwner(t)
 	o.meet("ben").status.Store(http.StatusRequestEntityTooLarge)
-	got := wallettest.Ask[outcome](t, o.page, "send", draft{Token: "7", Contact: "ben", Files: []upload{{"a", make([]byte, 3_100_000)}}})
+	got := wallettest.Ask[outcome](t, o.page, "send", wholeDraft{Token: "7", Contact: "ben", Files: []upload{{"a", make([]byte, 3_100_000)}}})
 	if got.State != sent.NotSent || !strings.Contains(got.Reason, "2.9 MB") || strings.Contains(got.Reason, "_") {
 		t.Errorf("got %+v, want a refusal with the limit and without a setting", got)
 	}

@@ -5,91 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 )
-
-var errOffline = errors.New("holdmail inbox runs with --offline")
-
-// draft is a message for a contact, or else a reply to a message.
-type draft struct {
-	Token   string   `json:"token"`
-	Contact string   `json:"contact,omitempty"`
-	ReplyTo string   `json:"replyTo,omitempty"`
-	Text    string   `json:"text"`
-	Files   []upload `json:"files"`
-}
-
-// upload is a file of a draft.
-type upload struct {
-	Name    string `json:"name"`
-	Content []byte `json:"content"`
-}
-
-// outcome is the result of sending.Writer for a draft.
-type outcome struct {
-	State  sent.State `json:"state"`
-	Reason string     `json:"reason"`
-}
-
-// send sends each token once. A later call with that token gets the same outcome.
-func (s *server) send(d draft) (outcome, error) {
-	s.mu.Lock()
-	once := s.sends[d.Token]
-	if once == nil {
-		once = sync.OnceValue(func() outcome { return s.write(d) })
-		s.sends[d.Token] = once
-	}
-	s.mu.Unlock()
-	return once(), nil
-}
-
-// write makes the first attempt. A failure also becomes a notice, because the owner may have left the draft or closed the tab.
-func (s *server) write(d draft) outcome {
-	to, state, err := s.submit(d)
-	if err == nil {
-		return outcome{State: state}
-	}
-	result := outcome{state, plainCause(err.Error())}
-	if state == sent.Waiting {
-		cli.Warn("%v", err)
-		return result
-	}
-	what := "your message"
-	if to.DID != "" {
-		what += " to " + recipientName(to.Name, to.DID)
-	}
-	cli.Warn("%s was not sent: %v", what, err)
-	s.notices.keep(notice{Text: what + " was not sent: " + result.Reason, IsWarning: true, Token: d.Token})
-	return result
-}
-
-// submit returns the recipient of a draft, if it has one, and the results of Writer.Submit.
-func (s *server) submit(d draft) (contacts.Contact, sent.State, error) {
-	if s.flags.Offline {
-		return contacts.Contact{}, sent.NotSent, errOffline
-	}
-	to, thread, err := s.recipientOf(d)
-	if err != nil {
-		return to, sent.NotSent, err
-	}
-	content := sending.Draft{Text: d.Text, Thread: thread}
-	for _, f := range d.Files {
-		content.Attach(f.Name, f.Content)
-	}
-	submission, err := s.writer.Prepare(s.ctx, to, content)
-	if err != nil {
-		return to, sent.NotSent, err
-	}
-	state, err := submission.Submit(s.ctx)
-	return to, state, err
-}
 
 // recipientOf returns the recipient of a draft, and its thread if it is a reply.
 func (s *server) recipientOf(d draft) (to contacts.Contact, thread string, err error) {

@@ -20,11 +20,14 @@ func TestATokenIsSentOnceInTheThreadOfItsMessage(t *testing.T) {
 	o := newOwner(t)
 	ben := o.meet("ben")
 	id := o.get(ben.key, "lunch?", func(m *didcrypt.Message) { m.ID = "thread" })
-	var clicks sync.WaitGroup
+	token := wallettest.Ask[ticket](t, o.page, "prepare", draft{ReplyTo: id, Text: "-"}).Token
+	want(t, "messages before submit", len(ben.got), 0)
+	var repeats sync.WaitGroup
 	for range 3 {
-		clicks.Go(func() { want(t, "state", o.send(draft{Token: "1", ReplyTo: id, Text: "-"}), sent.Sent) })
+		repeats.Go(func() { want(t, "state", o.submit(token, nil).State, sent.Sent) })
 	}
-	clicks.Wait()
+	repeats.Wait()
+	want(t, "end", o.end(token), sent.Sent)
 	if len(ben.got) != 1 {
 		t.Fatalf("ben has %d messages, want 1", len(ben.got))
 	}
@@ -37,8 +40,8 @@ func TestTheSameTextWaitsTwiceAndLeavesTheOutboxByItself(t *testing.T) {
 	o := newOwner(t)
 	ben := o.meet("ben")
 	ben.status.Store(http.StatusServiceUnavailable)
-	for _, token := range []string{"1", "2"} {
-		want(t, "state", o.send(draft{Token: token, Contact: "ben", Text: "ok"}), sent.Waiting)
+	for range 2 {
+		want(t, "state", o.send(draft{Contact: "ben", Text: "ok"}), sent.Waiting)
 	}
 	want(t, "turns", o.turns(ben.DID(), 9), "ok:waiting ok:waiting")
 	ben.status.Store(http.StatusAccepted)
@@ -49,7 +52,7 @@ func TestTheSameTextWaitsTwiceAndLeavesTheOutboxByItself(t *testing.T) {
 func TestADraftThatNeitherArrivesNorWaitsIsNotSent(t *testing.T) {
 	for reason, spoil := range map[string]func(*owner, *friend, *draft){
 		"too large": func(_ *owner, f *friend, _ *draft) { f.status.Store(http.StatusRequestEntityTooLarge) },
-		"16 MiB":    func(_ *owner, _ *friend, d *draft) { d.Files = []upload{{"a", make([]byte, sending.MaxWholeBytes-1)}} },
+		"16 MiB":    func(_ *owner, _ *friend, d *draft) { d.Files = []draftFile{{"a", sending.MaxWholeBytes - 1}} },
 		"neither":   func(_ *owner, _ *friend, d *draft) { d.Contact = "nobody" },
 		"empty":     func(_ *owner, _ *friend, d *draft) { d.Text = " \n" },
 		"--offline": func(*owner, *friend, *draft) {},
@@ -84,11 +87,11 @@ func TestThePageKeepsNoCopyIfSendKeepsNone(t *testing.T) {
 func TestFilesNeedNoText(t *testing.T) {
 	o := newOwner(t)
 	ben := o.meet("ben")
-	if state := o.send(draft{Contact: "ben", Files: []upload{{"a.jpg", []byte(photo)}}}); state != sent.Sent {
+	if state := o.send(draft{Contact: "ben"}, photo); state != sent.Sent {
 		t.Fatalf("the message is %s", state)
 	}
 	got := (<-ben.got).Attachments[0]
-	want(t, "file", [3]string{got.Filename, got.MediaType, string(got.Content)}, [3]string{"a.jpg", "image/jpeg", photo})
+	want(t, "file", [3]string{got.Filename, got.MediaType, string(got.Content)}, [3]string{"0.jpg", "image/jpeg", photo})
 }
 
 func TestCancellingTakesOneMessageOrSaysThatItHasGone(t *testing.T) {
@@ -96,8 +99,8 @@ func TestCancellingTakesOneMessageOrSaysThatItHasGone(t *testing.T) {
 	o := newOwner(t)
 	ben := o.meet("ben")
 	ben.status.Store(http.StatusServiceUnavailable)
-	for _, token := range []string{"1", "2"} {
-		o.send(draft{Token: token, Contact: "ben", Text: "ok"})
+	for range 2 {
+		o.send(draft{Contact: "ben", Text: "ok"})
 	}
 	turns := o.conversation(conversationQuery{With: ben.DID(), Count: 9}).Turns
 	wallettest.Ask[none](t, o.page, "cancel", turns[1].Own)

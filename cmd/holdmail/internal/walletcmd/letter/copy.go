@@ -24,6 +24,8 @@ type Copy struct {
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"` // The reason may quote a relay.
 	Remark string `json:"-"`                // The remark explains the state of a letter that was not delivered.
+	// While the outbox has the letter in parts, a relay has Uploaded of its UploadBytes.
+	Uploaded, UploadBytes int64 `json:"-"`
 
 	ID          string       `json:"id,omitempty"`
 	Thread      string       `json:"thread,omitempty"`

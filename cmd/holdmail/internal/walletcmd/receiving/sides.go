@@ -136,6 +136,9 @@ func (own *ownLetter) open(secrets []didcrypt.Secret) letter.Copy {
 	}
 	c := letter.Copy{Direction: letter.Sent, To: own.To, Entry: own.Name, Created: own.Written.UTC().Truncate(time.Millisecond), Path: own.Path,
 		State: string(own.State), Reason: own.Reason, Remark: remarkOn(own.State)}
+	if own.Upload != nil {
+		c.Uploaded, c.UploadBytes = own.Upload.Uploaded(), own.Upload.Bytes
+	}
 	kept, err := own.Open(secrets)
 	if err != nil {
 		c.Error = err.Error()

@@ -23,10 +23,6 @@ function isWithinLimit(text, files) {
   return files.reduce((sum, file) => sum + file.size, new Blob([text]).size) <= state.maxDraftBytes;
 }
 
-function limitText() {
-  return `Text and files are limited to ${size(state.maxDraftBytes)} in total.`;
-}
-
 /**
  * Attaches the files that can fit. A photo does not count yet, because a smaller copy may replace it.
  * @param {Draft} draft
@@ -42,7 +38,7 @@ async function attachFiles(draft, chosen) {
     keepReadable([file], keptDrafts().flatMap(({ files }) => files.map(({ original }) => original)), state.maxDraftBytes);
     draft.files.push({ id: crypto.randomUUID(), original: file, file, canShrink: false });
   }
-  if (refused.length > 0) changeDraft(draft, 'failed', `Too large, so not attached: ${refused.join(', ')}. ${limitText()} The recipient's link may take more.`);
+  if (refused.length > 0) changeDraft(draft, 'failed', `Too large, so not attached: ${refused.join(', ')}. No message can have more than ${state.maxDraftBytes / 1e6} MB.`);
   else changeDraft(draft, 'editing');
   const large = draft.files.filter(({ file }) => chosen.includes(file) && isPhoto(file) && file.size > PHOTO_BYTES);
   if (large.length === 0 || !await isCanvasFaithful()) return;

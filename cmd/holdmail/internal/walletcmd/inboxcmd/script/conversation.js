@@ -1,5 +1,5 @@
 // Shows the conversation with a proved sender or a contact.
-/* global element, count, pause, part, setText, showItems, button, tag, stateTag, textOf, fullDate, senderOf, ask, reasonOf, refresh,
+/* global element, size, count, pause, part, setText, showItems, button, tag, stateTag, textOf, fullDate, senderOf, ask, reasonOf, refresh,
   openMessage */
 /* exported ConversationView */
 'use strict';
@@ -160,12 +160,13 @@ class ConversationView {
   }
 
   /** @param {OwnMessage} message */
-  ownTurnOf({ id, to, written, state, isOpen, remark, text, notes }, cancellation = '') {
+  ownTurnOf({ id, to, written, state, isOpen, remark, text, notes, upload }, cancellation = '') {
     const lines = ['sent', 'sending', 'waiting'].includes(state) ? notes : [`State: ${remark}`, ...notes];
     return element('li', { className: 'own' },
       turnHead(written, element('span', { className: 'name' }, 'You'), stateTag(state)),
       textOf(text),
       ...lines.map((line) => element('p', { className: 'quiet', translate: false }, line)),
+      upload && isOpen ? progressOf(upload) : '',
       isOpen ? Object.assign(button('Cancel this message', () => this.cancel({ id, to })), { id: `cancel-${id}` }) : '',
       cancellation && element('p', { className: cancellation === CANCELLING ? 'quiet' : 'box bad', role: 'alert' }, cancellation));
   }
@@ -180,6 +181,12 @@ class ConversationView {
     this.show();
     refresh();
   }
+}
+
+/** @param {NonNullable<OwnMessage['upload']>} upload */
+function progressOf({ done, bytes }) {
+  return element('label', { className: 'line quiet' },
+    element('progress', { className: 'grow', max: bytes, value: done }), `${size(done)} of ${size(bytes)} uploaded`);
 }
 
 /**

@@ -1,6 +1,6 @@
 // Starts the page, and keeps it up to date with the mail folder. Only loading the page and its button fetch mail.
 /* global element, size, pause, part, setText, textOf, fullDate, ask, reasonOf, isOfLink, changeSession, obstacleOfLink, listQuery, startList, showList,
-  markCurrent, startWriting, keptDrafts, clearFailuresOfLink, showNotices, view, startReading, updateView */
+  markCurrent, startWriting, keptDrafts, clearFailuresOfLink, clearUpDoubts, showNotices, view, startReading, updateView */
 /* exported state, showPanes */
 'use strict';
 
@@ -154,6 +154,7 @@ async function update() {
   setText(pageUI.link, state.link);
   pageUI.fetch.hidden = state.offline;
   pageUI.own.hidden = pageUI.actions.hidden = pageUI.panes.hidden = false;
+  clearUpDoubts();
   showNotices(state);
   updateView(query.open);
   showList(state);

@@ -1,13 +1,17 @@
 // Hands a draft to the command, and never repeats it without the owner's consent.
-/* global dataURLOf, readRange, UnreadableFile, Refusal, ask, askForCommand, reasonOf, refresh, changeDraft, warnOfDraft, isWithinLimit, limitText */
-/* exported sendDraft */
+/* global readRange, readableFile, UnreadableFile, Refusal, ask, submit, reasonOf, refresh, keptDrafts, changeDraft, showDraft, warnOfDraft */
+/* exported sendDraft, clearUpDoubts */
 'use strict';
 
 /**
  * @typedef {object} Attempt
  * @property {string} token
  * @property {string} content stands for the text and the files
- * @property {string} run of the command, which sends the token only once
+ * @property {Promise<Outcome>} [outcome] is set once the page has asked for it, unless that has failed
+ *
+ * @typedef {object} Transfer The files of a draft on their way to the command.
+ * @property {number} fraction
+ * @property {AbortController} stop
  */
 
 const REPEAT = 'An earlier attempt may have gone out, so this message may arrive twice. Send it anyway?';
@@ -17,25 +21,108 @@ const REPEAT = 'An earlier attempt may have gone out, so this message may arrive
  * @param {Recipient} recipient
  */
 async function sendDraft(draft, recipient) {
+  const transfer = { fraction: 0, stop: new AbortController() };
+  const { signal } = transfer.stop;
   changeDraft(draft, 'sending', 'Sending…');
   try {
-    if (!isWithinLimit(draft.text, draft.files.map(({ file }) => file))) throw new Error(`the message is too large. ${limitText()}`);
-    const files = await Promise.all(draft.files.map(({ file }) => encoded(file)));
-    const attempt = attemptFor(draft, (await askForCommand()).run);
-    if (attempt) await submit(draft, attempt, { ...recipient, token: attempt.token, text: draft.text, files });
-    else changeDraft(draft, 'editing');
+    if (await isDue(draft)) {
+      changeDraft(draft, 'sending', 'Sending…', { transfer: draft.files.length > 0 ? transfer : undefined });
+      await makeAttempt(draft, recipient, transfer);
+    }
   } catch (error) {
     const reason = error instanceof UnreadableFile ? unreadableText(error.file) : reasonOf(error);
-    changeDraft(draft, 'failed', `Not sent: ${reason}`);
-    warnOfDraft(draft, `was not sent: ${reason}`);
+    if (signal.aborted) changeDraft(draft, 'editing', 'Stopped. Nothing was sent.');
+    else changeDraft(draft, 'failed', `Not sent: ${reason}`);
+    warnOfDraft(draft, signal.aborted ? 'was stopped.' : `was not sent: ${reason}`);
   }
   refresh();
 }
 
-/** @param {File} file */
-async function encoded(file) {
-  const url = await dataURLOf(new Blob([await readRange(file, 0, file.size)]), '');
-  return { name: file.name, content: url.split(',')[1] ?? '' };
+/** @param {Draft} draft */
+function fingerprintOf({ text, files }) {
+  return JSON.stringify([text, ...files.map(({ id }) => id)]);
+}
+
+/**
+ * Reports whether a draft needs a new attempt. If an earlier one may have gone out, the command or else the owner decides.
+ * @param {Draft} draft
+ */
+async function isDue(draft) {
+  const { unconfirmed } = draft;
+  if (!unconfirmed) return true;
+  const outcome = await outcomeOf(unconfirmed);
+  if (outcome.state === 'not sent') {
+    draft.unconfirmed = undefined;
+    return true;
+  }
+  if (takeOutcome(draft, unconfirmed, outcome)) return false;
+  if (confirm(REPEAT)) return true;
+  changeDraft(draft, 'editing');
+  return false;
+}
+
+/**
+ * Ends an attempt at the command, which then knows its outcome for good.
+ * @param {Attempt} attempt
+ */
+function outcomeOf(attempt) {
+  attempt.outcome ??= ask('end', attempt.token);
+  attempt.outcome.catch(() => { attempt.outcome = undefined; });
+  return attempt.outcome;
+}
+
+/** Asks what has become of the attempts whose response was lost. The command must have just responded. */
+function clearUpDoubts() {
+  for (const draft of keptDrafts()) {
+    const { unconfirmed } = draft;
+    if (!unconfirmed || unconfirmed.outcome) continue;
+    outcomeOf(unconfirmed).then((outcome) => {
+      if (draft.unconfirmed === unconfirmed && !['sending', 'shrinking'].includes(draft.state)) takeOutcome(draft, unconfirmed, outcome);
+    }, () => {}); // the next update asks again
+  }
+}
+
+/**
+ * Gives the draft the outcome of a new attempt. It throws only if nothing has gone out.
+ * @param {Draft} draft
+ * @param {Recipient} recipient
+ * @param {Transfer} transfer
+ */
+async function makeAttempt(draft, recipient, transfer) {
+  const { signal } = transfer.stop;
+  const contents = await Promise.all(draft.files.map(({ file }) => readable(file)));
+  const files = contents.map(({ name, size }) => ({ name, bytes: size }));
+  const { token, refusal } = await ask('prepare', { ...recipient, text: draft.text, files }, signal);
+  draft.token = token;
+  const attempt = { token, content: fingerprintOf(draft) };
+  if (refusal) {
+    takeOutcome(draft, attempt, { state: 'not sent', reason: refusal });
+    return;
+  }
+  const outcome = await submit(token, new Blob(contents), signal, (fraction) => {
+    transfer.fraction = fraction;
+    showDraft();
+  }).catch((error) => {
+    if (error instanceof Refusal) throw error;
+    changeDraft(draft, 'sending', signal.aborted ? 'Stopping…' : 'Sending…', { transfer: undefined });
+    return outcomeOf(attempt).catch(() => undefined);
+  });
+  if (outcome?.state === 'not sent') signal.throwIfAborted();
+  if (outcome && takeOutcome(draft, attempt, outcome)) {
+    if (signal.aborted && outcome.state === 'waiting') changeDraft(draft, 'editing', 'It was too late to stop. You can cancel the message in the conversation.');
+    return;
+  }
+  changeDraft(draft, 'editing', '', { unconfirmed: attempt });
+  warnOfDraft(draft, 'may not have gone out, because the response was lost. Its draft is kept.');
+}
+
+/**
+ * Returns what the browser can read of a file. An empty one may be a folder, which only a read shows.
+ * @param {File} file
+ */
+async function readable(file) {
+  if (file.size === 0) return new File([await readRange(file, 0, 0)], file.name);
+  return readableFile(file).catch(() => { throw new UnreadableFile(file); });
 }
 
 /** @param {File} file */
@@ -44,36 +131,17 @@ function unreadableText({ name }) {
 }
 
 /**
- * Returns the unconfirmed attempt if the command would recognize it. Otherwise it returns a new one, unless the owner declines.
- * @param {Draft} draft
- * @param {string} run
- * @returns {Attempt | undefined}
- */
-function attemptFor({ text, files, unconfirmed }, run) {
-  const content = JSON.stringify([text, ...files.map(({ id }) => id)]);
-  if (unconfirmed?.content === content && unconfirmed.run === run) return unconfirmed;
-  return unconfirmed && !confirm(REPEAT) ? undefined : { token: crypto.randomUUID(), content, run };
-}
-
-/**
- * Gives the draft the outcome of an attempt. It throws only if the command has refused the call.
+ * Shows the outcome of an attempt, and reports whether that has left no doubt about the draft as it is now.
  * @param {Draft} draft
  * @param {Attempt} attempt
- * @param {Calls['send'][0]} message
+ * @param {Outcome} outcome
  */
-async function submit(draft, attempt, message) {
-  draft.token = attempt.token;
-  let result;
-  try {
-    result = await ask('send', message);
-  } catch (error) {
-    if (error instanceof Refusal) throw error;
-    changeDraft(draft, 'editing', '', { unconfirmed: attempt });
-    warnOfDraft(draft, 'may not have gone out, because the response was lost. Its draft is kept.');
-    return;
-  }
+function takeOutcome(draft, attempt, { state, reason }) {
+  if (state === 'unknown' || (state !== 'not sent' && attempt.content !== fingerprintOf(draft))) return false;
   if (draft.unconfirmed === attempt) draft.unconfirmed = undefined;
-  if (result.state === 'not sent') changeDraft(draft, 'refused', `Not sent: ${result.reason}`);
-  else if (result.state === 'waiting') changeDraft(draft, 'editing', '', { text: '', files: [] }); // the state shows what waits
+  draft.banner?.remove(); // the command has its own notice for a failure
+  if (state === 'not sent') changeDraft(draft, 'refused', `Not sent: ${reason}`);
+  else if (state === 'waiting') changeDraft(draft, 'editing', '', { text: '', files: [] }); // the state shows what waits
   else changeDraft(draft, 'sent', 'Sent. The recipient\'s relay has your message.', { text: '', files: [] });
+  return true;
 }

@@ -1,6 +1,6 @@
 // Calls holdmail inbox. The Go types with the same names explain the members, and a test compares them.
 /* global session */
-/* exported ask, request, reasonOf, askForCommand, changeSession, obstacleOfLink, isOfLink */
+/* exported ask, request, reasonOf, submit, changeSession, obstacleOfLink, isOfLink */
 'use strict';
 
 /**
@@ -10,10 +10,11 @@
  * @typedef {{name: string, saveAs: string, bytes: number, picture: string, unshown: string, problem: string}} Attachment
  * @typedef {{row: Row, from: string, claim: string, written?: string, error: string, text: string, files: Attachment[]}} Message
  * @typedef {{id: string, to: string, written: string, state: string, isOpen: boolean, remark: string, text: string,
- *   notes: string[]}} OwnMessage
+ *   notes: string[], upload?: {done: number, bytes: number}}} OwnMessage
  * @typedef {{turns: {received?: Row, own?: OwnMessage}[], unreadBefore: string[], hasAllUnread: boolean, isComplete: boolean,
  *   hasEarlier: boolean, doubtful: number, problem: string}} Conversation
  * @typedef {{id: string, text: string, isCut: boolean}} TurnText
+ * @typedef {{state: 'sent' | 'waiting' | 'not sent' | 'unknown', reason: string}} Outcome
  * @typedef {{id: number, text: string, isWarning: boolean, time: string, token?: string}} Notice
  * @typedef {{to: string, name: string, messages: number, until: string, cause: string}} Backlog
  * @typedef {{rows: Row[], matches: number, left: number, total: number, unread: number, open: Row | null, openGone: boolean,
@@ -32,8 +33,8 @@
  * @property {[string[], TurnText[]]} texts
  * @property {[string[], boolean]} mark
  * @property {[string[], boolean]} delete
- * @property {[{token: string, contact?: string, replyTo?: string, text: string, files: {name: string, content: string}[]},
- *   {state: 'sent' | 'waiting' | 'not sent', reason: string}]} send
+ * @property {[{contact?: string, replyTo?: string, text: string, files: {name: string, bytes: number}[]}, {token: string, refusal: string}]} prepare
+ * @property {[string, Outcome]} end
  * @property {[{id: string, to: string}, {}]} cancel
  * @property {[{id: string, name: string}, {}]} name
  * @property {[number, {}]} dismiss
@@ -75,11 +76,6 @@ async function obstacleOfLink() {
   return (await link).obstacle ?? '';
 }
 
-/** Returns the command that responds now. It changes nothing, so a failure leaves no doubt. */
-async function askForCommand() {
-  return (await ask('state', NO_ROWS)).command;
-}
-
 /**
  * Returns the response to a call, or throws an error for the owner.
  * @template {keyof Calls} Name
@@ -110,8 +106,44 @@ async function post(secret, name, argument, signal) {
       .then(resolve, end).finally(() => openCalls.delete(end));
   });
   if (response.ok) return response;
-  const reason = response.status === 401 ? USED_UP : await response.text();
-  throw response.status < 500 ? new Refusal(reason) : new Error(reason);
+  throw errorOf(response.status, await response.text());
+}
+
+/**
+ * @param {number} status
+ * @param {string} text
+ */
+function errorOf(status, text) {
+  return status < 500 ? new Refusal(status === 401 ? USED_UP : text) : new Error(text);
+}
+
+/**
+ * Carries the files of a prepared draft to the command, which then sends the message. Unlike fetch, it can report its progress.
+ * @param {string} token
+ * @param {Blob} files one after the other
+ * @param {AbortSignal} signal
+ * @param {(fraction: number) => void} onProgress
+ * @returns {Promise<Outcome>}
+ */
+async function submit(token, files, signal, onProgress) {
+  const { secret, obstacle } = await link;
+  if (obstacle) throw new Refusal(obstacle);
+  signal.throwIfAborted();
+  const call = new XMLHttpRequest();
+  const end = () => call.abort();
+  await new Promise((resolve) => {
+    call.onloadend = resolve;
+    call.upload.onprogress = ({ loaded }) => onProgress(loaded / Math.max(files.size, 1));
+    call.open('POST', 'submit');
+    call.setRequestHeader('Authorization', `Bearer ${secret}`);
+    call.setRequestHeader('Holdmail-Token', token);
+    signal.addEventListener('abort', end);
+    openCalls.add(end);
+    call.send(files);
+  }).finally(() => openCalls.delete(end));
+  if (call.status === 0) throw new Error(LOST);
+  if (call.status !== 200) throw errorOf(call.status, call.responseText);
+  return JSON.parse(call.responseText);
 }
 
 /**

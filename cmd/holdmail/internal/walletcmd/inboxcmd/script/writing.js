@@ -15,6 +15,7 @@
  *   'failed' is any other failure.
  * @property {string} outcome explains the state
  * @property {string} [token] of the last attempt
+ * @property {Transfer} [transfer] until the command has all files
  * @property {Attempt} [unconfirmed] an attempt that may have gone out
  * @property {HTMLElement} [banner] reports a failure until the draft is in sight
  */
@@ -31,6 +32,9 @@ const writingUI = {
   attach: part('attach', HTMLButtonElement),
   chooser: part('chooser', HTMLInputElement),
   send: part('send', HTMLButtonElement),
+  transfer: part('transfer', HTMLElement),
+  bar: part('bar', HTMLProgressElement),
+  stop: part('stop', HTMLButtonElement),
   outcome: part('outcome', HTMLElement),
 };
 
@@ -69,6 +73,10 @@ function startWriting() {
     writingUI.text.focus(); // the button is about to go
     if (writing) shrinkPhotos(writing.draft);
   });
+  writingUI.stop.addEventListener('click', () => {
+    writingUI.text.focus(); // the button is about to go
+    writing?.draft.transfer?.stop.abort();
+  });
   addEventListener('beforeunload', (event) => {
     if (keptDrafts().length > 0) event.preventDefault();
   });
@@ -100,6 +108,7 @@ function isLocked() {
 function changeDraft(draft, state, outcome = '', changes = {}) {
   Object.assign(draft, { state, outcome }, changes);
   if (!hasContent(draft)) draft.unconfirmed = undefined;
+  if (state !== 'sending') draft.transfer = undefined;
   closeAllBut(keptDrafts().flatMap(({ files }) => files.map(({ original }) => original)));
   showDraft();
 }
@@ -157,6 +166,8 @@ function showDraft() {
   writingUI.place.hidden = !hasOriginalPhoto(draft);
   writingUI.text.readOnly = writingUI.attached.disabled = writingUI.attach.disabled = writingUI.chooser.disabled = isLocked();
   writingUI.send.ariaDisabled = String(isLocked());
+  writingUI.transfer.hidden = !draft.transfer;
+  writingUI.bar.value = draft.transfer?.fraction ?? 0;
   const doubt = draft.unconfirmed && !isLocked() ? UNCONFIRMED : '';
   writingUI.outcome.classList.toggle('good', draft.state === 'sent');
   writingUI.outcome.classList.toggle('bad', draft.state === 'refused' || draft.state === 'failed' || doubt !== '');
