@@ -65,7 +65,11 @@ func checkInboxAttaching(t *testing.T, b *tab) {
 	b.openInbox(t, ann)
 	b.chooseRow(t, "Hello")
 	scan := noiseOf(100_000)
-	b.do(t, "choose", savedAs(t, "wrong", scan), savedAs(t, "huge", make([]byte, 16<<20)), savedAs(t, "scan", scan), savedAs(t, "empty", nil))
+	huge := savedAs(t, "huge", nil)
+	if err := os.Truncate(huge, 500e6); err != nil {
+		t.Fatal(err)
+	}
+	b.do(t, "choose", savedAs(t, "wrong", scan), huge, savedAs(t, "scan", scan), savedAs(t, "empty", nil))
 	b.sees(t, "#outcome", "not attached: huge.")
 	b.do(t, "click", "#write")
 	b.finds(t, "document.getElementById('uploads').innerText", "") // this is the draft for Ben
@@ -80,12 +84,14 @@ func checkInboxAttaching(t *testing.T, b *tab) {
 		b.do(t, "evaluate", "document.getElementById('draft').dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter', bubbles: true, "+modifier+": true }))")
 		b.sees(t, "#outcome", outcome)
 	}
-	for range 2 {
-		b.do(t, "evaluate", loseResponse)
-		send("ctrlKey", "may have gone out")
-	}
+	b.do(t, "evaluate", loseResponse)
+	send("ctrlKey", "may have gone out")
+	send("ctrlKey", "An earlier attempt may have gone out")
 	b.do(t, "click", "#uploads button")
+	b.do(t, "evaluate", "mend()")
+	b.answerQuestions(t, true)
 	send("metaKey", "Sent")
+	b.finds(t, "questions", "1") // the draft has changed since it went out
 	b.finds(t, "document.getElementById('uploads').innerText", "")
 	got := cleo.reads(t, ",")[1].Attachments
 	if len(got) != 2 || got[1].Path == "" {

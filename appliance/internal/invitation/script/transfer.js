@@ -47,7 +47,7 @@ function capacityOf(bytes, { kid }) {
  * @param {Offer} offer
  */
 function envelopeLimit(offer) {
-  return Math.min(capacityOf(offer.uploadLimit, offer), 16 << 20); // "holdmail send" also stops at 16 MiB
+  return Math.min(capacityOf(offer.uploadLimit, offer), 16 << 20); // the wallet has the same rule
 }
 
 /** @param {Offer} offer */

@@ -100,20 +100,20 @@ func TestTheOfferAndTheEndSayHowMuchAFriendCanSend(t *testing.T) {
 		prepare                func(*state)
 		offer, end             string
 	}{
-		{name: "10 GiB", offer: "3.4 MB 147.6 MB", end: "147.6 MB in the form of your link, or 2.9 MB with holdmail send."},
+		{name: "10 GiB", offer: "3.4 MB 147.6 MB", end: "147.6 MB in the form of your link or with holdmail send, and 2.9 MB with other wallets."},
 		{name: "32 bits", prepare: func(s *state) { s.is32Bit = true }, offer: "3.4 MB 27.6 MB", end: "27.6 MB in the form"},
 		{name: "a small disk", prepare: func(s *state) { s.freeBytes = 300 * mib }, offer: "3.4 MB 4.6 MB", end: "4.6 MB in the form"},
 		{name: "Redis", prepare: func(s *state) { s.freeBytes = -1 }, offer: "3.4 MB 18.4 MB", end: "18.4 MB in the form"},
 		{name: "a no", answers: "|offered limits=n", offer: "3.4 MB 147.6 MB", end: "3.4 MB in the form"},
-		{name: "the larger envelope", answers: "|larger envelope=y", offer: "3.4 MB 147.6 MB", end: "147.6 MB in the form of your link, or 11.7 MB"},
+		{name: "the larger envelope", answers: "|larger envelope=y", offer: "3.4 MB 147.6 MB", end: "147.6 MB in the form of your link or with holdmail send, and 11.7 MB"},
 		{name: "a large total", setting: totalLimit + "=20gb", offer: "3.4 MB 500 MB", end: "500 MB in the form"},
 		{name: "a small mailbox", setting: mailboxLimit + "=8mb", offer: "2.9 MB 2.9 MB", end: "2.9 MB in the form"},
-		{name: "an envelope above the share", setting: uploadLimit + "=100mb", offer: "57.6 MB 147.6 MB", end: "147.6 MB in the form of your link, or 16.7 MB"},
+		{name: "an envelope above the share", setting: uploadLimit + "=100mb", offer: "57.6 MB 147.6 MB", end: "147.6 MB in the form of your link or with holdmail send, and 16.7 MB"},
 		{name: "an envelope below a part", setting: uploadLimit + "=512kb", offer: "293 kB 293 kB", end: "293 kB in the form"},
-		{name: "no form", setting: "HOLDMAIL_FORM=off", offer: "3.4 MB 147.6 MB", end: "2.9 MB with holdmail send. Once you have a link, its form takes 147.6 MB."},
+		{name: "no form", setting: "HOLDMAIL_FORM=off", offer: "3.4 MB 147.6 MB", end: "2.9 MB in one envelope. Once you have a link, its form and holdmail send take 147.6 MB."},
 		{
 			name: "a policy", prepare: func(s *state) { s.running.Store.Policies.Records = 1 },
-			offer: "3.4 MB 147.6 MB", end: "147.6 MB in the form of your link, or 2.9 MB with holdmail send. If you have a delivery policy",
+			offer: "3.4 MB 147.6 MB", end: "147.6 MB in the form of your link or with holdmail send, and 2.9 MB with other wallets. If you have a delivery policy",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -19,12 +19,12 @@ const (
 func (d *dialogue) showSizes(s state) {
 	inForm, inEnvelope := fileSize(s.formBytes()), fileSize(s.envelopeBytes())
 	if len(d.missingForForm(s)) > 0 {
-		d.say("A friend can send %s with holdmail send. Once you have a link, its form takes %s.", inEnvelope, inForm)
+		d.say("A friend can send %s in one envelope. Once you have a link, its form and holdmail send take %s.", inEnvelope, inForm)
 	} else {
-		d.say("A friend can send %s in the form of your link, or %s with holdmail send.", inForm, inEnvelope)
+		d.say("A friend can send %s in the form of your link or with holdmail send, and %s with other wallets.", inForm, inEnvelope)
 	}
 	if s.running.Store.Policies.Records > 0 {
-		d.say("If you have a delivery policy, the form takes less, and names its limit.")
+		d.say("If you have a delivery policy, less fits, and the form names its limit.")
 	}
 }
 
