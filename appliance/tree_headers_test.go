@@ -21,7 +21,7 @@ func headersThatClientsRead(t *testing.T) map[string]string {
 	constant := regexp.MustCompile(`(\w+) += ("[\w-]+")`)
 	notFromRelay := []string{
 		"appliance/control", "appliance/webhook/pull/program", "appliance/webhook/pull/target", "appliance/ingress/source",
-		"appliance/internal/hooks/signature", "appliance/internal/localpage",
+		"appliance/internal/hooks/signature", "appliance/internal/localpage", "cmd/holdmail/internal/walletcmd/inboxcmd",
 	}
 	used, files, values := clientPackages(t), map[string]string{}, map[string]string{}
 	for _, f := range sourceFiles(t) {

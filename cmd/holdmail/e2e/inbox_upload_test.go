@@ -19,13 +19,13 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/proxytest"
 )
 
-// tunnel stands between a browser and the inbox, as ssh does.
-type tunnel struct {
+// browserTunnel stands between a browser and the inbox, as ssh does.
+type browserTunnel struct {
 	to     atomic.Pointer[url.URL]
 	submit atomic.Pointer[func(r *http.Request, pass func(*http.Request))] // stands in for the calls submit, which then get no response
 }
 
-func (u *tunnel) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (u *browserTunnel) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	proxy := proxytest.To("http://" + u.to.Load().Host)
 	proxy.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
 	if submit := u.submit.Load(); submit != nil && r.URL.Path == "/submit" {
@@ -37,7 +37,7 @@ func (u *tunnel) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // cutAfter passes on so many bytes of each submit, and then waits for an end.
-func (u *tunnel) cutAfter(bytes int64, end <-chan struct{}) {
+func (u *browserTunnel) cutAfter(bytes int64, end <-chan struct{}) {
 	u.submit.Store(new(func(r *http.Request, pass func(*http.Request)) {
 		rest, hold := io.Pipe()
 		go func() {
@@ -52,7 +52,7 @@ func (u *tunnel) cutAfter(bytes int64, end <-chan struct{}) {
 func TestTheInboxSendsAVideoOnceAndWhole(t *testing.T) {
 	t.Parallel()
 	inEachBrowser(t, func(t *testing.T, browser string) {
-		s, b, u := newFormSite(t, roomOfTheGuide()...), openTab(t, nil, browser), new(tunnel)
+		s, b, u := newFormSite(t, roomOfTheGuide()...), openTab(t, nil, browser), new(browserTunnel)
 		ben, video := newPenPal(t).at(t, s.url), noiseOf(17_000_000)
 		ben.must(t, "contact", "add", "Ann", string(s.ann.DID))
 		near := httptest.NewServer(u)

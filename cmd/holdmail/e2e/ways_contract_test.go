@@ -154,7 +154,7 @@ func checkSendAndRead(t *testing.T, e *entrance) {
 	rand.Read(photo)
 	me := strings.TrimSpace(u.run(t, "identity", "new", "--relay", e.origin))
 	u.run(t, "send", me, "look", "--attach", u.file(t, photo), "--retry", "0")
-	_, stderr, code := u.try(t, "send", me, "look", "--attach", u.file(t, slices.Concat(photo, photo[:100_000])), "--retry", "0")
+	_, stderr, code := u.try(t, "send", me, "look", "--attach", u.file(t, slices.Concat(photo, photo[:600_000])), "--retry", "0")
 	if code != 1 || !strings.Contains(stderr, "too large") {
 		t.Errorf("above the limit, send exits with %d: %s", code, stderr)
 	}
