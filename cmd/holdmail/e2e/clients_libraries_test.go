@@ -3,14 +3,20 @@
 package e2e
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 )
 
 const (
@@ -77,6 +83,7 @@ func TestLibrariesExchangeMessagesWithSendAndRead(t *testing.T) {
 					t.Error("Veramo opens standard authcrypt: the manual must no longer ask for --anonymous")
 				}
 			})
+			t.Run("open a part and its message", x.testParts)
 			t.Run("send through mediators", func(t *testing.T) { x.testForwards(t, anonymous) })
 		})
 	}
@@ -185,6 +192,27 @@ func (x libraryExchange) testForwards(t *testing.T, anonymous bool) {
 			envelope = string(m.Attachments[0].Data.JSON)
 		}
 		x.wantMessage(t, envelope, anonymous)
+	}
+}
+
+// testParts lets the library open what the wallet writes for a large file.
+func (x libraryExchange) testParts(t *testing.T) {
+	to, errParty := did.ID(x.other).Party()
+	part, errPart := didcrypt.SealPart("b.bin", 1, 1, []byte(libraryFile), to)
+	link := didcrypt.PartLink{Digest: sha256.Sum256(part), Bytes: int64(len(libraryFile))}.String()
+	m := didcrypt.Basic("", to.ID, libraryText, time.Now())
+	m.Attachments = []didcrypt.Attachment{{Filename: "b.bin", Links: []string{link}}}
+	letter, err := didcrypt.Anoncrypt(m, to)
+	if err := errors.Join(errParty, errPart, err); err != nil {
+		t.Fatal(err)
+	}
+	encode := base64.RawURLEncoding.EncodeToString
+	if got := x.do(t, extra{"open": string(part)}).Message.Attachments; len(got) != 1 || got[0].Filename != "b.bin.001" || got[0].Data.Base64 != encode([]byte(libraryFile)) {
+		t.Errorf("the part has the attachments %+v, want the piece as b.bin.001", got)
+	}
+	hash := sha256.Sum256([]byte(link))
+	if got := x.do(t, extra{"open": string(letter)}).Message.Attachments; len(got) != 1 || !slices.Equal(got[0].Data.Links, []string{link}) || got[0].Data.Hash != encode(hash[:]) {
+		t.Errorf("the message has the attachments %+v, want the link and its hash", got)
 	}
 }
 

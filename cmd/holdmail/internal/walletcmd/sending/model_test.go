@@ -35,7 +35,7 @@ func TestTheOutboxKeepsItsPromisesForParts(t *testing.T) {
 			steps := map[string]func(){"send": h.sendIt, "retry": h.retry, "cancel": h.cancel, "damage": h.damage, "day": h.waitADay, "week": h.waitAWeek}
 			h.sendIt()
 			for range rapid.IntRange(1, 5).Draw(rt, "steps") {
-				steps[rapid.SampledFrom(strings.Fields("retry send retry day send cancel damage week")).Draw(rt, "step")]()
+				steps[rapid.SampledFrom(strings.Fields("day retry send retry send cancel damage week")).Draw(rt, "step")]()
 			}
 			h.finish()
 		})
@@ -56,7 +56,7 @@ type history struct {
 	isHarmed  bool                                  // the open letter may be given up
 }
 
-// trouble is what happens to a relay from a post on.
+// trouble is what happens to a relay after so many posts. -1 also hits the query for its offer.
 type trouble struct {
 	After int
 	What  string
@@ -65,7 +65,7 @@ type trouble struct {
 func (h *history) drawTroubles() (troubles []trouble) {
 	for range h.relays {
 		what := rapid.SampledFrom(strings.Fields("down kill none interrupt page full unconfirmed cancel")).Draw(h.rt, "trouble")
-		troubles = append(troubles, trouble{rapid.IntRange(-1, len(h.draft.files)).Draw(h.rt, "after"), what})
+		troubles = append(troubles, trouble{rapid.SampledFrom([]int{3, len(h.draft.files), partsPerSave + 1, -1, 0}).Draw(h.rt, "after"), what})
 	}
 	return troubles
 }
