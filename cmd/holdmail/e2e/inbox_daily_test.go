@@ -89,6 +89,7 @@ func checkInboxAttaching(t *testing.T, b *tab) {
 	send("ctrlKey", "An earlier attempt may have gone out")
 	b.do(t, "click", "#uploads button")
 	b.do(t, "evaluate", "mend()")
+	b.sees(t, "#outcome", "An earlier version of this draft has gone out")
 	b.answerQuestions(t, true)
 	send("metaKey", "Sent")
 	b.finds(t, "questions", "1") // the draft has changed since it went out

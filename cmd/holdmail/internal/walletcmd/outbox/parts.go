@@ -17,10 +17,16 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
 )
 
-const partsSuffix = ".parts"
+const (
+	partsSuffix = ".parts"
+	// stopSuffix makes the name of the lock that StopUpload holds.
+	stopSuffix = ".stop"
+)
 
 var (
-	// ErrNoParts means that the file with the parts of a letter is gone, as after a cancellation.
+	// ErrCancelled means that a command has removed the parts of a letter, and is about to remove the letter.
+	ErrCancelled = errors.New("the upload has been cancelled")
+	// ErrNoParts means that the file with the parts of a letter is gone for another reason.
 	ErrNoParts = errors.New("its files are no longer in the outbox")
 	// ErrDamagedPart means that a part is not what was saved.
 	ErrDamagedPart = errors.New("its files are damaged in the outbox")
@@ -97,7 +103,7 @@ func (s *Slot) SaveParts(envelopes iter.Seq2[[]byte, error]) (parts []Part, err 
 	s.isChanged = true
 	defer func() {
 		if err = cmp.Or(err, f.Close()); err != nil {
-			s.box.RemoveParts(s.id) // Unlock tries again
+			s.box.removeParts(s.id) // Unlock tries again
 		}
 	}()
 	for envelope, err := range envelopes {
@@ -113,7 +119,7 @@ func (s *Slot) SaveParts(envelopes iter.Seq2[[]byte, error]) (parts []Part, err 
 	return parts, f.Sync()
 }
 
-// Part returns the envelope of a part, counted from 0. The error may be ErrNoParts or ErrDamagedPart. The file is open
+// Part returns the envelope of a part, counted from 0. The error may be ErrDamagedPart, or that of CheckParts. The file is open
 // only during the call, so that it can be removed on every system.
 func (s *Slot) Part(u *Upload, i int) ([]byte, error) {
 	f, err := durable.OpenFile(s.box.path(s.id+partsSuffix), os.O_RDONLY, 0)
@@ -131,10 +137,13 @@ func (s *Slot) Part(u *Upload, i int) ([]byte, error) {
 	return envelope, nil
 }
 
-// CheckParts returns ErrNoParts if the parts are gone, and another error if the whole outbox is.
+// CheckParts returns ErrCancelled or ErrNoParts if the parts are gone, and another error if the whole outbox is.
 func (s *Slot) CheckParts() error {
 	if s.box.HasParts(s.id) {
 		return nil
+	}
+	if s.box.IsBusy(s.id + stopSuffix) {
+		return ErrCancelled
 	}
 	return cmp.Or(s.inPlace(), ErrNoParts)
 }
@@ -155,8 +164,18 @@ func (o Outbox) HasParts(id string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// RemoveParts removes the parts of a letter. It takes no lock, so it stops an upload that has the lock.
-func (o Outbox) RemoveParts(id string) error { return durable.Remove(o.path(id + partsSuffix)) }
+// StopUpload removes the parts of a letter without its lock, which stops an upload that has the lock. Until end is called,
+// other commands leave the letter to the caller.
+func (o Outbox) StopUpload(id string) (end func()) {
+	mark, err := o.Lock(id + stopSuffix)
+	o.removeParts(id) // after a failure, the caller waits for the end of the upload
+	if err != nil {
+		return func() {}
+	}
+	return mark.Unlock
+}
+
+func (o Outbox) removeParts(id string) error { return durable.Remove(o.path(id + partsSuffix)) }
 
 // RemoveStrayParts removes parts that have no letter, unless a command holds their lock.
 func (o Outbox) RemoveStrayParts(id string) {

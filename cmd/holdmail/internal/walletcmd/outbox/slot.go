@@ -80,7 +80,7 @@ func (s *Slot) inPlace() error {
 func (s *Slot) Unlock() {
 	if s.inPlace() == nil {
 		if s.box.hasStrayParts(s.id) {
-			s.box.RemoveParts(s.id) // RemoveLeftovers tries again
+			s.box.removeParts(s.id) // RemoveLeftovers tries again
 		}
 		durable.Remove(s.lock.Name()) // one that stays is used again
 	}
@@ -118,7 +118,7 @@ func (s *Slot) load() (Letter, []byte, error) {
 // Save puts a letter into the slot. It is on the disk when Save returns nil.
 func (s *Slot) Save(l Letter, envelope []byte) error {
 	err := s.save(l, envelope)
-	if durable.IsFull(err) && l.State == Sent && s.box.RemoveParts(s.id) == nil {
+	if durable.IsFull(err) && l.State == Sent && s.box.removeParts(s.id) == nil {
 		return s.save(l, envelope)
 	}
 	return err

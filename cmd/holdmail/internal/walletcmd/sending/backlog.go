@@ -74,7 +74,7 @@ func (b *Backlogs) List() (list []Backlog) {
 		case cause.time.After(e.Since):
 			list[i].Cause = cause.text
 		default:
-			list[i].Cause = cmp.Or(e.Reason, "an upload is about to begin")
+			list[i].Cause = cmp.Or(e.Reason, "its upload has not finished yet")
 		}
 	}
 	return list

@@ -73,7 +73,7 @@ func (p Retrier) leftToOthers(e entry) error {
 		return errLeft
 	case p.uploadsAll() || e.isAwaited || !isLarge(e.Letter):
 		return nil
-	case e.box.IsBusy(e.ID):
+	case p.besideFollow || e.box.IsBusy(e.ID):
 		return cli.Temporary(outbox.ErrBusy)
 	}
 	return fmt.Errorf("%w; to upload them, run: %s", errLeft, p.sendCommand())

@@ -130,7 +130,7 @@ func cancel(ctx context.Context, entries []entry, names []string) error {
 			continue
 		}
 		if chosen = append(chosen, e); e.Upload != nil {
-			e.box.RemoveParts(e.ID) // this stops an upload; after a failure, cancelLetter waits for its end
+			defer e.box.StopUpload(e.ID)()
 		}
 	}
 	var errs []error

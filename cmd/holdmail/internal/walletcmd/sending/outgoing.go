@@ -342,7 +342,7 @@ func (o *outgoing) postOnceAnswered(ctx context.Context) try {
 
 // conclude settles the letter after attempt t, updates the outbox, and returns the command's error.
 func (o *outgoing) conclude(ctx context.Context, t try) error {
-	if o.isLeftToRetrier() || errors.Is(t.err, errCancelled) {
+	if o.isLeftToRetrier() || errors.Is(t.err, outbox.ErrCancelled) {
 		return t.err
 	}
 	hasWaited, isInParts := o.earlier.State == outbox.Waiting, o.letter.Upload != nil

@@ -41,6 +41,8 @@ type Retrier struct {
 	follows bool
 	// onlySends is set by outbox --send. A slow attempt delays no other work there, so only large letters keep their backoff.
 	onlySends bool
+	// besideFollow means that the same command runs Follow, which uploads large letters.
+	besideFollow bool
 	// outage, if it is not nil, collects the letters of several calls for one warning.
 	outage *outage
 	// during, if it is not nil, is the running upload that the letters are to overtake.
@@ -339,7 +341,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 	e.cause = withSlot(e, func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error {
 		e.Upload = saved.Upload // another command may have gone on with it
 		l, envelope, t := p.tryLetter(ctx, slot, e.Letter, envelope)
-		if errors.Is(t.err, errCancelled) {
+		if errors.Is(t.err, outbox.ErrCancelled) {
 			cli.Tell("the upload of %s has been cancelled", e)
 			return nil
 		}

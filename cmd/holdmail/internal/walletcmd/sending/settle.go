@@ -50,7 +50,7 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	switch {
 	case t.err == nil:
 		return ended(l, outbox.Sent, "", now)
-	case t.interrupted, errors.Is(t.err, errCancelled):
+	case t.interrupted, errors.Is(t.err, outbox.ErrCancelled):
 		return l
 	case l.State == outbox.Started && !cli.IsTemporary(t.err),
 		failure.Verdict == client.RefusedForGood && !t.otherOptions,

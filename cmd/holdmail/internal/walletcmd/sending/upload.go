@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	// partsPerSave is how many parts are confirmed between two saves of the progress.
+	// The progress is saved after so many parts, and on a slow line after so long, because others show it.
 	partsPerSave = 8
+	saveInterval = 2 * time.Second
 	// rateLimitPause is the pause after a refusal of the rate limit. Each refusal wastes the upload of a part.
 	rateLimitPause = 15 * time.Second
 	// maxRateLimitWait is how long one envelope waits for the rate limit, so that no relay holds a command for good.
@@ -25,9 +26,8 @@ const (
 )
 
 var (
-	errCancelled = errors.New("the upload has been cancelled")
-	errTooLate   = errors.New("it has waited for seven days, after which its recipient no longer keeps the first parts")
-	errTooSlow   = errors.New("the upload takes longer than the relay keeps its first parts")
+	errTooLate = errors.New("it has waited for seven days, after which its recipient no longer keeps the first parts")
+	errTooSlow = errors.New("the upload takes longer than the relay keeps its first parts")
 )
 
 // isLost reports whether an error ends a letter in parts for good.
@@ -44,8 +44,9 @@ type uploader struct {
 	end context.CancelCauseFunc
 	// command ends only with the command. The post of the letter is not broken off otherwise, so that its outcome is known.
 	command   context.Context
-	isUnsaved bool // the progress has changed
-	hasMoved  bool // a relay has confirmed a part
+	saved     time.Time // when the progress was last saved, or the upload began
+	isUnsaved bool      // the progress has changed
+	hasMoved  bool      // a relay has confirmed a part
 }
 
 // upload makes one try for a letter in parts. It begins with the relay that has most of them.
@@ -57,7 +58,7 @@ func (p *parcel) upload(command context.Context) try {
 		p.letter.Upload.Progress = outbox.Progress{}
 	}
 	ctx, end := context.WithCancelCause(command)
-	u := uploader{parcel: p, Upload: p.letter.Upload, end: end, command: command}
+	u := uploader{parcel: p, Upload: p.letter.Upload, end: end, command: command, saved: time.Now()}
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer end(nil)
@@ -95,7 +96,7 @@ func (u *uploader) check() {
 // fail ends the upload for an error of the outbox. The parts were there when the letter was locked.
 func (u *uploader) fail(err error) {
 	if errors.Is(err, outbox.ErrNoParts) {
-		err = errCancelled
+		err = outbox.ErrCancelled
 	}
 	u.end(err)
 }
@@ -104,7 +105,7 @@ func (u *uploader) fail(err error) {
 func (u *uploader) saveProgress() {
 	if u.isUnsaved {
 		u.slot.SaveProgress(u.Progress)
-		u.isUnsaved = false
+		u.isUnsaved, u.saved = false, time.Now()
 	}
 }
 
@@ -175,7 +176,7 @@ func (u *uploader) postNext(ctx context.Context, route did.Route) (isSent bool, 
 		has.Since = time.Now().Round(0) // wall-clock time, so that system sleep counts
 	}
 	u.hasMoved = true
-	if u.record(route, has); has.Parts%partsPerSave == 0 {
+	if u.record(route, has); has.Parts%partsPerSave == 0 || time.Since(u.saved) >= saveInterval {
 		u.saveProgress()
 	}
 	return false, nil

@@ -131,7 +131,16 @@ func TestOnlyCommandsForThatUploadLargeFiles(t *testing.T) {
 	u.makeLarge(t)
 	wallettest.WantSaid(t, u.read(t), "to upload them, run: holdmail outbox --send --mail")
 	wallettest.WantError(t, u.send(t, text), "")
-	u.want(t, "t", text)
+	said, err := command(t, func(ctx context.Context) error { // the inbox uploads them itself
+		s, _ := u.writer().Prepare(ctx, contacts.Contact{DID: u.owner.DID()}, text)
+		_, err := s.Submit(ctx)
+		return err
+	})
+	wallettest.WantError(t, err, "")
+	if strings.Contains(said, "--send") {
+		t.Errorf("a submission says %q, want no advice to upload", said)
+	}
+	u.want(t, "tt", text, text)
 	follower := album("must follow", 9)
 	wallettest.WantError(t, u.send(t, follower), "")
 	u.want(t, "gpppppppplw", video, follower)
@@ -203,6 +212,34 @@ func TestACancellationStopsARunningUpload(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestALetterIsLeftToTheCommandThatCancelsIt(t *testing.T) {
+	u := newUploading(t, 1)
+	u.leaveUpload(t, album("hi", 3), 1)
+	e := u.retrier().entries()[0]
+	end := e.box.StopUpload(e.ID)
+	wallettest.WantSaid(t, u.read(t), "has been cancelled")
+	u.wantListed(t, "waiting", "")
+	end() // as if that command were killed
+	wallettest.WantSaid(t, u.read(t), "is given up")
+	u.want(t, "")
+	u.wantFiles(t, "")
+}
+
+func TestASlowUploadShowsEachPart(t *testing.T) {
+	u, d := newUploading(t, 1), album("hi", 3)
+	u.leaveUpload(t, d, 1)
+	u.answerWith(func(q request) answer {
+		if q.kind == 'g' {
+			time.Sleep(saveInterval) // a slow line
+		} else if len(u.parts) == 2 {
+			u.wantListed(t, "sending", "2 kB of 3 kB")
+		}
+		return answer{}
+	})
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	u.want(t, "gppl", d)
 }
 
 func (u uploading) self(t *testing.T) did.ID { return user{u.LetterFlags}.self(t).DID() }

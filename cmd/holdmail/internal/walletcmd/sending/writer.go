@@ -119,6 +119,7 @@ func (w Writer) Prepare(ctx context.Context, to contacts.Contact, d Draft) (Subm
 	defer o.hangUp()
 	d.salt = rand.Text()
 	o.draft, o.leavesOthers, o.leavesUpload, o.retrier = d, true, !w.NoOutbox, NewRetrier(w.CorrespondentFlags)
+	o.retrier.besideFollow = true
 	if c := o.chooseOnce(ctx); c.shape == unfitting {
 		return Submission{}, c.held.err
 	}

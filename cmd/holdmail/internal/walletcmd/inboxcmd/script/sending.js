@@ -8,6 +8,7 @@
  * @property {string} token
  * @property {string} content stands for the text and the files
  * @property {Promise<Outcome>} [outcome] is set once the page has asked for it, unless that has failed
+ * @property {boolean} [hasGone] is true once the page knows that it has gone out
  *
  * @typedef {object} Transfer The files of a draft on their way to the command.
  * @property {number} fraction
@@ -15,6 +16,8 @@
  */
 
 const REPEAT = 'An earlier attempt may have gone out, so this message may arrive twice. Send it anyway?';
+const REPEAT_CHANGED = 'An earlier version of this draft has gone out. Send this one too?';
+const SLOW_MILLISECONDS = 5000; // after which a text gets a button to stop it
 
 /**
  * @param {Draft} draft
@@ -26,8 +29,9 @@ async function sendDraft(draft, recipient) {
   changeDraft(draft, 'sending', 'Sending…');
   try {
     if (await isDue(draft)) {
-      changeDraft(draft, 'sending', 'Sending…', { transfer: draft.files.length > 0 ? transfer : undefined });
-      await makeAttempt(draft, recipient, transfer);
+      const offerStop = () => changeDraft(draft, 'sending', 'Sending…', { transfer });
+      const slow = setTimeout(offerStop, draft.files.length > 0 ? 0 : SLOW_MILLISECONDS);
+      await makeAttempt(draft, recipient, transfer).finally(() => clearTimeout(slow));
     }
   } catch (error) {
     const reason = error instanceof UnreadableFile ? unreadableText(error.file) : reasonOf(error);
@@ -56,7 +60,7 @@ async function isDue(draft) {
     return true;
   }
   if (takeOutcome(draft, unconfirmed, outcome)) return false;
-  if (confirm(REPEAT)) return true;
+  if (confirm(unconfirmed.hasGone ? REPEAT_CHANGED : REPEAT)) return true;
   changeDraft(draft, 'editing');
   return false;
 }
@@ -104,12 +108,12 @@ async function makeAttempt(draft, recipient, transfer) {
     showDraft();
   }).catch((error) => {
     if (error instanceof Refusal) throw error;
-    changeDraft(draft, 'sending', signal.aborted ? 'Stopping…' : 'Sending…', { transfer: undefined });
+    changeDraft(draft, 'sending', signal.aborted ? 'Stopping, unless it is too late…' : 'Sending…', { transfer: undefined });
     return outcomeOf(attempt).catch(() => undefined);
   });
   if (outcome?.state === 'not sent') signal.throwIfAborted();
   if (outcome && takeOutcome(draft, attempt, outcome)) {
-    if (signal.aborted && outcome.state === 'waiting') changeDraft(draft, 'editing', 'It was too late to stop. You can cancel the message in the conversation.');
+    if (signal.aborted) changeDraft(draft, draft.state, `It was too late to stop. ${draft.outcome || 'You can cancel the message in the conversation.'}`);
     return;
   }
   changeDraft(draft, 'editing', '', { unconfirmed: attempt });
@@ -137,8 +141,13 @@ function unreadableText({ name }) {
  * @param {Outcome} outcome
  */
 function takeOutcome(draft, attempt, { state, reason }) {
-  if (state === 'unknown' || (state !== 'not sent' && attempt.content !== fingerprintOf(draft))) return false;
-  if (draft.unconfirmed === attempt) draft.unconfirmed = undefined;
+  if (state === 'unknown') return false;
+  attempt.hasGone = state !== 'not sent';
+  if (attempt.hasGone && attempt.content !== fingerprintOf(draft)) {
+    showDraft();
+    return false;
+  }
+  if (attempt.hasGone || draft.unconfirmed === attempt) draft.unconfirmed = undefined;
   draft.banner?.remove(); // the command has its own notice for a failure
   if (state === 'not sent') changeDraft(draft, 'refused', `Not sent: ${reason}`);
   else if (state === 'waiting') changeDraft(draft, 'editing', '', { text: '', files: [] }); // the state shows what waits

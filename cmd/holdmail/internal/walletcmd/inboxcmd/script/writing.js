@@ -16,7 +16,7 @@
  * @property {string} outcome explains the state
  * @property {string} [token] of the last attempt
  * @property {Transfer} [transfer] until the command has all files
- * @property {Attempt} [unconfirmed] an attempt that may have gone out
+ * @property {Attempt} [unconfirmed] an attempt that may have gone out. It outlasts an empty draft, whose text undo can bring back.
  * @property {HTMLElement} [banner] reports a failure until the draft is in sight
  */
 
@@ -107,7 +107,6 @@ function isLocked() {
  */
 function changeDraft(draft, state, outcome = '', changes = {}) {
   Object.assign(draft, { state, outcome }, changes);
-  if (!hasContent(draft)) draft.unconfirmed = undefined;
   if (state !== 'sending') draft.transfer = undefined;
   closeAllBut(keptDrafts().flatMap(({ files }) => files.map(({ original }) => original)));
   showDraft();
@@ -167,11 +166,19 @@ function showDraft() {
   writingUI.text.readOnly = writingUI.attached.disabled = writingUI.attach.disabled = writingUI.chooser.disabled = isLocked();
   writingUI.send.ariaDisabled = String(isLocked());
   writingUI.transfer.hidden = !draft.transfer;
+  writingUI.bar.hidden = draft.files.length === 0;
   writingUI.bar.value = draft.transfer?.fraction ?? 0;
-  const doubt = draft.unconfirmed && !isLocked() ? UNCONFIRMED : '';
+  const doubt = hasContent(draft) && !isLocked() ? doubtOf(draft) : '';
   writingUI.outcome.classList.toggle('good', draft.state === 'sent');
   writingUI.outcome.classList.toggle('bad', draft.state === 'refused' || draft.state === 'failed' || doubt !== '');
-  setText(writingUI.outcome, [draft.outcome, draft.outcome && doubt ? 'An earlier attempt may have gone out.' : doubt].filter(Boolean).join(' '));
+  setText(writingUI.outcome, [draft.outcome, doubt].filter(Boolean).join(' '));
+}
+
+/** @param {Draft} draft */
+function doubtOf({ unconfirmed, outcome }) {
+  if (!unconfirmed) return '';
+  if (unconfirmed.hasGone) return 'An earlier version of this draft has gone out.';
+  return outcome ? 'An earlier attempt may have gone out.' : UNCONFIRMED;
 }
 
 /**
