@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,6 +18,8 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/proxytest"
 )
 
 func checkInboxMarking(t *testing.T, b *tab) {
@@ -142,8 +142,7 @@ func checkInboxLongFetch(t *testing.T, b *tab) {
 	for _, text := range []string{"first", "second", "third"} { // each envelope has 1.2 MiB, and each response ends within the second
 		ben.must(t, "send", "Ann", text, "--attach", savedAs(t, "photo", noiseOf(700_000)))
 	}
-	target, _ := url.Parse(r.URL)
-	proxy, next := httputil.NewSingleHostReverseProxy(target), make(chan struct{})
+	proxy, next := proxytest.To(r.URL), make(chan struct{})
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if strings.HasSuffix(request.URL.Path, "/remove") {
 			<-next
