@@ -167,7 +167,7 @@ func checkInboxReplies(t *testing.T, b *tab) {
 	b.answerQuestions(t, false) // the command knows the token
 	b.do(t, "evaluate", "['selectAll', 'delete', 'undo'].forEach((command) => document.execCommand(command))")
 	b.finds(t, draftText, "once")
-	b.do(t, "click", "#write")  // the draft follows its recipient
+	b.do(t, "click", "#write") // the draft follows its recipient
 	b.do(t, "evaluate", "mend(), document.getElementById('send').click()")
 	b.sees(t, "#outcome", "Sent")
 	ben.reads(t, "ok,ok,once")
