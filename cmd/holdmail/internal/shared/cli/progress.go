@@ -80,7 +80,7 @@ type showsTransfers struct{}
 // Task is work on the files of a message, which has one line however many calls it takes.
 type Task struct{ shown *transfer } // nil without ShowTransfers
 
-// ShowTask begins a task for so many bytes, whose line begins with a word such as "sending". The caller must call End.
+// ShowTask begins a task for so many bytes. Its line begins with a word such as "sending". The caller must call End.
 func ShowTask(ctx context.Context, doing string, size int64) Task {
 	if ctx.Value(showsTransfers{}) == nil {
 		return Task{}

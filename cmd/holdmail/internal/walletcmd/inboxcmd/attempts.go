@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// tokenHeader names the attempt in the call submit, whose body has only the files.
+	// tokenHeader names the attempt in the call submit, because its body has only the files.
 	tokenHeader = "Holdmail-Token"
 	// transferTimeout is how long the files may stand still, as in a tunnel that has broken without a word.
 	transferTimeout = time.Minute
@@ -36,7 +36,7 @@ type draft struct {
 	Files   []draftFile `json:"files"`
 }
 
-// draftFile is a file whose content follows in another call.
+// draftFile describes a file. Its content follows in another call.
 type draftFile struct {
 	Name  string `json:"name"`
 	Bytes uint   `json:"bytes"`

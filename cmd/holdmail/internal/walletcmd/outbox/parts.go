@@ -91,7 +91,7 @@ func (u *Upload) isValid() bool {
 }
 
 // SaveParts replaces the parts in the slot, and holds one in memory at a time. They are on the disk when it returns
-// without an error, and otherwise none stays. Unlock removes them unless a letter with them was saved.
+// without an error, and are removed after one. Unlock removes them unless a letter with them was saved.
 func (s *Slot) SaveParts(envelopes iter.Seq2[[]byte, error]) (parts []Part, err error) {
 	if err := s.inPlace(); err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func (s *Slot) CheckParts() error {
 	return cmp.Or(s.inPlace(), ErrNoParts)
 }
 
-// SaveProgress changes nothing but the progress of the letter in the slot, which must be in parts.
+// SaveProgress changes only the progress of the letter in the slot, which must be in parts.
 func (s *Slot) SaveProgress(p Progress) error {
 	l, envelope, err := s.load()
 	if err != nil || l.Upload == nil {
@@ -158,7 +158,7 @@ func (s *Slot) SaveProgress(p Progress) error {
 	return s.Save(l, envelope)
 }
 
-// HasParts reports false if a letter is known to have no file with parts.
+// HasParts reports false if a letter is known to lack its file of parts.
 func (o Outbox) HasParts(id string) bool {
 	_, err := os.Lstat(o.path(id + partsSuffix))
 	return !errors.Is(err, fs.ErrNotExist)
@@ -177,7 +177,7 @@ func (o Outbox) StopUpload(id string) (end func()) {
 
 func (o Outbox) removeParts(id string) error { return durable.Remove(o.path(id + partsSuffix)) }
 
-// RemoveStrayParts removes parts that have no letter, unless a command holds their lock.
+// RemoveStrayParts removes parts without a letter, unless a command holds their lock.
 func (o Outbox) RemoveStrayParts(id string) {
 	if !o.hasStrayParts(id) {
 		return
@@ -193,5 +193,8 @@ func (o Outbox) hasStrayParts(id string) bool {
 		return false
 	}
 	l, err := o.Letter(id)
-	return errors.Is(err, fs.ErrNotExist) || err == nil && l.Upload == nil
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	return l.Upload == nil
 }

@@ -76,7 +76,7 @@ func (s *Slot) inPlace() error {
 	return nil
 }
 
-// Unlock ends the use of the slot. It removes parts that have no letter.
+// Unlock ends the use of the slot. It removes parts without a letter.
 func (s *Slot) Unlock() {
 	if s.inPlace() == nil {
 		if s.box.hasStrayParts(s.id) {

@@ -94,7 +94,8 @@ func (d Draft) isLarge() bool { return d.Bytes() > MaxWholeBytes }
 
 // read takes the files into memory. Of a large draft it takes only the digests, and only if a repeat needs them.
 func (d Draft) read(ctx context.Context) error {
-	if d.isLarge() && d.salt != "" || d.Bytes() > MaxDraftBytes {
+	isRepeatable := d.salt == "" && d.Bytes() <= MaxDraftBytes
+	if d.isLarge() && !isRepeatable {
 		return nil
 	}
 	task := cli.ShowTask(ctx, "reading", d.Bytes())
@@ -166,7 +167,8 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 		}
 	}
 	more, err := io.Copy(io.Discard, io.LimitReader(r, 1))
-	if more > 0 || f.sum != nil && !bytes.Equal(f.sum, h.Sum(nil)) {
+	isRewritten := f.sum != nil && !bytes.Equal(f.sum, h.Sum(nil))
+	if more > 0 || isRewritten {
 		return errChanged
 	}
 	f.sum = h.Sum(nil)

@@ -33,7 +33,7 @@ var (
 )
 
 // request is what a formRelay is asked: 'g' for the form, 'p' to store a part, 'l' a letter with links, 'w' a message with
-// its files inside, and 't' a text.
+// its files inside, 't' a text, and 'e' an empty body.
 type request struct {
 	kind   byte
 	digest [sha256.Size]byte
@@ -72,6 +72,8 @@ func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method == http.MethodGet:
 		q.kind = 'g'
+	case len(envelope) == 0:
+		q.kind = 'e'
 	case didcrypt.IsPart(bytes.NewReader(envelope)):
 		q.kind = 'p'
 	case len(files) == 0:
@@ -87,7 +89,7 @@ func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if standIn != nil {
 		a = standIn(q)
 	}
-	if a.status <= 0 && q.kind != 'g' {
+	if a.status <= 0 && len(envelope) > 0 {
 		f.store(q, opened)
 	}
 	if a.status == 0 && q.kind == 'g' {

@@ -15,6 +15,9 @@ import (
 // usualWholeBytes is the size of a draft that a relay with its defaults takes in one envelope.
 const usualWholeBytes = 2.9e6
 
+// briefOutage is how long a sealed draft waits before a failed query counts as possibly permanent.
+const briefOutage = time.Minute
+
 // shape is the form in which the outbox keeps a draft.
 type shape int
 
@@ -28,7 +31,7 @@ const (
 // choice is what the recipient's relays have said about a draft.
 type choice struct {
 	shape shape
-	// held has an error if nothing is to be posted now: the draft is unfitting, or a relay is down.
+	// held has an error if a post would be in vain: the draft is unfitting, or a relay is down.
 	held try
 	// isBlind means that the draft is whole only for lack of an offer, which the relay may give later.
 	isBlind    bool
@@ -48,7 +51,8 @@ func isUnfit(err error) bool {
 // choose asks the relays in order, once each, until one takes the draft. wasRefused means that its whole envelope was too large.
 func (p *parcel) choose(ctx context.Context, wasRefused bool) choice {
 	d, c := p.draft, choice{wasRefused: wasRefused}
-	if d.fileBytes() == 0 || d.Bytes() <= usualWholeBytes && !wasRefused {
+	fitsUsually := d.Bytes() <= usualWholeBytes && !wasRefused
+	if d.fileBytes() == 0 || fitsUsually {
 		return choice{shape: whole}
 	}
 	mayBeWhole := !d.isLarge() && !wasRefused
@@ -60,8 +64,16 @@ func (p *parcel) choose(ctx context.Context, wasRefused bool) choice {
 			if errors.Is(err, cli.ErrNoTor) && p.Fallback != "" && !d.isLarge() {
 				err = withoutParts(errFallback)
 			}
-			switch hasNone := isUnfit(err) || errors.Is(err, transport.ErrSilent); {
-			case mayBeWhole && (hasNone || err == nil && d.leastEnvelope() <= offer.UploadLimit):
+			lacksOffer := isUnfit(err) || errors.Is(err, transport.ErrSilent)
+			if mayBeWhole && p.needsProbe(route, err) {
+				if away := p.relayOf(route).line.Probe(ctx); away != nil {
+					return away
+				}
+				lacksOffer = true
+			}
+			fitsOffer := err == nil && d.leastEnvelope() <= offer.UploadLimit
+			switch {
+			case mayBeWhole && (lacksOffer || fitsOffer):
 				c.shape, c.isBlind = whole, errors.Is(err, transport.ErrNoOffer)
 				return nil
 			case err != nil:
@@ -91,6 +103,19 @@ func (p *parcel) choose(ctx context.Context, wasRefused bool) choice {
 		return choice{held: try{err: err}}
 	}
 	return c
+}
+
+// needsProbe reports whether the failed query of a sealed draft leaves open if the relay is there. A proxy may answer in
+// place of a relay that is off, and an agent may fail every request but a post.
+func (p *parcel) needsProbe(route did.Route, err error) bool {
+	if !p.letter.Draft || !p.mayWaitSealed {
+		return false
+	}
+	if errors.Is(err, transport.ErrNoOffer) {
+		return p.letter.Resealed
+	}
+	hasFailed := cli.IsTemporary(err) && !errors.Is(err, transport.ErrSilent)
+	return hasFailed && p.relayOf(route).line.HasConnected() && time.Since(p.letter.Since) > briefOutage
 }
 
 // keepAsking repeats choose while a relay is down, for as long as --retry allows. A draft that is then still whole is
@@ -133,7 +158,7 @@ func (p *parcel) hangUp() {
 	}
 }
 
-// offerOf returns the offer of a route. Its error is unfit if there is none, and temporary if the relay is down.
+// offerOf returns the offer of a route. Its error is unfit for a route without one, and temporary if the relay is down.
 func (p *parcel) offerOf(ctx context.Context, route did.Route) (transport.Offer, error) {
 	var none transport.Offer
 	switch _, err := p.party.ID.Party(); {

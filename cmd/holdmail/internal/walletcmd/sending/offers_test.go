@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -198,7 +199,7 @@ func TestAPhotoWaitsSealedUntilARelayShowsWhatItTakes(t *testing.T) {
 	for name, tt := range map[string]struct {
 		outage       answer
 		first, again string
-	}{"a relay that is down": {relayOff, "g", "g"}, "the error page of a proxy": {errorPage, "gww", "ggww"}} {
+	}{"a relay that is down": {relayOff, "g", "g"}, "the error page of a proxy": {errorPage, "gww", "gee"}} {
 		t.Run(name, func(t *testing.T) {
 			u := newUploading(t, 1)
 			u.answerAll(tt.outage)
@@ -337,4 +338,51 @@ func TestWithoutTheOutboxARepeatAsksAgainIfNothingHasArrived(t *testing.T) {
 	u.answerAll(answer{})
 	wallettest.WantError(t, u.send(t, photo), "")
 	u.want(t, "gw"+"gppppppl", photo)
+}
+
+func TestAnAgentThatFailsEveryQueryGetsASealedDraftAfterAMinute(t *testing.T) {
+	photo := draftWith("look", photoBytes)
+	for name, query := range map[string]func() answer{
+		"with a 502":        func() answer { return relayOff },
+		"without an answer": func() answer { panic(http.ErrAbortHandler) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			u := newUploading(t, 1)
+			u.answerWith(func(request) answer { return query() })
+			wallettest.WantTemporary(t, u.send(t, photo), true)
+			u.edit(t, func(l *outbox.Letter) { l.Since = l.Since.Add(-2 * briefOutage) })
+			wallettest.WantTemporary(t, u.sendWaiting(t), true)
+			if kinds, _ := u.take(); strings.Contains(kinds, "w") {
+				t.Errorf("an outage has the requests %q, want the draft to stay sealed", kinds)
+			}
+			u.answerWith(func(q request) answer {
+				if q.kind == 'g' {
+					return query()
+				}
+				return map[byte]answer{'e': unexplained}[q.kind]
+			})
+			wallettest.WantError(t, u.sendWaiting(t), "")
+			if _, arrivals := u.take(); len(arrivals) != 1 || !arrivals[0].is(photo) {
+				t.Errorf("the agent has got %d messages, want the photo", len(arrivals))
+			}
+		})
+	}
+}
+
+// A kill during the post would otherwise show the message twice.
+func TestAResealedDraftIsSavedWholeBeforeItIsPosted(t *testing.T) {
+	u, photo := newUploading(t, 1), draftWith("look", photoBytes)
+	u.answerAll(errorPage)
+	wallettest.WantTemporary(t, u.send(t, photo), true)
+	u.take()
+	u.answerWith(func(q request) answer {
+		if q.kind == 'w' && u.retrier().entries()[0].Draft {
+			t.Error("the envelope is posted, and the outbox still has the draft")
+		}
+		return map[byte]answer{'g': errorPage, 'e': unexplained}[q.kind]
+	})
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	if _, arrivals := u.take(); len(arrivals) != 1 || !arrivals[0].is(photo) {
+		t.Errorf("the agent has got %d messages, want the photo", len(arrivals))
+	}
 }

@@ -116,7 +116,7 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	return err
 }
 
-// untimed calls work, whose time does not count towards --retry.
+// untimed calls work, and keeps its time out of --retry.
 func (o *outgoing) untimed(work func() error) error {
 	t := timed(work)
 	o.Until = o.Until.Add(t.delay)
@@ -318,9 +318,6 @@ func (o *outgoing) try(ctx context.Context) try {
 	o.OnFallback = func() { o.letter.NoFallback = false }
 	t := o.postOnceAnswered(ctx)
 	t.delay += o.lookupTime
-	if o.wasBehindErrorPage(t) && o.pack(ctx, choice{shape: sealed}) == nil { // conclude saves it
-		o.letter.Resealed = true
-	}
 	_, noForm := o.to.DID.Party()
 	if t.tooLarge && !o.mayRepack(t) && o.letter.Upload == nil && o.draft.fileBytes() > 0 && noForm == nil {
 		t.err = fmt.Errorf("%w; its envelope may have arrived before, so only a new message, with --again, can go in parts", t.err)

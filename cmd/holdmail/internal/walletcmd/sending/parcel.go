@@ -138,26 +138,26 @@ func (p *parcel) checkLetter() error {
 	return err
 }
 
-// post makes one try. After a refusal of a whole envelope's size, the draft may get another shape.
+// post makes one try. After a refusal of its whole envelope, the draft may get another shape.
 func (p *parcel) post(ctx context.Context) try {
 	if p.letter.Upload != nil {
 		return p.upload(ctx)
 	}
 	t := p.deliver(ctx, p.party, p.envelope, p.retrier.Silences)
-	if t.tooLarge && p.mayRepack(t) {
+	switch {
+	case !p.mayRepack(t):
+	case t.tooLarge:
 		return p.postAfterRefusal(ctx, t)
+	case t.doubtful && p.isBlind && p.mayWaitSealed && !p.letter.Resealed:
+		// A proxy may have stood in for a relay that is off, and that would later refuse the whole envelope for good.
+		p.letter.Resealed = true
+		p.repack(ctx, choice{shape: sealed}) // after a failure the letter waits whole
 	}
 	return t
 }
 
 // mayRepack reports whether the envelope is known to have arrived nowhere, so that other bytes cannot show the message twice.
 func (p *parcel) mayRepack(t try) bool { return p.isPacked && !t.mayHaveArrived }
-
-// wasBehindErrorPage reports whether a draft has gone whole only because a proxy stood in for a relay that is off. It
-// must not stay so, or that relay may later refuse it for good.
-func (p *parcel) wasBehindErrorPage(t try) bool {
-	return t.doubtful && !t.tooLarge && p.isBlind && p.mayWaitSealed && p.mayRepack(t)
-}
 
 // postAfterRefusal sends the draft in parts if a relay has room for them, and otherwise returns the refusal.
 func (p *parcel) postAfterRefusal(ctx context.Context, refused try) try {
@@ -202,24 +202,8 @@ func (p *parcel) finishDraft(ctx context.Context) try {
 	if c.held.err != nil {
 		return c.held
 	}
-	waiting, envelope := p.letter, p.envelope
-	staysSaved := c.isBlind && waiting.Resealed // two saves for each try would wear the disk
-	if staysSaved {
-		err = p.pack(ctx, c)
-	} else {
-		err = p.repack(ctx, c)
-	}
-	if err != nil {
+	if err := p.repack(ctx, c); err != nil {
 		return try{err: err}
 	}
-	t := p.post(ctx)
-	isInVain := p.wasBehindErrorPage(t)
-	if isInVain {
-		p.letter, p.envelope = waiting, envelope
-		p.letter.Resealed = true
-	}
-	if t.err != nil && isInVain != staysSaved {
-		p.keep() // after a failure the letter waits in its other shape
-	}
-	return t
+	return p.post(ctx)
 }

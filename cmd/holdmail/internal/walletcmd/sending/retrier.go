@@ -359,7 +359,8 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 			giveUp(slot, e, l)
 			return nil
 		}
-		if !l.NextTry.Equal(saved.NextTry) || l.TooLarge && !saved.TooLarge || l.Reason != saved.Reason {
+		isNewlyTooLarge := l.TooLarge && !saved.TooLarge
+		if !l.NextTry.Equal(saved.NextTry) || isNewlyTooLarge || l.Reason != saved.Reason {
 			slot.Save(l, envelope) // a failure only costs another upload
 		}
 		e.TooLarge, e.doubtful = l.TooLarge, t.doubtful

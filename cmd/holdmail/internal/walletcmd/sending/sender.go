@@ -156,7 +156,7 @@ func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte
 	return c.overRoutes(ctx, to.Routes, silences, func(route did.Route) try { return timed(func() error { return sendOn(ctx, route) }) })
 }
 
-// retryAfter is Retry for a function whose first call has been made, and has returned first.
+// retryAfter is Retry for a function that has been called once, and has returned first.
 func (c letterSender) retryAfter(ctx context.Context, first error, call func() error) error {
 	isFirst := true
 	return c.Retry(ctx, func() error {

@@ -60,7 +60,8 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 		return ended(l, outbox.GivenUp, fmt.Sprintf("it has waited for seven days, and its last try has failed: %v", t.err), now)
 	}
 	// Another reason needs a write to the disk, so a try that has only failed as before keeps the first one.
-	if isNews := t.tooLarge && !l.TooLarge || t.hasMoved || isUnfit(t.err); isNews || t.bySend || isUntried(l) {
+	isNewlyTooLarge := t.tooLarge && !l.TooLarge
+	if t.bySend || isUntried(l) || isNewlyTooLarge || t.hasMoved || isUnfit(t.err) {
 		l.Reason = t.err.Error()
 	}
 	l.State = outbox.Waiting

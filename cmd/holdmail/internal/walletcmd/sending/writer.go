@@ -100,7 +100,7 @@ func (w Writer) Send(ctx context.Context, to contacts.Contact, compose func() (D
 	return o.send(ctx, NewRetrier(w.CorrespondentFlags))
 }
 
-// Submission is a new message, as with --again, whose files have not been read yet. It holds nothing that must be closed.
+// Submission is a new message, as with --again, before its files are read. The caller may simply drop it.
 type Submission struct{ o *outgoing }
 
 // Prepare looks the recipient up, and returns an error if the draft cannot be sent. For large files it asks the recipient's

@@ -54,7 +54,7 @@ func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
 	page, c.err = l.getForm(ctx, to)
 	answer, hasAnswered := errors.AsType[*client.Error](c.err)
 	switch {
-	case hasAnswered && answer.Status != http.StatusTooManyRequests && answer.Status < http.StatusBadGateway:
+	case hasAnswered && !meansDown(answer.Status):
 		return offer, fmt.Errorf("%w (%s)", ErrNoOffer, quote(answer))
 	case errors.Is(c.err, errRedirected):
 		return offer, ErrNoOffer
@@ -72,8 +72,23 @@ func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
 	return offer, nil
 }
 
+func meansDown(status int) bool {
+	return status == http.StatusTooManyRequests || status >= http.StatusBadGateway
+}
+
+// Probe posts an empty body, which cannot become a message. It returns nil if something that takes posts has answered, and
+// otherwise the error of Send. A 404 is taken for the page of a proxy.
+func (l *Line) Probe(ctx context.Context) error {
+	err := l.Send(ctx, nil)
+	if status := FailureIn(err).status; status == 0 || status == http.StatusNotFound || meansDown(status) {
+		return err
+	}
+	return nil
+}
+
 // getForm returns the page at the recipient's invitation link. Any status but 200 is a *client.Error.
 func (l *Line) getForm(ctx context.Context, to did.ID) ([]byte, error) {
+	l.hasConnected.Store(false)
 	if err := l.open(ctx); err != nil {
 		return nil, err
 	}
@@ -87,7 +102,10 @@ func (l *Line) getForm(ctx context.Context, to did.ID) ([]byte, error) {
 	defer silence.Stop()
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { silence.Stop() },
-		GotConn: func(httptrace.GotConnInfo) { silence.Reset(patience) },
+		GotConn: func(httptrace.GotConnInfo) {
+			l.hasConnected.Store(true)
+			silence.Reset(patience)
+		},
 	})
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, l.link(to), nil)
 	if err != nil {
@@ -126,7 +144,7 @@ func (l *Line) link(to did.ID) string {
 	return to.Invitation(endpoint)
 }
 
-// harmless is an error of the network, whose text may quote the other side.
+// harmless is an error of the network. Its text may quote the other side.
 type harmless struct{ error }
 
 func (h harmless) Error() string { return terminal.Line(h.error.Error()) }

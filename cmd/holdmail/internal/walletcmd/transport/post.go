@@ -27,8 +27,9 @@ type Line struct {
 	sender   Sender
 	endpoint string
 
-	relay *client.Client // nil before the first call
-	url   string         // to post to
+	relay        *client.Client // nil before the first call
+	url          string         // to post to
+	hasConnected atomic.Bool    // during the last call
 }
 
 // LineTo returns a Line, which connects at its first call. The caller must call Close.
@@ -41,6 +42,9 @@ func (l *Line) Close() {
 	}
 }
 
+// HasConnected reports whether the last call has reached a server.
+func (l *Line) HasConnected() bool { return l.hasConnected.Load() }
+
 // Send is like Sender.Send.
 func (l *Line) Send(ctx context.Context, envelope []byte) error {
 	c := l.sender.newCall(l.endpoint, envelope)
@@ -49,17 +53,17 @@ func (l *Line) Send(ctx context.Context, envelope []byte) error {
 
 // post makes the call c, and returns it with its outcome.
 func (l *Line) post(ctx context.Context, c call, envelope []byte) call {
-	var hasConnected atomic.Bool
+	l.hasConnected.Store(false)
 	if c.err = l.open(ctx); c.err == nil {
 		relay := *l.relay
 		relay.HTTP = &http.Client{Transport: relay.HTTP.Transport, CheckRedirect: followWithinOrigin}
 		if l.sender.Tag != "" {
 			relay.HTTP.Transport = tagTransport{relay.HTTP.Transport, l.sender.Tag}
 		}
-		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { hasConnected.Store(true) }}
+		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { l.hasConnected.Store(true) }}
 		c.err = relay.PostTo(httptrace.WithClientTrace(ctx, trace), l.url, envelope)
 	}
-	c.unsent = !hasConnected.Load()
+	c.unsent = !l.HasConnected()
 	return c
 }
 

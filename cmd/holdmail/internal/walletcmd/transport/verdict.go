@@ -67,7 +67,8 @@ func (c call) result() error {
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
 		f.Verdict, f.status = answer.Verdict(), answer.Status
 		f.Doubtful = f.Verdict == client.NoWord && (&client.Error{Status: answer.Status, ByRelay: true}).Verdict().Ends()
-		f.MayHaveArrived = f.Verdict == client.NoWord && !f.Doubtful || answer.Status >= http.StatusInternalServerError
+		isRefusal := f.Verdict != client.NoWord || f.Doubtful
+		f.MayHaveArrived = !isRefusal || answer.Status >= http.StatusInternalServerError
 		f.RateLimited = answer.Status == http.StatusTooManyRequests && answer.Message == "Rate limit exceeded"
 		if !f.TooLarge { // a Retry-After on a 413 would also delay smaller letters
 			f.Wait = answer.RetryAfter
