@@ -40,8 +40,8 @@ func checkForm(link string, res *http.Response, page string) doctor.Finding {
 	if slices.ContainsFunc(policies, func(policy string) bool { return !allowsScript(policy, keys) }) {
 		return hint(advice, "the short link %s shows no form, because a %s forbids its script", link, policyHeader)
 	}
-	if slices.ContainsFunc(policies, forbidsSending) {
-		return hint(advice, "the form of the short link %s cannot send, because a %s forbids that", link, policyHeader)
+	if slices.ContainsFunc(policies, mayStopSending) {
+		return hint(advice, "the form of the short link %s may not send, because a %s lacks connect-src 'self', or has a sandbox", link, policyHeader)
 	}
 	return doctor.Finding{Text: "the short link " + link + " leads to its form"}
 }
@@ -88,15 +88,13 @@ func allowsScript(policy string, keys []string) bool {
 	return !isSet || isNamed || allowsInline
 }
 
-// forbidsSending reports whether one policy stops the button of the form, or all of its requests. It trusts any host or scheme.
-func forbidsSending(policy string) bool {
+// mayStopSending reports whether one policy stops the button of the form, or may stop its requests. It compares no hosts.
+func mayStopSending(policy string) bool {
 	flags, isSandboxed := directive(policy, "sandbox")
 	sources, isSet := directive(policy, "connect-src", "default-src")
-	isPlace := func(source string) bool {
-		return strings.EqualFold(source, "'self'") || !strings.HasPrefix(source, "'")
-	}
+	allowsRelay := hasKeyword(sources, "'self'") || hasKeyword(sources, "*") || hasKeyword(sources, "https:")
 	stopsButton := isSandboxed && !hasKeyword(flags, "allow-forms")
-	stopsRequests := isSet && !slices.ContainsFunc(sources, isPlace)
+	stopsRequests := isSet && !allowsRelay
 	return stopsButton || stopsRequests
 }
 

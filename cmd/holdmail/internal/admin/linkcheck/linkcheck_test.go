@@ -38,6 +38,7 @@ func TestMistakesInNamesAreReportedWithoutURLs(t *testing.T) {
 	}{
 		{list: "# /to/ann\r\nHERE https://n.example/#/to/secret #/to/Ann # https://blog.example\r\nHERE #/to/ann\n# AWAY #/to/ben", links: 1},
 		{list: "*\nAWAY #/to/ann", hints: 1, says: "line 2: the short link /to/ann leads nowhere, because the DID leads browsers to https://away.example"},
+		{list: "AWAY #/to/ann", hints: 1, says: `new identity ("holdmail identity new --relay https://mail.example.org/didcomm --replace"): `},
 		{list: "AWAY #/to/ann\nHERE # /to/ben", noForm: true},
 		{list: "HERE #/to/ann\nAWAY #/to/ANN", hints: 2, says: "several owners"},
 		{list: "HERE #/to/ann\nAWAY # /to/ann", links: 1, hints: 1, says: "another owner"},
@@ -81,6 +82,13 @@ func TestOnlyAPolicyThatStopsTheFormIsReported(t *testing.T) {
 		{"sandbox allow-scripts allow-forms allow-same-origin; connect-src https:", form, false},
 		{"default-src 'none'; script-src 'unsafe-inline'", form, true},
 		{"default-src 'unsafe-inline'", form, true},
+		{"connect-src https://mail.example.org wss:", form, true},
+		{"connect-src *.example.org self", form, true},
+		{"default-src * 'unsafe-inline'; connect-src data:", form, true},
+		{"default-src 'unsafe-inline' https://cdn.example", form, true},
+		{"default-src 'unsafe-inline'; connect-src wss: 'Self'", form, false},
+		{"default-src 'unsafe-inline' *", form, false},
+		{"connect-src HTTPS:", form, false},
 	} {
 		header := http.Header{policyHeader: {own, tt.added}, policyHeader + "-Report-Only": {"default-src 'none'"}}
 		got := checkForm("link", &http.Response{Header: header}, tt.page)

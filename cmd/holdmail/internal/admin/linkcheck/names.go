@@ -4,6 +4,7 @@
 package linkcheck
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -127,7 +128,8 @@ func (n *Names) checkName(owner did.ID, typed string) (text, advice string) {
 	urls, err := appliance.ShortLinks(n.config, named, name)
 	if err != nil {
 		return fmt.Sprintf("the short link /to/%s leads nowhere, because %s", name, terminal.Line(err.Error())),
-			"correct the relay's address, or move the name to a DID that has this address: " + allow
+			fmt.Sprintf(`correct the relay's address, or move the name to a DID that has this address, such as the owner's new identity `+
+				`("holdmail identity new --relay %s --replace"): %s`, terminal.ShellWord(cmp.Or(n.config.Endpoint(), "URL")), allow)
 	}
 	if !n.linked[name] {
 		n.linked[name] = true
