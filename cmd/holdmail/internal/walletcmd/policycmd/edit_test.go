@@ -93,6 +93,7 @@ func TestAdviceForErrorsOfPolicyCalls(t *testing.T) {
 		{"a concurrent change", &client.Error{Status: http.StatusConflict, Code: "policy_revision_conflict"}, "run the command again", true},
 		{"a damaged policy", &client.Error{Status: http.StatusInternalServerError, Code: policyDamaged}, "holdmail policy none", false},
 		{"an old relay", &client.Error{Status: http.StatusNotFound}, "needs a newer version", false},
+		{"a proxy without the relay", &client.Error{Status: http.StatusNotFound}, "Check the URL", false},
 		{"a 404 of a current relay", &client.Error{Status: http.StatusNotFound, Code: "x", Message: "no such thing"}, "no such thing", false},
 		{"a busy relay", &client.Error{Status: http.StatusServiceUnavailable, Message: "busy"}, "busy", true},
 	} {

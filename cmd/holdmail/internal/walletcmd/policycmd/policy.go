@@ -246,7 +246,8 @@ func policyError(err error) error {
 		return errors.New(`the policy is damaged at the relay, and is ignored: mail is kept there as if there were none. ` +
 			`Its owner can set it again, or remove it with "holdmail policy none"`)
 	case isUnknownCall(err):
-		return errors.New("this relay does not support delivery policies: it needs a newer version of holdmail")
+		return errors.New("this relay does not support delivery policies: it needs a newer version of holdmail, " +
+			"or the URL no longer leads to a relay. Check the URL, and the proxy that serves it")
 	}
 	return cli.CallError(err)
 }
