@@ -37,9 +37,27 @@ const nameTimeout = 5 * time.Second
 // CutPersonaAt is like CutPersona, but leaves a URL whole if it is the relay's name, or no relay is above it: a base path may
 // look like a persona. connect returns a client for a URL. Its errors are left to the caller's next call.
 func CutPersonaAt(ctx context.Context, address string, connect func(context.Context, string) (*client.Client, error)) (relay, persona string) {
-	if relay, persona = CutPersona(address); persona == "" {
-		return relay, persona
+	if relay, persona = CutPersona(address); persona == "" || isRelaysOwn(ctx, address, relay, connect) {
+		return address, ""
 	}
+	return relay, persona
+}
+
+// CheckPersonaAt returns an error if a URL has the place for a persona, and no persona can have the name there. Like
+// CutPersonaAt, it accepts a relay's own URL.
+func CheckPersonaAt(ctx context.Context, address string, connect func(context.Context, string) (*client.Client, error)) error {
+	parts := personaURL().FindStringSubmatch(address)
+	if parts == nil {
+		return nil
+	}
+	if _, err := policy.ParsePersona(parts[2]); err != nil && !isRelaysOwn(ctx, address, parts[1]+parts[3], connect) {
+		return err
+	}
+	return nil
+}
+
+// isRelaysOwn reports whether an address that looks like a persona of relay is a relay's own URL.
+func isRelaysOwn(ctx context.Context, address, relay string, connect func(context.Context, string) (*client.Client, error)) bool {
 	ctx, cancel := context.WithTimeout(ctx, nameTimeout)
 	defer cancel()
 	var name string
@@ -48,10 +66,9 @@ func CutPersonaAt(ctx context.Context, address string, connect func(context.Cont
 		defer above.HTTP.CloseIdleConnections()
 		name, err = above.Endpoint(ctx)
 	}
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusNotFound || name == address {
-		return address, ""
-	}
-	return relay, persona
+	refused, ok := errors.AsType[*client.Error](err)
+	isNothingAbove := ok && refused.Status == http.StatusNotFound
+	return isNothingAbove || name == address
 }
 
 // AudienceAt returns the value of --audience without its persona, unless the relay calls itself by the whole value.

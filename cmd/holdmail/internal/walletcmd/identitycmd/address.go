@@ -57,12 +57,16 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 			cli.Tell("to tell your friends of the new address, run: %s", command)
 		}
 	}
+	network := transport.NewNetwork(n.Socks)
 	for _, s := range surveys {
 		if s.Refuses(ctx, created) {
-			cli.Warn("%s keeps mail only for a list of owners; %s", s.Endpoint, transport.NewNetwork(n.Socks).AllowAdvice(ctx, s.Endpoint, string(created.DID())))
+			cli.Warn("%s keeps mail only for a list of owners; %s", s.Endpoint, network.AllowAdvice(ctx, s.Endpoint, string(created.DID())))
 		}
 		if s.Persona != "" { // a new DID has none
 			cli.Warn("%s", wallet.MissingPersonaText(s.Endpoint, file, n.Socks))
+		}
+		if err := cli.CheckPersonaAt(ctx, s.Endpoint, network.Relay); err != nil {
+			cli.Warn("senders to %s will always get a 404, because %v; do not share this DID, and create another with --replace", s.Endpoint, err)
 		}
 	}
 	return n.finish(created)
