@@ -32,20 +32,14 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 		fmt.Fprintln(os.Stderr, `holdmail: "holdmail read" will also ask your relay whether mail waits for an old address of yours. `+
 			"If the relay must not learn that both addresses are yours, move the old identity file and its mail to another folder.")
 	}
-	network := transport.NewNetwork(socks)
-	isHere := func(relay string) bool { return network.IsHere(ctx, relay) }
-	stays := slices.ContainsFunc(relays, isHere)
+	network := wallet.NetworkOf(present, socks)
+	isHere := cli.IsGuided() || slices.ContainsFunc(relays, func(relay string) bool { return network.IsHere(ctx, relay) })
 	for _, old := range asides {
-		for _, relay := range wallet.RelaysOf(old.Identity) {
-			if stays && isHere(relay) { // one relay has two names
-				relays = append(slices.Clip(relays), relay)
-			}
+		var responders map[string]transport.Responder
+		if isHere {
+			responders = respondersOf(ctx, network, old, relays)
 		}
-		if theirs := wallet.RelaysOf(old.Identity); stays && len(theirs) == 1 && isSilentLAN(ctx, network, theirs[0]) {
-			cli.Warn("no relay answers at the old address %s; if that was this relay, get its mail with: %s", theirs[0], old.Command(relays[0], socks))
-		} else {
-			cli.WarnEach(adviceFor(old, relays, socks))
-		}
+		cli.WarnEach(adviceFor(old, relays, responders, socks))
 		if sending.HasOpenLetters(old.File) {
 			cli.Warn("messages of the old address are still in its outbox; if you move its files, only a command that names the moved identity with --identity sends them. "+
 				"To list them, run: holdmail outbox --identity %s", terminal.ShellWord(old.File))
@@ -53,10 +47,16 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 	}
 }
 
-// isSilentLAN reports whether an address in the own network no longer works, as after a relay has got HTTPS.
-func isSilentLAN(ctx context.Context, network transport.Network, address string) bool {
-	at, err := transport.ParseRelay(address)
-	return err == nil && status.KindOf(address) == status.LocalNetwork && network.Survey(ctx, at).Err != nil
+// respondersOf asks the relays of an old identity that are not among the present ones.
+func respondersOf(ctx context.Context, network transport.Network, old wallet.OldIdentity, present []string) map[string]transport.Responder {
+	network = network.OfOnion(wallet.HasOnlyOnion(old.Identity))
+	responders := map[string]transport.Responder{}
+	for _, relay := range wallet.RelaysOf(old.Identity) {
+		if !wallet.IsListed(present, relay) {
+			responders[relay] = network.ResponderAt(ctx, relay)
+		}
+	}
+	return responders
 }
 
 // adviseOnOldLink says how to end the form of a replaced identity. No announcement reaches a browser.
@@ -77,22 +77,41 @@ func adviseOnOldLink(ctx context.Context, old, present did.ID, socks string) {
 	}
 }
 
-// adviceFor says what to do about the relays of an old identity that are not among the present ones.
-func adviceFor(old wallet.OldIdentity, present []string, socks string) (lines []string) {
+// adviceFor says what to do about the relays of an old identity that are not among the present ones. An address that is
+// not in responders counts as another relay.
+func adviceFor(old wallet.OldIdentity, present []string, responders map[string]transport.Responder, socks string) (lines []string) {
+	const unnoticed = "read will not notice mail for the old address at %s; to get it, run from time to time: %s"
+	read := old.Command("", socks)
+	readAt := func(relay string) string { return read + " --relay " + terminal.ShellWord(relay) }
 	theirs := wallet.RelaysOf(old.Identity)
 	unasked := slices.DeleteFunc(slices.Clone(theirs), func(relay string) bool { return wallet.IsListed(present, relay) })
-	if len(unasked) == 0 {
-		return nil
+	var others []string
+	for _, relay := range unasked {
+		switch responders[relay] {
+		case transport.OtherRelay:
+			others = append(others, relay)
+		case transport.NoRelay:
+			lines = append(lines, fmt.Sprintf("no relay answers at the old address %s; if that was this relay, get its mail with: %s", relay, readAt(present[0])),
+				"if it is another relay that is down, run that command later without --relay, because read will not notice its mail")
+		}
 	}
-	lines = []string{fmt.Sprintf("read will not notice mail for the old address at %s; to get it, run from time to time: %s",
-		strings.Join(unasked, " and "), old.Command("", socks))}
+	if len(others) == 0 {
+		return lines
+	}
+	if len(others) == len(unasked) {
+		lines = append(lines, fmt.Sprintf(unnoticed, strings.Join(others, " and "), read))
+	} else { // read alone would also call the address that was given up
+		for _, relay := range others {
+			lines = append(lines, fmt.Sprintf(unnoticed, relay, readAt(relay)))
+		}
+	}
 	if isTrial(old.DID()) {
 		return lines
 	}
 	if len(present) == 0 || wallet.IsListed(theirs, present[0]) || transport.IsAtHome(present[0]) && !strings.HasPrefix(present[0], "https:") {
 		return lines // it has been forwarded, or a relay cannot forward to the present one
 	}
-	for _, relay := range unasked {
+	for _, relay := range others {
 		lines = append(lines, fmt.Sprintf("to have new mail sent on from there, run: holdmail policy forward-to %s --relay %s%s",
 			terminal.ShellWord(present[0]), terminal.ShellWord(relay), old.Flags(socks)))
 	}

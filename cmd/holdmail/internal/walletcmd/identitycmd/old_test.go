@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -23,7 +24,29 @@ func TestAdviceForAnOldAddress(t *testing.T) {
 		{"no relay forwards there", "http://localhost:4236", nil, []string{read}},
 	} {
 		owner, _ := wallettest.SavedIdentity(t, a, tt.relays...)
-		got := adviceFor(wallet.OldIdentity{Identity: owner, File: "my old.json"}, strings.Fields(tt.present), "127.0.0.1:9050")
+		got := adviceFor(wallet.OldIdentity{Identity: owner, File: "my old.json"}, strings.Fields(tt.present), nil, "127.0.0.1:9050")
+		if !slices.EqualFunc(got, tt.want, strings.HasSuffix) {
+			t.Errorf("%s: the advice is %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestNoAdviceCallsAnAddressThatWasGivenUp(t *testing.T) {
+	const former, present, other = "https://former.example/didcomm", "https://present.example/didcomm", "https://other.example/didcomm"
+	const read, later = ": holdmail read --identity old.json --relay ", "because read will not notice its mail"
+	atOther := []string{read + other, "forward-to " + present + " --relay " + other + " --identity old.json"}
+	for _, tt := range []struct {
+		name         string
+		responder    transport.Responder
+		relays, want []string // want has the end of each line
+	}{
+		{"it is silent", transport.NoRelay, nil, []string{read + present, later}},
+		{"the proxy still serves it", transport.ThisRelay, nil, nil},
+		{"it is silent, and the fallback works", transport.NoRelay, []string{former, other}, append([]string{read + present, later}, atOther...)},
+		{"it is served, and the fallback works", transport.ThisRelay, []string{former, other}, atOther},
+	} {
+		owner, _ := wallettest.SavedIdentity(t, former, tt.relays...)
+		got := adviceFor(wallet.OldIdentity{Identity: owner, File: "old.json"}, []string{present}, map[string]transport.Responder{former: tt.responder}, "")
 		if !slices.EqualFunc(got, tt.want, strings.HasSuffix) {
 			t.Errorf("%s: the advice is %q, want %q", tt.name, got, tt.want)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
@@ -97,6 +98,34 @@ func (n Network) LeadsElsewhere(ctx context.Context, address string) bool {
 	}
 	name, answers := n.nameAt(ctx, address)
 	return answers && !SameRelay(name, n.SuccessorOf(address))
+}
+
+// Responder is who responds at an address.
+type Responder int
+
+// The results of ResponderAt.
+const (
+	OtherRelay Responder = iota
+	ThisRelay            // the relay of this machine, perhaps through a proxy that still serves a URL that it has given up
+	NoRelay
+)
+
+// ResponderAt asks an address that this machine's relay may once have had. It does not call an onion address, which may
+// take minutes.
+func (n Network) ResponderAt(ctx context.Context, address string) Responder {
+	if n.IsHere(ctx, address) {
+		return ThisRelay
+	}
+	if onion.Is(cli.HostOf(address)) {
+		return OtherRelay
+	}
+	switch name, answers := n.nameAt(ctx, address); {
+	case !answers:
+		return NoRelay
+	case n.IsHere(ctx, name):
+		return ThisRelay
+	}
+	return OtherRelay
 }
 
 // answers reports whether a relay responds at address, without the local shortcut that Relay takes.
