@@ -58,6 +58,25 @@ func (d *dialogue) confirm(ctx context.Context, question string, usual bool) (bo
 	return yes && err == nil, err
 }
 
+// doubt is the reason why Enter declines an offer. With the zero value, Enter accepts.
+type doubt struct {
+	because string
+	yesIf   string
+}
+
+// explain prints a doubt, and reports whether there is one.
+func (d *dialogue) explain(why doubt) bool {
+	if why.because != "" {
+		d.say("Enter means no, because %s. Answer y if %s.", why.because, why.yesIf)
+	}
+	return why.because != ""
+}
+
+// confirmUnless is like confirm. Enter means yes unless there is a doubt.
+func (d *dialogue) confirmUnless(ctx context.Context, question string, why doubt) (bool, error) {
+	return d.confirm(ctx, question, !d.explain(why))
+}
+
 // readLine returns a complete line without the white space around it.
 func (d *dialogue) readLine(ctx context.Context) (string, error) {
 	if err := ctx.Err(); err != nil {

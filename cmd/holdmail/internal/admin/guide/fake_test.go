@@ -25,9 +25,10 @@ const onionName = "pg6mmjiyjmcrsslvykfwnntlaru7p5svn6y2ymmju6nubxndf4pscryd.onio
 // fake is a machine on which commands change only its fields.
 type fake struct {
 	t          testing.TB
-	state      state    // without Config
-	settings   []string // as NAME=VALUE
-	failures   []string // each makes the next command with that prefix fail
+	state      state            // without Config
+	settings   []string         // as NAME=VALUE
+	outside    []config.Setting // those among them that the relay has from its flags or its environment
+	failures   []string         // each makes the next command with that prefix fail
 	before     func(c command)
 	ran        []string
 	owners     []string // the lines of the list
@@ -46,6 +47,7 @@ func newFake(t testing.TB, settings ...string) *fake {
 func (f *fake) State(context.Context) (s state, err error) {
 	s = f.state
 	s.Config, _, err = config.Load(config.NewFlags(), append([]string{"HOLDMAIL_DATA=/data"}, f.settings...))
+	s.Settings = slices.Clone(f.outside)
 	for _, setting := range f.settings {
 		name, value, _ := strings.Cut(setting, "=")
 		s.Settings = append(s.Settings, config.Setting{Name: name, Value: value, From: "the file"})
@@ -62,6 +64,11 @@ func (f *fake) CheckEndpoint(_ context.Context, s state) doctor.Finding {
 		return doctor.Finding{Text: "no such name", Do: "correct it", Plain: "correct the URL"}
 	}
 	return doctor.Finding{Text: "the relay answers"}
+}
+
+// IsOtherRelay is true for a URL with the word far.
+func (f *fake) IsOtherRelay(_ context.Context, endpoint string, _ savedIdentity) bool {
+	return strings.Contains(endpoint, "far")
 }
 
 func (f *fake) Line(c command) string {

@@ -33,6 +33,8 @@ type machine interface {
 	Connects(ctx context.Context, url string) bool
 	// CheckEndpoint returns doctor's finding about the public URL.
 	CheckEndpoint(ctx context.Context, s state) doctor.Finding
+	// IsOtherRelay reports whether another relay than this one answers at an endpoint of one of the user's identities.
+	IsOtherRelay(ctx context.Context, endpoint string, of savedIdentity) bool
 	// Line returns a command as the user would type it.
 	Line(c command) string
 	// Run returns once the command has ended, even if ctx ends first. The command prints to the user's terminal.
@@ -59,7 +61,9 @@ type dialogue struct {
 	savedProxy  bool // this dialogue has saved the URL of a proxy
 	newIdentity bool // this dialogue has created or recovered the user's identity
 	newPhrase   bool // it has created the identity
-	closesNew   bool // the user has agreed to close a relay that was new
+	closes      bool // the user has agreed to close the relay
+	closesNew   bool // that relay was new
+	shownPhrase bool // it has shown the recovery phrase
 	lackedKey   bool // it has run setup --backups when there was no recovery key
 	changed     bool // it has run a command for the relay
 	refused     bool // the last test of the public URL has failed

@@ -43,12 +43,12 @@ func TestAnswersBecomeCommands(t *testing.T) {
 			says: []string{"Save the recovery key", "--relay " + onion + "\n", "    ME\n"},
 		},
 		{
-			name: "the identity of the README is replaced, and its mail is named", identity: "http://localhost:4236/didcomm", answers: "4||y|y|||n||||",
+			name: "the identity of the README is replaced, and its mail is named", identity: "http://localhost:4236/didcomm", answers: "4||y|y|||n|n|||",
 			want: []string{"config set HOLDMAIL_PUBLIC_URL=" + lan, "identity new --relay " + lan + "/didcomm --replace", "setup --close ME"},
 			says: []string{"holdmail read --relay " + lan + "/didcomm --identity identity-old-1.json", "Mail that is already waiting stays"},
 		},
 		{
-			name: "an identity that friends know stays on the list", settings: []string{"HOLDMAIL_PUBLIC_URL=" + lan}, identity: lan + "/didcomm", answers: "1|y|y||||n|||||",
+			name: "an identity that friends know stays on the list", settings: []string{"HOLDMAIL_PUBLIC_URL=" + lan}, identity: lan + "/didcomm", answers: "1|y|y||||n|n||||",
 			want: []string{"tor --write", "identity new --relay " + onion + " --replace", "setup --close ME,OLD"},
 		},
 		{
@@ -104,7 +104,7 @@ func TestAnswersBecomeCommands(t *testing.T) {
 		{name: "a failed step is tried again", failures: []string{"tor"}, answers: "1|y|1|n||||", want: []string{"tor --write", "tor --write"}, says: []string{onion}},
 		{name: "a failed step is skipped", failures: []string{"tor"}, answers: "1|||||", want: []string{"tor --write"}},
 		{
-			name: "an unknown contact costs one answer", failures: []string{"setup --close"}, answers: "|y|Aunt Mai|Aunt May|||||",
+			name: "an unknown contact costs one answer", failures: []string{"setup --close"}, answers: "|y|Aunt Mai|Aunt May||n|||",
 			want: []string{"setup --close Aunt Mai", "setup --close Aunt May"},
 		},
 		{name: "backups on the system disk need a yes", answers: "||/no-disk/a||/no-disk/b|y|||", want: []string{"setup --backups /no-disk/b --same-disk"}},

@@ -16,7 +16,7 @@ const whatIsADID = "Friends write to your DID, which is like an e-mail address, 
 
 // identity offers the user an identity that contains the relay's address.
 func (d *dialogue) identity(ctx context.Context, s state) error {
-	if s.isAddressed() || hasOwnDocument(s.identity.id) {
+	if !s.lacksIdentity() {
 		return nil
 	}
 	d.heading("Your own address")
@@ -44,9 +44,9 @@ func (d *dialogue) identity(ctx context.Context, s state) error {
 	}
 	d.say("(If you have lost an identity at this relay, answer r to recover it.")
 	d.say("If it had a fallback, answer n, and run the line kept with its phrase.)")
-	usual, choices := "n", " [y/N/r]"
-	if d.needsNewIdentity(s) {
-		usual, choices = "y", " [Y/n/r]"
+	usual, choices := "y", " [Y/n/r]"
+	if d.explain(d.doubtAboutIdentity(s)) {
+		usual, choices = "n", " [y/N/r]"
 	}
 	answer, err := d.ask(ctx, question+choices, func(answer string) error {
 		if !slices.Contains([]string{"r", "recover", "y", "yes", "n", "no"}, strings.ToLower(answer)) {
@@ -69,18 +69,27 @@ func (d *dialogue) identity(ctx context.Context, s state) error {
 	return err
 }
 
-// needsNewIdentity reports whether this run has given the relay its first address with a form, and the user has no identity
-// that friends can reach. If the relay had such an address before, a missing identity may wait to be recovered.
-func (d *dialogue) needsNewIdentity(s state) bool {
-	if isSecure(d.start.address()) || !isSecure(s.address()) {
-		return false
-	}
+// doubtAboutIdentity finds no doubt if this run has given the relay its first address with a form, and the user has no
+// identity that friends can reach. If the relay had such an address before, a missing identity may wait to be recovered.
+func (d *dialogue) doubtAboutIdentity(s state) doubt {
 	mayWork := func(endpoint string) bool {
 		return status.KindOf(endpoint) != status.ThisMachine && !s.hasGivenUp(endpoint, d.start)
 	}
 	endpoints := wallet.EndpointsIn(s.identity.id)
-	return s.identity.id == "" || len(endpoints) > 0 && !slices.ContainsFunc(endpoints, mayWork)
+	hasNoRelay := s.identity.id != "" && len(endpoints) == 0
+	switch {
+	case !isSecure(s.address()):
+		return doubt{"friends elsewhere cannot reach this address", "you only want mail within your own network"}
+	case hasNoRelay || slices.ContainsFunc(endpoints, mayWork):
+		return doubt{"your present DID may be in use", "you want a link and mail at " + s.address()}
+	case isSecure(d.start.address()):
+		return doubt{"the relay had an address before this run", s.address() + " is right, and you have no identity there to recover"}
+	}
+	return doubt{}
 }
+
+// lacksIdentity reports whether the user needs another DID to get mail at this relay.
+func (s state) lacksIdentity() bool { return !s.isAddressed() && !hasOwnDocument(s.identity.id) }
 
 // hasOwnDocument reports whether a DID gets its endpoint from a document that its owner can change.
 func hasOwnDocument(id did.ID) bool {

@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -110,5 +111,63 @@ func TestAnOfferFitsTheLimitsInTheUnit(t *testing.T) {
 	})
 	if got, want := strings.Join(roomOffer(s).set, " "), mailboxLimit+"=32mb"; got != want {
 		t.Errorf("got the offer %q, want %q", got, want)
+	}
+}
+
+func TestLimitsWithAValueAreRaisedOnlyIfThatMoreThanDoublesSomething(t *testing.T) {
+	const earlier = "total=2048 mailbox=256 common=128 source=64"
+	names := strings.NewReplacer("total", totalLimit, "mailbox", mailboxLimit, "common", commonLimit, "source", sourceLimit, "tor", torLimit)
+	settings := func(short string) (all []string) {
+		for setting := range strings.FieldsSeq(names.Replace(short)) {
+			all = append(all, setting+"mb")
+		}
+		return all
+	}
+	for _, tt := range []struct {
+		name, given, outside string
+		free                 int64 // MiB
+		open, is32Bit        bool
+		want                 string
+	}{
+		{name: "the limits of an earlier release", given: earlier, free: 12_000, want: "mailbox=1024 common=384 source=256"},
+		{name: "an open relay", given: earlier, free: 12_000, open: true, want: "mailbox=1024"},
+		{name: "a larger disk", given: "total=192 mailbox=96 common=128 source=64", free: 4000, want: "total=768 mailbox=384 common=144 source=96"},
+		{name: "just twice the form", given: "total=1024 mailbox=512 common=192 source=128", free: 12_000},
+		{name: "a smaller disk", given: "total=2048 mailbox=1024 common=384 source=256", free: 1000},
+		{name: "a mailbox that guards a small disk", given: "total=4096 mailbox=16 common=128 source=64", free: 1000, want: "mailbox=96"},
+		{name: "32 bits", given: "total=64 mailbox=16 common=128 source=64", free: 12_000, is32Bit: true, want: "total=384 mailbox=192"},
+		{name: "Redis", given: "total=1024 mailbox=16 common=128 source=64", free: -1, want: "mailbox=512 common=192 source=128"},
+		{name: "a full disk", given: "total=64 mailbox=16", free: 100},
+		{name: "defaults are enough", given: "total=1536 common=384 source=256", free: 12_000, want: "mailbox=768"},
+
+		{name: "budgets that pause", given: "total=2048 mailbox=1024 common=128 source=64", free: 12_000, want: "common=384 source=256"},
+		{name: "budgets that pause on an open relay", given: "total=2048 mailbox=1024 common=32 source=16", free: 12_000, open: true},
+		{name: "budgets that would just double", given: "total=2048 mailbox=1024 common=192 source=128", free: 12_000},
+		{name: "low budgets that pause nothing", given: "total=64 mailbox=32 common=32 source=16", free: 300},
+		{name: "the common budget pauses", given: "total=2048 mailbox=1024 common=160 source=160", free: 12_000, want: "common=384 source=256"},
+		{name: "budgets follow the limits that stay", given: "total=1536 mailbox=768 common=128 source=64", free: 12_000, want: "common=288 source=192"},
+		{name: "a higher budget stays", given: "total=2048 mailbox=1024 common=1000 source=64", free: 12_000, want: "source=256"},
+		{name: "Tor's budget", given: "total=2048 mailbox=1024 common=384 source=256 tor=32", free: 12_000, want: "tor=128"},
+
+		{name: "a mailbox from a flag", given: earlier, outside: "mailbox", free: 12_000},
+		{name: "budgets from flags", given: earlier, outside: "common source", free: 12_000, want: "mailbox=1024"},
+		{name: "a common budget from a flag", given: earlier, outside: "common", free: 12_000, want: "mailbox=1024 source=128"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := newFake(t, settings(tt.given)...)
+			if strings.Contains(tt.given, "tor") {
+				f.settings = append(f.settings, "HOLDMAIL_ONION_LISTEN=127.0.0.1:4237")
+			}
+			for name := range strings.FieldsSeq(names.Replace(tt.outside)) {
+				f.outside = append(f.outside, config.Setting{Name: name, From: config.FromFlag})
+			}
+			f.state.freeBytes, f.state.closed, f.state.is32Bit = tt.free*mib, !tt.open, tt.is32Bit
+			if got, _ := offered(t, f, largestOffer); !slices.Equal(got, settings(tt.want)) {
+				t.Errorf("got the offer %q, want %q", got, settings(tt.want))
+			}
+			if again, _ := offered(t, f, largestOffer); again != nil {
+				t.Errorf("a second run offers %q, want nothing", again)
+			}
+		})
 	}
 }

@@ -12,17 +12,19 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
-var showLongLink = command{args: []string{"identity", "show", "--link"}, asUser: true}
+var (
+	showLongLink = command{args: []string{"identity", "show", "--link"}, asUser: true}
+	setUp        = command{args: []string{"setup"}}
+)
 
 // name offers a short link to a user who has a form.
 func (d *dialogue) name(ctx context.Context, s state) error {
-	id := s.identity.id
-	examples, noForm := appliance.ShortLinks(s.Config, id, "NAME")
-	if noForm != nil || !s.list.Names(id) || s.list.NameOf(id) != "" {
+	id, example := s.identity.id, s.exampleLink()
+	if example == "" {
 		return nil
 	}
 	d.heading("A link that you can say aloud")
-	d.say("With a name, your link is %s. Whoever guesses the name can write to you, and learns your DID.", examples[0])
+	d.say("With a name, your link is %s. Whoever guesses the name can write to you, and learns your DID.", example)
 	allow := func(name string) []string { return []string{"mailbox", "allow", string(id), "--name", name} }
 	for _, old := range slices.Backward(s.earlier) {
 		name := s.deadName(old.id)
@@ -48,6 +50,16 @@ func (d *dialogue) name(ctx context.Context, s state) error {
 		return err
 	}
 	return d.step(ctx, allow(name)...)
+}
+
+// exampleLink returns the short link that a name would give the user, or "" if the user has a name, or can have no such link.
+func (s state) exampleLink() string {
+	id := s.identity.id
+	links, err := appliance.ShortLinks(s.Config, id, "NAME")
+	if err != nil || !s.list.Names(id) || s.list.NameOf(id) != "" {
+		return ""
+	}
+	return links[0]
 }
 
 // deadName returns an owner's name if it leads nowhere although the form is on, or else "".
@@ -82,6 +94,9 @@ func (d *dialogue) showLink(s state) {
 		return
 	}
 	d.sayLink(s.identity.id.Invitation(s.endpointInDID()))
+	if s.exampleLink() != "" {
+		d.say("\nFor a short link, type a name when this asks for one: %s", d.machine.Line(setUp))
+	}
 }
 
 func (d *dialogue) showShortLinks(links []string) {
@@ -109,9 +124,9 @@ func (d *dialogue) missingForForm(s state) (missing []string) {
 	kind := status.KindOf(endpoint)
 	switch {
 	case s.address() == "" || !isSecure(endpoint) && kind != status.ThisMachine:
-		need("HTTPS or an onion address for the relay", "setup")
+		need("HTTPS or an onion address for the relay. Choose one, and answer y to the new identity, in", "setup")
 	case !s.isAddressed():
-		need("an identity that has this relay's address, and is on the list of owners", "setup")
+		need("an identity that has this relay's address, and is on the list of owners. Answer y to the new identity in", "setup")
 	case s.list.Names(s.identity.id), kind == status.ThisMachine && !s.closed:
 	case s.closed:
 		need("your DID on the list of owners", "mailbox", "allow", string(s.identity.id))

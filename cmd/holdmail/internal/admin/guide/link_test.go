@@ -71,7 +71,7 @@ func TestWhatEnterAccepts(t *testing.T) {
 		{name: "a LAN beside an onion", setting: inLAN, inDID: lan + "/didcomm", answers: "Choose=1", want: []string{"tor --write"}},
 		{name: "a recovered identity", setting: publicURL, answers: "identity=r|ntfy=" + topic, want: []string{"identity import --relay " + here, list, longer, alerts}},
 		{name: "an earlier identity", setting: publicURL, inDID: here},
-		{name: "closing", setting: publicURL, inDID: here, answers: "Close=y", want: []string{"setup --close ME", longer}},
+		{name: "closing", setting: publicURL, inDID: here, answers: "Close=y", want: []string{"setup --close ME", longer, room}},
 		{name: "an earlier owner", listed: friend, answers: byDomain, want: []string{order, create, list}},
 		{name: "a lifetime", setting: "ARCHON_DIDCOMM_MESSAGE_TTL_MS=3d", answers: byDomain, want: []string{order, create, list}},
 		{name: "a stored URL for alerts", setting: "HOLDMAIL_ALERT_URL=https://ntfy.example/secret", answers: byDomain, want: []string{order, create, list, longer}},
@@ -112,7 +112,7 @@ func TestClosingDoesNotBringBackALinkThatWasDenied(t *testing.T) {
 		f.createIdentity("https://mail.example.org/didcomm")
 		f.createIdentity("https://mail.example.org/didcomm")
 		f.allow(string(f.state.identity.id))
-		if got := f.changes(answers); !slices.Equal(got, []string{want}) {
+		if got := f.changes(answers); !slices.Equal(got, []string{want, room}) {
 			t.Errorf("%s: got the commands %q, want %s", answers, got, want)
 		}
 	}

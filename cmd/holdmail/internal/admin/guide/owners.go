@@ -15,14 +15,17 @@ func (d *dialogue) owners(ctx context.Context, s state) error {
 	d.say("The relay is %s.", status.Access{Open: !s.closed, Owners: s.list.Len()}.Summary())
 	if !s.closed {
 		d.say("Once closed, it takes new mail only for a list of owners. Anyone can still write to them. Mail that is already waiting stays.")
-		isNew := d.isNewRelay(s)
-		switch yes, err := d.confirm(ctx, "Close the relay?", isNew); {
+		var why doubt
+		if sign := d.signOfUse(s); sign != "" {
+			why = doubt{"others may use this relay: " + sign, "you can list everybody who gets mail here"}
+		}
+		switch yes, err := d.confirmUnless(ctx, "Close the relay?", why); {
 		case err != nil:
 			return err
 		case !yes:
 			return d.addUserAndStayOpen(ctx, s)
 		}
-		d.closesNew = isNew
+		d.closes, d.closesNew = true, why == doubt{}
 	}
 	if err := d.addUser(ctx, s); err != nil {
 		return err
@@ -30,15 +33,25 @@ func (d *dialogue) owners(ctx context.Context, s state) error {
 	return d.addOthers(ctx)
 }
 
-// isNewRelay reports whether this run has created the user's identity, and nothing shows that others use the relay.
-// The users of an Archon node get mail without an address of the relay, and are on no list.
-func (d *dialogue) isNewRelay(s state) bool {
+// signOfUse says why the relay does not count as new, or returns "". A friend's DID leaves no trace at a relay, so any earlier
+// address is such a sign.
+func (d *dialogue) signOfUse(s state) string {
 	before := d.start
-	hadAddress := before.address() != "" || before.running.Endpoint != ""
-	hadList := before.closed || before.isSet("HOLDMAIL_MAILBOXES")
-	servesNode := s.isSet("ARCHON_GATEKEEPER_URL") || s.isSet("HOLDMAIL_NODE_URL")
-	isEmpty := s.hasCountedMail() && !s.holdsMail() && !before.holdsMail() // a restart empties a store in memory
-	return d.newPhrase && isEmpty && !hadAddress && !hadList && !servesNode
+	switch {
+	case s.isSet("ARCHON_GATEKEEPER_URL") || s.isSet("HOLDMAIL_NODE_URL"): // its users need no address of the relay, and are on no list
+		return "it serves an Archon node"
+	case s.holdsMail() || before.holdsMail(): // a restart empties a store in memory
+		return "it holds mail"
+	case before.address() != "" || before.running.Endpoint != "":
+		return "it had an address before this run"
+	case before.closed || before.isSet("HOLDMAIL_MAILBOXES"):
+		return "it has a list of owners"
+	case !s.hasCountedMail():
+		return "it has not reported how much mail it holds"
+	case !d.newPhrase:
+		return "this run has not created your identity"
+	}
+	return ""
 }
 
 // addUserAndStayOpen offers to list the user's identity beside *.

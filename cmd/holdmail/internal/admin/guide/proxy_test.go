@@ -41,6 +41,35 @@ func TestAProxyIsTestedBeforeAnIdentityGetsItsURL(t *testing.T) {
 	}
 }
 
+func TestAProxyFromAnEarlierRunIsTestedOnlyIfAnIdentityMayGetItsURL(t *testing.T) {
+	const typo, right = "https://typo.example", "https://mail.example.org"
+	for _, tt := range []struct {
+		name, inDID, answers string
+		settings             []string
+		checked              []string
+	}{
+		{name: "no identity", checked: []string{typo}},
+		{name: "the README's identity", inDID: "http://localhost:4236", checked: []string{typo}},
+		{name: "the URL is corrected", answers: "Try again=y|" + byProxy + "|address up=y", checked: []string{typo, right}},
+		{name: "choice 3 is skipped", answers: "Choose=3", checked: []string{typo}},
+		{name: "Tor comes beside it", answers: "Choose=1", checked: []string{typo}},
+		{name: "an identity has it", inDID: typo},
+		{name: "the relay has HTTPS itself", settings: []string{"HOLDMAIL_ACME_DOMAIN=typo.example", "HOLDMAIL_ACME_ACCEPT_TERMS=yes"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := newFake(t, append(tt.settings, "HOLDMAIL_PUBLIC_URL="+typo)...)
+			if tt.inDID != "" {
+				f.createIdentity(tt.inDID + "/didcomm")
+			}
+			f.changes(tt.answers)
+			before, _, _ := strings.Cut(f.out.String(), "== Your own address ==")
+			if !slices.Equal(f.checked, tt.checked) || strings.Count(before, "Testing ") != len(tt.checked) {
+				t.Errorf("got tests of %q, want %q before the identity:\n%s", f.checked, tt.checked, &f.out)
+			}
+		})
+	}
+}
+
 func TestAnotherWayTakesBackTheSettingsOfAFailedProxy(t *testing.T) {
 	const fail = "Choose=3|Public URL=https://typo.example|"
 	for _, tt := range []struct {
@@ -133,6 +162,19 @@ func TestYourMailCoversTheEarlierIdentity(t *testing.T) {
 		_, got, _ := strings.Cut(f.short(f.out.String()), "== Your mail ==")
 		if !strings.Contains(got, "--identity identity-old-1.json") || strings.Contains(got, "allow ME --notify URL") != want || strings.Contains(got, "secret") {
 			t.Errorf("%q: got%s\nwant how to read, no stored URL, and how to ring: %t", urls, got, want)
+		}
+	}
+}
+
+func TestYourMailNamesAnotherRelayOfAnEarlierIdentity(t *testing.T) {
+	const here = "read --relay https://mail.example.org/didcomm --identity identity-old-1.json\n"
+	for relay, works := range map[string]bool{"https://far.example/didcomm": true, "https://given-up.example/didcomm": false} {
+		f := newFake(t, publicURL)
+		f.createIdentity(relay)
+		f.createIdentity("https://mail.example.org/didcomm")
+		f.changes("")
+		if out := f.out.String(); !strings.Contains(out, here) || strings.Contains(out, "read --relay "+relay+" --identity") != works {
+			t.Errorf("want a command for this relay, and for %s: %t\n%s", relay, works, out)
 		}
 	}
 }

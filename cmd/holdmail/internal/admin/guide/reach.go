@@ -22,8 +22,16 @@ const (
 	dockerPool       = "172.16.0.0/12"
 )
 
-// reach asks how others reach the relay.
+// reach asks how others reach the relay, and tests a proxy's URL.
 func (d *dialogue) reach(ctx context.Context, s state) error {
+	err := d.chooseWay(ctx, s)
+	if err != nil && !errors.Is(err, errFailed) {
+		return err
+	}
+	return cmp.Or(d.testProxy(ctx), err)
+}
+
+func (d *dialogue) chooseWay(ctx context.Context, s state) error {
 	d.heading("How do others reach the relay?")
 	choose, numbers := "Choose 1 to 4", "1, 2, 3 or 4"
 	ways := map[string]func(context.Context, state) error{"2": d.byDomain, "3": d.byProxy, "4": d.byNetwork}
@@ -54,18 +62,15 @@ func (d *dialogue) reach(ctx context.Context, s state) error {
 		}
 		return nil
 	})
-	if answer != "" && answer != "3" && d.hasFailedURL(s) {
+	if answer == "" {
+		return err
+	}
+	if answer != "3" && d.hasFailedURL(s) {
 		if s, err = d.undoProxy(ctx, s); err != nil {
 			return err
 		}
 	}
-	switch {
-	case answer != "":
-		return ways[answer](ctx, s)
-	case err == nil && d.savedProxy && s.PublicURL != "": // the user may have corrected the proxy
-		return d.testProxy(ctx)
-	}
-	return err
+	return ways[answer](ctx, s)
 }
 
 func (d *dialogue) byTor(ctx context.Context, _ state) error { return d.step(ctx, "tor", "--write") }
@@ -166,14 +171,19 @@ func (d *dialogue) byProxy(ctx context.Context, s state) error {
 	}
 	d.say("If you use Cloudflare, turn its Browser Integrity Check off. If you use Tailscale, turn this machine's key expiry off.")
 	d.savedProxy = true
-	return d.testProxy(ctx)
+	return nil
 }
 
-// testProxy calls the public URL before an identity gets it for good.
+// testProxy calls the URL of a proxy if it is new, or an identity may get it for good.
 func (d *dialogue) testProxy(ctx context.Context) error {
 	s, err := d.machine.State(ctx)
-	if err != nil || d.needsRestart(s) {
+	if err != nil {
 		return err
+	}
+	hasProxy := strings.HasPrefix(s.PublicURL, "https:") && !s.HTTPS.On()
+	isDue := d.savedProxy || s.lacksIdentity()
+	if !hasProxy || !isDue || d.needsRestart(s) {
+		return nil
 	}
 	d.say("\nTesting %s ...", s.Endpoint())
 	f := d.machine.CheckEndpoint(ctx, s)

@@ -16,7 +16,7 @@ func newRelay(t *testing.T, settings ...string) *fake {
 	return f
 }
 
-func TestEnterClosesOnlyANewRelayAndGivesItRoom(t *testing.T) {
+func TestEnterClosesOnlyANewRelayAndClosingGivesRoom(t *testing.T) {
 	for _, tt := range []struct {
 		name, setting, answers string
 		prepare                func(*fake)
@@ -56,7 +56,7 @@ func TestEnterClosesOnlyANewRelayAndGivesItRoom(t *testing.T) {
 		{name: "a recovered identity", answers: byProxy + "|Create an=r"},
 		{name: "an earlier identity", answers: byProxy, prepare: func(f *fake) { f.createIdentity("https://mail.example.org/didcomm") }},
 
-		{name: "closing a relay that is in use", setting: "HOLDMAIL_NODE_URL=http://localhost:4222", answers: byProxy + "|Close=y", closes: true},
+		{name: "closing a relay that is in use", setting: "HOLDMAIL_NODE_URL=http://localhost:4222", answers: byProxy + "|Close=y", closes: true, hasRoom: true},
 		{name: "a relay that was closed", answers: byProxy, prepare: func(f *fake) { f.apply("setup --close", []string{friend}) }, closes: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestTheOfferAndTheEndSayHowMuchAFriendCanSend(t *testing.T) {
 		{name: "a no", answers: "|offered limits=n", offer: "3.4 MB 147.6 MB", end: "3.4 MB in the form"},
 		{name: "the larger envelope", answers: "|larger envelope=y", offer: "3.4 MB 147.6 MB", end: "147.6 MB in the form of your link or with holdmail send, and 11.7 MB"},
 		{name: "a large total", setting: totalLimit + "=20gb", offer: "3.4 MB 500 MB", end: "500 MB in the form"},
-		{name: "a small mailbox", setting: mailboxLimit + "=8mb", offer: "2.9 MB 2.9 MB", end: "2.9 MB in the form"},
+		{name: "a small mailbox", setting: mailboxLimit + "=8mb", offer: "2.9 MB 147.6 MB", end: "2.9 MB in the form"},
 		{name: "an envelope above the share", setting: uploadLimit + "=100mb", offer: "57.6 MB 147.6 MB", end: "147.6 MB in the form of your link or with holdmail send, and 16.7 MB"},
 		{name: "an envelope below a part", setting: uploadLimit + "=512kb", offer: "293 kB 293 kB", end: "293 kB in the form"},
 		{name: "no form", setting: "HOLDMAIL_FORM=off", offer: "3.4 MB 147.6 MB", end: "2.9 MB in one envelope. Once you have a link, its form and holdmail send take 147.6 MB."},
@@ -127,5 +127,56 @@ func TestTheOfferAndTheEndSayHowMuchAFriendCanSend(t *testing.T) {
 				t.Errorf("want %q in the offer, and %q at the end:\n%s", tt.offer, tt.end, &f.out)
 			}
 		})
+	}
+}
+
+func TestEnterNeverChangesALimitThatHasAValueOrLowersOneOfARelayInUse(t *testing.T) {
+	const (
+		small = mailboxLimit + "=8mb"
+		inUse = publicURL + " "
+		rest  = "config set " + totalLimit + "=2048mb " + commonLimit + "=128mb " + sourceLimit + "=64mb"
+		lower = "config set " + totalLimit + "=192mb " + mailboxLimit + "=96mb " + commonLimit + "=128mb " + sourceLimit + "=64mb"
+	)
+	for _, tt := range []struct {
+		name, settings, answers string
+		free                    int64 // MiB
+		want                    string
+	}{
+		{"a new relay gets the other limits", small, byProxy, 12_000, rest},
+		{"a yes raises it", small, byProxy + "|offered limits=y", 12_000, room},
+		{"a relay in use", inUse + small, "Create an=y|Close=y", 12_000, ""},
+		{"a relay in use takes the other limits", inUse + small, "Create an=y|Close=y|instead=y", 12_000, rest},
+		{"a new relay on a small disk", "", byProxy, 1000, lower},
+		{"a relay in use on a small disk", inUse, "Create an=y|Close=y", 1000, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := newRelay(t, strings.Fields(tt.settings)...)
+			f.state.freeBytes = tt.free * mib
+			got := slices.DeleteFunc(f.changes(tt.answers), func(line string) bool { return !strings.Contains(line, "_BYTES") })
+			if strings.Join(got, "\n") != tt.want {
+				t.Errorf("got %q, want %q\n%s", got, tt.want, &f.out)
+			}
+			wantReasons(t, f.out.String())
+			if got := f.changes(""); len(got) > 0 {
+				t.Errorf("another run with only Enter runs %q", got)
+			}
+		})
+	}
+}
+
+func TestTheTableOfAnOfferShowsAChange(t *testing.T) {
+	const common = commonLimit + "=384mb "
+	for _, tt := range []struct{ settings, row string }{
+		{common + "HOLDMAIL_ONION_LISTEN=127.0.0.1:4237", "the rate limit for Tor 32.0 MiB 128.0 MiB"},
+		{"", "the rate limit for all senders 256.0 MiB 384.0 MiB"},
+		{common, ""},
+	} {
+		f := newRelay(t, append(strings.Fields(tt.settings), totalLimit+"=2gb", mailboxLimit+"=1gb", sourceLimit+"=256mb")...)
+		f.apply("setup --close", []string{friend})
+		f.changes("")
+		out := strings.Join(strings.Fields(f.out.String()), " ")
+		if !strings.Contains(out, tt.row) || strings.Contains(out, "current offered") != (tt.row != "") {
+			t.Errorf("%s: want the row %q in\n%s", tt.settings, tt.row, &f.out)
+		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 )
 
+var showPhrase = command{args: []string{"identity", "show", "--phrase"}, asUser: true}
+
 // secrets shows the recovery phrase beside the recovery key of the backups, if one of them is new. It waits, because the
 // rest of the dialogue would push them off the screen.
 func (d *dialogue) secrets(ctx context.Context, s state) error {
@@ -31,10 +33,11 @@ func (d *dialogue) secrets(ctx context.Context, s state) error {
 // showPhrase shows the recovery phrase, but keeps it out of a file or a pipe.
 func (d *dialogue) showPhrase(ctx context.Context) error {
 	d.say("\nThe recovery phrase brings back your identity.")
-	show := command{args: []string{"identity", "show", "--phrase"}, asUser: true}
 	if !d.onTerminal {
-		d.say("To see it, run this on a terminal: %s", d.machine.Line(show))
+		d.say("To see it, run this on a terminal: %s", d.machine.Line(showPhrase))
 		return nil
 	}
-	return d.call(ctx, show)
+	err := d.call(ctx, showPhrase)
+	d.shownPhrase = err == nil
+	return err
 }

@@ -26,6 +26,14 @@ func (d *dialogue) showSizes(s state) {
 	if s.running.Store.Policies.Records > 0 {
 		d.say("If you have a delivery policy, less fits, and the form names its limit.")
 	}
+	switch most := largestOffer(s).formBytes(); {
+	case most > s.formBytes() && s.isOwnersRelay():
+		d.say("For %s, answer y to the offered limits in: %s", fileSize(most), d.machine.Line(setUp))
+	case most > s.formBytes():
+		d.say("For %s, close the relay or put your identity on its list, and accept the offered limits, in: %s", fileSize(most), d.machine.Line(setUp))
+	case s.networkShare() < maxSourceBudget:
+		d.say("For more room, see docs/setup.md#limits-for-a-family.")
+	}
 }
 
 // envelopeBytes returns the size of the files that fit into one envelope for the user. They are in base64 twice, and

@@ -45,6 +45,7 @@ type savedIdentity struct {
 	file      string
 	id        did.ID
 	hasPhrase bool
+	onlyOnion bool // its calls go through Tor
 }
 
 // relay returns the address in the DID, or "".
@@ -118,10 +119,19 @@ func (s state) isSet(name string) bool {
 	return slices.ContainsFunc(s.Settings, func(v config.Setting) bool { return v.Name == name && v.From != config.FromDefault })
 }
 
+// isSetOutside reports whether a setting has its value from a flag or the environment, which config set does not change.
+func (s state) isSetOutside(name string) bool {
+	return slices.ContainsFunc(s.Settings, func(v config.Setting) bool { return v.Name == name && isOutside(v.From) })
+}
+
+func isOutside(source string) bool {
+	return source == config.FromFlag || source == config.FromEnvironment
+}
+
 // given returns the value that the settings file gives a setting, or "".
 func (s state) given(name string) (value string) {
 	for _, v := range s.Settings {
-		if v.Name == name && !slices.Contains([]string{config.FromDefault, config.FromFlag, config.FromEnvironment}, v.From) {
+		if v.Name == name && v.From != config.FromDefault && !isOutside(v.From) {
 			value = v.Value
 		}
 	}
@@ -140,10 +150,10 @@ func (s *state) addOutsideSettings(inForce []control.Setting) {
 	}
 	limits := map[string]*int64{
 		uploadLimit: &s.UploadLimit, mailboxLimit: &s.Caps.RecipientBytes, totalLimit: &s.Caps.TotalBytes,
-		memoryLimit: &s.MemoryBudget, sourceLimit: &s.DepositPerSource, commonLimit: &s.DepositGlobal,
+		memoryLimit: &s.MemoryBudget, sourceLimit: &s.DepositPerSource, commonLimit: &s.DepositGlobal, torLimit: &s.Onion.DepositGlobal,
 	}
 	for _, v := range inForce {
-		if v.From != config.FromFlag && v.From != config.FromEnvironment {
+		if !isOutside(v.From) {
 			continue
 		}
 		s.Settings = append(s.Settings, config.Setting{Name: v.Name, Value: v.Value, From: v.From})

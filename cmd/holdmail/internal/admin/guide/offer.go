@@ -1,0 +1,175 @@
+package guide
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/config"
+)
+
+const (
+	uploadLimit  = "ARCHON_DIDCOMM_UPLOAD_LIMIT"
+	mailboxLimit = "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES"
+	totalLimit   = "ARCHON_DIDCOMM_MAX_TOTAL_BYTES"
+	memoryLimit  = "HOLDMAIL_MEMORY_BUDGET"
+	sourceLimit  = "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES"
+	commonLimit  = "ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES"
+	torLimit     = "HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES"
+
+	mib = 1 << 20
+
+	// photoUpload holds a file of 10 MiB, which grows to 17.8 MiB: it is in base64 in the message, and the encrypted
+	// message is in base64 again.
+	photoUpload = 20 * mib
+	photoMemory = 96 * mib // for two uploads of photoUpload at once
+
+	sourceBudget    = 64 * mib         // pays for three uploads of photoUpload at once
+	commonBudget    = 2 * sourceBudget // a quarter of it is reserved for small senders
+	maxSourceBudget = familyTotal / 8  // the share of one network in the largest offer
+
+	// Mail gets one of diskParts of the free disk: the database can take 2.2 times its mail, and an upgrade copies it.
+	diskParts   = 5
+	totalStep   = 64 * mib
+	familyTotal = 2048 * mib
+	total32Bit  = 384 * mib // the database of a 32-bit system stops growing at 1 GiB
+)
+
+// offer is a proposal of limits.
+type offer struct {
+	state              // with the proposed limits
+	set       []string // as NAME=VALUE
+	raisable  []string // the settings that it may raise although the owner has given them a value
+	overrides bool     // it raises one of these
+}
+
+// largestOffer returns an offer that also raises limits with a value, if that more than doubles the form's size or a budget
+// that is too low. Otherwise it returns roomOffer.
+func largestOffer(s state) offer {
+	budgets := []string{sourceLimit, commonLimit, torLimit}
+	plain := roomOffer(s)
+	if o := fitRoom(s, append(budgets, totalLimit, mailboxLimit)); o.formBytes() > 2*plain.formBytes() {
+		return o
+	}
+	if o := fitRoom(s, budgets); s.closed && o.doublesLowBudget(plain.state) {
+		return o
+	}
+	return plain
+}
+
+// doublesLowBudget reports whether the offer more than doubles a budget of s that pauses the largest message.
+func (o offer) doublesLowBudget(s state) bool {
+	doubles := func(present, offered, usable int64) bool { return usable < s.networkShare() && offered > 2*present }
+	return doubles(s.DepositPerSource, o.DepositPerSource, s.DepositPerSource) ||
+		doubles(s.DepositGlobal, o.DepositGlobal, s.DepositGlobal*3/4) ||
+		doubles(s.Onion.DepositGlobal, o.Onion.DepositGlobal, s.Onion.DepositGlobal*3/4)
+}
+
+// roomOffer changes no setting to which the owner has given a value.
+func roomOffer(s state) offer { return fitRoom(s, nil) }
+
+func fitRoom(s state, raisable []string) offer {
+	o := offer{state: s, raisable: raisable}
+	if s.isDiskFull() {
+		return o
+	}
+	o.fitTotal()
+	total := o.Caps.TotalBytes
+	if o.isSet(mailboxLimit) && o.freeBytes >= 0 { // it may be all that keeps mail from filling the disk
+		total = min(total, o.diskShare())
+	}
+	o.raise(mailboxLimit, &o.Caps.RecipientBytes, total/2)
+	if o.RateLimit {
+		o.raiseBudgets()
+	}
+	return o
+}
+
+func envelopeOffer(s state) offer {
+	o := offer{state: s}
+	if s.isDiskFull() || !s.hasRoomForPhoto() {
+		return o
+	}
+	o.raise(uploadLimit, &o.UploadLimit, photoUpload)
+	if o.UploadLimit > s.UploadLimit && config.MinMemory(o.Config) <= photoMemory {
+		o.raise(memoryLimit, &o.MemoryBudget, photoMemory)
+	}
+	return o
+}
+
+// isDiskFull reports whether the part of the disk that mail gets is too small for one photo.
+func (s state) isDiskFull() bool {
+	return s.freeBytes >= 0 && s.freeBytes < diskParts*photoUpload+s.DiskFloor
+}
+
+// diskShare returns the cap of all mail that suits the free space, which must be known.
+func (s state) diskShare() int64 {
+	total := min(max(s.freeBytes/diskParts/totalStep, 1)*totalStep, familyTotal)
+	if s.is32Bit {
+		return min(total, total32Bit)
+	}
+	return total
+}
+
+// fitTotal fits the cap of all mail to the disk, and lowers only a default. The cap stays if the new one would leave too
+// little room for the mail that waits, or for a mailbox.
+func (o *offer) fitTotal() {
+	total := o.diskShare()
+	switch {
+	case o.freeBytes < 0 || total < max(2*o.running.Store.Bytes, o.Caps.RecipientBytes):
+	case total < o.Caps.TotalBytes && !o.isSet(totalLimit):
+		o.change(totalLimit, &o.Caps.TotalBytes, total)
+	default:
+		o.raise(totalLimit, &o.Caps.TotalBytes, total)
+	}
+}
+
+// hasRoomForPhoto reports whether the mailbox and the memory budget allow photoUpload.
+func (s state) hasRoomForPhoto() bool {
+	c := s.Config
+	c.UploadLimit = photoUpload
+	hasMemory := !s.isSet(memoryLimit) || c.MemoryBudget >= config.MinMemory(c)
+	return hasMemory && c.Caps.RecipientBytes >= photoUpload
+}
+
+// senderBudget returns the budget for one sender's deposits that suits the relay. It pays for several photos in a row.
+// On a closed relay it also pays for the largest message of the form, up to maxSourceBudget.
+func (s state) senderBudget() int64 {
+	if !s.closed {
+		return sourceBudget
+	}
+	return min(max(s.networkShare(), sourceBudget), maxSourceBudget)
+}
+
+// raiseBudgets offers senderBudget. The common budget is larger, so that one sender does not reach its reserved quarter.
+func (o *offer) raiseBudgets() {
+	source := o.senderBudget()
+	if !o.mayRaise(sourceLimit) {
+		source = min(source, o.DepositPerSource)
+	}
+	o.raise(commonLimit, &o.DepositGlobal, max(source*3/2, commonBudget))
+	o.raise(sourceLimit, &o.DepositPerSource, min(source, o.DepositGlobal))
+	if o.hasTor() {
+		o.raise(torLimit, &o.Onion.DepositGlobal, commonBudget)
+	}
+}
+
+func (s state) hasTor() bool { return s.OnionName != "" || s.Onion.Listen != "" }
+
+func (o *offer) mayRaise(name string) bool {
+	isRaisable := slices.Contains(o.raisable, name) && !o.isSetOutside(name)
+	return isRaisable || !o.isSet(name)
+}
+
+// raise raises a limit to whole MiB, if it is lower and the offer may raise it.
+func (o *offer) raise(name string, limit *int64, bytes int64) {
+	bytes -= bytes % mib
+	if o.mayRaise(name) && *limit < bytes {
+		o.change(name, limit, bytes)
+	}
+}
+
+func (o *offer) change(name string, limit *int64, bytes int64) {
+	*limit = bytes
+	o.overrides = o.overrides || o.isSet(name)
+	o.set = append(o.set, fmt.Sprintf("%s=%dmb", name, bytes/mib))
+}
