@@ -68,7 +68,7 @@ func (c caller) identity() (savedIdentity, error) {
 // earlierIdentities returns the identities that were set aside and can be read, the oldest first.
 func (c caller) earlierIdentities() (all []savedIdentity) {
 	for _, old := range slices.Backward(wallet.AsidesOf(c.identityFile())) {
-		all = append(all, savedIdentity{file: old.File, id: old.DID(), onlyOnion: wallet.HasOnlyOnion(old.Identity)})
+		all = append(all, savedIdentity{file: old.File, id: old.DID()})
 	}
 	return all
 }

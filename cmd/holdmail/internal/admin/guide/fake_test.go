@@ -66,11 +66,6 @@ func (f *fake) CheckEndpoint(_ context.Context, s state) doctor.Finding {
 	return doctor.Finding{Text: "the relay answers"}
 }
 
-// IsOtherRelay is true for a URL with the word far.
-func (f *fake) IsOtherRelay(_ context.Context, endpoint string, _ savedIdentity) bool {
-	return strings.Contains(endpoint, "far")
-}
-
 func (f *fake) Line(c command) string {
 	if c.asUser {
 		return "holdmail " + strings.Join(c.args, " ")

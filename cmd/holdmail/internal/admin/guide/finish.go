@@ -56,7 +56,7 @@ func (d *dialogue) finish(ctx context.Context) error {
 	}
 	d.showAddress(s)
 	if d.needsRestart(s) {
-		d.showInvitation(ctx, s)
+		d.showInvitation(s)
 		d.heading("One step is left")
 		d.say("Restart the container, as with docker compose restart. Then run this set-up again, and skip each question: it tests the relay.")
 		return nil
@@ -66,7 +66,7 @@ func (d *dialogue) finish(ctx context.Context) error {
 	if errors.Is(err, errLeft) {
 		return err
 	}
-	d.showInvitation(ctx, s)
+	d.showInvitation(s)
 	switch {
 	case d.refused:
 		return errors.New("the set-up is saved, but the test of the public URL has failed: see above")
@@ -89,14 +89,14 @@ func (d *dialogue) runDoctor(ctx context.Context) error {
 const programURL = "https://github.com/holdmail/holdmail/blob/main/docs/desktops.md"
 
 // showInvitation prints the link to the form, and three commands with which a friend gets an address here, and writes a first message.
-func (d *dialogue) showInvitation(ctx context.Context, s state) {
+func (d *dialogue) showInvitation(s state) {
 	address := s.anyAddress()
 	if address.URL == "" {
 		return
 	}
 	d.showLink(s)
 	d.showReading(s)
-	d.showEarlierMail(ctx, s)
+	d.showEarlierMail(s)
 	d.showRinging(s)
 	if s.identity.hasPhrase && !d.shownPhrase {
 		d.say("No backup has your identity. If you have not saved its recovery phrase, run: %s", d.machine.Line(showPhrase))
@@ -161,23 +161,23 @@ func (d *dialogue) showQR(text string) {
 
 // showEarlierMail says how to read the mail that holdmail read alone would miss. The commands name the relay, because
 // the address in an earlier DID may have stopped working.
-func (d *dialogue) showEarlierMail(ctx context.Context, s state) {
+func (d *dialogue) showEarlierMail(s state) {
 	here := s.anyAddress().URL
-	read := func(relay string, args ...string) string {
-		return d.machine.Line(command{args: append([]string{"read", "--relay", relay}, args...), asUser: true})
+	read := func(args ...string) string {
+		return d.machine.Line(command{args: append([]string{"read", "--relay", here}, args...), asUser: true})
 	}
 	for _, old := range s.earlier {
 		if old.relay() != "" {
-			d.say("To read mail for your earlier identity: %s", read(here, "--identity", old.file))
+			d.say("To read mail for your earlier identity: %s", read("--identity", old.file))
 		}
-		for _, endpoint := range wallet.EndpointsIn(old.id) {
-			if !wallet.IsListed(append(s.FurtherEndpoints(), here), endpoint) && d.machine.IsOtherRelay(ctx, endpoint, old) {
-				d.say("To read its mail at the other relay: %s", read(endpoint, "--identity", old.file))
+		for _, endpoint := range wallet.EndpointsIn(old.id) { // a call would show this machine's IP address there
+			if !wallet.IsListed(append(s.FurtherEndpoints(), here), endpoint) && status.KindOf(endpoint) != status.ThisMachine {
+				d.say("If another relay is at %s, also run that with its URL.", endpoint)
 			}
 		}
 	}
 	if own := s.identity.relay(); own != "" && !s.isAddressed() && s.address() != "" {
-		d.say("Your DID leads to %s. To read its mail at this relay: %s", own, read(here))
+		d.say("Your DID leads to %s. To read its mail at this relay: %s", own, read())
 	}
 }
 

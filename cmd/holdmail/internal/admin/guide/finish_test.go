@@ -65,7 +65,7 @@ func TestAFriendIsNotToldToWriteToAnOwnerWhoIsNotOnTheList(t *testing.T) {
 		f := newFake(t, "HOLDMAIL_PUBLIC_URL="+relay)
 		s, _ := f.State(t.Context())
 		s.identity.id, s.closed, s.list = me.DID(), true, owners.New([]did.ID{listed})
-		(&dialogue{out: &out, machine: f}).showInvitation(t.Context(), s)
+		(&dialogue{out: &out, machine: f}).showInvitation(s)
 		if got := strings.Contains(out.String(), "holdmail send ann"); got != want {
 			t.Errorf("with %s on the list:\n%s", listed, &out)
 		}
@@ -98,7 +98,7 @@ func TestAFriendGetsTheLinkOrTheOwnerLearnsWhatItLacks(t *testing.T) {
 		if tt.listed {
 			s.list = owners.New([]did.ID{me})
 		}
-		(&dialogue{out: &out, machine: f}).showInvitation(t.Context(), s)
+		(&dialogue{out: &out, machine: f}).showInvitation(s)
 		got := strings.NewReplacer(me.Invitation(endpoint), "LINK", string(me), "ME").Replace(out.String())
 		if !strings.Contains(got, tt.want) || strings.Contains(got, "LINK") != strings.Contains(tt.want, "LINK") {
 			t.Errorf("%s: got\n%s\nwant %q", tt.name, got, tt.want)

@@ -33,8 +33,6 @@ type machine interface {
 	Connects(ctx context.Context, url string) bool
 	// CheckEndpoint returns doctor's finding about the public URL.
 	CheckEndpoint(ctx context.Context, s state) doctor.Finding
-	// IsOtherRelay reports whether another relay than this one answers at an endpoint of one of the user's identities.
-	IsOtherRelay(ctx context.Context, endpoint string, of savedIdentity) bool
 	// Line returns a command as the user would type it.
 	Line(c command) string
 	// Run returns once the command has ended, even if ctx ends first. The command prints to the user's terminal.

@@ -26,7 +26,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
@@ -123,11 +122,6 @@ func (h host) CheckEndpoint(ctx context.Context, s state) doctor.Finding {
 	relay.Endpoint, relay.Webhooks = s.Endpoint(), nil
 	relay.Addresses = slices.DeleteFunc(slices.Clone(relay.Addresses), func(a status.Address) bool { return a.Kind != status.UnixSocket })
 	return doctor.Address(ctx, relay)[0]
-}
-
-// IsOtherRelay calls the endpoint as the identity would.
-func (host) IsOtherRelay(ctx context.Context, endpoint string, of savedIdentity) bool {
-	return transport.NewNetwork("").OfOnion(of.onlyOnion).ResponderAt(ctx, endpoint) == transport.OtherRelay
 }
 
 // Line quotes the words for a shell.

@@ -69,8 +69,8 @@ func (d *dialogue) identity(ctx context.Context, s state) error {
 	return err
 }
 
-// doubtAboutIdentity finds no doubt if this run has given the relay its first address with a form, and the user has no
-// identity that friends can reach. If the relay had such an address before, a missing identity may wait to be recovered.
+// doubtAboutIdentity lets Enter accept if this run has given the relay its first address with a form, and friends cannot
+// reach the user yet. If the relay had such an address before, a missing identity may wait to be recovered.
 func (d *dialogue) doubtAboutIdentity(s state) doubt {
 	mayWork := func(endpoint string) bool {
 		return status.KindOf(endpoint) != status.ThisMachine && !s.hasGivenUp(endpoint, d.start)

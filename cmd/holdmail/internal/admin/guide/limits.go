@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -29,7 +30,7 @@ func (d *dialogue) lifetime(ctx context.Context, s state) error {
 	return d.step(ctx, "config", "set", ownerTTL+"=90d")
 }
 
-// room offers room for large files. A user who keeps the limits that have a value can still accept the others.
+// room offers room for large files. If a raise of limits with a value is declined, it offers the other changes alone.
 func (d *dialogue) room(ctx context.Context, s state) error {
 	o := largestOffer(s)
 	if !s.isOwnersRelay() || !differs(s, o.state) {
@@ -49,7 +50,7 @@ func (d *dialogue) room(ctx context.Context, s state) error {
 		return d.accept(ctx, o)
 	}
 	rest := roomOffer(s)
-	if err != nil || !o.overrides || !differs(s, rest.state) {
+	if err != nil || o.raised == nil || !differs(s, rest.state) {
 		return err
 	}
 	d.say("\nThis offer keeps each limit that has a value:")
@@ -67,18 +68,18 @@ func (d *dialogue) room(ctx context.Context, s state) error {
 // isOwnersRelay reports whether the relay is closed, or has the user on its list.
 func (s state) isOwnersRelay() bool { return s.closed || s.list.Names(s.identity.id) }
 
-// doubtAboutRoom finds no doubt if this run has closed the relay, and the offer takes nothing from those who use it.
+// doubtAboutRoom lets Enter accept an offer that changes only defaults, after this run has closed the relay.
 func (d *dialogue) doubtAboutRoom(s state, o offer) doubt {
 	const wanted = "you want room for large files"
 	switch {
-	case o.overrides:
-		return doubt{"this raises limits that have a value", "you have no reason to keep them"}
+	case o.raised != nil:
+		return doubt{"this raises the value that was set for " + strings.Join(o.raised, " and "), wanted}
 	case !s.closed:
 		return doubt{"the relay is open", wanted}
 	case !d.closes:
 		return doubt{"the relay was closed before this run", wanted}
 	case o.Caps.TotalBytes < s.Caps.TotalBytes && !d.closesNew:
-		return doubt{"this lowers the limit for all mail", "that limit should fit the disk"}
+		return doubt{"this lowers the limit for all mail", wanted + ", and a limit that fits the disk"}
 	}
 	return doubt{}
 }
@@ -96,7 +97,7 @@ func (s state) rows() []row {
 		return rows
 	}
 	rows = append(rows, row{"the rate limit for one sender", size(s.DepositPerSource)}, row{"the rate limit for all senders", size(s.DepositGlobal)})
-	if s.hasTor() {
+	if s.OnionName != "" {
 		rows = append(rows, row{"the rate limit for Tor", size(s.Onion.DepositGlobal)})
 	}
 	return rows

@@ -135,6 +135,8 @@ func TestLimitsWithAValueAreRaisedOnlyIfThatMoreThanDoublesSomething(t *testing.
 		{name: "just twice the form", given: "total=1024 mailbox=512 common=192 source=128", free: 12_000},
 		{name: "a smaller disk", given: "total=2048 mailbox=1024 common=384 source=256", free: 1000},
 		{name: "a mailbox that guards a small disk", given: "total=4096 mailbox=16 common=128 source=64", free: 1000, want: "mailbox=96"},
+		{name: "a default mailbox that does so", given: "total=4096 common=128 source=64", free: 1000, want: "mailbox=96"},
+		{name: "a large total on a large disk", given: "total=8192 mailbox=16 common=384 source=256", free: 500_000, want: "mailbox=4096"},
 		{name: "32 bits", given: "total=64 mailbox=16 common=128 source=64", free: 12_000, is32Bit: true, want: "total=384 mailbox=192"},
 		{name: "Redis", given: "total=1024 mailbox=16 common=128 source=64", free: -1, want: "mailbox=512 common=192 source=128"},
 		{name: "a full disk", given: "total=64 mailbox=16", free: 100},
@@ -156,7 +158,7 @@ func TestLimitsWithAValueAreRaisedOnlyIfThatMoreThanDoublesSomething(t *testing.
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFake(t, settings(tt.given)...)
 			if strings.Contains(tt.given, "tor") {
-				f.settings = append(f.settings, "HOLDMAIL_ONION_LISTEN=127.0.0.1:4237")
+				f.settings = append(f.settings, "HOLDMAIL_ONION_NAME="+onionName)
 			}
 			for name := range strings.FieldsSeq(names.Replace(tt.outside)) {
 				f.outside = append(f.outside, config.Setting{Name: name, From: config.FromFlag})

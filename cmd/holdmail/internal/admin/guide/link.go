@@ -52,7 +52,7 @@ func (d *dialogue) name(ctx context.Context, s state) error {
 	return d.step(ctx, allow(name)...)
 }
 
-// exampleLink returns the short link that a name would give the user, or "" if the user has a name, or can have no such link.
+// exampleLink returns the short link that a name would give the user, or "" if the user has a name or lacks a form.
 func (s state) exampleLink() string {
 	id := s.identity.id
 	links, err := appliance.ShortLinks(s.Config, id, "NAME")

@@ -36,16 +36,19 @@ const (
 
 // offer is a proposal of limits.
 type offer struct {
-	state              // with the proposed limits
-	set       []string // as NAME=VALUE
-	raisable  []string // the settings that it may raise although the owner has given them a value
-	overrides bool     // it raises one of these
+	state             // with the proposed limits
+	set      []string // as NAME=VALUE
+	raisable []string // the settings that it may raise although the owner has given them a value
+	raised   []string // those that it raises
 }
 
 // largestOffer returns an offer that also raises limits with a value, if that more than doubles the form's size or a budget
 // that is too low. Otherwise it returns roomOffer.
 func largestOffer(s state) offer {
-	budgets := []string{sourceLimit, commonLimit, torLimit}
+	budgets := []string{sourceLimit, commonLimit}
+	if s.OnionName != "" {
+		budgets = append(budgets, torLimit)
+	}
 	plain := roomOffer(s)
 	if o := fitRoom(s, append(budgets, totalLimit, mailboxLimit)); o.formBytes() > 2*plain.formBytes() {
 		return o
@@ -74,7 +77,8 @@ func fitRoom(s state, raisable []string) offer {
 	}
 	o.fitTotal()
 	total := o.Caps.TotalBytes
-	if o.isSet(mailboxLimit) && o.freeBytes >= 0 { // it may be all that keeps mail from filling the disk
+	isChosen := o.isSet(totalLimit) || o.isSet(mailboxLimit)
+	if isChosen && o.freeBytes >= 0 { // the mailbox may be all that keeps mail from filling the disk
 		total = min(total, o.diskShare())
 	}
 	o.raise(mailboxLimit, &o.Caps.RecipientBytes, total/2)
@@ -101,9 +105,9 @@ func (s state) isDiskFull() bool {
 	return s.freeBytes >= 0 && s.freeBytes < diskParts*photoUpload+s.DiskFloor
 }
 
-// diskShare returns the cap of all mail that suits the free space, which must be known.
+// diskShare returns the part of the free space that mail may take. That space must be known.
 func (s state) diskShare() int64 {
-	total := min(max(s.freeBytes/diskParts/totalStep, 1)*totalStep, familyTotal)
+	total := max(s.freeBytes/diskParts/totalStep, 1) * totalStep
 	if s.is32Bit {
 		return min(total, total32Bit)
 	}
@@ -113,7 +117,7 @@ func (s state) diskShare() int64 {
 // fitTotal fits the cap of all mail to the disk, and lowers only a default. The cap stays if the new one would leave too
 // little room for the mail that waits, or for a mailbox.
 func (o *offer) fitTotal() {
-	total := o.diskShare()
+	total := min(o.diskShare(), familyTotal)
 	switch {
 	case o.freeBytes < 0 || total < max(2*o.running.Store.Bytes, o.Caps.RecipientBytes):
 	case total < o.Caps.TotalBytes && !o.isSet(totalLimit):
@@ -148,12 +152,10 @@ func (o *offer) raiseBudgets() {
 	}
 	o.raise(commonLimit, &o.DepositGlobal, max(source*3/2, commonBudget))
 	o.raise(sourceLimit, &o.DepositPerSource, min(source, o.DepositGlobal))
-	if o.hasTor() {
+	if o.OnionName != "" || o.Onion.Listen != "" {
 		o.raise(torLimit, &o.Onion.DepositGlobal, commonBudget)
 	}
 }
-
-func (s state) hasTor() bool { return s.OnionName != "" || s.Onion.Listen != "" }
 
 func (o *offer) mayRaise(name string) bool {
 	isRaisable := slices.Contains(o.raisable, name) && !o.isSetOutside(name)
@@ -170,6 +172,8 @@ func (o *offer) raise(name string, limit *int64, bytes int64) {
 
 func (o *offer) change(name string, limit *int64, bytes int64) {
 	*limit = bytes
-	o.overrides = o.overrides || o.isSet(name)
+	if o.isSet(name) {
+		o.raised = append(o.raised, name)
+	}
 	o.set = append(o.set, fmt.Sprintf("%s=%dmb", name, bytes/mib))
 }

@@ -168,13 +168,13 @@ func TestYourMailCoversTheEarlierIdentity(t *testing.T) {
 
 func TestYourMailNamesAnotherRelayOfAnEarlierIdentity(t *testing.T) {
 	const here = "read --relay https://mail.example.org/didcomm --identity identity-old-1.json\n"
-	for relay, works := range map[string]bool{"https://far.example/didcomm": true, "https://given-up.example/didcomm": false} {
+	for relay, isNamed := range map[string]bool{"https://far.example/didcomm": true, "https://mail.example.org/didcomm": false, "http://localhost:4236": false} {
 		f := newFake(t, publicURL)
 		f.createIdentity(relay)
 		f.createIdentity("https://mail.example.org/didcomm")
 		f.changes("")
-		if out := f.out.String(); !strings.Contains(out, here) || strings.Contains(out, "read --relay "+relay+" --identity") != works {
-			t.Errorf("want a command for this relay, and for %s: %t\n%s", relay, works, out)
+		if out := f.out.String(); !strings.Contains(out, here) || strings.Contains(out, "another relay is at "+relay) != isNamed {
+			t.Errorf("want a command for this relay, and a word on %s: %t\n%s", relay, isNamed, out)
 		}
 	}
 }

@@ -106,7 +106,7 @@ func TestTheOfferAndTheEndSayHowMuchAFriendCanSend(t *testing.T) {
 		{name: "Redis", prepare: func(s *state) { s.freeBytes = -1 }, offer: "3.4 MB 18.4 MB", end: "18.4 MB in the form"},
 		{name: "a no", answers: "|offered limits=n", offer: "3.4 MB 147.6 MB", end: "3.4 MB in the form"},
 		{name: "the larger envelope", answers: "|larger envelope=y", offer: "3.4 MB 147.6 MB", end: "147.6 MB in the form of your link or with holdmail send, and 11.7 MB"},
-		{name: "a large total", setting: totalLimit + "=20gb", offer: "3.4 MB 500 MB", end: "500 MB in the form"},
+		{name: "a large total", setting: totalLimit + "=20gb", prepare: func(s *state) { s.freeBytes = 100 << 30 }, offer: "3.4 MB 500 MB", end: "500 MB in the form"},
 		{name: "a small mailbox", setting: mailboxLimit + "=8mb", offer: "2.9 MB 147.6 MB", end: "2.9 MB in the form"},
 		{name: "an envelope above the share", setting: uploadLimit + "=100mb", offer: "57.6 MB 147.6 MB", end: "147.6 MB in the form of your link or with holdmail send, and 16.7 MB"},
 		{name: "an envelope below a part", setting: uploadLimit + "=512kb", offer: "293 kB 293 kB", end: "293 kB in the form"},
@@ -167,7 +167,8 @@ func TestEnterNeverChangesALimitThatHasAValueOrLowersOneOfARelayInUse(t *testing
 func TestTheTableOfAnOfferShowsAChange(t *testing.T) {
 	const common = commonLimit + "=384mb "
 	for _, tt := range []struct{ settings, row string }{
-		{common + "HOLDMAIL_ONION_LISTEN=127.0.0.1:4237", "the rate limit for Tor 32.0 MiB 128.0 MiB"},
+		{common + "HOLDMAIL_ONION_NAME=" + onionName, "the rate limit for Tor 32.0 MiB 128.0 MiB"},
+		{common + "HOLDMAIL_ONION_LISTEN=127.0.0.1:4237", ""},
 		{"", "the rate limit for all senders 256.0 MiB 384.0 MiB"},
 		{common, ""},
 	} {

@@ -32,7 +32,7 @@ func (d *dialogue) showSizes(s state) {
 	case most > s.formBytes():
 		d.say("For %s, close the relay or put your identity on its list, and accept the offered limits, in: %s", fileSize(most), d.machine.Line(setUp))
 	case s.networkShare() < maxSourceBudget:
-		d.say("For more room, see docs/setup.md#limits-for-a-family.")
+		d.say("The free disk space or your settings limit that. For more room, see docs/limits.md#room-for-the-form.")
 	}
 }
 

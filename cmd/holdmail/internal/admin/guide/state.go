@@ -45,7 +45,6 @@ type savedIdentity struct {
 	file      string
 	id        did.ID
 	hasPhrase bool
-	onlyOnion bool // its calls go through Tor
 }
 
 // relay returns the address in the DID, or "".

@@ -66,7 +66,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 			cli.Warn("%s", wallet.MissingPersonaText(s.Endpoint, file, n.Socks))
 		}
 		if err := cli.CheckPersonaAt(ctx, s.Endpoint, network.Relay); err != nil {
-			cli.Warn("senders to %s will always get a 404, because %v; do not share this DID, and create another with --replace", s.Endpoint, err)
+			cli.Warn("senders to %s will always get a 404, because %v; do not share this DID, but repeat the command with another URL and --replace", s.Endpoint, err)
 		}
 	}
 	return n.finish(created)

@@ -33,7 +33,7 @@ func TestAdviceForAnOldAddress(t *testing.T) {
 
 func TestNoAdviceCallsAnAddressThatWasGivenUp(t *testing.T) {
 	const former, present, other = "https://former.example/didcomm", "https://present.example/didcomm", "https://other.example/didcomm"
-	const read, later = ": holdmail read --identity old.json --relay ", "because read will not notice its mail"
+	const read, later = ": holdmail read --identity old.json --relay ", "#move-to-another-relay"
 	atOther := []string{read + other, "forward-to " + present + " --relay " + other + " --identity old.json"}
 	for _, tt := range []struct {
 		name         string

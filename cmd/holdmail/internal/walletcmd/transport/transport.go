@@ -16,8 +16,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/egress"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
@@ -100,7 +100,7 @@ func (n Network) LeadsElsewhere(ctx context.Context, address string) bool {
 	return answers && !SameRelay(name, n.SuccessorOf(address))
 }
 
-// Responder is who responds at an address.
+// Responder is the kind of server at an address.
 type Responder int
 
 // The results of ResponderAt.
