@@ -161,6 +161,28 @@ func TestATargetMayBeTheServiceOfADID(t *testing.T) {
 	}
 }
 
+func TestCopyToSaysWhatLimitsTheCopies(t *testing.T) {
+	o := newOwner(t)
+	_, said := printed(t, policyCopyTo{o.flags, "did:cid:bagaaierapdpgxbtqcebmv5vvwrbjgctbg3cwsazw2kjnsaf6hrwhkqeezhna#relay"}.Run)
+	wallettest.WantSaid(t, said, "only one sender's room")
+	wallettest.WantSaid(t, said, fmt.Sprintf("run: holdmail policy show --relay %s --audience %[1]s --identity ", o.flags.Relay))
+}
+
+func TestCopyToAndForwardToWarnOfAShorterLifetime(t *testing.T) {
+	o, other := newOwner(t), newOwner(t)
+	o.answers["ceilings"] = answer{http.StatusOK, `{"relay":{"requested_cache_seconds":86400}}`}
+	other.answers["ceilings"] = answer{http.StatusOK, `{"relay":{"requested_cache_seconds":60}}`}
+	other.answers["did.json"] = answer{http.StatusOK, `{"id":"did:web:b.example","service":[` +
+		`{"id":"#relay","type":"DIDCommMessaging","serviceEndpoint":"https://b.example/didcomm"}]}`}
+	to := other.flags.Relay
+	for _, o.flags.Persona = range []string{"", "work"} {
+		_, said := printed(t, policyCopyTo{o.flags, to}.Run)
+		wallettest.WantSaid(t, said, "the copies at "+to+" expire sooner than your mail: after 1m0s instead of 1d")
+		_, said = printed(t, policyForwardTo{o.flags, to}.Run)
+		wallettest.WantSaid(t, said, "forwarded to "+to+" expires sooner than it does here: after 1m0s instead of 1d")
+	}
+}
+
 func TestForwardToNamesThePersonasThatStay(t *testing.T) {
 	o := newOwner(t)
 	o.answers["report"] = answer{http.StatusOK, jsonOf(t, status.Routes{Staying: []string{"work", "x; rm -r"}})}

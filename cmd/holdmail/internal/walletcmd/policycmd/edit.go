@@ -41,7 +41,8 @@ func (c policyCopyTo) Run(ctx context.Context) error {
 	})
 	if err == nil {
 		c.addRelay(ctx, own, copy)
-		c.warnOfShorterLifetime(ctx, own, copy)
+		c.tellOfRoom()
+		c.warnOfShorterLifetime(ctx, own, addressOf(c.To, copy), "the copies at %s expire sooner than your mail")
 	}
 	return err
 }
@@ -66,6 +67,7 @@ func (f policyForwardTo) Run(ctx context.Context) error {
 		return err
 	}
 	f.addRelay(ctx, moved, next)
+	f.warnOfShorterLifetime(ctx, moved, addressOf(f.To, next), "mail that is forwarded to %s expires sooner than it does here")
 	if moved.persona != "" {
 		return nil
 	}

@@ -1,12 +1,14 @@
 package policycmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -113,16 +115,28 @@ func mayBeAmongFirst(s policy.Step, wanted policy.Placement, isHere func(policy.
 	return place >= 0 && place < wanted.Desired
 }
 
-// warnOfShorterLifetime warns if the relay that gets copies reports that it keeps them for less time than the account's.
-func (c policyCopyTo) warnOfShorterLifetime(ctx context.Context, own account, target policy.Target) {
-	address, _ := cli.CutPersona(addressOf(c.To, target))
-	relay, err := c.clientFor(own.owner, address)
+// tellOfRoom says what limits the copies. The other relay counts them all against the share of the network that sends them.
+func (c policyCopyTo) tellOfRoom() {
+	show := "holdmail policy show"
+	for _, flag := range [][2]string{{"--relay", c.Relay}, {"--audience", *cmp.Or(c.Audience, new(""))}, {"--socks", c.Socks}, {"--identity", c.Identity}} {
+		if flag[1] != "" {
+			show += " " + flag[0] + " " + terminal.ShellWord(flag[1])
+		}
+	}
+	cli.Tell("unread copies get only one sender's room at that relay, so a large file may not fit; to list the copies that wait, run: %s", show)
+}
+
+// warnOfShorterLifetime warns if the relay at address reports that it keeps mail for less time than the account's. The
+// warning begins with format, which has one verb for that relay.
+func (f policyFlags) warnOfShorterLifetime(ctx context.Context, own account, address, format string) {
+	address, _ = cli.CutPersona(address)
+	relay, err := f.clientFor(own.owner, address)
 	if err != nil { // the service has no URL
 		return
 	}
 	theirs := account{relay: relay, owner: own.owner}.lifetime(ctx)
 	if ours := own.lifetime(ctx); 0 < theirs && theirs < ours {
-		cli.Warn("the copies at %s expire sooner than your mail: after %s instead of %s", address, lifetimeText(theirs), lifetimeText(ours))
+		cli.Warn(format+": after %s instead of %s", address, lifetimeText(theirs), lifetimeText(ours))
 	}
 }
 

@@ -89,7 +89,7 @@ func TestWhichRulesSeemToProvideForAFullMailbox(t *testing.T) {
 	}
 }
 
-func TestCopyToTellsOfAShorterLifetime(t *testing.T) {
+func TestWhichLifetimesAreShorter(t *testing.T) {
 	const day = 24 * 60 * 60
 	// A relay that keeps mail for 0 seconds is too old to say so.
 	relayOf := func(seconds int, constraints string) string {
@@ -118,7 +118,7 @@ func TestCopyToTellsOfAShorterLifetime(t *testing.T) {
 		wallettest.WantError(t, err, "")
 		_, said := wallettest.Printed(t, func() error {
 			own := account{relay: relay, owner: wallettest.NewIdentity(t)}
-			policyCopyTo{To: tt.other}.warnOfShorterLifetime(t.Context(), own, policy.Target{ServiceID: tt.other})
+			policyFlags{}.warnOfShorterLifetime(t.Context(), own, tt.other, "at %s")
 			return nil
 		})
 		wallettest.WantSaid(t, said, tt.want)
