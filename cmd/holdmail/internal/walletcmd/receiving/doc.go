@@ -14,6 +14,7 @@
 //	follow.go        collector: the fetches of --follow, and their pauses
 //	notices.go       adviser: mail that a policy sends elsewhere, or that waits for an old address
 //	losses.go        adviser: mail that has expired or was refused
+//	origins.go       adviser: whether lost mail may have come from the policy at another relay
 //	archive.go       adviser: mail that an archive lacks
 //	watch.go         adviser: repeats its questions during --follow, and prints each notice once
 //	parts.go         gatherer: brings loose parts to their letters, and bounds the rest

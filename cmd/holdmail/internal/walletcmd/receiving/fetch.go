@@ -81,7 +81,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	errs := make([]error, len(addresses))
 	done := make(chan struct{})
 	found := make([]findings, len(addresses))
-	adviser := adviser{account: c.account, losses: &lossQueue{}}
+	adviser := adviser{account: c.account, losses: &lossQueue{findings: func() []findings { return found }}}
 	drained := time.Now()
 	var running sync.WaitGroup
 	for i, address := range addresses {

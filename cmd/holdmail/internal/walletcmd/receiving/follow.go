@@ -111,8 +111,10 @@ func (c collector) awaitFirstFetches(ctx context.Context, asked chan struct{}) {
 // watch fetches from one relay until ctx ends, and calls fetched at the end of each call.
 func (c collector) watch(ctx context.Context, address string, fetched func(began time.Time, err error)) {
 	var relay *client.Client
-	var err error       // the error of the last call
-	var asked time.Time // when the relay was last asked for losses
+	var err error              // the error of the last call
+	var asked time.Time        // when the relay was last asked for losses
+	var warning sync.WaitGroup // a warning of losses may wait for other relays, and the next fetch does not
+	defer warning.Wait()
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		start := time.Now()
 		store := c.inbox.Store()
@@ -131,12 +133,17 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 			relay, err = c.connectEager(ctx, address)
 		}
 		if err == nil {
-			caller := relay
+			caller, a := relay, adviser{account: c.account}
 			if wait == 0 || isDue {
-				caller = adviser{account: c.account}.withLosses(relay, address)
+				a.losses = &lossQueue{findings: func() []findings { return a.askOthers(ctx, address) }}
+				caller = a.withLosses(relay, address)
 				asked = start.Round(0) // Round leaves the wall clock, which also runs while the computer sleeps
 			}
 			err = c.inbox.WithLooseParts(c.fetch(ctx, caller, store, wait))
+			if a.losses != nil {
+				warning.Wait() // two warnings at once could report the same loss
+				warning.Go(a.losses.warn)
+			}
 		}
 		if ctx.Err() != nil {
 			return

@@ -15,6 +15,8 @@ const lossMemory = 30 * 24 * time.Hour
 
 // lossQueue keeps warnings of losses until the mail is printed.
 type lossQueue struct {
+	findings func() []findings // returns the rules that relays show; only a warning calls it
+
 	mu       sync.Mutex // guards warnings
 	warnings []func()
 }
@@ -77,14 +79,15 @@ func (a adviser) reportLosses(address, mailbox string, counted status.Losses, of
 	var expired, refused wallet.LossCount
 	expired, shown.Expired = lossesSince(before.Expired, counted.Expired)
 	refused, shown.Refused = lossesSince(before.Refused, counted.Refused)
-	expired.MayBeCopies = a.isOutsideAddress(address)
 	place := relayName(address)
 	if a.isOld {
 		place += " for an old address of yours"
 	}
-	texts := wallet.LossTexts(place, expired, refused)
+	var texts []string
 	if ofArchive {
 		texts = wallet.SkippedTexts(place, address, a.ownerFlags(), refused)
+	} else if expired.Count+refused.Count > 0 { // the origin may cost calls
+		texts = wallet.LossTexts(place, a.originAt(address), expired, refused)
 	}
 	unwritten := a.Warnings.WarnEach(texts)
 	if unwritten != nil || shown == before { // both have their times in UTC
@@ -95,16 +98,6 @@ func (a adviser) reportLosses(address, mailbox string, counted status.Losses, of
 		a.Warnings.Warn("losses may be reported again, because they cannot be saved: %v", err)
 	}
 	return err == nil
-}
-
-// isOutsideAddress reports whether senders write to other relays than this one. If the owner's DID does not contain its
-// relays, the first in the list counts as its address.
-func (a adviser) isOutsideAddress(relay string) bool {
-	named := wallet.EndpointsIn(a.owner.DID())
-	if listed := a.owner.Relays(); len(named) == 0 && len(listed) > 0 {
-		named = listed[:1]
-	}
-	return len(named) > 0 && !wallet.IsListed(named, relay)
 }
 
 // lossesSince returns the part of a relay's count that was not shown, and the count to remember.

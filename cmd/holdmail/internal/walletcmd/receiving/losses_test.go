@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -108,27 +107,6 @@ func TestReadWarnsOnceOfLossesAtAnOldAddress(t *testing.T) {
 		_, got := wallettest.Printed(t, func() error { return c.collect(t.Context(), func() error { return nil }) })
 		if strings.Count(got, "3 messages expired at "+relay.URL+" for an old address of yours") != want {
 			t.Errorf("printed %q, want %d warnings for the old address", got, want)
-		}
-	}
-}
-
-func TestMailThatExpiresOutsideTheAddressMayHaveBeenCopies(t *testing.T) {
-	const own, fallback, friend = "https://own.example/didcomm", "https://fallback.example", "https://friend.example"
-	address := wallettest.NewAddress(t, own+"/as/work", fallback)
-	bare, _ := wallettest.SavedIdentity(t, "", own, friend)
-	for _, tt := range []struct {
-		owner *identity.Identity
-		relay string
-		want  bool
-	}{{address, own, false}, {address, fallback, false}, {address, friend, true}, {bare, own, false}, {bare, friend, true}} {
-		c := adviserOf(t)
-		c.owner = tt.owner
-		_, said := wallettest.Printed(t, func() error {
-			c.warnOfNewLosses(tt.relay, status.Losses{Expired: wallettest.LossOn(3, 2)}, false)
-			return nil
-		})
-		if !strings.Contains(said, "3 messages expired") || strings.Contains(said, "copies") != tt.want {
-			t.Errorf("at %s: said %q, want the expiry, and a word of copies: %v", tt.relay, said, tt.want)
 		}
 	}
 }

@@ -50,7 +50,8 @@ func (a adviser) noticeTimeout(address string) time.Duration {
 type findings struct {
 	address string
 	notices []string
-	unread  []string // the places where its policies may leave mail
+	unread  []string      // the places where its policies may leave mail
+	rules   []policy.Rule // of the main policy and of the personas in the address; nil unless it has shown them all
 }
 
 // noticesOf returns the warnings for the findings at some relays. All unread places share one, because its command
@@ -89,6 +90,10 @@ func (a adviser) notices(ctx context.Context, address string) (_ findings, sure 
 		isArchived = isArchived || keepsArchive(rulesOf(record), address)
 	}
 	rules = append(rules, rulesOf(record)...)
+	var shown []policy.Rule
+	if cmp.Or(err, errPersona, ctx.Err()) == nil {
+		shown = rules
+	}
 	if a.flags.Archive && !client.Temporary(err) {
 		notices = a.archiveNotices(ctx, address, decider, isKnown && errPersona == nil && !isArchived)
 	}
@@ -103,7 +108,7 @@ func (a adviser) notices(ctx context.Context, address string) (_ findings, sure 
 		unread = a.unread(ctx, &policy.Policy{Rules: rules})
 	}
 	asking.Wait()
-	return findings{address, slices.Concat(notices, missing, old, left), unread}, !client.Temporary(err) && cmp.Or(errOld, errPersona, ctx.Err()) == nil
+	return findings{address, slices.Concat(notices, missing, old, left), unread, shown}, !client.Temporary(err) && cmp.Or(errOld, errPersona, ctx.Err()) == nil
 }
 
 // personasAt returns the rules of the personas that the owner's DID names at a relay, and a notice for each that does not

@@ -12,28 +12,25 @@ import (
 // LossCount is a number of losses to warn of.
 type LossCount struct {
 	status.Loss
-	AtLeast     bool // there may be more
-	MayBeCopies bool // the relay is outside the owner's address
+	AtLeast bool // there may be more
 }
 
 // WarnOfLosses prints all losses at a relay. It uses standard error, because scripts read the output.
 func WarnOfLosses(relay string, l status.Losses) {
-	cli.WarnEach(LossTexts(relay, LossCount{Loss: l.Expired}, LossCount{Loss: l.Refused}))
+	cli.WarnEach(LossTexts(relay, Origin{}, LossCount{Loss: l.Expired}, LossCount{Loss: l.Refused}))
 }
 
 // LossTexts returns a line for each count that is not zero.
-func LossTexts(relay string, expired, refused LossCount) (lines []string) {
+func LossTexts(relay string, origin Origin, expired, refused LossCount) (lines []string) {
 	if expired.Count > 0 {
 		what := expired.text("message expired at %s before it was fetched", "messages expired at %s before they were fetched", relay)
-		if expired.MayBeCopies {
-			what += "; that mail may have been copies"
-		}
-		lines = append(lines, what+`. Fetch more often, or keep "holdmail read --follow" running`)
+		lines = append(lines, what+origin.expiryNote()+`. Fetch more often, or keep "holdmail read --follow" running`)
 	}
 	if refused.Count > 0 {
 		const why = " refused at %s because your mailbox or the relay was full"
 		what := refused.text("deposit was"+why, "deposits were"+why, relay)
-		lines = append(lines, what+" (each try of a sender counts). Fetch or remove your mail more often, or ask the relay's operator for more room")
+		lines = append(lines, what+" (each try of a sender counts)"+origin.refusalNote()+
+			". Fetch or remove your mail more often, or ask the relay's operator for more room")
 	}
 	return lines
 }

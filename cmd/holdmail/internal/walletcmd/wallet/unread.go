@@ -23,7 +23,7 @@ func UnreadPlaces(p *policy.Policy, relays []string) (places []string) {
 		return t.ServiceDID == policy.Here || IsListed(relays, t.Describe())
 	}
 	for _, rule := range p.Rules {
-		if slices.ContainsFunc(rule.Action.Steps, func(s policy.Step) bool { return storesAt(s, isRead) && isAlwaysTaken(rule.Action, s.ID) }) {
+		if alwaysStoresAt(rule.Action, isRead) {
 			continue
 		}
 		for _, step := range rule.Action.Steps {
@@ -40,10 +40,15 @@ func UnreadPlaces(p *policy.Policy, relays []string) (places []string) {
 	return places
 }
 
-// isAlwaysTaken reports whether a plan takes a step for each message.
-func isAlwaysTaken(plan policy.Action, step string) bool {
+// alwaysStoresAt reports whether a plan stores each message at one of the wanted targets, unless that fails.
+func alwaysStoresAt(plan policy.Action, wanted func(policy.Target) bool) bool {
+	return slices.ContainsFunc(plan.Steps, func(s policy.Step) bool { return storesAt(s, wanted) && isReached(plan, s.ID, policy.Always) })
+}
+
+// isReached reports whether a plan gets from its entry to a step with these triggers alone.
+func isReached(plan policy.Action, step string, triggers ...string) bool {
 	for range plan.Steps {
-		i := slices.IndexFunc(plan.Transitions, func(t policy.Transition) bool { return t.To == step && t.Trigger == policy.Always })
+		i := slices.IndexFunc(plan.Transitions, func(t policy.Transition) bool { return t.To == step && slices.Contains(triggers, t.Trigger) })
 		if i < 0 {
 			break
 		}
