@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/losses/tally"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/internal/forwarding"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -100,31 +101,43 @@ func (s *Service) ReportFor(ctx context.Context, owner string, aliases ...string
 			return r, err
 		}
 	}
-	r.Staying, err = s.personasKeptHere(ctx, owner)
+	var forwarders forwarding.Personas
+	r.Staying, forwarders.Names, err = s.personasWithRules(ctx, owner)
+	forwarding.Report(ctx, forwarders)
 	return r, err
 }
 
-// maxStaying is how many personas a report names.
-const maxStaying = 100
+// maxPersonas is how many personas of each kind a report names.
+const maxPersonas = 100
 
-// personasKeptHere returns the personas of an owner that have a rule of their own that takes mail and does not forward it.
-func (s *Service) personasKeptHere(ctx context.Context, owner string) (names []string, err error) {
+// personasWithRules returns the personas of an owner with a rule that takes mail and does not forward it, and the personas
+// with a rule that forwards.
+func (s *Service) personasWithRules(ctx context.Context, owner string) (staying, forwarders []string, err error) {
 	if s.Personas == nil {
-		return nil, nil
+		return nil, nil, nil
 	}
-	keeps := func(r policy.Rule) bool {
-		return r.Action.Type != policy.Reject && !slices.ContainsFunc(r.Action.Steps, func(s policy.Step) bool { return s.Type == policy.Forward })
+	forwards := func(r policy.Rule) bool {
+		return slices.ContainsFunc(r.Action.Steps, func(s policy.Step) bool { return s.Type == policy.Forward })
 	}
+	keeps := func(r policy.Rule) bool { return r.Action.Type != policy.Reject && !forwards(r) }
 	for stored, err := range s.Personas.PersonasOf(ctx, owner) {
-		if err != nil || len(names) == maxStaying {
-			return names, err
+		if err != nil || len(staying) == maxPersonas {
+			return staying, forwarders, err
 		}
 		r, _ := parseStored(stored) // the mail of a damaged one is treated like its owner's mail
-		if r != nil && r.Policy != nil && slices.ContainsFunc(r.Policy.Rules, keeps) {
-			names = append(names, r.Policy.Scope.Persona)
+		if r == nil || r.Policy == nil {
+			continue
+		}
+		if slices.ContainsFunc(r.Policy.Rules, keeps) {
+			staying = append(staying, r.Policy.Scope.Persona)
+		}
+		if slices.ContainsFunc(r.Policy.Rules, forwards) && len(forwarders) < maxPersonas {
+			forwarders = append(forwarders, r.Policy.Scope.Persona)
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(names))), nil
+	slices.Sort(staying)
+	slices.Sort(forwarders)
+	return slices.Compact(staying), slices.Compact(forwarders), nil
 }
 
 // maxReported is how many pairs of mailbox and target a report keeps apart while it reads the notes.

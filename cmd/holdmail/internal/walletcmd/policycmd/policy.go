@@ -198,6 +198,7 @@ func (a account) set(ctx context.Context, r client.PolicyRecord) error {
 		return policyError(cli.Interrupted(ctx, nameTarget(err, r.Policy)))
 	}
 	defer a.nameOtherRelays()
+	defer a.tellOfReplaced(ctx, r.Policy, a.reporter(ctx))
 	return a.print(ctx, r)
 }
 

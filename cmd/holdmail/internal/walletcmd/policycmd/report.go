@@ -7,26 +7,40 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/internal/forwarding"
 )
+
+// routeReport is what a relay reports about all policies of an owner.
+type routeReport struct {
+	status.Routes
+	forwarding forwarding.Personas // an older relay names none
+}
+
+// reporter returns a function that asks the relay for its report at the first call, and then repeats the result.
+func (a account) reporter(ctx context.Context) func() (routeReport, error) {
+	return sync.OnceValues(func() (r routeReport, err error) {
+		r.Routes, err = a.relay.PolicyReport(forwarding.Into(ctx, &r.forwarding), a.owner)
+		return r, err
+	})
+}
 
 // printReport prints what waits for other relays, and what has failed. The policy stands without that, so a relay that
 // cannot tell is no error.
-func (a account) printReport(ctx context.Context) error {
-	r, err := a.relay.PolicyReport(ctx, a.owner)
+func printReport(r routeReport, err error) error {
 	if err != nil {
 		if !isUnknownCall(err) {
 			fmt.Fprintf(os.Stderr, "holdmail: the relay did not report what is queued for other relays: %v\n", policyError(err))
 		}
 		return nil
 	}
-	return printSafely(reportText(r, time.Now()))
+	return printSafely(reportText(r.Routes, time.Now()))
 }
 
 // isUnknownCall reports whether a relay is too old for a call.
@@ -72,10 +86,8 @@ func (a account) printStaying(ctx context.Context, relay string) error {
 		return nil
 	}
 	text := "\nMail for these personas stays here, because they have rules of their own. To move it, run:\n"
-	for _, name := range r.Staying {
-		if name, err := policy.ParsePersona(name); err == nil { // any other text could add to the command
-			text += fmt.Sprintf("  "+move+"\n", relay, name)
-		}
+	for _, name := range personaNames(r.Staying) {
+		text += fmt.Sprintf("  "+move+"\n", relay, name)
 	}
 	return printSafely(text)
 }

@@ -39,13 +39,15 @@ func (s policyShow) Run(ctx context.Context) error {
 	var losses status.Losses
 	a.relay = a.relay.WithLosses(func(l status.Losses) { losses = l })
 	defer func() { wallet.WarnOfLosses("this relay", losses) }()
+	report := a.reporter(ctx)
+	defer a.tellOfReplaced(ctx, r.Policy, report)
 	if !s.JSON {
 		if err := a.print(ctx, r); err != nil {
 			return err
 		}
-		return a.printReport(ctx)
+		return printReport(report())
 	}
-	_, _ = a.relay.PolicyReport(ctx, a.owner) // only for the losses: the policy stands without them
+	_, _ = report() // for the losses: the policy stands without them
 	encoder := json.NewEncoder(terminal.JSON(os.Stdout))
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", "  ")
