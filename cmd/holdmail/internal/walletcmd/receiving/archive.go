@@ -47,19 +47,24 @@ func (a adviser) ownerFlags() string {
 	return flag("identity", a.flags.Identity) + flag("socks", a.flags.Socks)
 }
 
-// askForSkipped asks a relay how many copies its archive has skipped, and warns of those that no read has reported.
-func (a adviser) askForSkipped(ctx context.Context, address string) error {
+// reportAt returns a relay's report on the owner's policies.
+func (a adviser) reportAt(ctx context.Context, address string) (report status.Routes, err error) {
 	bare, _ := cli.CutPersonaAt(ctx, address, a.connect)
 	relay, err := a.connect(ctx, bare)
 	if err != nil {
-		return err
+		return report, err
 	}
 	defer relay.HTTP.CloseIdleConnections()
-	var report status.Routes
 	err = a.askByName(ctx, relay, address, func() (err error) {
 		report, err = relay.PolicyReport(ctx, a.owner)
 		return err
 	})
+	return report, err
+}
+
+// askForSkipped asks a relay how many copies its archive has skipped, and warns of those that no read has reported.
+func (a adviser) askForSkipped(ctx context.Context, address string) error {
+	report, err := a.reportAt(ctx, address)
 	if err != nil {
 		return err
 	}

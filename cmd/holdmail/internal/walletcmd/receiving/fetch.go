@@ -81,7 +81,8 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	errs := make([]error, len(addresses))
 	done := make(chan struct{})
 	found := make([]findings, len(addresses))
-	adviser := adviser{account: c.account, losses: &lossQueue{findings: func() []findings { return found }}}
+	adviser := adviser{account: c.account, losses: &lossQueue{}}
+	adviser.losses.origin = func(address string) wallet.Origin { return adviser.originIn(ctx, found, address) }
 	drained := time.Now()
 	var running sync.WaitGroup
 	for i, address := range addresses {

@@ -135,7 +135,7 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 		if err == nil {
 			caller, a := relay, adviser{account: c.account}
 			if wait == 0 || isDue {
-				a.losses = &lossQueue{findings: func() []findings { return a.askOthers(ctx, address) }}
+				a.losses = &lossQueue{origin: func(string) wallet.Origin { return a.originIn(ctx, a.askOthers(ctx, address), address) }}
 				caller = a.withLosses(relay, address)
 				asked = start.Round(0) // Round leaves the wall clock, which also runs while the computer sleeps
 			}

@@ -15,7 +15,7 @@ const lossMemory = 30 * 24 * time.Hour
 
 // lossQueue keeps warnings of losses until the mail is printed.
 type lossQueue struct {
-	findings func() []findings // returns the rules that relays show; only a warning calls it
+	origin func(address string) wallet.Origin // may call relays, so only a warning uses it
 
 	mu       sync.Mutex // guards warnings
 	warnings []func()

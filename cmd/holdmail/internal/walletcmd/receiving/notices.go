@@ -48,10 +48,11 @@ func (a adviser) noticeTimeout(address string) time.Duration {
 
 // findings are what a relay says about mail that a fetch from it does not bring.
 type findings struct {
-	address string
-	notices []string
-	unread  []string      // the places where its policies may leave mail
-	rules   []policy.Rule // of the main policy and of the personas in the address; nil unless it has shown them all
+	address       string
+	notices       []string
+	unread        []string      // the places where its policies may leave mail
+	rules         []policy.Rule // of the main policy, and of the personas in the address
+	hasShownRules bool          // no call for them has failed
 }
 
 // noticesOf returns the warnings for the findings at some relays. All unread places share one, because its command
@@ -90,10 +91,7 @@ func (a adviser) notices(ctx context.Context, address string) (_ findings, sure 
 		isArchived = isArchived || keepsArchive(rulesOf(record), address)
 	}
 	rules = append(rules, rulesOf(record)...)
-	var shown []policy.Rule
-	if cmp.Or(err, errPersona, ctx.Err()) == nil {
-		shown = rules
-	}
+	hasShownRules := cmp.Or(err, errPersona, ctx.Err()) == nil
 	if a.flags.Archive && !client.Temporary(err) {
 		notices = a.archiveNotices(ctx, address, decider, isKnown && errPersona == nil && !isArchived)
 	}
@@ -108,7 +106,8 @@ func (a adviser) notices(ctx context.Context, address string) (_ findings, sure 
 		unread = a.unread(ctx, &policy.Policy{Rules: rules})
 	}
 	asking.Wait()
-	return findings{address, slices.Concat(notices, missing, old, left), unread, shown}, !client.Temporary(err) && cmp.Or(errOld, errPersona, ctx.Err()) == nil
+	found := findings{address, slices.Concat(notices, missing, old, left), unread, rules, hasShownRules}
+	return found, !client.Temporary(err) && cmp.Or(errOld, errPersona, ctx.Err()) == nil
 }
 
 // personasAt returns the rules of the personas that the owner's DID names at a relay, and a notice for each that does not

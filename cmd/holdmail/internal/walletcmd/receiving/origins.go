@@ -6,7 +6,10 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+	"github.com/holdmail/holdmail/internal/forwarding"
 )
 
 // originAt returns how the policies that other relays have shown in this read bring mail to a relay. It returns nothing for
@@ -15,10 +18,40 @@ func (a adviser) originAt(address string) (o wallet.Origin) {
 	if a.isOld || a.losses == nil || !a.isOutsideAddress(address) {
 		return o
 	}
-	for _, f := range a.losses.findings() {
-		o.Add(f.rules, f.address, address)
+	return a.losses.origin(address)
+}
+
+// originIn returns how the policies at the relays that have shown theirs bring mail to the relay at address.
+func (a adviser) originIn(ctx context.Context, found []findings, address string) (o wallet.Origin) {
+	for _, f := range found {
+		if !f.hasShownRules || f.address == address {
+			continue
+		}
+		if more, isWhole := a.reportedRules(ctx, f.address); isWhole {
+			o.Add(slices.Concat(f.rules, more), f.address, address)
+		}
 	}
 	return o
+}
+
+// reportedRules returns the rules of the personas that a relay's report names. A sender can choose one that the owner's
+// address lacks. A relay without reports names none.
+func (a adviser) reportedRules(ctx context.Context, address string) (rules []policy.Rule, isWhole bool) {
+	ctx, cancel := context.WithTimeout(ctx, a.noticeTimeout(address))
+	defer cancel()
+	var forwarders forwarding.Personas
+	report, err := a.reportAt(forwarding.Into(ctx, &forwarders), address)
+	if client.Temporary(err) {
+		return nil, false
+	}
+	for _, persona := range slices.Concat(report.Staying, forwarders.Names) {
+		record, _, err := a.policyAt(ctx, address, persona)
+		if err != nil {
+			return nil, false
+		}
+		rules = append(rules, rulesOf(record)...)
+	}
+	return rules, ctx.Err() == nil
 }
 
 // isOutsideAddress reports whether senders write to other relays than this one. If the owner's DID does not contain its
@@ -43,9 +76,7 @@ func (a adviser) askOthers(ctx context.Context, except string) []findings {
 			defer cancel()
 			record, _, err := a.policyAt(ctx, address, "")
 			rules, _, _, errPersona := a.personasAt(ctx, address)
-			if cmp.Or(err, errPersona, ctx.Err()) == nil {
-				found[i] = findings{address: address, rules: append(rules, rulesOf(record)...)}
-			}
+			found[i] = findings{address: address, rules: append(rules, rulesOf(record)...), hasShownRules: cmp.Or(err, errPersona, ctx.Err()) == nil}
 		})
 	}
 	asking.Wait()

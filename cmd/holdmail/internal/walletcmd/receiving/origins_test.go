@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/policy/simple"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -32,8 +33,9 @@ func showing(d simple.Delivery) http.HandlerFunc {
 	}
 }
 
-// policyRelay returns an empty relay with handlers for the main policy, and for the policy of any persona.
-func policyRelay(t *testing.T, main, persona http.HandlerFunc) *httptest.Server {
+// policyRelay returns an empty relay with handlers for the main policy, and for the policy of any persona. Its
+// report names the persona work under a member, unless that is "".
+func policyRelay(t *testing.T, main, persona http.HandlerFunc, member string) *httptest.Server {
 	empty, err := url.Parse(wallettest.NewLossyRelay(t, nil).URL)
 	wallettest.WantError(t, err, "")
 	mux := http.NewServeMux()
@@ -42,6 +44,9 @@ func policyRelay(t *testing.T, main, persona http.HandlerFunc) *httptest.Server 
 	mux.Handle("/", httputil.NewSingleHostReverseProxy(empty))
 	mux.HandleFunc("/api/v1/challenge", func(w http.ResponseWriter, _ *http.Request) {
 		json.NewEncoder(w).Encode(map[string]string{"challenge": strings.Repeat("a", 43), "audience": relay.URL})
+	})
+	mux.HandleFunc("/delivery-policies/report", func(w http.ResponseWriter, _ *http.Request) {
+		json.NewEncoder(w).Encode(map[string][]string{member: {"work"}})
 	})
 	mux.Handle("/delivery-policies/dids/", main)
 	mux.Handle("/delivery-policies/personas/", persona)
@@ -56,12 +61,16 @@ func TestALossGetsANoteOnlyIfAnotherRelayShowsItsPolicy(t *testing.T) {
 	for _, tt := range []struct {
 		name               string
 		main, persona      http.HandlerFunc
+		member             string // of the report, for a persona that the address lacks
 		isGone, isFallback bool
 		notes              int
 	}{
 		{name: "copies", main: copies, persona: plain, notes: 2},
 		{name: "copies of the persona", main: plain, persona: copies, notes: 2},
 		{name: "the persona forwards", main: copies, persona: forwards, notes: 1},
+		{name: "another persona copies", main: plain, persona: copies, member: "stayingPersonas", notes: 2},
+		{name: "another persona forwards", main: copies, persona: forwards, member: "forwardingPersonas", notes: 1},
+		{name: "another persona is not shown", main: copies, persona: fails, member: "forwardingPersonas"},
 		{name: "neither", main: plain, persona: plain},
 		{name: "the persona is not shown", main: copies, persona: fails},
 		{name: "the relay is gone", main: copies, persona: plain, isGone: true},
@@ -69,9 +78,12 @@ func TestALossGetsANoteOnlyIfAnotherRelayShowsItsPolicy(t *testing.T) {
 	} {
 		for _, command := range []string{"read", "follow"} {
 			t.Run(tt.name+"/"+command, func(t *testing.T) {
-				own := policyRelay(t, tt.main, tt.persona)
+				own := policyRelay(t, tt.main, tt.persona, tt.member)
 				c := collectorOf(t, own.URL, friend.URL)
 				address := []string{own.URL + "/didcomm/as/work"}
+				if tt.member != "" {
+					address = []string{own.URL}
+				}
 				if tt.isFallback {
 					address = append(address, friend.URL)
 				}
@@ -113,7 +125,7 @@ func TestFollowPrintsAWaitingWarningWhenItEnds(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	silent := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
-	own, friend := policyRelay(t, silent, silent), wallettest.NewLossyRelay(t, &status.Losses{Expired: wallettest.LossOn(3, 2)})
+	own, friend := policyRelay(t, silent, silent, ""), wallettest.NewLossyRelay(t, &status.Losses{Expired: wallettest.LossOn(3, 2)})
 	friend.Fetched = func(calls int) {
 		if calls == 2 {
 			stop()
@@ -130,7 +142,7 @@ func TestWhichLossesMayHaveAnOrigin(t *testing.T) {
 	address := wallettest.NewAddress(t, own)
 	bare, _ := wallettest.SavedIdentity(t, "", own, friend)
 	moved, _ := wallettest.SavedIdentity(t, "", friend, own)
-	found := []findings{{address: own, rules: simple.Delivery{Copies: []policy.Target{serviceAt(t, friend)}}.Rules()}}
+	losses := &lossQueue{origin: func(string) wallet.Origin { return wallet.Origin{Copied: true} }}
 	for name, tt := range map[string]struct {
 		owner       *identity.Identity
 		isOld, want bool
@@ -140,7 +152,7 @@ func TestWhichLossesMayHaveAnOrigin(t *testing.T) {
 		"the second relay of a DID with none": {bare, false, true},
 		"the first relay of a DID with none":  {moved, false, false},
 	} {
-		a := adviser{account: account{owner: tt.owner}, isOld: tt.isOld, losses: &lossQueue{findings: func() []findings { return found }}}
+		a := adviser{account: account{owner: tt.owner}, isOld: tt.isOld, losses: losses}
 		if got := a.originAt(friend).Copied; got != tt.want {
 			t.Errorf("%s: copied is %v, want %v", name, got, tt.want)
 		}
