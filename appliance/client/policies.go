@@ -15,7 +15,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
-	"github.com/holdmail/holdmail/internal/forwarding"
 )
 
 // PolicyRecord is the delivery policy of a DID or of one of its personas, with its constraints.
@@ -115,7 +114,6 @@ func (c *Client) PolicyReport(ctx context.Context, owner *identity.Identity) (r 
 	}
 	var answer struct {
 		status.Routes
-		forwarding.Personas
 		Losses json.RawMessage `json:"losses"`
 	}
 	err = c.post(ctx, "/delivery-policies/report", struct {
@@ -124,7 +122,6 @@ func (c *Client) PolicyReport(ctx context.Context, owner *identity.Identity) (r 
 	}{p, c.losses != nil}, &answer)
 	if err == nil {
 		c.losses.receive(answer.Losses)
-		forwarding.Report(ctx, answer.Personas)
 	}
 	return answer.Routes, c.explainSignIn(ctx, owner.DID(), err)
 }

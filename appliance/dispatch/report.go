@@ -13,7 +13,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/losses/tally"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/internal/forwarding"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -101,9 +100,7 @@ func (s *Service) ReportFor(ctx context.Context, owner string, aliases ...string
 			return r, err
 		}
 	}
-	var forwarders forwarding.Personas
-	r.Staying, forwarders.Names, err = s.personasWithRules(ctx, owner)
-	forwarding.Report(ctx, forwarders)
+	r.Staying, r.Forwarding, err = s.personasWithRules(ctx, owner)
 	return r, err
 }
 

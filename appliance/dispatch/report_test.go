@@ -17,7 +17,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/internal/forwarding"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -183,11 +182,11 @@ func TestAReportNamesThePersonasWhoseMailStaysOrIsForwarded(t *testing.T) {
 	set(ann, "closed", policy.Action{Type: policy.Reject, ReasonCode: &code})
 	set(bob, "shop", copyTo("a"))
 	w.set(storage.PolicyScope{Recipient: ann, Persona: "plain"}, policy.Record{})
-	var forwarders forwarding.Personas
-	if r, err := w.service.ReportFor(forwarding.Into(t.Context(), &forwarders), ann); !slices.Equal(r.Staying, []string{"club", "work"}) || err != nil {
+	r, err := w.service.ReportFor(t.Context(), ann)
+	if !slices.Equal(r.Staying, []string{"club", "work"}) || err != nil {
 		t.Errorf("these stay: %q, %v; want club and work", r.Staying, err)
 	}
-	if !slices.Equal(forwarders.Names, []string{"moved"}) {
-		t.Errorf("these forward: %q, want moved", forwarders.Names)
+	if !slices.Equal(r.Forwarding, []string{"moved"}) {
+		t.Errorf("these forward: %q, want moved", r.Forwarding)
 	}
 }

@@ -17,6 +17,8 @@ type Routes struct {
 	DeadLetters []DeadLetters `json:"deadLetters"`
 	// Staying names the personas of one owner whose mail a Forward of the owner does not move.
 	Staying []string `json:"stayingPersonas,omitempty"`
+	// Forwarding names the personas of one owner that have a rule that forwards mail. An older relay leaves it empty.
+	Forwarding []string `json:"forwardingPersonas,omitempty"`
 	// StepsLeftOut is for how many messages a plan has left out steps, because they came with the headers of a relay. The
 	// count ends a week after the last one.
 	StepsLeftOut int64      `json:"stepsLeftOut,omitempty"`

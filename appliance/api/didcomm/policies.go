@@ -14,7 +14,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/internal/forwarding"
 	"github.com/holdmail/holdmail/ratelimit"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -307,8 +306,7 @@ func (a *API) reportPolicies(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var forwarders forwarding.Personas
-	report, err := a.Report(forwarding.Into(r.Context(), &forwarders), owner)
+	report, err := a.Report(r.Context(), owner)
 	if err != nil {
 		return err
 	}
@@ -316,7 +314,6 @@ func (a *API) reportPolicies(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Cache-Control", "no-store")
 	return api.JSON(w, http.StatusOK, struct {
 		status.Routes
-		forwarding.Personas
 		Losses json.RawMessage `json:"losses,omitempty"`
-	}{report, forwarders, a.lossesOf(r.Context(), withLosses, owner)})
+	}{report, a.lossesOf(r.Context(), withLosses, owner)})
 }

@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
 // tellOfReplaced says where the rules of a persona replace those of the main policy. p is the account's policy, and may be
 // nil. report is called only if it is needed.
-func (a account) tellOfReplaced(ctx context.Context, p *policy.Policy, report func() (routeReport, error)) {
+func (a account) tellOfReplaced(ctx context.Context, p *policy.Policy, report func() (status.Routes, error)) {
 	if !hasRules(p) {
 		return
 	}
@@ -20,7 +21,7 @@ func (a account) tellOfReplaced(ctx context.Context, p *policy.Policy, report fu
 		return
 	}
 	r, _ := report() // the policy stands without it
-	if names := personaNames(slices.Concat(r.Staying, r.forwarding.Names)); len(names) > 0 {
+	if names := personaNames(slices.Concat(r.Staying, r.Forwarding)); len(names) > 0 {
 		cli.Tell("the rules of these personas replace this policy for the mail that they accept: %s; to see or change them, add --persona NAME", strings.Join(names, ", "))
 	}
 }

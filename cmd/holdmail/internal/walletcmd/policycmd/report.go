@@ -14,33 +14,23 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/internal/forwarding"
 )
 
-// routeReport is what a relay reports about all policies of an owner.
-type routeReport struct {
-	status.Routes
-	forwarding forwarding.Personas // an older relay names none
-}
-
 // reporter returns a function that asks the relay for its report at the first call, and then repeats the result.
-func (a account) reporter(ctx context.Context) func() (routeReport, error) {
-	return sync.OnceValues(func() (r routeReport, err error) {
-		r.Routes, err = a.relay.PolicyReport(forwarding.Into(ctx, &r.forwarding), a.owner)
-		return r, err
-	})
+func (a account) reporter(ctx context.Context) func() (status.Routes, error) {
+	return sync.OnceValues(func() (status.Routes, error) { return a.relay.PolicyReport(ctx, a.owner) })
 }
 
 // printReport prints what waits for other relays, and what has failed. The policy stands without that, so a relay that
 // cannot tell is no error.
-func printReport(r routeReport, err error) error {
+func printReport(r status.Routes, err error) error {
 	if err != nil {
 		if !isUnknownCall(err) {
 			fmt.Fprintf(os.Stderr, "holdmail: the relay did not report what is queued for other relays: %v\n", policyError(err))
 		}
 		return nil
 	}
-	return printSafely(reportText(r.Routes, time.Now()))
+	return printSafely(reportText(r, time.Now()))
 }
 
 // isUnknownCall reports whether a relay is too old for a call.

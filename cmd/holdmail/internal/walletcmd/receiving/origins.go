@@ -9,7 +9,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
-	"github.com/holdmail/holdmail/internal/forwarding"
 )
 
 // originAt returns how the policies that other relays have shown in this read bring mail to a relay. It returns nothing for
@@ -39,12 +38,11 @@ func (a adviser) originIn(ctx context.Context, found []findings, address string)
 func (a adviser) reportedRules(ctx context.Context, address string) (rules []policy.Rule, isWhole bool) {
 	ctx, cancel := context.WithTimeout(ctx, a.noticeTimeout(address))
 	defer cancel()
-	var forwarders forwarding.Personas
-	report, err := a.reportAt(forwarding.Into(ctx, &forwarders), address)
+	report, err := a.reportAt(ctx, address)
 	if client.Temporary(err) {
 		return nil, false
 	}
-	for _, persona := range slices.Concat(report.Staying, forwarders.Names) {
+	for _, persona := range slices.Concat(report.Staying, report.Forwarding) {
 		record, _, err := a.policyAt(ctx, address, persona)
 		if err != nil {
 			return nil, false
