@@ -30,6 +30,7 @@ func TestManagersWaitLongerThanAStopTakes(t *testing.T) {
 }
 
 func TestTheDeadlineOfARequestIsThatOfTheRelay(t *testing.T) {
+	signedIn := func(header string) webhook.Request { return webhook.Request{Headers: [][2]string{{header, "1"}}} }
 	gitea := webhook.Request{Headers: [][2]string{{"x-gitea-delivery", "1"}}}
 	for _, tt := range []struct {
 		hook    Hook
@@ -39,6 +40,11 @@ func TestTheDeadlineOfARequestIsThatOfTheRelay(t *testing.T) {
 		{Hook{Verify: "github"}, webhook.Request{}, MaxDeadline},
 		{Hook{Verify: "github"}, gitea, 4 * time.Second},
 		{Hook{Deadline: 7 * time.Second}, gitea, 7 * time.Second},
+		{Hook{Verify: "hmac:Linear-Signature"}, signedIn("Linear-Signature"), 4 * time.Second},
+		{Hook{}, signedIn("x-pagerduty-signature"), 4 * time.Second},
+		{Hook{}, signedIn("Sentry-Hook-Signature"), 500 * time.Millisecond},
+		{Hook{Deadline: MaxDeadline}, signedIn("Sentry-Hook-Signature"), MaxDeadline},
+		{Hook{}, signedIn("X-Hub-Signature-256"), MaxDeadline},
 	} {
 		if got := tt.hook.deadlineFor(tt.request); got != tt.want {
 			t.Errorf("%q with %v: %v, want %v", tt.hook.Line(), tt.request.Headers, got, tt.want)

@@ -161,6 +161,14 @@ func senders() []Sender {
 				"X-Shopify-Event-Id: {id}", "X-Shopify-Triggered-At: {time}",
 			},
 		},
+
+		// Linear and PagerDuty wait five seconds, and then send the event again. A hook checks them with hmac:.
+		{Deadline: 4 * time.Second, knownBy: "Linear-Signature"},
+		{Deadline: 4 * time.Second, knownBy: "X-PagerDuty-Signature"},
+
+		// Sentry waits one second, and stops sending after many timeouts. A hook checks it with hmac:.
+		// Source: sentry.io/changelog/2023-10-3-change-to-integration-platform-webhook-handling.
+		{Deadline: 500 * time.Millisecond, knownBy: "Sentry-Hook-Signature"},
 	}
 }
 
