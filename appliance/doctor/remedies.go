@@ -46,7 +46,7 @@ func warnOfSecondRun(hook pull.Hook, e journal.Entry) string {
 	}
 	warning := " (pull cannot recognise a resend of this request, so if the program has accepted one, a replay does the work twice"
 	if hook.ID != "" && hook.Repeats == "" && e.Size > 0 {
-		warning += "; if each body has an id, holdmail hook set " + hook.Name + " --repeats withhold prevents that for later events"
+		warning += "; if each body has the event's own id, holdmail hook set " + hook.Name + " --repeats withhold prevents that for later events"
 	}
 	return warning + ")"
 }

@@ -54,7 +54,7 @@ func TestTheAdviceToReplayWarnsUnlessResendsAreRecognised(t *testing.T) {
 		h.failed[0].Size = 2
 		tt.change(&h.failed[0])
 		got := h.advice(t)
-		if strings.Contains(got, "twice") != tt.warns || strings.Contains(got, "hook set site --repeats withhold") != tt.namesOption {
+		if strings.Contains(got, "twice") != tt.warns || strings.Contains(got, "the event's own id, holdmail hook set site --repeats withhold") != tt.namesOption {
 			t.Errorf("%s: got %q; want a warning: %v, with --repeats: %v", tt.name, got, tt.warns, tt.namesOption)
 		}
 	}
