@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/evicted"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/timelimit"
 	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
@@ -180,6 +182,21 @@ func (f *findings) failure(ctx context.Context, h HomeComputer, l *failedLog, ke
 			plainly("this is usually harmless, because browsers, link previews and scanners cause this; " + do)
 	default:
 		f.wrong(problemkind.HookFailed, do+", or clear this with holdmail doctor --dismiss", "%s", text).about(key.hook + " " + what).counting(int64(found.count)).lastAt(found.last)
+	}
+}
+
+// evicted reports the hooks whose owed failures a full log has removed. Their problem would otherwise end without a word.
+func (f *findings) evicted(h HomeComputer, l *failedLog) {
+	losses := evicted.Read(filepath.Dir(h.Files.Status), time.Now())
+	for _, hash := range slices.Sorted(maps.Keys(losses)) {
+		loss, subject := losses[hash], "a hook that is not in "+h.Files.Hooks
+		if hook, exists := l.hooks[hash]; exists {
+			subject = "hook " + hook.Name
+		}
+		f.hint("ask the sender to resend the events of that time that your program lacks; to keep more, raise HOLDMAIL_PULL_LOG_MAX in "+h.Files.Settings+
+			", and run "+h.Restart+"; this hint ends a week after the last removal",
+			"%s: the log was full, and has removed failed deliveries, which cannot be replayed any more; they were received from %s to %s",
+			subject, loss.Oldest.Local().Format(time.DateTime), loss.Newest.Local().Format(time.DateTime))
 	}
 }
 

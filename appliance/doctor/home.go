@@ -91,6 +91,7 @@ func checkHome(ctx context.Context, h HomeComputer) (f findings, seen homeResult
 	seen.unreachable = f.failing(h, seen.pull, failed)
 	f.age(h, queue, seen.pull)
 	f.failed(ctx, h, failed)
+	f.evicted(h, failed)
 	f.lostAtRelay(h, losses)
 	f.homeAlerts(h, seen.pull)
 	f[ofPull:].adviseOnRoutes(noRouteAdvice)

@@ -10,15 +10,20 @@ import (
 
 // OfEvents is like Oldest for the deliveries with one of these values of Entry.Event. It decodes no others.
 func (j *Journal) OfEvents(events iter.Seq[[32]byte]) iter.Seq2[Entry, error] {
+	return j.list(direction{has: j.hasEvent(events)})
+}
+
+// hasEvent returns a function that reports whether a record is of one of these events.
+func (j *Journal) hasEvent(events iter.Seq[[32]byte]) func(key, record []byte) bool {
 	wanted, sums := map[string]bool{}, map[uint32]bool{}
 	for event := range events {
 		text, _ := json.Marshal(event) // cannot fail for an array
 		wanted[string(text)], sums[crc32.ChecksumIEEE(text)] = true, true
 	}
 	s := search{journal: j}
-	return j.list(direction{has: func(key, record []byte) bool {
+	return func(key, record []byte) bool {
 		return sums[s.eventSum(key, record)] && wanted[string(s.event(key, record))]
-	}})
+	}
 }
 
 // eventSums caches the checksum of each record's event, so that only a process's first search decrypts the whole log. The

@@ -36,6 +36,20 @@ func (j *Journal) StoreFacts(t testing.TB, number uint64, text string) {
 	}
 }
 
+// CutRecord shortens the record of a delivery.
+func (j *Journal) CutRecord(number uint64, size int) error {
+	return j.update(func(tx *bbolt.Tx) error {
+		key, log := numberKey(number), boltfile.TreeOf(tx, logTree)
+		return log.Put(key, bytes.Clone(log.Get(key)[:size]))
+	})
+}
+
+// HeadSize is the size of the part of a record that is not encrypted.
+const HeadSize = headSize
+
+// IsHarmless is Entry.isHarmless.
+func IsHarmless(e Entry, t Target) bool { return e.isHarmless(t) }
+
 // WrittenBytes returns the size of the pages that all commits have written.
 func (j *Journal) WrittenBytes() int64 {
 	stats := j.db.Stats()

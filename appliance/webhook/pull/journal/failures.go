@@ -70,8 +70,13 @@ func (j *Journal) settleFailures(t trees, leaving [][]byte) error {
 	return nil
 }
 
+// makesUpFor reports whether t is a run that makes up for a failure of its event. A failed replay yields only to a later run.
+func (t Target) makesUpFor(failure Target) bool {
+	isLateEnough := !failure.Known || t.LastTry.After(failure.LastTry)
+	return t.State == Accepted && isLateEnough
+}
+
 // yieldTo makes the delivery at key a repeat at each target where it has failed, and another of its event was accepted.
-// A failed replay yields only to a later run.
 func (j *Journal) yieldTo(t trees, key []byte, accepted *Entry) error {
 	old := t.log.Get(key)
 	e, err := j.unpack(key, old)
@@ -79,10 +84,7 @@ func (j *Journal) yieldTo(t trees, key []byte, accepted *Entry) error {
 		return nil // no list shows it either
 	}
 	for i, failure := range e.Targets {
-		makesUp := func(other Target) bool {
-			isLateEnough := !failure.Known || other.LastTry.After(failure.LastTry)
-			return other.To == failure.To && other.State == Accepted && isLateEnough
-		}
+		makesUp := func(other Target) bool { return other.To == failure.To && other.makesUpFor(failure) }
 		if failure.Failed() && slices.ContainsFunc(accepted.Targets, makesUp) {
 			e.Targets[i].State, e.Targets[i].Marked = Repeat, true
 			e.Targets[i].Error = fmt.Sprintf("withheld: delivery %d is another try of the same event", accepted.Number)

@@ -36,7 +36,7 @@ func (j *Journal) Save(now time.Time, entries ...*Entry) error {
 				return err
 			}
 		}
-		return j.makeRoom(t)
+		return j.makeRoom(t, now)
 	})
 	if err != nil {
 		return err
@@ -190,24 +190,24 @@ func settled(log boltfile.Tree) iter.Seq2[[]byte, head] {
 
 // makeRoom removes the oldest settled deliveries if the log is too large. It begins with the hooks that take more than an
 // equal share, so that a flood on one hook does not evict the deliveries of the others.
-func (j *Journal) makeRoom(t trees) error {
+func (j *Journal) makeRoom(t trees, now time.Time) error {
 	if j.log.bytes <= j.limits.LogBytes {
 		return nil
 	}
 	max := j.limits.LogBytes - j.limits.LogBytes/roomParts
 	isNeeded := j.needed(t.log)
-	if err := j.removeOldest(t, max, max/int64(len(j.log.shares.bytes)), isNeeded); err != nil {
+	if err := j.removeOldest(t, now, max, max/int64(len(j.log.shares.bytes)), isNeeded); err != nil {
 		return err
 	}
-	if err := j.removeOldest(t, max, 0, isNeeded); err != nil {
+	if err := j.removeOldest(t, now, max, 0, isNeeded); err != nil {
 		return err
 	}
-	return j.removeOldest(t, j.limits.LogBytes, 0, func([]byte) bool { return false })
+	return j.removeOldest(t, now, j.limits.LogBytes, 0, func([]byte) bool { return false })
 }
 
 // removeOldest removes the oldest settled deliveries until the log has at most max bytes. It leaves the deliveries of
 // hooks that take at most part, and those that stays names.
-func (j *Journal) removeOldest(t trees, max, part int64, stays func(key []byte) bool) error {
+func (j *Journal) removeOldest(t trees, now time.Time, max, part int64, stays func(key []byte) bool) error {
 	total, taken := j.log.bytes, maps.Clone(j.log.shares.bytes)
 	var oldest [][]byte
 	for key, h := range settled(t.log) {
@@ -219,6 +219,7 @@ func (j *Journal) removeOldest(t trees, max, part int64, stays func(key []byte) 
 			oldest = append(oldest, bytes.Clone(key))
 		}
 	}
+	j.noteEvictions(t.log, oldest, now)
 	return j.remove(t, oldest)
 }
 

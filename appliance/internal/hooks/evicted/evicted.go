@@ -1,0 +1,63 @@
+// Package evicted remembers for a week which hooks have lost failed deliveries because the log of pull was full.
+//
+// The journal writes the record, and doctor reads it. It is a file of its own beside the journal, which older releases
+// ignore. It has only hashes of hooks and times. The package does not know which failures count.
+package evicted
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/durable"
+)
+
+const (
+	fileName = "pull-evicted.json"
+	keep     = 7 * 24 * time.Hour
+)
+
+// Loss describes the failed deliveries of one hook that have left the log.
+type Loss struct {
+	Oldest  time.Time `json:"oldest"`  // the earliest time of receipt among them
+	Newest  time.Time `json:"newest"`  // the latest time of receipt
+	Evicted time.Time `json:"evicted"` // when the log last removed one
+}
+
+// Losses maps the hashes of hooks to their losses.
+type Losses map[string]Loss
+
+// Read returns the losses within a week of now from the folder of a journal. A missing or damaged file has none.
+func Read(folder string, now time.Time) Losses {
+	var all Losses
+	text, err := os.ReadFile(filepath.Join(folder, fileName))
+	if err != nil || json.Unmarshal(text, &all) != nil || all == nil {
+		return Losses{}
+	}
+	maps.DeleteFunc(all, func(_ string, l Loss) bool { return now.Sub(l.Evicted).Abs() >= keep })
+	return all
+}
+
+// Add includes a delivery that leaves the log now. Adding it twice does no harm.
+func (all Losses) Add(hookHash string, received, now time.Time) {
+	l, exists := all[hookHash]
+	if !exists || received.Before(l.Oldest) {
+		l.Oldest = received
+	}
+	if received.After(l.Newest) {
+		l.Newest = received
+	}
+	l.Evicted = now
+	all[hookHash] = l
+}
+
+// Write replaces the file in a folder.
+func (all Losses) Write(folder string) error {
+	text, err := json.Marshal(all)
+	if err != nil {
+		return err
+	}
+	return durable.ReplaceFile(filepath.Join(folder, fileName), text, 0o600)
+}

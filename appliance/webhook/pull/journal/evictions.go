@@ -1,0 +1,96 @@
+package journal
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/hooks/evicted"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+)
+
+// failure is a delivery at a target that has failed for it.
+type failure struct {
+	entry  *Entry
+	target Target
+}
+
+// noteEvictions records the owed failures among the deliveries that are about to leave a full log. The record comes before
+// the commit, so that a crash cannot lose it.
+func (j *Journal) noteEvictions(log boltfile.Tree, leaving [][]byte, now time.Time) {
+	lost, isLeaving := map[[32]byte][]failure{}, map[uint64]bool{}
+	for _, key := range leaving {
+		record := log.Get(key)
+		if !parseHead(record).failed {
+			continue
+		}
+		e, _ := j.unpack(key, record) // an unreadable one has no targets
+		isLeaving[e.Number] = true
+		for _, t := range e.Targets {
+			if t.Failed() && !t.Extra && !e.isHarmless(t) {
+				lost[e.Event] = append(lost[e.Event], failure{&e, t})
+			}
+		}
+	}
+	alone := lost[[32]byte{}] // each is an event by itself
+	delete(lost, [32]byte{})
+	j.deleteCovered(log, lost, isLeaving)
+	if len(alone)+len(lost) == 0 {
+		return
+	}
+	folder := filepath.Dir(j.path)
+	losses := evicted.Read(folder, now)
+	for _, f := range append(alone, slices.Concat(slices.Collect(maps.Values(lost))...)...) {
+		losses.Add(f.entry.HookHash, f.entry.Received, now)
+	}
+	_ = losses.Write(folder) // a missing hint must not stop the deliveries
+}
+
+// deleteCovered deletes the failures that another delivery of their event covers, and the events that have none left.
+func (j *Journal) deleteCovered(log boltfile.Tree, lost map[[32]byte][]failure, isLeaving map[uint64]bool) {
+	isWanted, c := j.hasEvent(maps.Keys(lost)), log.Cursor()
+	for key, record := c.First(); key != nil && len(lost) > 0; key, record = c.Next() {
+		if !isWanted(key, record) {
+			continue
+		}
+		e, _ := j.unpack(key, record) // an unreadable one covers nothing
+		lost[e.Event] = slices.DeleteFunc(lost[e.Event], func(f failure) bool { return e.covers(f, isLeaving[e.Number]) })
+		if len(lost[e.Event]) == 0 {
+			delete(lost, e.Event)
+		}
+	}
+}
+
+// covers reports whether e makes up for a failure of its event, or stays to be replayed in its place. A target that only e
+// has counts as the replacement of one that only the failed delivery has.
+func (e *Entry) covers(f failure, isLeaving bool) bool {
+	return slices.ContainsFunc(e.Targets, func(t Target) bool {
+		replaces := !t.Extra && !f.entry.hasTarget(t.To) && !e.hasTarget(f.target.To)
+		isSameTarget := t.To == f.target.To || replaces
+		staysFailed := t.Failed() && !isLeaving
+		keepsEvent := t.makesUpFor(f.target) || t.State == Waiting || staysFailed
+		return isSameTarget && keepsEvent
+	})
+}
+
+func (e *Entry) hasTarget(to string) bool {
+	return slices.ContainsFunc(e.Targets, func(t Target) bool { return t.To == to })
+}
+
+// isHarmless reports whether a failure is a test's, or one that pull.IsStray names. A test keeps the two in agreement.
+func (e *Entry) isHarmless(t Target) bool {
+	switch {
+	case e.Trial != "":
+		return true
+	case e.Unverified:
+		return signature.IsMissing(t.Error)
+	}
+	hasWrongPath := t.State == Refused && t.Tries == 0
+	isClientError := t.Status >= 400 && t.Status < 500
+	hasEventInQuery := strings.Contains(e.Path, "?") && !isClientError
+	isBrowsed := e.IsVisit() && !hasEventInQuery
+	return hasWrongPath || isBrowsed
+}
