@@ -131,6 +131,7 @@ type sent struct {
 	verified       string
 	event          int            // is equal in the deliveries of one event, or 0
 	target         journal.Target // the default is that the program has accepted it
+	others         []journal.Target
 }
 
 func (c *computer) entry(s sent) *journal.Entry {
@@ -151,8 +152,9 @@ func (c *computer) entry(s sent) *journal.Entry {
 	}
 	e := &journal.Entry{
 		ID: fmt.Sprintf("d%d", c.count), Received: s.received, Arrived: time.Now(), Hook: s.hook, HookHash: deliverylog.HookHash(s.id), Method: "POST",
-		Type: s.kind, Verified: s.verified, Size: int64(len(s.body)), Targets: []journal.Target{s.target},
+		Type: s.kind, Verified: s.verified, Size: int64(len(s.body)), Targets: append([]journal.Target{s.target}, s.others...),
 	}
+	e.Path, e.Digests = s.below, [][32]byte{sha256.Sum256(fmt.Append(nil, s.id, s.below, s.headers, s.body))}
 	if s.event != 0 {
 		e.Event = sha256.Sum256(fmt.Append(nil, s.event))
 		e.Digests = [][32]byte{e.Event}

@@ -320,6 +320,7 @@ func TestThePageFitsADesktopAndAPhone(t *testing.T) {
 		check(t, os.WriteFile(filepath.Join(folder, name), image, 0o644))
 		return b.eval("getComputedStyle(document.body).backgroundColor")
 	}
+	b.sees("#row-9 td:last-child", "^9$")
 	shoot("hook-page-phone-list.png", 360, 900, "dark")
 	b.click("#row-9")
 	b.sees("#results", `error: posts/may.md: no such layout "psot"`)

@@ -152,3 +152,91 @@ func TestAReplayAsksFirstIfTheProgramHasHadTheEvent(t *testing.T) {
 		})
 	}
 }
+
+func TestAReplayAsksFirstIfAFailedTargetHasAcceptedAnEqualRequest(t *testing.T) {
+	const oldURL = "http://127.0.0.1:9/old"
+	failure := sent{hook: "site", body: "pay 7", target: refused()}
+	resend := sent{hook: "site", body: "pay 7", headers: [][2]string{{"X-Request-Id", "2"}}}
+	with := func(s sent, change func(*sent)) sent { change(&s); return s }
+	known := with(failure, func(s *sent) { s.target.Known = true })
+	for _, tt := range []struct {
+		name     string
+		log      []sent
+		replayed int
+		asks     string
+	}{
+		{"a later one", []sent{failure, resend}, 1, "the id 2."},
+		{"an earlier one", []sent{resend, failure}, 2, "the id 1."},
+		{"from before a new name", []sent{with(failure, func(s *sent) { s.hook, s.id = "old", idOf("site") }), resend}, 1, "the id 2."},
+		{"at the corrected target", []sent{with(failure, func(s *sent) { s.target.To = oldURL }), resend}, 1, "the id 2."},
+		{"replayed since", []sent{failure, with(resend, func(s *sent) { s.target = journal.Target{State: journal.Refused, Known: true, Chosen: true} })}, 1, "the id 2."},
+		{"no longer in the log", []sent{with(failure, func(s *sent) { s.body = "pay 8" }), known}, 2, "no longer in the log"},
+		{"refused too", []sent{failure, known}, 2, ""},
+		{"another body", []sent{failure, with(resend, func(s *sent) { s.body = "pay 8" })}, 1, ""},
+		{"another path", []sent{failure, with(resend, func(s *sent) { s.below = "/b" })}, 1, ""},
+		{"another hook", []sent{with(failure, func(s *sent) { s.hook, s.id = "old", idOf("site") }), with(resend, func(s *sent) { s.hook = "shop" })}, 1, ""},
+		{"another target", []sent{failure, with(resend, func(s *sent) { s.target = journal.Target{To: oldURL, State: journal.Accepted} })}, 1, ""},
+		{"another event's id", []sent{with(failure, func(s *sent) { s.event = 1 }), with(resend, func(s *sent) { s.event = 2 })}, 1, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			c := newComputer(t)
+			c.save(tt.log...)
+			res, body := c.visit().call("POST", fmt.Sprintf("events/%d/replay", tt.replayed))
+			status, requests := http.StatusOK, int64(1)
+			if tt.asks != "" {
+				status, requests = http.StatusConflict, 0
+			}
+			if res.StatusCode != status || !strings.Contains(body, tt.asks) || c.handed.Load() != requests {
+				t.Errorf("got %s %s after %d requests, want %d %q after %d", res.Status, body, c.handed.Load(), status, tt.asks, requests)
+			}
+		})
+	}
+}
+
+func TestAfterAYesOnlyTheFailedTargetsGetAReplay(t *testing.T) {
+	accepted, failed := journal.Accepted, journal.Refused
+	for _, tt := range []struct {
+		name     string
+		states   [3]journal.State // at the targets a, b and c
+		event    int
+		pullRuns bool
+		want     string
+	}{
+		{"equal requests", [3]journal.State{failed, accepted, failed}, 0, false, "/a /c"},
+		{"one event", [3]journal.State{accepted, failed, accepted}, 1, true, "/b"},
+		{"all failed", [3]journal.State{failed, failed, failed}, 0, true, "/a /b /c"},
+		{"none failed", [3]journal.State{accepted, accepted, accepted}, 0, false, "/a /b /c"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			paths := make(chan string, 9)
+			program := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { paths <- r.URL.Path }))
+			t.Cleanup(program.Close)
+			delivery := func(states [3]journal.State) sent {
+				at := func(path string, s journal.State) journal.Target {
+					return journal.Target{To: program.URL + path, State: s, Tries: 1}
+				}
+				trial := journal.Target{To: program.URL + "/trial", State: failed, Tries: 1, Extra: true}
+				return sent{hook: "site", event: tt.event, target: at("/a", states[0]), others: []journal.Target{at("/b", states[1]), at("/c", states[2]), trial}}
+			}
+			c := newComputer(t)
+			c.writeHooks(fmt.Sprintf("site %s to=%s/a to=%[2]s/b to=%[2]s/c\n", idOf("site"), program.URL))
+			c.save(delivery(tt.states), delivery([3]journal.State{accepted, accepted, accepted}))
+			if tt.pullRuns {
+				c.startPull()
+			}
+			v := c.visit()
+			if res, body := v.call("POST", "events/1/replay"); res.StatusCode != http.StatusConflict {
+				t.Fatalf("got %s %s, want a question", res.Status, body)
+			}
+			answerOf[[]row](v, "POST", "events/1/replay?again=1")
+			await(t, "the results", func() bool { return !answerOf[event](v, "GET", "events/1").IsReplayed })
+			var got []string
+			for len(paths) > 0 {
+				got = append(got, <-paths)
+			}
+			if slices.Sort(got); strings.Join(got, " ") != tt.want {
+				t.Errorf("the replay has reached %v, want %s", got, tt.want)
+			}
+		})
+	}
+}

@@ -17,11 +17,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/replay"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
@@ -31,7 +29,6 @@ var document string
 const (
 	screenRows  = 50               // of the list
 	readTimeout = 30 * time.Second // for an answer from the log
-	knowsOwed   = 3                // the hooks version of the first pull that can leave out a target of a replay
 )
 
 // server answers the calls of the page.
@@ -328,33 +325,5 @@ func (s *server) sendBody(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=event-%d.bin", e.Number))
 	_, _ = w.Write(d.Request.Body) // fails if the browser has gone
-	return nil
-}
-
-// replay answers when holdmail hook replay would end. If pull does not run, that is when the program has ended, which a
-// closed tab must not bring about. Without the parameter again, it leaves out the targets that have had the event, and
-// answers with 409 and a question for the owner if none is left.
-func (s *server) replay(w http.ResponseWriter, r *http.Request) error {
-	number, err := parseNumber(r.PathValue("number"))
-	if err != nil {
-		return err
-	}
-	s.replaying.RLock()
-	defer s.replaying.RUnlock()
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // fails if the browser has gone
-	selection := history.Selection{IDs: []string{strconv.FormatUint(number, 10)}, Owed: r.FormValue("again") == ""}
-	if selection.Owed && errors.Is(s.flags.CheckPull(s.ctx, knowsOwed), errors.ErrUnsupported) {
-		http.Error(w, "An older holdmail pull is running, which does not check whether the program has had this event.", http.StatusConflict)
-		return nil
-	}
-	found, err := replay.Run(s.ctx, s.flags, selection, "")
-	if err != nil {
-		return err
-	}
-	if selection.Owed && len(found) == 0 {
-		http.Error(w, "The program has had this event, or another delivery takes its place. A replay may do the work twice.", http.StatusConflict)
-		return nil
-	}
-	s.page.SendJSON(w, s.rows(found, maskFor(s.knownHooks(), found...)))
 	return nil
 }
