@@ -185,7 +185,7 @@ func (f *findings) failure(ctx context.Context, h HomeComputer, l *failedLog, ke
 	}
 }
 
-// evicted reports the hooks whose owed failures a full log has removed. Their problem would otherwise end without a word.
+// evicted reports the owed failures that a full log has removed, by hook. Their problem would otherwise end without a word.
 func (f *findings) evicted(h HomeComputer, l *failedLog) {
 	losses := evicted.Read(filepath.Dir(h.Files.Status), time.Now())
 	for _, hash := range slices.Sorted(maps.Keys(losses)) {

@@ -29,7 +29,7 @@ type Loss struct {
 // Losses maps the hashes of hooks to their losses.
 type Losses map[string]Loss
 
-// Read returns the losses within a week of now from the folder of a journal. A missing or damaged file has none.
+// Read returns the losses within a week of now from the folder of a journal. A missing or damaged file counts as empty.
 func Read(folder string, now time.Time) Losses {
 	var all Losses
 	text, err := os.ReadFile(filepath.Join(folder, fileName))

@@ -26,15 +26,15 @@ func (a account) tellOfReplaced(ctx context.Context, p *policy.Policy, report fu
 	}
 }
 
-// tellOfMainPolicy says that the main policy has no effect on the mail that a persona's policy accepts, if both exist.
+// tellOfMainPolicy says that a persona's policy replaces the main policy for the mail that it accepts, if both exist.
 func (a account) tellOfMainPolicy(ctx context.Context, p *policy.Policy) {
 	if !slices.ContainsFunc(p.Rules, func(r policy.Rule) bool { return r.Action.Type != policy.Reject }) {
 		return
 	}
 	main, _ := a.relay.Policy(ctx, a.owner.DID(), "", a.owner) // the persona's policy stands without it
 	if hasRules(main.Policy) {
-		cli.Tell("the archive, copies, forwards and refusals of your main policy do not apply to the mail that these rules accept; "+
-			"to have them here too, repeat their commands with --persona %s", a.persona)
+		cli.Tell("the archive, copies and refusals of your main policy do not apply to the mail that these rules accept; "+
+			"if you miss one above, repeat its command with --persona %s", a.persona)
 	}
 }
 

@@ -74,7 +74,11 @@ func (k *knownFiles) keepLosses(mailbox string, counted status.Losses) {
 
 // reportLosses prints and saves the new losses of a mailbox, and reports whether both have worked.
 func (a adviser) reportLosses(address, mailbox string, counted status.Losses, ofArchive bool) bool {
-	before := a.inbox.ShownLosses(mailbox)
+	var origin wallet.Origin
+	if !ofArchive && hasNewLosses(a.inbox.ShownLosses(mailbox), counted) {
+		origin = a.originAt(address)
+	}
+	before := a.inbox.ShownLosses(mailbox) // another read may have warned during the calls for the origin
 	var shown status.Losses
 	var expired, refused wallet.LossCount
 	expired, shown.Expired = lossesSince(before.Expired, counted.Expired)
@@ -83,11 +87,9 @@ func (a adviser) reportLosses(address, mailbox string, counted status.Losses, of
 	if a.isOld {
 		place += " for an old address of yours"
 	}
-	var texts []string
+	texts := wallet.LossTexts(place, origin, expired, refused)
 	if ofArchive {
 		texts = wallet.SkippedTexts(place, address, a.ownerFlags(), refused)
-	} else if expired.Count+refused.Count > 0 { // the origin may cost calls
-		texts = wallet.LossTexts(place, a.originAt(address), expired, refused)
 	}
 	unwritten := a.Warnings.WarnEach(texts)
 	if unwritten != nil || shown == before { // both have their times in UTC
@@ -98,6 +100,12 @@ func (a adviser) reportLosses(address, mailbox string, counted status.Losses, of
 		a.Warnings.Warn("losses may be reported again, because they cannot be saved: %v", err)
 	}
 	return err == nil
+}
+
+func hasNewLosses(shown, counted status.Losses) bool {
+	expired, _ := lossesSince(shown.Expired, counted.Expired)
+	refused, _ := lossesSince(shown.Refused, counted.Refused)
+	return expired.Count+refused.Count > 0
 }
 
 // lossesSince returns the part of a relay's count that was not shown, and the count to remember.

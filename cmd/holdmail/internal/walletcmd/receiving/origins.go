@@ -5,14 +5,15 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
-// originAt returns how the policies that other relays have shown in this read bring mail to a relay. It returns nothing for
-// a relay to which senders write, and for an old address, whose policies no read asks for.
+// originAt returns how the policies that other relays have shown in this read bring mail to a relay. The result is the zero
+// value for a relay to which senders write. It is also for an old address, because read does not ask for those policies.
 func (a adviser) originAt(address string) (o wallet.Origin) {
 	if a.isOld || a.losses == nil || !a.isOutsideAddress(address) {
 		return o
@@ -23,26 +24,31 @@ func (a adviser) originAt(address string) (o wallet.Origin) {
 // originIn returns how the policies at the relays that have shown theirs bring mail to the relay at address.
 func (a adviser) originIn(ctx context.Context, found []findings, address string) (o wallet.Origin) {
 	for _, f := range found {
-		if !f.hasShownRules || f.address == address {
+		var shown wallet.Origin
+		shown.Add(f.rules, f.address, address)
+		if !f.hasShownRules || shown == (wallet.Origin{}) {
 			continue
 		}
-		if more, isWhole := a.reportedRules(ctx, f.address); isWhole {
+		if more, isWhole := a.forwardingRules(ctx, f.address); isWhole {
 			o.Add(slices.Concat(f.rules, more), f.address, address)
 		}
 	}
 	return o
 }
 
-// reportedRules returns the rules of the personas that a relay's report names. A sender can choose one that the owner's
-// address lacks. A relay without reports names none.
-func (a adviser) reportedRules(ctx context.Context, address string) (rules []policy.Rule, isWhole bool) {
-	ctx, cancel := context.WithTimeout(ctx, a.noticeTimeout(address))
+// originTimeout limits a question that a warning waits for.
+func (a adviser) originTimeout(address string) time.Duration { return a.noticeTimeout(address) / 5 }
+
+// forwardingRules returns the rules of the personas that forward mail, by a relay's report. A sender can choose a persona
+// that the owner's address lacks.
+func (a adviser) forwardingRules(ctx context.Context, address string) (rules []policy.Rule, isWhole bool) {
+	ctx, cancel := context.WithTimeout(ctx, a.originTimeout(address))
 	defer cancel()
 	report, err := a.reportAt(ctx, address)
 	if client.Temporary(err) {
 		return nil, false
 	}
-	for _, persona := range slices.Concat(report.Staying, report.Forwarding) {
+	for _, persona := range report.Forwarding {
 		record, _, err := a.policyAt(ctx, address, persona)
 		if err != nil {
 			return nil, false
@@ -63,14 +69,13 @@ func (a adviser) isOutsideAddress(relay string) bool {
 }
 
 // askOthers returns the present rules at all relays except one, for --follow: a relay that has answered earlier may be gone.
-// A warning waits for the result, so each relay gets only a fifth of its usual time.
 func (a adviser) askOthers(ctx context.Context, except string) []findings {
 	others := slices.DeleteFunc(slices.Clone(a.relays), func(address string) bool { return address == except })
 	found := make([]findings, len(others))
 	var asking sync.WaitGroup
 	for i, address := range others {
 		asking.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, a.noticeTimeout(address)/5)
+			ctx, cancel := context.WithTimeout(ctx, a.originTimeout(address))
 			defer cancel()
 			record, _, err := a.policyAt(ctx, address, "")
 			rules, _, _, errPersona := a.personasAt(ctx, address)

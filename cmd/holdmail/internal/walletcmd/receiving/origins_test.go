@@ -68,7 +68,7 @@ func TestALossGetsANoteOnlyIfAnotherRelayShowsItsPolicy(t *testing.T) {
 		{name: "copies", main: copies, persona: plain, notes: 2},
 		{name: "copies of the persona", main: plain, persona: copies, notes: 2},
 		{name: "the persona forwards", main: copies, persona: forwards, notes: 1},
-		{name: "another persona copies", main: plain, persona: copies, member: "stayingPersonas", notes: 2},
+		{name: "another persona is not asked for", main: copies, persona: fails, member: "stayingPersonas", notes: 2},
 		{name: "another persona forwards", main: copies, persona: forwards, member: "forwardingPersonas", notes: 1},
 		{name: "another persona is not shown", main: copies, persona: fails, member: "forwardingPersonas"},
 		{name: "neither", main: plain, persona: plain},
@@ -156,5 +156,21 @@ func TestWhichLossesMayHaveAnOrigin(t *testing.T) {
 		if got := a.originAt(friend).Copied; got != tt.want {
 			t.Errorf("%s: copied is %v, want %v", name, got, tt.want)
 		}
+	}
+}
+
+func TestALossThatAnotherReadReportsMeanwhileIsNotRepeated(t *testing.T) {
+	const own, friend = "https://own.example", "https://friend.example"
+	counted := status.Losses{Expired: wallettest.LossOn(3, 2)}
+	c := collectorOf(t, own, friend)
+	c.owner = wallettest.NewAddress(t, own)
+	other := adviser{account: c.account}
+	slow := adviser{account: c.account, losses: &lossQueue{origin: func(string) wallet.Origin {
+		other.warnOfNewLosses(friend, counted, false)
+		return wallet.Origin{}
+	}}}
+	_, said := wallettest.Printed(t, func() error { slow.warnOfNewLosses(friend, counted, false); return nil })
+	if strings.Count(said, "3 messages expired") != 1 {
+		t.Errorf("said %q, want one warning", said)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
-// Origin says how the policies at other relays bring mail to a relay. The zero value means that none is known to.
+// Origin says how the policies at other relays bring mail to a relay. The zero value stands for an unknown origin.
 type Origin struct {
 	Copied    bool // another relay sends mail that it also keeps
 	Forwarded bool // another relay sends mail that it may not keep
