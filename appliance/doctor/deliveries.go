@@ -193,10 +193,13 @@ func (f *findings) evicted(h HomeComputer, l *failedLog) {
 		if hook, exists := l.hooks[hash]; exists {
 			subject = "hook " + hook.Name
 		}
-		f.hint("ask the sender to resend the events of that time that your program lacks; to keep more, raise HOLDMAIL_PULL_LOG_MAX in "+h.Files.Settings+
+		when := "at " + loss.Oldest.Local().Format(time.DateTime)
+		if loss.Newest.After(loss.Oldest) {
+			when = "from " + loss.Oldest.Local().Format(time.DateTime) + " to " + loss.Newest.Local().Format(time.DateTime)
+		}
+		f.hint("ask the sender to resend the events of that time that your program lacks; to keep more, raise HOLDMAIL_PULL_LOG_MAX (--log-max) in "+h.Files.Settings+
 			", and run "+h.Restart+"; this hint ends a week after the last removal",
-			"%s: the log was full, and has removed failed deliveries, which cannot be replayed any more; they were received from %s to %s",
-			subject, loss.Oldest.Local().Format(time.DateTime), loss.Newest.Local().Format(time.DateTime))
+			"%s: the log was full, and has removed failed deliveries, which cannot be replayed any more; they were received %s", subject, when)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
@@ -16,16 +17,19 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 )
 
-// searchTimeout limits the search for an equal request, which may have to decrypt most of the log.
-const searchTimeout = 10 * time.Second
+const (
+	// searchTimeout limits the search for an equal request, which may have to decrypt most of the log.
+	searchTimeout = 10 * time.Second
+	// maxBodies is how many requests the search opens. A sensor may have sent thousands of one size.
+	maxBodies = 500
+)
 
-// checkEqual returns a question if a failed target of a delivery has accepted an equal request: one with the same hook,
-// method, path, query and body. Headers do not count, since a resend may have a new time, id and signature. A delivery with an
-// Event needs no check, because pull recognises its resends.
+// checkEqual returns a question if a target that has missed a delivery has accepted an equal request: one with the same hook,
+// method, path, query and body. Headers do not count, since a resend may have a new time, id and signature.
 func (s *server) checkEqual(stored history.Request) error {
 	e, hook := stored.Entry, s.hookOf(stored.Entry)
-	targets := withReplacements(failedTargets(e, hook), e, hook)
-	if e.Event != [32]byte{} || len(targets) == 0 {
+	targets := withReplacements(missedTargets(e, hook), e, hook)
+	if len(targets) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, searchTimeout)
@@ -40,41 +44,76 @@ func (s *server) checkEqual(stored history.Request) error {
 	return nil
 }
 
+// candidate is a delivery that looks like the one to replay, and that a target has had.
+type candidate struct {
+	number       uint64
+	sharesDigest bool // its request is equal
+	isAccepted   bool // otherwise a replay has overwritten its first result
+}
+
 // searchEqual returns the start of that question, or "".
 func (s *server) searchEqual(ctx context.Context, log deliverylog.Log, stored history.Request, targets []string) (question, error) {
-	e, selection := stored.Entry, history.Selection{Newest: math.MaxInt32}
+	e := stored.Entry
 	own, err := pull.Open(s.log.key, e, stored.Sealed)
 	if err != nil {
 		return "", err
 	}
+	candidates, isUnexplained, err := s.findCandidates(ctx, log, e, targets)
+	if err != nil {
+		return "", err
+	}
+	distance := func(c candidate) uint64 { return max(c.number, e.Number) - min(c.number, e.Number) }
+	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Compare(distance(a), distance(b)) })
+	var q question
+	if isUnexplained {
+		q = "The program has had an equal request, which is no longer in the log."
+	}
+	for i, c := range candidates {
+		isEqual := c.sharesDigest
+		if !isEqual && i < maxBodies {
+			if isEqual, err = s.hasSameContent(ctx, log, c.number, own.Request); err != nil {
+				return "", err
+			}
+		}
+		if isEqual && c.isAccepted {
+			return question(fmt.Sprintf("The program has accepted an equal request, with the id %d.", c.number)), nil
+		}
+		if isEqual {
+			q = question(fmt.Sprintf("The program may once have accepted an equal request, with the id %d.", c.number))
+		}
+	}
+	return q, nil
+}
+
+// findCandidates leaves out the deliveries that pull compares with e itself, because both have an Event. isUnexplained means
+// that e is marked for an earlier equal request that has left the log.
+func (s *server) findCandidates(ctx context.Context, log deliverylog.Log, e journal.Entry, targets []string) (all []candidate, isUnexplained bool, err error) {
+	selection := history.Selection{Newest: math.MaxInt32}
 	if s.hookOf(e).Name == e.Hook { // otherwise the log has the hook under several names
 		selection.Hook = e.Hook
 	}
-	// Known says that an earlier equal request was accepted or waited. Only that flag is left once the request has left the log.
-	isUnexplained := slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.Failed() && t.Known && !t.Chosen })
+	hasEvent := func(e journal.Entry) bool { return e.Event != [32]byte{} }
+	isUnexplained = !hasEvent(e) && slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.Failed() && t.Known && !t.Chosen })
 	for other, err := range log.List(ctx, selection) {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
-			return "", err
+			return nil, false, err
 		}
 		isAlike := other.HookHash == e.HookHash && other.Method == e.Method && other.Path == e.Path && other.Size == e.Size
-		if !isAlike || other.Number == e.Number {
+		isCompared := hasEvent(e) && hasEvent(other)
+		if !isAlike || isCompared || other.Number == e.Number {
 			continue
 		}
 		sharesDigest := slices.ContainsFunc(other.Digests, func(d [32]byte) bool { return slices.Contains(e.Digests, d) })
 		if sharesDigest && other.Number < e.Number {
 			isUnexplained = false
 		}
-		if !hasAccepted(other, targets) {
-			continue
-		}
-		if isEqual, err := s.hasContent(ctx, log, other, own.Request); err != nil || isEqual {
-			return question(fmt.Sprintf("The program has accepted an equal request, with the id %d.", other.Number)), err
+		results := slices.DeleteFunc(slices.Clone(other.Targets), func(t journal.Target) bool { return !slices.Contains(targets, t.To) })
+		isAccepted := slices.ContainsFunc(results, func(t journal.Target) bool { return t.State == journal.Accepted })
+		if isAccepted || slices.ContainsFunc(results, func(t journal.Target) bool { return t.Known && t.Chosen }) {
+			all = append(all, candidate{other.Number, sharesDigest, isAccepted})
 		}
 	}
-	if isUnexplained {
-		return "The program has had an equal request, which is no longer in the log.", nil
-	}
-	return "", nil
+	return all, isUnexplained, nil
 }
 
 // withReplacements adds the targets that a replay reaches in the place of failed ones that the hook no longer has.
@@ -94,18 +133,9 @@ func withReplacements(failed []string, e journal.Entry, hook pull.Hook) []string
 	return failed
 }
 
-// hasAccepted reports whether one of the targets has accepted a delivery, also if the owner has replayed it since.
-func hasAccepted(e journal.Entry, targets []string) bool {
-	return slices.ContainsFunc(e.Targets, func(t journal.Target) bool {
-		isRerun := t.Known && t.Chosen
-		hasHad := t.State == journal.Accepted || isRerun
-		return hasHad && slices.Contains(targets, t.To)
-	})
-}
-
-// hasContent reports whether a delivery has the query and the body of a request. Entry.Path may lack the end of a query.
-func (s *server) hasContent(ctx context.Context, log deliverylog.Log, e journal.Entry, r webhook.Request) (bool, error) {
-	found, err := log.Request(ctx, idsOf(e)[0])
+// hasSameContent reports whether a delivery has the query and the body of a request. Entry.Path may lack the end of a query.
+func (s *server) hasSameContent(ctx context.Context, log deliverylog.Log, number uint64, r webhook.Request) (bool, error) {
+	found, err := log.Request(ctx, strconv.FormatUint(number, 10))
 	if err != nil {
 		return false, err
 	}

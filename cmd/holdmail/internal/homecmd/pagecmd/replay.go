@@ -73,11 +73,11 @@ func (s *server) replayOwed(stored history.Request) ([]journal.Entry, error) {
 	return found, err
 }
 
-// replayAnyway replays a delivery to the targets that have failed for it, or to all if none has.
+// replayAnyway replays a delivery to the targets that have missed it. Without such a target, it replays to all.
 func (s *server) replayAnyway(stored history.Request) (found []journal.Entry, err error) {
 	e := stored.Entry
-	targets := failedTargets(e, s.hookOf(e))
-	hasOthers := slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return !t.Extra && !t.Failed() })
+	targets := missedTargets(e, s.hookOf(e))
+	hasOthers := slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return !t.Extra && !hasMissed(t) })
 	if len(targets) == 0 || !hasOthers {
 		targets = []string{""} // all its own
 	}
@@ -98,13 +98,15 @@ func (s *server) hookOf(e journal.Entry) pull.Hook {
 	return pull.Hook{Name: e.Hook}
 }
 
-// failedTargets returns the targets that have failed for a delivery, except those that only hook replay --to has named.
-func failedTargets(e journal.Entry, hook pull.Hook) (failed []string) {
+func hasMissed(t journal.Target) bool { return t.Failed() || t.State == journal.Dropped }
+
+// missedTargets returns the targets that have missed a delivery, except those that only hook replay --to has named.
+func missedTargets(e journal.Entry, hook pull.Hook) (missed []string) {
 	for _, t := range e.Targets {
 		isOwn := !t.Extra || slices.Contains(hook.To, t.To)
-		if isOwn && t.Failed() {
-			failed = append(failed, t.To)
+		if isOwn && hasMissed(t) {
+			missed = append(missed, t.To)
 		}
 	}
-	return failed
+	return missed
 }

@@ -169,7 +169,10 @@ func TestAReplayAsksFirstIfAFailedTargetHasAcceptedAnEqualRequest(t *testing.T) 
 		{"an earlier one", []sent{resend, failure}, 2, "the id 1."},
 		{"from before a new name", []sent{with(failure, func(s *sent) { s.hook, s.id = "old", idOf("site") }), resend}, 1, "the id 2."},
 		{"at the corrected target", []sent{with(failure, func(s *sent) { s.target.To = oldURL }), resend}, 1, "the id 2."},
-		{"replayed since", []sent{failure, with(resend, func(s *sent) { s.target = journal.Target{State: journal.Refused, Known: true, Chosen: true} })}, 1, "the id 2."},
+		{"replayed since", []sent{failure, with(resend, func(s *sent) { s.target = journal.Target{State: journal.Refused, Known: true, Chosen: true} })}, 1, "may once have accepted an equal request, with the id 2."},
+		{"dropped", []sent{with(failure, func(s *sent) { s.target.State = journal.Dropped }), resend}, 1, "the id 2."},
+		{"from before --repeats", []sent{resend, with(failure, func(s *sent) { s.event = 1 })}, 2, "the id 1."},
+		{"among many of its size", append(slices.Repeat([]sent{with(resend, func(s *sent) { s.body = "pay 8" })}, maxBodies), failure, resend), maxBodies + 1, "has accepted an equal"},
 		{"no longer in the log", []sent{with(failure, func(s *sent) { s.body = "pay 8" }), known}, 2, "no longer in the log"},
 		{"refused too", []sent{failure, known}, 2, ""},
 		{"another body", []sent{failure, with(resend, func(s *sent) { s.body = "pay 8" })}, 1, ""},
@@ -204,6 +207,7 @@ func TestAfterAYesOnlyTheFailedTargetsGetAReplay(t *testing.T) {
 	}{
 		{"equal requests", [3]journal.State{failed, accepted, failed}, 0, false, "/a /c"},
 		{"one event", [3]journal.State{accepted, failed, accepted}, 1, true, "/b"},
+		{"one was dropped", [3]journal.State{accepted, journal.Dropped, accepted}, 0, false, "/b"},
 		{"all failed", [3]journal.State{failed, failed, failed}, 0, true, "/a /b /c"},
 		{"none failed", [3]journal.State{accepted, accepted, accepted}, 0, false, "/a /b /c"},
 	} {
