@@ -49,7 +49,7 @@ func (j *Journal) noteEvictions(log boltfile.Tree, leaving [][]byte, now time.Ti
 	_ = losses.Write(folder) // a missing hint must not stop the deliveries
 }
 
-// deleteCovered deletes the failures that another delivery of their event covers, and the events that have none left.
+// deleteCovered deletes the failures that another delivery of their event covers, and each event that loses its last failure.
 func (j *Journal) deleteCovered(log boltfile.Tree, lost map[[32]byte][]failure, isLeaving map[uint64]bool) {
 	isWanted, c := j.hasEvent(maps.Keys(lost)), log.Cursor()
 	for key, record := c.First(); key != nil && len(lost) > 0; key, record = c.Next() {

@@ -109,7 +109,8 @@ func (s *server) findCandidates(ctx context.Context, log deliverylog.Log, e jour
 		}
 		results := slices.DeleteFunc(slices.Clone(other.Targets), func(t journal.Target) bool { return !slices.Contains(targets, t.To) })
 		isAccepted := slices.ContainsFunc(results, func(t journal.Target) bool { return t.State == journal.Accepted })
-		if isAccepted || slices.ContainsFunc(results, func(t journal.Target) bool { return t.Known && t.Chosen }) {
+		isRerun := slices.ContainsFunc(results, func(t journal.Target) bool { return t.Known && t.Chosen })
+		if isAccepted || isRerun {
 			all = append(all, candidate{other.Number, sharesDigest, isAccepted})
 		}
 	}

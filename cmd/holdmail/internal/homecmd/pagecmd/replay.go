@@ -57,7 +57,7 @@ func (s *server) replay(w http.ResponseWriter, r *http.Request) error {
 
 func idsOf(e journal.Entry) []string { return []string{strconv.FormatUint(e.Number, 10)} }
 
-// replayOwed replays a delivery to the targets that have not had its event. It returns a question if none is left, or if a
+// replayOwed replays a delivery to the targets that have not had its event. It returns a question if all have had it, or if a
 // failed one may have had the event from a resend that pull cannot recognise.
 func (s *server) replayOwed(stored history.Request) ([]journal.Entry, error) {
 	if errors.Is(s.flags.CheckPull(s.ctx, knowsOwed), errors.ErrUnsupported) {

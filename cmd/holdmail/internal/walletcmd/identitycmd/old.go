@@ -33,7 +33,7 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 			"If the relay must not learn that both addresses are yours, move the old identity file and its mail to another folder.")
 	}
 	network := wallet.NetworkOf(present, socks)
-	isHere := cli.IsGuided() || slices.ContainsFunc(relays, func(relay string) bool { return network.IsHere(ctx, relay) })
+	isHere := slices.ContainsFunc(relays, func(relay string) bool { return cli.IsGuided() || network.IsHere(ctx, relay) })
 	for _, old := range asides {
 		var responders map[string]transport.Responder
 		if isHere {
@@ -105,10 +105,11 @@ func adviceFor(old wallet.OldIdentity, present []string, responders map[string]t
 			lines = append(lines, fmt.Sprintf(unnoticed, relay, readAt(relay)))
 		}
 	}
-	if isTrial(old.DID()) {
+	if isTrial(old.DID()) || len(present) == 0 {
 		return lines
 	}
-	if len(present) == 0 || wallet.IsListed(theirs, present[0]) || transport.IsAtHome(present[0]) && !strings.HasPrefix(present[0], "https:") {
+	isOutOfReach := transport.IsAtHome(present[0]) && !strings.HasPrefix(present[0], "https:")
+	if wallet.IsListed(theirs, present[0]) || isOutOfReach {
 		return lines // it has been forwarded, or a relay cannot forward to the present one
 	}
 	for _, relay := range others {
