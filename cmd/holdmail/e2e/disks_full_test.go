@@ -158,7 +158,7 @@ func newScripts(t *testing.T, home string) (run func(script string) (said string
 	h, out, closed := pairedHome(t, nil), t.TempDir(), porttest.Closed(t)
 	h.relay.start(t)
 	friend := newPenPal(t).at(t, h.relay.URL)
-	if err := os.WriteFile(filepath.Join(out, "program"), []byte("#!/bin/sh\ncd "+out+"\n[ ! -e busy ] || exit 75\necho $(cat) >>got\n"), 0o700); err != nil {
+	if err := writeProgram(filepath.Join(out, "program"), []byte("#!/bin/sh\ncd "+out+"\n[ ! -e busy ] || exit 75\necho $(cat) >>got\n")); err != nil {
 		t.Fatal(err)
 	}
 	return func(script string) (string, int) {

@@ -76,3 +76,11 @@ func (p *process) alive(t testing.TB) {
 	default:
 	}
 }
+
+// writeProgram writes a file that can be run at once. A child that a parallel test forked meanwhile would hold it open
+// for writing until its exec, and running it would fail with "text file busy".
+func writeProgram(path string, content []byte) error {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	return os.WriteFile(path, content, 0o755)
+}

@@ -54,7 +54,7 @@ func TestTheBotOfTheDocsMissesNothingUnderKills(t *testing.T) {
 	r := startRelay(t)
 	p := newPenPal(t).at(t, r.URL, "--fallback", "http://127.0.0.1:"+freePort(t)) // each read exits with 75
 	handler := []byte("#!/bin/sh\ncat >>handled\n")
-	if err := cmp.Or(os.Symlink(tested, filepath.Join(p.home, "holdmail")), os.WriteFile(filepath.Join(p.home, "handle"), handler, 0o700)); err != nil {
+	if err := cmp.Or(os.Symlink(tested, filepath.Join(p.home, "holdmail")), writeProgram(filepath.Join(p.home, "handle"), handler)); err != nil {
 		t.Fatal(err)
 	}
 	deep := didcrypt.Basic("", p.DID, "", time.Now())

@@ -101,7 +101,7 @@ func newWorkshop(t testing.TB) *workshop {
 	w.changing = regexp.MustCompile(`\.new|\.incomplete|/\.local/share/|/lost\+found`) // unfinished, or nobody misses them
 	// The installer must believe that it is not root, and not change this machine.
 	for name, script := range map[string]string{"id": "#!/bin/sh\necho 1000\n", "systemctl": "#!/bin/sh\nexit 1\n"} {
-		if err := os.WriteFile(filepath.Join(w.tools, name), []byte(script), 0o700); err != nil {
+		if err := writeProgram(filepath.Join(w.tools, name), []byte(script)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -73,7 +73,7 @@ func TestTorCommandUsesTheServiceManager(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(place, "bin"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(place, "bin", "systemctl"), []byte(torManager), 0o755); err != nil {
+	if err := writeProgram(filepath.Join(place, "bin", "systemctl"), []byte(torManager)); err != nil {
 		t.Fatal(err)
 	}
 	port, socks := freePort(t), porttest.Closed(t)

@@ -74,7 +74,7 @@ func (h *household) newDesk(t testing.TB) *penPal {
 func webhookAtOnion(t *testing.T, h *household) {
 	desk := h.newDesk(t)
 	program := filepath.Join(desk.home, "program")
-	if err := os.WriteFile(program, []byte("#!/bin/sh\ncat >\"$0.got\"\n"), 0o755); err != nil {
+	if err := writeProgram(program, []byte("#!/bin/sh\ncat >\"$0.got\"\n")); err != nil {
 		t.Fatal(err)
 	}
 	hook, err := url.Parse(strings.TrimSpace(desk.must(t, "hook", "new", "door")))

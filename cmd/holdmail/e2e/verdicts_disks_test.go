@@ -27,7 +27,7 @@ func filesOnBadDisks() []unusableFile {
 		row("no mmap", toMap, refusing("mmap", "ENODEV")),
 		row("read-only", toWrite, func(t *testing.T) (string, func(string) []string) {
 			folder := mountTmpfs(t)
-			return folder, func(string) []string { command(t, "mount", "-o", "remount,ro", folder); return nil }
+			return folder, func(string) []string { faultdisk.MakeReadOnly(t, folder); return nil }
 		}),
 		row("full", toGrow, func(t *testing.T) (string, func(string) []string) {
 			folder := mountTmpfs(t)

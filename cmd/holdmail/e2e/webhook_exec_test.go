@@ -31,7 +31,7 @@ case $(wc -l <tries) in
 *) cat >work ;;
 esac
 `
-	if err := os.WriteFile(program+".new", []byte(script), 0o700); err != nil {
+	if err := writeProgram(program+".new", []byte(script)); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Rename(program+".new", program); err != nil {

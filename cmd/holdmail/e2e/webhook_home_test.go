@@ -27,7 +27,7 @@ func TestHookTestShowsWhatBecameOfItsEvent(t *testing.T) {
 	h.command = func() *exec.Cmd { return h.holdmail(tested, "pull", "--relay", h.relay.URL) }
 	script, secret, body := filepath.Join(h.Dir, "deploy"), filepath.Join(h.Dir, "secret"), filepath.Join(h.Dir, "body")
 	for path, text := range map[string]string{script: "#!/bin/sh\ngrep -q good || { echo no room >&2; exit 2; }\n", secret: "s3cret", body: "good"} {
-		if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
+		if err := writeProgram(path, []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}

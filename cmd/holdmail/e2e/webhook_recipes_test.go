@@ -105,7 +105,7 @@ func TestRecipeForAProgram(t *testing.T) {
 	r := readRecipe(t, "A program that runs once per event")
 	site, program := filepath.Join(t.TempDir(), "site"), filepath.Join(t.TempDir(), "on-push")
 	source := strings.ReplaceAll(r.block(t, "#!/bin/sh"), "/home/ann/site", site)
-	if err := os.WriteFile(program, []byte(source), 0o700); err != nil {
+	if err := writeProgram(program, []byte(source)); err != nil {
 		t.Fatal(err)
 	}
 	origin := t.TempDir()

@@ -25,7 +25,10 @@ import (
 func newExec(t testing.TB, script string, timeout time.Duration) (*program.Exec, *bytes.Buffer) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "program")
-	if err := os.WriteFile(path, []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+	syscall.ForkLock.RLock() // a child of a parallel test would inherit the open file: "text file busy"
+	err := os.WriteFile(path, []byte("#!/bin/sh\n"+script), 0o700)
+	syscall.ForkLock.RUnlock()
+	if err != nil {
 		t.Fatal(err)
 	}
 	log := &bytes.Buffer{}

@@ -28,13 +28,24 @@ func Mount(t testing.TB, args ...string) string {
 	return dir
 }
 
-// unmount waits until the disk is free: the kernel closes the files of a process, and releases a loop device, a
-// little later.
+// MakeReadOnly remounts the disk at dir read-only.
+func MakeReadOnly(t testing.TB, dir string) {
+	t.Helper()
+	onceFree(t, "remounting "+dir, func() error { return unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, "") })
+}
+
 func unmount(t testing.TB, dir string) {
 	t.Helper()
+	onceFree(t, "unmounting "+dir, func() error { return unix.Unmount(dir, 0) })
+}
+
+// onceFree repeats a call that needs a disk without open files. The kernel closes the files of a process, and releases
+// a loop device, a little later. A child of a parallel test also holds a copy of each file between fork and exec.
+func onceFree(t testing.TB, what string, call func() error) {
+	t.Helper()
 	poll.Until(t, time.Minute, func() (bool, string) {
-		err := unix.Unmount(dir, 0)
-		return err == nil, fmt.Sprintf("unmounting %s: %v", dir, err)
+		err := call()
+		return err == nil, fmt.Sprintf("%s: %v", what, err)
 	})
 }
 
