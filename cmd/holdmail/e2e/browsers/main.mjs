@@ -13,6 +13,7 @@ import puppeteer from 'puppeteer-core';
 const [executablePath, ...preferences] = process.argv.slice(2);
 const isFirefox = executablePath.includes('firefox');
 const timeout = 180_000;
+const maxClicks = 20;
 const [socksHost, socksPort] = process.env.SOCKS?.split(':') ?? [];
 const browser = await puppeteer.launch({
   executablePath,
@@ -41,6 +42,32 @@ let page = await browser.newPage();
 /** @type {string[]} */
 const exceptions = [];
 
+/**
+ * Runs in the page, and keeps a click from it unless all of the click hits the target.
+ * @param {Element} target
+ */
+function guardClick(target) {
+  const ended = new AbortController();
+  let hasMissed = false;
+  for (const type of ['pointerdown', 'mousedown', 'pointerup', 'mouseup', 'click']) {
+    target.ownerDocument.addEventListener(type, (event) => {
+      hasMissed ||= !event.composedPath().includes(target);
+      if (hasMissed) {
+        event.preventDefault();
+        event.stopImmediatePropagation();
+      } else if (type === 'click') {
+        ended.abort(); // the target may click another element
+      }
+    }, { capture: true, signal: ended.signal });
+  }
+  return {
+    end() {
+      ended.abort();
+      return !hasMissed;
+    },
+  };
+}
+
 /** @type {Record<string, (...args: string[]) => Promise<unknown>>} */
 const tasks = {
   // open replaces the tab, because a page with a draft asks before it is left.
@@ -52,7 +79,22 @@ const tasks = {
     page.on('dialog', (dialog) => dialog.type() === 'confirm' && dialog.accept());
     await page.goto(url);
   },
-  click: (selector) => page.click(selector),
+  // click aims again if the page has moved or replaced the element, because the mouse knows only a point.
+  async click(selector) {
+    for (let i = 0; i < maxClicks; i++) {
+      const target = await page.$(selector);
+      if (!target) throw new Error('no such element');
+      const guard = await target.evaluateHandle(guardClick);
+      const hasClicked = await target.click().then(() => true, async (error) => {
+        if (await target.evaluate((element) => element.isConnected)) throw error;
+        return false;
+      });
+      const hasHit = await guard.evaluate(({ end }) => end());
+      await Promise.all([target.dispose(), guard.dispose()]);
+      if (hasClicked && hasHit) return;
+    }
+    throw new Error('each click has hit another element');
+  },
   type: (text) => page.keyboard.type(text),
   press: (key) => page.keyboard.press(/** @type {import('puppeteer-core').KeyInput} */ (key)),
   choose: async (...paths) => (await page.waitForSelector('input[type=file]'))?.uploadFile(...paths),
