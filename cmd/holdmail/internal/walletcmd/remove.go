@@ -64,9 +64,6 @@ func (r Remove) Run(ctx context.Context) error {
 	if incomplete != nil && len(ids) == 0 {
 		return incomplete
 	}
-	if err := r.OlderThan.Guard(ctx, fmt.Sprintf("removes the messages (%d)", len(ids))); err != nil {
-		return cli.Interrupted(ctx, err)
-	}
 	removed, err := p.Relay.Remove(ctx, p.Owner, ids)
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, err))
