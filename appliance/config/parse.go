@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -136,8 +137,8 @@ func (s setting) refusal(text string) error {
 // warnings returns what there is to say about a given text that set has just accepted. The doubts about a line of a file
 // are reported with that file.
 func (s setting) warnings(text string, inFile bool) (all []string) {
-	if doubt := s.doubt(text); doubt != nil && !inFile {
-		all = append(all, doubt.Error())
+	if doubt := s.storedDoubt(text); doubt != "" && !inFile {
+		all = append(all, doubt)
 	}
 	if s.warn != nil {
 		if warning := s.warn(text); warning != "" {
@@ -147,12 +148,24 @@ func (s setting) warnings(text string, inFile bool) (all []string) {
 	return all
 }
 
-// doubt returns an error if a text that set has accepted is probably a typo. For a stored setting that is a warning.
+// doubt returns an error if a text that set has accepted is probably a typo.
 func (s setting) doubt(text string) error {
 	if cause := s.cause(text); cause != nil {
 		return fmt.Errorf("%s is %.200q: %w", s, s.shown(text), cause)
 	}
 	return nil
+}
+
+// storedDoubt returns the doubt about a text with which the relay starts all the same, or "".
+func (s setting) storedDoubt(text string) string {
+	doubt := s.doubt(text)
+	switch {
+	case doubt == nil:
+		return ""
+	case errors.Is(doubt, spelling.ErrMonths):
+		return doubt.Error() + "; until then it counts as months"
+	}
+	return doubt.Error()
 }
 
 func (p parser) cause(text string) error {
@@ -195,27 +208,27 @@ func duration(field *time.Duration, unit, max time.Duration) parser {
 		})
 }
 
-// unclearLifetime matches a number that may be meant as days, or with m as months.
-var unclearLifetime = lazy.Regexp(`^\s*\+?([\d.]+)\s*(m?)\s*$`)
-
-// lifetime is like duration, for the time after which messages are deleted.
+// lifetime is like duration, for the time after which messages are deleted. An m that may mean months counts as months.
 func lifetime(field *time.Duration, unit time.Duration) parser {
-	p := duration(field, unit, century)
-	p.warn = func(text string) string {
-		const format = "so messages are deleted after %s %s: write days as in 30d or 365d; if you mean it, write %[1]s%[3]s"
-		if *field >= time.Hour {
+	plain := duration(field, unit, century)
+	return parser{
+		want: plain.want,
+		set: func(text string) bool {
+			text, _ = spelling.UnambiguousAge(text) // check reports it
+			return plain.set(text)
+		},
+		check: func(text string) error {
+			_, err := spelling.UnambiguousAge(text)
+			return cmp.Or(err, plain.check(text))
+		},
+		warn: func(text string) string {
+			// A setting in milliseconds has the unit in its name.
+			if n, bare := parseDigits(strings.TrimSpace(text)); bare && unit == time.Second && *field < time.Hour {
+				return fmt.Sprintf("so messages are deleted after %d seconds: write days as in 30d or 365d; if you mean it, write %[1]ds", n)
+			}
 			return ""
-		}
-		switch found := unclearLifetime().FindStringSubmatch(text); {
-		case found == nil:
-		case found[2] == "m":
-			return fmt.Sprintf(format, found[1], "minutes", "min")
-		case unit == time.Second: // a setting in milliseconds has the unit in its name
-			return fmt.Sprintf(format, found[1], "seconds", "s")
-		}
-		return ""
+		},
 	}
-	return p
 }
 
 // size accepts a size from min to max bytes.

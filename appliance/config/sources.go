@@ -114,8 +114,8 @@ func (s Sources) merge() merged {
 		i := slices.Index(knownNames().variables, e.Name)
 		known := i >= 0
 		if known && e.Value != "" && table()[i].set(e.Value) {
-			if doubt := table()[i].doubt(e.Value); doubt != nil {
-				problem(e.Line, doubt.Error())
+			if doubt := table()[i].storedDoubt(e.Value); doubt != "" {
+				problem(e.Line, doubt)
 			}
 		}
 		if !IsPath(e.Name) && (known || !authoritiesPattern().MatchString(e.Name)) {

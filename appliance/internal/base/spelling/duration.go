@@ -28,7 +28,7 @@ func Duration(text string, bare time.Duration) (time.Duration, error) {
 	case err != nil:
 		return 0, err
 	case a.unit == "M":
-		return 0, errors.New("the unit M is ambiguous: write m for minutes, and days in place of months")
+		return 0, errors.New("the unit M is ambiguous: write min for minutes, and days in place of months")
 	case a.unit == "" && rest == "" && bare > 0:
 		n, err := a.times(int64(bare))
 		return time.Duration(n), err

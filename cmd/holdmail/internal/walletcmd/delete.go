@@ -20,13 +20,13 @@ import (
 // Delete removes messages from the mail folder of an identity.
 type Delete struct {
 	Numbers   []wallet.Number `arg:"" optional:"" name:"number" help:"The numbers that \"holdmail read\" has printed with the messages."`
-	OlderThan wallet.Age      `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown or not opened stay, and so does the outbox."`
+	OlderThan cli.Age         `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown or not opened stay, and so does the outbox."`
 	wallet.MailFlags
 	wallet.ContactsFlag
 }
 
 func (d Delete) Validate() error {
-	if (len(d.Numbers) > 0) == (d.OlderThan.Age > 0) {
+	if (len(d.Numbers) > 0) == (d.OlderThan > 0) {
 		return errors.New("want either the numbers of messages, or --older-than")
 	}
 	return nil
@@ -47,12 +47,12 @@ func (d Delete) Run(ctx context.Context) error {
 		return err
 	}
 	folder.Prune()
-	end := time.Now().Add(-time.Duration(d.OlderThan.Age))
+	end := time.Now().Add(-time.Duration(d.OlderThan))
 	book, _ := d.ReadBook() // a message that needs a contact's keys then does not open
 	opener := wallet.OfflineOpener(owner, folder, book)
 	entries, err := d.choose(ctx, opener, end)
 	if err == nil {
-		err = d.guard(ctx, len(entries))
+		err = d.GuardNumbers(ctx, "deletes message "+strings.ReplaceAll(strings.Trim(fmt.Sprint(d.Numbers), "[]"), " ", ", "), d.Numbers...)
 	}
 	if err != nil {
 		return cli.Interrupted(ctx, err)
@@ -62,19 +62,11 @@ func (d Delete) Run(ctx context.Context) error {
 		return cli.Temporary(inbox.ErrNotDeleted)
 	}
 	copies := 0
-	if err == nil && d.OlderThan.Age > 0 {
+	if err == nil && d.OlderThan > 0 {
 		copies, err = sent.In(string(folder)).DeleteBefore(ctx, end, wallet.SecretsOf(owner))
 	}
 	_, unprinted := fmt.Printf("%d deleted\n", messages+copies)
 	return cli.Interrupted(ctx, cmp.Or(err, unprinted))
-}
-
-// guard gives a person time to stop what looks like a slip. count is the number of the chosen messages.
-func (d Delete) guard(ctx context.Context, count int) error {
-	if d.OlderThan.Age > 0 {
-		return d.OlderThan.Guard(ctx, fmt.Sprintf("deletes the messages (%d) and your copies", count))
-	}
-	return d.GuardNumbers(ctx, "deletes message "+strings.ReplaceAll(strings.Trim(fmt.Sprint(d.Numbers), "[]"), " ", ", "), d.Numbers...)
 }
 
 // choose returns the entries with the numbers, or else those that have arrived before end and have opened or are emptied.

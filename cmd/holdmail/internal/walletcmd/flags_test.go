@@ -10,11 +10,16 @@ import (
 
 type commands struct {
 	Remove Remove `cmd:""`
+	Delete Delete `cmd:""`
 }
 
 func TestCommandLines(t *testing.T) {
 	for _, tt := range []struct{ line, want string }{
 		{"remove --older-than 7d", ""},
+		{"remove --older-than 6m", "write 6min or 180d"},
+		{"delete --older-than 1m15d", "write 1min15d or 45d"},
+		{"delete --older-than 6min", ""},
+		{"delete --older-than 1h30m", ""},
 		{"remove https://a.example", "either the ids"},
 		{"remove id --all", "either the ids"},
 		{"remove --all --older-than 7d", "either the ids"},

@@ -31,7 +31,7 @@ func (r Remove) ids() []string {
 
 func (r Remove) Validate() error {
 	ways := 0
-	for _, chosen := range []bool{len(r.ids()) > 0, r.All, r.OlderThan.Age > 0} {
+	for _, chosen := range []bool{len(r.ids()) > 0, r.All, r.OlderThan > 0} {
 		if chosen {
 			ways++
 		}

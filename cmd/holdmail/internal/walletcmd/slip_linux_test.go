@@ -41,7 +41,7 @@ func identityWithMail(t *testing.T, name string, count int, shown int64) inbox.I
 }
 
 func TestAPersonHasTenSecondsToStopASlip(t *testing.T) {
-	const inTime, tooLate = 9 * time.Second, 11 * time.Second
+	const inTime = 9 * time.Second
 	for _, tt := range []struct {
 		line    string
 		piped   bool
@@ -49,12 +49,6 @@ func TestAPersonHasTenSecondsToStopASlip(t *testing.T) {
 		warning string
 		left    int
 	}{
-		{"delete --older-than 6m", false, inTime, "m means minutes", 2},
-		{"delete --older-than 1m15d", false, inTime, "m means minutes", 2},
-		{"delete --older-than 6m", false, tooLate, "m means minutes", 0},
-		{"delete --older-than 6m", true, inTime, "", 0},
-		{"delete --older-than 6min", false, inTime, "", 0},
-		{"delete --older-than 1h30m", false, inTime, "", 0},
 		{"delete 2 1", false, inTime, "identity-old-1.json", 2},
 		{"delete 1", true, inTime, "", 1},
 		{"delete 2", false, inTime, "", 1},

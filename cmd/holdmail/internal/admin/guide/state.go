@@ -141,6 +141,7 @@ func (s state) given(name string) (value string) {
 // and the limits from there.
 func (s *state) addOutsideSettings(inForce []control.Setting) {
 	parse := func(text, bareUnit string) time.Duration {
+		text, _ = config.UnambiguousAge(text) // the relay takes months
 		var d config.Duration
 		if d.UnmarshalText([]byte(text)) != nil {
 			_ = d.UnmarshalText([]byte(text + bareUnit)) // the relay has accepted it

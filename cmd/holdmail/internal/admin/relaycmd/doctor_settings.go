@@ -26,10 +26,24 @@ func settingsOfRunning(ctx context.Context, s relaycli.RelaySocket, socket strin
 		if own, err := cli.DefaultFile("", "holdmail.env"); err == nil && relay.How() != status.Container {
 			relay.File = own
 		}
-		return relay, nil
+		return relay, monthsOutside(running)
 	}
 	all, stuck := unlessStuck("the files that the settings name", func() []doctor.Finding { return checkSettings(ctx, relay, running) })
-	return relay, append(all, stuck...)
+	return relay, slices.Concat(all, stuck, monthsOutside(running))
+}
+
+// monthsOutside returns the lifetimes such as 6m that a relay has from its flags or its environment.
+func monthsOutside(running control.Settings) (all []doctor.Finding) {
+	for _, s := range running.Values {
+		isOutside := s.From == config.FromFlag || s.From == config.FromEnvironment
+		if _, ambiguous := config.UnambiguousAge(s.Value); ambiguous == nil || !isOutside {
+			continue
+		}
+		if err := config.CheckEntered(s.Name, s.Value); err != nil { // a timeout keeps its minutes
+			all = append(all, doctor.Finding{Text: err.Error() + "; until then it counts as months", Do: "correct that in the relay's " + s.From + ", and restart the relay"})
+		}
+	}
+	return all
 }
 
 // checkSettings compares the settings file of a relay with the settings that are in force.

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
 	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -105,5 +106,16 @@ func TestDoctorWaitsForADiskAsLongAsTheRelay(t *testing.T) {
 	want, err := os.ReadFile("../../../../../appliance/testdata/read_limit.txt")
 	if err != nil || readLimit.String()+"\n" != string(want) {
 		t.Errorf("the limit is %v, but the relay has %q (%v)", readLimit, want, err)
+	}
+}
+
+func TestDoctorReportsMonthsInTheEnvironmentOfTheRelay(t *testing.T) {
+	found := monthsOutside(control.Settings{Values: []control.Setting{
+		{Name: "HOLDMAIL_HOOK_TTL", Value: "6m", From: config.FromEnvironment},
+		{Name: "HOLDMAIL_ROUTE_TIMEOUT", Value: "6m", From: config.FromFlag},
+		{Name: "HOLDMAIL_OWNER_TTL", Value: "6m", From: "holdmail.env: line 1"}, // the check of the file reports it
+	}})
+	if len(found) != 1 || !strings.Contains(found[0].Text, "HOLDMAIL_HOOK_TTL") || !strings.Contains(found[0].Text, "6min or 180d") {
+		t.Errorf("got %v, want one finding about HOLDMAIL_HOOK_TTL with both spellings", found)
 	}
 }

@@ -35,13 +35,26 @@ type Pull struct {
 	Timeout   config.Duration `default:"60s" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request, unless its hook has a --timeout; the default is ${default}."`
 	TryFor    config.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long to retry a delivery while its program fails, or answers with a status such as 404 or 500; the default is ${default}. After that the delivery stays in the log for holdmail hook replay. 0 means no retries."`
 	LogMax    config.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. The oldest deliveries are removed first, except deliveries that wait for a program."`
-	LogDays   config.Days     `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
+	LogDays   logAge          `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
 	LedgerMax config.Size     `placeholder:"SIZE" default:"32mb" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger, which remembers the deliveries that a program has had, so that none runs twice. Each takes about 130 bytes; the default is ${default}."`
 	AlertURL  string          `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. Keep this URL secret."`
 	Once      bool            `help:"Fetch what waits at the relay, pass it to the programs, and exit."`
 	Offline   bool            `hidden:"" help:"Only hand over what waits on this computer."`
 
 	only []uint64 // is as in pull.Pull
+}
+
+// logAge is the value of --log-days. An m that may mean months counts as months, so that a service with that setting starts.
+type logAge struct {
+	days      config.Days
+	ambiguous error // why the command line may not have the value
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (a *logAge) UnmarshalText(text []byte) error {
+	age, ambiguous := config.UnambiguousAge(string(text))
+	a.ambiguous = ambiguous
+	return a.days.UnmarshalText([]byte(age))
 }
 
 func (c Pull) Validate() error {
@@ -52,7 +65,9 @@ func (c Pull) Validate() error {
 		return errors.New("--timeout: want a duration above 0, such as 60s")
 	case c.LogMax < 1<<20:
 		return errors.New("--log-max: want at least 1048576 bytes")
-	case c.LogDays <= 0 || c.LogDays > config.Days(3650*24*time.Hour):
+	case c.LogDays.ambiguous != nil && c.Typed(settings.LogDaysVariable):
+		return fmt.Errorf("--log-days: %w", c.LogDays.ambiguous)
+	case c.LogDays.days <= 0 || c.LogDays.days > config.Days(3650*24*time.Hour):
 		return errors.New("--log-days: want a duration above 0 and up to 3650 days")
 	case c.LedgerMax < 64<<10:
 		return errors.New("--ledger-max: want at least 65536 bytes")
@@ -208,7 +223,7 @@ func (c Pull) openJournal(computer home.Computer) (*journal.Journal, error) {
 	if err := durable.MakeFolder(computer.State); err != nil {
 		return nil, err
 	}
-	limits := journal.Limits{LedgerBytes: int64(c.LedgerMax), LogBytes: int64(c.LogMax), LogAge: time.Duration(c.LogDays), MaxAge: time.Duration(c.MaxAge)}
+	limits := journal.Limits{LedgerBytes: int64(c.LedgerMax), LogBytes: int64(c.LogMax), LogAge: time.Duration(c.LogDays.days), MaxAge: time.Duration(c.MaxAge)}
 	if c.Offline { // it adds no delivery, and the pull that has filled the journal may have had other flags
 		limits.LedgerBytes, limits.LogBytes, limits.LogAge = math.MaxInt64, math.MaxInt64, math.MaxInt64
 	}

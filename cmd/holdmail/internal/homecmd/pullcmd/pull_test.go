@@ -1,6 +1,7 @@
 package pullcmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,6 +24,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
 // pairedHome returns the flags and the key of a paired computer with one hook.
@@ -76,7 +78,7 @@ func TestPullOnceHandsOverADelivery(t *testing.T) {
 	defer program.Close()
 
 	f.Relay, f.State = relay.URL, filepath.Join(f.State, "new", "state")
-	c := Pull{Flags: f, targetFlags: targetFlags{To: program.URL + "/in/{hook}"}, Timeout: config.Duration(time.Minute), LogMax: 1 << 20, LogDays: 7, LedgerMax: 1 << 20, Once: true}
+	c := Pull{Flags: f, targetFlags: targetFlags{To: program.URL + "/in/{hook}"}, Timeout: config.Duration(time.Minute), LogMax: 1 << 20, LogDays: logAge{days: 7}, LedgerMax: 1 << 20, Once: true}
 	if err := os.WriteFile(f.Hooks, []byte("app secret-id\nshop other-id to=http://shop..lan\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -203,7 +205,7 @@ func startPull(t *testing.T, f home.Flags) (c Pull, stop func()) {
 	}))
 	t.Cleanup(relay.Close)
 	f.Relay = relay.URL
-	c = Pull{Flags: f, targetFlags: targetFlags{To: relay.URL}, Timeout: config.Duration(time.Minute), LogMax: 1 << 20, LogDays: 7, LedgerMax: 1 << 20}
+	c = Pull{Flags: f, targetFlags: targetFlags{To: relay.URL}, Timeout: config.Duration(time.Minute), LogMax: 1 << 20, LogDays: logAge{days: 7}, LedgerMax: 1 << 20}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- c.Run(ctx) }()
@@ -232,5 +234,41 @@ func TestASecondPullDoesNotWaitForOneWithoutASocket(t *testing.T) {
 	stop()
 	if isRunning(f.State) {
 		t.Error("pull counts as running after its end, so the next one would not wait for a command")
+	}
+}
+
+func TestALogAgeThatMayMeanMonthsIsRefusedAsAFlagAndMonthsAsASetting(t *testing.T) {
+	const advice = "write 6min or 180d"
+	for _, source := range []string{"flag", "file", "environment"} {
+		t.Run(source, func(t *testing.T) {
+			t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+			args := []string{"--relay", "https://relay.example", "--timeout", "6m", "--max-age", "6m"}
+			switch source {
+			case "flag":
+				args = append(args, "--log-days", "6m")
+			case "environment":
+				t.Setenv(settings.LogDaysVariable, "6m")
+			case "file":
+				file, err := settings.Settings{}.SettingsFile()
+				if err := cmp.Or(err, os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(settings.LogDaysVariable+"=6m\n"), 0o600)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			var c Pull
+			var err error
+			said := stderrOf(t, func() { err = cli.Parse(&c, args...) })
+			if source == "flag" {
+				if !strings.Contains(fmt.Sprint(err), advice) {
+					t.Errorf("got %v, want an error with %q", err, advice)
+				}
+				return
+			}
+			if got := time.Duration(c.LogDays.days); err != nil || got != 180*24*time.Hour || !strings.Contains(said, advice) {
+				t.Errorf("got %v, %v and the warning %q; want 180 days and %q", got, err, said, advice)
+			}
+			if time.Duration(c.Timeout) != 6*time.Minute || time.Duration(c.MaxAge) != 6*time.Minute {
+				t.Errorf("--timeout and --max-age are %v and %v, want six minutes", c.Timeout, c.MaxAge)
+			}
+		})
 	}
 }

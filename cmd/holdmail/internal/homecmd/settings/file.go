@@ -130,6 +130,9 @@ func (f *settingsFile) take(e config.Entry) {
 }
 
 func (f *settingsFile) checkValue(e config.Entry) error {
+	if _, err := config.UnambiguousAge(e.Value); err != nil && e.Name == LogDaysVariable {
+		f.note(f.errorAt(e, fmt.Errorf("%w; until then it counts as months", err)), false)
+	}
 	flag := f.flags[e.Name]
 	switch {
 	case isProxy(e.Name):

@@ -21,12 +21,13 @@ import (
 // ownPrefix starts the variables that stand for flags of these commands.
 const ownPrefix = "HOLDMAIL_PULL_"
 
-// The variables that some commands read without a flag for them.
+// The variables that some commands read or check without a flag for them.
 const (
-	RelayVariable = ownPrefix + "RELAY"
-	KeyVariable   = ownPrefix + "KEY"
-	SocksVariable = ownPrefix + "SOCKS"
-	alertVariable = "HOLDMAIL_ALERT_URL"
+	RelayVariable   = ownPrefix + "RELAY"
+	KeyVariable     = ownPrefix + "KEY"
+	SocksVariable   = ownPrefix + "SOCKS"
+	LogDaysVariable = ownPrefix + "LOG_DAYS"
+	alertVariable   = "HOLDMAIL_ALERT_URL"
 )
 
 // Settings is part of each command of the home computer. It finds the files of a user, and makes the command use the

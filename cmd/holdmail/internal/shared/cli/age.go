@@ -14,16 +14,19 @@ import (
 
 const day = 24 * time.Hour
 
-// Age is how long ago something happened. As a flag, it is a duration above 0.
+// Age is how long ago something happened. As a flag, it is a duration above 0 whose m cannot mean months.
 type Age time.Duration
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (a *Age) UnmarshalText(text []byte) error {
+	if _, err := config.UnambiguousAge(string(text)); err != nil {
+		return err
+	}
 	if err := (*config.Duration)(a).UnmarshalText(text); err != nil {
 		return withDays(err, string(text))
 	}
 	if *a <= 0 {
-		return errors.New("want a number above 0 with the unit s, m, h or d, such as 12h or 7d")
+		return errors.New("want a number above 0 with the unit s, min, h or d, such as 12h or 7d")
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ type OwnerFlags struct {
 	Identity    string      `placeholder:"FILE" help:"Identity file; the default is ${folder}identity.json."`
 	Audience    *string     `placeholder:"URL" relay:"" help:"Public URL of the relay. Your proof of identity is then valid only there, and the command fails if another relay answers."`
 	Archive     bool        `help:"Use the archive at the relay instead of the mailbox."`
-	OlderThan   Age         `placeholder:"AGE" help:"Only messages that arrived longer ago than this, such as 12h or 7d."`
+	OlderThan   cli.Age     `placeholder:"AGE" help:"Only messages that arrived longer ago than this, such as 12h or 7d."`
 	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of the relay's answer; the default is ${default}. For mailbox show, the limit applies to each message."`
 	MaxMessages int         `placeholder:"NUMBER" default:"${maxMessages=10000}" help:"How many messages to accept at once; the default is ${default}. It stops a hostile relay from sending messages endlessly."`
 }
@@ -76,8 +76,8 @@ func (f OwnerFlags) Pickup(ctx context.Context, owner *identity.Identity) (p pic
 	if f.Audience != nil {
 		p.Relay.Audience = cli.AudienceAt(ctx, p.Relay, *f.Audience)
 	}
-	if f.OlderThan.Age > 0 {
-		p.Before = time.Now().Add(-time.Duration(f.OlderThan.Age))
+	if f.OlderThan > 0 {
+		p.Before = time.Now().Add(-time.Duration(f.OlderThan))
 	}
 	return p, nil
 }

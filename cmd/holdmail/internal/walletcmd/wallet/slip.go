@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/lazy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
@@ -26,30 +24,6 @@ func offerToStop(ctx context.Context, warning string) error {
 	cli.Warn("%s", warning)
 	cli.Tell("going on in %.0f seconds; press Ctrl-C to stop", slipWait.Seconds())
 	return transport.Sleep(ctx, slipWait)
-}
-
-// Age is an age that remembers its spelling.
-type Age struct {
-	cli.Age
-	text string
-}
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (a *Age) UnmarshalText(text []byte) error {
-	a.text = strings.TrimSpace(string(text))
-	return a.Age.UnmarshalText(text)
-}
-
-// bareM matches an age whose m may be meant as months: 6m and 1m15d, but not 6min or 1h30m.
-var bareM = lazy.Regexp(`^\PL*m(\PL+[dDwW].*)?$`)
-
-// Guard calls offerToStop if the age may be meant as months. action says what the command does, such as "deletes the messages".
-func (a Age) Guard(ctx context.Context, action string) error {
-	if !bareM().MatchString(a.text) {
-		return nil
-	}
-	return offerToStop(ctx, fmt.Sprintf("m means minutes, not months: this %s that are older than %s; a month is 30d",
-		action, strings.Replace(a.text, "m", "min", 1)))
 }
 
 // GuardNumbers calls offerToStop if the flags name no mail, and the user may have seen one of the numbers at an identity
