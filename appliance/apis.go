@@ -79,6 +79,7 @@ func (a *Appliance) newMailbox(budgets *admission.Admission) *mailbox.Service {
 		MaxRecipients: a.config.MaxRecipients,
 		Waiters:       a.waiters,
 		Recent:        a.newRecent(),
+		Receipts:      a.stores.Receipts,
 		Charge:        budgets.ChargeRest,
 		Arrived:       a.notifications.MailArrived,
 		Fetched:       a.notifications.OnFetch(),

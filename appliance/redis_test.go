@@ -80,3 +80,41 @@ func TestRedisAtMaxmemoryIsFullAndDoesNotFail(t *testing.T) {
 		t.Errorf("store = %+v with the problems %q, want full memory and store-full", s.Store, got)
 	}
 }
+
+func TestRelaysOnOneRedisShareReceiptsAndDiscards(t *testing.T) {
+	first := newUpload(t, "redis")
+	second := &upload{t: t, config: testConfig(t), owner: first.owner}
+	second.config.Engine, second.config.RedisURL = "redis", first.config.RedisURL
+	second.start()
+	defer second.stop()
+	first.sends("part 1")
+	second.receipt = first.receipt
+	second.sends("part 2")
+	first.discard()
+	second.wantLost()
+	second.sends("part 1", "part 2", "message")
+	first.wantMail(3)
+}
+
+func TestARedisThatGoesBackEndsTheReceipts(t *testing.T) {
+	for name, lose := range map[string]func(*testing.T, *redistest.Server){
+		"emptied": func(t *testing.T, s *redistest.Server) { s.Do(t, "FLUSHALL") },
+		"restarted": func(t *testing.T, s *redistest.Server) {
+			s.Kill(t)
+			s.Start(t)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			u := newUpload(t, "redis")
+			u.sends("part 1")
+			u.redis.Do(t, "CONFIG", "SET", "appendonly", "no") // a restart returns to this moment
+			u.sends("part 2")
+			lose(t, u.redis)
+			waitUntil(t, "the relay is ready", func() bool { return u.client().Health(t.Context()) == nil })
+			u.wantLost()
+			left := len(u.mail())
+			u.sends("part 1", "part 2", "message")
+			u.wantMail(left + 3)
+		})
+	}
+}

@@ -56,6 +56,7 @@ func TestAPageCanReadTheHeadersThatTheClientsRead(t *testing.T) {
 	exposed := strings.Split(w.Header().Get("Access-Control-Expose-Headers"), ", ")
 
 	read := headersThatClientsRead(t)
+	read["Holdmail-Receipt"] = "the script of the form"
 	delete(read, "Content-Type")                  // a page can always read it
 	delete(read, "Access-Control-Expose-Headers") // doctor knows a relay by the list itself, which no wallet needs
 	if got := slices.Sorted(maps.Keys(read)); !slices.Equal(got, exposed) {

@@ -47,7 +47,7 @@ var parts = []part{{
 }, {
 	name: "subjects",
 	packages: below("appliance/", "mailbox/... auth owners request dispatch/... outbound services notify/subscription "+
-		"webhook/queue openpayload/... internal/losses/... internal/relay/natloop internal/turnedaway"),
+		"webhook/queue openpayload/... internal/losses/... internal/receipts internal/relay/natloop internal/turnedaway"),
 	mayImport: "storage foundations",
 }, {
 	name:      "clients",

@@ -52,9 +52,10 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 		Archive bool   `json:"archive,omitempty"`
 		Losses  bool   `json:"losses,omitempty"`
 		Peek    bool   `json:"peek,omitempty"`
+		IDsOnly bool   `json:"idsOnly,omitempty"`
 		After   string `json:"after,omitempty"`
 		Next    bool   `json:"next,omitempty"`
-	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.After, c.spare != nil})
+	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.Discard, c.After, c.spare != nil})
 	if err != nil {
 		return err
 	}
@@ -162,7 +163,8 @@ func (c *Client) removeWith(ctx context.Context, p Proof, ids []string) (removed
 		Proof
 		IDs     []string `json:"ids"`
 		Archive bool     `json:"archive,omitempty"`
-	}{p, ids, c.Archive}, &answer)
+		Discard bool     `json:"discard,omitempty"`
+	}{p, ids, c.Archive, c.Discard}, &answer)
 	return answer.Removed, err
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/parts"
+	"github.com/holdmail/holdmail/appliance/internal/receipts"
 	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/storage"
@@ -42,7 +43,7 @@ var ErrNoOwner = errors.New(verdict.NoOwner + ": it has no valid signing key")
 // The error is
 // ErrNotEnvelope if packed is not a valid envelope, ErrNoOwner if it could never be fetched,
 // ErrNotKept if this relay keeps mail for none of the DIDs, membudget.ErrBusy if the request's
-// reservation cannot grow enough to parse it, or an error of Charge, Confirm, Policies.Decide or Store.AddAll.
+// reservation cannot grow enough to parse it, or an error of Charge, Confirm, Receipts, Policies.Decide or Store.AddAll.
 func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (ids []string, err error) {
 	owners, err := recipientsOf(packed, s.MaxRecipients, request.FromContext(ctx).Memory)
 	if err != nil {
@@ -65,6 +66,9 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 	for i, owner := range owners {
 		mailboxes[i] = string(owner)
 	}
+	if e, ok := receipts.ExchangeOf(ctx); ok && s.Receipts != nil {
+		return s.depositWithReceipt(ctx, packed, labels, mailboxes, e)
+	}
 	if ids, done, err := s.depositOrdinary(ctx, packed, labels, mailboxes); done {
 		return ids, err
 	}
@@ -72,6 +76,11 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 	if err != nil {
 		return nil, err
 	}
+	return s.depositCopies(ctx, packed, accepted)
+}
+
+// depositCopies stores the copies of an envelope that are no repeats, and returns an id for each mailbox.
+func (s *Service) depositCopies(ctx context.Context, packed []byte, accepted []copies) (ids []string, err error) {
 	var fresh []copies
 	ids, err = s.Recent.deposit(ctx, packed, accepted, func(ctx context.Context, missing []copies) ([]string, error) {
 		fresh = missing

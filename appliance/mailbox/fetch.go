@@ -31,6 +31,11 @@ func (s *Service) FetchArchive(ctx context.Context, owner did.ID, after string) 
 
 // Remove deletes messages of the owner, as Store.Remove does.
 func (s *Service) Remove(ctx context.Context, owner did.ID, ids []string) (removed int, err error) {
+	return s.removing(ctx, owner, string(owner), func() (int, error) { return s.removeWithFormer(ctx, owner, ids) })
+}
+
+// removeWithFormer deletes messages that have arrived under the present or the former name of a mailbox.
+func (s *Service) removeWithFormer(ctx context.Context, owner did.ID, ids []string) (removed int, err error) {
 	removed, err = s.Store.Remove(ctx, string(owner), ids)
 	if former := owner.Former(); former != "" && err == nil && removed < len(ids) {
 		more, err := s.Store.Remove(ctx, string(former), ids)
@@ -41,7 +46,8 @@ func (s *Service) Remove(ctx context.Context, owner did.ID, ids []string) (remov
 
 // RemoveArchived deletes messages from the owner's archive, as Store.Remove does.
 func (s *Service) RemoveArchived(ctx context.Context, owner did.ID, ids []string) (removed int, err error) {
-	return s.Store.Remove(ctx, ArchiveOf(string(owner)), ids)
+	name := ArchiveOf(string(owner))
+	return s.removing(ctx, owner, name, func() (int, error) { return s.Store.Remove(ctx, name, ids) })
 }
 
 // fetchWithFormer yields the messages that arrived under the former name of a mailbox, and then those that arrived

@@ -12,6 +12,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/receipts"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -47,9 +48,10 @@ type Store interface {
 // DID.
 type Service struct {
 	Store         Store
-	MaxRecipients int      // an envelope may have this many
-	Waiters       *Waiters // nil makes Await return at once
-	Recent        *Recent  // nil stores a repeated envelope again
+	MaxRecipients int            // an envelope may have this many
+	Waiters       *Waiters       // nil makes Await return at once
+	Recent        *Recent        // nil stores a repeated envelope again
+	Receipts      *receipts.Book // nil gives and checks no receipts for parts
 	// Charge, if not nil, is called before a deposit is stored, with the number of bytes that it
 	// has cost until then. A later call for the same deposit includes the earlier ones. An error
 	// of Charge refuses the deposit.

@@ -65,6 +65,7 @@ func recentKeyOf(digest [sha256.Size]byte, c copies) recentKey {
 	}
 	h.Write(c.job)
 	h.Write(c.deadLetter)
+	h.Write(c.epoch)
 	return recentKey(h.Sum(nil))
 }
 

@@ -79,16 +79,25 @@ func (s *Store) LostBefore(ctx context.Context) (time.Time, error) {
 		return time.Time{}, err
 	}
 	if !s.keepsAll(s.server.Load()) {
-		c, err := s.connect(ctx)
-		if err != nil {
+		if _, err := s.RunID(ctx); err != nil {
 			return time.Time{}, err
-		}
-		defer s.release(c)
-		if _, err := s.inspect(c); err != nil {
-			return time.Time{}, s.explain(err)
 		}
 	}
 	s.lastLoss.mu.Lock()
 	defer s.lastLoss.mu.Unlock()
 	return s.lastLoss.at, nil
+}
+
+// RunID asks the server for a text that differs after each restart and each failover. It may also change without them.
+func (s *Store) RunID(ctx context.Context) (string, error) {
+	if err := s.checkOpen("looking for a restart"); err != nil {
+		return "", err
+	}
+	c, err := s.connect(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer s.release(c)
+	found, err := s.inspect(c)
+	return found.runID, s.explain(err)
 }

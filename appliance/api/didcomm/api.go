@@ -23,6 +23,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/ingress/source"
 	"github.com/holdmail/holdmail/appliance/internal/posting"
+	"github.com/holdmail/holdmail/appliance/internal/receipts"
 	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/notify/subscription"
@@ -198,6 +199,7 @@ func (a *API) Rules() []api.Rule {
 		{Is: mailbox.ErrNotEnvelope, Answer: api.Error{Status: http.StatusBadRequest}},
 		{Is: mailbox.ErrNoOwner, Answer: api.Error{Status: http.StatusBadRequest, Message: mailbox.ErrNoOwner.Error()}},
 		{Is: mailbox.ErrNotKept, Answer: api.Error{Status: http.StatusForbidden, Message: mailbox.ErrNotKept.Error()}},
+		{Is: receipts.ErrLost, Answer: api.Error{Status: http.StatusPreconditionFailed, Message: receipts.ErrLost.Error()}},
 		{Is: did.ErrNotDID, Answer: api.Error{Status: http.StatusBadRequest, Message: verdict.NotBareDID}},
 		{Is: auth.ErrChallenge, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrChallenge.Error()}},
 		{Is: auth.ErrAudience, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrAudience.Error()}},

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -57,10 +58,13 @@ func (a *API) messages(r *http.Request, q query) iter.Seq2[storage.Message, erro
 		fetch = a.Mailbox.FetchArchive
 	}
 	ctx := r.Context()
-	if q.peek {
+	if q.peek || q.idsOnly {
 		ctx = mailbox.AsPeek(ctx)
 	}
 	messages := fetch(ctx, q.owner, q.page.after)
+	if q.idsOnly {
+		messages = withoutBodies(messages)
+	}
 	if q.page.wait == 0 {
 		return messages
 	}
@@ -70,6 +74,18 @@ func (a *API) messages(r *http.Request, q query) iter.Seq2[storage.Message, erro
 			return err
 		})
 	})
+}
+
+// withoutBodies yields messages with empty bodies.
+func withoutBodies(messages iter.Seq2[storage.Message, error]) iter.Seq2[storage.Message, error] {
+	return func(yield func(storage.Message, error) bool) {
+		for m, err := range messages {
+			m.Body = strings.NewReader("")
+			if !yield(m, err) {
+				return
+			}
+		}
+	}
 }
 
 // checkedFirst yields messages if check returns nil, and otherwise its error. It calls
@@ -96,6 +112,7 @@ type query struct {
 	next    bool // the client requests a challenge for its next call
 	archive bool // the client requests its archive, which it cannot wait for
 	peek    bool // the mail stays unread
+	idsOnly bool // the client needs no envelopes
 	losses  bool // the client requests the counts of its losses
 }
 
@@ -119,6 +136,9 @@ func (a *API) readQuery(r *http.Request) (q query, err error) {
 		return query{}, err
 	}
 	if q.peek, err = parseBool(s.peek, "peek"); err != nil {
+		return query{}, err
+	}
+	if q.idsOnly, err = parseBool(s.idsOnly, "idsOnly"); err != nil {
 		return query{}, err
 	}
 	if q.archive {

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/internal/receipts"
 )
 
 // remove deletes messages of the client.
@@ -24,6 +25,10 @@ func (a *API) remove(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	discard, err := parseBool(s.discard, "discard")
+	if err != nil {
+		return err
+	}
 	owner, err := a.Verifier.Verify(r.Context(), redeemed)
 	if err != nil {
 		return err
@@ -32,7 +37,11 @@ func (a *API) remove(w http.ResponseWriter, r *http.Request) error {
 	if archive {
 		remove = a.Mailbox.RemoveArchived
 	}
-	removed, err := remove(r.Context(), owner, ids)
+	ctx := r.Context()
+	if discard {
+		ctx = receipts.AsDiscard(ctx)
+	}
+	removed, err := remove(ctx, owner, ids)
 	if err != nil {
 		return err
 	}

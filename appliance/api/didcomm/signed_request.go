@@ -40,9 +40,9 @@ type signedRequest struct {
 	signature          jsontext.Value
 	audience, next     jsontext.Value
 	archive            jsontext.Value // a fetch and a remove read it
-	ids                jsontext.Value // a remove reads them
+	ids, discard       jsontext.Value // a remove reads them
 	wait, limit, after jsontext.Value // a fetch reads them
-	peek               jsontext.Value // a fetch reads it
+	peek, idsOnly      jsontext.Value // a fetch reads them
 	losses             jsontext.Value // a fetch and a report read it
 	endpoint, message  jsontext.Value // a delivery reads them
 	url, code          jsontext.Value // a notify reads them
@@ -103,8 +103,8 @@ func parseSigned(body []byte) (s signedRequest, err error) {
 	members := map[string]*jsontext.Value{
 		"did": &s.did, "challenge": &s.challenge, "signature": &s.signature,
 		"audience": &s.audience, "next": &s.next,
-		"archive": &s.archive, "ids": &s.ids,
-		"wait": &s.wait, "limit": &s.limit, "after": &s.after, "losses": &s.losses, "peek": &s.peek,
+		"archive": &s.archive, "ids": &s.ids, "discard": &s.discard,
+		"wait": &s.wait, "limit": &s.limit, "after": &s.after, "losses": &s.losses, "peek": &s.peek, "idsOnly": &s.idsOnly,
 		"endpoint": &s.endpoint, "message": &s.message,
 		"url": &s.url, "code": &s.code,
 		"policy": &s.policy, "constraints": &s.constraints, "revision": &s.revision,

@@ -52,6 +52,9 @@ func OpenWithClock(ctx context.Context, c config.Config, log *slog.Logger, machi
 	if err != nil {
 		return Stores{}, err
 	}
+	if err := opened.Receipts.Start(ctx); err != nil {
+		log.Warn("the store has refused a write", "cause", err) // the first part repeats it
+	}
 	opened.clock = machine
 	return opened.watched(c), nil
 }

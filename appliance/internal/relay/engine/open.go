@@ -9,6 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
 	"github.com/holdmail/holdmail/appliance/internal/losses"
+	"github.com/holdmail/holdmail/appliance/internal/receipts"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -39,10 +40,15 @@ func openMemory(_ config.Config, options bolt.Options) (Stores, error) {
 }
 
 func boltStores(s *bolt.Store) Stores {
+	position := func() (uint64, error) {
+		envelope, _, err := s.Transfer().Newest()
+		return envelope, err
+	}
 	return Stores{
 		Mailbox:       s.Mailbox(),
 		Challenges:    s.Challenges(),
 		Rows:          s.Rows(),
+		Receipts:      receipts.OfFile(s.Rows(), position),
 		Webhooks:      func(c storage.Computer) (queue.Store, queue.Registry) { return s.Hooks().Of(c), nil },
 		RemoveExpired: both(s.Mailbox().RemoveExpired, s.Hooks().RemoveExpired),
 		Figures:       s,
@@ -75,6 +81,7 @@ func redisStores(s *redis.Store) Stores {
 		Ordinary:   s.Mailbox(),
 		Challenges: s.Challenges(),
 		Rows:       s.Rows(),
+		Receipts:   receipts.OfServer(s.Rows(), s.RunID),
 		Webhooks: func(c storage.Computer) (queue.Store, queue.Registry) {
 			return s.Hooks().Of(c), s.Hooks().Of(c).Registry()
 		},

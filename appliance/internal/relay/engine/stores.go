@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/dispatch"
 	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/appliance/internal/receipts"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/webhook/queue"
 	"github.com/holdmail/holdmail/storage"
@@ -32,6 +33,7 @@ type Stores struct {
 	ParcelRows    storage.Rows                                         // the same rows, for the messages of OpenPayload
 	Webhooks      func(storage.Computer) (queue.Store, queue.Registry) // the registry is nil for an engine that serves one relay
 	RemoveExpired func(context.Context) error                          // removes expired mail and webhook deliveries
+	Receipts      *receipts.Book
 	Figures       Reporter
 	File          Copier           // nil for an engine without a file
 	Peers         *redis.Peers     // nil for an engine that serves one relay

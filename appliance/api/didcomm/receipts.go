@@ -1,0 +1,24 @@
+package didcomm
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/holdmail/holdmail/appliance/internal/parts"
+	"github.com/holdmail/holdmail/appliance/internal/receipts"
+)
+
+// receiptHeader has the receipt in the response to a part, and in the sender's next request.
+const receiptHeader = "Holdmail-Receipt"
+
+// withReceipts returns the context for the deposit of an envelope. In it the mailbox checks the receipt of the request,
+// and puts the receipt for a part into the response.
+func withReceipts(w http.ResponseWriter, r *http.Request, packed []byte) context.Context {
+	e := receipts.Exchange{Shown: r.Header.Get(receiptHeader)}
+	if parts.Is(packed) {
+		e.Give = func(receipt string) { w.Header().Set(receiptHeader, receipt) }
+	} else if e.Shown == "" {
+		return r.Context()
+	}
+	return receipts.WithExchange(r.Context(), e)
+}
