@@ -38,3 +38,15 @@ func TestMailboxShowListsMoreThanOneAnswerOfAFetch(t *testing.T) {
 	}
 	bob.fails(t, 1, "raise --max-answer", "mailbox", "show", "--max-answer", "10kb")
 }
+
+func TestRemoveTakesMoreThanOneAnswerOfAFetch(t *testing.T) {
+	t.Parallel()
+	r := startRelay(t)
+	bob := newPenPal(t).at(t, r.URL)
+	for _, which := range []string{"--all", "--older-than=0.001s"} {
+		bob.getsBacklog(t, r, "letter", 5, 20_000)
+		if said := bob.must(t, "remove", which, "--max-answer", "10kb"); said != "5 removed\n" {
+			t.Errorf("remove %s said %q, want 5 removed", which, said)
+		}
+	}
+}

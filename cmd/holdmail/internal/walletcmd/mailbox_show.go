@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
@@ -23,23 +24,27 @@ type MailboxShow struct {
 	wallet.OwnerFlags `set:"maxMessages=10000000"`
 }
 
-// Run prints one line for each message, and leaves them at the relay. It then warns of losses. It holds one
-// message at a time, so only that needs a size limit.
+// Run prints one line for each message, and leaves them at the relay. It then warns of losses.
 func (s MailboxShow) Run(ctx context.Context) error {
 	p, err := s.Open(ctx)
 	if err != nil {
 		return err
 	}
-	p.Leave, p.Relay.Peek = true, true
-	// Only one message is in memory at a time, so the limit applies to that and not to the answer.
-	p.Relay.MaxEnvelope = p.Relay.MaxAnswer
-	p.Relay.MaxAnswer = math.MaxInt64 - 1
+	onlyList(&p)
 	p.Store = messageList{os.Stdout, p.Owner.DID()}
 	var losses status.Losses
 	p.Relay = p.Relay.WithLosses(func(l status.Losses) { losses = l })
 	err = p.Run(ctx)
 	wallet.WarnOfLosses("this relay", losses)
 	return wallet.ExplainFetch(cli.Interrupted(ctx, err), "")
+}
+
+// onlyList prepares p for a Store that keeps no envelope. The mail stays unread at the relay. One message is in memory
+// at a time, so the size limit applies to that and not to the answer.
+func onlyList(p *pickup.Pickup) {
+	p.Leave, p.Relay.Peek = true, true
+	p.Relay.MaxEnvelope = p.Relay.MaxAnswer
+	p.Relay.MaxAnswer = math.MaxInt64 - 1
 }
 
 // messageList is a pickup.Store that prints what is known of a message, and does not keep it.

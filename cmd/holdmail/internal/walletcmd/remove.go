@@ -55,9 +55,10 @@ func (r Remove) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.Relay.Discard = true
 	var incomplete error
 	if len(ids) == 0 {
-		p.Leave, p.Relay.Peek = true, true
+		onlyList(&p)
 		p.Store = (*idList)(&ids)
 		incomplete = wallet.ExplainFetch(cli.Interrupted(ctx, p.Run(ctx)), "remove")
 	}
