@@ -2,7 +2,6 @@ package walletcmd
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -33,13 +32,13 @@ type contactAdd struct {
 }
 
 // Run saves the contact. It prints nothing to standard output.
-func (a contactAdd) Run(ctx context.Context) error {
+func (a contactAdd) Run() error {
 	if contacts.IsDID(a.Name) {
 		return fmt.Errorf("%s is not a name: the name comes first, as in holdmail contact add NAME DID", displayname.Quote(a.Name))
 	}
-	id, err := a.address(ctx)
+	id, err := a.address()
 	if err != nil {
-		return cli.Interrupted(ctx, err)
+		return err
 	}
 	c, err := contacts.New(a.Name, id, a.Private)
 	if err != nil {
@@ -63,17 +62,13 @@ func (a contactAdd) Run(ctx context.Context) error {
 }
 
 // address returns the DID that the argument names: by itself, or as the proved sender of a message.
-func (a contactAdd) address(ctx context.Context) (did.ID, error) {
+func (a contactAdd) address() (did.ID, error) {
 	number, ok := wallet.ParseNumber(a.DID)
 	if !ok {
 		return cli.ParseDID(a.DID)
 	}
 	l, err := wallet.CorrespondentFlags{MailFlags: a.MailFlags, ContactsFlag: a.ContactsFlag}.ProvedLetter(wallet.Number(number))
-	if err != nil {
-		return "", err
-	}
-	action := fmt.Sprintf("gives the name %s to the sender of message %d", displayname.Quote(a.Name), number)
-	return l.From, a.GuardNumbers(ctx, action, wallet.Number(number))
+	return l.From, err
 }
 
 // report says what follows from the change, beyond the contact's new line.

@@ -51,9 +51,6 @@ func (d Delete) Run(ctx context.Context) error {
 	book, _ := d.ReadBook() // a message that needs a contact's keys then does not open
 	opener := wallet.OfflineOpener(owner, folder, book)
 	entries, err := d.choose(ctx, opener, end)
-	if err == nil {
-		err = d.GuardNumbers(ctx, "deletes message "+strings.ReplaceAll(strings.Trim(fmt.Sprint(d.Numbers), "[]"), " ", ", "), d.Numbers...)
-	}
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}
@@ -73,7 +70,7 @@ func (d Delete) Run(ctx context.Context) error {
 func (d Delete) choose(ctx context.Context, opener *letter.Opener, end time.Time) (chosen []inbox.Entry, err error) {
 	folder := opener.Inbox
 	if len(d.Numbers) > 0 {
-		return wallet.Numbered(folder, d.Numbers...)
+		return d.Numbered(folder, d.Numbers...)
 	}
 	seen, err := folder.Seen()
 	var spared []string

@@ -49,7 +49,7 @@ type Inbox string
 
 // Entry is one envelope of an Inbox.
 type Entry struct {
-	Number  int    // from 1, in the order in which the entries were first shown
+	Number  int    // from 1, in the order in which the entries were first shown here or in a sibling
 	ID      string // derived from the bytes of the envelope
 	Path    string // of its file
 	SeenAt  string // the path that its file has once it was shown
@@ -88,7 +88,7 @@ func (in Inbox) SeenIf(wanted func(Entry) bool) ([]Entry, error) {
 	recorded, _ := in.recorded() // without it, each entry has the time of its file
 	for i, e := range entries {
 		entries[i].SeenAt = e.Path
-		if arrived, err := time.Parse(time.RFC3339Nano, recorded.arrivals[e.ID]); err == nil {
+		if arrived, err := time.Parse(time.RFC3339Nano, recorded.lines[e.ID].arrived); err == nil {
 			entries[i].Arrived = arrived
 		}
 	}
@@ -205,18 +205,22 @@ func (in Inbox) number(ctx context.Context, waiting []Entry, show func(Entry) er
 	if err != nil {
 		return nil, err
 	}
+	highest, next := max(known.highest, in.highestOfSiblings()), 0
 	for _, e := range waiting {
 		if known.has(e.ID) { // a copy, or it was fetched again before its acknowledgement
 			err = durable.Remove(e.Path)
 		} else {
-			e.Number = known.highest + 1
+			if next <= highest {
+				next = in.reserve(highest)
+			}
+			e.Number = next
 			e.SeenAt = in.path(seenFolder, e.seenName())
 			if err = show(e); err == nil {
 				err = durable.Rename(e.Path, e.SeenAt)
 			}
 			switch {
 			case err == nil:
-				known.highest++
+				highest = next
 				moved = append(moved, e)
 			case errors.Is(err, ErrLater):
 				err = nil

@@ -21,12 +21,17 @@ const recordFile = "shown"
 
 // record is the content of recordFile. The files of its entries may be gone.
 type record struct {
-	arrivals map[string]string // by the id of the entry; a time may be missing or cut off
-	highest  int               // number
+	lines   map[string]recordLine // by the id of the entry
+	highest int                   // number
+}
+
+type recordLine struct {
+	number  int
+	arrived string // may be missing or cut off
 }
 
 func (r record) has(id string) bool {
-	_, ok := r.arrivals[id]
+	_, ok := r.lines[id]
 	return ok
 }
 
@@ -37,11 +42,11 @@ func (in Inbox) recorded() (record, error) {
 		err = nil
 	}
 	text := string(saved)
-	r := record{arrivals: make(map[string]string, strings.Count(text, "\n"))}
+	r := record{lines: make(map[string]recordLine, strings.Count(text, "\n"))}
 	for line := range strings.Lines(text) {
 		name, arrived, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if e, ok := parseSeen(name); ok {
-			r.arrivals[e.ID], r.highest = arrived, max(r.highest, e.Number)
+			r.lines[e.ID], r.highest = recordLine{e.Number, arrived}, max(r.highest, e.Number)
 		}
 	}
 	return r, err
@@ -58,24 +63,38 @@ func (in Inbox) history() (r record, unrecorded []Entry, err error) {
 		return !r.has(e.ID)
 	})
 	for _, e := range unrecorded {
-		r.arrivals[e.ID] = ""
+		r.lines[e.ID] = recordLine{number: e.Number}
 	}
 	return r, unrecorded, err
 }
 
-// Highest returns the highest number that an entry has ever had, or 0.
-func (in Inbox) Highest() (int, error) {
+// IDs returns the id of each entry that was ever shown, by its number.
+func (in Inbox) IDs() (map[int]string, error) {
 	r, _, err := in.history()
-	return r.highest, err
+	ids := make(map[int]string, len(r.lines))
+	for id, line := range r.lines {
+		ids[line.number] = id
+	}
+	return ids, err
 }
 
-// LastShown returns when a new entry was last shown, or the zero time.
-func (in Inbox) LastShown() time.Time {
-	stat, err := os.Stat(in.path(recordFile))
-	if err != nil {
-		return time.Time{}
+// Highest returns the highest number that an entry has ever had, or 0. The entries of the siblings count too, unless one
+// has had a number of this inbox: the numbers of the two are then not one sequence.
+func (in Inbox) Highest() (int, error) {
+	own, _, err := in.history()
+	highest := own.highest
+	for _, sibling := range in.Siblings() {
+		ids, _ := sibling.IDs() // nobody has seen a number in a folder that cannot be read
+		for _, line := range own.lines {
+			if _, shared := ids[line.number]; shared {
+				return own.highest, err
+			}
+		}
+		for number := range ids {
+			highest = max(highest, number)
+		}
 	}
-	return stat.ModTime()
+	return highest, err
 }
 
 // record adds entries of seen/ to recordFile. It first makes their move durable: one
@@ -92,9 +111,7 @@ func (in Inbox) record(entries []Entry) error {
 	if err != nil {
 		return err
 	}
-	if len(lines) > 0 { // on Windows, even an empty write may change LastShown
-		_, err = f.Write(lines)
-	}
+	_, err = f.Write(lines)
 	return cmp.Or(err, f.Close())
 }
 

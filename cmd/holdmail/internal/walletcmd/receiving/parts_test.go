@@ -128,7 +128,7 @@ func (r *reader) wantEmpty(t *testing.T) {
 
 func (r *reader) delete(t *testing.T, numbers ...wallet.Number) {
 	t.Helper()
-	entries, err := wallet.Numbered(inbox.Inbox(r.mail()), numbers...)
+	entries, err := wallet.MailFlags{}.Numbered(inbox.Inbox(r.mail()), numbers...)
 	must(t, err)
 	_, err = wallet.OfflineOpener(r.Identity, inbox.Inbox(r.mail()), contacts.Book{}).Delete(t.Context(), entries)
 	must(t, err)

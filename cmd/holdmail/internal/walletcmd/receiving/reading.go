@@ -137,18 +137,18 @@ func (r Reading) earlier(folder inbox.Inbox) ([]inbox.Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.choose(seen)
+	return r.choose(folder, seen)
 }
 
 // choose is like earlier for a list of messages.
-func (r Reading) choose(seen []inbox.Entry) (chosen []inbox.Entry, err error) {
+func (r Reading) choose(folder inbox.Inbox, seen []inbox.Entry) (chosen []inbox.Entry, err error) {
 	if r.All {
 		return seen, nil
 	}
 	for _, number := range r.Numbers {
 		i := slices.IndexFunc(seen, func(e inbox.Entry) bool { return e.Number == number })
 		if i < 0 {
-			return nil, fmt.Errorf("no message has the number %d", number)
+			return nil, cmp.Or(r.ErrElsewhere(folder, number, r.Numbers), fmt.Errorf("no message has the number %d", number))
 		}
 		chosen = append(chosen, seen[i])
 	}

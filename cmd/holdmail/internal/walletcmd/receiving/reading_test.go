@@ -34,7 +34,7 @@ func TestEarlierMessagesThatReadChooses(t *testing.T) {
 		{"a deleted message", Reading{Numbers: []int{1, 2}}, nil, "no message has the number 2"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			chosen, err := tt.read.choose(seen)
+			chosen, err := tt.read.choose(inbox.Inbox(t.TempDir()), seen)
 			wallettest.WantError(t, err, tt.err)
 			var got []int
 			for _, e := range chosen {

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"runtime/debug"
 	"strings"
@@ -84,10 +83,6 @@ func (r Reply) Run(ctx context.Context) error {
 	}
 	to, err := r.writer().SenderOf(l)
 	if err != nil {
-		return err
-	}
-	action := fmt.Sprintf("writes to %s, the sender of message %d", cmp.Or(to.Name, string(to.DID)), r.Number)
-	if err := r.GuardNumbers(ctx, action, r.Number); err != nil {
 		return err
 	}
 	thread := r.writer().BeginReply(l, to)

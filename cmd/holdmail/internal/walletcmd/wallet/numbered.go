@@ -1,6 +1,7 @@
 package wallet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -39,16 +40,24 @@ func ParseNumber(text string) (number int, ok bool) {
 	return int(n), err == nil
 }
 
-// Numbered returns the entries with these numbers, each once, or an error if one is missing.
-func Numbered(folder inbox.Inbox, numbers ...Number) ([]inbox.Entry, error) {
-	seen, err := folder.SeenIf(func(e inbox.Entry) bool { return slices.Contains(numbers, Number(e.Number)) })
+// Numbered returns the entries with these numbers, each once, or an error if one is missing or may mean another message.
+func (f MailFlags) Numbered(folder inbox.Inbox, wanted ...Number) ([]inbox.Entry, error) {
+	var numbers []int
+	for _, number := range wanted {
+		numbers = append(numbers, int(number))
+	}
+	seen, err := folder.SeenIf(func(e inbox.Entry) bool { return slices.Contains(numbers, e.Number) })
 	if err != nil {
 		return nil, err
 	}
 	for _, number := range numbers {
-		if !slices.ContainsFunc(seen, func(e inbox.Entry) bool { return Number(e.Number) == number }) {
-			return nil, fmt.Errorf("no message has the number %d in %s: \"holdmail read --all\" prints the numbers, and needs the same --identity and --mail as this command", number, folder)
+		if !slices.ContainsFunc(seen, func(e inbox.Entry) bool { return e.Number == number }) {
+			return nil, cmp.Or(f.ErrElsewhere(folder, number, numbers),
+				fmt.Errorf("no message has the number %d in %s: \"holdmail read --all\" prints the numbers, and needs the same --identity and --mail as this command", number, folder))
 		}
+	}
+	if err := f.checkUnique(folder, seen, numbers); err != nil {
+		return nil, err
 	}
 	return seen, nil
 }
@@ -70,7 +79,7 @@ func (f CorrespondentFlags) ProvedLetter(number Number) (letter.Letter, error) {
 	if err != nil {
 		return letter.Letter{}, err
 	}
-	seen, err := Numbered(folder, number)
+	seen, err := f.Numbered(folder, number)
 	if err != nil {
 		return letter.Letter{}, err
 	}
