@@ -28,6 +28,17 @@ func (a *Appliance) form() api.Handler {
 	}.Serve
 }
 
+// roomOfSender returns a function for the bytes that one sender may leave in the mailbox of an owner.
+func (a *Appliance) roomOfSender() func(owner did.ID) int64 {
+	shares := engine.Options(a.config, a.log).Shares
+	return func(owner did.ID) int64 {
+		if a.owners != nil && a.owners.Names(owner) {
+			return min(shares.ListedMailbox.Bytes, shares.Source.Bytes)
+		}
+		return min(shares.SourceMailbox.Bytes, shares.Source.Bytes)
+	}
+}
+
 // lifetimeFor returns how long this relay keeps the DIDComm mail of an owner, unless a policy shortens that.
 func (a *Appliance) lifetimeFor(owner did.ID) time.Duration {
 	if a.config.OwnerTTL != 0 && a.owners != nil && a.owners.Names(owner) {

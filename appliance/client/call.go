@@ -44,7 +44,7 @@ func (c *Client) open(ctx context.Context, r request) (*answer, error) {
 		timer.Stop()
 		return nil, err
 	}
-	a := &answer{ctx: ctx, body: res.Body, timer: timer, max: r.maxAnswer, left: r.maxAnswer}
+	a := &answer{ctx: ctx, header: res.Header, body: res.Body, timer: timer, max: r.maxAnswer, left: r.maxAnswer}
 	if res.StatusCode != http.StatusOK {
 		defer a.Close()
 		return nil, readError(res)
@@ -98,6 +98,7 @@ const maxRead = 32 << 10
 
 // answer reads the body of an answer, up to max bytes.
 type answer struct {
+	header    http.Header
 	ctx       context.Context // the call's context, which has the cause of an error
 	body      io.ReadCloser
 	timer     *idle.Timer

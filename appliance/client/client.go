@@ -80,6 +80,7 @@ type Client struct {
 	proxied  bool          // calls go through a SOCKS proxy
 	selftest bool          // every call is marked as part of a self-test
 	losses   *lossReceiver // set by WithLosses; a pointer, so that clients stay comparable
+	saved    *savedMail    // set by WithSaved
 	spare    *spare        // set by Eager
 }
 

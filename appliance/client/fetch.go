@@ -48,14 +48,15 @@ type Message struct {
 func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save func(Message) error) error {
 	r, err := jsonRequest("/api/v1/messages/fetch", struct {
 		Proof
-		Wait    int64  `json:"wait,omitempty"`
-		Archive bool   `json:"archive,omitempty"`
-		Losses  bool   `json:"losses,omitempty"`
-		Peek    bool   `json:"peek,omitempty"`
-		IDsOnly bool   `json:"idsOnly,omitempty"`
-		After   string `json:"after,omitempty"`
-		Next    bool   `json:"next,omitempty"`
-	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.Discard, c.After, c.spare != nil})
+		Wait    int64    `json:"wait,omitempty"`
+		Archive bool     `json:"archive,omitempty"`
+		Losses  bool     `json:"losses,omitempty"`
+		Peek    bool     `json:"peek,omitempty"`
+		IDsOnly bool     `json:"idsOnly,omitempty"`
+		After   string   `json:"after,omitempty"`
+		Next    bool     `json:"next,omitempty"`
+		Saved   []string `json:"saved,omitzero"`
+	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.Discard, c.After, c.spare != nil, c.saved.member()})
 	if err != nil {
 		return err
 	}
@@ -66,6 +67,7 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 		return err
 	}
 	defer answer.Close()
+	c.saved.receive(answer.header)
 	mail, end := reported(ctx, answer, false, -1)
 	defer end()
 	var offered json.RawMessage
@@ -90,9 +92,10 @@ func (c *Client) MarkRead(ctx context.Context, owner *identity.Identity, after s
 func (c *Client) markReadWith(ctx context.Context, p Proof, after string) error {
 	r, err := jsonRequest("/api/v1/messages/fetch", struct {
 		Proof
-		After string `json:"after,omitempty"`
-		Limit int    `json:"limit"`
-	}{p, after, 1})
+		After string   `json:"after,omitempty"`
+		Limit int      `json:"limit"`
+		Saved []string `json:"saved,omitzero"`
+	}{p, after, 1, c.saved.member()})
 	if err != nil {
 		return err
 	}

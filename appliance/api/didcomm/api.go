@@ -94,6 +94,8 @@ type API struct {
 	Services Services
 	// Losses, if not nil, returns what an owner has lost here, of mail and OpenPayload together.
 	Losses func(ctx context.Context, owner did.ID) (status.Losses, error)
+	// Room, if not nil, returns the bytes that one sender may leave in the mailbox of an owner.
+	Room func(owner did.ID) int64
 	// Report, if not nil, returns how the policies of an owner fare.
 	Report func(ctx context.Context, owner did.ID) (status.Routes, error)
 	// RelayLimits, if not nil, returns the limits that this relay has for the mail of an owner.

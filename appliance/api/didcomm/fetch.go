@@ -43,10 +43,11 @@ func (a *API) fetch(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	if err := memory.Reserve(listMemory); err != nil {
+	if err := memory.Reserve(listMemory + savedMemory*int64(len(q.saved))); err != nil {
 		return err
 	}
 	losses := a.lossesOf(r.Context(), q.losses, q.owner)
+	a.tellRoom(w, q)
 	return a.list(w, losses, a.messages(r, q), q.page, a.nextChallenge(r, q.next, q.proof, q.owner))
 }
 
@@ -62,8 +63,8 @@ func (a *API) messages(r *http.Request, q query) iter.Seq2[storage.Message, erro
 		ctx = mailbox.AsPeek(ctx)
 	}
 	messages := fetch(ctx, q.owner, q.page.after)
-	if q.idsOnly {
-		messages = withoutBodies(messages)
+	if q.idsOnly || len(q.saved) > 0 {
+		messages = q.withoutBodies(messages)
 	}
 	if q.page.wait == 0 {
 		return messages
@@ -76,11 +77,13 @@ func (a *API) messages(r *http.Request, q query) iter.Seq2[storage.Message, erro
 	})
 }
 
-// withoutBodies yields messages with empty bodies.
-func withoutBodies(messages iter.Seq2[storage.Message, error]) iter.Seq2[storage.Message, error] {
+// withoutBodies yields messages, and empties the bodies that the client does not need.
+func (q query) withoutBodies(messages iter.Seq2[storage.Message, error]) iter.Seq2[storage.Message, error] {
 	return func(yield func(storage.Message, error) bool) {
 		for m, err := range messages {
-			m.Body = strings.NewReader("")
+			if q.idsOnly || q.saved[m.ID] {
+				m.Body = strings.NewReader("")
+			}
 			if !yield(m, err) {
 				return
 			}
@@ -114,6 +117,8 @@ type query struct {
 	peek    bool // the mail stays unread
 	idsOnly bool // the client needs no envelopes
 	losses  bool // the client requests the counts of its losses
+
+	saved map[string]bool // the ids of the messages that need no envelope
 }
 
 // readQuery reads a fetch request and verifies its proof.
@@ -141,7 +146,10 @@ func (a *API) readQuery(r *http.Request) (q query, err error) {
 	if q.idsOnly, err = parseBool(s.idsOnly, "idsOnly"); err != nil {
 		return query{}, err
 	}
-	if q.archive {
+	if q.saved, err = s.savedIDs(); err != nil {
+		return query{}, err
+	}
+	if q.archive || len(q.saved) > 0 { // a call that waits must need little memory
 		q.page.wait = 0
 	}
 	if q.owner, err = a.Verifier.Verify(r.Context(), redeemed); err != nil {

@@ -40,6 +40,8 @@ func TestFetchReturnsTheRequestedPage(t *testing.T) {
 		{`,"limit":1`, `{"messages":[` + a + `],"more":true}`},
 		{`,"limit":2`, `{"messages":[` + a + `,` + b + `],"more":true}`},
 		{`,"limit":3`, `{"messages":[` + a + `,` + b + `,` + c + `],"more":false}`},
+		{`,"saved":[]`, `{"messages":[` + a + `,` + b + `,` + c + `]}`},
+		{`,"saved":["` + id3 + `","x",1,"` + id1 + `"]`, `{"messages":[` + listed(id1, "") + `,` + b + `,` + listed(id3, "") + `]}`},
 		{`,"limit":1000`, `{"messages":[` + a + `,` + b + `,` + c + `],"more":false}`},
 		{`,"limit":1,"after":"` + id1 + `"`, `{"messages":[` + b + `],"more":true}`},
 		{`,"limit":1,"after":"` + id2 + `"`, `{"messages":[` + c + `],"more":false}`},
@@ -295,4 +297,26 @@ func TestOnlyAnOwnerThatAsksGetsItsLosses(t *testing.T) {
 func TestARelayThatCountsNoLossesAnswersAsUsual(t *testing.T) {
 	res, body := newRelay("").call(t, "POST", "/api/v1/messages/fetch", signed(ann, "valid", "ann", `,"losses":true`))
 	check(t, res, body, 200, `{"messages":[]}`)
+}
+
+func TestAFetchWithSavedMailLearnsTheRoomAndDoesNotWait(t *testing.T) {
+	for _, tt := range []struct {
+		members, room string
+		waits         time.Duration
+	}{
+		{``, "", time.Minute},
+		{`,"saved":[]`, "1000", time.Minute},
+		{`,"saved":["` + id1 + `"]`, "1000", 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r, start := newRelay(""), time.Now()
+			r.api.Room = func(did.ID) int64 { return 1000 }
+			res, _ := r.call(t, "POST", fetchPath, signed(ann, "valid", "ann", `,"wait":60`+tt.members))
+			if got := res.Header.Get("Holdmail-Room"); got != tt.room || time.Since(start) != tt.waits {
+				t.Errorf("%s: the room is %q after %v, want %q after %v", tt.members, got, time.Since(start), tt.room, tt.waits)
+			}
+		})
+	}
+	res, body := newRelay("").call(t, "POST", fetchPath, signed(ann, "valid", "ann", `,"saved":"all"`))
+	check(t, res, body, 400, `{"error":"saved must be an array of ids"}`)
 }

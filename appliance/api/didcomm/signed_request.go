@@ -44,6 +44,7 @@ type signedRequest struct {
 	wait, limit, after jsontext.Value // a fetch reads them
 	peek, idsOnly      jsontext.Value // a fetch reads them
 	losses             jsontext.Value // a fetch and a report read it
+	saved              jsontext.Value // a fetch reads it
 	endpoint, message  jsontext.Value // a delivery reads them
 	url, code          jsontext.Value // a notify reads them
 	policy             jsontext.Value // a change of a delivery policy reads it and the rest
@@ -106,7 +107,7 @@ func parseSigned(body []byte) (s signedRequest, err error) {
 		"archive": &s.archive, "ids": &s.ids, "discard": &s.discard,
 		"wait": &s.wait, "limit": &s.limit, "after": &s.after, "losses": &s.losses, "peek": &s.peek, "idsOnly": &s.idsOnly,
 		"endpoint": &s.endpoint, "message": &s.message,
-		"url": &s.url, "code": &s.code,
+		"url": &s.url, "code": &s.code, "saved": &s.saved,
 		"policy": &s.policy, "constraints": &s.constraints, "revision": &s.revision,
 	}
 	err = api.Object(body, func(name string, value jsontext.Value) {
@@ -120,7 +121,7 @@ func parseSigned(body []byte) (s signedRequest, err error) {
 // decodedSize returns the maximum memory of the decoded values, in bytes. The message is
 // not included, because it is decoded in place.
 func (s signedRequest) decodedSize() int64 {
-	ids := 2 * len(s.ids) // the texts and the slice of strings
+	ids := 2*len(s.ids) + 3*len(s.saved) // the texts, and a slice or a map of them
 	items := bytes.Count(s.policy, []byte(",")) + bytes.Count(s.constraints, []byte(","))
 	rules := ruleMemory*min(items, allRulesMemory/ruleMemory) + 2*(len(s.policy)+len(s.constraints)) // parsed, and as it is stored
 	return int64(len(s.did) + len(s.challenge) + len(s.signature) + len(s.audience) + len(s.after) + len(s.endpoint) + len(s.url) + len(s.code) + ids + rules)
