@@ -118,3 +118,17 @@ func TestARedisThatGoesBackEndsTheReceipts(t *testing.T) {
 		})
 	}
 }
+
+func TestAFailoverEndsTheReceipts(t *testing.T) {
+	group := redistest.StartGroup(t)
+	u := &upload{t: t, config: testConfig(t), owner: newOwner(t)}
+	u.config.Engine, u.config.RedisURL = "redis", group.URL
+	u.start()
+	defer u.stop()
+	u.sends("part 1", "part 2")
+	group.FailOver(t)
+	waitUntil(t, "the new master refuses the receipt", func() bool {
+		status, _ := u.post("/", "part 3", u.receipt)
+		return status == http.StatusPreconditionFailed
+	})
+}

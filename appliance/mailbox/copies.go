@@ -28,6 +28,7 @@ type copies struct {
 	extra        []string // the deposit can do without the copies with these names
 	stepsLeftOut bool
 	shortened    bool   // the sender has asked for a short life, so an expiry is no loss
+	part         bool   // the envelope is a part of a large file
 	epoch        []byte // an envelope from another epoch is no repeat, because it may be lost; nil without receipts
 }
 
@@ -47,7 +48,7 @@ func (c copies) note() []byte {
 
 // asDeadLetter returns a copy for the mailbox alone.
 func (c copies) asDeadLetter(note []byte) copies {
-	return copies{mailbox: c.mailbox, names: []string{c.mailbox}, ttl: c.ttl, shortened: c.shortened, deadLetter: note, epoch: c.epoch}
+	return copies{mailbox: c.mailbox, names: []string{c.mailbox}, ttl: c.ttl, shortened: c.shortened, deadLetter: note, part: c.part, epoch: c.epoch}
 }
 
 // decide returns the copies for the mailboxes that accept an envelope. If none does, it returns the

@@ -66,15 +66,22 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 	for i, owner := range owners {
 		mailboxes[i] = string(owner)
 	}
-	if e, ok := receipts.ExchangeOf(ctx); ok && s.Receipts != nil {
-		return s.depositWithReceipt(ctx, packed, labels, mailboxes, e)
-	}
-	if ids, done, err := s.depositOrdinary(ctx, packed, labels, mailboxes); done {
-		return ids, err
+	isPart, exchange := parts.Is(packed), receipts.ExchangeOf(ctx)
+	isOfUpload := isPart || exchange.Shown != ""
+	if !isOfUpload {
+		if ids, done, err := s.depositOrdinary(ctx, packed, labels, mailboxes); done {
+			return ids, err
+		}
 	}
 	accepted, err := s.decide(ctx, packed, labels, mailboxes)
 	if err != nil {
 		return nil, err
+	}
+	for i := range accepted {
+		accepted[i].part = isPart
+	}
+	if isOfUpload && s.Receipts != nil { // after the policies, so that a sender whom they refuse learns of no discard
+		return s.depositWithReceipt(ctx, packed, accepted, exchange)
 	}
 	return s.depositCopies(ctx, packed, accepted)
 }
@@ -163,7 +170,7 @@ func (s *Service) store(ctx context.Context, packed []byte, all []copies) (ids [
 func (s *Service) storeBatch(ctx context.Context, b batch, all []copies) (ids []string, err error) {
 	stored, err := s.add(ctx, b.envelopes)
 	ids = b.ids(stored)
-	s.notify(b.envelopes[0].Body, all, ids)
+	s.notify(all, ids)
 	return ids, err
 }
 
@@ -185,7 +192,7 @@ func (s *Service) add(ctx context.Context, all []storage.Envelope) (ids [][]stri
 }
 
 // notify reports new mail and new jobs, for the copies that have an id. The others are not stored.
-func (s *Service) notify(packed []byte, all []copies, ids []string) {
+func (s *Service) notify(all []copies, ids []string) {
 	var mailboxes []string
 	jobs := false
 	for i, c := range all {
@@ -199,7 +206,7 @@ func (s *Service) notify(packed []byte, all []copies, ids []string) {
 	}
 	if len(mailboxes) > 0 {
 		s.Waiters.Wake(mailboxes)
-		if s.Arrived != nil && !parts.Is(packed) {
+		if s.Arrived != nil && !all[0].part {
 			s.Arrived(mailboxes)
 		}
 	}
@@ -285,7 +292,7 @@ func (s *Service) depositOrdinary(ctx context.Context, packed []byte, labels Lab
 		}
 		ids, err := s.Ordinary.AddUnlessPolicy(ctx, b.envelopes[0])
 		if err == nil {
-			s.notify(packed, all, ids)
+			s.notify(all, ids)
 		}
 		s.countRefused(all, nil, err)
 		return ids, err

@@ -268,14 +268,13 @@ func TestOnlyOrdinaryMailIsStoredWithoutAskingThePolicies(t *testing.T) {
 
 func TestAPartIsNotAnnounced(t *testing.T) {
 	message := general("did:cid:ann#k")
-	part := `{"protected":"eyJob2xkbWFpbF9wYXJ0Ijp0cnVlfQ","ciphertext":"eA","recipients":[{"header":{"kid":"did:cid:ann#k"}}]}`
 	for _, isOrdinary := range []bool{false, true} {
 		store, arrived := &ordinary{}, 0
 		s := &mailbox.Service{Store: store, MaxRecipients: 1, Recent: mailbox.NewRecent(time.Hour), Arrived: func([]string) { arrived++ }}
 		if isOrdinary {
 			s.Ordinary = store
 		}
-		for want, packed := range []string{part, message} {
+		for want, packed := range []string{partForAnn, message} {
 			if _, err := s.Deposit(t.Context(), []byte(packed), mailbox.Labels{}); err != nil || arrived != want {
 				t.Errorf("with Ordinary %t, deposit %d: %v, and %d announcements; want %d", isOrdinary, want+1, err, arrived, want)
 			}

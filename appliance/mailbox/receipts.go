@@ -8,13 +8,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/receipts"
 )
 
-// depositWithReceipt deposits a part, or an envelope that follows parts. The policies decide first, so that a sender whom
-// they refuse learns nothing of discards.
-func (s *Service) depositWithReceipt(ctx context.Context, packed []byte, labels Labels, mailboxes []string, e receipts.Exchange) ([]string, error) {
-	accepted, err := s.decide(ctx, packed, labels, mailboxes)
-	if err != nil {
-		return nil, err
-	}
+// depositWithReceipt is depositCopies for a part, or for an envelope that follows parts.
+func (s *Service) depositWithReceipt(ctx context.Context, packed []byte, accepted []copies, e receipts.Exchange) ([]string, error) {
 	var names []string
 	for _, c := range accepted {
 		names = append(names, slices.Compact([]string{c.mailbox, c.names[0]})...)
@@ -30,7 +25,7 @@ func (s *Service) depositWithReceipt(ctx context.Context, packed []byte, labels 
 	if err != nil {
 		return nil, err
 	}
-	if e.Give == nil { // no later deposit would find a loss during this one
+	if !accepted[0].part { // no later deposit would find a loss during this one
 		if _, err := s.Receipts.Check(ctx, e.Shown, names); err != nil {
 			return nil, err
 		}
@@ -40,7 +35,9 @@ func (s *Service) depositWithReceipt(ctx context.Context, packed []byte, labels 
 	if err != nil {
 		return nil, err
 	}
-	e.Give(receipt)
+	if e.Give != nil {
+		e.Give(receipt)
+	}
 	return ids, nil
 }
 

@@ -33,7 +33,7 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	ids, err := a.Outbound.Deliver(withReceipts(w, r, packed), endpoint, packed, limits(a.DeliverLimits, r)...)
+	ids, err := a.Outbound.Deliver(withReceipts(w, r), endpoint, packed, limits(a.DeliverLimits, r)...)
 	if f, ok := errors.AsType[*egress.Failure](err); ok {
 		f.Limit.Set(w.Header())
 		if f.ByRelay {

@@ -47,7 +47,7 @@ func (a *API) deposit(status int, archive bool) api.Handler {
 		if labels.TTL > 0 { // it counts from the beginning of the request, which may be slow
 			labels.TTL = max(labels.TTL-time.Since(start), time.Millisecond)
 		}
-		ids, err := a.Mailbox.Deposit(withReceipts(w, r, packed), packed, labels)
+		ids, err := a.Mailbox.Deposit(withReceipts(w, r), packed, labels)
 		if err != nil {
 			return refusedBy(w, err)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/holdmail/holdmail/appliance/internal/parts"
 	"github.com/holdmail/holdmail/appliance/internal/receipts"
 )
 
@@ -13,12 +12,9 @@ const receiptHeader = "Holdmail-Receipt"
 
 // withReceipts returns the context for the deposit of an envelope. In it the mailbox checks the receipt of the request,
 // and puts the receipt for a part into the response.
-func withReceipts(w http.ResponseWriter, r *http.Request, packed []byte) context.Context {
-	e := receipts.Exchange{Shown: r.Header.Get(receiptHeader)}
-	if parts.Is(packed) {
-		e.Give = func(receipt string) { w.Header().Set(receiptHeader, receipt) }
-	} else if e.Shown == "" {
-		return r.Context()
-	}
-	return receipts.WithExchange(r.Context(), e)
+func withReceipts(w http.ResponseWriter, r *http.Request) context.Context {
+	return receipts.WithExchange(r.Context(), receipts.Exchange{
+		Shown: r.Header.Get(receiptHeader),
+		Give:  func(receipt string) { w.Header().Set(receiptHeader, receipt) },
+	})
 }

@@ -5,7 +5,7 @@ import "context"
 // Exchange is what the sender of one envelope shows and gets.
 type Exchange struct {
 	Shown string // the sender's newest receipt, or ""
-	// Give takes the receipt for a part. It is nil for any other envelope.
+	// Give, if not nil, is called with the receipt for a part.
 	Give func(receipt string)
 }
 
@@ -14,15 +14,15 @@ type (
 	discardKey  struct{}
 )
 
-// WithExchange returns the context for the deposit of a part, or of an envelope that comes with a receipt.
+// WithExchange returns the context for a deposit.
 func WithExchange(ctx context.Context, e Exchange) context.Context {
 	return context.WithValue(ctx, exchangeKey{}, e)
 }
 
-// ExchangeOf returns what WithExchange has put into a context.
-func ExchangeOf(ctx context.Context) (e Exchange, ok bool) {
-	e, ok = ctx.Value(exchangeKey{}).(Exchange)
-	return e, ok
+// ExchangeOf returns what WithExchange has put into a context, or the zero value.
+func ExchangeOf(ctx context.Context) Exchange {
+	e, _ := ctx.Value(exchangeKey{}).(Exchange)
+	return e
 }
 
 // AsDiscard returns the context for a removal of mail that its owner has not saved.
