@@ -240,6 +240,19 @@ func TestReleasedChallengeThatWasAnsweredTooLateGetsAHint(t *testing.T) {
 	})
 }
 
+func TestReleasedEvictionGetsAHintForAWeek(t *testing.T) {
+	forReleasesWith(t, "evicted.tar.gz", func(t *testing.T, h releasedHome) {
+		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory")
+		for days, want := range map[int]bool{6: true, 8: false} {
+			h.unpack(t, "evicted.tar.gz", h.retimed(t, "evicted.tar.gz", "evicted", time.Now().AddDate(0, 0, -days))...)
+			report, stderr, _ := h.try(t, "doctor", "home", "--relay", relay, "--exec", "/bin/cat", "--any-computer") // it finds problems
+			if got := bytes.Contains(report, []byte("hook door: the log was full")); got != want {
+				t.Errorf("after %d days, doctor has the hint: %v; want %v\n%s%s", days, got, want, report, stderr)
+			}
+		}
+	})
+}
+
 // logAfterScript gives the deliveries that wait in a state folder to a script, and returns the log. With --offline, pull
 // removes no old delivery.
 func (h releasedHome) logAfterScript(t testing.TB, state, script string) []byte {

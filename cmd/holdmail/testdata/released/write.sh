@@ -4,11 +4,12 @@
 #     sudo bash write.sh PROGRAM FOLDER [home] [redis] [database] [whole] [wallet] [used] [results] [moved] [sentinels] [nightly]
 #                                       [paused] [failed] [lost] [hidden] [copies] [filters]
 #                                       [fallback] [again] [marks] [options] [runs] [behind] [tries] [field] [archive] [form]
-#                                       [links] [summary] [path] [parts] [labels] [repeats] [challenges]
+#                                       [links] [summary] [path] [parts] [labels] [repeats] [challenges] [uploads] [evicted]
 #
 # The parts from wallet on need release 4 or later. Those from paused on need release 5, from lost on release 6,
-# from copies on release 7, from fallback on release 8, from tries on release 9, from links on release 10, and from
-# parts on release 11. The part nightly needs the recovery key of whole. The parts form and parts need Node.js 20 or later.
+# from copies on release 7, from fallback on release 8, from tries on release 9, from links on release 10, from
+# parts on release 11, and from uploads on release 12. The part nightly needs the recovery key of whole. The parts form and
+# parts need Node.js 20 or later.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
 #
@@ -357,8 +358,10 @@ write_whole() {
 }
 
 # start_proxy plays Tor's proxy. Behind it, posts to /alerts go to the file alerts, and all other calls to the relay.
+# Each argument is the fate of one request: pass, hang, or a status. Later requests pass.
 start_proxy() {
-	python3 -c 'import http.client, http.server
+	python3 -c 'import http.client, http.server, sys
+fates = iter(sys.argv[1:])
 class Handler(http.server.BaseHTTPRequestHandler):
 	def handle(self):
 		read = self.rfile.read
@@ -367,17 +370,22 @@ class Handler(http.server.BaseHTTPRequestHandler):
 		super().handle()
 	def do_POST(self):
 		body, status, answer = self.rfile.read(int(self.headers["Content-Length"] or 0)), 200, b""
-		if self.path == "/alerts":
+		fate, kind = next(fates, "pass") if self.path != "/alerts" else "alert", "application/json"
+		if fate == "alert":
 			with open("alerts", "ab") as f: f.write(body + b"\n")
+		elif fate == "hang":
+			open("hanging", "w").close(); self.rfile.read()
+		elif fate != "pass":
+			status = int(fate)
 		else:
 			relay = http.client.HTTPConnection("127.0.0.1", 4236)
 			relay.request(self.command, self.path, body, self.headers)
 			response = relay.getresponse()
-			status, answer = response.status, response.read()
-		self.send_response(status); self.send_header("Content-Type", "application/json")
+			status, kind, answer = response.status, response.getheader("Content-Type", kind), response.read()
+		self.send_response(status); self.send_header("Content-Type", kind)
 		self.send_header("Content-Length", len(answer)); self.end_headers(); self.wfile.write(answer)
 	do_GET = do_PUT = do_POST
-http.server.ThreadingHTTPServer(("127.0.0.1", 9050), Handler).serve_forever()' 2>proxy.log &
+http.server.ThreadingHTTPServer(("127.0.0.1", 9050), Handler).serve_forever()' "$@" 2>proxy.log &
 	proxy=$!
 	await curl -sf --socks5-hostname 127.0.0.1:9050 $onion/alerts
 	rm alerts
@@ -1009,6 +1017,60 @@ write_challenges() {
 	stop $pull
 	stop "$relay"
 	pack challenges.tar.gz .config/holdmail/hooks .local/state/holdmail/pull-ledger.db
+}
+
+# write_uploads leaves a mail folder for each name below. Its outbox has a message to May with that name as its text, and the
+# files a.txt and b.txt. The proxy refuses the whole envelope, so that even these small files go in parts, one for each.
+# The folder NAME.relay has what the relay has got.
+#
+#     sealed   a draft that waits for the relay's offer
+#     waiting  the relay has no part
+#     halfway  the relay has confirmed the first part
+#     stopped  like halfway, but send was stopped
+#     killed   like halfway, but send was killed before it had saved its progress
+write_uploads() {
+	local name sender
+	local -A fates=([sealed]='503' [waiting]='pass 503' [halfway]='pass pass 503' [stopped]='pass pass hang' [killed]='pass pass hang')
+	new_home
+	holdmail identity new --relay $friend --file may.json >owners
+	holdmail contact add May "$(<owners)"
+	for name in a b; do printf "$name%.0s" {1..100} >$name.txt; done
+	ARCHON_DIDCOMM_DB=memory HOLDMAIL_MAILBOXES=~/owners HOLDMAIL_PUBLIC_URL=$onion start
+	for name in "${!fates[@]}"; do
+		# shellcheck disable=SC2086
+		start_proxy 413 ${fates[$name]}
+		# With the right port, send would call the relay on this machine directly.
+		ARCHON_DIDCOMM_PORT=1 holdmail send --socks 127.0.0.1:9050 --retry 0 --mail "$name.mail" May "$name" --attach a.txt --attach b.txt &
+		sender=$!
+		case $name in
+		stopped) await rm hanging && kill $sender ;;
+		killed) await rm hanging && kill -9 $sender ;;
+		esac
+		if wait $sender; then return 1; fi
+		stop "$proxy" || true
+		holdmail fetch $url --identity may.json --out "$name.relay"
+	done
+	stop "$relay"
+	grep -rq '"draft":true' sealed.mail/outbox
+	for name in halfway stopped; do grep -rq '"progress":' $name.mail/outbox; done
+	ls {waiting,halfway,stopped,killed}.mail/outbox/*.parts
+	pack uploads.tar.gz .config/holdmail/contacts may.json owners {a,b}.txt {sealed,waiting,halfway,stopped,killed}.{mail,relay}
+}
+
+# write_evicted leaves the record of a full log, which has removed a failed delivery of the hook door.
+write_evicted() {
+	local size pull=(holdmail pull --relay "$url" --exec /bin/false --try-for 0 --log-max 1mb --once)
+	new_home
+	holdmail hook new door
+	CONCH_RELAY_SETUP=$(holdmail pair --show) ARCHON_DIDCOMM_DB=memory start
+	"${pull[@]}"
+	for size in 500000 500001 500002; do
+		head -c $size /dev/urandom >body
+		call "$(hook door)" --data-binary @body
+		"${pull[@]}" || true
+	done
+	stop "$relay"
+	pack evicted.tar.gz .config/holdmail/hooks .local/state/holdmail/pull-evicted.json
 }
 
 python3 -c 'import ctypes; exit(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512)) != 5)' ||
