@@ -124,7 +124,7 @@ func IgnoreTrailingSlash(next http.Handler) http.Handler {
 }
 
 // exposedHeaders are the headers that holdmail's own clients read, and that a browser would otherwise hide from a page.
-const exposedHeaders = "Date, Holdmail-Receipt, Holdmail-Refused-By, Holdmail-Refused-With, Holdmail-Upload-Limit, Retry-After, WWW-Authenticate"
+const exposedHeaders = "Date, Holdmail-Receipt, Holdmail-Refused-By, Holdmail-Refused-With, Holdmail-Room, Holdmail-Upload-Limit, Retry-After, WWW-Authenticate"
 
 // CORS lets web pages of every origin make all calls, also from the public Internet to a relay on a
 // private network. It answers preflights. Refusals carry its headers too, so that pages can read
