@@ -61,6 +61,7 @@ func (s Send) Run(ctx context.Context) error {
 func (s Send) write(ctx context.Context, to contacts.Contact, thread string) error {
 	debug.SetGCPercent(wallet.FrugalGC)
 	ctx = cli.ShowTransfers(ctx)
+	defer s.warnOfUnreadInput(os.Stdin) // a program that writes to the pipe has time to start meanwhile
 	return s.writer().Send(ctx, to, func() (sending.Draft, error) {
 		d, err := readDraft(ctx, s.Text, s.Attach)
 		d.Thread = thread

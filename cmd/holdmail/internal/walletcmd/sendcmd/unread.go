@@ -1,0 +1,39 @@
+package sendcmd
+
+import (
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+)
+
+// warnOfUnreadInput warns if the text is an argument, and standard input has data too. An empty text is the way to say that
+// standard input is not meant. The data may be the next lines of a loop, so this neither reads it nor waits for it.
+func (s Send) warnOfUnreadInput(input *os.File) {
+	if s.Text == nil || *s.Text == "-" || *s.Text == "" {
+		return
+	}
+	stat, err := input.Stat()
+	if err != nil {
+		return
+	}
+	isAttached := slices.ContainsFunc(s.Attach, func(path string) bool {
+		attached, err := os.Stat(path)
+		return err == nil && os.SameFile(attached, stat)
+	})
+	if !isAttached && hasUnreadData(input, stat) {
+		s.Warnings.Warn("standard input is not sent, because the text is an argument: to send it, save it as a file and add --attach FILE; in %s, add <%s",
+			cli.InputLoop, os.DevNull)
+	}
+}
+
+// hasUnreadData reports whether data waits in a pipe, or nobody has begun to read a file, as a loop would have.
+func hasUnreadData(f *os.File, stat fs.FileInfo) bool {
+	if stat.Mode().IsRegular() {
+		offset, err := f.Seek(0, io.SeekCurrent)
+		return err == nil && offset == 0 && stat.Size() > 0
+	}
+	return stat.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 && pipeHasData(f)
+}

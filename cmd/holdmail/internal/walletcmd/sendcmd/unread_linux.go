@@ -1,0 +1,5 @@
+package sendcmd
+
+import "golang.org/x/sys/unix"
+
+const askUnread = unix.TIOCINQ

@@ -1,0 +1,34 @@
+package sendcmd
+
+import (
+	"context"
+	"io"
+	"os"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/windows"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
+)
+
+// peekTimeout ends a look at a pipe, which Windows holds up while another process waits to read from the same handle.
+const peekTimeout = time.Second
+
+var peekPipe = windows.NewLazySystemDLL("kernel32.dll").NewProc("PeekNamedPipe")
+
+// pipeHasData reports whether bytes wait in a pipe that is not a terminal.
+func pipeHasData(pipe *os.File) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), peekTimeout)
+	defer cancel()
+	_, err := cli.AwaitInput(ctx, func() ([]byte, error) {
+		var n uint32
+		_, _, _ = peekPipe.Call(pipe.Fd(), 0, 0, 0, uintptr(unsafe.Pointer(&n)), 0) // n stays 0 after an error
+		if n == 0 || wallet.IsTerminal(pipe) {
+			return nil, io.EOF
+		}
+		return nil, nil
+	})
+	return err == nil
+}
