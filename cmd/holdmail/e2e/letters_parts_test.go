@@ -90,7 +90,7 @@ func TestAKilledReadLosesNoPartAndSavesNoHalfFile(t *testing.T) {
 	}
 }
 
-func TestAFullDiskNamesThePartsAndStillDeletes(t *testing.T) {
+func TestAFullDiskLosesNoPartAndStillDeletes(t *testing.T) {
 	t.Parallel()
 	u := newPartedMail(t, "scan.pdf", noiseOf(2_000_000))
 	disk := mountTmpfs(t)
@@ -98,17 +98,45 @@ func TestAFullDiskNamesThePartsAndStillDeletes(t *testing.T) {
 	u.post(t, u.parts[0])
 	u.postLetter(t)
 	u.to.reads(t, "the holiday", mail...)
-	strays, _ := wallettest.InParts(t, u.to.DID, "other.pdf", noiseOf(1_000_000), 512<<10)
-	u.post(t, strays[0])
+	other := noiseOf(1_000_000)
+	u.parts, u.file = wallettest.InParts(t, u.to.DID, "other.pdf", other, 512<<10)
+	u.post(t, u.parts[0])
 	u.to.reads(t, "", mail...)
 
-	fill(t, filepath.Join(disk, "filler"))
-	u.post(t, strays[1])
-	u.to.fails(t, 1, "; 1 MB of parts of files wait in "+filepath.Join(mail[1], "parts"), append([]string{"read", "--json"}, mail...)...)
-	u.to.must(t, append([]string{"delete", "1"}, mail...)...)
+	filler := filepath.Join(disk, "filler")
+	fill(t, filler)
+	u.post(t, u.parts[1])
 	u.to.reads(t, "", mail...)
-	if loose, err := os.ReadDir(filepath.Join(mail[1], "parts")); len(loose) != 2 {
-		t.Errorf("%d loose parts, %v; want both, in the room of the deleted one", len(loose), err)
+	u.to.must(t, append([]string{"delete", "1"}, mail...)...)
+	os.Remove(filler)
+	u.postLetter(t)
+	if saved, err := os.ReadFile(u.to.reads(t, "the holiday", mail...)[0].Attachments[0].Path); !bytes.Equal(saved, other) {
+		t.Errorf("got %d bytes, %v; want the whole file", len(saved), err)
+	}
+}
+
+func TestTwoComputersDoNotSplitAFile(t *testing.T) {
+	t.Parallel()
+	video := noiseOf(2_000_000)
+	u := newPartedMail(t, "video.mp4", video)
+	second := []string{"--mail", filepath.Join(t.TempDir(), "mail")}
+	u.post(t, u.parts[:2]...)
+	u.to.reads(t, "", second...)
+	loose, _ := filepath.Glob(filepath.Join(second[1], "parts", "*-*-*"))
+	for _, path := range loose {
+		os.Remove(path) // a second download would bring it back
+	}
+	u.to.reads(t, "", second...)
+	if again, _ := filepath.Glob(filepath.Join(second[1], "parts", "*-*-*")); len(loose) != 2 || len(again) != 0 {
+		t.Errorf("two reads have saved %d and %d parts, want 2 and 0", len(loose), len(again))
+	}
+	u.post(t, u.parts[2:]...)
+	u.postLetter(t)
+	if saved, err := os.ReadFile(u.to.reads(t, "the holiday")[0].Attachments[0].Path); !bytes.Equal(saved, video) {
+		t.Errorf("got %d bytes, %v; want the whole file", len(saved), err)
+	}
+	if rest := u.to.must(t, "fetch"); rest != "" {
+		t.Errorf("the relay still has %.100s, want nothing", rest)
 	}
 }
 

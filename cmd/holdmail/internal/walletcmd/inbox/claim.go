@@ -28,6 +28,9 @@ const maxSingleLookups = 1000
 // Claims finds the parts of letters, in a time that depends on their links and not on the size of the inbox. It is not safe
 // for concurrent use.
 type Claims struct {
+	// Lacks, unless it is nil, is called for each part that a letter still lacks after Claim.
+	Lacks func(letter Entry, part string)
+
 	inbox   Inbox
 	claimed claimedIDs
 	// messages has the entries as they were at the first search. Only an older release adds a part to them.
@@ -46,6 +49,11 @@ func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]st
 	in, ids := c.inbox, idsOf(files)
 	held := in.heldBy(letter)
 	lacking := idsWithout(ids, held)
+	if letter.IsNew() || in.Has(letter, incomplete) { // a crash or a full disk may have cut the last claim short
+		if err := c.claimed.add(in, held); err != nil {
+			return placesOf(ids, held), err
+		}
+	}
 	if len(lacking) == 0 {
 		in.Unmark(letter, incomplete) // a mark that stays only costs a look
 		return placesOf(ids, held), nil
@@ -59,7 +67,13 @@ func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]st
 		err = c.take(letter, found)
 	}
 	held = in.heldBy(letter) // another process may have claimed some for the same letter
-	if len(idsWithout(ids, held)) == 0 {
+	lacking = idsWithout(ids, held)
+	if c.Lacks != nil {
+		for id := range lacking {
+			c.Lacks(letter, id)
+		}
+	}
+	if len(lacking) == 0 && err == nil {
 		in.Unmark(letter, incomplete)
 	} else {
 		in.Mark(letter, incomplete) // without it, the letter still claims before a part is removed

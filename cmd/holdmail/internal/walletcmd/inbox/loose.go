@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// partsFolder has the loose parts, which no letter has claimed. The time of each file is when this computer saved it.
+	// partsFolder has the loose parts, which no letter has claimed. The time of each file is when this computer last received it.
 	partsFolder = "parts"
 	// reportedFile has the size of the loose parts that the owner knows of, in bytes.
 	reportedFile = "parts-reported"
@@ -126,8 +126,7 @@ func (in Inbox) keepCount(name string, count int64) {
 
 // Describe tells the owner of loose parts. It holds after any fetch, because a wallet cannot tell an upload from junk.
 func (in Inbox) Describe(parts LooseParts) string {
-	return fmt.Sprintf("%s of parts of files wait in %s for their message, which may be at the relay or on its way; they may be the only copy",
-		parts.Size(), in.PartsFolder())
+	return fmt.Sprintf("%s of parts of files wait in %s for their message", parts.Size(), in.PartsFolder())
 }
 
 // WithLooseParts adds to the error of a full disk how much of it the loose parts take. It returns other errors, and nil, as they are.

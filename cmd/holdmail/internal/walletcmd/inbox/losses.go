@@ -16,7 +16,7 @@ const lossesFolder = "losses"
 // ShownLosses returns what KeepShownLosses has saved for a mailbox, which may have any name. If the file is missing or
 // damaged, no losses count as shown.
 func (in Inbox) ShownLosses(mailbox string) (shown status.Losses) {
-	text, err := os.ReadFile(in.lossesFile(mailbox))
+	text, err := os.ReadFile(in.mailboxFile(lossesFolder, mailbox))
 	if err != nil || json.Unmarshal(text, &shown) != nil || shown.Expired.Count < 0 || shown.Refused.Count < 0 {
 		return status.Losses{}
 	}
@@ -25,17 +25,21 @@ func (in Inbox) ShownLosses(mailbox string) (shown status.Losses) {
 
 // KeepShownLosses saves the counts of a mailbox that the user has seen.
 func (in Inbox) KeepShownLosses(mailbox string, shown status.Losses) error {
-	text, err := json.Marshal(shown)
+	return keepForMailbox(in, lossesFolder, mailbox, shown)
+}
+
+func keepForMailbox[T status.Losses | Left](in Inbox, folder, mailbox string, value T) error {
+	text, err := json.Marshal(value)
 	if err != nil {
 		return err
 	}
-	if err := owned.MakeFolder(in.path(lossesFolder)); err != nil {
+	if err := owned.MakeFolder(in.path(folder)); err != nil {
 		return err
 	}
-	return owned.ReplaceFile(in.lossesFile(mailbox), text)
+	return owned.ReplaceFile(in.mailboxFile(folder, mailbox), text)
 }
 
-func (in Inbox) lossesFile(mailbox string) string {
+func (in Inbox) mailboxFile(folder, mailbox string) string {
 	sum := sha256.Sum256([]byte(mailbox))
-	return in.path(lossesFolder, hex.EncodeToString(sum[:16]))
+	return in.path(folder, hex.EncodeToString(sum[:16]))
 }

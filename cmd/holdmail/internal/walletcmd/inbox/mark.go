@@ -44,7 +44,7 @@ const (
 	// message sets it, and it stays.
 	Former Mark = formerFolder + "/*"
 
-	// incomplete means that a message lacked parts at its last Claim, which alone sets and removes it. If it is lost, the
+	// incomplete means that a message lacked parts at its last Claim, or that this failed. Claim alone sets and removes it. If it is lost, the
 	// message still claims its parts when it is opened, and before a loose part is removed.
 	incomplete Mark = unopenedFolder + "/*" + partsSuffix
 )

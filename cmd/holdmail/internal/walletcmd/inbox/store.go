@@ -31,11 +31,14 @@ func (in Inbox) Store() *Store {
 type Store struct {
 	// Guard runs each write to the inbox, or refuses it with an error.
 	Guard func(write func() error) error
+	// TakesPart, unless it is nil, reports whether a part that the inbox lacks is to be saved.
+	TakesPart func(id string) bool
 
 	inbox    Inbox
 	shown    record          // as it was at the first message
 	added    map[string]bool // ids; nil before the first message
 	claimed  claimedIDs      // as it was at the last part
+	parts    map[string]bool // the ids of the parts that have come
 	hasParts bool            // a part has come that no letter has claimed
 	used     bool
 	batch    batch
@@ -49,6 +52,14 @@ type Store struct {
 // Used reports whether the Store has saved an envelope that the inbox did not have.
 func (s *Store) Used() bool { return s.used }
 
+// Reset prepares the Store for another pickup, also after a failure. Used keeps its result.
+func (s *Store) Reset() {
+	*s = Store{Guard: s.Guard, TakesPart: s.TakesPart, inbox: s.inbox, used: s.used}
+}
+
+// PartOf reports whether an entry of Add is a part, and whether a letter had claimed that.
+func (s *Store) PartOf(e Entry) (isPart, isClaimed bool) { return s.parts[e.ID], s.claimed.has[e.ID] }
+
 // Save implements pickup.Store.
 func (s *Store) Save(m client.Message) error {
 	_, _, err := s.Add(m)
@@ -56,7 +67,7 @@ func (s *Store) Save(m client.Message) error {
 }
 
 // Add is like Save. It also returns the entry, with only its ID, and whether the inbox lacked it. It writes nothing for
-// an envelope that the inbox has, or has shown.
+// an envelope that the inbox has, or has shown. A loose part that comes again counts as saved now.
 func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 	if err := cmp.Or(s.failed, s.begin()); err != nil {
 		return Entry{}, false, err
@@ -67,8 +78,14 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 	}
 	folder, arrival := s.inbox.path(newFolder), s.arrival
 	if didcrypt.IsPart(strings.NewReader(m.Envelope)) {
+		s.parts[e.ID] = true
 		if err := s.claimed.update(s.inbox); err != nil || s.claimed.has[e.ID] {
 			return e, false, err
+		}
+		if s.inbox.IsLoose(e.ID) {
+			s.Guard(func() error { return os.Chtimes(s.inbox.path(partsFolder, e.ID), time.Now(), time.Now()) }) // after a failure, its week goes on
+		} else if s.TakesPart != nil && !s.TakesPart(e.ID) {
+			return e, false, nil
 		}
 		s.hasParts = true
 		folder, arrival = s.inbox.PartsFolder(), func(client.Message) time.Time { return time.Now() }
@@ -145,7 +162,7 @@ func (s *Store) begin() error {
 	if err != nil {
 		return err
 	}
-	s.shown, s.added = recorded, map[string]bool{}
+	s.shown, s.added, s.parts = recorded, map[string]bool{}, map[string]bool{}
 	return nil
 }
 

@@ -40,6 +40,8 @@ type Opener struct {
 	InMemory bool
 	// OfArchive means that the mail is fetched from an archive, which may lack parts that the mailbox has.
 	OfArchive bool
+	// Lacks is like inbox.Claims.Lacks.
+	Lacks func(letter inbox.Entry, part string)
 
 	ofStrangers int // files in the hour from countedFrom
 	countedFrom time.Time

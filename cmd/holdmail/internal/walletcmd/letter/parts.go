@@ -99,6 +99,7 @@ func (o *Opener) claim(e inbox.Entry, attachments []didcrypt.Attachment) (map[in
 	}
 	if o.claims == nil {
 		o.claims = o.Inbox.Claims()
+		o.claims.Lacks = o.Lacks
 	}
 	places, err := o.claims.Claim(e, files)
 	parts := map[int]*Parts{}

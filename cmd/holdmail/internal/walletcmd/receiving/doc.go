@@ -11,6 +11,8 @@
 //
 //	account.go       account: the identity, its flags, folder and connections, and the guard against --replace
 //	fetch.go         collector: one fetch from all relays, which mail stays there, and the cursors
+//	visit.go         collector: the passes of one fetch, which leave parts at the relay
+//	release.go       collector: which of these parts it removes there, or downloads again
 //	follow.go        collector: the fetches of --follow, and their pauses
 //	notices.go       adviser: mail that a policy sends elsewhere, or that waits for an old address
 //	losses.go        adviser: mail that has expired or was refused

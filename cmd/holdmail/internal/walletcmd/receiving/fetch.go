@@ -38,7 +38,7 @@ type collector struct {
 func newCollector(ctx context.Context, a account) collector {
 	c := collector{account: a, cursors: &cursors{}, directory: newDirectory(a), gatherer: &gatherer{account: a}}
 	c.senders = newLookups(ctx, c.directory, maxSenders)
-	if !a.flags.Keep && !a.flags.Archive && isOfWallet(a.owner) {
+	if !c.keepsAll() && isOfWallet(a.owner) {
 		c.unsorted = &unsorted{ids: map[string]bool{}}
 	}
 	return c
@@ -80,8 +80,8 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	}
 	errs := make([]error, len(addresses))
 	done := make(chan struct{})
-	found := make([]findings, len(addresses))
-	adviser := adviser{account: c.account, losses: &lossQueue{}}
+	found, relays := make([]findings, len(addresses)), make([]*client.Client, len(addresses))
+	adviser := adviser{account: c.account, losses: &lossQueue{}, refused: c.gatherer.noteRefusal}
 	adviser.losses.origin = func(address string) wallet.Origin { return adviser.originIn(ctx, found, address) }
 	drained := time.Now()
 	var running sync.WaitGroup
@@ -99,7 +99,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 			if sortAgain && c.senders.wait(ctx) {
 				err = c.fetch(ctx, relay, c.inbox.Store(), 0)
 			}
-			errs[i] = err
+			relays[i], errs[i] = relay, err
 			found[i] = finishNotices(err == nil)
 		})
 	}
@@ -110,6 +110,9 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 		}
 	}
 	running.Wait()
+	if err == nil && c.fetchLeftParts(ctx, relays, errs) && ctx.Err() == nil {
+		err = c.withInbox(show)
+	}
 	if errors.Join(errs...) != nil {
 		drained = time.Time{}
 	}
@@ -130,7 +133,31 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	return nil
 }
 
-// collectOffline is the part of collect that needs no relay. Parts may have been copied from another computer.
+// fetchLeftParts fetches again from each relay that has worked, and at which parts are left. Their letter may have come from
+// another relay, or have opened only when it was shown. It sets the errors of these relays, and reports whether there was one.
+func (c collector) fetchLeftParts(ctx context.Context, relays []*client.Client, errs []error) (hasFetched bool) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for i, relay := range relays {
+		if errs[i] == nil && !c.keepsAll() && len(c.inbox.LeftIn(c.mailboxAt(relay)).Parts) > 0 {
+			hasFetched = true
+			running.Go(func() { errs[i] = c.fetch(ctx, relay, c.inbox.Store(), 0) })
+		}
+	}
+	return hasFetched
+}
+
+func (c collector) keepsAll() bool { return c.flags.Keep || c.flags.Archive }
+
+// mailboxAt returns a name for the mailbox from which c fetches at a relay.
+func (c collector) mailboxAt(relay *client.Client) string {
+	if c.flags.Archive {
+		return string(c.owner.DID()) + " " + relay.URL() + " archive"
+	}
+	return string(c.owner.DID()) + " " + relay.URL()
+}
+
+// collectOffline is the part of collect that needs no relay. The command fetch may have saved parts.
 func (c collector) collectOffline(ctx context.Context) { c.gatherer.gather(ctx, time.Time{}) }
 
 // warnOfEmptyArchive warns if the successful fetches of --archive have found nothing.
@@ -150,11 +177,11 @@ const (
 // fetch saves the mail at one relay, and acknowledges what may be removed. A fetch that waits begins after the messages
 // that the last one has left there.
 func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox.Store, wait time.Duration) error {
-	mailbox := string(c.owner.DID()) + " " + relay.URL()
+	mailbox := c.mailboxAt(relay)
 	from := c.cursors.take(mailbox, wait > 0, time.Now())
-	s := c.newSorter(c.guarded(store), from.after)
-	err := c.fetchAnswers(ctx, *relay, s, wait)
-	if err == nil {
+	s := c.newSorter(c.guarded(store), relay)
+	err := s.visit.run(ctx, mailbox, from.after, wait)
+	if err == nil || errors.Is(err, errNoRoom) {
 		c.cursors.put(mailbox, cursor{s.after, from.since})
 	}
 	if s.forWallet > 0 {
@@ -175,7 +202,8 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 // fetchAnswers calls the relay until an answer is complete.
 func (c collector) fetchAnswers(ctx context.Context, relay client.Client, s *sorter, wait time.Duration) error {
 	relay.Archive = c.flags.Archive
-	relay.Peek = isOfWallet(c.owner) // the owner is warned if the wallet does not fetch its mail
+	// The owner is warned if a wallet does not fetch its mail. To mark a part as read, the relay would send it again.
+	relay.Peek = isOfWallet(c.owner) || !s.keepAll
 	for room := int64(maxAnswers * usualAnswerBytes); ; wait = 0 {
 		relay.After = s.after
 		removed := s.removed
@@ -191,7 +219,7 @@ func (c collector) fetchAnswers(ctx context.Context, relay client.Client, s *sor
 		}
 		stuck := s.removed == removed && s.after == relay.After
 		if stuck || room <= 0 {
-			return unfinishedFetch(err, stuck || s.after != "")
+			return unfinishedFetch(err, stuck || s.hasKept)
 		}
 	}
 }
@@ -211,6 +239,7 @@ func unfinishedFetch(limit error, lasting bool) error {
 // sorter is the pickup.Store of one fetch. It saves all mail, and decides which of it stays at the relay.
 type sorter struct {
 	store   *inbox.Store
+	visit   *visit
 	keepAll bool
 
 	// These are set if the mailbox is a wallet's, from which only basic messages are removed.
@@ -219,12 +248,16 @@ type sorter struct {
 	senders  *asker
 
 	after     string // the relay's id of the last message that stays
+	hasKept   bool   // a message stays that the visit does not know
+	settled   string // the last value of after before which no message needs an acknowledgement
 	removed   int    // messages that may be acknowledged
 	forWallet int    // new messages that stay for the wallet
 }
 
-func (c collector) newSorter(store *inbox.Store, after string) *sorter {
-	s := &sorter{store: store, keepAll: c.flags.Keep || c.flags.Archive, after: after, unsorted: c.unsorted}
+func (c collector) newSorter(store *inbox.Store, relay *client.Client) *sorter {
+	s := &sorter{store: store, keepAll: c.keepsAll(), unsorted: c.unsorted}
+	s.visit = &visit{collector: c, relay: relay, sorter: s}
+	store.TakesPart = s.visit.takes
 	if s.unsorted != nil {
 		s.opener, s.senders = c.opener(), c.senders.asker(maxMailDelay)
 		s.opener.Contacts, _ = c.flags.ReadBook() // the display warns of the error
@@ -232,18 +265,52 @@ func (c collector) newSorter(store *inbox.Store, after string) *sorter {
 	return s
 }
 
+// begin prepares for a pass that begins after a cursor.
+func (s *sorter) begin(after string) {
+	s.store.Reset()
+	s.after, s.settled, s.hasKept, s.removed = after, "", false, 0
+}
+
 // Save implements pickup.Store.
 func (s *sorter) Save(m client.Message) error {
-	e, isNew, err := s.store.Add(m)
-	if err != nil {
-		return err
+	if s.visit.isSkipped(m) {
+		return s.leave(m)
 	}
-	if !s.keepAll && (s.unsorted == nil || s.isBasic(e, m.Envelope, isNew)) {
+	e, isNew, err := s.store.Add(m)
+	isPart, isClaimed := s.store.PartOf(e)
+	awaitsLetter := isPart && !isClaimed
+	isListed := (awaitsLetter || (isPart && s.keepAll)) && s.visit.list(e, m)
+	switch {
+	case err != nil:
+		return err
+	case isListed:
+	case !s.keepAll && !awaitsLetter && (s.unsorted == nil || s.isBasic(e, m.Envelope, isNew)):
+		s.visit.forget(m)
 		s.removed++
 		return nil
+	default:
+		s.hasKept = true
 	}
+	return s.leave(m)
+}
+
+func (s *sorter) leave(m client.Message) error {
 	s.after = m.ID
+	if s.removed == 0 && !s.hasKept {
+		s.settled = m.ID
+	}
 	return pickup.ErrLeave
+}
+
+// passed returns the relay's id of a message up to which only listed parts stay after a pass, or "".
+func (s *sorter) passed(err error) string {
+	switch {
+	case s.keepAll || s.unsorted != nil: // the pass may have begun after other mail
+		return ""
+	case err != nil || s.hasKept:
+		return s.settled
+	}
+	return s.after
 }
 
 // Sync implements pickup.Store.

@@ -14,7 +14,7 @@ func TestReadSyncsTheInboxBeforeItAcknowledges(t *testing.T) {
 		Name: "Sync",
 		Want: []string{"new/.*.new-*", "new"},
 		Prepare: func(t *testing.T, folder string) func() error {
-			s := &sorter{store: inbox.Inbox(folder).Store()}
+			s := collector{}.newSorter(inbox.Inbox(folder).Store(), nil)
 			return func() error { return errors.Join(s.Save(client.Message{Envelope: "mail"}), s.Sync()) }
 		},
 	})

@@ -112,6 +112,7 @@ func (c collector) awaitFirstFetches(ctx context.Context, asked chan struct{}) {
 func (c collector) watch(ctx context.Context, address string, fetched func(began time.Time, err error)) {
 	var relay *client.Client
 	var err error              // the error of the last call
+	var hadNoRoom bool         // the last call has ended with errNoRoom, which holds up no other mail
 	var asked time.Time        // when the relay was last asked for losses
 	var warning sync.WaitGroup // a warning of losses may wait for other relays, and the next fetch does not
 	defer warning.Wait()
@@ -133,7 +134,7 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 			relay, err = c.connectEager(ctx, address)
 		}
 		if err == nil {
-			caller, a := relay, adviser{account: c.account}
+			caller, a := relay, adviser{account: c.account, refused: c.gatherer.noteRefusal}
 			if wait == 0 || isDue {
 				a.losses = &lossQueue{origin: func(string) wallet.Origin { return a.originIn(ctx, a.askOthers(ctx, address), address) }}
 				caller = a.withLosses(relay, address)
@@ -152,7 +153,12 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 		if errors.Is(err, errReplaced) {
 			return
 		}
-		if errors.Is(err, client.ErrTooMany) {
+		hasNoRoom := errors.Is(err, errNoRoom)
+		if hasNoRoom && !hadNoRoom {
+			cli.Warn("%v", err)
+		}
+		hadNoRoom = hasNoRoom
+		if hasNoRoom || errors.Is(err, client.ErrTooMany) {
 			err = nil
 		}
 		report(relayName(address), before, err)

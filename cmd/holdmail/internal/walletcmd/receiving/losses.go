@@ -41,7 +41,12 @@ func (q *lossQueue) warn() {
 
 // withLosses returns a copy of relay whose fetches also ask for the owner's losses, and warn of new ones.
 func (a adviser) withLosses(relay *client.Client, address string) *client.Client {
-	return relay.WithLosses(func(l status.Losses) { a.losses.add(func() { a.warnOfNewLosses(address, l, false) }) })
+	return relay.WithLosses(func(l status.Losses) {
+		if a.refused != nil {
+			a.refused(relay, l.Refused.Last)
+		}
+		a.losses.add(func() { a.warnOfNewLosses(address, l, false) })
+	})
 }
 
 // warnOfNewLosses prints the losses at a relay that no read has printed. It saves them once they are written, so a failure

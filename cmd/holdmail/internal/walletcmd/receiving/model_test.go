@@ -1,23 +1,18 @@
 package receiving
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
 
-	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
@@ -25,102 +20,61 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
-// TestTheMailFolderKeepsItsPromises runs random histories of one mail folder, and compares it with a model:
+// TestTheMailFolderKeepsItsPromises runs random histories of the mail folders of two computers with one identity, and
+// compares each with a model:
 //
 //   - Each whole file is printed as new or completed exactly once.
 //   - No deleted mail returns.
-//   - A part without its message stays for a week, and goes with the first complete fetch after that.
-func TestTheMailFolderKeepsItsPromises(t *testing.T) {
+//   - A part without its message stays for a week after it last came, and goes with the first complete fetch after that.
+//   - It stays at the relay too, for a day or until half a share is full, and is not downloaded twice.
+//   - A complete fetch misses no other mail, and leaves none at the relay.
+func TestTheMailFolderKeepsItsPromises(t *testing.T) { checkHistories(t, func(*reader) {}) }
+
+// shortage takes away the room for parts until end is called.
+type shortage func(*history) (end func())
+
+func checkHistories(t *testing.T, prepare func(*reader), shortages ...shortage) {
 	relay := newFlakyRelay(t)
+	names := strings.Fields("read wait read page delete fetch" + strings.Repeat(" short", len(shortages)))
 	wallettest.Printed(t, func() error {
 		rapid.Check(t, func(rt *rapid.T) {
-			h := newHistory(t, rt, relay)
-			steps := map[string]func(){"read": h.read, "page": h.usePage, "fetch": h.fetchOnly, "delete": h.delete, "wait": h.wait}
+			first := newHistory(t, rt, relay)
+			computers := []*history{first, first.twin()}[:rapid.IntRange(1, 2).Draw(rt, "computers")]
+			for _, h := range computers {
+				prepare(h.reader)
+				h.shortages = shortages
+			}
 			for range rapid.IntRange(4, 12).Draw(rt, "steps") {
-				h.deposit()
-				steps[rapid.SampledFrom(strings.Fields("read wait read page delete fetch")).Draw(rt, "step")]()
+				first.deposit()
+				h := computers[rapid.IntRange(0, len(computers)-1).Draw(rt, "computer")]
+				steps := map[string]func(){"read": h.read, "page": h.usePage, "fetch": h.fetchOnly, "delete": h.delete, "wait": h.wait,
+					"short": h.fetchWithoutRoom}
+				steps[rapid.SampledFrom(names).Draw(rt, "step")]()
 				h.checkFiles()
 			}
-			h.readWith("", fault{})
-			h.checkFiles()
+			for _, h := range computers {
+				h.readWith("", fault{})
+				h.checkFiles()
+			}
 		})
 		return nil
 	})
 }
 
-// flakyRelay has one mailbox, and fails as its fault says.
-type flakyRelay struct {
-	url string
-
-	mu     sync.Mutex // guards the rest
-	mail   []client.Message
-	lastID int
-	fault  fault
-}
-
-// fault is what goes wrong in one command. The zero value is nothing.
-type fault struct {
-	Cuts       bool // the response to a fetch ends early
-	CutAfter   int  // messages
-	LosesAck   bool
-	StopsPrint bool // standard output fails
-}
-
-func newFlakyRelay(t *testing.T) *flakyRelay {
-	r, mux := &flakyRelay{}, http.NewServeMux()
-	mux.HandleFunc("/api/v1/challenge", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"challenge":%q}`, strings.Repeat("a", 43))
-	})
-	mux.HandleFunc("/api/v1/messages/fetch", func(w http.ResponseWriter, _ *http.Request) {
-		mail, isCut := r.response()
-		text, _ := json.Marshal(map[string][]client.Message{"messages": mail})
-		if isCut {
-			text = text[:len(text)-len("]}")]
-		}
-		w.Write(text)
-	})
-	mux.HandleFunc("/api/v1/messages/remove", func(w http.ResponseWriter, request *http.Request) {
-		var asked struct{ IDs []string }
-		json.NewDecoder(request.Body).Decode(&asked)
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if r.fault.LosesAck {
-			w.WriteHeader(http.StatusBadGateway)
-			return
-		}
-		r.mail = slices.DeleteFunc(r.mail, func(m client.Message) bool { return slices.Contains(asked.IDs, m.ID) })
-		fmt.Fprint(w, `{"removed":1}`)
-	})
-	server := httptest.NewServer(mux)
-	server.Config.SetKeepAlivesEnabled(false) // a command leaves its idle connections to the end of its process
-	t.Cleanup(server.Close)
-	r.url = server.URL
-	return r
-}
-
-func (r *flakyRelay) change(do func()) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	do()
-}
-
-// response returns the messages that a fetch gets.
-func (r *flakyRelay) response() (mail []client.Message, isCut bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	mail = append([]client.Message{}, r.mail...)
-	if r.fault.Cuts {
-		mail = mail[:min(len(mail), r.fault.CutAfter)]
-	}
-	return mail, r.fault.Cuts
-}
-
 // modelEnvelope is a part or a letter.
 type modelEnvelope struct {
 	name, id, bytes string
-	isSaved         bool          // on this computer
-	savedAt         time.Duration // since the start of the history
-	isDeleted       bool          // with its message
+	isSaved         bool           // on this computer
+	savedAt         time.Duration  // since the start of the history
+	isDeleted       bool           // with its message
+	letter          *modelEnvelope // of a part
+}
+
+func (e *modelEnvelope) isPart() bool  { return e.letter != nil }
+func (e *modelEnvelope) isLoose() bool { return e.isPart() && e.isSaved && !e.letter.isSaved }
+
+func (e *modelEnvelope) isIn(names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return strings.Contains(name, e.id) })
 }
 
 type modelFile struct {
@@ -162,6 +116,12 @@ type history struct {
 	relay  *flakyRelay
 	fault  fault
 
+	shortages    []shortage
+	fetch        *modelFetch              // nil between two fetches
+	downloads    map[string]time.Duration // when each of the relay's messages first came
+	mayRepeat    bool                     // a part may be downloaded again
+	hasLostParts bool                     // a part has left the folder without its message
+
 	messages []*modelMessage
 	all      []*modelEnvelope
 	unsent   []*modelEnvelope
@@ -170,14 +130,33 @@ type history struct {
 }
 
 func newHistory(outer *testing.T, t *rapid.T, relay *flakyRelay) *history {
-	h := &history{t: t, outer: outer, reader: newReader(outer), relay: relay}
+	h := &history{t: t, outer: outer, reader: newReader(outer), relay: relay, downloads: map[string]time.Duration{}}
 	h.reader.useRelays(relay.url)
-	relay.change(func() { relay.mail = nil })
+	parts := rapid.SampledFrom([]int{100, 3}).Draw(t, "parts in half a share")
+	state := relayState{isOld: rapid.Bool().Draw(t, "old relay"), room: 2 * parts * minPartBytes}
+	relay.change(func() { relay.relayState = state })
 	for range rapid.IntRange(1, 3).Draw(t, "messages") {
 		h.write()
 	}
 	h.unsent = rapid.Permutation(h.all).Draw(t, "order")
 	return h
+}
+
+// twin returns the history of a second computer, which has no mail yet.
+func (h *history) twin() *history {
+	other := &history{t: h.t, outer: h.outer, reader: h.reader.twin(), relay: h.relay, downloads: map[string]time.Duration{}}
+	for _, m := range h.messages {
+		same := &modelMessage{letter: new(*m.letter)}
+		for _, f := range m.files {
+			file := &modelFile{content: f.content}
+			for _, p := range f.parts {
+				file.parts = append(file.parts, &modelEnvelope{name: p.name, id: p.id, bytes: p.bytes, letter: same.letter})
+			}
+			same.files = append(same.files, file)
+		}
+		other.messages, other.all = append(other.messages, same), append(append(other.all, same.parts()...), same.letter)
+	}
+	return other
 }
 
 // write adds a message with files in parts.
@@ -198,6 +177,9 @@ func (h *history) write() {
 		m.files, attachments = append(m.files, f), append(attachments, attachment)
 	}
 	m.letter = add(text, string(h.reader.seal(nil, text, with(attachments...))))
+	for _, p := range m.parts() {
+		p.letter = m.letter
+	}
 	h.messages = append(h.messages, m)
 }
 
@@ -210,45 +192,13 @@ func (h *history) deposit() {
 	count := min(len(h.unsent), rapid.IntRange(0, 3).Draw(h.t, "deposits"))
 	next := slices.Concat(h.unsent[:count], rapid.SliceOfN(rapid.SampledFrom(h.all), 0, 1).Draw(h.t, "copies"))
 	h.unsent = h.unsent[count:]
-	h.relay.change(func() {
-		for _, e := range next {
-			h.relay.lastID++
-			h.relay.mail = append(h.relay.mail, client.Message{ID: fmt.Sprint(h.relay.lastID), Envelope: e.bytes})
-		}
-	})
+	for _, e := range next {
+		h.relay.deposit(e.bytes)
+	}
 }
 
 func (h *history) drawFault() fault {
 	return rapid.SampledFrom([]fault{{}, {}, {}, {Cuts: true}, {Cuts: true, CutAfter: 1}, {Cuts: true, CutAfter: 2}, {LosesAck: true}, {StopsPrint: true}}).Draw(h.t, "fault")
-}
-
-// expectFetch sets the relay's fault, and saves in the model what the next fetch brings. It reports whether that fetch succeeds.
-func (h *history) expectFetch(f fault, keeps bool) (succeeds bool) {
-	h.relay.change(func() { h.relay.fault = f })
-	mail, isCut := h.relay.response()
-	for _, m := range mail {
-		h.save(m.Envelope)
-	}
-	acknowledges := len(mail) > 0 && !keeps
-	return !isCut && !(f.LosesAck && acknowledges)
-}
-
-func (h *history) save(envelope string) {
-	e := h.all[slices.IndexFunc(h.all, func(e *modelEnvelope) bool { return e.bytes == envelope })]
-	if !e.isSaved && !e.isDeleted {
-		e.isSaved, e.savedAt = true, h.now
-	}
-}
-
-// expire removes from the model the parts that have waited for their message for over a week.
-func (h *history) expire() {
-	for _, m := range h.messages {
-		for _, p := range m.parts() {
-			if !m.letter.isSaved && h.now-p.savedAt > 7*24*time.Hour {
-				p.isSaved = false
-			}
-		}
-	}
 }
 
 func (h *history) read() {
@@ -265,11 +215,11 @@ func (h *history) readWith(flag string, f fault) {
 		r.Offline = true
 	}
 	h.fault = f
-	isFetched := r.Offline || h.expectFetch(f, r.Keep)
-	if isFetched && !r.Offline && !r.Keep {
-		h.expire()
+	if !r.Offline {
+		h.beginFetch(f, r.Keep)
 	}
 	err := r.Show(h.t.Context(), h)
+	isFetched := r.Offline || h.endFetch()
 	if errors.Is(err, errStopped) {
 		return
 	}
@@ -291,6 +241,7 @@ var errStopped = errors.New("standard output is closed")
 
 // Show implements Screen.
 func (h *history) Show(l letter.Letter) error {
+	h.saveServed()
 	if h.fault.StopsPrint {
 		m := h.messageIn(l)
 		m.hasStrayFile = m.hasStrayFile || m.number == 0
@@ -373,12 +324,10 @@ func (h *history) messageOf(e inbox.Entry) *modelMessage {
 // usePage fetches with the inbox page, and reads one message there.
 func (h *history) usePage() {
 	h.withPage(func(page *Mailbox) {
-		succeeds := h.expectFetch(h.drawFault(), false)
-		if err := page.Fetch(h.t.Context()); (err == nil) != succeeds {
+		h.beginFetch(h.drawFault(), false)
+		err := page.Fetch(h.t.Context())
+		if succeeds := h.endFetch(); (err == nil) != succeeds {
 			h.t.Fatalf("the page's fetch ends with %v, want success: %t", err, succeeds)
-		}
-		if succeeds {
-			h.expire()
 		}
 	}, func(page *Mailbox, e inbox.Entry) {
 		isUnread := page.Unread()(e)
@@ -395,10 +344,9 @@ func (h *history) usePage() {
 
 // fetchOnly saves the mail as the command fetch does at a terminal. No letter claims its parts, and the mail stays at the relay.
 func (h *history) fetchOnly() {
-	h.expectFetch(fault{}, true)
-	mail, _ := h.relay.response()
 	store := StoreForFetch(h.reader.Identity, h.reader.file, "")
-	for _, m := range mail {
+	for _, m := range h.relay.state().mail {
+		h.save(h.envelopeOf(m))
 		h.must(store.Save(m))
 	}
 	h.must(store.Sync())
@@ -415,10 +363,11 @@ func (h *history) delete() {
 	})
 }
 
-// wait lets time pass. Only the times of the loose parts depend on the clock.
+// wait lets time pass. Only the times of parts depend on the clock.
 func (h *history) wait() {
-	d := time.Duration(rapid.SampledFrom([]int{50, 100, 167, 169}).Draw(h.t, "hours")) * time.Hour
+	d := time.Duration(rapid.SampledFrom([]int{5, 50, 100, 167, 169}).Draw(h.t, "hours")) * time.Hour
 	h.now += d
+	h.reader.ageLeft(h.relay, d)
 	for _, path := range h.reader.files("parts/*") {
 		stat, err := os.Stat(path)
 		h.must(err)
@@ -426,9 +375,8 @@ func (h *history) wait() {
 	}
 }
 
-// checkFiles checks that the folder has the envelopes of the model, and nothing of a deleted message.
-func (h *history) checkFiles() {
-	var names, attachments []string
+// listFiles returns the names of all files, and the contents of the attachments.
+func (h *history) listFiles() (names, attachments []string) {
 	h.must(filepath.WalkDir(filepath.Dir(h.reader.file), func(path string, f fs.DirEntry, err error) error {
 		if err != nil || f.IsDir() {
 			return err
@@ -440,8 +388,14 @@ func (h *history) checkFiles() {
 		}
 		return nil
 	}))
+	return names, attachments
+}
+
+// checkFiles checks that the folder has the envelopes of the model, and nothing of a deleted message.
+func (h *history) checkFiles() {
+	names, attachments := h.listFiles()
 	for _, e := range h.all {
-		if exists := slices.ContainsFunc(names, func(name string) bool { return strings.Contains(name, e.id) }); exists != e.isSaved {
+		if exists := e.isIn(names); exists != e.isSaved {
 			h.t.Fatalf("the folder has a file for %s: %t, want %t", e.name, exists, e.isSaved)
 		}
 	}

@@ -33,6 +33,8 @@ const (
 // elsewhere, of the archive, and of mail for old addresses.
 type adviser struct {
 	account
+	// refused, unless it is nil, learns when a relay has last refused mail for lack of room.
+	refused     func(relay *client.Client, last time.Time)
 	losses      *lossQueue // nil warns of losses at once
 	isUnhurried bool       // nobody waits for its questions
 	isOld       bool       // the owner was set aside for the identity of the command

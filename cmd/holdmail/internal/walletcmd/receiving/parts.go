@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
@@ -30,15 +29,18 @@ const (
 type gatherer struct {
 	account
 
-	mu        sync.Mutex // guards the rest, for the length of a call of gather
+	refusals sync.Map // maps the URL of each relay to the time at which it has last refused mail for lack of room
+
+	mu        sync.Mutex // guards the rest, for the length of a call of gather or review
 	files     paths.Watch
 	linkless  map[string]bool // the ids of the entries that link to no part
 	hasTold   bool            // the user was told of loose parts, and there have been some ever since
+	dropped   time.Time       // when review has last dropped parts, or zero
 	hasWarned bool            // the user was warned of the present failure
 }
 
 // gather lets the letters claim the loose parts. Unless the read is offline, it then removes the parts that have waited too
-// long or take too much room, and reports the rest. drained is a time at which all relays had no further mail, or zero. A
+// long, and reports the rest. drained is a time at which all relays had no further mail, or zero. A
 // failure is only a warning.
 func (g *gatherer) gather(ctx context.Context, drained time.Time) {
 	g.mu.Lock()
@@ -58,46 +60,131 @@ func (g *gatherer) gather(ctx context.Context, drained time.Time) {
 func (g *gatherer) sortLoose(ctx context.Context, drained time.Time) error {
 	loose, err := g.inbox.Loose()
 	if len(loose) > 0 && g.files.Changed(g.inbox.Folders()...) {
-		loose, err = g.offer(ctx, loose, g.inbox.Incomplete)
+		loose, err = g.offer(ctx, loose, g.inbox.Incomplete, nil)
 	}
 	if err != nil || g.flags.Offline {
 		return err
 	}
-	if old, excess := dueParts(loose, drained, g.roomFor(loose)); old+excess > 0 {
-		if loose, err = g.offer(ctx, loose, g.inbox.Seen); err != nil {
+	if countOld(loose, drained, g.roomFor(loose)) > 0 {
+		if loose, err = g.offer(ctx, loose, g.inbox.Seen, nil); err != nil {
 			return err
 		}
 	}
-	room := g.roomFor(loose)
-	old, excess := dueParts(loose, drained, room)
-	errOld := g.removeLoose(loose[:old], "their message has not come in a week")
-	errExcess := g.removeLoose(loose[old:old+excess], fmt.Sprintf(
-		"they were the oldest, and such parts may take %s of this disk, in up to %d files", status.Size(room), maxLooseFiles))
-	g.tellOfLoose(loose[old+excess:])
-	return cmp.Or(errOld, errExcess)
+	old := countOld(loose, drained, g.roomFor(loose))
+	_, err = g.removeOld(loose[:old])
+	g.tellOfLoose(loose[old:])
+	return err
 }
 
-// offer lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose.
-func (g *gatherer) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error)) (inbox.LooseParts, error) {
+// review is like gather during a fetch. Above the bound, or if the disk is full, it removes the parts that are a week old,
+// and then those that are atRelay. It reports whether it has removed any. For each part in lacking, it enters the letter
+// that lacks it. A later gather warns of failures.
+func (g *gatherer) review(ctx context.Context, atRelay map[string]bool, lacking map[string]string, isFull bool) (hasFreed bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.withInbox(func() error {
+		loose, err := g.inbox.Loose()
+		if err != nil {
+			return err
+		}
+		if len(lacking) > 0 || g.files.Changed(g.inbox.Folders()...) {
+			loose, err = g.offer(ctx, loose, g.inbox.Incomplete, lacking)
+		}
+		if err != nil {
+			g.files.Reset()
+		}
+		hasFreed = g.makeRoom(ctx, loose, atRelay, isFull)
+		return nil
+	})
+	return hasFreed
+}
+
+func (g *gatherer) makeRoom(ctx context.Context, loose inbox.LooseParts, atRelay map[string]bool, isFull bool) (hasFreed bool) {
+	room := g.roomFor(loose)
+	if isFull {
+		room = 0
+	}
+	var removed inbox.LooseParts
+	if countOld(loose, time.Time{}, room) > 0 {
+		var err error
+		if loose, err = g.offer(ctx, loose, g.inbox.Seen, nil); err == nil {
+			old := countOld(loose, time.Time{}, room)
+			removed, _ = g.removeOld(loose[:old])
+			loose = loose[old:]
+		}
+	}
+	dropped, _ := g.inbox.Drop(surplus(loose, atRelay, room))
+	if len(dropped) == 0 {
+		return len(removed) > 0
+	}
+	if g.dropped.IsZero() {
+		g.Warnings.Tell("%s has no room for more parts of files, so they wait at the relay for their message", g.inbox.PartsFolder())
+	}
+	g.dropped = time.Now()
+	return true
+}
+
+// admit returns the ids of as many parts as the bound and the disk have room for. It returns none for an hour after parts were
+// dropped, because a disk may have less room than it says.
+func (g *gatherer) admit(parts []inbox.LeftPart) map[string]bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(parts) == 0 || time.Since(g.dropped) < time.Hour {
+		return nil
+	}
+	loose, _ := g.inbox.Loose() // gather warns of the error
+	files, bytes := len(loose), loose.Bytes()
+	room := g.roomFor(loose)
+	if free, isLimited, _ := boltfile.FreeAt(string(g.inbox)); isLimited {
+		room = min(room, bytes+free/2)
+	}
+	ids := map[string]bool{}
+	for _, p := range parts {
+		if files, bytes = files+1, bytes+p.Bytes; !exceeds(files, bytes, room) {
+			ids[p.ID] = true
+		}
+	}
+	return ids
+}
+
+func (g *gatherer) noteRefusal(relay *client.Client, last time.Time) {
+	g.refusals.Store(relay.URL(), last)
+}
+
+// lastRefusal returns the time of noteRefusal, or zero.
+func (g *gatherer) lastRefusal(relay *client.Client) time.Time {
+	noted, _ := g.refusals.Load(relay.URL())
+	last, _ := noted.(time.Time)
+	return last
+}
+
+// offer lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose, also
+// with an error. lacking is the argument of review, or nil.
+func (g *gatherer) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error), lacking map[string]string) (inbox.LooseParts, error) {
 	book, _ := g.flags.ReadBook() // the display warns of the error
 	opener := wallet.OfflineOpener(g.owner, g.inbox, book)
+	opener.Lacks = func(letter inbox.Entry, part string) {
+		if _, isAsked := lacking[part]; isAsked {
+			lacking[part] = letter.ID
+		}
+	}
+	err := g.claimAll(ctx, opener, seen)
+	return slices.DeleteFunc(loose, func(p inbox.LoosePart) bool { return !g.inbox.IsLoose(p.ID) }), err
+}
+
+func (g *gatherer) claimAll(ctx context.Context, opener *letter.Opener, seen func() ([]inbox.Entry, error)) error {
 	fresh, err := g.inbox.NewExcept(g.linkless)
 	if err := cmp.Or(err, g.claim(ctx, opener, fresh)); err != nil {
-		return nil, err
+		return err
 	}
 	earlier, err := seen() // a letter that has moved meanwhile is in this list
 	if err := cmp.Or(err, g.claim(ctx, opener, earlier)); err != nil {
-		return nil, err
+		return err
 	}
 	if len(earlier) > 0 {
 		g.inbox.NoteSearched(earlier[len(earlier)-1].Number)
 	}
-	wasOffered := make(map[string]bool, len(loose))
-	for _, p := range loose {
-		wasOffered[p.ID] = true
-	}
-	left, err := g.inbox.Loose()
-	return slices.DeleteFunc(left, func(p inbox.LoosePart) bool { return !wasOffered[p.ID] }), err
+	return nil
 }
 
 // claim lets each of the letters claim, unless it is known to have no parts.
@@ -128,24 +215,42 @@ func (g *gatherer) roomFor(loose inbox.LooseParts) int64 {
 // looseRoom returns the size at which loose parts take as much as stays free. Each part that goes makes the disk freer.
 func looseRoom(taken, free int64) int64 { return min(max(taken/2+free/2, minLooseRoom), maxLooseRoom) }
 
-// dueParts returns how many of the oldest parts have waited too long, and how many after these exceed room or maxLooseFiles.
-func dueParts(loose inbox.LooseParts, drained time.Time, room int64) (old, excess int) {
-	for old < len(loose) && drained.Sub(loose[old].Saved) > looseLifetime {
-		old++
+// exceeds reports whether so many parts of this size exceed their bound.
+func exceeds(files int, bytes, room int64) bool { return bytes > room || files > maxLooseFiles }
+
+// countOld returns how many of the oldest parts go for their age. Those that were a week old at drained go, and as many
+// others of that age as the bound requires.
+func countOld(loose inbox.LooseParts, drained time.Time, room int64) (old int) {
+	for bytes := loose.Bytes(); old < len(loose); old++ {
+		end := drained
+		if exceeds(len(loose)-old, bytes, room) {
+			end = time.Now()
+		}
+		if end.Sub(loose[old].Saved) <= looseLifetime {
+			break
+		}
+		bytes -= loose[old].Bytes
 	}
-	young := loose[old:]
-	for bytes := young.Bytes(); bytes > room || len(young)-excess > maxLooseFiles; excess++ {
-		bytes -= young[excess].Bytes
-	}
-	return old, excess
+	return old
 }
 
-func (g *gatherer) removeLoose(parts inbox.LooseParts, reason string) error {
-	removed, err := g.inbox.RemoveLoose(parts)
-	if len(removed) > 0 {
-		g.Warnings.Warn("removed %s of parts of files without a message from %s, because %s", removed.Size(), g.inbox.PartsFolder(), reason)
+// surplus returns the newest parts that are atRelay, as many as the bound requires.
+func surplus(loose inbox.LooseParts, atRelay map[string]bool, room int64) (parts inbox.LooseParts) {
+	bytes := loose.Bytes()
+	for _, p := range slices.Backward(loose) {
+		if atRelay[p.ID] && exceeds(len(loose)-len(parts), bytes, room) {
+			parts, bytes = append(parts, p), bytes-p.Bytes
+		}
 	}
-	return err
+	return parts
+}
+
+func (g *gatherer) removeOld(parts inbox.LooseParts) (removed inbox.LooseParts, err error) {
+	removed, err = g.inbox.RemoveLoose(parts)
+	if len(removed) > 0 {
+		g.Warnings.Warn("removed %s of parts of files from %s, because their message has not come in a week", removed.Size(), g.inbox.PartsFolder())
+	}
+	return removed, err
 }
 
 // tellOfLoose says how much waits, if that is more than the user knows. A command says it only once during an upload.
@@ -157,7 +262,7 @@ func (g *gatherer) tellOfLoose(loose inbox.LooseParts) {
 	}
 	if bytes > reported {
 		g.hasTold = true
-		g.Warnings.Tell("%s, and are kept for a week if there is room", g.inbox.Describe(loose))
+		g.Warnings.Tell("%s, and are kept for a week", g.inbox.Describe(loose))
 	}
 	g.inbox.KeepReportedBytes(bytes)
 }

@@ -4,11 +4,8 @@ package receiving
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/disktest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -22,38 +19,74 @@ func (r *reader) onDisk(size string) (resize func(size string)) {
 	return func(size string) { disktest.Run(r.t, "mount", "-o", "remount,size="+size, r.mail()) }
 }
 
-func TestTheStartOfAnUploadOutlastsOthersIfTheDiskHasRoom(t *testing.T) {
-	for size, want := range map[string]string{"4g": scan, "512m": oneMissing} {
-		r := newReader(t)
-		r.onDisk(size)
-		parts, file := r.upload()
-		r.save(parts[0])
-		r.age() // --relay removes no part for its age
-		others := filepath.Join(r.mail(), "parts", uuid.NewString())
-		must(t, os.WriteFile(others, nil, 0o600))
-		must(t, os.Truncate(others, 1500<<20)) // a hole takes no room
-		r.fetch(t, relayWith(t))
-		r.save(parts[1], parts[2], r.letterWith(file))
-		r.wantFiles(t, "", "#1 "+want)
-	}
+// video returns the four parts of a file of 1 MiB, its letter, and its content.
+func (r *reader) video() (parts []string, letter, content string) {
+	content = strings.Repeat("a", 1<<20)
+	parts, file := wallettest.InParts(r.t, r.DID(), "video.mp4", []byte(content), 1<<18)
+	return parts, r.letterWith(file), content
 }
 
-func TestAFullDiskSaysThatLoosePartsMayBeTheOnlyCopy(t *testing.T) {
-	r := newReader(t)
-	resize, content := r.onDisk("1m"), strings.Repeat("a", 1<<20)
-	parts, file := wallettest.InParts(t, r.DID(), "video.mp4", []byte(content), 1<<18)
-	relay := relayWith(t, append(parts, r.letterWith(file))...)
-	junk := filepath.Join("parts", uuid.NewString())
-	r.put(junk, nil)
-	must(t, os.Truncate(filepath.Join(r.mail(), junk), 2<<30)) // the error counts only what stays
-	r.age()
-	var err error
-	wallettest.Printed(t, func() error { err = r.command(t, relay).print(t.Context()); return nil })
-	for _, want := range []string{"no space left", "; 1 MB", filepath.Join(r.mail(), "parts"), "may be at the relay", "may be the only copy"} {
-		wallettest.WantError(t, err, want)
-	}
-	resize("8m")
-	if stdout, _ := r.fetch(t, "--json"+relay); filesIn(t, stdout) != "#1 "+content {
-		t.Errorf("with room, read prints %s, want the whole file", stdout)
-	}
+func TestAtTheBoundPartsStayAtTheRelayUntilTheirLetterComes(t *testing.T) {
+	atEachRelay(t, 2, func(t *testing.T, r *reader, relay *flakyRelay) {
+		parts, file := r.upload()
+		r.save(parts[0])
+		r.fillBound()
+		relay.deposit(parts[1], parts[2], r.text("hello"))
+		r.wantFetched(t, "", "#1")
+		r.wantNames(t, "parts/*", 2)
+		r.wantFetched(t, "", "")
+		relay.want(t, 3, 2)
+		relay.deposit(r.letterWith(file))
+		r.wantFetched(t, "", "#2 "+scan)
+		relay.want(t, 3, 0)
+	})
+}
+
+func TestOnAFullDiskATextPassesThePartsBeforeIt(t *testing.T) {
+	atEachRelay(t, 10_000, func(t *testing.T, r *reader, relay *flakyRelay) {
+		resize := r.onDisk("1m")
+		taken, file := r.upload()
+		r.save(taken...)
+		parts, letter, content := r.video()
+		relay.deposit(append(parts, r.text("hello"))...)
+		r.wantFetched(t, "", "#1")
+		relay.deposit(letter, r.letterWith(file))
+		var err error
+		stdout, _ := wallettest.Printed(t, func() error { err = r.command(t, "--json").print(t.Context()); return nil })
+		wallettest.WantError(t, err, "parts of a file stay at the relay, because there is no space left")
+		if got, want := filesIn(t, stdout), "#2 it is incomplete, with 4 of 4 parts missing #3 "+scan; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		resize("8m")
+		r.wantFetched(t, "", "#2 "+content)
+		if left := len(relay.state().mail); left != 0 {
+			t.Errorf("%d messages stay at the relay, want none", left)
+		}
+	})
+}
+
+func TestPartsThatWereLeftEarlierMakeRoomForAText(t *testing.T) {
+	atEachRelay(t, 10_000, func(t *testing.T, r *reader, relay *flakyRelay) {
+		r.onDisk("4m")
+		parts, _, _ := r.video()
+		relay.deposit(parts...)
+		r.wantFetched(t, "", "")
+		disktest.Fill(t, r.mail())
+		relay.deposit(r.text("hello"))
+		r.wantFetched(t, "", "#1")
+	})
+}
+
+func TestDroppedPartsAreTakenOnceThereIsRoom(t *testing.T) {
+	atEachRelay(t, 3, func(t *testing.T, r *reader, relay *flakyRelay) {
+		parts, _ := r.upload()
+		junk := r.fillBound()
+		relay.deposit(parts...)
+		r.wantFetched(t, "", "")
+		relay.want(t, 3, 3)
+		must(t, os.Remove(junk))
+		r.wantFetched(t, "", "")
+		relay.want(t, 3, 0)
+		r.wantNames(t, "parts/*", 3)
+	})
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/google/uuid"
 )
 
-func TestAFloodOfPartsIsCutAfterAnyFetch(t *testing.T) {
+func TestOldPartsAboveTheBoundGoAfterAnyFetch(t *testing.T) {
 	r := newReader(t)
 	oldest, newest := filepath.Join("parts", uuid.NewString()), filepath.Join("parts", uuid.NewString())
 	r.put(oldest, nil)
@@ -16,7 +16,7 @@ func TestAFloodOfPartsIsCutAfterAnyFetch(t *testing.T) {
 	r.age()
 	r.put(newest, []byte("a"))
 	_, said := r.fetch(t, "--keep"+relayWith(t))
-	wantCount(t, said, "they were the oldest", 1)
+	wantCount(t, said, "has not come in a week", 1)
 	r.wantNames(t, oldest, 0)
 	r.wantNames(t, newest, 1)
 }

@@ -242,7 +242,7 @@ func TestAfterPrintsAnUnprintedMessageAgainIfItsFetchCompletesIt(t *testing.T) {
 	}
 }
 
-func TestCopiedPartsJoinAFileOffline(t *testing.T) {
+func TestPartsThatAnotherCommandHasSavedJoinAFileOffline(t *testing.T) {
 	r := newReader(t)
 	parts, file := r.upload()
 	r.save(parts[0], parts[1], r.letterWith(file))
@@ -383,8 +383,8 @@ func TestLoosePartsAreReportedOnceAndRemovedAfterAWeek(t *testing.T) {
 	r.save(parts...)
 	for _, want := range []int{1, 0} {
 		_, said := r.fetch(t, "")
-		wantCount(t, said, "1 MB of parts of files wait in "+filepath.Join(r.mail(), "parts")+" for their message, which may be at the relay", want)
-		wantCount(t, said, "may be the only copy", want)
+		wantCount(t, said, "1 MB of parts of files wait in "+filepath.Join(r.mail(), "parts")+" for their message", want)
+		wantCount(t, said, "only copy", 0)
 	}
 	r.age()
 	for _, arguments := range []string{"--keep", "--archive", "--offline", empty} {
@@ -435,12 +435,13 @@ func TestEveryLetterClaimsBeforeARemoval(t *testing.T) {
 	}
 }
 
-func TestTheOldestLoosePartsGoBeyondTheirRoom(t *testing.T) {
+func TestOnlyOldPartsAndThoseAtARelayGoBeyondTheirRoom(t *testing.T) {
 	const mib, gib, day = 1 << 20, 1 << 30, 24 * time.Hour
 	now := time.Now()
 	partsOf := func(count int, bytes int64, age time.Duration) inbox.LooseParts {
-		return slices.Repeat(inbox.LooseParts{{Bytes: bytes, Saved: now.Add(-age)}}, count)
+		return slices.Repeat(inbox.LooseParts{{ID: "left", Bytes: bytes, Saved: now.Add(-age)}}, count)
 	}
+	taken := slices.Repeat(inbox.LooseParts{{ID: "taken", Bytes: mib, Saved: now}}, 1030)
 	for _, tt := range []struct {
 		name        string
 		loose       inbox.LooseParts
@@ -454,11 +455,14 @@ func TestTheOldestLoosePartsGoBeyondTheirRoom(t *testing.T) {
 		{"each removal makes the disk freer", partsOf(6144, mib, 0), 2 * gib, now, 0, 2048},
 		{"a large disk keeps 8 GiB", partsOf(8195, mib, 0), math.MaxInt64, now, 0, 3},
 		{"small parts", partsOf(16_385, 1, 0), 100 * gib, now, 0, 1},
-		{"one large part", slices.Concat(partsOf(1, 2*gib, day), partsOf(5, mib, 0)), 0, now, 0, 1},
 		{"old parts leave room", slices.Concat(partsOf(2, mib, 8*day), partsOf(1025, mib, 6*day)), 0, now, 2, 1},
 		{"a fetch from before the computer slept", partsOf(1, 1, 8*day), 0, now.Add(-2 * day), 0, 0},
+		{"the bound takes old parts after any fetch", partsOf(1026, mib, 8*day), 0, time.Time{}, 2, 0},
+		{"young parts that no relay has stay", slices.Concat(partsOf(3, mib, day), taken), 0, now, 0, 3},
 	} {
-		if old, excess := dueParts(tt.loose, tt.drained, looseRoom(tt.loose.Bytes(), tt.free)); old != tt.old || excess != tt.excess {
+		room := looseRoom(tt.loose.Bytes(), tt.free)
+		old := countOld(tt.loose, tt.drained, room)
+		if excess := len(surplus(tt.loose[old:], map[string]bool{"left": true}, room)); old != tt.old || excess != tt.excess {
 			t.Errorf("%s: %d old and %d excess parts, want %d and %d", tt.name, old, excess, tt.old, tt.excess)
 		}
 	}

@@ -1,0 +1,128 @@
+package inbox
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
+	"github.com/holdmail/holdmail/storage/filelock"
+)
+
+const (
+	// leftFolder has a file for each mailbox in which this computer has left parts.
+	leftFolder = "left"
+	// takenFile lists the loose parts that this computer has removed from a relay.
+	takenFile = "parts-taken"
+)
+
+// Left is what this computer has left in one mailbox. Losing it only repeats downloads.
+type Left struct {
+	Parts []LeftPart `json:"parts"`          // in the order of the relay
+	Room  int64      `json:"room,omitempty"` // for one sender, in bytes; 0 if it is unknown
+	// CanSkip means that the relay leaves out the envelopes that a fetch names as saved.
+	CanSkip bool `json:"canSkip,omitempty"`
+	// After is for a relay that cannot skip. It is the relay's id of a message up to which only Parts are left.
+	After string `json:"after,omitempty"`
+}
+
+// LeftPart is a part that this computer has downloaded, and has not removed from the relay. The inbox may lack it.
+type LeftPart struct {
+	ID       string    `json:"id"`
+	RelayID  string    `json:"relayId"`
+	Bytes    int64     `json:"bytes"`
+	Received time.Time `json:"received"` // by the relay's clock
+	Fetched  time.Time `json:"fetched"`
+}
+
+// LeftIn returns what KeepLeft has saved for a mailbox, which may have any name. A damaged file counts as missing.
+func (in Inbox) LeftIn(mailbox string) (left Left) {
+	text, err := os.ReadFile(in.mailboxFile(leftFolder, mailbox))
+	if err != nil || json.Unmarshal(text, &left) != nil {
+		return Left{}
+	}
+	return left
+}
+
+// KeepLeft saves what is left in a mailbox. Without parts, it saves nothing.
+func (in Inbox) KeepLeft(mailbox string, left Left) error {
+	if len(left.Parts) == 0 {
+		return owned.RemoveAll(in.mailboxFile(leftFolder, mailbox))
+	}
+	return keepForMailbox(in, leftFolder, mailbox, left)
+}
+
+// IsLoose reports whether the inbox has a part that no letter has claimed.
+func (in Inbox) IsLoose(id string) bool { return paths.IsTaken(in.path(partsFolder, id)) }
+
+// Claimed returns the ids of all parts that letters have claimed, also of deleted ones.
+func (in Inbox) Claimed() (map[string]bool, error) {
+	var claimed claimedIDs
+	err := claimed.update(in)
+	return claimed.has, err
+}
+
+// Take returns those of the parts that are loose. They may then be removed from their relay: they are on the disk, and
+// no Drop removes them.
+func (in Inbox) Take(parts []LeftPart) ([]LeftPart, error) {
+	defer in.lockLoose()()
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p LeftPart) bool { return !in.IsLoose(p.ID) })
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	taken, err := in.taken()
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range parts {
+		taken[p.ID] = true
+	}
+	var lines []byte
+	for id := range taken {
+		if in.IsLoose(id) {
+			lines = append(lines, id+"\n"...)
+		}
+	}
+	if err := paths.SyncFolder(in.PartsFolder()); err != nil {
+		return nil, err
+	}
+	return parts, owned.ReplaceFile(in.path(takenFile), lines)
+}
+
+// Drop is like RemoveLoose for parts that a fetch has seen at a relay. It spares those that another command has taken from there.
+func (in Inbox) Drop(parts LooseParts) (dropped LooseParts, err error) {
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	defer in.lockLoose()()
+	taken, err := in.taken()
+	if err != nil {
+		return nil, err
+	}
+	return in.RemoveLoose(slices.DeleteFunc(slices.Clone(parts), func(p LoosePart) bool { return taken[p.ID] }))
+}
+
+func (in Inbox) taken() (map[string]bool, error) {
+	text, err := os.ReadFile(in.path(takenFile))
+	if err != nil && !os.IsNotExist(err) {
+		return nil, err
+	}
+	ids := map[string]bool{}
+	for id := range strings.FieldsSeq(string(text)) {
+		ids[id] = true
+	}
+	return ids, nil
+}
+
+// lockLoose keeps Take and Drop apart, if the disk has locks.
+func (in Inbox) lockLoose() (unlock func()) {
+	lock, err := filelock.OpenFolder(in.PartsFolder())
+	if err != nil {
+		return func() {}
+	}
+	filelock.Wait(lock, filelock.Exclusive)
+	return func() { lock.Close() }
+}

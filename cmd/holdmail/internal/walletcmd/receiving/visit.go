@@ -1,0 +1,171 @@
+package receiving
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+)
+
+const (
+	// maxLeft is how many parts of one mailbox a fetch can name as saved.
+	maxLeft = 10_000
+	// maxPasses limits the passes that repeat a failed one.
+	maxPasses = 4
+)
+
+// visit is one fetch from a mailbox. It saves parts, and leaves them at the relay until their letter has come, so that the
+// computer which gets the letter can get all of them. It needs further passes over the mailbox only for parts.
+type visit struct {
+	collector
+	relay  *client.Client
+	sorter *sorter
+	left   inbox.Left
+
+	places     map[string]int    // the index in left.Parts of each of the relay's ids
+	seen       map[string]bool   // the relay's ids of the parts in the last pass
+	sawAll     bool              // the last pass has covered the whole mailbox
+	isMistaken bool              // the last pass has skipped a message that is not the saved one
+	isFull     bool              // the disk has no room for further parts
+	lacking    map[string]string // for the parts that the inbox lacks, the id of the letter that links to each
+	wanted     map[string]bool   // the ids of the parts that the next pass downloads again
+}
+
+// run fetches the messages after a cursor, or all if that is "".
+func (v *visit) run(ctx context.Context, mailbox, after string, wait time.Duration) error {
+	before := v.inbox.LeftIn(mailbox)
+	v.left = before
+	v.left.Parts = slices.Clone(before.Parts)
+	err := v.fetchMail(ctx, after, wait)
+	if err == nil && len(v.left.Parts) > 0 {
+		err = v.settle(ctx)
+	}
+	if len(before.Parts)+len(v.left.Parts) > 0 && !reflect.DeepEqual(before, v.left) {
+		v.withInboxFolder(func() error { return v.inbox.KeepLeft(mailbox, v.left) }) // a failure only repeats downloads
+	}
+	return err
+}
+
+// fetchMail makes a pass, and lets the letters claim. It repeats a pass that has failed because of parts.
+func (v *visit) fetchMail(ctx context.Context, after string, wait time.Duration) (err error) {
+	for range maxPasses {
+		hadCursor := after == "" && v.left.After != ""
+		err = v.pass(ctx, after, wait)
+		after, wait, v.wanted = "", 0, nil
+		hasFreed := v.review(ctx, durable.IsFull(err))
+		refused, _ := errors.AsType[*client.Error](err)
+		switch {
+		case hadCursor && refused != nil && refused.Status == http.StatusBadRequest: // the relay has a new store
+			v.left = inbox.Left{}
+		case durable.IsFull(err) && hasFreed:
+			v.isFull = true
+		case durable.IsFull(err) && hadCursor && slices.ContainsFunc(v.left.Parts, v.isLoose):
+			v.isFull, v.left.After = true, "" // only a download shows which parts this relay still has
+		case durable.IsFull(err) && !v.isFull && len(v.left.Parts) > 0:
+			v.isFull = true
+		case !v.isMistaken:
+			return err
+		}
+	}
+	return err
+}
+
+// pass fetches the messages after a cursor. Without one, it fetches all but the parts that were left.
+func (v *visit) pass(ctx context.Context, after string, wait time.Duration) error {
+	var saved []string
+	v.places, v.seen, v.isMistaken = map[string]int{}, map[string]bool{}, false
+	for i, p := range v.left.Parts {
+		v.places[p.RelayID] = i
+		if after == "" && !v.wanted[p.ID] {
+			saved = append(saved, p.RelayID)
+		}
+	}
+	if after == "" && len(v.wanted) == 0 {
+		after = v.left.After
+	}
+	canSkip := false
+	relay := v.relay.WithSaved(saved, func(room int64) { canSkip, v.left.Room = true, room })
+	v.sorter.begin(after)
+	err := v.fetchAnswers(ctx, *relay, v.sorter, wait)
+	v.sawAll = err == nil && after == ""
+	v.left.Parts = slices.DeleteFunc(v.left.Parts, func(p inbox.LeftPart) bool {
+		return p.ID == "" || (v.sawAll && !v.seen[p.RelayID]) // another computer has taken it
+	})
+	if canSkip || err == nil {
+		v.left.CanSkip = canSkip
+	}
+	switch passed := v.sorter.passed(err); {
+	case v.left.CanSkip || len(v.left.Parts) == 0:
+		v.left.After = ""
+	case passed != "":
+		v.left.After = passed
+	}
+	return err
+}
+
+// isSkipped reports whether the relay has left out the envelope of a message.
+func (v *visit) isSkipped(m client.Message) bool {
+	i, isLeft := v.places[m.ID]
+	if !isLeft || m.Envelope != "" {
+		return false
+	}
+	if v.left.Parts[i].Received.Equal(m.Received) {
+		v.seen[m.ID] = true
+	} else { // a relay that has gone back to an earlier state uses its ids again
+		v.left.Parts[i].ID, v.isMistaken = "", true
+	}
+	return true
+}
+
+// takes reports whether a part is to be saved.
+func (v *visit) takes(id string) bool {
+	return v.wanted[id] || (!v.isFull && len(v.left.Parts) < maxLeft)
+}
+
+// list notes a part that stays at the relay, and reports whether the list had room for it.
+func (v *visit) list(e inbox.Entry, m client.Message) bool {
+	p := inbox.LeftPart{ID: e.ID, RelayID: m.ID, Bytes: int64(len(m.Envelope)), Received: m.Received, Fetched: time.Now()}
+	switch i, isLeft := v.places[m.ID]; {
+	case isLeft:
+		v.left.Parts[i] = p
+	case len(v.left.Parts) < maxLeft:
+		v.places[m.ID] = len(v.left.Parts)
+		v.left.Parts = append(v.left.Parts, p)
+	default:
+		return false
+	}
+	v.seen[m.ID] = true
+	return true
+}
+
+// forget removes a message that is to be acknowledged from the list.
+func (v *visit) forget(m client.Message) {
+	if i, isLeft := v.places[m.ID]; isLeft {
+		v.left.Parts[i].ID = ""
+	}
+}
+
+func (v *visit) isLoose(p inbox.LeftPart) bool { return v.inbox.IsLoose(p.ID) }
+
+// review lets the letters claim, and keeps the loose parts within their bound. It reports whether it has removed any.
+func (v *visit) review(ctx context.Context, isFull bool) (hasFreed bool) {
+	if len(v.left.Parts) == 0 && !isFull {
+		return false
+	}
+	atRelay := map[string]bool{}
+	v.lacking = map[string]string{}
+	isClaimed, _ := v.inbox.Claimed() // release reports the error
+	for _, p := range v.left.Parts {
+		atRelay[p.ID] = atRelay[p.ID] || v.seen[p.RelayID]
+		if !isClaimed[p.ID] && !v.isLoose(p) {
+			v.lacking[p.ID] = ""
+		}
+	}
+	return v.gatherer.review(ctx, atRelay, v.lacking, isFull)
+}
