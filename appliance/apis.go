@@ -1,6 +1,7 @@
 package appliance
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -46,7 +47,7 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 		OwnNetwork:   named,
 		Tor:          own,
 		Internet:     router(append(onionprivacy.ForInternet(mail("", nil)), unnamedHooks)), // a form would show whose relay this is
-		OnionName:    c.OnionName,
+		OnionName:    cmp.Or(c.OnionName, onionOfGateway(c)),
 		ClientHeader: c.ForwardingHeader,
 	}
 	if onion := addresses.OutsideEndpoint(c); onion != c.Endpoint() {

@@ -106,6 +106,14 @@ func ownHost(c config.Config) string {
 	return e.Host
 }
 
+// onionOfGateway returns the host of the public URL if that is an onion name, and otherwise "".
+func onionOfGateway(c config.Config) string {
+	if status.KindOf(c.PublicURL) != status.Onion {
+		return ""
+	}
+	return ownHost(c)
+}
+
 // ownEndpoints returns the endpoints of this relay, with and without the base path. They come from the
 // settings, because a client chooses the Host header.
 //

@@ -12,7 +12,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/request"
 )
 
-// Sides passes each request to the handler for the side that it comes from. request.Identify must have run.
+// Sides passes each request to the handler for the side that it comes from. What a page from the Internet makes a browser
+// send comes from the Internet. request.Identify must have run.
 type Sides struct {
 	OwnNetwork, Tor, Internet http.Handler
 
@@ -23,6 +24,8 @@ type Sides struct {
 // ServeHTTP calls one of the three handlers.
 func (s Sides) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
+	case s.fromForeignPage(r): // a page can also call a listener for Tor that is a port
+		s.Internet.ServeHTTP(w, r)
 	case request.Of(r).Source.Onion:
 		s.Tor.ServeHTTP(w, r)
 	case s.fromInternet(r):

@@ -48,6 +48,22 @@ func TestEachClientReachesItsSide(t *testing.T) {
 		{name: "a cookie", peer: loopback, header: "Cookie: 12.0.0.9", want: own},
 		{name: "the listener for Tor", peer: "@", onion: true, host: "11.0.0.5", header: "X-Forwarded-For: 12.0.0.9", want: tor},
 		{name: "Tor at the plain port", peer: loopback, host: "NAME.onion:80", want: tor},
+		{name: "a foreign page", peer: loopback, host: "127.0.0.1:4236", header: "Origin: https://news.example", want: internet},
+		{name: "a page at a public IP address", peer: loopback, host: "pi.lan", header: "Origin: http://12.0.0.9", want: internet},
+		{name: "a page of another onion", peer: loopback, host: "pi.lan", header: "Origin: http://other.onion", want: internet},
+		{name: "a page without an origin", peer: loopback, host: "pi.lan", header: "Origin: null", want: internet},
+		{name: "a foreign page at the listener for Tor", peer: loopback, onion: true, host: "127.0.0.1:4237", header: "Origin: https://news.example", want: internet},
+		{name: "a rebound domain", peer: loopback, host: "news.example:4236", header: "User-Agent: Mozilla/5.0", want: internet},
+		{name: "a rebound domain that posts", peer: loopback, host: "news.example", header: "Origin: http://news.example", want: internet},
+		{name: "a rebound domain that poses as curl", peer: loopback, host: "news.example", header: "User-Agent: curl\nAccept-Language: \nX-Forwarded-Proto: https", want: internet},
+		{name: "Node at a domain", peer: loopback, host: "pi.example.org", header: "Accept-Language: *\nSec-Fetch-Mode: cors", want: own},
+		{name: "a browser at a local name", peer: loopback, host: "pi.lan:4236", header: "User-Agent: Mozilla/5.0", want: own},
+		{name: "a wallet's page on this machine", peer: loopback, host: "pi.example.org", header: "Origin: http://localhost:4228\nUser-Agent: Mozilla/5.0", want: own},
+		{name: "a browser's extension", peer: loopback, host: "localhost", header: "Origin: chrome-extension://abcdefgh", want: own},
+		{name: "the relay's page in its subnet", peer: "[2a00::7]:1", local: "[2a00::5]:80", host: "[2a00::5]", header: "Origin: http://[2a00::5]", want: own},
+		{name: "the relay's page behind HTTPS", peer: loopback, host: "pi.example.org", header: "Origin: https://pi.example.org\nX-Forwarded-Proto: https\nSec-Fetch-Site: same-origin", want: own},
+		{name: "the relay's page behind a gateway", peer: loopback, host: "127.0.0.1", header: "Origin: http://name.onion", want: own},
+		{name: "any page in Tor Browser", peer: "@", onion: true, host: "name.onion", header: "Origin: null\nUser-Agent: Mozilla/5.0", want: tor},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			ctx := request.NewContext(t.Context(), &request.Info{Source: source.Source{Onion: tt.onion}})
@@ -56,8 +72,10 @@ func TestEachClientReachesItsSide(t *testing.T) {
 			}
 			r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil)
 			r.RemoteAddr, r.Host = tt.peer, tt.host
-			if name, value, ok := strings.Cut(tt.header, ": "); ok {
-				r.Header.Set(name, value)
+			for line := range strings.SplitSeq(tt.header, "\n") {
+				if name, value, ok := strings.Cut(line, ": "); ok {
+					r.Header.Set(name, value)
+				}
 			}
 			answer := httptest.NewRecorder()
 			sides.ServeHTTP(answer, r)
