@@ -23,8 +23,8 @@ type PolicyRecord struct {
 	Revision uint64 // number of the last change; 0 if there never was one
 }
 
-// Policy returns what is set for a DID, or for its persona with a name. If the relay shows policies to
-// their owners only, reader must control the DID. It may be nil otherwise. A policy that is damaged at the relay is
+// Policy returns what is set for a DID, or for its persona with a name. reader must control the DID,
+// or may be nil if the policy is public, as those of OpenPayload are. A policy that is damaged at the relay is
 // an *Error with the code "policy_damaged" and its revision.
 func (c *Client) Policy(ctx context.Context, id did.ID, persona string, reader *identity.Identity) (r PolicyRecord, err error) {
 	var answer struct {

@@ -190,7 +190,7 @@ func (a adviser) askForPolicy(ctx context.Context, address, persona string) (rec
 		relay = relay.Eager()
 	}
 	err = a.askByName(ctx, relay, address, func() (err error) {
-		record, err = relay.Policy(ctx, a.owner.DID(), persona, a.owner) // only a closed relay wants the proof
+		record, err = relay.Policy(ctx, a.owner.DID(), persona, a.owner)
 		return err
 	})
 	if errors.Is(err, client.ErrAudience) {
