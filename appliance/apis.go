@@ -13,11 +13,13 @@ import (
 	"github.com/holdmail/holdmail/appliance/api/didcomm"
 	"github.com/holdmail/holdmail/appliance/api/node"
 	"github.com/holdmail/holdmail/appliance/auth"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/invitation"
 	"github.com/holdmail/holdmail/appliance/internal/relay/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/relay/natloop"
 	"github.com/holdmail/holdmail/appliance/internal/relay/onionprivacy"
 	"github.com/holdmail/holdmail/appliance/mailbox"
+	"github.com/holdmail/holdmail/appliance/openpayload/directory"
 	"github.com/holdmail/holdmail/appliance/openpayload/relay"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/resolve"
@@ -134,6 +136,7 @@ func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service,
 	}
 	if a.openPayload != nil {
 		calls.Registration = relay.Owners{Directory: a.openPayload.directory}.Registration
+		calls.IsPublic = func(owner did.ID) bool { return owner.Method() == directory.Method }
 	}
 	if a.notifications.Clients != nil {
 		calls.Notifications = a.notifications.Clients

@@ -196,7 +196,7 @@ func TestBothDIDsMeanThisRelayAndTorSeesOne(t *testing.T) {
 				t.Fatal(err)
 			}
 			for reader, want := range map[*client.Client]string{atOwn: name, throughTor: string(onionDID)} {
-				got, err := reader.Policy(t.Context(), owner.DID(), "", nil)
+				got, err := reader.Policy(t.Context(), owner.DID(), "", owner)
 				if err != nil || got.Policy.Rules[0].Action.Steps[0].Targets[0].ServiceID != want+"#archive" {
 					t.Errorf("the policy at %s = %+v, %v; want the target %s", reader.Audience, got.Policy, err, want)
 				}

@@ -90,6 +90,9 @@ type API struct {
 
 	// Policies keeps the delivery policies of the owners. If it is nil, they cannot set any.
 	Policies Policies
+	// IsPublic, if not nil, reports whether anybody may read the policies of an owner. Registered personas are then public
+	// too. With Serves, no policy is.
+	IsPublic func(owner did.ID) bool
 	// Services finds the services that a policy names.
 	Services Services
 	// Losses, if not nil, returns what an owner has lost here, of mail and OpenPayload together.

@@ -29,8 +29,8 @@ type Policies interface {
 	SetPolicy(ctx context.Context, scope storage.PolicyScope, r storage.PolicyRecord, from storage.Source) error
 }
 
-// errNoProof is how a relay with a list of owners asks for a proof.
-var errNoProof = badRequest("did, challenge, signature and audience are required, because this relay is for the owners on its list")
+// errNoProof means that a request for a policy lacks the proof of its owner.
+var errNoProof = errors.New("did, challenge, signature and audience are required")
 
 // policyRoutes returns the calls for delivery policies.
 func (a *API) policyRoutes() []api.Route {
@@ -40,12 +40,12 @@ func (a *API) policyRoutes() []api.Route {
 	var routes []api.Route
 	for _, path := range []string{"/delivery-policies/dids/:did", "/delivery-policies/personas/:persona"} {
 		routes = append(routes,
-			api.Route{Method: http.MethodGet, Path: path, Class: ratelimit.Read, Handler: a.policy},
-			api.Route{Method: http.MethodHead, Path: path, Class: ratelimit.Read, Handler: a.policy},
+			api.Route{Method: http.MethodGet, Path: path, Class: ratelimit.Read, Handler: a.askingForProof(a.policy)},
+			api.Route{Method: http.MethodHead, Path: path, Class: ratelimit.Read, Handler: a.askingForProof(a.policy)},
 			api.Route{Method: http.MethodPut, Path: path, Class: ratelimit.Read, Handler: a.setPolicy},
 			api.Route{Method: http.MethodDelete, Path: path, Class: ratelimit.Read, Handler: a.clearPolicy},
-			api.Route{Method: http.MethodGet, Path: path + "/ceilings", Class: ratelimit.Read, Handler: a.policyCeilings},
-			api.Route{Method: http.MethodHead, Path: path + "/ceilings", Class: ratelimit.Read, Handler: a.policyCeilings},
+			api.Route{Method: http.MethodGet, Path: path + "/ceilings", Class: ratelimit.Read, Handler: a.askingForProof(a.policyCeilings)},
+			api.Route{Method: http.MethodHead, Path: path + "/ceilings", Class: ratelimit.Read, Handler: a.askingForProof(a.policyCeilings)},
 		)
 	}
 	if a.Report != nil {
@@ -62,15 +62,25 @@ type policyAnswer struct {
 	Challenge   string          `json:"challenge,omitempty"`
 }
 
-// policy returns the delivery policy of a DID or a persona. On a relay with a list of owners, only the
-// owner may read it.
-func (a *API) policy(w http.ResponseWriter, r *http.Request) error {
-	w.Header().Set("Cache-Control", "no-store")
-	record, err := a.requestedPolicy(r)
-	if errors.Is(err, errNoProof) {
-		// Each read asks this first. As an *api.Error, holdmail status would list it among the refused requests.
-		return api.JSON(w, http.StatusBadRequest, map[string]string{"error": errNoProof.Message})
+// askingForProof answers errNoProof from h. Each read of a wallet gets that answer first, so it is no *api.Error:
+// holdmail status would list it among the refused requests.
+func (a *API) askingForProof(h api.Handler) api.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		w.Header().Set("Cache-Control", "no-store")
+		if err := h(w, r); !errors.Is(err, errNoProof) {
+			return err
+		}
+		reason := "only its owner can read a policy"
+		if a.Serves != nil {
+			reason = "this relay is for the owners on its list"
+		}
+		return api.JSON(w, http.StatusBadRequest, map[string]string{"error": errNoProof.Error() + ", because " + reason})
 	}
+}
+
+// policy returns the delivery policy of a DID or a persona.
+func (a *API) policy(w http.ResponseWriter, r *http.Request) error {
+	record, err := a.requestedPolicy(r)
 	if err != nil {
 		return policyError(err)
 	}
@@ -114,15 +124,16 @@ func (a *API) record(ctx context.Context, scope storage.PolicyScope) (storage.Po
 	return records[0], nil
 }
 
-// policyReader returns the DID in the path of a GET, or else the one in the query, or "". On a relay with a
-// list of owners, the query must prove control of the DID.
+// policyReader returns the DID in the path of a GET, or else the one in the query, or "". The query must prove
+// control of the DID, unless its policies are public.
 func (a *API) policyReader(r *http.Request) (did.ID, error) {
 	query := r.URL.Query()
 	name := r.PathValue("did")
 	if name == "" {
 		name = query.Get("did")
 	}
-	if a.Serves != nil {
+	isPublic := a.Serves == nil && a.IsPublic != nil && (name == "" || a.IsPublic(did.ID(name)))
+	if !isPublic {
 		return a.provenReader(r, auth.Proof{
 			DID: name, Challenge: query.Get("challenge"), Signature: query.Get("signature"), Audience: query.Get("audience"),
 		})
@@ -134,7 +145,7 @@ func (a *API) policyReader(r *http.Request) (did.ID, error) {
 	return id.Canonical(), err
 }
 
-// provenReader returns the owner on the list that has made a proof.
+// provenReader returns the owner that has made a proof.
 func (a *API) provenReader(r *http.Request, p auth.Proof) (did.ID, error) {
 	if p.DID == "" || p.Challenge == "" || p.Signature == "" || p.Audience == "" {
 		return "", errNoProof
@@ -158,7 +169,6 @@ func personaIn(r *http.Request) (string, error) {
 // policyCeilings returns the limits that may lower those in the policy of a DID or a persona. A client that may read
 // the policy may read these.
 func (a *API) policyCeilings(w http.ResponseWriter, r *http.Request) error {
-	w.Header().Set("Cache-Control", "no-store")
 	owner, err := a.policyReader(r)
 	if err != nil {
 		return err
@@ -263,30 +273,13 @@ func (a *API) checkNonOperator(ctx context.Context, scope storage.PolicyScope, p
 }
 
 // publicPersona returns the record of a persona for a client that names no owner. A registered persona has its
-// operator's record, even if it is empty.
+// operator's record. Any other has an empty one, whoever uses its name.
 func (a *API) publicPersona(ctx context.Context, name string) (storage.PolicyRecord, error) {
 	registered, err := a.registration(ctx, name, "")
-	if err != nil {
+	if err != nil || registered.Operator == "" {
 		return storage.PolicyRecord{}, err
 	}
-	if registered.Operator == "" {
-		return a.onlyPersona(ctx, name)
-	}
 	return a.record(ctx, storage.PolicyScope{Recipient: string(registered.Operator), Persona: name})
-}
-
-// onlyPersona returns the record of a persona if only one owner has a persona of that name.
-func (a *API) onlyPersona(ctx context.Context, name string) (found storage.PolicyRecord, err error) {
-	for record, err := range a.Policies.Personas(ctx, name) {
-		switch {
-		case err != nil:
-			return storage.PolicyRecord{}, err
-		case found.Revision > 0:
-			return storage.PolicyRecord{}, badRequest("did is required, because several DIDs have a persona of this name")
-		}
-		found = record
-	}
-	return found, nil
 }
 
 // reportPolicies tells an owner what waits for other relays, and what has failed. It accepts only proofs for this relay.

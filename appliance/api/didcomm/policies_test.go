@@ -28,6 +28,7 @@ const (
 	audience   = "https://relay.example/didcomm"
 	didPolicy  = "/delivery-policies/dids/did:cid:ann"
 	workPolicy = "/delivery-policies/personas/work"
+	asAnn      = "?did=did:cid:ann&challenge=valid&signature=ann&audience=" + audience
 )
 
 // policyBook keeps delivery policies in memory.
@@ -119,11 +120,11 @@ func TestAnOwnerSetsReadsAndClearsAPolicy(t *testing.T) {
 	for path, scope := range map[string]string{didPolicy: annScope, workPolicy: workScope} {
 		t.Run(path, func(t *testing.T) {
 			r, _, _ := newPolicyRelay()
-			res, body := r.call(t, "GET", path, "")
+			res, body := r.call(t, "GET", path+asAnn, "")
 			check(t, res, body, 404, `{"error":"there is no delivery policy","code":"policy_not_found","revision":0}`)
 			res, body = r.call(t, "PUT", path, proved(`,"next":true,"constraints":{"max_replicas":2},"policy":`+storePolicy(scope, 1, "did:web:relay.example")))
 			check(t, res, body, 200, `{"revision":1,"challenge":"next-1"}`)
-			res, body = r.call(t, "GET", path, "")
+			res, body = r.call(t, "GET", path+asAnn, "")
 			if res.StatusCode != 200 || !strings.HasPrefix(body, `{"revision":1,"policy":{"policy_id":"0x`) || !strings.HasSuffix(body, `,"constraints":{"max_replicas":2}}`) {
 				t.Errorf("response = %d %s", res.StatusCode, body)
 			}
@@ -133,11 +134,11 @@ func TestAnOwnerSetsReadsAndClearsAPolicy(t *testing.T) {
 			}
 			res, body = r.call(t, "DELETE", path, proved(`,"revision":2`))
 			check(t, res, body, 200, `{"revision":2}`)
-			res, body = r.call(t, "GET", path, "")
+			res, body = r.call(t, "GET", path+asAnn, "")
 			check(t, res, body, 404, `{"error":"there is no delivery policy","code":"policy_not_found","revision":2}`)
 			res, body = r.call(t, "PUT", path, proved(`,"revision":3`))
 			check(t, res, body, 200, `{"revision":3}`)
-			res, body = r.call(t, "GET", path, "")
+			res, body = r.call(t, "GET", path+asAnn, "")
 			check(t, res, body, 200, `{"revision":3}`)
 		})
 	}
@@ -202,22 +203,41 @@ func TestInvalidChangesOfAPolicy(t *testing.T) {
 	}
 }
 
-func TestAPersonaOfSeveralOwnersIsReadByDID(t *testing.T) {
+func TestAStrangerGetsOneAnswerWhateverAnOwnerHasSet(t *testing.T) {
+	for _, isPublic := range []func(did.ID) bool{nil, func(owner did.ID) bool { return owner == "did:cid:bob" }} {
+		for _, record := range []storage.PolicyRecord{{}, {Revision: 2}, {Revision: 1, Document: []byte("{}")}, {Revision: 1, Document: []byte("damaged")}} {
+			r, book, _ := newPolicyRelay()
+			r.api.IsPublic = isPublic
+			book.records[storage.PolicyScope{Recipient: ann}], book.records[storage.PolicyScope{Recipient: ann, Persona: "work"}] = record, record
+			for _, path := range []string{didPolicy, didPolicy + "/ceilings", workPolicy, workPolicy + "/ceilings"} {
+				res, body := r.call(t, "GET", path+"?did=did:cid:ann", "")
+				check(t, res, body, 400, `{"error":"did, challenge, signature and audience are required, because only its owner can read a policy"}`)
+				if res, body := r.call(t, "GET", path+strings.Replace(asAnn, "signature=ann", "signature=bob", 1), ""); res.StatusCode != 401 {
+					t.Errorf("GET %s with another's signature = %d %s, want 401", path, res.StatusCode, body)
+				}
+			}
+		}
+	}
+}
+
+func TestAPersonaThatIsNotRegisteredIsPublicOnlyWithAPublicDID(t *testing.T) {
 	r, book, _ := newPolicyRelay()
+	r.api.IsPublic = func(owner did.ID) bool { return owner == "did:cid:bob" }
 	for i, owner := range []string{ann, "did:cid:bob"} {
 		book.records[storage.PolicyScope{Recipient: owner, Persona: "work"}] = storage.PolicyRecord{Revision: uint64(i + 1), Document: []byte("{}")}
+		res, body := r.call(t, "GET", workPolicy, "")
+		check(t, res, body, 404, `{"error":"there is no delivery policy","code":"policy_not_found","revision":0}`)
 	}
-	res, body := r.call(t, "GET", workPolicy, "")
-	check(t, res, body, 400, `{"error":"did is required, because several DIDs have a persona of this name"}`)
-	res, body = r.call(t, "GET", workPolicy+"?did=did:cid:bob", "")
+	res, body := r.call(t, "GET", workPolicy+"?did=did:cid:bob", "")
 	check(t, res, body, 200, `{"revision":2}`)
-	res, body = r.call(t, "GET", workPolicy+"?did=bob", "")
-	check(t, res, body, 400, `{"error":"did is not a bare DID"}`)
 }
+
+func allPublic(did.ID) bool { return true }
 
 // A client must encode the percent sign in a did:web with a port.
 func TestADIDInAPathIsDecodedOnce(t *testing.T) {
 	r, book, _ := newPolicyRelay()
+	r.api.IsPublic = allPublic
 	const id = "did:web:relay.example%3A8443"
 	book.records[storage.PolicyScope{Recipient: id}] = storage.PolicyRecord{Revision: 7}
 	for path, revision := range map[string]string{url.PathEscape(id): "7", id: "0"} {
@@ -228,6 +248,7 @@ func TestADIDInAPathIsDecodedOnce(t *testing.T) {
 
 func TestOnAClosedRelayOnlyAnOwnerReadsItsPolicy(t *testing.T) {
 	r, book, _ := newPolicyRelay()
+	r.api.IsPublic = allPublic
 	r.api.Serves = func(owner did.ID) bool { return owner == ann }
 	for _, scope := range []storage.PolicyScope{{Recipient: ann}, {Recipient: ann, Persona: "work"}} {
 		book.records[scope] = storage.PolicyRecord{Revision: 1, Document: []byte("{}")}
@@ -327,6 +348,7 @@ func (r *readRecorder) Read(p []byte) (int, error) {
 
 func TestThePolicyOfAnExpiredPersonaIsClearedButNotSet(t *testing.T) {
 	r, book, _ := newPolicyRelay()
+	r.api.IsPublic = allPublic
 	r.api.Registration = func(context.Context, string, did.ID) (policy.Registration, error) {
 		return policy.Registration{Operator: ann}, nil
 	}
@@ -354,6 +376,7 @@ func TestOperatorOfAloneKeepsAPersonaForItsOperator(t *testing.T) {
 func TestCeilingsOfADIDAndOfAPersona(t *testing.T) {
 	r, book, _ := newPolicyRelay()
 	r.api.RelayLimits = func(did.ID) policy.Constraints { return policy.Constraints{CacheSeconds: 60} }
+	r.api.IsPublic = allPublic
 	r.api.Registration = func(context.Context, string, did.ID) (policy.Registration, error) {
 		return policy.Registration{Operator: "did:cid:bob", Active: true, Constraints: policy.Constraints{MaxReplicas: 2}, Controllers: make([]did.Key, 1)}, nil
 	}

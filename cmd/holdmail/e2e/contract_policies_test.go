@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -95,7 +94,7 @@ func TestAPersonaHasAPolicyOfItsOwn(t *testing.T) {
 	wantType(t, r.post(t, "/", packedType, string(envelope(801, "his", bob))), http.StatusAccepted)
 
 	wantRefusal(t, r.send(t, request{Method: http.MethodGet, Path: work.path}), http.StatusBadRequest) // whose?
-	a := r.send(t, request{Method: http.MethodGet, Path: work.path + "?did=" + url.QueryEscape(bob.DID)})
+	a := r.readPolicy(t, bob, work.path)
 	wantJSON(t, a, `{"revision":1,"constraints":{"max_http_envelope_bytes":800}}`)
 
 	wantJSON(t, r.changePolicy(t, http.MethodDelete, ann, work, extra{"revision": 2}), `{"revision":2}`)
@@ -157,7 +156,7 @@ func TestOnlyItsOwnerChangesAPolicy(t *testing.T) {
 	proof["revision"] = 2
 	wantRefusal(t, put(proof), http.StatusUnauthorized) // the challenge is spent
 	wantRefusal(t, r.send(t, request{Method: http.MethodDelete, Path: s.path}), http.StatusBadRequest)
-	wantJSON(t, r.send(t, request{Method: http.MethodGet, Path: s.path}), `{"revision":1}`)
+	wantJSON(t, r.readPolicy(t, ann, s.path), `{"revision":1}`)
 
 	nameless := startRelay(t)
 	if said := wantRefusal(t, nameless.changePolicy(t, http.MethodPut, ann, s, extra{"revision": 1}), http.StatusBadRequest); !strings.Contains(said, "HOLDMAIL_PUBLIC_URL") {
@@ -180,7 +179,7 @@ func TestTheRevisionOfAPolicyGoesOnCounting(t *testing.T) {
 	}
 	r.setRules(t, ann, s, 1, rule("", reject(0)))
 	wantJSON(t, r.changePolicy(t, http.MethodDelete, ann, s, extra{"revision": 2}), `{"revision":2}`)
-	wantCode(t, r.send(t, request{Method: http.MethodGet, Path: s.path}), http.StatusNotFound, "policy_not_found")
+	wantCode(t, r.readPolicy(t, ann, s.path), http.StatusNotFound, "policy_not_found")
 	conflict(1)
 	r.kill(t)
 	r.start(t)
@@ -196,22 +195,14 @@ func TestOnAClosedRelayAPolicyIsPrivate(t *testing.T) {
 	r := startRelay(t, publicURL, "HOLDMAIL_MAILBOXES="+ann.DID)
 	r.setRules(t, ann, ofDID(ann), 1, rule("", reject(7)))
 	wantRefusal(t, r.changePolicy(t, http.MethodPut, eve, ofDID(eve), extra{"revision": 1}), http.StatusForbidden)
-	read := func(w wallet, path string) answer {
-		t.Helper()
-		query := url.Values{}
-		for name, value := range r.boundProof(t, w) {
-			query.Set(name, value.(string))
-		}
-		return r.send(t, request{Method: http.MethodGet, Path: path + "?" + query.Encode()})
-	}
-	wantType(t, read(ann, ofDID(ann).path), http.StatusOK)
-	wantCode(t, read(ann, ofPersona("work").path), http.StatusNotFound, "policy_not_found")
+	wantType(t, r.readPolicy(t, ann, ofDID(ann).path), http.StatusOK)
+	wantCode(t, r.readPolicy(t, ann, ofPersona("work").path), http.StatusNotFound, "policy_not_found")
 	// The answers do not show which DIDs are on the list.
 	for _, w := range []wallet{ann, eve} {
 		wantRefusal(t, r.send(t, request{Method: http.MethodGet, Path: ofDID(w).path}), http.StatusBadRequest)
-		wantRefusal(t, read(newWallet(t), ofDID(w).path), http.StatusUnauthorized)
+		wantRefusal(t, r.readPolicy(t, newWallet(t), ofDID(w).path), http.StatusUnauthorized)
 	}
-	wantRefusal(t, read(eve, ofPersona("work").path), http.StatusForbidden)
+	wantRefusal(t, r.readPolicy(t, eve, ofPersona("work").path), http.StatusForbidden)
 }
 
 func TestWebPagesMayChangePolicies(t *testing.T) {

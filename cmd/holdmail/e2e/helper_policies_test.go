@@ -66,6 +66,16 @@ func (r *relay) boundProof(t testing.TB, w wallet) extra {
 	return extra{"did": w.DID, "challenge": challenge, "audience": audience, "signature": w.sign("holdmail pickup\n" + audience + "\n" + challenge)}
 }
 
+// readPolicy makes a GET for a delivery policy, with a fresh proof.
+func (r *relay) readPolicy(t testing.TB, w wallet, path string) answer {
+	t.Helper()
+	query := url.Values{}
+	for name, value := range r.boundProof(t, w) {
+		query.Set(name, value.(string))
+	}
+	return r.send(t, request{Method: http.MethodGet, Path: path + "?" + query.Encode()})
+}
+
 // changePolicy makes a PUT or a DELETE for a delivery policy, with a fresh proof and more members.
 func (r *relay) changePolicy(t testing.TB, method string, w wallet, s scope, members extra) answer {
 	t.Helper()

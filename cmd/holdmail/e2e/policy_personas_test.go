@@ -137,7 +137,8 @@ func TestThePublicPolicyOfARegisteredPersonaIsItsOperatorsOrNone(t *testing.T) {
 		wantCode(t, get(""), http.StatusNotFound, "policy_not_found")
 		r.setRules(t, stranger, s, 1, rule("", reject(2)))
 		wantCode(t, get(""), http.StatusNotFound, "policy_not_found")
-		wantPolicyOf(stranger.DID, "?did="+url.QueryEscape(stranger.DID))
+		wantRefusal(t, get("?did="+url.QueryEscape(stranger.DID)), http.StatusBadRequest)
+		wantPolicyOf(early.DID, "?did="+url.QueryEscape(early.DID))
 
 		wantType(t, controller.putRules(t, r, s, rule("", reject(3))), http.StatusOK)
 		for _, method := range []string{http.MethodPut, http.MethodDelete} {

@@ -105,6 +105,17 @@ func TestShowAndExplainSayThatAPersonaDoesNotExist(t *testing.T) {
 	wallettest.WantError(t, policyExplain{policyFlags: o.flags}.Run(t.Context()), `has no persona "work" at this relay`)
 }
 
+func TestExplainSaysThatThePolicyOfAnotherIsPrivate(t *testing.T) {
+	o := newOwner(t)
+	o.answers["ceilings"] = answer{http.StatusBadRequest, `{"error":"did, challenge, signature and audience are required"}`}
+	explain := policyExplain{policyFlags: o.flags, To: "did:web:bob.example"}
+	wallettest.WantError(t, explain.Run(t.Context()), "only to its owner")
+
+	explain.File = wallettest.WriteFile(t, "policy.json", o.record(t, simple.Delivery{Archive: true}))
+	_, said := printed(t, explain.Run)
+	wallettest.WantSaid(t, said, "")
+}
+
 func TestShowRefusesAPolicyThatIsNotValid(t *testing.T) {
 	o := newOwner(t)
 	o.answers["policy"] = answer{http.StatusOK, `{"revision":1,"policy":{"ruleset":1}}`}

@@ -39,7 +39,7 @@ func (e policyExplain) Run(ctx context.Context) error {
 	name, persona, _ := strings.Cut(e.To, "@")
 	owner, err := wallet.OpenIdentity(e.Identity)
 	if err != nil && (name == "" || !errors.Is(err, fs.ErrNotExist)) {
-		return err // the policies of others can be read without an identity
+		return err // public policies can be read without an identity
 	}
 	id, persona, err := recipient(owner, name, cmp.Or(persona, e.Persona))
 	if err != nil {

@@ -38,7 +38,9 @@ func (e policyExplain) inFile(ctx context.Context, reader *identity.Identity, id
 	if err == nil {
 		r.ceilings, err = relay.PolicyCeilings(ctx, id, cmp.Or(file.persona(), persona), reader)
 	}
-	warnOfCeilings(err)
+	if !isPrivate(err, reader, id) {
+		warnOfCeilings(err)
+	}
 	if file.persona() != "" {
 		r.ofPersona = file.Record
 	} else {
@@ -65,6 +67,9 @@ func (e policyExplain) atRelay(ctx context.Context, reader *identity.Identity, i
 	}
 	if err == nil {
 		err = r.readOwner(read, id)
+	}
+	if isPrivate(err, reader, id) {
+		return r, errors.New("the relay shows this policy only to its owner: use --identity with that owner's file, or --file")
 	}
 	return r, policyError(cli.Interrupted(ctx, err))
 }
@@ -107,6 +112,12 @@ func (r *addressRules) readOwner(read recordReader, id did.ID) error {
 	}
 	r.ofOwner = &own.Record
 	return err
+}
+
+// isPrivate reports whether a relay has asked for the proof of id, which reader cannot give. reader may be nil.
+func isPrivate(err error, reader *identity.Identity, id did.ID) bool {
+	isOwner := reader != nil && reader.DID().Canonical() == id.Canonical()
+	return !isOwner && hasStatus(err, http.StatusBadRequest)
 }
 
 func hasStatus(err error, status int) bool {
