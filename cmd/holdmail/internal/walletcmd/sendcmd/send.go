@@ -65,6 +65,9 @@ func (s Send) write(ctx context.Context, to contacts.Contact, thread string) err
 	return s.writer().Send(ctx, to, func() (sending.Draft, error) {
 		d, err := readDraft(ctx, s.Text, s.Attach)
 		d.Thread = thread
+		if err == nil && s.Anonymous {
+			err = d.RemovePositions(s.Warnings)
+		}
 		return d, err
 	})
 }
