@@ -17,10 +17,23 @@ var (
 	filesScript string
 	//go:embed photos.js
 	photosScript string
+	//go:embed positions.js
+	positionsScript string
+	//go:embed geotag/scanner.js
+	scannerScript string
+	//go:embed geotag/metadata.js
+	metadataScript string
+	//go:embed geotag/pictures.js
+	picturesScript string
+	//go:embed geotag/movies.js
+	moviesScript string
 )
 
-// AttachingScript returns the script with which a page takes a sender's files, and makes smaller copies of photos.
-func AttachingScript() string { return photosScript + filesScript }
+// AttachingScript returns the script with which a page takes a sender's files, removes their positions, and makes smaller
+// copies of photos.
+func AttachingScript() string {
+	return scannerScript + metadataScript + picturesScript + moviesScript + photosScript + filesScript + positionsScript
+}
 
 // Styled returns a document with the icon, and with shared.css at the start of its style element.
 func Styled(document string) string {

@@ -1,6 +1,6 @@
 // Takes the files that a sender drops or pastes, and reads and keeps their contents.
-/* global isPhoto */
-/* exported takeDropsAndPastes, keepReadable, closeAllBut, readRange, readableFile */
+/* global isPhoto, applyPatches */
+/* exported takeDropsAndPastes, keepReadable, closeAllBut, readRange, readableFile, readerOf, patched */
 'use strict';
 
 /**
@@ -10,6 +10,9 @@
 const copies = new WeakMap();
 /** @type {Map<File, OpenFile>} A file that is open stays readable without a copy. */
 const openFiles = new Map();
+/** @type {WeakMap<File, {original: File, patches: Patch[]}>} A patched file is read through its original, which may have a copy or be open. */
+const sources = new WeakMap();
+const WINDOW_BYTES = 64 << 10;
 const MAX_OPEN_FILES = 16; // each takes buffers of a few megabytes
 const TAIL_BYTES = 64 << 10;
 const MAX_COPIED_BYTES = 100e6; // a phone ends a page that takes much memory
@@ -133,8 +136,15 @@ class UnreadableFile extends Error {
  * @param {File} file
  * @param {number} start
  * @param {number} end
+ * @returns {Promise<Block>}
  */
 async function readRange(file, start, end) {
+  const source = sources.get(file);
+  if (source) {
+    const piece = (await readRange(source.original, start, end)).slice();
+    applyPatches(source.patches, piece, start);
+    return piece;
+  }
   const fromCopy = async () => new Uint8Array(await copyOf(file)).subarray(start, end);
   const fromFile = async () => new Uint8Array(await file.slice(start, end).arrayBuffer().catch(() => readIfOpen(file, start, end)));
   const bytes = await (copies.has(file) || end - start === file.size ? fromCopy() : fromFile()).catch(() => undefined);
@@ -145,10 +155,44 @@ async function readRange(file, start, end) {
 /**
  * Returns the file itself if the browser can read it and the page has no copy, and otherwise a file with its content.
  * @param {File} file
+ * @returns {Promise<File>}
  */
 async function readableFile(file) {
+  const source = sources.get(file);
+  if (source) return patched(await readableFile(source.original), source.patches);
   const isReadable = !copies.has(file) && await file.slice(0, 1).arrayBuffer().then(() => true, () => false);
   return isReadable ? file : new File([await copyOf(file)], file.name, { type: file.type });
+}
+
+/**
+ * Returns a function that reads ranges of a file in any order, or nothing if it fails. It leaves the stream of an open file
+ * for the upload.
+ * @param {File} file
+ */
+function readerOf(file) {
+  let [held, heldFrom] = [new Uint8Array(), 0];
+  return async (/** @type {number} */ start, /** @type {number} */ end) => {
+    if (start < heldFrom || end > heldFrom + held.length) {
+      const copy = await copies.get(file)?.catch(() => undefined);
+      const buffer = copy ?? await file.slice(start, Math.max(end, start + WINDOW_BYTES)).arrayBuffer().catch(() => new ArrayBuffer(0));
+      [held, heldFrom] = [new Uint8Array(buffer), copy ? 0 : start];
+    }
+    const bytes = held.subarray(start - heldFrom, end - heldFrom);
+    return bytes.length === end - start ? bytes : undefined;
+  };
+}
+
+/**
+ * Returns a file in which some bytes of the original are replaced. It refers to the others, and does not read them.
+ * @param {File} original
+ * @param {Patch[]} patches
+ */
+function patched(original, patches) {
+  let content = original.slice();
+  for (const { offset, bytes } of patches) content = new Blob([content.slice(0, offset), bytes, content.slice(offset + bytes.length)]);
+  const file = new File([content], original.name, { type: original.type });
+  sources.set(file, { original, patches });
+  return file;
 }
 
 /**

@@ -91,6 +91,12 @@ func TestTheFormIsAccessibleInEachState(t *testing.T) {
 	b.sees(t, "[role=status]", "Sent")
 	checkLook(t, b, "sent")
 
+	photo, _ := locatedPhoto(t)
+	b.write(t, s.link, "The garden", savedAs(t, "roses.jpg", photo), savedAs(t, "gate.jpg", photo), savedAs(t, "pond.avi", noiseOf(9000)))
+	b.sees(t, "form", "could not be checked")
+	b.click(t, "li:nth-child(2) .position button")
+	checkViews(t, b, "positions", [][]string{{"1100", "light"}, {"360", "light"}, {"320", "dark"}})
+
 	b.write(t, s.link, "The video", savedAs(t, "garden.mp4", noiseOf(3_200_000)))
 	s.after(3, refuseWith(http.StatusTooManyRequests, `{"error":"mailbox full"}`))
 	b.click(t, "#send", "mailbox is full")

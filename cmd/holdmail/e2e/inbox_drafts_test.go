@@ -48,7 +48,6 @@ func checkInboxPhotos(t *testing.T, b *tab) {
 	}
 	shrink()
 	b.do(t, "click", "#uploads ::-p-text(Use the original)")
-	b.sees(t, "#place", "where it was taken")
 	shrink()
 	b.do(t, "click", "#send")
 	b.sees(t, "#outcome", "Sent")

@@ -1,12 +1,14 @@
 // Runs the form. The draft exists only in the memory of this page.
 /* global seal, fromBase64, toBase64, Transfer, messageLimit, sizeOf, whileAwake, isPhoto, isCanvasFaithful, shrink */
-/* global keepReadable, closeAllBut, readableFile, UnreadableFile, takeDropsAndPastes */
+/* global keepReadable, closeAllBut, readableFile, UnreadableFile, takeDropsAndPastes, checkPosition, positionsChecked, fileToSend, positionNoteOf */
 'use strict';
 
 /**
  * @typedef {object} Attachment
  * @property {File} original
- * @property {File} file what is sent: the original, or a smaller copy
+ * @property {File} file the original, or a smaller copy
+ * @property {Position} [position]
+ * @property {HTMLElement} [note] on the position, in the file's row
  * @property {boolean} [canShrink] is set only for a large photo
  * @property {string} [preview] the data URL of the copy
  */
@@ -23,7 +25,6 @@ const ui = {
   files: byID('files', HTMLInputElement),
   size: byID('size', HTMLElement),
   attachments: byID('attachments', HTMLElement),
-  place: byID('place', HTMLElement),
   shrinking: byID('shrinking', HTMLElement),
   shrink: byID('shrink', HTMLButtonElement),
   name: byID('name', HTMLInputElement),
@@ -115,7 +116,7 @@ function draftBody() {
 
 /** @returns {Draft} */
 function currentDraft() {
-  return { body: draftBody(), files: attachments.map(({ file }) => file) };
+  return { body: draftBody(), files: attachments.map(fileToSend) };
 }
 
 function draftBytes() {
@@ -137,6 +138,7 @@ async function addFiles(files) {
   const added = files.map((file) => ({ original: file, file }));
   attachments.push(...added);
   ui.attachments.append(...added.map(rowOf)); // the other rows stay, because one may have the focus
+  for (const attachment of added) checkPosition(attachment).then(() => showPosition(attachment));
   draftChanged();
   const large = added.filter(({ file }) => isPhoto(file) && file.size > PHOTO_BYTES);
   if (large.length > 0) {
@@ -207,6 +209,7 @@ async function whileLocked(work) {
 }
 
 async function send() {
+  await positionsChecked();
   const flaw = findFlaw();
   if (flaw) {
     showStatus('bad', refusalTitle(), flaw);
@@ -320,7 +323,6 @@ function showHints() {
   if (ui.size.textContent !== text) ui.size.textContent = text; // a screen reader announces each assignment
   ui.size.classList.toggle('over', isOver);
   ui.shrinking.hidden = largePhotos().length === 0;
-  ui.place.hidden = !attachments.some(({ file, original }) => file === original && isPhoto(file));
   showNextAttempt();
 }
 
@@ -337,7 +339,9 @@ function rowOf(attachment) {
   const size = (file.size === 0 ? 'empty' : formatSize(file.size)) + (file === original ? '' : `, was ${formatSize(original.size)}`);
   const row = create('li', {},
     create('div', {}, name, create('span', { className: 'quiet', textContent: size })),
-    rowButton('Remove', name, () => { attachments = attachments.filter((other) => other !== attachment); }));
+    rowButton('Remove', name, () => { attachments = attachments.filter((other) => other !== attachment); }),
+    attachment.note = create('div', { className: 'position', ariaLive: 'polite' }));
+  showPosition(attachment);
   if (file !== original) {
     const originalName = Object.assign(namesOf(original), { hidden: true });
     row.append(
@@ -346,6 +350,15 @@ function rowOf(attachment) {
       rowButton('Use the original', originalName, () => { attachment.file = original; }));
   }
   return row;
+}
+
+/** @param {Attachment} attachment */
+function showPosition(attachment) {
+  const note = positionNoteOf(attachment);
+  if (!note) return;
+  const name = Object.assign(namesOf(attachment.file), { hidden: true });
+  attachment.note?.replaceChildren(create('p', { className: note.isWarning ? 'quiet warning' : 'quiet', textContent: note.text }));
+  if (note.choice) attachment.note?.append(name, rowButton(note.choice[0], name, note.choice[1]));
 }
 
 /**

@@ -1,14 +1,15 @@
 // Keeps the files of a draft, and makes smaller copies of its photos. It calls nobody.
 /* global element, size, button, pictureOf, withinBudget, MAX_SHOWN_PIXELS, keepReadable, readableFile, isPhoto, isCanvasFaithful, shrink, state,
-  writingUI, keptDrafts, changeDraft, showDraft */
-/* exported attachFiles, hasOriginalPhoto, shrinkPhotos, uploadOf */
+  checkPosition, positionNoteOf, writingUI, keptDrafts, changeDraft, showDraft */
+/* exported attachFiles, shrinkPhotos, uploadOf */
 'use strict';
 
 /**
  * @typedef {object} Upload
  * @property {string} id changes with file
  * @property {File} original
- * @property {File} file what is sent: the original, or a smaller copy
+ * @property {File} file the original, or a smaller copy
+ * @property {Position} [position]
  * @property {boolean} canShrink is true only for a large photo
  */
 
@@ -36,7 +37,9 @@ async function attachFiles(draft, chosen) {
       continue;
     }
     keepReadable([file], keptDrafts().flatMap(({ files }) => files.map(({ original }) => original)), state.maxDraftBytes);
-    draft.files.push({ id: crypto.randomUUID(), original: file, file, canShrink: false });
+    const upload = { id: crypto.randomUUID(), original: file, file, canShrink: false };
+    draft.files.push(upload);
+    checkPosition(upload).then(showDraft);
   }
   if (refused.length > 0) changeDraft(draft, 'failed', `Too large, so not attached: ${refused.join(', ')}. No message can have more than ${state.maxDraftBytes / 1e6} MB.`);
   else changeDraft(draft, 'editing');
@@ -49,11 +52,6 @@ async function attachFiles(draft, chosen) {
 /** @param {Draft} draft */
 function largePhotosOf({ files }) {
   return files.filter(({ canShrink, file, original }) => canShrink && file === original);
-}
-
-/** @param {Draft} draft */
-function hasOriginalPhoto({ files }) {
-  return files.some(({ file, original }) => file === original && isPhoto(file));
 }
 
 /** @param {Draft} draft */
@@ -96,6 +94,9 @@ function uploadOf(draft, upload) {
   const item = element('li', {}, element('div', { className: 'line' }, names,
     file === original ? '' : action('Use the original', () => replaceFile(upload, original)),
     action('Remove', () => { draft.files = draft.files.filter((other) => other !== upload); })));
+  const note = positionNoteOf(upload);
+  if (note) item.append(element('p', { className: note.isWarning ? 'quiet position warning' : 'quiet position' }, note.text));
+  if (note?.choice) item.append(action(...note.choice));
   if (/^image\/(jpeg|png|gif|webp)$/.test(file.type) && file.size <= MAX_THUMBNAIL_BYTES) {
     readableFile(file).then((content) => pictureOf(content, file.type, file.name))
       .then((image) => item.append(withinBudget(image, { pixels: MAX_SHOWN_PIXELS })), () => {}); // the file can be sent all the same

@@ -1,5 +1,5 @@
 // Hands a draft to the command, and never repeats it without the owner's consent.
-/* global readRange, readableFile, UnreadableFile, Refusal, ask, submit, reasonOf, refresh, keptDrafts, changeDraft, showDraft, warnOfDraft */
+/* global readRange, readableFile, UnreadableFile, positionsChecked, fileToSend, Refusal, ask, submit, reasonOf, refresh, keptDrafts, changeDraft, showDraft, warnOfDraft */
 /* exported sendDraft, clearUpDoubts */
 'use strict';
 
@@ -44,7 +44,7 @@ async function sendDraft(draft, recipient) {
 
 /** @param {Draft} draft */
 function fingerprintOf({ text, files }) {
-  return JSON.stringify([text, ...files.map(({ id }) => id)]);
+  return JSON.stringify([text, ...files.map(({ id, position }) => [id, position?.isKept])]);
 }
 
 /**
@@ -94,7 +94,8 @@ function clearUpDoubts() {
  */
 async function makeAttempt(draft, recipient, transfer) {
   const { signal } = transfer.stop;
-  const contents = await Promise.all(draft.files.map(({ file }) => readable(file)));
+  await positionsChecked();
+  const contents = await Promise.all(draft.files.map((upload) => readable(fileToSend(upload))));
   const files = contents.map(({ name, size }) => ({ name, bytes: size }));
   const { token, refusal } = await ask('prepare', { ...recipient, text: draft.text, files }, signal);
   draft.token = token;

@@ -1,5 +1,5 @@
 // Runs the box for a reply or a new message. Drafts exist only in the memory of this tab.
-/* global element, part, setText, showItems, takeDropsAndPastes, closeAllBut, attachFiles, largePhotosOf, hasOriginalPhoto, shrinkPhotos,
+/* global element, part, setText, showItems, takeDropsAndPastes, closeAllBut, attachFiles, largePhotosOf, shrinkPhotos,
   uploadOf, sendDraft, refresh */
 /* exported startWriting, writeTo, hideWriting, moveDraft, draftInSight, clearFailuresOfLink, changeDraft */
 'use strict';
@@ -28,7 +28,6 @@ const writingUI = {
   attached: part('attached', HTMLFieldSetElement),
   files: part('uploads', HTMLElement),
   shrinking: part('shrinking', HTMLElement),
-  place: part('place', HTMLElement),
   attach: part('attach', HTMLButtonElement),
   chooser: part('chooser', HTMLInputElement),
   send: part('send', HTMLButtonElement),
@@ -162,7 +161,6 @@ function showDraft() {
   writingUI.growing.dataset.text = draft.text.slice(0, MAX_GROWING_LENGTH);
   showItems(writingUI.files, draft.files, (upload) => uploadOf(draft, upload));
   writingUI.shrinking.hidden = largePhotosOf(draft).length === 0;
-  writingUI.place.hidden = !hasOriginalPhoto(draft);
   writingUI.text.readOnly = writingUI.attached.disabled = writingUI.attach.disabled = writingUI.chooser.disabled = isLocked();
   writingUI.send.ariaDisabled = String(isLocked());
   writingUI.transfer.hidden = !draft.transfer;
