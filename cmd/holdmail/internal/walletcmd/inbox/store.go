@@ -73,7 +73,7 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 		return Entry{}, false, err
 	}
 	e.ID = idOf(m.Envelope)
-	if s.shown.has(e.ID) || s.added[e.ID] {
+	if s.shown.has(e.ID) || s.added[e.ID] || s.hasOriginalOf(m.Envelope) {
 		return e, false, nil
 	}
 	folder, arrival := s.inbox.path(newFolder), s.arrival
