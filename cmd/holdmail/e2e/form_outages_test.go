@@ -262,9 +262,28 @@ func checkOutageCuts(t *testing.T, b *tab) {
 		b.write(t, s.link, "look", savedAs(t, "photo", photo))
 		b.fakeClock(t)
 		b.runClock(t)
-		b.click(t, "#send", "Sent", "may come twice")
+		b.click(t, "#send", "Sent")
 		b.pauses(t, "1")
 		s.ann.readsFiles(t, "look", photo)
+	}
+
+	for _, readsMeanwhile := range []bool{false, true} { // the whole envelope arrives, and so do the parts
+		text := "once"
+		s.cutLarge(func(w http.ResponseWriter, r *http.Request) {
+			s.passOn(httptest.NewRecorder(), r)
+			w.WriteHeader(http.StatusBadGateway)
+		})
+		b.write(t, s.link, text, savedAs(t, "photo", photo))
+		b.fakeClock(t)
+		b.do(t, "click", "#send")
+		b.pauses(t, "1")
+		if readsMeanwhile {
+			s.ann.readsFiles(t, text, photo)
+			text = ""
+		}
+		b.endPause(t)
+		b.sees(t, "#status", "Sent")
+		s.ann.readsFiles(t, text, photo)
 	}
 
 	b.write(t, s.link, "")

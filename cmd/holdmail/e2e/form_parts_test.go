@@ -69,7 +69,8 @@ func isPart(envelope string) bool {
 	return bytes.Contains(header, []byte(`"holdmail_part":true`))
 }
 
-// wantPosts checks what the page has posted: "p" is a part, "m" another envelope, and "=" repeats the bytes before it.
+// wantPosts checks what the page has posted: "p" is a part, "m" another envelope, and "=" repeats the bytes before it,
+// and "?" earlier ones.
 func (s *formSite) wantPosts(t testing.TB, want string) {
 	t.Helper()
 	got, all := "", s.deposits.all()
@@ -125,7 +126,7 @@ func (s *formSite) sendHolding(t testing.TB, b *tab, n int, meanwhile func()) {
 		s.passOn(receipt, r)
 		close(held)
 		<-release
-		refuseWith(receipt.Code, receipt.Body.String())(w, r)
+		refuseWith(receipt.Code, receipt.Body.String(), "Holdmail-Receipt", receipt.Header().Get("Holdmail-Receipt"))(w, r)
 	})
 	b.do(t, "click", "#send")
 	select {
@@ -155,6 +156,11 @@ func TestTheFormInParts(t *testing.T) {
 			{"waits for the rate limit", checkPartsRateLimit},
 			{"goes on when the owner has fetched", checkPartsFullMailbox},
 			{"posts no part in vain", checkPartsInVain},
+			{"posts the parts again that the relay has lost", checkPartsLost},
+			{"delivers once although the relay has lost parts", checkPartsLostAfterArrival},
+			{"posts lost parts again only once in a try", checkPartsLostTwice},
+			{"needs no receipts", checkPartsWithoutReceipts},
+			{"says that a stopped upload takes the room", checkPartsStoppedUpload},
 		} {
 			t.Run(story.name, func(t *testing.T) { story.check(t, b) })
 		}
@@ -283,15 +289,15 @@ func checkPartsAge(t *testing.T, b *tab) {
 
 		s.sendHolding(t, b, 2, func() { b.skip(t, limit) }) // the last part
 		b.sees(t, "#status", "did not get through", "begins again")
-		s.wantPosts(t, "pp=ppp")
+		s.wantPosts(t, "pp=??p")
 		s.ann.reads(t, "")
 
 		s.after(3, s.loseReceipt)
-		b.click(t, "#send", "may have arrived", "will not arrive twice if you try again soon")
+		b.click(t, "#send", "may have arrived", "will not arrive twice")
 		b.skip(t, limit)
-		b.click(t, "#send", "Sent", "may come twice")
-		s.wantPosts(t, "pp=ppppppmpppm")
-		s.ann.readsFiles(t, "old,old", file)
+		b.click(t, "#send", "Sent")
+		s.wantPosts(t, "pp=??p???m????")
+		s.ann.readsFiles(t, "old", file)
 	}
 }
 
@@ -299,7 +305,7 @@ func checkPartsLateReceipt(t *testing.T, b *tab) {
 	s := newFormSite(t, smallEnvelopes)
 	b.write(t, s.link, "late", savedAs(t, "scan", noiseOf(threeParts)))
 	s.sendHolding(t, b, 3, func() { b.skip(t, 7*24*time.Hour) })
-	b.sees(t, "#status", "may have expired", "begins again", "may come twice")
+	b.sees(t, "#status", "may have expired", "begins again", "will not arrive twice")
 }
 
 func checkPartsFallback(t *testing.T, b *tab) {
@@ -372,4 +378,91 @@ func checkPartsInVain(t *testing.T, b *tab) {
 	})
 	b.sees(t, "#status", "video cannot be read")
 	s.wantPosts(t, "p")
+}
+
+func (s *formSite) removeAll(t testing.TB) { s.ann.must(t, "remove", s.url, "--all") }
+
+func checkPartsLost(t *testing.T, b *tab) {
+	for confirmed, posts := range map[int]string{1: "pp??pm", 3: "pppm????"} {
+		s, file := newFormSite(t, smallEnvelopes), noiseOf(threeParts)
+		b.write(t, s.link, "whole", savedAs(t, "scan", file))
+		s.sendHolding(t, b, confirmed-1, func() { s.removeAll(t) })
+		b.sees(t, "#status", "Sent")
+		s.wantPosts(t, posts)
+		s.ann.readsFiles(t, "whole", file)
+	}
+}
+
+func checkPartsLostAfterArrival(t *testing.T, b *tab) {
+	s, file := newFormSite(t, smallEnvelopes), noiseOf(threeParts)
+	b.write(t, s.link, "once", savedAs(t, "scan", file))
+	s.after(3, s.loseReceipt)
+	b.click(t, "#send", "may have arrived")
+	s.ann.readsFiles(t, "once", file)
+	s.ann.must(t, "send", string(s.ann.DID), "junk")
+	s.removeAll(t)
+	b.click(t, "#send", "Sent")
+	s.wantPosts(t, "pppmm?????")
+	s.ann.reads(t, "")
+}
+
+func checkPartsLostTwice(t *testing.T, b *tab) {
+	s, file := newFormSite(t, smallEnvelopes), noiseOf(threeParts)
+	b.write(t, s.link, "whole", savedAs(t, "scan", file))
+	s.lasting(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Holdmail-Receipt") == "" {
+			s.passOn(w, r)
+		} else {
+			w.WriteHeader(http.StatusPreconditionFailed)
+		}
+	})
+	b.click(t, "#send", "did not get through", "lost a part of the upload twice")
+	s.wantPosts(t, "pp??")
+	s.lasting(nil)
+	b.click(t, "#send", "Sent")
+	s.wantPosts(t, "pp????pm")
+	s.ann.readsFiles(t, "whole", file)
+}
+
+// A relay of release 12 gives none.
+func checkPartsWithoutReceipts(t *testing.T, b *tab) {
+	s, file := newFormSite(t, smallEnvelopes), noiseOf(threeParts)
+	b.write(t, s.link, "plain", savedAs(t, "scan", file))
+	s.lasting(func(w http.ResponseWriter, r *http.Request) {
+		if got, ok := r.Header["Holdmail-Receipt"]; ok {
+			t.Errorf("the page has made up the receipt %q", got)
+		}
+		response := httptest.NewRecorder()
+		s.passOn(response, r)
+		refuseWith(response.Code, response.Body.String())(w, r)
+	})
+	b.click(t, "#send", "Sent")
+	s.wantPosts(t, "pppm")
+	s.ann.readsFiles(t, "plain", file)
+}
+
+func checkPartsStoppedUpload(t *testing.T, b *tab) {
+	const blame = "unfinished upload from this page"
+	s, short := newFormSite(t, smallEnvelopes), noiseOf(threeParts)
+	b.write(t, s.link, "sent", savedAs(t, "first", noiseOf(threeParts)))
+	b.click(t, "#send", "Sent")
+	s.ann.reads(t, "sent")
+	b.do(t, "choose", savedAs(t, "long", noiseOf(2*threeParts)))
+	s.after(2, errorOf(http.StatusTooManyRequests, "mailbox full"))
+	b.click(t, "#send", "mailbox is full")
+	if got := b.text(t, "#status"); strings.Contains(got, blame) {
+		t.Errorf("with only this draft's parts, the page says %q", got)
+	}
+	s.sendHolding(t, b, 1, func() { b.click(t, "#stop", "You have stopped") })
+
+	b.click(t, "#attachments button")
+	b.addText(t, "between")
+	b.click(t, "#send", "Sent")
+	b.addText(t, "short")
+	b.do(t, "choose", savedAs(t, "short", short))
+	s.after(1, errorOf(http.StatusTooManyRequests, "mailbox full"))
+	b.click(t, "#send", "did not get through", blame)
+	s.ann.reads(t, "between")
+	b.click(t, "#send", "Sent")
+	s.ann.readsFiles(t, "short", short)
 }

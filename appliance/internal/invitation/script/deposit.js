@@ -10,6 +10,9 @@
  * @property {boolean} [isOverProxyLimit] a smaller envelope may pass
  * @property {string} [obstacle] what the page waits for; it is set only if the same bytes are worth another try
  * @property {number} [pauseMS] after which the rate limit may let the envelope pass
+ * @property {string} [receipt] for a part, by which the relay later knows whether it may have lost that part or an earlier one
+ * @property {boolean} [hasLostParts] the relay has stored nothing, because it may have lost parts since the receipt
+ * @property {boolean} [isMailboxFull]
  * @property {boolean} [isCut] a reset or a 502, with which some proxies end an envelope that is too large
  */
 
@@ -20,6 +23,7 @@ const SLOW_BYTES_PER_MS = 10;
 
 const MIN_PAUSE_MS = 20_000; // each refusal wastes the upload of an envelope
 const PROBE_MS = 15_000;
+const RECEIPT_HEADER = 'Holdmail-Receipt';
 
 const NO_ROOM = 'The server has no room for more mail. Tell the person who gave you the link, and then try again.';
 /** The advice for each error with which the relay refuses for room. The owner is told of each as lost mail, so none is repeated. */
@@ -32,11 +36,12 @@ const ADVICE_FOR_ROOM = new Map([
 /**
  * Makes one try at the page's own URL.
  * @param {Bytes} envelope
+ * @param {string} receipt the newest one of the parts that the envelope follows, or ''
  * @param {(fraction: number) => void} onProgress
  * @param {AbortSignal} signal
  * @returns {Promise<Outcome>}
  */
-async function deposit(envelope, onProgress, signal) {
+async function deposit(envelope, receipt, onProgress, signal) {
   if (signal.aborted) return { result: 'refused', advice: 'You have stopped.' };
   return new Promise((resolve) => {
     const request = new XMLHttpRequest(); // fetch does not report the progress of an upload
@@ -72,6 +77,7 @@ async function deposit(envelope, onProgress, signal) {
     request.responseType = 'json';
     request.setRequestHeader('Content-Type', ENVELOPE_TYPE);
     request.setRequestHeader('Accept', 'application/json');
+    if (receipt) request.setRequestHeader(RECEIPT_HEADER, receipt);
     request.send(envelope);
   });
 }
@@ -103,6 +109,9 @@ function outcomeOfRequest(request, isAborted) {
   const body = request.response ?? {};
   const outcome = outcomeOf(request.status, body);
   outcome.isCut = !isAborted && [0, 502].includes(request.status);
+  outcome.receipt = request.getResponseHeader(RECEIPT_HEADER) ?? undefined;
+  outcome.hasLostParts = request.status === 412;
+  outcome.isMailboxFull = body.error === 'mailbox full';
   if (request.status === 413) { // a gateway may drop the header, but passes on the code of a policy
     outcome.isOverProxyLimit = !request.getResponseHeader('Holdmail-Refused-By') && body.code !== 'envelope_too_large';
   }

@@ -1,7 +1,7 @@
 // Encrypts a basic message without a sender (DIDComm Messaging v2.1, "anoncrypt").
 /* global agreeInScript */
 /* global utf8, fromBase64, toBase64URL, toJSON */
-/* exported seal */
+/* exported seal, newSealing */
 'use strict';
 
 /**
@@ -13,6 +13,8 @@
  * @typedef {object} Content
  * @property {{content: string, name?: string}} body
  * @property {{id: string, filename: string, media_type: string, data: {base64: Uint8Array} | {links: string[], hash: string}}[]} attachments
+ *
+ * @typedef {Awaited<ReturnType<typeof newSealing>>} Sealing
  */
 
 const ENVELOPE_TYPE = 'application/didcomm-encrypted+json';
@@ -20,29 +22,43 @@ const KEY_AGREEMENT = 'ECDH-ES+A256KW';
 const TAG_BYTES = 16;
 
 /**
- * Returns the envelope of a new message, as a JWE in JSON.
+ * Returns all that is random or depends on the time in a new envelope.
+ * @param {Recipient} recipient
+ */
+async function newSealing({ key }) {
+  return {
+    id: crypto.randomUUID(),
+    createdTime: Math.floor(Date.now() / 1000),
+    ...await agreeInBrowser(key).catch(() => agreeInScript(fromBase64(key))),
+    contentKey: await crypto.subtle.generateKey({ name: 'AES-GCM', length: 256 }, true, ['encrypt']),
+    iv: crypto.getRandomValues(new Uint8Array(12)),
+  };
+}
+
+/**
+ * Returns the envelope of a message, as a JWE in JSON.
  * @param {Content} content
  * @param {Recipient} recipient
  * @param {object} [marks] further members of the protected header
+ * @param {Sealing} [sealing] makes the same bytes again. Two different envelopes with one sealing would reveal their contents.
  */
-async function seal(content, { to, kid, key }, marks) {
+async function seal(content, recipient, marks, sealing) {
   const { subtle } = crypto;
+  const { to, kid } = recipient;
+  const { id, createdTime, publicKey, secret, contentKey, iv } = sealing ?? await newSealing(recipient);
   const message = {
-    id: crypto.randomUUID(),
+    id,
     typ: 'application/didcomm-plain+json',
     type: 'https://didcomm.org/basicmessage/2.0/message',
     to: [to],
-    created_time: Math.floor(Date.now() / 1000),
+    created_time: createdTime,
     ...content,
   };
-  const { publicKey, secret } = await agreeInBrowser(key).catch(() => agreeInScript(fromBase64(key)));
   const epk = { kty: 'OKP', crv: 'X25519', x: toBase64URL(publicKey) };
   const apv = new Uint8Array(await subtle.digest('SHA-256', utf8(kid)));
   const header = toBase64URL(utf8(JSON.stringify({ typ: ENVELOPE_TYPE, alg: KEY_AGREEMENT, enc: 'A256GCM', epk, apv: toBase64URL(apv), ...marks })));
 
-  const contentKey = await subtle.generateKey({ name: 'AES-GCM', length: 256 }, true, ['encrypt']);
   const wrappedKey = await subtle.wrapKey('raw', contentKey, await deriveWrappingKey(secret, apv), 'AES-KW');
-  const iv = crypto.getRandomValues(new Uint8Array(12));
   const encrypted = new Uint8Array(await subtle.encrypt({ name: 'AES-GCM', iv, additionalData: utf8(header) }, contentKey, toJSON(message)));
   return toJSON({
     protected: header,

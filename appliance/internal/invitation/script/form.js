@@ -223,7 +223,7 @@ async function send() {
     attachments = [];
     ui.text.value = '';
     showAttachments();
-    showStatus('good', 'Sent', current.mayComeTwice ? `An earlier attempt may have arrived too, so it may come twice. ${advice}` : advice);
+    showStatus('good', 'Sent', advice);
   } else {
     showStatus('bad', result === 'unknown' ? 'Your message may have arrived' : refusalTitle(), `${advice} ${outlookOf(current, draft)}`);
   }
@@ -249,12 +249,10 @@ function findFlaw() {
  * @param {Draft} draft
  */
 function outlookOf(failed, draft) {
-  const twice = failed.mayComeTwice || (failed.mayHaveArrived && failed.isStale(draft)) ? ' Your message may come twice.' : '';
-  if (failed.isStale(draft)) return `The next attempt begins again.${twice}`;
-  if (failed.mayHaveArrived && !twice) {
-    return `From this page, the same message will not arrive twice${failed.hasParts(draft) ? ' if you try again soon' : ''}. A changed one counts as new.`;
-  }
-  return `Your draft stays while this page is open.${failed.progressOf(draft) > 0 ? ' The next attempt goes on where this one has stopped.' : ''}${twice}`;
+  const once = 'From this page, the same message will not arrive twice. A changed one counts as new.';
+  if (failed.isStale(draft)) return `The next attempt begins again. ${failed.mayHaveArrived ? once : ''}`;
+  if (failed.mayHaveArrived) return once;
+  return `Your draft stays while this page is open.${failed.progressOf(draft) > 0 ? ' The next attempt goes on where this one has stopped.' : ''}`;
 }
 
 /**

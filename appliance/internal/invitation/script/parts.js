@@ -1,12 +1,11 @@
 // Cuts a file into parts, and makes the attachment by which a message names them (docs/clients/parts.md).
-/* global seal, utf8, digestOf, readRange */
-/* exported countParts, sealPart, linkedData, LONGEST_LINK */
+/* global seal, newSealing, utf8, digestOf, readRange, UnreadableFile */
+/* exported countParts, Parts, linkedData, LONGEST_LINK */
 'use strict';
 
 /**
  * @typedef {object} Part
  * @property {Bytes} envelope
- * @property {string} link
  * @property {number} bytes of the file
  */
 
@@ -18,19 +17,42 @@ function countParts(file) {
   return Math.ceil(file.size / PART_BYTES);
 }
 
-/**
- * @param {File} file
- * @param {number} index from 0
- * @param {Recipient} recipient
- * @returns {Promise<Part>}
- */
-async function sealPart(file, index, recipient) {
-  const piece = await readRange(file, index * PART_BYTES, Math.min((index + 1) * PART_BYTES, file.size));
-  const content = `Part ${index + 1} of ${countParts(file)} of ${file.name}. A current holdmail joins the parts by itself. Otherwise, save them all, and join them in order with cat.`;
-  const filename = `${file.name}.${String(index + 1).padStart(3, '0')}`;
-  const attachment = { id: '1', filename, media_type: 'application/octet-stream', data: { base64: piece } };
-  const envelope = await seal({ body: { content }, attachments: [attachment] }, recipient, { holdmail_part: true });
-  return { envelope, link: `part:${await digestOf(envelope)}:${piece.length}`, bytes: piece.length };
+/** The parts of one file. Each keeps its bytes, so that a message that names them does too, and arrives once. */
+class Parts {
+  #file;
+  #recipient;
+  /** @type {Sealing[]} */
+  #sealings = [];
+  /** @type {string[]} The links of the parts that have been sealed. */
+  links = [];
+
+  /**
+   * @param {File} file
+   * @param {Recipient} recipient
+   */
+  constructor(file, recipient) {
+    this.#file = file;
+    this.#recipient = recipient;
+  }
+
+  /**
+   * Seals the next part, or an earlier one again. It throws an UnreadableFile if that one's content has changed.
+   * @param {number} index from 0
+   * @returns {Promise<Part>}
+   */
+  async seal(index) {
+    const file = this.#file;
+    const piece = await readRange(file, index * PART_BYTES, Math.min((index + 1) * PART_BYTES, file.size));
+    const content = `Part ${index + 1} of ${countParts(file)} of ${file.name}. A current holdmail joins the parts by itself. Otherwise, save them all, and join them in order with cat.`;
+    const filename = `${file.name}.${String(index + 1).padStart(3, '0')}`;
+    const attachment = { id: '1', filename, media_type: 'application/octet-stream', data: { base64: piece } };
+    const sealing = this.#sealings[index] ??= await newSealing(this.#recipient);
+    const envelope = await seal({ body: { content }, attachments: [attachment] }, this.#recipient, { holdmail_part: true }, sealing);
+    const link = `part:${await digestOf(envelope)}:${piece.length}`;
+    this.links[index] ??= link;
+    if (link !== this.links[index]) throw new UnreadableFile(file); // these bytes must not leave the page
+    return { envelope, bytes: piece.length };
+  }
 }
 
 /** @param {string[]} links */

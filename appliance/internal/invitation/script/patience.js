@@ -12,6 +12,7 @@
  * @typedef {object} Guards
  * @property {boolean} isLarge a proxy may cut the envelope off for its size
  * @property {() => boolean} isTooLate
+ * @property {string} receipt of the parts that the envelope follows, or ''
  */
 
 const PATIENCE_MS = 600_000;
@@ -37,7 +38,7 @@ const CUT_OFF = {
  * @param {Guards} guards
  * @returns {Promise<Outcome>}
  */
-async function depositPatiently(envelope, { signal, onProgress, onWait }, { isLarge, isTooLate }) {
+async function depositPatiently(envelope, { signal, onProgress, onWait }, { isLarge, isTooLate, receipt }) {
   const patience = new Patience(signal);
   const onMove = (/** @type {number} */ fraction) => {
     onWait('');
@@ -51,7 +52,7 @@ async function depositPatiently(envelope, { signal, onProgress, onWait }, { isLa
     while (!isTooLate()) {
       onProgress(0);
       patience.beginTry();
-      const outcome = await deposit(envelope, onMove, signal);
+      const outcome = await deposit(envelope, receipt, onMove, signal);
       mayHaveArrived ||= outcome.result === 'unknown';
       if (!outcome.obstacle) return ending(outcome);
       onProgress(0);

@@ -1,5 +1,5 @@
 // Brings a draft to the relay, in one envelope or in parts, and remembers how far the attempts have come.
-/* global seal, utf8, toJSON, digestOf, depositPatiently, startClock, readRange, countParts, sealPart, linkedData, PART_BYTES, LONGEST_LINK */
+/* global seal, utf8, toJSON, digestOf, depositPatiently, startClock, readRange, countParts, Parts, linkedData, PART_BYTES, LONGEST_LINK */
 /* exported Transfer, messageLimit */
 'use strict';
 
@@ -21,9 +21,9 @@
  * @property {Bytes} envelope
  * @property {boolean} mayHaveArrived
  *
- * @typedef {object} Upload The parts of one file.
+ * @typedef {object} Upload How far the parts of one file have come.
  * @property {() => number} age of the first part, in milliseconds
- * @property {string[]} links of the parts that the relay has confirmed
+ * @property {number} confirmed the number of parts that the relay has confirmed
  * @property {Part} [unconfirmed]
  */
 
@@ -32,6 +32,11 @@ const MAX_PART_AGE_MS = 24 * 3600_000; // a wallet, or a relay to which mail is 
 
 /** @type {Outcome} */
 const TOO_LARGE = { result: 'refused', advice: 'It is too large, with its text and the names of its files. Shorten the text, or send some files in another message.' };
+const LOST_TWICE = 'The server has lost a part of the upload twice. Try again, and if that fails, tell the person who gave you the link.';
+const STOPPED_UPLOAD = 'The mailbox is full, because an unfinished upload from this page takes room there until its owner fetches. Ask the person to read their mail, even if nothing new shows, and then try again.';
+
+/** The bytes of this page's confirmed parts that no sent message names. They take room also after their draft is gone. */
+let unfinishedBytes = 0;
 
 /**
  * Returns how many bytes of text and files fit into an envelope of a size.
@@ -86,12 +91,16 @@ class Transfer {
   #offer;
   /** @type {Letter | undefined} The recipient recognises a repeat only by its bytes. */
   #letter;
+  /** @type {WeakMap<File, Parts>} */
+  #parts = new WeakMap();
   /** @type {WeakMap<File, Upload>} */
   #uploads = new WeakMap();
+  /** The newest receipt of the uploads. A relay of release 12 gives none. */
+  #receipt = '';
   /** A draft of this size has been too large for one envelope. */
   #splitFrom = Infinity;
-  /** Is true if a letter may have arrived that a later attempt cannot repeat. */
-  mayComeTwice = false;
+  /** @type {{draft: Draft, digest: string} | undefined} The envelope of a draft that was split although it may have arrived. */
+  #whole;
   /** Is true if any letter may have arrived, also one of a draft that has changed since. */
   anyMayHaveArrived = false;
 
@@ -106,20 +115,13 @@ class Transfer {
   }
 
   /**
-   * Reports whether parts of the draft have been posted.
-   * @param {Draft} draft
-   */
-  hasParts({ files }) {
-    return files.some((file) => this.#uploads.has(file));
-  }
-
-  /**
    * Returns the fraction of the draft that the next attempt would not send again.
    * @param {Draft} draft
    */
   progressOf(draft) {
     const isOfOtherLetter = this.#letter?.mayHaveArrived && !isSameDraft(this.#letter.draft, draft);
-    if (!this.hasParts(draft) || !this.#goesInParts(draft) || this.isStale(draft) || isOfOtherLetter) return 0;
+    const hasParts = draft.files.some((file) => this.#uploads.has(file));
+    if (!hasParts || !this.#goesInParts(draft) || this.isStale(draft) || isOfOtherLetter) return 0;
     return this.#confirmedBytes(draft) / bytesOf(draft.files);
   }
 
@@ -137,12 +139,31 @@ class Transfer {
    * @param {Attempt} attempt
    */
   async send(draft, attempt) {
-    if (this.#goesInParts(draft)) return this.#sendInParts(draft, attempt);
+    const outcome = this.#goesInParts(draft) ? await this.#sendInParts(draft, attempt) : await this.#sendWholeOrSplit(draft, attempt);
+    if (outcome.result === 'stored' && this.#goesInParts(draft)) unfinishedBytes -= this.#confirmedBytes(draft);
+    return outcome.isMailboxFull ? { ...outcome, advice: this.#adviceForRoom(draft, outcome.advice) } : outcome;
+  }
 
-    const outcome = await this.#sendWhole(draft, attempt);
+  /**
+   * @param {Draft} draft
+   * @param {string} advice for any full mailbox
+   */
+  #adviceForRoom(draft, advice) {
+    const isInParts = this.#goesInParts(draft);
+    if (unfinishedBytes > (isInParts ? this.#confirmedBytes(draft) : 0)) return STOPPED_UPLOAD;
+    return isInParts ? `${advice} If there was a stopped upload, it takes room until then.` : advice; // an earlier page may have left it
+  }
+
+  /**
+   * @param {Draft} draft
+   * @param {Attempt} attempt
+   */
+  async #sendWholeOrSplit(draft, attempt) {
+    const letter = await this.#letterFor(draft, await contentOf(draft, () => undefined));
+    const outcome = letter.envelope.length > this.#offer.uploadLimit ? TOO_LARGE : await this.#postLetter(letter, attempt, { isTooLate: () => false, receipt: '' });
     if (!this.#canSplit(draft) || !(outcome.isOverProxyLimit || outcome === TOO_LARGE)) return outcome;
     this.#splitFrom = sizeOf(draft);
-    if (outcome.isOverProxyLimit && this.mayHaveArrived) this.mayComeTwice = true;
+    if (letter.mayHaveArrived) this.#whole = { draft, digest: await digestOf(letter.envelope) };
     return this.#sendInParts(draft, attempt);
   }
 
@@ -159,13 +180,24 @@ class Transfer {
   }
 
   /**
+   * Posts all parts again, once, if the relay may have lost some.
    * @param {Draft} draft
    * @param {Attempt} attempt
+   * @returns {Promise<Outcome>}
    */
-  async #sendWhole(draft, attempt) {
-    const letter = await this.#letterFor(draft, await contentOf(draft, () => undefined));
-    if (letter.envelope.length > this.#offer.uploadLimit) return TOO_LARGE;
-    return this.#postLetter(letter, attempt, () => false);
+  async #sendInParts(draft, attempt) {
+    const longest = await seal(await contentOf(draft, (file) => Array(countParts(file)).fill(LONGEST_LINK)), this.#offer, this.#marksOf(draft));
+    if (longest.length > this.#offer.uploadLimit) return TOO_LARGE;
+
+    if (this.isStale(draft)) this.#beginAgain();
+    if (this.#letter && this.#letter.digest !== await digestOf(toJSON(await this.#linkedContent(draft)))) this.#dropLetter();
+    for (let round = 1; ; round++) {
+      const outcome = await this.#sendPartsAndLetter(draft, attempt);
+      if (!outcome.hasLostParts || !this.#receipt) return outcome;
+      this.#beginAgain();
+      unfinishedBytes = 0;
+      if (round === 2) return { ...outcome, advice: LOST_TWICE };
+    }
   }
 
   /**
@@ -174,22 +206,12 @@ class Transfer {
    * @param {Attempt} attempt
    * @returns {Promise<Outcome>}
    */
-  async #sendInParts(draft, attempt) {
-    const longest = await seal(await contentOf(draft, (file) => Array(countParts(file)).fill(LONGEST_LINK)), this.#offer);
-    if (longest.length > this.#offer.uploadLimit) return TOO_LARGE;
-
-    const content = () => contentOf(draft, (file) => this.#uploads.get(file)?.links ?? []);
-    if (this.isStale(draft)) {
-      this.mayComeTwice ||= this.mayHaveArrived;
-      this.#uploads = new WeakMap();
-    }
-    if (this.#letter && this.#letter.digest !== await digestOf(toJSON(await content()))) this.#dropLetter();
-
+  async #sendPartsAndLetter(draft, attempt) {
     const failure = await this.#sendParts(draft, attempt);
-    if (failure) return { result: 'refused', advice: failure.advice };
+    if (failure) return { ...failure, result: 'refused' };
 
-    const letter = await this.#letterFor(draft, await content());
-    const outcome = await this.#postLetter(letter, { ...attempt, onProgress: () => attempt.onProgress(1) }, () => this.isStale(draft));
+    const letter = await this.#letterFor(draft, await this.#linkedContent(draft), this.#marksOf(draft));
+    const outcome = await this.#postLetter(letter, { ...attempt, onProgress: () => attempt.onProgress(1) }, this.#guardsOf(draft));
     const mayHaveExpired = this.#ageOf(draft) >= this.#offer.lifetime * 1000;
     return outcome.result === 'stored' && mayHaveExpired ? { result: 'unknown', advice: 'The confirmation came so late that its files may have expired.' } : outcome;
   }
@@ -201,49 +223,75 @@ class Transfer {
    */
   async #sendParts(draft, attempt) {
     for (const file of draft.files) {
-      const upload = this.#uploads.get(file) ?? { age: startClock(), links: [] };
-      while (upload.links.length < countParts(file)) {
-        const part = upload.unconfirmed ??= await sealPart(file, upload.links.length, this.#offer);
+      const parts = this.#parts.get(file) ?? new Parts(file, this.#offer);
+      this.#parts.set(file, parts);
+      const upload = this.#uploads.get(file) ?? { age: startClock(), confirmed: 0 };
+      while (upload.confirmed < countParts(file)) {
+        const part = upload.unconfirmed ??= await parts.seal(upload.confirmed);
         this.#uploads.set(file, upload);
         const onProgress = (/** @type {number} */ fraction) => attempt.onProgress((this.#confirmedBytes(draft) + fraction * part.bytes) / bytesOf(draft.files));
-        const outcome = await this.#post(part.envelope, { ...attempt, onProgress }, () => this.isStale(draft));
+        const outcome = await this.#post(part.envelope, { ...attempt, onProgress }, this.#guardsOf(draft));
         if (outcome.result !== 'stored') return outcome;
-        upload.links.push(part.link);
+        this.#receipt = outcome.receipt ?? this.#receipt;
+        unfinishedBytes += part.bytes;
+        upload.confirmed++;
         upload.unconfirmed = undefined;
       }
     }
     return undefined;
   }
 
+  /** @param {Draft} draft */
+  #linkedContent(draft) {
+    return contentOf(draft, (file) => this.#parts.get(file)?.links ?? []);
+  }
+
+  /**
+   * Returns the header by which a reader that has the draft in one envelope drops its letter.
+   * @param {Draft} draft
+   */
+  #marksOf(draft) {
+    return this.#whole && isSameDraft(this.#whole.draft, draft) ? { holdmail_repeats: this.#whole.digest } : {};
+  }
+
+  /**
+   * Returns the guards for the next envelope of a draft in parts.
+   * @param {Draft} draft
+   */
+  #guardsOf(draft) {
+    return { isTooLate: () => this.isStale(draft), receipt: this.#receipt };
+  }
+
   /**
    * @param {Bytes} envelope
    * @param {Attempt} attempt
-   * @param {() => boolean} isTooLate
+   * @param {Omit<Guards, 'isLarge'>} guards
    */
-  #post(envelope, attempt, isTooLate) {
-    return depositPatiently(envelope, attempt, { isLarge: capacityOf(envelope.length, this.#offer) > PART_CAPACITY, isTooLate });
+  #post(envelope, attempt, guards) {
+    return depositPatiently(envelope, attempt, { ...guards, isLarge: capacityOf(envelope.length, this.#offer) > PART_CAPACITY });
   }
 
   /**
    * Returns the last letter if it has this content, and otherwise a new one.
    * @param {Draft} draft
    * @param {Content} content
+   * @param {object} [marks]
    * @returns {Promise<Letter>}
    */
-  async #letterFor(draft, content) {
+  async #letterFor(draft, content, marks) {
     const digest = await digestOf(toJSON(content));
-    return this.#letter?.digest === digest ? this.#letter : { draft, digest, envelope: await seal(content, this.#offer), mayHaveArrived: false };
+    return this.#letter?.digest === digest ? this.#letter : { draft, digest, envelope: await seal(content, this.#offer, marks), mayHaveArrived: false };
   }
 
   /**
    * @param {Letter} letter
    * @param {Attempt} attempt
-   * @param {() => boolean} isTooLate
+   * @param {Omit<Guards, 'isLarge'>} guards
    */
-  async #postLetter(letter, attempt, isTooLate) {
+  async #postLetter(letter, attempt, guards) {
     if (letter !== this.#letter) this.#dropLetter();
     this.#letter = letter;
-    const outcome = await this.#post(letter.envelope, attempt, isTooLate);
+    const outcome = await this.#post(letter.envelope, attempt, guards);
     letter.mayHaveArrived ||= outcome.result !== 'refused';
     this.anyMayHaveArrived ||= letter.mayHaveArrived;
     return outcome;
@@ -251,13 +299,22 @@ class Transfer {
 
   /** Forgets the last letter. If it may have arrived, its parts go with it, because a part belongs to one letter. */
   #dropLetter() {
-    if (this.mayHaveArrived) this.#uploads = new WeakMap();
+    if (this.mayHaveArrived) {
+      this.#parts = new WeakMap();
+      this.#beginAgain();
+    }
     this.#letter = undefined;
+  }
+
+  /** Forgets what the relay has confirmed. */
+  #beginAgain() {
+    this.#uploads = new WeakMap();
+    this.#receipt = '';
   }
 
   /** @param {Draft} draft */
   #confirmedBytes({ files }) {
-    return files.reduce((sum, file) => sum + Math.min(file.size, PART_BYTES * (this.#uploads.get(file)?.links.length ?? 0)), 0);
+    return files.reduce((sum, file) => sum + Math.min(file.size, PART_BYTES * (this.#uploads.get(file)?.confirmed ?? 0)), 0);
   }
 
   /** @param {Draft} draft */
