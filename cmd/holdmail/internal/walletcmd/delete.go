@@ -20,7 +20,7 @@ import (
 // Delete removes messages from the mail folder of an identity.
 type Delete struct {
 	Numbers   []wallet.Number `arg:"" optional:"" name:"number" help:"The numbers that \"holdmail read\" has printed with the messages."`
-	OlderThan cli.Age         `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown or not opened stay, and so does the outbox."`
+	OlderThan cli.Age         `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown, were not opened, or have an unsaved file stay, and so does the outbox."`
 	wallet.MailFlags
 	wallet.ContactsFlag
 }
@@ -66,27 +66,23 @@ func (d Delete) Run(ctx context.Context) error {
 	return cli.Interrupted(ctx, cmp.Or(err, unprinted))
 }
 
-// choose returns the entries with the numbers, or else those that have arrived before end and have opened or are emptied.
-func (d Delete) choose(ctx context.Context, opener *letter.Opener, end time.Time) (chosen []inbox.Entry, err error) {
-	folder := opener.Inbox
+// choose returns the entries with the numbers, or else those that may go because they have arrived before end.
+func (d Delete) choose(ctx context.Context, opener *letter.Opener, end time.Time) ([]inbox.Entry, error) {
 	if len(d.Numbers) > 0 {
-		return d.Numbered(folder, d.Numbers...)
+		return d.Numbered(opener.Inbox, d.Numbers...)
 	}
-	seen, err := folder.Seen()
-	var spared []string
-	for _, e := range seen {
-		switch {
-		case ctx.Err() != nil:
-			return nil, context.Cause(ctx)
-		case !e.Arrived.Before(end):
-		case !e.IsEmptied() && (folder.Has(e, inbox.Retry) || opener.Peek(e).Error != ""):
-			spared = append(spared, strconv.Itoa(e.Number))
-		default:
-			chosen = append(chosen, e)
-		}
+	aged, err := opener.ArrivedBefore(ctx, end)
+	tellOfSpared("have not opened", aged.Unopened)
+	tellOfSpared(`have files that the next "holdmail read" saves`, aged.Unsaved)
+	return aged.Deletable, err
+}
+
+func tellOfSpared(why string, entries []inbox.Entry) {
+	var numbers []string
+	for _, e := range entries {
+		numbers = append(numbers, strconv.Itoa(e.Number))
 	}
-	if len(spared) > 0 {
-		cli.Tell("these messages have not opened, and stay unless you delete them by their numbers: %s", strings.Join(spared, " "))
+	if len(numbers) > 0 {
+		cli.Tell("these messages %s, and stay unless you delete them by their numbers: %s", why, strings.Join(numbers, " "))
 	}
-	return chosen, err
 }

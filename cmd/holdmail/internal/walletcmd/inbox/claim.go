@@ -61,7 +61,7 @@ func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]st
 	wasListed := !letter.IsNew() || in.Has(letter, incomplete)
 	found, err := c.unclaimed(lacking)
 	if len(found) > 0 && wasListed && completesFile(ids, held, found) {
-		err = in.markWith(letter, Retry, completedText) // this comes first, because a later claim would find nothing new
+		err = in.MarkCompleted(letter) // this comes first, because a later claim would find nothing new
 	}
 	if err == nil {
 		err = c.take(letter, found)

@@ -30,7 +30,7 @@ const (
 	//
 	//   - A read that cannot open the message for now calls MarkUnopened, which writes the sender into the file.
 	//   - read --after sets an empty mark from numbering the message until printing it.
-	//   - Claim writes completedText when late parts complete a file. If that is lost, read NUMBER still saves the file.
+	//   - MarkCompleted is called when late parts complete a file, or a file is saved late. If that is lost, read NUMBER still saves the file.
 	//
 	// The time of the file is that of the first failure. Whoever has shown the message, or gives up on it, removes the mark.
 	// If the removal is lost, the message is printed once more.
@@ -39,6 +39,10 @@ const (
 	// Failed means that a message was listed with an error, and has not opened since, so its attachments are still to be
 	// saved. It causes no retry. Whoever shows or numbers the message sets it, and removes it once the message opens.
 	Failed Mark = unopenedFolder + "/*.error"
+
+	// Unsaved means that a whole file of a message is not saved, so that the message is its only copy. Whoever saves the
+	// attachments sets and removes it. If the removal is lost, the next read prints the message once more.
+	Unsaved Mark = unopenedFolder + "/*" + unsavedSuffix
 
 	// Former means that a message was first shown when its sender had become a contact's former DID. Whoever numbers the
 	// message sets it, and it stays.
@@ -49,7 +53,9 @@ const (
 	incomplete Mark = unopenedFolder + "/*" + partsSuffix
 )
 
-// completedText is the content of a Retry mark if late parts have completed a file.
+const unsavedSuffix = ".unsaved"
+
+// completedText is the content of a Retry mark if late parts have completed a file, or if a file is saved late.
 const completedText = "completed"
 
 func (in Inbox) markFile(e Entry, m Mark) string {

@@ -20,13 +20,21 @@ type Unopened struct {
 	Entry
 	Sender did.ID // whose keys it needs; "" if that is unknown
 	Since  time.Time
-	// IsCompleted means that the entry has opened before, and that late parts have completed one of its files since.
+	// IsCompleted means that the entry has opened before, and that one of its files has been completed or saved since.
 	IsCompleted bool
 }
 
 // MarkUnopened is like Mark with Retry, for an entry that needs the keys of a sender, which may be "".
 func (in Inbox) MarkUnopened(e Entry, sender did.ID) error {
 	return in.markWith(e, Retry, string(sender))
+}
+
+// MarkCompleted is like Mark with Retry, for an entry that has a file which it lacked when it was shown.
+func (in Inbox) MarkCompleted(e Entry) error { return in.markWith(e, Retry, completedText) }
+
+// UnsavedIDs returns the ids of the entries that have the mark Unsaved.
+func (in Inbox) UnsavedIDs() map[string]bool {
+	return withSuffix(in.path(unopenedFolder), unsavedSuffix)
 }
 
 // HasNew reports whether there is an entry that has not been shown, or only without its content. It writes nothing.

@@ -14,7 +14,12 @@ import (
 const (
 	maxFiles       = 100  // of one message
 	maxOfStrangers = 1000 // written in an hour, of all messages that are not proved to be from a contact
+	// maxUnsaved is the number of messages with the mark inbox.Unsaved from which a stranger's message gets none.
+	maxUnsaved = 1000
 )
+
+// ErrUnmarked means that a file is not saved, and that its message lacks the mark inbox.Unsaved all the same.
+var ErrUnmarked = errors.New("a file is not saved, and that cannot be noted")
 
 // content is an attachment that can be saved.
 type content interface {
@@ -38,14 +43,57 @@ func (a inline) Save(folder string) (string, error) {
 	return inbox.SaveAttachment(folder, a.Filename, a.Content)
 }
 
-// attach lists the attachments, and either saves them or looks for their files. It returns the first error of the disk.
-func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves bool) (first error) {
-	isLimited := !o.AllFiles && !o.InMemory
-	if isLimited && len(attachments) > maxFiles {
-		attachments, l.Omitted = attachments[:maxFiles], len(attachments)-maxFiles
+// attach lists the attachments, and either saves them or looks for their files. It keeps the mark inbox.Unsaved up to date,
+// and returns the first error of the disk.
+func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves bool) error {
+	wasUnsaved := len(attachments) > 0 && !o.InMemory && o.Inbox.Has(e, inbox.Unsaved)
+	saves = saves || wasUnsaved
+	isPostponed := false // the next read saves the further files of a contact
+	if !o.AllFiles && !o.InMemory && len(attachments) > maxFiles {
+		savesAll := saves && l.Contact != ""
+		isPostponed = savesAll && !wasUnsaved && o.lacksFurtherFile(e, attachments, parts)
+		if isPostponed || !savesAll {
+			attachments, l.Omitted = attachments[:maxFiles], len(attachments)-maxFiles
+		}
 	}
-	isCounted := isLimited && l.Contact == ""
-	folder := cmp.Or(o.Folder, o.Inbox.FilesOf(e))
+	omitted := l.Omitted
+	err := o.saveEach(l, e, attachments, parts, saves)
+	switch {
+	case err != nil || isPostponed:
+		return o.markUnsaved(l, e, err)
+	case wasUnsaved && l.Omitted == omitted:
+		o.Inbox.Unmark(e, inbox.Unsaved) // after a failure, the next read tries again
+	}
+	return nil
+}
+
+// markUnsaved gives an entry the mark inbox.Unsaved. It returns cause, which may be nil, or ErrUnmarked.
+func (o *Opener) markUnsaved(l *Letter, e inbox.Entry, cause error) error {
+	if l.Contact == "" && len(o.Inbox.UnsavedIDs()) >= maxUnsaved {
+		return cause
+	}
+	if err := o.Inbox.Mark(e, inbox.Unsaved); err != nil {
+		return fmt.Errorf("%w: %w", ErrUnmarked, cmp.Or(cause, err))
+	}
+	return cause
+}
+
+// lacksFurtherFile reports whether a whole file after the first maxFiles is not saved.
+func (o *Opener) lacksFurtherFile(e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts) bool {
+	for i := maxFiles; i < len(attachments); i++ {
+		if _, c := o.describe(e, i, attachments[i], parts[i]); c != nil && c.Find(o.folderOf(e)) == "" {
+			return true
+		}
+	}
+	return false
+}
+
+func (o *Opener) folderOf(e inbox.Entry) string { return cmp.Or(o.Folder, o.Inbox.FilesOf(e)) }
+
+// saveEach is attach for attachments within maxFiles.
+func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves bool) (first error) {
+	isCounted := !o.AllFiles && !o.InMemory && l.Contact == ""
+	folder := o.folderOf(e)
 	for i, a := range attachments {
 		listed, c := o.describe(e, i, a, parts[i])
 		if c != nil && !o.InMemory && (isCounted || !saves) {

@@ -90,7 +90,7 @@ func (o *Opener) save(e inbox.Entry, r reading) (Letter, error) {
 	saves := !o.OnlyFirst || e.IsNew() || len(r.lookedUp) > 0 || o.Inbox.Has(e, inbox.Retry)
 	errKeys := o.keepSenders(e, r.lookedUp)
 	errFiles := o.attach(&r.Letter, e, r.opened.Message.Attachments, parts, saves)
-	return r.Letter, cmp.Or(errParts, errFiles, errKeys)
+	return r.Letter, cmp.Or(errFiles, errParts, errKeys)
 }
 
 // outside returns what is known of an entry without opening it.

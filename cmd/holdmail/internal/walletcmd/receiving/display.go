@@ -162,6 +162,8 @@ func (d *display) present(ctx context.Context, e inbox.Entry, l letter.Letter) e
 		return context.Cause(ctx)
 	case errors.Is(l.Cause, errRunning):
 		return inbox.ErrLater
+	case d.staysNew == e.ID:
+		return inbox.ErrLater
 	}
 	return d.print(d.begin(e, l))
 }

@@ -27,6 +27,7 @@
 //	display.go       prints them, in passes
 //	after.go         the passes of --after, which number before they print
 //	retry.go         tries unopened messages again, and makes the passes of --follow
+//	unsaved.go       saves the files that an earlier read has not saved
 //	conversation.go  the passes of read NAME
 //	sides.go         the partner of a conversation, and the owner's copies
 //	mailbox.go       Mailbox: the same steps for a page

@@ -29,6 +29,7 @@ type marker struct {
 	warnedOfAnnouncements bool   // The user was told that the announcements cannot be changed.
 
 	failed        []failure // the letters that have not opened since the last warning
+	staysNew      string    // the id of the entry that was last opened, if only staying new keeps it from a deletion by age
 	contactsStale bool      // the contacts may have changed
 	unsaved       error     // the first error of saving a part of a message
 }
@@ -154,7 +155,12 @@ func (m *marker) bookFiles() []string {
 
 // noteUnsaved keeps an error of opening an entry, which may be nil, for the end of the command.
 func (m *marker) noteUnsaved(e inbox.Entry, err error) {
-	if err != nil {
+	m.staysNew = ""
+	if e.IsNew() && errors.Is(err, letter.ErrUnmarked) {
+		m.staysNew = e.ID
+		m.flags.Warnings.Warn("a message stays new: %v", err)
+		m.unsaved = cmp.Or(m.unsaved, errors.New("a message is not shown, because its files cannot be saved"))
+	} else if err != nil {
 		m.unsaved = cmp.Or(m.unsaved, fmt.Errorf("part of message %d was not saved; run \"holdmail read %[1]d\" to retry: %w", e.Number, err))
 	}
 }

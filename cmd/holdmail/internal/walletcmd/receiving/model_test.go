@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
@@ -28,6 +29,7 @@ import (
 //   - A part without its message stays for a week after it last came, and goes with the first complete fetch after that.
 //   - It stays at the relay too, for a day or until half a share is full, and is not downloaded twice.
 //   - A complete fetch misses no other mail, and leaves none at the relay.
+//   - Cleaning up spares a message whose file a read has failed to write. The next read saves the file, and prints it again.
 func TestTheMailFolderKeepsItsPromises(t *testing.T) { checkHistories(t, func(*reader) {}) }
 
 // shortage takes away the room for parts until end is called.
@@ -35,7 +37,7 @@ type shortage func(*history) (end func())
 
 func checkHistories(t *testing.T, prepare func(*reader), shortages ...shortage) {
 	relay := newFlakyRelay(t)
-	names := strings.Fields("read wait read page delete fetch" + strings.Repeat(" short", len(shortages)))
+	names := strings.Fields("read wait read page delete fetch clean" + strings.Repeat(" short", len(shortages)))
 	wallettest.Printed(t, func() error {
 		rapid.Check(t, func(rt *rapid.T) {
 			first := newHistory(t, rt, relay)
@@ -48,7 +50,7 @@ func checkHistories(t *testing.T, prepare func(*reader), shortages ...shortage) 
 				first.deposit()
 				h := computers[rapid.IntRange(0, len(computers)-1).Draw(rt, "computer")]
 				steps := map[string]func(){"read": h.read, "page": h.usePage, "fetch": h.fetchOnly, "delete": h.delete, "wait": h.wait,
-					"short": h.fetchWithoutRoom}
+					"clean": h.clean, "short": h.fetchWithoutRoom}
 				steps[rapid.SampledFrom(names).Draw(rt, "step")]()
 				h.checkFiles()
 			}
@@ -93,6 +95,8 @@ type modelMessage struct {
 	number int // 0 until it is printed
 	// hasStrayFile means that a read has saved its files and failed to print it. Another message may get that number and folder.
 	hasStrayFile bool
+	isUnsaved    bool // a read has failed to write one of its files
+	isSavedLate  bool // a later read has saved that file, and has not printed it
 }
 
 func (m *modelMessage) parts() (all []*modelEnvelope) {
@@ -105,16 +109,17 @@ func (m *modelMessage) parts() (all []*modelEnvelope) {
 // isDue reports whether a read has to print the message as new.
 func (m *modelMessage) isDue() bool {
 	hasNews := slices.ContainsFunc(m.files, func(f *modelFile) bool { return f.isWhole() && !f.isPrinted })
-	return m.letter.isSaved && (m.number == 0 || hasNews)
+	return m.letter.isSaved && (m.number == 0 || hasNews || m.isSavedLate)
 }
 
 // history is a mail folder with its model. It is also the Screen of its reads.
 type history struct {
-	t      *rapid.T
-	outer  *testing.T
-	reader *reader
-	relay  *flakyRelay
-	fault  fault
+	t              *rapid.T
+	outer          *testing.T
+	reader         *reader
+	relay          *flakyRelay
+	fault          fault
+	hasFailedWrite bool // in the last read
 
 	shortages    []shortage
 	fetch        *modelFetch              // nil between two fetches
@@ -198,7 +203,7 @@ func (h *history) deposit() {
 }
 
 func (h *history) drawFault() fault {
-	return rapid.SampledFrom([]fault{{}, {}, {}, {Cuts: true}, {Cuts: true, CutAfter: 1}, {Cuts: true, CutAfter: 2}, {LosesAck: true}, {StopsPrint: true}}).Draw(h.t, "fault")
+	return rapid.SampledFrom([]fault{{}, {}, {}, {Cuts: true}, {Cuts: true, CutAfter: 1}, {Cuts: true, CutAfter: 2}, {LosesAck: true}, {StopsPrint: true}, {FailsWrite: true}, {FailsWrite: true}}).Draw(h.t, "fault")
 }
 
 func (h *history) read() {
@@ -214,7 +219,14 @@ func (h *history) readWith(flag string, f fault) {
 	if f.StopsPrint && (r.All || r.After != nil) { // these print before they fetch
 		r.Offline = true
 	}
-	h.fault = f
+	h.fault, h.hasFailedWrite = f, false
+	if f.FailsWrite {
+		r.Attachments = filepath.Join(h.reader.file, "below a file")
+	} else {
+		for _, m := range h.messages {
+			m.isUnsaved, m.isSavedLate = false, m.isSavedLate || m.isUnsaved
+		}
+	}
 	if !r.Offline {
 		h.beginFetch(f, r.Keep)
 	}
@@ -223,7 +235,7 @@ func (h *history) readWith(flag string, f fault) {
 	if errors.Is(err, errStopped) {
 		return
 	}
-	if (err == nil) != isFetched {
+	if (err == nil) != (isFetched && !h.hasFailedWrite) {
 		h.t.Fatalf("read %s ends with %v, want success: %t", flag, err, isFetched)
 	}
 	if i := slices.IndexFunc(h.messages, (*modelMessage).isDue); i >= 0 {
@@ -272,9 +284,15 @@ func (h *history) messageIn(l letter.Letter) *modelMessage {
 func (h *history) see(l letter.Letter, isNew bool, contentOf func(letter.Attachment) []byte) {
 	h.t.Logf("the owner sees %d, new: %t, with %d files and the error %q", l.Number, isNew, len(l.Attachments), l.Error)
 	m := h.messageIn(l)
-	hasNews := m.number == 0
+	hasNews := m.number == 0 || m.isSavedLate
+	m.isSavedLate = false
 	for j, a := range l.Attachments {
 		f := m.files[j]
+		if a.Error != "" && h.fault.FailsWrite && !strings.Contains(a.Error, "incomplete") {
+			m.isUnsaved, h.hasFailedWrite = true, true
+			hasNews, f.isPrinted = hasNews || !f.isPrinted, true
+			continue
+		}
 		if a.Error != "" {
 			if f.isPrinted {
 				h.t.Fatalf("file %d of %s was whole, and now has the error %q", j, m.letter.name, a.Error)
@@ -356,11 +374,35 @@ func (h *history) fetchOnly() {
 func (h *history) delete() {
 	h.withPage(func(*Mailbox) {}, func(page *Mailbox, e inbox.Entry) {
 		h.must(page.Delete(h.t.Context(), []inbox.Entry{e}))
-		m := h.messageOf(e)
-		for _, gone := range append(m.parts(), m.letter) {
-			gone.isDeleted, gone.isSaved = gone.isSaved, false
-		}
+		h.messageOf(e).delete()
 	})
+}
+
+func (m *modelMessage) delete() {
+	for _, gone := range append(m.parts(), m.letter) {
+		gone.isDeleted, gone.isSaved = gone.isSaved, false
+	}
+}
+
+// clean deletes all messages that their age lets go.
+func (h *history) clean() {
+	opener := wallet.OfflineOpener(h.reader.Identity, inbox.Inbox(h.reader.mail()), contacts.Book{})
+	aged, err := opener.ArrivedBefore(h.t.Context(), time.Now().Add(time.Hour))
+	h.must(err)
+	isChosen := inbox.OneOf(aged.Deletable)
+	for _, m := range h.messages {
+		goes := isChosen(inbox.Entry{ID: m.letter.id})
+		switch {
+		case goes && m.isUnsaved:
+			h.t.Fatalf("cleaning up removes %s, whose file is not saved", m.letter.name)
+		case goes:
+			m.delete()
+		case m.letter.isSaved && !m.isUnsaved && !m.isDue():
+			h.t.Fatalf("cleaning up spares %s", m.letter.name)
+		}
+	}
+	_, err = opener.Delete(h.t.Context(), aged.Deletable)
+	h.must(err)
 }
 
 // wait lets time pass. Only the times of parts depend on the clock.

@@ -88,6 +88,11 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 	defer c.senders.close()
 	d := r.newDisplay(ctx, c, screen, earlier)
 	defer d.finish(ctx)
+	if len(r.Numbers) == 0 {
+		if err := c.withInbox(func() error { return d.saveUnsaved(ctx) }); err != nil {
+			return err
+		}
+	}
 	switch {
 	case len(r.Numbers) > 0: // the user has asked only for these messages
 		err = d.showNumbers(ctx)

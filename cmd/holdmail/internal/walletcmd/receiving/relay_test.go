@@ -43,6 +43,7 @@ type fault struct {
 	CutAfter   int  // messages
 	LosesAck   bool
 	StopsPrint bool // standard output fails
+	FailsWrite bool // no attachment can be saved
 }
 
 func newFlakyRelay(t *testing.T) *flakyRelay {
