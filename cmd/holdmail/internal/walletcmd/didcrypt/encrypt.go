@@ -12,18 +12,19 @@ import (
 // Anoncrypt returns an envelope that proves no sender. It is encrypted for the first usable key of the
 // recipient, and for its other keys on the same curve. It returns ErrNoKey if no key is usable.
 func Anoncrypt(m Message, to did.Party) ([]byte, error) {
-	return anoncryptFor(m, header{}, to.Agreement)
+	envelope, _, err := Encrypt(m, nil, to)
+	return envelope, err
 }
 
 // anoncryptFor adds the algorithms to h.
-func anoncryptFor(m Message, h header, keys []did.AgreementKey) ([]byte, error) {
+func anoncryptFor(m Message, h header, keys []did.AgreementKey) ([]byte, ContentKey, error) {
 	keys, err := usable(keys, nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	content, err := m.encode()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	// Every library opens this cipher, and Veramo lacks the one that the specification requires.
 	h.Algorithm, h.Cipher = anoncrypt, gcm
@@ -34,16 +35,25 @@ func anoncryptFor(m Message, h header, keys []did.AgreementKey) ([]byte, error) 
 // of the recipient on the curve of the sender's key, and returns ErrNoKey if that leaves none. m.From must
 // be the DID of the sender's key.
 func Authcrypt(m Message, from Secret, to did.Party) ([]byte, error) {
+	envelope, _, err := Encrypt(m, &from, to)
+	return envelope, err
+}
+
+// Encrypt is Authcrypt, or Anoncrypt if from is nil. It also returns the key for Reopen.
+func Encrypt(m Message, from *Secret, to did.Party) ([]byte, ContentKey, error) {
+	if from == nil {
+		return anoncryptFor(m, header{}, to.Agreement)
+	}
 	if !owns(did.ID(m.From), from.KeyID) {
-		return nil, because(ErrFalseSender, "from is not the DID of the key")
+		return nil, nil, because(ErrFalseSender, "from is not the DID of the key")
 	}
 	keys, err := usable(to.Agreement, from.Key.Curve())
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	content, err := m.encode()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	return encrypt(content, header{Algorithm: authcrypt, Cipher: cbcHMAC, SenderKeyID: from.KeyID, PartyU: octets(from.KeyID)}, from.Key, keys)
 }
@@ -70,10 +80,10 @@ func usable(keys []did.AgreementKey, curve ecdh.Curve) ([]did.AgreementKey, erro
 
 // encrypt returns an envelope for keys, which are on one curve. It adds typ, epk and apv to the header. The
 // sender is nil for anoncrypt.
-func encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.AgreementKey) ([]byte, error) {
+func encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.AgreementKey) ([]byte, ContentKey, error) {
 	ephemeral, err := keys[0].Key.Curve().GenerateKey(rand.Reader)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var e jwe
 	for _, key := range keys {
@@ -82,7 +92,7 @@ func encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.Agree
 	h.Type, h.Ephemeral, h.PartyV = MediaType, jwkOf(ephemeral.PublicKey()), e.recipientsHash()
 	contentKey, err := e.seal(h, content)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for i, key := range keys {
 		exchanges, tag := []exchange{{ephemeral, key.Key}}, []byte(nil)
@@ -91,13 +101,14 @@ func encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.Agree
 		}
 		shared, err := agree(exchanges...)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrNoKey, err)
+			return nil, nil, fmt.Errorf("%w: %w", ErrNoKey, err)
 		}
 		if e.Recipients[i].WrappedKey, err = h.wrap(contentKey, shared, tag); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
-	return encode(e)
+	envelope, err := encode(e)
+	return envelope, contentKey, err
 }
 
 // seal sets the header and the content of e, and returns the new key of the content.

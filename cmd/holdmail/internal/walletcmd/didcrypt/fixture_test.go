@@ -60,7 +60,7 @@ func letter(t testing.TB, from, to did.ID) []byte {
 // sealed returns an envelope with any header and content.
 func sealed(t testing.TB, content []byte, h header, sender *ecdh.PrivateKey, to person) []byte {
 	t.Helper()
-	envelope, err := encrypt(content, h, sender, to.Agreement)
+	envelope, _, err := encrypt(content, h, sender, to.Agreement)
 	check(t, err)
 	return envelope
 }

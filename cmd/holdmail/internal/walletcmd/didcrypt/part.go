@@ -17,7 +17,8 @@ func SealPart(file string, number, count int, piece []byte, to did.Party) ([]byt
 	const text = "Part %d of %d of %s. A current holdmail joins the parts by itself. Otherwise, save them all, and join them in order with cat."
 	m := Basic("", to.ID, fmt.Sprintf(text, number, count, file), time.Now())
 	m.Attachments = []Attachment{{ID: "1", Filename: fmt.Sprintf("%s.%03d", file, number), MediaType: "application/octet-stream", Content: piece}}
-	return anoncryptFor(m, header{Part: []byte("true")}, to.Agreement)
+	envelope, _, err := anoncryptFor(m, header{Part: []byte("true")}, to.Agreement)
+	return envelope, err
 }
 
 // IsPart reports whether the header of an envelope says that it carries a part of a file, and no message of its own. It
