@@ -7,20 +7,13 @@
 package main
 
 import (
-	"context"
 	"os"
-	"os/signal"
-	"syscall"
-	"time"
 	_ "time/tzdata" // for TZ on a system without zone files, such as the image
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
 func main() {
 	unquoteEnvironment()
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	// The first signal shuts the program down gracefully. stop restores the default
-	// handling, so a later signal ends it at once. stop is delayed, because one signal may
-	// arrive twice: for the process and for its group.
-	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, stop) })
-	os.Exit(run(ctx, os.Args[1:]))
+	os.Exit(run(cli.UntilSignal(), os.Args[1:]))
 }
